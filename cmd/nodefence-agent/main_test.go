@@ -11,12 +11,12 @@ func TestFlags(t *testing.T) {
 		_, err := parse(strings.Fields("--node=n1 --address=::1 --server=https://127.0.0.1 "+wrong), io.Discard)
 		flag, _, _ := strings.Cut(wrong, "=")
 		if (err == nil) != (wrong == "") || err != nil && !strings.Contains(err.Error(), flag) {
-			t.Errorf("%q: %v", wrong, err)
+			t.Errorf("%q: got error %v, want an error only for an invalid argument, naming it", wrong, err)
 		}
 	}
 }
 
-// The DaemonSet relies on the defaults.
+// TestDefaults checks the defaults that the DaemonSet relies on.
 func TestDefaults(t *testing.T) {
 	o, err := parse(strings.Fields("--node=n1 --address=::1 --server=https://127.0.0.1"), io.Discard)
 	if err != nil {

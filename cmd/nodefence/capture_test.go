@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestCapture goes the way of a report: the file is written, read in the machine's place, and becomes
-// a test by a line that says what is right.
+// TestCapture follows a bug report: capture writes an anonymized file, check reads it instead of the machine, and adding
+// the expected result turns the file into a test.
 func TestCapture(t *testing.T) {
 	const uuid, serial = "4c4c4544-0039-5910-804a-b9c04f4c3632", "ABC1234"
 	m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(uuid), Serial: serial})
@@ -47,7 +47,7 @@ groups:
 		return run(t, append([]string{"capture", "node-1", "--config", cfg, "--kubeconfig", kubeconfig, "--file", name}, more...)...)
 	}
 	if out, errs, err := take(); err != nil || !strings.Contains(out, "power Off, identity Proved") {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got error %v, want a proved machine that is off\n%s%s", err, out, errs)
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -55,14 +55,14 @@ groups:
 	}
 	for _, own := range []string{uuid, serial, reader.Name, reader.Password, "node-1", "127.0.0.1"} {
 		if strings.Contains(string(text), own) {
-			t.Errorf("%s is in\n%s", own, text)
+			t.Errorf("the capture contains the private value %s:\n%s", own, text)
 		}
 	}
 	if _, _, err := take(); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "--file") {
-		t.Errorf("a file that is there: %v", err)
+		t.Errorf("existing file: got error %v, want a failure that names --file", err)
 	}
 	if _, _, err := take("--provider", "pdu"); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "pdu") {
-		t.Errorf("a provider that does not ask it: %v", err)
+		t.Errorf("unknown provider: got error %v, want a failure that names it", err)
 	}
 	for right, want := range map[string]struct {
 		status int
@@ -75,12 +75,12 @@ groups:
 	} {
 		played := clitest.File(t, "played.json", strings.Replace(string(text), "{", "{"+right, 1))
 		if out, _, err := run(t, "check", "--capture", played); clitest.ExitStatus(err) != want.status || !strings.Contains(out, want.says) {
-			t.Errorf("%s: %v\n%s", right, err, out)
+			t.Errorf("%s: got error %v, want status %d and %q\n%s", right, err, want.status, want.says, out)
 		}
 	}
 }
 
-// TestCaptureForPrograms: what is concluded from a capture has a JSON form, and - is the standard input.
+// TestCaptureForPrograms checks that check --capture reads "-" as standard input and prints its result as JSON.
 func TestCaptureForPrograms(t *testing.T) {
 	played, err := os.Open("../../providers/redfish/testdata/captures/ordinary.json")
 	if err != nil {
@@ -93,7 +93,7 @@ func TestCaptureForPrograms(t *testing.T) {
 	out, errs, err := run(t, "check", "--capture", "-", "-o", "json")
 	var got check.CaptureResult
 	if err != nil || json.Unmarshal([]byte(out), &got) != nil || got.Power != "Off" || got.Identity != "Proved" || got.Wrong == nil {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want JSON for a proved machine that is off\n%s%s", err, out, errs)
 	}
 }
 

@@ -7,7 +7,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestAddressesInTheFileAlone: what cannot work is told with its line, and a file that was valid stays so.
+// TestAddressesInTheFileAlone checks that --file-only reports an unusable address with its line number. Only a syntax
+// error makes the file invalid.
 func TestAddressesInTheFileAlone(t *testing.T) {
 	for _, c := range []struct {
 		driver, machine, want string
@@ -29,7 +30,7 @@ func TestAddressesInTheFileAlone(t *testing.T) {
 		_, errs, err := run(t, "check", "--file-only", "--config", clitest.File(t, "nodefence.yaml", text))
 		_, said, _ := strings.Cut(strings.Join(strings.Fields(errs), " "), "line 10: ")
 		if (err != nil) != c.invalid || !strings.Contains(said, c.want) {
-			t.Errorf("%s, %s: %v\n%s", c.driver, c.machine, err, errs)
+			t.Errorf("%s, %s: got error %v, want %q at line 10 (invalid: %t)\n%s", c.driver, c.machine, err, c.want, c.invalid, errs)
 		}
 	}
 }

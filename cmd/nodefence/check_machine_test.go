@@ -19,8 +19,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestCheckOfAMachine asks a real Redfish service: exit status 0 only for the right
-// machine and an account that may power it off, and nothing is changed.
+// TestCheckOfAMachine runs check against a Redfish emulator. The exit status is 0 only for the right machine and an
+// account with the privileges that the mode needs. The machine is never reset.
 func TestCheckOfAMachine(t *testing.T) {
 	const uuid, other, serial = "4c4c4544-0039-5910-804a-b9c04f4c3632", "4c4c4544-0039-5910-804a-b9c04f4c3699", "ABC1234"
 	m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(uuid), Serial: serial, Running: true, Restore: lab.AlwaysOn})
@@ -32,17 +32,17 @@ func TestCheckOfAMachine(t *testing.T) {
 	t.Cleanup(func() { _ = bmc.Close() })
 	operator, reader := redfishbmc.DefaultAccounts()[1], redfishbmc.DefaultAccounts()[2]
 	for name, k := range map[string]struct {
-		// What the Node says, and what was learned of its machine.
+		// uuid is the Node's system UUID, and learned is the recorded serial number.
 		uuid, learned string
 		account       redfishbmc.Account
 		mode          string
 		want          check.Result
 	}{
-		"well":                {uuid, serial, operator, "Fence", check.Result{Fenceable: true, Identity: "Proved", PowerOff: "Permitted"}},
+		"healthy":             {uuid, serial, operator, "Fence", check.Result{Fenceable: true, Identity: "Proved", PowerOff: "Permitted"}},
 		"may not power off":   {uuid, "", reader, "Fence", check.Result{Reason: "PrivilegeMissing", Identity: "Proved", PowerOff: "Denied"}},
 		"need not power off":  {uuid, "", reader, "Confirm", check.Result{Fenceable: true, Identity: "Proved"}},
 		"another machine":     {other, "", operator, "Fence", check.Result{Reason: "WrongMachine", Identity: "Mismatch", PowerOff: "Permitted"}},
-		"another than it was": {uuid, "ABC1235", operator, "Fence", check.Result{Reason: "WrongMachine", Identity: "Mismatch", PowerOff: "Permitted"}},
+		"changed serial":      {uuid, "ABC1235", operator, "Fence", check.Result{Reason: "WrongMachine", Identity: "Mismatch", PowerOff: "Permitted"}},
 		"no UUID":             {"", "", operator, "Fence", check.Result{Reason: "IdentityUnproved", Identity: "Unproved", PowerOff: "Permitted"}},
 		"known by its serial": {"", serial, operator, "Fence", check.Result{Fenceable: true, Identity: "Proved", PowerOff: "Permitted"}},
 	} {
@@ -61,7 +61,7 @@ groups:
 			out, errs, err := run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig, "-o", "json")
 			var got []check.Result
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got) != 1 {
-				t.Fatalf("%v\n%s%s", err, out, errs)
+				t.Fatalf("got error %v, want JSON with one result\n%s%s", err, out, errs)
 			}
 			wantStatus := cli.ExitFindings
 			if k.want.Fenceable {
@@ -72,10 +72,10 @@ groups:
 				t.Errorf("status %d, want %+v\n%s", clitest.ExitStatus(err), k.want, out)
 			}
 			if !r.Reachable || r.Power != "On" || r.RestorePolicy != "AlwaysOn" || r.Address != bmc.Addr() || r.TrustedUntil == nil || time.Until(*r.TrustedUntil) < 24*time.Hour {
-				t.Errorf("%s", out)
+				t.Errorf("got %s, want a reachable, running machine with its address, restore policy and certificate expiry", out)
 			}
 			if strings.Contains(out+errs, k.account.Password) || strings.Contains(errs, "warning") {
-				t.Errorf("the password shows, or a warning:\n%s%s", out, errs)
+				t.Errorf("the output contains the password or a warning:\n%s%s", out, errs)
 			}
 		})
 	}
@@ -102,7 +102,7 @@ func oneNode(t *testing.T, uuid string, learned v1alpha1.MachineProvider) string
 	}).Kubeconfig
 }
 
-// TestCheckFindsWeaknesses: what is weak is told with its remedy and fails nothing.
+// TestCheckFindsWeaknesses checks that security weaknesses are reported with a remedy, and do not fail the command.
 func TestCheckFindsWeaknesses(t *testing.T) {
 	const uuid = "4c4c4544-0039-5910-804a-b9c04f4c3632"
 	m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(uuid), Running: true})
@@ -135,7 +135,7 @@ groups:
 	out, errs, err := run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig, "-o", "json")
 	var got []check.Result
 	if decodeErr := json.Unmarshal([]byte(out), &got); err != nil || decodeErr != nil || len(got) != 2 {
-		t.Fatalf("%v, %v\n%s%s", err, decodeErr, out, errs)
+		t.Fatalf("got the errors %v and %v, want JSON with two results\n%s%s", err, decodeErr, out, errs)
 	}
 	for i, want := range [][]string{{"Unverified", "MoreThanNeeded"}, {"CipherSuiteZero", "PasswordHash"}} {
 		var names []string
@@ -143,19 +143,19 @@ groups:
 			names = append(names, w.Name)
 		}
 		if !slices.Equal(names, want) || !got[i].Fenceable || got[i].PowerOff != "" {
-			t.Errorf("%v, want %v: %+v", names, want, got[i])
+			t.Errorf("got the weaknesses %v, want %v on a fenceable machine: %+v", names, want, got[i])
 		}
 	}
 	_, errs, err = run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig)
 	_, below, _ := strings.Cut(errs, "is valid\n")
 	for line := range strings.SplitSeq(below, "\n") {
 		if len([]rune(line)) > 100 {
-			t.Errorf("wider than the table: %s", line)
+			t.Errorf("line exceeds 100 columns: %s", line)
 		}
 	}
 	for _, want := range []string{"warning: Unverified: the certificate", "warning: MoreThanNeeded", "warning: CipherSuiteZero", "note: PasswordHash", "  nodes:  node-1\n", "  remedy: disable cipher suite 0"} {
 		if err != nil || !strings.Contains(errs, want) {
-			t.Errorf("%v: no %q in\n%s", err, want, errs)
+			t.Errorf("got error %v, want %q in\n%s", err, want, errs)
 		}
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestCheckSeesTheTaintGate: Kubernetes 1.27 has the gate on, unless somebody has switched it off.
+// TestCheckSeesTheTaintGate checks that check warns if the taint's feature gate is disabled. Kubernetes 1.27 enables it
+// by default.
 func TestCheckSeesTheTaintGate(t *testing.T) {
 	for value, warns := range map[int]bool{0: true, 1: false} {
 		api := clitest.NewAPIServer(t, clitest.Routes{
@@ -17,7 +18,7 @@ func TestCheckSeesTheTaintGate(t *testing.T) {
 		})
 		_, errs, _ := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig)
 		if strings.Contains(errs, "the feature gate NodeOutOfServiceVolumeDetach disabled") != warns {
-			t.Errorf("the metric is %d: %s", value, errs)
+			t.Errorf("the gate's metric is %d: got %q, want a warning only for 0", value, errs)
 		}
 	}
 }

@@ -25,13 +25,13 @@ func TestCheckFileOnly(t *testing.T) {
 	good := configWith(t, "good")
 	out, errs, err := run(t, "check", "--config", good, "--file-only", "--kubeconfig", "/nonexistent")
 	if err != nil || out != "" || errs != "configuration "+good+" is valid\n" {
-		t.Errorf("good file: %q, %q, %v", out, errs, err)
+		t.Errorf("valid file: got %q, %q, %v; want only a confirmation on standard error", out, errs, err)
 	}
 	bad := clitest.File(t, "bad.yaml", strings.Replace(clitest.Config, "credentials:", "credentials:\n    password: "+clitest.Canary, 1)+"  mode: fence\n")
 	for _, output := range []string{"table", "json"} {
 		out, errs, err = run(t, "check", "--config", bad, "--file-only", "-o", output)
 		if clitest.ExitStatus(err) != cli.ExitFindings || out != "" {
-			t.Errorf("bad file: %v, %q", err, out)
+			t.Errorf("invalid file: got error %v and the output %q, want findings and no output", err, out)
 		}
 		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: is not allowed, because this file is not secret", `groups[2].mode: "fence" is not a valid mode`, `did you mean "Fence"?`} {
 			if !strings.Contains(errs, want) {
@@ -39,36 +39,35 @@ func TestCheckFileOnly(t *testing.T) {
 			}
 		}
 		if strings.Contains(errs, clitest.Canary) {
-			t.Errorf("a password shows:\n%s", errs)
+			t.Errorf("the output contains a password:\n%s", errs)
 		}
 	}
 	if _, _, err := run(t, "check", "--config", "/nonexistent/nodefence.yaml", "--file-only"); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "/nonexistent/nodefence.yaml") {
-		t.Errorf("no file: %v", err)
+		t.Errorf("no file: got error %v, want a failure that names the file", err)
 	}
 }
 
-// TestCheckWithoutACluster: the check itself fails, which is not the same as a
-// finding.
+// TestCheckWithoutACluster checks that an unreachable cluster is a failure of the command, not a finding.
 func TestCheckWithoutACluster(t *testing.T) {
 	good := configWith(t, "good")
 	_, errs, err := run(t, "check", "--config", good, "--kubeconfig", "/nonexistent/kubeconfig")
 	if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "--kubeconfig") || !strings.Contains(errs, "is valid") {
-		t.Errorf("no kubeconfig: %v", err)
+		t.Errorf("no kubeconfig: got error %v, want a valid file and a failure that names --kubeconfig", err)
 	}
 	stopped := "http://" + peers.RequirePort(t).Address()
 	kubeconfig := clitest.Kubeconfig(t, stopped)
 	if _, _, err := run(t, "check", "--config", good, "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), stopped) {
-		t.Errorf("no API server: %v", err)
+		t.Errorf("no API server: got error %v, want a failure that names the address", err)
 	}
 }
 
-// TestCheckFindings: what cannot be fenced is told node by node, with the reason,
-// and which groups and nodes have nothing to do with each other.
+// TestCheckFindings checks that check reports why each node is not fenceable, which groups are empty, and which nodes
+// have no group.
 func TestCheckFindings(t *testing.T) {
 	kubeconfig := misconfiguredCluster(t)
 	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig, "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings {
-		t.Errorf("%v, want status %d", err, cli.ExitFindings)
+		t.Errorf("got %v, want status %d", err, cli.ExitFindings)
 	}
 	for _, want := range []string{
 		"warning: group forgotten selects no node\n",
@@ -93,24 +92,24 @@ func TestCheckFindings(t *testing.T) {
 	}
 	for _, r := range results {
 		if w := want[r.Node]; w == "" || !strings.Contains(r.Message, w) || r.Fenceable || r.Reachable {
-			t.Errorf("%+v, want %q", r, w)
+			t.Errorf("got %+v, want %q", r, w)
 		}
 		if r.Node == "node-unreachable" && (r.Group != "workers" || r.Mode != "Confirm" || r.Provider != "bmcs" || r.Driver != "redfish" || r.Failure != "Unreachable") {
-			t.Errorf("%+v", r)
+			t.Errorf("got %+v, want group workers, mode Confirm, provider bmcs, driver redfish and failure Unreachable", r)
 		}
 	}
 	table, _, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig)
 	machines, doubts, _ := strings.Cut(table, "\n\nProblems and warnings:\n")
 	lines := strings.Split(machines, "\n")
 	if clitest.ExitStatus(err) != cli.ExitFindings || len(lines) != 1+len(want) || !strings.Contains(doubts, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
-		t.Errorf("%v\n%s", err, table)
+		t.Errorf("got error %v, want findings and a table with one row per node, followed by the problems\n%s", err, table)
 	}
 	if strings.Contains(out+errs+table, clitest.Canary) {
-		t.Error("a password shows")
+		t.Error("the output contains a password")
 	}
 }
 
-// TestCheckNamesTheSecret: the message says which Secret, which key, and no value.
+// TestCheckNamesTheSecret checks that a credentials error names the Secret and the key, but never a value.
 func TestCheckNamesTheSecret(t *testing.T) {
 	kubeconfig := misconfiguredCluster(t)
 	for secret, want := range map[string]string{
@@ -122,7 +121,7 @@ func TestCheckNamesTheSecret(t *testing.T) {
 	} {
 		out, errs, err := run(t, "check", "--config", configWith(t, secret), "--kubeconfig", kubeconfig, "-o", "json")
 		if clitest.ExitStatus(err) != cli.ExitFindings || strings.Contains(out+errs, clitest.Canary) {
-			t.Errorf("%s: %v\n%s%s", secret, err, out, errs)
+			t.Errorf("%s: got error %v, want findings without the password\n%s%s", secret, err, out, errs)
 		}
 		var results []check.Result
 		if err := json.Unmarshal([]byte(out), &results); err != nil {
@@ -130,7 +129,7 @@ func TestCheckNamesTheSecret(t *testing.T) {
 		}
 		for _, r := range results {
 			if r.Node == "node-unreachable" && !strings.Contains(r.Message, want) {
-				t.Errorf("%s: %q, want %q", secret, r.Message, want)
+				t.Errorf("%s: got %q, want %q", secret, r.Message, want)
 			}
 		}
 	}
@@ -140,7 +139,7 @@ func TestCheckOfAnEmptyCluster(t *testing.T) {
 	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.List[any]("v1", "Node")})
 	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig, "-o", "json")
 	if err != nil || out != "[]\n" || strings.Count(errs, "selects no node") != 3 {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want an empty list and three empty groups\n%s%s", err, out, errs)
 	}
 }
 
@@ -179,16 +178,16 @@ func misconfiguredCluster(t *testing.T) string {
 	}).Kubeconfig
 }
 
-// TestCheckOfAnOldCluster: where the taint does nothing, no mode that sets it is fine.
+// TestCheckOfAnOldCluster checks that check rejects a mode that applies the taint if Kubernetes is too old to act on it.
 func TestCheckOfAnOldCluster(t *testing.T) {
 	api := clitest.NewAPIServer(t, clitest.Routes{"/version": `{"major":"1","minor":"25","gitVersion":"v1.25.16"}`, "*": clitest.Unexpected(t)})
 	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "1.26") {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want findings that name version 1.26\n%s", err, errs)
 	}
 }
 
-// TestConfigurationFromStdin: wherever a file is read, - is the standard input.
+// TestConfigurationFromStdin checks that --config reads "-" as standard input.
 func TestConfigurationFromStdin(t *testing.T) {
 	sample, err := os.Open("../../config/samples/observe.yaml")
 	if err != nil {
@@ -199,14 +198,14 @@ func TestConfigurationFromStdin(t *testing.T) {
 	os.Stdin = sample
 	defer func() { os.Stdin = stdin }()
 	if out, errs, err := run(t, "check", "--config", "-", "--file-only"); err != nil {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want none\n%s%s", err, out, errs)
 	}
 	if _, errs, err := run(t, "check", "--config", "-", "--file-only"); clitest.ExitStatus(err) == 0 || !strings.Contains(errs, "standard input") {
-		t.Errorf("at its end: %v, %s", err, errs)
+		t.Errorf("empty input: got error %v and %q, want an error about standard input", err, errs)
 	}
 }
 
-// TestDoubtfulTemplate: one that fails only for some notices is accepted, as it always was, and people are warned.
+// TestDoubtfulTemplate checks that a template that fails only for some notifications is accepted with a warning.
 func TestDoubtfulTemplate(t *testing.T) {
 	for template, warned := range map[string]bool{"{{.Title}}": false, "{{.Title}}{{if .Again}}{{.Tittle}}{{end}}": true, "{{.Title}}{{if .Cluster}}{{.Clustr}}{{end}}": true} {
 		cfg := clitest.File(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
@@ -220,7 +219,7 @@ notifications:
 `)
 		_, errs, err := run(t, "check", "--file-only", "--config", cfg)
 		if err != nil || strings.Contains(errs, "warning: the template of channel oncall fails for a notification of kind Held") != warned {
-			t.Errorf("%s: %v %s", template, err, errs)
+			t.Errorf("%s: got error %v and %q, want no error (warning: %t)", template, err, errs, warned)
 		}
 	}
 }

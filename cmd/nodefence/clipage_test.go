@@ -25,21 +25,20 @@ const (
 	cliEnd   = "<!-- end -->\n"
 )
 
-// shown are golden files with what a command prints, of the same cluster.
+// sampleOutputs names the golden file with each command's sample output.
 var shown = map[string]string{
 	"status": "status.txt", "explain": "explain-node-3.txt", "history": "history.txt", "replay": "replay-other.txt", "impact": "impact.txt",
 	"rehearse": "../../rehearsal/testdata/rehearsal.txt",
 }
 
-// forms are what -o json and -o yaml give.
+// outputTypes are the types that -o json and -o yaml print.
 var forms = map[string]reflect.Type{
 	"status": reflect.TypeFor[view.ClusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
 	"report": reflect.TypeFor[inspect.Report](), "impact": reflect.TypeFor[impact.Loss](), "replay": reflect.TypeFor[[]inspect.Replayed](),
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
 }
 
-// TestCommandsPage holds the page against the program: its commands, flags and help, and
-// what they print.
+// TestCommandsPage checks that docs/cli.md matches the commands, their flags, help and output.
 func TestCommandsPage(t *testing.T) {
 	var want strings.Builder
 	root := newRootCommand()
@@ -103,7 +102,7 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	}
 }
 
-// fieldsOf lists a type's fields as jq has them, with their types.
+// fieldsOf lists a type's fields as jq paths, with their types.
 func fieldsOf(t reflect.Type, path string) (lines []string) {
 	switch {
 	case t.Kind() == reflect.Pointer:

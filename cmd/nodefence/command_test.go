@@ -13,13 +13,13 @@ import (
 // fencingAPI is the path prefix of nodefence's resources.
 const fencingAPI = "/apis/nodefence.io/v1alpha1/"
 
-// run runs the command in this process and gives what it wrote and how it ended.
+// run executes nodefence in this process and returns its standard output, standard error and error.
 func run(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()
 	return clitest.Run(t, newRootCommand(), args...)
 }
 
-// TestHelp: each command says what it does, what it changes, and how it ends.
+// TestHelp checks that the help describes what each command does, what it changes, and its exit status.
 func TestHelp(t *testing.T) {
 	for args, want := range map[string][]string{
 		"":           {"out of band", "node.kubernetes.io/out-of-service", "Only with proof", "inconclusive, it takes no action", "controller", "check", "version"},
@@ -31,7 +31,7 @@ func TestHelp(t *testing.T) {
 		for _, help := range []string{"--help", "-h"} {
 			out, errs, err := run(t, append(strings.Fields(args), help)...)
 			if err != nil || errs != "" {
-				t.Errorf("%s %s: %v %s", args, help, err, errs)
+				t.Errorf("%s %s: got error %v, want none\n%s", args, help, err, errs)
 			}
 			for _, w := range want {
 				if !strings.Contains(out, w) {
@@ -42,7 +42,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestEveryCommandIsDescribed: also those that are added later.
+// TestEveryCommandIsDescribed checks that every command has a summary and validates its arguments.
 func TestEveryCommandIsDescribed(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -75,7 +75,7 @@ func TestWrongUse(t *testing.T) {
 	} {
 		out, _, err := run(t, strings.Fields(args)...)
 		if err == nil || !strings.Contains(err.Error(), want) || clitest.ExitStatus(err) != cli.ExitFailure {
-			t.Errorf("nodefence %s: %v, want %q and status 1", args, err, want)
+			t.Errorf("nodefence %s: got %v, want %q and status 1", args, err, want)
 		}
 		if out != "" {
 			t.Errorf("nodefence %s writes to its output: %q", args, out)

@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
-// TestDeploymentFits: the program takes the arguments with which it is installed, and the probes
-// speak to it as it answers. (test/deploy holds the chart to the same.)
+// TestDeploymentFits checks that the controller accepts the Deployment's arguments, and that the probes use HTTPS.
+// Package test/deploy checks the same for the Helm chart.
 func TestDeploymentFits(t *testing.T) {
 	body, err := os.ReadFile("../../config/deploy/deployment.yaml")
 	if err != nil {
@@ -27,38 +27,39 @@ func TestDeploymentFits(t *testing.T) {
 	c := d.Spec.Template.Spec.Containers[0]
 	cmd, args, err := newRootCommand().Find(c.Args)
 	if err != nil || cmd.Name() != "controller" {
-		t.Fatalf("%q is the command %s: %v", c.Args, cmd.Name(), err)
+		t.Fatalf("%q: got the command %s (%v), want controller", c.Args, cmd.Name(), err)
 	}
 	if err := cmd.ParseFlags(args); err != nil {
-		t.Fatalf("%q: %v", c.Args, err)
+		t.Fatalf("parse the flags %q: %v", c.Args, err)
 	}
 	if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
-		t.Errorf("%q: %v", c.Args, err)
+		t.Errorf("validate the arguments %q: %v", c.Args, err)
 	}
 	config, _ := cmd.Flags().GetString("config")
 	if m := c.VolumeMounts[0].MountPath; config != m+"/config.yaml" {
-		t.Errorf("it reads %s, and the configuration is mounted at %s", config, m)
+		t.Errorf("the controller reads %s, but the configuration is mounted at %s", config, m)
 	}
 	listen, _ := cmd.Flags().GetString("listen")
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil || host != "" {
-		t.Errorf("--listen is %q: kubelets and Prometheus come from other addresses", listen)
+		t.Errorf("--listen is %q, want all interfaces so that kubelets and Prometheus can connect", listen)
 	}
 	for name, probe := range map[string]*corev1.Probe{"liveness": c.LivenessProbe, "readiness": c.ReadinessProbe} {
 		if probe.HTTPGet.Scheme != corev1.URISchemeHTTPS {
-			t.Errorf("the %s probe speaks %q, and on this address nodefence speaks HTTPS", name, probe.HTTPGet.Scheme)
+			t.Errorf("the %s probe uses %q, want HTTPS", name, probe.HTTPGet.Scheme)
 		}
 	}
 	if s := c.SecurityContext; s.ReadOnlyRootFilesystem == nil || !*s.ReadOnlyRootFilesystem || s.AllowPrivilegeEscalation == nil || *s.AllowPrivilegeEscalation || len(s.Capabilities.Drop) != 1 {
-		t.Errorf("the container may more than it needs: %+v", s)
+		t.Errorf("the container has more privileges than it needs: %+v", s)
 	}
 }
 
-// TestNamesAtTheStart: what Kubernetes would refuse at each try is refused before anything begins.
+// TestNamesAtTheStart checks that the controller fails at startup on a name that the API server would reject in every
+// request.
 func TestNamesAtTheStart(t *testing.T) {
 	for flag, name := range map[string]string{"--namespace": "My fences", "--node": "node_1"} {
 		if _, _, err := run(t, "controller", "--config", "/nowhere", flag, name); err == nil || !strings.HasPrefix(err.Error(), flag+": ") || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v", flag, err)
+			t.Errorf("%s: got error %v, want one that names the flag and its value", flag, err)
 		}
 	}
 	if err := cli.ValidateNodeName(""); err != nil {

@@ -46,7 +46,7 @@ func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 	return api.Kubeconfig
 }
 
-// TestImpact: the command asks for the loss that is meant, also where nodefence is not installed.
+// TestImpact checks that the arguments select the right nodes and namespaces, in a cluster without nodefence.
 func TestImpact(t *testing.T) {
 	kubeconfig := pagedServer(t, "")
 	for args, want := range map[string]string{
@@ -59,17 +59,17 @@ func TestImpact(t *testing.T) {
 	} {
 		out, errs, err := run(t, append([]string{"impact", "--kubeconfig", kubeconfig}, strings.Fields(args)...)...)
 		if err != nil || errs != "" || !strings.Contains(out, want) {
-			t.Errorf("nodefence impact %s: %v %s\n%s", args, err, errs, out)
+			t.Errorf("nodefence impact %s: got error %v, want %q\n%s%s", args, err, want, errs, out)
 		}
 	}
 	out, _, err := run(t, "impact", "--kubeconfig", kubeconfig, "--each", "-o", "json")
 	var losses []impact.Loss
 	if err != nil || json.Unmarshal([]byte(out), &losses) != nil || len(losses) != 2 || losses[0].Workloads[0].Outcome != impact.Gone {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got error %v, want two losses, the first with the outcome Gone: %s", err, out)
 	}
 }
 
-// TestImpactRefused: what cannot be asked is said with its cause.
+// TestImpactRefused checks the errors for invalid arguments and missing permissions.
 func TestImpactRefused(t *testing.T) {
 	kubeconfig := pagedServer(t, "")
 	for args, want := range map[string]string{
@@ -83,14 +83,14 @@ func TestImpactRefused(t *testing.T) {
 	} {
 		_, _, err := run(t, append([]string{"impact", "--kubeconfig", kubeconfig}, strings.Fields(args)...)...)
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("nodefence impact %s: %v, want %q", args, err, want)
+			t.Errorf("nodefence impact %s: got %v, want %q", args, err, want)
 		}
 	}
 	if _, _, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, "/api/v1/persistentvolumes")); err == nil || !strings.Contains(err.Error(), "you may not list /api/v1/persistentvolumes") {
-		t.Errorf("%v", err)
+		t.Errorf("got error %v, want the API server's denial", err)
 	}
 	out, errs, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, fencingAPI+"fencingcases"))
 	if err != nil || !strings.Contains(errs, "the times assume Kubernetes alone") || !strings.Contains(out, "BarePod") {
-		t.Errorf("%v %s\n%s", err, errs, out)
+		t.Errorf("got error %v, want a result that assumes Kubernetes alone\n%s\n%s", err, errs, out)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestPasswordBeforeAComment: a comment does no harm, and where it was the password's rest, everybody names that cause.
+// TestPasswordBeforeAComment checks that a YAML comment after a password is accepted, and that each command warns that
+// the comment may be the rest of the password.
 func TestPasswordBeforeAComment(t *testing.T) {
 	const cause = "line 2: the password may be cut off at a #"
 	r := newRoom(t)
@@ -18,7 +19,7 @@ func TestPasswordBeforeAComment(t *testing.T) {
 	names := func(who, text string) {
 		t.Helper()
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), cause) || strings.Contains(text, "Xq7") {
-			t.Errorf("%s:\n%s", who, text)
+			t.Errorf("%s: got the output below, want %q and no password\n%s", who, cause, text)
 		}
 	}
 	_, errs, _ := r.init("--inventory", list, "--account", "bmc="+cut)
@@ -34,10 +35,10 @@ func TestPasswordBeforeAComment(t *testing.T) {
 		names(strings.Join(args, " "), errs)
 	}
 	reading, _, _ := run(t, "check", "--kubeconfig", r.kubeconfig, "--config", byFile, "-o", "json")
-	names("the refused log-in", reading)
+	names("the rejected login", reading)
 }
 
-// TestInitAsOtherToolsAreUsed: habits from elsewhere get the right form, or just work.
+// TestInitAsOtherToolsAreUsed checks that arguments in the style of other tools either work or produce a hint.
 func TestInitAsOtherToolsAreUsed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	r := newRoom(t)
@@ -45,7 +46,7 @@ func TestInitAsOtherToolsAreUsed(t *testing.T) {
 	for args, want := range map[string]string{"--account root:Xq7": "NAME=FILE", "--out cluster/nodefence.yaml": "directory first", "racks.csv": "--inventory"} {
 		_, _, err := r.init(strings.Fields(args)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "Xq7") {
-			t.Errorf("%s: %v", args, err)
+			t.Errorf("%s: got error %v, want %q and no password", args, err, want)
 		}
 	}
 	out, _, err := r.init("--out", "-")

@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestInitBadBMCs: one that hangs, lies, answers half, redirects or has no certificate keeps no other machine from being
-// found, and is listed with the reason.
+// TestInitBadBMCs checks that each faulty BMC is listed with the reason, and does not prevent init from finding the
+// other machines.
 func TestInitBadBMCs(t *testing.T) {
 	r := newRoom(t)
 	list := "node,bmc\n"
@@ -29,7 +29,7 @@ func TestInitBadBMCs(t *testing.T) {
 		"page":      {redfishbmc.HTMLBody, "instead of JSON"},
 		"endless":   {redfishbmc.EndlessBody, "more than"},
 		"redirects": {redfishbmc.Redirect(307, elsewhere.URL()), "redirect"},
-		"lies":      {redfishbmc.WrongMachine(), "a different machine responds: UUID is"},
+		"mismatch":  {redfishbmc.WrongMachine(), "a different machine responds: UUID is"},
 		"unnamed":   {redfishbmc.UUIDZero, "no identifier that can be compared"},
 	} {
 		b := r.redfish(r.node(name))
@@ -37,26 +37,26 @@ func TestInitBadBMCs(t *testing.T) {
 		list += name + "," + b.Addr() + "\n"
 		want[name] = c.why
 	}
-	list += "silent,127.0.0.1:1\n"
-	r.node("silent")
-	want["silent"] = "it presents no certificate"
+	list += "unreachable,127.0.0.1:1\n"
+	r.node("unreachable")
+	want["unreachable"] = "it presents no certificate"
 	good := r.redfish(r.node("good"))
 	list += "good," + good.Addr() + "\n"
 
 	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", list), "--account", r.account("bmc"), "--timeout", "2s", "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want findings\n%s", err, errs)
 	}
 	var got onboard.InitResult
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("got error %v, want valid JSON\n%s", err, out)
 	}
 	if len(got.Nodes) != 1 || got.Nodes[0].Node != "good" {
-		t.Errorf("with machines: %+v", got.Nodes)
+		t.Errorf("got the matched nodes %+v, want only the node good", got.Nodes)
 	}
 	for _, l := range got.WithoutMachine {
 		if w := want[l.Name]; w == "" || !strings.Contains(l.Why, w) || !strings.Contains(l.Nearest, "list.csv") {
-			t.Errorf("%+v, want %q", l, w)
+			t.Errorf("got %+v, want %q", l, w)
 		}
 		delete(want, l.Name)
 	}
@@ -64,12 +64,12 @@ func TestInitBadBMCs(t *testing.T) {
 		t.Errorf("not listed: %v", want)
 	}
 	if n := len(elsewhere.Requests()); n > 0 {
-		t.Errorf("%d requests went where a BMC has redirected to", n)
+		t.Errorf("%d requests followed a BMC's redirect, want 0", n)
 	}
 	r.parsed(got.Configuration)
 }
 
-// TestInitTwins: a UUID that two machines say identifies neither.
+// TestInitTwins checks that a UUID that two machines report identifies neither.
 func TestInitTwins(t *testing.T) {
 	r := newRoom(t)
 	one := r.redfish(r.node("one"))
@@ -78,14 +78,14 @@ func TestInitTwins(t *testing.T) {
 	three := r.redfish(r.node("three"))
 	out, errs, err := r.init("--inventory", clitest.File(t, "list", "one "+one.Addr()+"\ntwo "+two.Addr()+"\nthree "+three.Addr()+"\n"), "--account", r.account("bmc"))
 	if clitest.ExitStatus(err) != cli.ExitFindings || strings.Count(strings.Join(strings.Fields(errs), " "), "reports the same system UUID") != 2 {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want two findings about the duplicate UUID\n%s", err, errs)
 	}
 	if got := r.where(r.parsed(out)); strings.Contains(got, "at "+one.Addr()) || strings.Contains(got, "at "+two.Addr()) || !strings.Contains(got, "at "+three.Addr()) {
-		t.Errorf("one of the twins is believed:\n%s", got)
+		t.Errorf("got the addresses below, want only the machine with a unique UUID:\n%s", got)
 	}
 }
 
-// TestInitRefused: a wrong password goes to one machine, and to no other.
+// TestInitRefused checks that init sends a rejected password to no further machine.
 func TestInitRefused(t *testing.T) {
 	r := newRoom(t)
 	list := "node,bmc,account\n"
@@ -98,7 +98,7 @@ func TestInitRefused(t *testing.T) {
 	bad := clitest.File(t, "bad.yaml", "username: admin\npassword: "+clitest.Canary+"\n")
 	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", list), "--account", "bad="+bad, "--account", r.account("bmc"))
 	if clitest.ExitStatus(err) != cli.ExitFindings {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want findings\n%s", err, errs)
 	}
 	logins := 0
 	for _, b := range bmcs[:3] {
@@ -109,7 +109,7 @@ func TestInitRefused(t *testing.T) {
 		}
 	}
 	if logins != 1 {
-		t.Errorf("the wrong password was sent %d times", logins)
+		t.Errorf("the wrong password was sent %d times, want once", logins)
 	}
 	for _, want := range []string{"the account bad was rejected;", "more failed logins may lock it"} {
 		if !strings.Contains(strings.Join(strings.Fields(errs), " "), want) {
@@ -117,14 +117,14 @@ func TestInitRefused(t *testing.T) {
 		}
 	}
 	if strings.Contains(out+errs, clitest.Canary) {
-		t.Error("a password shows")
+		t.Error("the output contains a password")
 	}
 	if got := r.where(r.parsed(out)); !strings.Contains(got, "node-3: redfish at "+bmcs[3].Addr()) {
 		t.Errorf("the machine of the other account is not found:\n%s", got)
 	}
 }
 
-// TestInitRefusedAtOneOfSeveral: an account that a BMC has refused does not go to the vCenter that waits for its turn.
+// TestInitRefusedAtOneOfSeveral checks that an account that a BMC has rejected is not then tried on a vCenter.
 func TestInitRefusedAtOneOfSeveral(t *testing.T) {
 	r := newRoom(t)
 	center := r.vcenter(r.node("virtual"))
@@ -133,12 +133,11 @@ func TestInitRefusedAtOneOfSeveral(t *testing.T) {
 	list := clitest.File(t, "list.csv", "node,bmc,type\nvirtual,"+center.Addr()+",vSphere\nmetal,"+b.Addr()+",\n")
 	_, errs, err := r.init("--inventory", list, "--account", "bad="+bad)
 	if clitest.ExitStatus(err) != cli.ExitFindings || center.Count("Login") != 0 || !strings.Contains(strings.Join(strings.Fields(errs), " "), "the account bad was rejected at") {
-		t.Errorf("%v, %d log-ins at vCenter\n%s", err, center.Count("Login"), errs)
+		t.Errorf("got error %v and %d vCenter logins, want a rejected account and no login\n%s", err, center.Count("Login"), errs)
 	}
 }
 
-// TestInitSendsNothingFirst: before certificates are accepted no machine hears of an account, and only those whose
-// certificate is accepted do afterwards.
+// TestInitSendsNothingFirst checks that init sends credentials only to machines whose certificate has been accepted.
 func TestInitSendsNothingFirst(t *testing.T) {
 	r := newRoom(t)
 	mine := r.redfish(r.node("mine"))
@@ -148,21 +147,21 @@ func TestInitSendsNothingFirst(t *testing.T) {
 	args := []string{"init", "--kubeconfig", r.kubeconfig, "--inventory", list, "--account", r.account("bmc"), "--timeout", "2s"}
 	out, errs, err := run(t, args...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "No password was sent yet") || len(mine.Requests())+len(other.Requests()) != 0 {
-		t.Errorf("%v, %d requests\n%s", err, len(mine.Requests())+len(other.Requests()), errs)
+		t.Errorf("got error %v and %d requests, want findings and no request\n%s", err, len(mine.Requests())+len(other.Requests()), errs)
 	}
 	for _, line := range strings.Split(out, "\n") {
 		if len([]rune(line)) > 100 {
 			t.Errorf("a line has more than 100 columns: %s", line)
 		}
 	}
-	// As openssl prints it.
+	// Use the format that openssl prints.
 	colons := onboard.WithColons(mine.Fingerprint())
 	out, errs, err = run(t, append(args, "--accept", clitest.File(t, "a.txt", "sha256 Fingerprint="+colons+"\n"))...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || len(other.Requests()) != 0 || len(mine.Requests()) == 0 {
-		t.Errorf("%v, %d requests to the other machine\n%s", err, len(other.Requests()), errs)
+		t.Errorf("got error %v and %d requests to the other machine, want findings and requests only to the accepted machine\n%s", err, len(other.Requests()), errs)
 	}
 	got := r.where(r.parsed(out))
 	if !strings.Contains(got, "mine: redfish at "+mine.Addr()) || !strings.Contains(strings.Join(strings.Fields(errs), " "), onboard.NotAccepted) {
-		t.Errorf("%s\n%s", got, errs)
+		t.Errorf("got %s, want the accepted machine, and the other reported as not accepted\n%s", got, errs)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestInitObjects: the cluster's own objects and annotations name BMCs, too, and a serial number counts where no UUID does.
+// TestInitObjects checks that init finds BMCs in BareMetalHosts and Node annotations, and uses the serial number if a
+// BMC reports no UUID.
 func TestInitObjects(t *testing.T) {
 	r := newRoom(t)
 	metal := r.redfish(r.node("metal"))
@@ -25,11 +26,11 @@ func TestInitObjects(t *testing.T) {
 	}))
 	out, errs, err := r.init("--account", r.account("bmc"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	want := "metal: redfish at " + metal.Addr() + "\nannotated: redfish at " + annotated.Addr() + "\n"
 	if got := r.where(r.parsed(out)); got != want || !strings.Contains(out, `system: "/redfish/v1/Systems/1"`) || !strings.Contains(out, "serial: SN-metal") {
-		t.Errorf("%s\n%s", got, out)
+		t.Errorf("got %q, want %q with the system path and serial number in\n%s", got, want, out)
 	}
 }
 
@@ -39,8 +40,8 @@ func (r *room) object(path, apiVersion, kind, name string, fields map[string]any
 	r.api.Set(path, clitest.List(apiVersion, kind, fields))
 }
 
-// TestInitOperators: which Node a machine of Cluster API is, its Machine says; and Tinkerbell's hardware names its BMC. The
-// machines say no UUID here, so that only the right serial number beside the right name proves them.
+// TestInitOperators checks that init follows a Cluster API Machine to its Node, and Tinkerbell Hardware to its BMC. The
+// Metal3 machine reports no UUID, so only its serial number and node name together identify it.
 func TestInitOperators(t *testing.T) {
 	r := newRoom(t)
 	metal := r.redfish(r.node("node-a"))
@@ -60,20 +61,20 @@ func TestInitOperators(t *testing.T) {
 	r.object("/apis/bmc.tinkerbell.org/v1alpha1/machines", "bmc.tinkerbell.org/v1alpha1", "Machine", "bmc-1", map[string]any{"spec": map[string]any{"connection": map[string]any{"host": tink.Addr()}}})
 	out, errs, err := r.init("--account", r.account("bmc"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	if diff := cmp.Diff("node-a: redfish at "+metal.Addr()+"\nnode-b: redfish at "+tink.Addr()+"\n", r.where(r.parsed(out))); diff != "" {
-		t.Errorf("%s\n%s", diff, out)
+		t.Errorf("addresses (-want +got):\n%s\n%s", diff, out)
 	}
 }
 
-// TestInitForbidden: what may not be listed is passed over, and said in one line each.
+// TestInitForbidden checks that init skips a resource that it may not list, and reports that once.
 func TestInitForbidden(t *testing.T) {
 	r := newRoom(t)
 	r.cloudNode("node-1", "aws:///eu-west-1a/i-0123456789abcdef0")
 	r.api.Set("/apis/metal3.io/v1alpha1/baremetalhosts", clitest.Forbidden)
 	_, errs, err := r.init()
 	if err != nil || strings.Count(errs, "skipped") != 1 || !strings.Contains(errs, "baremetalhosts.metal3.io") {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want one note that BareMetalHosts were skipped\n%s", err, errs)
 	}
 }

@@ -22,16 +22,17 @@ func (r *room) must(err error) {
 	}
 }
 
-// fenceable has check read every machine by what init wrote.
+// fenceable checks that check proves the identity of every machine with the configuration that init wrote.
 func (r *room) fenceable(written, account string) {
 	r.t.Helper()
 	out, errs, err := run(r.t, "check", "--kubeconfig", r.kubeconfig, "--config", clitest.File(r.t, "nodefence.yaml", written), "--account", account)
 	if err != nil || strings.Count(out, "Proved") != len(r.nodes) {
-		r.t.Errorf("%v\n%s%s\n%s", err, out, errs, written)
+		r.t.Errorf("got error %v, want every identity proved\n%s%s\n%s", err, out, errs, written)
 	}
 }
 
-// TestInitNutanix: one line is enough, and a machine whose power is in doubt does not hide those after it.
+// TestInitNutanix checks that one inventory row is enough for Prism Central, and that a VM with an undetermined power
+// state does not hide the VMs after it.
 func TestInitNutanix(t *testing.T) {
 	r := newRoom(t)
 	records := prismapi.Records{Clusters: []prismapi.Cluster{prismapi.Healthy("east")}}
@@ -44,19 +45,19 @@ func TestInitNutanix(t *testing.T) {
 	t.Cleanup(prism.Close)
 	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", "Name,Prism Central\n,https://"+prism.Addr()+"/console/\n"), "--account", r.account("prism"))
 	if err != nil || strings.Count(r.where(r.parsed(out)), "nutanix at "+prism.Addr()) != 3 {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got error %v, want three Nutanix machines\n%s%s", err, out, errs)
 	}
 	prism.With(func(all *prismapi.Records) { all.VMs[0].State = "ON" })
 	r.fenceable(out, r.account("prism"))
 }
 
-// TestInitLibvirt is against two real daemons with QEMU. Both define the first machine, and the second runs nothing.
+// TestInitLibvirt runs against two real libvirt daemons with QEMU. Both define the first machine.
 func TestInitLibvirt(t *testing.T) {
 	r := newRoom(t)
 	qemu := peers.Require(t, "qemu-system-x86_64")
 	define := func(d *libvirthost.Daemon, name, uuid string) {
 		r.must(d.DefineQEMU(name, uuid, qemu))
-		t.Cleanup(func() { r.must(d.Do(name, libvirthost.Destroy)) }) // it would outlive its daemon
+		t.Cleanup(func() { r.must(d.Do(name, libvirthost.Destroy)) }) // QEMU would outlive its daemon
 	}
 	var daemons []*libvirthost.Daemon
 	var doors []*libvirthost.SSH
@@ -81,23 +82,23 @@ func TestInitLibvirt(t *testing.T) {
 	shown, errs, _ := run(t, append([]string{"init", "--kubeconfig", r.kubeconfig}, args...)...)
 	keys := onboard.HostKeyIn.FindAllString(shown, -1)
 	if len(keys) != 2 || doors[0].LogIns() != 0 {
-		t.Fatalf("before the keys are accepted:\n%s%s", shown, errs)
+		t.Fatalf("before the keys are accepted: got the output below, want two host keys and no login\n%s%s", shown, errs)
 	}
 	out, errs, _ := r.init(slices.Concat(args, []string{"--accept", clitest.File(t, "keys", "256 "+keys[0]+" root@kvm-0 (ED25519)\n")})...)
 	if doors[1].LogIns() != 0 || !strings.Contains(out, "CHANGE THIS") || !strings.Contains(out, doors[1].Addr()) || strings.Contains(out, keys[1]) {
-		t.Errorf("with one key accepted:\n%s%s", out, errs)
+		t.Errorf("with one key accepted: got the output below, want a placeholder for the other host and no login there\n%s%s", out, errs)
 	}
 	_, errs, err := r.init(args...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "Nodes without a machine (1)") || !strings.Contains(errs, "clone") {
-		t.Errorf("a machine that runs twice: %v\n%s", err, errs)
+		t.Errorf("a machine that runs twice: got error %v, want a finding about a clone\n%s", err, errs)
 	}
 
 	r.must(daemons[1].Do("first", libvirthost.Destroy))
 	written, errs, err := r.init(args...)
 	t.Logf("%s%s%s", shown, errs, written)
 	r.must(err)
-	if hold := r.parsed(written).Groups[0].Policy().Hold; hold != 10*time.Second || strings.Contains(errs, "no node's") {
-		t.Errorf("the hold is %s, or a host is called a stranger", hold)
+	if hold := r.parsed(written).Groups[0].Policy().Hold; hold != 10*time.Second || strings.Contains(errs, "Addresses that match no node") {
+		t.Errorf("got proof.hold %s, want 10s and no unmatched address\n%s", hold, errs)
 	}
 	r.must(daemons[0].Do("first", libvirthost.Destroy))
 	r.must(daemons[1].Do("first", libvirthost.Create))
@@ -112,6 +113,6 @@ func TestInitLibvirt(t *testing.T) {
 	r.nodes[1].Spec.ProviderID = "ovirt://second"
 	written, _, _ = r.init(args...)
 	if r.parsed(written).Groups[0].Policy().Hold != 30*time.Second || strings.Contains(written, "plainQEMU") {
-		t.Errorf("under a manager:\n%s", written)
+		t.Errorf("under oVirt: got the configuration below, want proof.hold 30s without plainQEMU\n%s", written)
 	}
 }

@@ -19,7 +19,7 @@ func TestInitFileOnly(t *testing.T) {
 	args := []string{"init", "--kubeconfig", "/nonexistent", "--file-only", "--inventory", list}
 	out, errs, err := run(t, args...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "192.0.2.102") || strings.Contains(out+errs, "canary") {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got error %v, want findings with the addresses and without passwords\n%s%s", err, out, errs)
 	}
 	page, err := os.ReadFile("../../docs/lists.md")
 	if summary, _, _ := strings.Cut(out, "\n\n"); err != nil || !strings.Contains(string(page), "```\n"+summary+"\n```") {
@@ -33,7 +33,7 @@ func TestInitFileOnly(t *testing.T) {
 		}
 	}
 	if err != nil || json.Unmarshal([]byte(out), &result) != nil || fmt.Sprint(result) != "{[{[{node-1 192.0.2.1} {node-2 192.0.2.2} {node-3 192.0.2.3}]}]}" {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want three machines with their management IPs\n%s%s", err, out, errs)
 	}
 
 	hosts := clitest.File(t, "hosts", "[workers]\nnode-1\n")
@@ -45,11 +45,11 @@ func TestInitFileOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, errs, err := run(t, "init", "--file-only", "--inventory", hosts); err != nil || !strings.Contains(out, "192.0.2.101") {
-		t.Errorf("host_vars: %v\n%s%s", err, out, errs)
+		t.Errorf("host_vars: got error %v, want the address 192.0.2.101\n%s%s", err, out, errs)
 	}
 	for _, flag := range []string{"--file-only", "--column=address=x"} {
 		if _, _, err := run(t, "init", flag); err == nil || !strings.Contains(err.Error(), "--inventory") {
-			t.Errorf("%s alone: %v", flag, err)
+			t.Errorf("%s alone: got error %v, want one that asks for --inventory", flag, err)
 		}
 	}
 }
@@ -59,10 +59,10 @@ func TestInitReportsTheInventoryFirst(t *testing.T) {
 	list := clitest.File(t, "list.csv", "Hostname,iLO,iDRAC\nnode-1,127.0.0.1:1,127.0.0.2:1\n")
 	args := []string{"init", "--kubeconfig", "/nonexistent", "--inventory", list}
 	if _, _, err := run(t, args...); err == nil || !strings.Contains(err.Error(), "--column address=iLO or --column address=iDRAC") {
-		t.Errorf("two address columns: %v", err)
+		t.Errorf("two address columns: got error %v, want one that offers both", err)
 	}
 	if _, errs, err := run(t, append(args, "--column", "address=iLO")...); err == nil || !strings.Contains(errs, `column "iLO"`) || !strings.Contains(errs, "1 used, 0 skipped") {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want a failure after the inventory's summary\n%s", err, errs)
 	}
 }
 
@@ -105,11 +105,11 @@ func TestInitPrintsNoGuessedName(t *testing.T) {
 	}
 	out, errs, _ := run(t, append([]string{"init", "--kubeconfig", r.kubeconfig}, args...)...)
 	if !strings.Contains(out, "node-0") || strings.Contains(out+errs, "canary") {
-		t.Errorf("the certificates to accept:\n%s%s", out, errs)
+		t.Errorf("got the certificates below, want node-0 and no guessed name:\n%s%s", out, errs)
 	}
 	out, errs, err := run(t, "init", "--file-only", "--column", "node=1", "--inventory", clitest.File(t, "list", "node-9 192.0.2.1\n"))
 	if err != nil || !strings.Contains(out, "node-9") {
-		t.Errorf("with --column: %v\n%s%s", err, out, errs)
+		t.Errorf("with --column: got error %v, want the name node-9\n%s%s", err, out, errs)
 	}
 }
 
@@ -126,6 +126,6 @@ func TestInitStopsBeforeAnOversizedConfiguration(t *testing.T) {
 	}
 	_, errs, err := r.init("--inventory", clitest.File(t, "list.csv", list+rows.String()), "--account", r.account("bmc"))
 	if err == nil || !strings.Contains(err.Error(), "no machine was contacted") || strings.Contains(errs, "fetching") {
-		t.Errorf("%v\n%.2000s", err, errs)
+		t.Errorf("got error %v, want a failure before any machine is contacted\n%.2000s", err, errs)
 	}
 }

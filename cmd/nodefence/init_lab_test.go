@@ -36,7 +36,7 @@ func newRoom(t *testing.T) *room {
 	return r
 }
 
-// node adds a Node with a machine that runs.
+// node adds a Node with a running machine.
 func (r *room) node(name string, labels ...string) *lab.Machine {
 	r.t.Helper()
 	m := lab.New(lab.Config{Name: name, Serial: "SN-" + name, Running: true})
@@ -91,12 +91,12 @@ func (r *room) vcenter(machines ...*lab.Machine) *vcenter.Server {
 	return s
 }
 
-// account writes the file of an account that all of the room's machines know.
+// account returns an --account value with credentials that all of the room's machines accept.
 func (r *room) account(name string) string {
 	return name + "=" + clitest.File(r.t, name+".yaml", "username: admin\npassword: adminpass\n")
 }
 
-// init runs the command, after all certificates were accepted as they are shown, and gives what it wrote.
+// init runs nodefence init. If it stops to show certificates, init accepts them all and runs it again.
 func (r *room) init(args ...string) (out, errs string, err error) {
 	r.t.Helper()
 	args = append([]string{"init", "--kubeconfig", r.kubeconfig, "--pause", "0s"}, args...)
@@ -107,36 +107,37 @@ func (r *room) init(args ...string) (out, errs string, err error) {
 	return out, errs, err
 }
 
-// parsed holds what was written against the rest of nodefence: it is valid, changes nothing, and each node has a group.
+// parsed parses a generated configuration. It checks that the text is valid, uses Observe mode and a safe proof window,
+// and contains no overlong line or password.
 func (r *room) parsed(text string) *config.Configuration {
 	r.t.Helper()
 	c, err := config.Parse([]byte(text), all.Registry())
 	if err != nil {
-		r.t.Fatalf("%v\n%s", err, text)
+		r.t.Fatalf("got error %v, want a valid configuration\n%s", err, text)
 	}
 	if _, errs, err := run(r.t, "check", "--file-only", "--config", clitest.File(r.t, "nodefence.yaml", text)); err != nil || strings.Contains(errs, "warning") {
-		r.t.Errorf("check: %v\n%s", err, errs)
+		r.t.Errorf("check: got error %v, want no error or warning\n%s", err, errs)
 	}
 	for i := range c.Groups {
 		if g := &c.Groups[i]; g.Proof.Hold.Duration != g.Policy().Hold || g.Policy().Hold < 30*time.Second && g.Name != "libvirt" {
-			r.t.Errorf("group %s says a hold of %s, and %s count", g.Name, g.Proof.Hold.Duration, g.Policy().Hold)
+			r.t.Errorf("group %s: got proof.hold %s and an effective %s, want them equal and, except for libvirt, at least 30s", g.Name, g.Proof.Hold.Duration, g.Policy().Hold)
 		}
 		if mode := c.Groups[i].Mode.String(); mode != "Observe" {
-			r.t.Errorf("group %s has mode %s", c.Groups[i].Name, mode)
+			r.t.Errorf("group %s has mode %s, want Observe", c.Groups[i].Name, mode)
 		}
 	}
 	for _, line := range strings.Split(text, "\n") {
 		if len(line) > 150 {
-			r.t.Errorf("a line of %d characters: %s", len(line), line)
+			r.t.Errorf("got a line of %d characters, want at most 150: %s", len(line), line)
 		}
 	}
 	if strings.Contains(text, "adminpass") {
-		r.t.Error("a password shows")
+		r.t.Error("the configuration contains a password")
 	}
 	return c
 }
 
-// where tells each node's group and address.
+// where returns each node's group and address, one node per line.
 func (r *room) where(c *config.Configuration) string {
 	r.t.Helper()
 	var b strings.Builder

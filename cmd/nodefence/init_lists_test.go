@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/test/spreadsheet"
 )
 
-// TestInitEveryList: whatever somebody keeps the same two machines in, the configuration is the same, and valid.
+// TestInitEveryList checks that every inventory format produces the same valid configuration.
 func TestInitEveryList(t *testing.T) {
 	r := newRoom(t)
 	a := r.redfish(r.node("node-a")).Addr()
@@ -46,17 +46,17 @@ func TestInitEveryList(t *testing.T) {
 		}
 		out, errs, err := r.init("--inventory", path, "--account", account)
 		if err != nil {
-			t.Errorf("%s: %v\n%s", name, err, errs)
+			t.Errorf("%s: got error %v, want none\n%s", name, err, errs)
 			continue
 		}
 		if got := r.where(r.parsed(out)); got != fmt.Sprintf("node-a: redfish at %s\nnode-b: redfish at %s\n", a, b) {
-			t.Errorf("%s:\n%s", name, got)
+			t.Errorf("%s: got the addresses below, want each node at its own BMC\n%s", name, got)
 		}
 		if first == "" {
 			first = out
 		}
 		if out != first {
-			t.Errorf("%s leads to another configuration:\n%s", name, out)
+			t.Errorf("%s produces a different configuration:\n%s", name, out)
 		}
 	}
 	if strings.Count(first, "fingerprint: ") != 2 {

@@ -60,7 +60,7 @@ func TestInitBMCWithoutSessions(t *testing.T) {
 	address, _ := firmwareFront(t, r.redfish(r.node("one")), nil, false)
 	out, errs, err := r.init("--inventory", clitest.File(t, "list", "one "+address+"\n"), "--account", r.account("bmc"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	if out, errs, err := run(t, "check", "--kubeconfig", r.kubeconfig, "--config", clitest.File(t, "nodefence.yaml", out), "--account", r.account("bmc")); err != nil || strings.Contains(errs, "cannot compare") {
 		t.Errorf("check: %v\n%s%s", err, out, errs)
@@ -83,7 +83,7 @@ groups:
 		t.Fatalf("check: %v\n%s%s", err, out, errs)
 	}
 	if out, errs, err := r.init("--config", file, "--account", r.account("bmc")); err != nil {
-		t.Errorf("nothing has changed, but: %v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want none because nothing has changed\n%s%s", err, out, errs)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestInitUsesBasicAuthOnlyWhereNeeded(t *testing.T) {
 	modern := r.redfish(r.node("two")).Addr()
 	out, errs, err := r.init("--inventory", clitest.File(t, "list", old+"\n"+modern+"\n"), "--account", r.account("bmc"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	if got, want := r.where(r.parsed(out)), "one: redfish-basic-auth at "+old+"\ntwo: redfish at "+modern+"\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -119,12 +119,12 @@ func TestInitAdvisesFlags(t *testing.T) {
 		}
 		out, errs, err := r.init(append(args, flag)...)
 		if err != nil {
-			t.Fatalf("%s: %v\n%s", flag, err, errs)
+			t.Fatalf("%s: got error %v, want none\n%s", flag, err, errs)
 		}
 		file := clitest.File(t, "nodefence.yaml", out)
 		for _, command := range []string{"check", "init"} {
 			if out, errs, err := run(t, command, "--kubeconfig", r.kubeconfig, "--config", file, "--account", r.account("bmc")); err != nil {
-				t.Errorf("%s, then %s: %v\n%s%s", flag, command, err, out, errs)
+				t.Errorf("%s, then %s: got error %v, want none\n%s%s", flag, command, err, out, errs)
 			}
 		}
 	}
@@ -152,7 +152,7 @@ groups:
 - {name: all, selector: {}, provider: bmcs, mode: Observe, identity: {allowUnproved: %t}, machine: {nodes: {one: {address: %q}}}}
 `, allowed, plain.URL))
 		if out, errs, err := r.init("--config", file, "--account", r.account("bmc")); (err == nil) != allowed {
-			t.Errorf("allowUnproved %t: got %v\n%s%s", allowed, err, out, errs)
+			t.Errorf("allowUnproved %t: got error %v, want success only if it is true\n%s%s", allowed, err, out, errs)
 		}
 	}
 }

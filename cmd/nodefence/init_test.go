@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestInitMixedFleet: three kinds of machines in one list become three groups, and check finds every machine.
+// TestInitMixedFleet checks that three kinds of machines in one inventory become three groups.
 func TestInitMixedFleet(t *testing.T) {
 	r := newRoom(t)
 	list := "Hostname;BMC IP;Type;Account\n"
@@ -54,7 +54,8 @@ func TestInitMixedFleet(t *testing.T) {
 	}
 }
 
-// TestInitClouds: nodes whose provider ID names a cloud need no list, and what has no machine of its own is no group's.
+// TestInitClouds checks that nodes with a known provider ID need no inventory, and that a node without its own machine
+// belongs to no group.
 func TestInitClouds(t *testing.T) {
 	r := newRoom(t)
 	for i, id := range []string{
@@ -67,7 +68,7 @@ func TestInitClouds(t *testing.T) {
 	}
 	out, errs, err := r.init()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	got := r.where(r.parsed(out))
 	for i, driver := range []string{"aws at aws:///eu-west-1a/i-0", "azure at azure:///", "gcp at gce://", "hetzner at hcloud://42", "openstack at openstack:///", "vsphere at vcenter.example.com", "proxmox at pve-1.example.com", "kubevirt at tenant/node-7", "metal3 at metal3://", "tinkerbell at tinkerbell://", "nutanix at prism.example.com"} {
@@ -83,7 +84,7 @@ func TestInitClouds(t *testing.T) {
 	r = newRoom(t)
 	r.cloudNode("node-1", "baremetalhost:///openshift-machine-api/host-1/uid")
 	if out, errs, err := r.init(); err != nil || !strings.Contains(out, "operatorLease: openshift-machine-api/") || !strings.Contains(r.where(r.parsed(out)), "node-1: metal3") {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want a metal3 group with OpenShift's operator Lease\n%s%s", err, out, errs)
 	}
 
 	r = newRoom(t)
@@ -91,26 +92,26 @@ func TestInitClouds(t *testing.T) {
 	r.cloudNode("fargate-1", "aws:///eu-west-1a/x/fargate-1", "eks.amazonaws.com/compute-type", "fargate")
 	out, errs, err = r.init()
 	if got := r.where(r.parsed(out)); err != nil || !strings.Contains(got, "instance-1: aws") || !strings.Contains(got, "fargate-1: no group") {
-		t.Errorf("%v\n%s\n%s", err, got, errs)
+		t.Errorf("got error %v, want a group for the instance and none for Fargate\n%s\n%s", err, got, errs)
 	}
 }
 
-// TestInitChassis: several machines behind one address are told apart by their UUIDs, whatever the list says.
+// TestInitChassis checks that machines behind one address are matched by UUID, regardless of the inventory's names.
 func TestInitChassis(t *testing.T) {
 	r := newRoom(t)
 	chassis := r.redfish(r.node("blade-1"), r.node("blade-2"), lab.New(lab.Config{Name: "a stranger"}))
 	list := clitest.File(t, "list.csv", "name,bmc,serial\nblade-2,"+chassis.Addr()+",\nblade-9,https://"+strings.ToUpper(chassis.Addr())+"/,\n")
 	out, errs, err := r.init("--inventory", list, "--account", r.account("bmc"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	want := fmt.Sprintf("blade-1: redfish at %s\nblade-2: redfish at %[1]s\n", chassis.Addr())
 	if got := r.where(r.parsed(out)); got != want {
-		t.Errorf("%s\n%s", got, out)
+		t.Errorf("got %q, want %q\n%s", got, want, out)
 	}
 }
 
-// TestInitAgain: what has changed is said, and the file stays as it is.
+// TestInitAgain checks that init --config reports what has changed, and does not modify the file.
 func TestInitAgain(t *testing.T) {
 	r := newRoom(t)
 	var bmcs []*redfishbmc.BMC
@@ -123,18 +124,18 @@ func TestInitAgain(t *testing.T) {
 	account := r.account("bmc")
 	path := filepath.Join(t.TempDir(), "nodefence.yaml")
 	if _, errs, err := r.init("--inventory", clitest.File(t, "list", list), "--account", account, "--out", path); err != nil {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	before, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := r.init("--out", path); err == nil || !strings.Contains(err.Error(), "will not be overwritten") {
-		t.Errorf("a file is overwritten: %v", err)
+		t.Errorf("got error %v, want a refusal to overwrite the file", err)
 	}
 	out, errs, err := r.init("--config", path, "--account", account)
 	if err != nil || !strings.Contains(out, "nothing has changed") {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want no changes\n%s%s", err, out, errs)
 	}
 
 	// Two cables are swapped, a certificate is renewed, a node is gone, and another one is new.
@@ -148,7 +149,7 @@ func TestInitAgain(t *testing.T) {
 	fresh := r.redfish(r.node("node-9"))
 	out, errs, err = r.init("--config", path, "--account", account, "--inventory", clitest.File(t, "new", "node-9 "+fresh.Addr()+"\n"), "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got error %v, want findings\n%s%s", err, out, errs)
 	}
 	var got struct{ Changes []setup.Change }
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
@@ -166,10 +167,10 @@ func TestInitAgain(t *testing.T) {
 		"New node-9 " + entry("node-9", fresh), "Gone node-3 ",
 	}
 	if diff := cmp.Diff(want, lines); diff != "" {
-		t.Errorf("%s\n%s", diff, errs)
+		t.Errorf("changes (-want +got):\n%s\n%s", diff, errs)
 	}
 	if len(bmcs[2].Requests()) != seen {
-		t.Error("the account went to a machine with another certificate")
+		t.Error("init sent a request to a machine whose certificate has changed")
 	}
 	after, err := os.ReadFile(path)
 	if err != nil || string(after) != string(before) {
@@ -178,13 +179,13 @@ func TestInitAgain(t *testing.T) {
 	out, _, err = r.init("--config", path, "--account", account)
 	for _, line := range strings.Split(out, "\n") {
 		if len([]rune(line)) > 150 {
-			t.Errorf("too long: %s", line)
+			t.Errorf("line exceeds 150 columns: %s", line)
 		}
 	}
 	t.Logf("%v\n%s", err, out)
 }
 
-// TestInitWrongUse: what is wrong with the arguments and the files is said before anybody is asked.
+// TestInitWrongUse checks that init reports invalid arguments and files before it contacts a machine.
 func TestInitWrongUse(t *testing.T) {
 	good := clitest.File(t, "list.csv", "name,bmc\nnode-1,127.0.0.1:1\n")
 	for args, want := range map[string]string{
@@ -203,7 +204,7 @@ func TestInitWrongUse(t *testing.T) {
 	} {
 		out, _, err := run(t, append([]string{"init", "--kubeconfig", "/nonexistent"}, strings.Fields(args)...)...)
 		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
-			t.Errorf("%s: %v, want %q", args, err, want)
+			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
 	r := newRoom(t)
@@ -213,18 +214,18 @@ func TestInitWrongUse(t *testing.T) {
 		"bmc": "the Secret nodefence/bmc",
 	} {
 		if _, _, err := r.init("--inventory", good, "--account", account); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) {
-			t.Errorf("--account %s: %v, want %q", account, err, want)
+			t.Errorf("--account %s: got %v, want %q", account, err, want)
 		}
 	}
-	// Without an account there is something to say, and nothing to write.
+	// Without an account, init prints advice but no configuration.
 	out, errs, err := r.init("--inventory", good)
 	if clitest.ExitStatus(err) != cli.ExitFindings || out != "" || !strings.Contains(errs, "--account bmc=FILE") {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want findings that ask for --account, and no configuration\n%s%s", err, out, errs)
 	}
 }
 
-// TestInitOtherWays: BMCs without Redfish are asked by IPMI where --ipmi says so, and one line is enough for a hypervisor's
-// cluster. In a range nobody has to be there.
+// TestInitOtherWays checks that --ipmi finds BMCs without Redfish, that one inventory row is enough for a Proxmox
+// cluster, and that unused addresses in a scanned range are only counted.
 func TestInitOtherWays(t *testing.T) {
 	r := newRoom(t)
 	old := r.ipmi(r.node("old"))
@@ -240,16 +241,17 @@ func TestInitOtherWays(t *testing.T) {
 	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "3s"}
 	_, errs, err := r.init(args...)
 	if said := strings.Join(strings.Fields(errs), " "); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(said, "no certificate was found at one address in the scanned ranges") {
-		t.Errorf("%v\n%s", err, errs)
+		t.Errorf("got error %v, want findings that count the unused address\n%s", err, errs)
 	}
 	out, errs, err := r.init(append(args, "--ipmi")...)
 	got := r.where(r.parsed(out))
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(got, "old: ipmi at "+old.Addr()) || !strings.Contains(got, "virtual: proxmox at ") || strings.Contains(got, web.Addr()) {
-		t.Errorf("%v\n%s\n%s", err, got, errs)
+		t.Errorf("got error %v, want findings, and only the IPMI and Proxmox machines\n%s\n%s", err, got, errs)
 	}
 }
 
-// TestInitAgainByHand: a configuration that trusts by a CA, and has an address for all, is compared, too.
+// TestInitAgainByHand checks that init --config also compares a handwritten configuration that uses a CA and an address
+// annotation.
 func TestInitAgainByHand(t *testing.T) {
 	r := newRoom(t)
 	b := r.redfish(r.node("node-0"))
@@ -260,7 +262,7 @@ func TestInitAgainByHand(t *testing.T) {
 		"groups:\n- {name: all, selector: {}, provider: bmcs, machine: {annotation: bmc}}\n"
 	path := clitest.File(t, "nodefence.yaml", written)
 	if out, errs, err := r.init("--config", path); err != nil || !strings.Contains(out, "nothing has changed") {
-		t.Errorf("%v\n%s%s", err, out, errs)
+		t.Errorf("got error %v, want no changes\n%s%s", err, out, errs)
 	}
 	if err := b.SetCertificate(redfishbmc.CertSelfSigned); err != nil {
 		t.Fatal(err)
@@ -268,6 +270,6 @@ func TestInitAgainByHand(t *testing.T) {
 	logins := b.SessionsOpened()
 	out, errs, err := r.init("--config", path)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "Unread") || b.SessionsOpened() != logins {
-		t.Errorf("with a certificate that nobody has signed: %v\n%s%s", err, out, errs)
+		t.Errorf("self-signed certificate: got error %v, want the finding Unread and no login\n%s%s", err, out, errs)
 	}
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
-// saved are the kinds of files that commands read, each with an example and how it is read.
+// inputFiles are the kinds of files that commands read, each with an example and the arguments that read it.
 var saved = map[string]struct {
 	example string
 	read    func(path string) []string
-	// limit is the bytes that such a file may have.
+	// limit is the maximum file size in bytes.
 	limit int
 }{
 	"configuration": {"../../config/samples/mixed.yaml", func(p string) []string { return []string{"check", "--file-only", "--config", p} }, 4 << 20},
@@ -29,7 +29,7 @@ var saved = map[string]struct {
 	"capture":       {"../../providers/redfish/testdata/captures/ordinary.json", func(p string) []string { return []string{"check", "--capture", p} }, 16 << 20},
 }
 
-// TestSavedBySomebody: a file gives the same result whatever program has saved it.
+// TestSavedBySomebody checks that a file's encoding, line endings and trailing white space do not affect the result.
 func TestSavedBySomebody(t *testing.T) {
 	windows := func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }
 	wide := func(order unicode.Endianness) func(string) string {
@@ -56,23 +56,23 @@ func TestSavedBySomebody(t *testing.T) {
 		}
 		want := result(string(text))
 		for by, save := range map[string]func(string) string{
-			"an editor that sets a mark": func(s string) string { return "\ufeff" + s }, "Windows": windows,
+			"a byte order mark": func(s string) string { return "\ufeff" + s }, "Windows": windows,
 			"PowerShell": wide(unicode.LittleEndian), "UTF-16 BE": wide(unicode.BigEndian),
-			"blanks at the ends of lines": func(s string) string { return strings.ReplaceAll(s, "\n", "  \n") },
-			"empty lines at the end":      func(s string) string { return s + "\n\n\n" },
-			"no line end at the end":      func(s string) string { return strings.TrimRight(s, "\n") },
+			"trailing spaces":        func(s string) string { return strings.ReplaceAll(s, "\n", "  \n") },
+			"empty lines at the end": func(s string) string { return s + "\n\n\n" },
+			"no final newline":       func(s string) string { return strings.TrimRight(s, "\n") },
 		} {
 			if got := result(save(string(text))); got != want {
-				t.Errorf("%s, saved by %s: %s\nwant %s", kind, by, got, want)
+				t.Errorf("%s, saved with %s: got %s\nwant %s", kind, by, got, want)
 			}
 		}
 		if got := result(strings.TrimPrefix(wide(unicode.LittleEndian)(string(text)), "\xff\xfe")); !strings.Contains(got, "save it as UTF-8") {
-			t.Errorf("%s in UTF-16 without a mark: %s", kind, got)
+			t.Errorf("%s in UTF-16 without a byte order mark: got %q, want the advice to use UTF-8", kind, got)
 		}
 	}
 }
 
-// TestInterrupted: who waits at a terminal for input that does not come can stop it.
+// TestInterrupted checks that a command can be interrupted while it waits for standard input.
 func TestInterrupted(t *testing.T) {
 	for _, command := range []string{"simulate", "replay"} {
 		in, typed := io.Pipe()
@@ -84,7 +84,7 @@ func TestInterrupted(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(50*time.Millisecond, cancel)
 		if err := root.ExecuteContext(ctx); err == nil || !strings.HasSuffix(err.Error(), "interrupted") {
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s: got error %v, want an interruption", command, err)
 		}
 		if err := typed.Close(); err != nil {
 			t.Error(err)
@@ -92,7 +92,8 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// TestTooLarge: a file above its limit is refused at once, for little memory, with the limit, which docs/limits.md has.
+// TestTooLarge checks that an oversized file is rejected quickly and with little memory, and that the error states the
+// limit in docs/limits.md.
 func TestTooLarge(t *testing.T) {
 	page, err := os.ReadFile("../../docs/limits.md")
 	if err != nil {
@@ -103,7 +104,7 @@ func TestTooLarge(t *testing.T) {
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Truncate(path, 64<<30); err != nil { // it takes no room
+		if err := os.Truncate(path, 64<<30); err != nil { // a sparse file
 			t.Fatal(err)
 		}
 		var before, after runtime.MemStats
@@ -114,10 +115,10 @@ func TestTooLarge(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		said, limit := fmt.Sprint(out, errs, err), fmt.Sprint(k.limit)
 		if !strings.Contains(said, "more than "+limit+" bytes") || !strings.Contains(string(page), limit) {
-			t.Errorf("%s: %s; the limit is %s", kind, said, limit)
+			t.Errorf("%s: got %q, want the limit %s both there and in docs/limits.md", kind, said, limit)
 		}
 		if grown := after.TotalAlloc - before.TotalAlloc; took > 5*time.Second || grown > 8*uint64(k.limit)+(64<<20) {
-			t.Errorf("%s: refused after %s, for %d bytes of memory", kind, took, grown)
+			t.Errorf("%s: the rejection took %s and %d bytes, want at most 5s and memory in proportion to the limit", kind, took, grown)
 		}
 	}
 }

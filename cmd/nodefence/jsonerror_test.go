@@ -10,7 +10,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestJSONAlways: whoever asks for JSON gets JSON and an exit status, whatever happens; people read the standard error.
+// TestJSONAlways checks that -o json prints JSON even if the command fails, and that the error also appears on standard
+// error.
 func TestJSONAlways(t *testing.T) {
 	good := configWith(t, "good")
 	bad := clitest.File(t, "bad.yaml", strings.NewReplacer("SECRET", "good", "credentials:", "credentials:\n    password: "+clitest.Canary).Replace(clitest.Config))
@@ -45,20 +46,20 @@ func TestJSONAlways(t *testing.T) {
 			status := runRoot(t.Context(), root)
 			var got any
 			if err := json.Unmarshal(out.Bytes(), &got); err != nil || got == nil || status != k.status {
-				t.Fatalf("%v, status %d, want %d\n%s\n%s", err, status, k.status, &out, &errs)
+				t.Fatalf("got the decoding error %v and status %d, want JSON and status %d\n%s\n%s", err, status, k.status, &out, &errs)
 			}
 			if status == 0 {
 				return
 			}
 			var f jsonError
 			if err := json.Unmarshal(out.Bytes(), &f); err != nil || !strings.Contains(f.Error, k.want) || errs.Len() == 0 {
-				t.Errorf("%v, want %q\n%s\n%s", err, k.want, &out, &errs)
+				t.Errorf("got %v, want %q\n%s\n%s", err, k.want, &out, &errs)
 			}
 			if strings.Contains(args, bad) && (len(f.Problems) != 1 || f.Problems[0].Line != 7 || f.Problems[0].Path != "providers[0].credentials.password") {
-				t.Errorf("the problems of the configuration are %+v", f.Problems)
+				t.Errorf("got the problems %+v, want only the password in line 7", f.Problems)
 			}
 			if strings.Contains(out.String()+errs.String(), clitest.Canary) {
-				t.Error("a password shows")
+				t.Error("the output contains a password")
 			}
 		})
 	}
@@ -72,7 +73,7 @@ func TestJSONBehindAWrongFlag(t *testing.T) {
 		root.SetErr(&errs)
 		setArgs(root, strings.Fields(line))
 		if runRoot(t.Context(), root) != cli.ExitFailure || !json.Valid([]byte(out.String())) {
-			t.Errorf("%s: %q, %s", line, &out, &errs)
+			t.Errorf("%s: got %q, want JSON and status 1\n%s", line, &out, &errs)
 		}
 	}
 }

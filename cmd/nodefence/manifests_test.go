@@ -10,7 +10,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestManifestsWithAConfiguration: what --all prints holds the file as it was written, and none that is refused.
+// TestManifestsWithAConfiguration checks that --all applies the given configuration, image and namespace, and rejects an
+// invalid configuration.
 func TestManifestsWithAConfiguration(t *testing.T) {
 	sample, err := os.ReadFile("../../config/samples/redfish.yaml")
 	if err != nil {
@@ -30,18 +31,18 @@ func TestManifestsWithAConfiguration(t *testing.T) {
 		}
 	}
 	if strings.Contains(out, "namespace: nodefence\n") {
-		t.Error("something lies in another namespace")
+		t.Error("an object is still in the default namespace")
 	}
 	if err := os.WriteFile(file, []byte("groups: []"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if out, _, err := run(t, "manifests", "--all", "--config", file); err == nil || strings.Contains(out, "Deployment") {
-		t.Errorf("a configuration that is refused is installed: %v", err)
+		t.Errorf("invalid configuration: got error %v, want an error and no Deployment", err)
 	}
 }
 
-// TestManifestsForAConfiguration: what is installed has the rights that the configuration takes, and no others, and the
-// accounts as Secrets.
+// TestManifestsForAConfiguration checks that the manifests grant exactly the permissions that the configuration needs,
+// and contain the accounts as Secrets.
 func TestManifestsForAConfiguration(t *testing.T) {
 	const configuration = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
@@ -64,10 +65,10 @@ groups:
 		}
 	}
 	if strings.Contains(out+errs, clitest.Canary) || strings.Contains(out, "name: nodefence-retire\n") || strings.Contains(out, "[bmc]") {
-		t.Error("there is more than the configuration takes, or a password shows")
+		t.Error("the output contains unneeded permissions or a plaintext password")
 	}
 	if out, _, _ := run(t, "manifests", "--all"); strings.Contains(out, "nodefence-fast") || !strings.Contains(out, "resourceNames: [bmc]") {
-		t.Error("the sample has the rights of another configuration")
+		t.Error("the sample has the permissions of another configuration")
 	}
 	for args, want := range map[string]string{
 		"--all --config " + path + " --account bmc=" + account:        "does not refer to Secret nodefence/bmc",
@@ -77,7 +78,7 @@ groups:
 		"--account new-bmcs=" + account:                               "needs --all",
 	} {
 		if out, _, err := run(t, append([]string{"manifests"}, strings.Fields(args)...)...); err == nil || !strings.Contains(err.Error(), want) || out != "" {
-			t.Errorf("%s: %v, want %q", args, err, want)
+			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
 }
@@ -89,10 +90,10 @@ func TestManifestsConfigImpliesAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, _, err := run(t, "manifests", "--config", path); err != nil || out != want {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got error %v, want the same output as with --all\n%s", err, out)
 	}
 	want, _, _ = run(t, "manifests", "rbac/rbac.yaml")
 	if out, errs, err := run(t, "manifests", "rbac/rbac.yaml", "--config", path); err != nil || out != want || !strings.Contains(errs, "--config has no effect") {
-		t.Errorf("with a named manifest: %v\n%s", err, errs)
+		t.Errorf("with a named manifest: got error %v, want unchanged output and a warning\n%s", err, errs)
 	}
 }

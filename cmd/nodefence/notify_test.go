@@ -45,10 +45,10 @@ groups:
 			errs += err.Error()
 		}
 		if clitest.ExitStatus(err) != tt.status || got != tt.sent || !strings.Contains(out+errs, tt.want) || strings.Contains(out+errs, canary) {
-			t.Errorf("%q: %d, %d sent: %s%s", tt.args, clitest.ExitStatus(err), got, out, errs)
+			t.Errorf("%q: got status %d and %d requests, want %d, %d and %q without the key:\n%s%s", tt.args, clitest.ExitStatus(err), got, tt.status, tt.sent, tt.want, out, errs)
 		}
 	}
 	if _, _, err := run(t, "notify", "test", "--config", clitest.File(t, "config.yaml", base)); err == nil || !strings.Contains(err.Error(), "no notifications") {
-		t.Error(err)
+		t.Errorf("got error %v, want one about missing notifications", err)
 	}
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestPin: what is printed pins the BMC that was looked at, and nothing was sent to it
-// but a handshake.
+// TestPin checks that the printed entry pins the BMC's certificate, and that pin performs only a TLS handshake.
 func TestPin(t *testing.T) {
 	const uuid = "4c4c4544-0039-5910-804a-b9c04f4c3632"
 	m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(uuid), Running: true})
@@ -49,15 +48,15 @@ groups:
 	text := before + "machine: {nodes: {node-1: {address: \"" + bmc.Addr() + "\", uuid: " + uuid + "}}}\n"
 	kubeconfig := oneNode(t, uuid, v1alpha1.MachineProvider{})
 	if _, _, err := run(t, "check", "--config", clitest.File(t, "c.yaml", text), "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFindings {
-		t.Fatalf("a certificate that nobody signed is trusted: %v", err)
+		t.Fatalf("self-signed certificate: got error %v, want findings", err)
 	}
 	asked := len(bmc.Requests())
 	out, errs, err := run(t, "pin", "--config", clitest.File(t, "c.yaml", text), "--kubeconfig", kubeconfig)
 	if err != nil || !strings.Contains(errs, "Compare each fingerprint with\nthe one on the BMC's own console") {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got error %v, want the advice to compare fingerprints\n%s%s", err, out, errs)
 	}
 	if n := len(bmc.Requests()); n != asked {
-		t.Errorf("%d requests were sent", n-asked)
+		t.Errorf("the BMC got %d requests, want 0", n-asked)
 	}
 	for _, want := range []string{"# node-1 at " + bmc.Addr(), "subject  CN=other-bmc.invalid", "names    other-bmc.invalid", "key      ECDSA, P-256", "SHA-256  " + onboard.WithColons(bmc.Fingerprint())} {
 		if !strings.Contains(out, want) {
@@ -67,7 +66,7 @@ groups:
 	text = before + strings.TrimSpace(strings.ReplaceAll(out, "\n", "\n  ")) + "\n"
 	pinned := clitest.File(t, "c.yaml", text)
 	if out, errs, err := run(t, "check", "--config", pinned, "--kubeconfig", kubeconfig); err != nil {
-		t.Errorf("with what was printed: %v\n%s%s%s", err, text, out, errs)
+		t.Errorf("check with the printed entry: got error %v, want none\n%s%s%s", err, text, out, errs)
 	}
 	for _, k := range []struct {
 		shows redfishbmc.Certificate
@@ -76,13 +75,13 @@ groups:
 		show(k.shows)
 		out, _, err := run(t, "pin", "--config", pinned, "--kubeconfig", kubeconfig)
 		if err != nil || !strings.Contains(out, k.want) || strings.Contains(out, "EXPIRED") != (k.shows == redfishbmc.CertExpired) {
-			t.Errorf("%v, want %q in\n%s", err, k.want, out)
+			t.Errorf("got %v, want %q in\n%s", err, k.want, out)
 		}
 	}
 }
 
-// TestPinAddresses: each endpoint for itself; one that shows nothing keeps no other from
-// being shown, and all end by the deadline.
+// TestPinAddresses checks that an address that presents no certificate does not affect the others, and that the timeout
+// applies to all.
 func TestPinAddresses(t *testing.T) {
 	good := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(good.Close)
@@ -97,23 +96,23 @@ func TestPinAddresses(t *testing.T) {
 	out, _, err := run(t, "pin", "-o", "json", "--timeout", "2s",
 		good.URL, plain.Listener.Addr().String(), hangs.Addr().String(), "https://root:"+clitest.Canary+"@127.0.0.1", plain.URL)
 	if clitest.ExitStatus(err) != cli.ExitFindings || time.Since(begin) > 5*time.Second || strings.Contains(out, clitest.Canary) {
-		t.Errorf("%v after %s\n%s", err, time.Since(begin), out)
+		t.Errorf("got error %v after %s, want findings within 5s and no password\n%s", err, time.Since(begin), out)
 	}
 	var got []onboard.Pin
 	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got) != 5 {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("got error %v, want JSON with 5 results\n%s", err, out)
 	}
 	if p := got[0]; p.Problem != "" || len(p.Certificates) != 1 || p.Entry.Fingerprint != p.Certificates[0].Fingerprint || len(p.Entry.Fingerprint) != 64 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want one certificate and an entry with its fingerprint", p)
 	}
 	for i, want := range []string{"plain HTTP", "in time", "credentials", "http URL"} {
 		if p := got[i+1]; !strings.Contains(p.Problem, want) || p.Entry != nil {
-			t.Errorf("%+v, want %q", p, want)
+			t.Errorf("got %+v, want %q", p, want)
 		}
 	}
 	for _, args := range []string{"pin", "pin 127.0.0.1 --config x", "pin 127.0.0.1 --timeout 0s", "pin 127.0.0.1 -o xml"} {
 		if _, _, err := run(t, strings.Fields(args)...); clitest.ExitStatus(err) != cli.ExitFailure {
-			t.Errorf("%s: %v", args, err)
+			t.Errorf("%s: got error %v, want status 1", args, err)
 		}
 	}
 }

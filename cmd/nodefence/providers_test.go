@@ -18,23 +18,22 @@ import (
 	"github.com/nodefence/nodefence/test/golden"
 )
 
-// TestProviders: every driver is listed with what it really can do, and has a page and a
-// sample of its own.
+// TestProviders checks that every driver is listed with its capabilities, and has its own documentation page and sample.
 func TestProviders(t *testing.T) {
 	out, _, err := run(t, "providers", "-o", "json")
 	var listed map[string]providers.About
 	if err != nil || json.Unmarshal([]byte(out), &listed) != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("got error %v, want valid JSON\n%s", err, out)
 	}
 	names := slices.Sorted(maps.Keys(all.Registry()))
 	if got := slices.Sorted(maps.Keys(listed)); !slices.Equal(got, names) {
-		t.Errorf("listed are %q, and there are %q", got, names)
+		t.Errorf("got the drivers %q, want %q", got, names)
 	}
 	table, _, err := run(t, "providers")
 	for _, name := range names {
 		a := listed[name]
 		if a.Machines == "" || a.Identity == "" || a.ToRead == "" || a.PowerOff != (a.ToPowerOff != "") {
-			t.Errorf("%s: %+v", name, a)
+			t.Errorf("%s: got %+v, want a complete description", name, a)
 		}
 		if err != nil || !strings.Contains(table, "\n"+name+" ") {
 			t.Errorf("%v: no line for %s in\n%s", err, name, table)
@@ -47,7 +46,7 @@ func TestProviders(t *testing.T) {
 	}
 }
 
-// TestProvidersPage: the tables of the overview are what the drivers and the captures say of themselves.
+// TestProvidersPage checks that the tables in the driver overview match the drivers and the captures.
 func TestProvidersPage(t *testing.T) {
 	const page = "../../docs/providers/README.md"
 	body, err := os.ReadFile(page)
@@ -65,18 +64,18 @@ func TestProvidersPage(t *testing.T) {
 	golden.File(t, page, want)
 }
 
-// between puts a part into a page, between the comments that name it.
+// replaceSection replaces the text between the two HTML comments with the given name.
 func between(t *testing.T, page, name, part string) string {
 	t.Helper()
 	before, rest, begins := strings.Cut(page, "<!-- "+name+" -->\n")
 	_, after, ends := strings.Cut(rest, "<!-- end of "+name+" -->\n")
 	if !begins || !ends {
-		t.Fatalf("the page has no place for %q", name)
+		t.Fatalf("the page has no markers for %q", name)
 	}
 	return before + "<!-- " + name + " -->\n" + part + "<!-- end of " + name + " -->\n" + after
 }
 
-// seenWith gives a line for each capture that says what has answered.
+// capturedHardware returns a table row for each capture that identifies its hardware.
 func seenWith(t *testing.T) (lines []string) {
 	t.Helper()
 	files, err := filepath.Glob("../../providers/*/testdata/captures/*.json")

@@ -46,12 +46,12 @@ groups:
 `
 )
 
-// theatre is a cluster of two nodes, whose kubelets renew their Leases each time that somebody looks, and a machine.
+// rehearsalCluster has two nodes, and a machine for node-1. The kubelets renew their Leases each time that one is read.
 type theatre struct {
 	api     *clitest.APIServer
 	nodes   []corev1.Node
 	renewed time.Time
-	// silent is set when the kubelet of node-1 has stopped.
+	// unresponsive is true if the kubelet of node-1 has stopped.
 	silent     bool
 	bmc        *rf.BMC
 	machine    *lab.Machine
@@ -59,7 +59,7 @@ type theatre struct {
 	kubeconfig string
 }
 
-// newTheatre brings one up. The account is an operator of the BMC unless mode says "Fence as reader".
+// newRehearsalCluster starts the cluster. The BMC account is an operator, or read-only if mode ends in " as reader".
 func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
 	t.Helper()
 	h := &theatre{renewed: time.Now().UTC().Truncate(time.Microsecond)}
@@ -141,7 +141,7 @@ func (h *theatre) nodeLeases(r *http.Request) any {
 	return clitest.List("coordination.k8s.io/v1", "Lease", lease("node-1", h.renewed), lease("node-2", newest))
 }
 
-// database is a pod of a StatefulSet with a volume.
+// database returns a StatefulSet's pod with a volume.
 func database() *corev1.Pod {
 	yes := true
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", Controller: &yes}}}}
@@ -163,7 +163,7 @@ func (h *theatre) rehearse(t *testing.T, args ...string) (out, errs string, err 
 		}
 	}
 	if h.machine.Power().String() != "On" {
-		t.Errorf("the machine is %s", h.machine.Power())
+		t.Errorf("the machine is %s, want On", h.machine.Power())
 	}
 	return out, errs, err
 }
@@ -174,19 +174,19 @@ func TestRehearse(t *testing.T) {
 		mode   string
 		quirks []rf.Quirk
 		status int
-		// power and hang are why each is held; empty where the workloads are released.
+		// power and hang are the hold reasons after a power loss and a hang, or empty if the workloads fail over.
 		power, hang string
 	}{
-		"well":                  {"Confirm", nil, 0, "", "PoweredOn"},
-		"only watched":          {"Observe", nil, 0, "", "PoweredOn"},
-		"may power off":         {"Fence", nil, 0, "", ""},
-		"may not power off":     {"Fence as reader", nil, cli.ExitFindings, "", "PowerOffFailed"},
-		"another machine":       {"Confirm", []rf.Quirk{rf.WrongMachine()}, cli.ExitFindings, "WrongMachine", "WrongMachine"},
-		"chassis always on":     {"Confirm", []rf.Quirk{rf.SystemProperty("Manufacturer", "Sushy Emulator")}, cli.ExitFindings, "WitnessesDisagree", "PoweredOn"},
-		"no power state":        {"Confirm", []rf.Quirk{rf.PowerStateText("Perhaps")}, cli.ExitFindings, "AnswerMalformed", "AnswerMalformed"},
-		"called off by the BMC": {"Confirm", []rf.Quirk{rf.PowerStateText("Off"), rf.ChassisPower("Off")}, cli.ExitFindings, "OffWhileReady", "OffWhileReady"},
-		"wrong password":        {"Confirm", []rf.Quirk{rf.UnauthorizedNowAndThen(1)}, cli.ExitFindings, "CredentialsRefused", "CredentialsRefused"},
-		"a BMC that is silent":  {"Confirm", []rf.Quirk{rf.HangForever}, cli.ExitFindings, "Unreachable", "Unreachable"},
+		"healthy":           {"Confirm", nil, 0, "", "PoweredOn"},
+		"Observe mode":      {"Observe", nil, 0, "", "PoweredOn"},
+		"may power off":     {"Fence", nil, 0, "", ""},
+		"may not power off": {"Fence as reader", nil, cli.ExitFindings, "", "PowerOffFailed"},
+		"another machine":   {"Confirm", []rf.Quirk{rf.WrongMachine()}, cli.ExitFindings, "WrongMachine", "WrongMachine"},
+		"chassis always on": {"Confirm", []rf.Quirk{rf.SystemProperty("Manufacturer", "Sushy Emulator")}, cli.ExitFindings, "WitnessesDisagree", "PoweredOn"},
+		"no power state":    {"Confirm", []rf.Quirk{rf.PowerStateText("Perhaps")}, cli.ExitFindings, "AnswerMalformed", "AnswerMalformed"},
+		"reported as off":   {"Confirm", []rf.Quirk{rf.PowerStateText("Off"), rf.ChassisPower("Off")}, cli.ExitFindings, "OffWhileReady", "OffWhileReady"},
+		"wrong password":    {"Confirm", []rf.Quirk{rf.UnauthorizedNowAndThen(1)}, cli.ExitFindings, "CredentialsRefused", "CredentialsRefused"},
+		"unresponsive BMC":  {"Confirm", []rf.Quirk{rf.HangForever}, cli.ExitFindings, "Unreachable", "Unreachable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -194,7 +194,7 @@ func TestRehearse(t *testing.T) {
 			out, errs, err := h.rehearse(t, "node-1", "-o", "json")
 			var got rehearsal.Rehearsal
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Stories) != 2 {
-				t.Fatalf("%v\n%s%s", err, out, errs)
+				t.Fatalf("got error %v, want JSON with two scenarios\n%s%s", err, out, errs)
 			}
 			if clitest.ExitStatus(err) != k.status || got.Good != (k.status == 0) {
 				t.Errorf("status %d, want %d\n%s", clitest.ExitStatus(err), k.status, out)
@@ -205,23 +205,24 @@ func TestRehearse(t *testing.T) {
 					t.Errorf("%s: held for %+v, want %q", s.Failure, s.Held, want)
 				}
 				if s.Held != nil && (s.Held.Message == "" || s.Held.Remedy == "" || strings.Contains(s.Held.Remedy, "NODE")) {
-					t.Errorf("it does not say why, or what to do: %+v", s.Held)
+					t.Errorf("got the hold %+v, want a message and a remedy without a placeholder", s.Held)
 				}
 			}
 			if got.LeaseRenewedEvery != 10 || len(got.Assumed) == 0 || got.Loss == nil || got.Loss.Pods != 1 {
-				t.Errorf("%s", out)
+				t.Errorf("got %s, want renewals every 10s, assumptions and one lost pod", out)
 			}
 		})
 	}
 }
 
-// TestRehearseForPeople: the page fits, names what counts, and the scenario is played to the same end.
+// TestRehearseForPeople checks the content and width of the text output, and that simulate reproduces the scenario
+// output.
 func TestRehearseForPeople(t *testing.T) {
 	t.Parallel()
 	h := newTheatre(t, "Observe")
 	out, errs, err := h.rehearse(t, "node-1")
 	if err != nil || errs != "" {
-		t.Fatalf("%v\n%s", err, errs)
+		t.Fatalf("got error %v, want no error or warning\n%s", err, errs)
 	}
 	for _, want := range []string{"1:15 (min:s) after a power loss", "would do in Confirm mode", "0:50   the node is marked NotReady", "shop/db-0", "renewed every 10 s", "3 of 3 readings succeeded", "Nothing was changed", "None of this would happen now: in namespace nodefence, no controller is the leader", "StatefulSet shop/db"} {
 		if !strings.Contains(out, want) {
@@ -230,7 +231,7 @@ func TestRehearseForPeople(t *testing.T) {
 	}
 	for line := range strings.Lines(out) {
 		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > cli.DefaultColumns {
-			t.Errorf("too long: %s", line)
+			t.Errorf("line exceeds %d columns: %s", cli.DefaultColumns, line)
 		}
 	}
 	story, _, err := h.rehearse(t, "node-1", "-o", "scenario")
@@ -239,7 +240,7 @@ func TestRehearseForPeople(t *testing.T) {
 	}
 	played, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story))
 	if err != nil || errs != "" || strings.TrimSpace(played) != strings.TrimSpace(story) {
-		t.Errorf("%v %s\nit is played as\n%s\nand was\n%s", err, errs, played, story)
+		t.Errorf("simulate: got error %v, %q and the transcript\n%s\nwant\n%s", err, errs, played, story)
 	}
 	for _, want := range []string{"  1:15  case    WorkloadsGone", "held for PoweredOn"} {
 		if !strings.Contains(story, want) {
@@ -247,7 +248,7 @@ func TestRehearseForPeople(t *testing.T) {
 		}
 	}
 	if strings.Contains(story, "PowerState=") {
-		t.Errorf("the scenario has raw answers of a machine that was on:\n%s", story)
+		t.Errorf("the scenario contains raw responses from the running machine:\n%s", story)
 	}
 	// The standby's proof is complete before Kubernetes marks the node NotReady, so losing the leader costs no time.
 	const want = "1:15 (min:s) after a power loss"
@@ -256,22 +257,22 @@ func TestRehearseForPeople(t *testing.T) {
 			return coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &leader, RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(30))}}
 		})
 		out, _, err := h.rehearse(t, "node-1")
-		if err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller leads") || strings.Contains(out, "another nodefence replica") != lost {
-			t.Errorf("where %s leads: %v, want %q and a takeover: %t\n%s", leader, err, want, lost, out)
+		if err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller is the leader") || strings.Contains(out, "another nodefence replica") != lost {
+			t.Errorf("leader %s: got error %v, want %q and a takeover: %t\n%s", leader, err, want, lost, out)
 		}
 	}
 	h.nodes[1].Labels = map[string]string{"node-role.kubernetes.io/control-plane": ""}
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "1:40  ") || !strings.Contains(out, "NotReady after 1m40s") {
-		t.Errorf("where kube-controller-manager can be seen: %v\n%s", err, out)
+		t.Errorf("got error %v, want kube-controller-manager's grace period of 1m40s\n%s", err, out)
 	}
 	h.api.Set("/api/v1/pods", clitest.List[any]("v1", "Pod"))
 	h.api.Set("/apis/storage.k8s.io/v1/volumeattachments", clitest.List[any]("storage.k8s.io/v1", "VolumeAttachment"))
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "has nothing to fail over") {
-		t.Errorf("of a node without workloads: %v\n%s", err, out)
+		t.Errorf("node without workloads: got error %v, want nothing to fail over\n%s", err, out)
 	}
 }
 
-// TestNotRehearsed: where there is nothing to rehearse, one sentence says why.
+// TestNotRehearsed checks that the command explains why it cannot rehearse a node.
 func TestNotRehearsed(t *testing.T) {
 	t.Parallel()
 	for name, k := range map[string]struct {
@@ -283,11 +284,11 @@ func TestNotRehearsed(t *testing.T) {
 		"capitals":     {"Node-1", func(*theatre) {}, `there is no node "Node-1"; did you mean "node-1"?`},
 		"no group":     {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
 		"not Ready":    {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
-		"silent":       {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
+		"unresponsive": {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
 		"an open case": {"node-1", func(h *theatre) {
 			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", night.Play(t, "node-1", clitest.PowerLost)))
 		}, "node node-1 has recovered, but its last case is still open"},
-		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
+		"only a flag": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -295,7 +296,7 @@ func TestNotRehearsed(t *testing.T) {
 			k.change(h)
 			out, _, err := h.rehearse(t, k.node)
 			if clitest.ExitStatus(err) != cli.ExitFailure || out != "" || !strings.Contains(err.Error(), k.want) {
-				t.Errorf("%v, want %q\n%s", err, k.want, out)
+				t.Errorf("got %v, want %q\n%s", err, k.want, out)
 			}
 		})
 	}
@@ -303,7 +304,7 @@ func TestNotRehearsed(t *testing.T) {
 	h.nodes[0].Annotations = map[string]string{"nodefence.io/paused": "new memory"}
 	out, _, err := h.rehearse(t, "node-1")
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
-		t.Errorf("of a paused node: %v\n%s", err, out)
+		t.Errorf("paused node: got error %v, want findings with the reason and the resume command\n%s", err, out)
 	}
 }
 
@@ -323,7 +324,7 @@ func TestAccountInsteadOfASecret(t *testing.T) {
 			t.Errorf("%s succeeds without the Secret", command[0])
 		}
 		if out, errs, err := run(t, append(args, "--account", account)...); err != nil {
-			t.Errorf("%s: %v\n%s%s", command[0], err, out, errs)
+			t.Errorf("%s: got error %v, want none\n%s%s", command[0], err, out, errs)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestPersonsArguments: what is not clear is refused before anything is asked of a cluster.
+// TestPersonsArguments checks that missing or ambiguous arguments are rejected before the cluster is contacted.
 func TestPersonsArguments(t *testing.T) {
 	for args, want := range map[string]string{
 		"confirm-off node-1":                                   "reason",
@@ -29,7 +29,7 @@ func TestPersonsArguments(t *testing.T) {
 	} {
 		_, _, err := run(t, strings.Fields(args)...)
 		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", args, err, want)
+			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
 }

@@ -45,23 +45,23 @@ func TestOptionsShowNoSecret(t *testing.T) {
 	}
 	for driver := range all.Registry() {
 		if options[driver] == nil {
-			t.Errorf("teach this test the options of the driver %s", driver)
+			t.Errorf("add the options of the driver %s to this test", driver)
 		}
 		for _, option := range options[driver] {
 			for _, entry := range []string{option + ": " + clitest.Canary, option + ": [" + clitest.Canary + "]", option + ": {" + clitest.Canary + ": 1}", clitest.Canary + ": 1", option + ": /redfish/v1/Systems/" + clitest.Canary + "?"} {
 				text := strings.Replace(clitest.Config, "driver: redfish", "driver: "+driver+"\n  options: {"+entry+"}", 1)
 				_, err := config.Parse([]byte(strings.Replace(text, "SECRET", "s", 1)), all.Registry())
 				if err == nil {
-					t.Errorf("%s takes the option %s", driver, entry)
+					t.Errorf("%s accepts the option %s, want an error", driver, entry)
 				} else if strings.Contains(err.Error(), clitest.Canary) {
-					t.Errorf("%s: %s shows in\n%v", driver, entry, err)
+					t.Errorf("%s: the error for %s contains the password:\n%v", driver, entry, err)
 				}
 			}
 		}
 	}
 }
 
-// TestSamples holds the files that people copy to what this binary accepts.
+// TestSamples checks that every driver has a sample configuration, and that all samples are valid.
 func TestSamples(t *testing.T) {
 	files, err := filepath.Glob("../../config/samples/*.yaml")
 	if err != nil {
@@ -77,11 +77,11 @@ func TestSamples(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := config.Parse(data, all.Registry()); err != nil {
-				t.Errorf("refused:\n%v", err)
+				t.Errorf("the sample is invalid:\n%v", err)
 			}
-			// What is commented out is copied by people, too.
+			// Users also enable the lines that are commented out.
 			if _, err := config.Parse([]byte(withOffers(t, string(data))), all.Registry()); err != nil {
-				t.Errorf("refused with its commented lines:\n%v", err)
+				t.Errorf("the sample is invalid with its optional lines enabled:\n%v", err)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// withOffers takes the comment signs off the commented lines that are YAML.
+// uncommented enables the optional YAML lines of a sample.
 func withOffers(t *testing.T, text string) string {
 	t.Helper()
 	lines := strings.Split(text, "\n")
@@ -108,7 +108,7 @@ func withOffers(t *testing.T, text string) string {
 	return withCA(t, strings.Join(lines, "\n"))
 }
 
-// withCA lets a text name a CA file that is there.
+// withCA replaces the samples' CA path with a file that exists.
 func withCA(t *testing.T, text string) string {
 	t.Helper()
 	server := httptest.NewTLSServer(http.NotFoundHandler())
@@ -120,8 +120,8 @@ func withCA(t *testing.T, text string) string {
 	return strings.ReplaceAll(text, "/etc/nodefence/bmc-ca.pem", file)
 }
 
-// TestObserveSampleChangesNothing: people run it on clusters that matter to them, and it is
-// what config/deploy and the chart install as it stands.
+// TestObserveSampleChangesNothing checks that the default configuration uses only Observe mode. config/deploy and the
+// Helm chart install it unchanged, including on production clusters.
 func TestObserveSampleChangesNothing(t *testing.T) {
 	const sample = "../../config/samples/observe.yaml"
 	if _, errs, err := run(t, "check", "--config", sample, "--file-only"); err != nil || !strings.Contains(errs, "is valid") {
@@ -133,7 +133,7 @@ func TestObserveSampleChangesNothing(t *testing.T) {
 	}
 	for i := range c.Groups {
 		if mode := c.Groups[i].Policy().Mode; mode != fencing.Observe {
-			t.Errorf("group %s has mode %s", c.Groups[i].Name, mode)
+			t.Errorf("group %s has mode %s, want Observe", c.Groups[i].Name, mode)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func TestDocumentedYAML(t *testing.T) {
 
 var yamlBlock = regexp.MustCompile("(?ms)^( *)```yaml\n(.*?)\n *```$")
 
-// yamlBlocks finds the blocks, those in lists too.
+// yamlBlocks returns a page's YAML blocks, including those indented in lists.
 func yamlBlocks(page string) []string {
 	var blocks []string
 	for _, m := range yamlBlock.FindAllStringSubmatch(page, -1) {
@@ -166,7 +166,7 @@ func yamlBlocks(page string) []string {
 	return blocks
 }
 
-// documentedBase is what a page's fragment is a part of.
+// documentedBase is the configuration into which a page's fragments are inserted.
 const documentedBase = `
 apiVersion: nodefence.io/v1alpha1
 kind: Configuration
@@ -176,14 +176,13 @@ groups:
 - {name: workers, selector: {}, provider: bmcs, machine: {annotation: nodefence.io/bmc-address}}
 `
 
-// checkDocumented parses a whole configuration as it is, a Secret as such, and a
-// fragment of a configuration in its place: at the top, in a group or in a
-// provider, whichever has such a field.
+// checkDocumented validates a block as a Secret, a configuration or a fragment. A fragment is inserted at the top level,
+// in a provider or in a group, depending on its fields.
 func checkDocumented(t *testing.T, page, block string) {
 	t.Helper()
 	var fields map[string]any
 	if err := yaml.UnmarshalStrict([]byte(block), &fields); err != nil {
-		t.Errorf("%s: %v\n%s", page, err, block)
+		t.Errorf("%s: got error %v, want valid YAML\n%s", page, err, block)
 		return
 	}
 	switch fields["kind"] {
@@ -199,7 +198,7 @@ func checkDocumented(t *testing.T, page, block string) {
 		}
 	}
 	if _, err := config.LoadOnWorkstation(clitest.File(t, "documented.yaml", withCA(t, block)), all.Registry()); err != nil {
-		t.Errorf("%s is refused:\n%v\n%s", page, err, block)
+		t.Errorf("%s has an invalid configuration:\n%v\n%s", page, err, block)
 	}
 }
 

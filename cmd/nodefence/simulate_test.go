@@ -16,47 +16,47 @@ const story = "# why\nmachine loses-power\nrun 2m\n----\n"
 func TestSimulate(t *testing.T) {
 	out, _, err := run(t, "simulate", clitest.File(t, "story.txt", story))
 	if err != nil || !strings.HasPrefix(out, story) || !strings.Contains(out, "Tainted") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got error %v, want the scenario and a transcript with a taint\n%s", err, out)
 	}
 	again, _, err := run(t, "simulate", "--verify", clitest.File(t, "again.txt", out))
 	if err != nil || again != out {
-		t.Errorf("what was written is not read again: %v\n%s", err, again)
+		t.Errorf("--verify of the output: got error %v, want the same output\n%s", err, again)
 	}
 	other := strings.Replace(out, "Tainted", "Closed", 1)
 	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "other.txt", other)); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "differs from the transcript") {
-		t.Errorf("another transcript: %v %s", err, errs)
+		t.Errorf("another transcript: got error %v, want findings about the difference\n%s", err, errs)
 	}
 	if _, _, err := run(t, "simulate", clitest.File(t, "other.txt", other)); err != nil {
-		t.Errorf("without --verify: %v", err)
+		t.Errorf("without --verify: got error %v, want none", err)
 	}
 	for name, text := range map[string]string{"unknown command": "machine flies\n----\n", "no transcript": "run 1m\n"} {
 		if _, _, err := run(t, "simulate", clitest.File(t, "bad.txt", text)); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "bad.txt") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want a failure that names the file", name, err)
 		}
 	}
 	if _, _, err := run(t, "simulate", filepath.Join(t.TempDir(), "missing")); clitest.ExitStatus(err) != cli.ExitFailure {
-		t.Errorf("missing file: %v", err)
+		t.Errorf("missing file: got error %v, want status 1", err)
 	}
 }
 
-// TestSimulateSeed: what is drawn can be kept and played again.
+// TestSimulateSeed checks that a generated scenario can be saved and reproduced.
 func TestSimulateSeed(t *testing.T) {
 	story, errs, err := run(t, "simulate", "--seed", "7")
 	if err != nil || errs != "" || !strings.HasPrefix(story, "# Generated from seed 7.") {
-		t.Fatalf("%v %s\n%s", err, errs, story)
+		t.Fatalf("got error %v, want a scenario generated from seed 7\n%s\n%s", err, errs, story)
 	}
 	if other, _, _ := run(t, "simulate", "--seed", "8"); other == story {
-		t.Error("another seed gives the same story")
+		t.Error("seeds 7 and 8 generate the same scenario")
 	}
 	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story)); err != nil {
-		t.Errorf("played again: %v %s", err, errs)
+		t.Errorf("--verify: got error %v, want none\n%s", err, errs)
 	}
 	if _, _, err := run(t, "simulate", "--seed", "7", clitest.File(t, "story.txt", story)); clitest.ExitStatus(err) != cli.ExitFailure {
-		t.Errorf("a seed and a file: %v", err)
+		t.Errorf("a seed and a file: got error %v, want status 1", err)
 	}
 }
 
-// TestScenarioPage: the page knows the commands, and its example is true.
+// TestScenarioPage checks that docs/scenarios.md describes every command, and that its example is correct.
 func TestScenarioPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/scenarios.md")
 	if err != nil {
@@ -68,7 +68,7 @@ func TestScenarioPage(t *testing.T) {
 	}
 	commands := regexp.MustCompile(`"([a-z]+)": +\(\*World\)`).FindAllSubmatch(code, -1)
 	if len(commands) < 15 {
-		t.Fatalf("only %d commands", len(commands))
+		t.Fatalf("found %d commands, want at least 15", len(commands))
 	}
 	for _, m := range commands {
 		if !strings.Contains(string(page), "| `"+string(m[1])) && !strings.Contains(string(page), "`"+string(m[1])+"`") {

@@ -21,7 +21,7 @@ import (
 
 const secretToken = "token-of-an-owner"
 
-// lostShop is a case that hit two namespaces.
+// lostShop returns a case that affects the namespaces shop and bank.
 func lostShop() *v1alpha1.FencingCase {
 	at := func(after time.Duration) *metav1.MicroTime {
 		t := metav1.NewMicroTime(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).Add(after))
@@ -44,7 +44,7 @@ func lostShop() *v1alpha1.FencingCase {
 	return fc
 }
 
-// pageOf is nodefence's page as it answers an owner, and what it was shown by those who ask.
+// fakePage stands in for the controller's status page. It records the Authorization header of each request.
 type pageOf struct {
 	*httptest.Server
 	mu   sync.Mutex
@@ -84,13 +84,14 @@ func aboutShop(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(inspect.OutagesIn("shop", time.Now(), inspect.OutagesOf(lostShop())))
 }
 
-// ownersKubeconfig is that of somebody who may do nothing at the API server but has a token.
+// ownersKubeconfig returns the kubeconfig of a workload owner, with a token and the namespace shop.
 func ownersKubeconfig(t *testing.T, server string) string {
 	t.Helper()
 	return clitest.Context{Server: server, Namespace: "shop", User: "token: " + secretToken}.Kubeconfig(t)
 }
 
-// TestOwnersAskThePage: who has no rights in the cluster learns what happened to their workloads, by each of the commands.
+// TestOwnersAskThePage checks that a user without cluster-wide permissions can use status, history and report through
+// --server.
 func TestOwnersAskThePage(t *testing.T) {
 	p := newPage(t, true, aboutShop)
 	ca := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw})))
@@ -102,25 +103,26 @@ func TestOwnersAskThePage(t *testing.T) {
 	} {
 		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig, "--server", p.URL, "--server-ca", ca)...)
 		if err != nil || errs != "" {
-			t.Errorf("nodefence %s: %v %s", args, err, errs)
+			t.Errorf("nodefence %s: got error %v, want no error or warning\n%s", args, err, errs)
 		}
 		for _, w := range want {
 			if !strings.Contains(out, w) {
-				t.Errorf("nodefence %s does not say %q:\n%s", args, w, out)
+				t.Errorf("nodefence %s does not print %q:\n%s", args, w, out)
 			}
 		}
 		if strings.Contains(out, "ledger") {
-			t.Errorf("nodefence %s tells of another namespace:\n%s", args, out)
+			t.Errorf("nodefence %s reveals another namespace:\n%s", args, out)
 		}
 	}
 	for _, token := range p.tokens() {
 		if token != "Bearer "+secretToken {
-			t.Errorf("it was shown %q", token)
+			t.Errorf("the page got the Authorization header %q, want the owner's token", token)
 		}
 	}
 }
 
-// TestTokenIsForTheNamedAddress, and goes there only where nobody else can read it.
+// TestTokenIsForTheNamedAddress checks that the token is sent only to the given address, only over TLS, and not if the
+// certificate fails verification.
 func TestTokenIsForTheNamedAddress(t *testing.T) {
 	other := newPage(t, true, aboutShop)
 	leads := newPage(t, true, func(w http.ResponseWriter, r *http.Request) {
@@ -134,27 +136,27 @@ func TestTokenIsForTheNamedAddress(t *testing.T) {
 		return err
 	}
 	if err := ask(leads.URL); err == nil || !strings.Contains(err.Error(), "sent a redirect") || len(other.tokens()) > 0 {
-		t.Errorf("%v; the other one was shown %v", err, other.tokens())
+		t.Errorf("redirect: got error %v and the tokens %v at its target, want an error and no request", err, other.tokens())
 	}
 	if err := ask(plain.URL); err != nil || len(plain.tokens()) != 1 || plain.tokens()[0] != "" {
-		t.Errorf("%v; without encryption it was shown %q", err, plain.tokens())
+		t.Errorf("plain HTTP: got error %v and the tokens %q, want one request without a token", err, plain.tokens())
 	}
 	if err := ask(other.URL, "--server-ca", strangers); err == nil || len(other.tokens()) > 0 {
-		t.Errorf("%v; whose certificate is not trusted was shown %v", err, other.tokens())
+		t.Errorf("untrusted certificate: got error %v and the tokens %v, want an error and no request", err, other.tokens())
 	}
 	for address, want := range map[string]string{
 		"http://nodefence.example": "would send your token unencrypted", "nodefence.example": ", not ", "https://user:word@nodefence.example": ", not ", "https://nodefence.example/?a=b": ", not ", "ftp://127.0.0.1": "would send your token",
 	} {
 		if err := ask(address); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", address, err)
+			t.Errorf("%s: got error %v, want %q", address, err, want)
 		}
 	}
 	if err := ask(other.URL, "--as", "admin"); err == nil || !strings.Contains(err.Error(), "owner of the token") {
-		t.Errorf("--as is ignored: %v", err)
+		t.Errorf("got error %v, want --as to be rejected", err)
 	}
 }
 
-// TestTokenOfAPlugin: many clusters have theirs from a program; and who has none learns that it takes one.
+// TestTokenOfAPlugin checks that a token from an exec plugin is used, and that a kubeconfig without a token is reported.
 func TestTokenOfAPlugin(t *testing.T) {
 	p := newPage(t, true, aboutShop)
 	const credential = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"token-of-a-plugin"}}`
@@ -165,15 +167,15 @@ func TestTokenOfAPlugin(t *testing.T) {
 		kubeconfig := clitest.Context{Server: "https://127.0.0.1:1", User: user}.Kubeconfig(t)
 		_, _, err := run(t, "status", "-n", "shop", "--kubeconfig", kubeconfig, "--server", p.URL)
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s: %v", user, err)
+			t.Errorf("%s: got error %v, want %q", user, err, want)
 		}
 	}
 	if seen := p.tokens(); len(seen) != 1 || seen[0] != "Bearer token-of-a-plugin" {
-		t.Errorf("it was shown %q", seen)
+		t.Errorf("the page got %q, want only the plugin's token", seen)
 	}
 }
 
-// TestPageRefuses: whoever is refused learns why, and what to do.
+// TestPageRefuses checks that each error response from the page is explained, and that status 503 is retried.
 func TestPageRefuses(t *testing.T) {
 	tries := 0
 	for want, answer := range map[string]http.HandlerFunc{
@@ -185,7 +187,7 @@ func TestPageRefuses(t *testing.T) {
 			w.Header().Set("Content-Type", "application/json")
 			fmt.Fprint(w, `{"namespace":"bank"}`)
 		},
-		"": func(w http.ResponseWriter, r *http.Request) { // many ask at once
+		"": func(w http.ResponseWriter, r *http.Request) { // briefly overloaded
 			if tries++; tries == 1 {
 				w.WriteHeader(http.StatusServiceUnavailable)
 				return
@@ -196,15 +198,15 @@ func TestPageRefuses(t *testing.T) {
 		p := newPage(t, true, answer)
 		_, _, err := run(t, "status", "--kubeconfig", ownersKubeconfig(t, "https://127.0.0.1:1"), "--server", p.URL)
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("got %v, want %q", err, want)
 		}
 		if err != nil && strings.Contains(err.Error(), secretToken) {
-			t.Errorf("the error holds the token: %v", err)
+			t.Errorf("the error contains the token: %v", err)
 		}
 	}
 }
 
-// TestForbidden: a command that ends so names the way that is left; and who may list cases needs no page.
+// TestForbidden checks that a denied command suggests --server, and that a user who may list cases does not need it.
 func TestForbidden(t *testing.T) {
 	fc := lostShop()
 	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.Forbidden})
@@ -212,7 +214,7 @@ func TestForbidden(t *testing.T) {
 	for _, args := range []string{"status", "history", "explain node-1", "report x", "status -n shop", "history --workload db"} {
 		_, _, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig)...)
 		if err == nil || !strings.Contains(err.Error(), "it is forbidden") || !strings.Contains(err.Error(), "nodefence status --namespace NAMESPACE --server https://") {
-			t.Errorf("nodefence %s: %v", args, err)
+			t.Errorf("nodefence %s: got error %v, want the denial and a hint about --server", args, err)
 		}
 	}
 	api.Set(fencingAPI+"fencingcases/"+fc.Name, fc)
@@ -222,6 +224,6 @@ func TestForbidden(t *testing.T) {
 	})
 	out, _, err := run(t, "history", "-n", "bank", "--kubeconfig", kubeconfig)
 	if err != nil || !strings.Contains(out, "statefulset/ledger") || strings.Contains(out, "shop") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got error %v, want only the workloads of the namespace bank\n%s", err, out)
 	}
 }

@@ -65,16 +65,16 @@ func TestStatusStartsWithAMissingController(t *testing.T) {
 			out, _, err := run(t, "status", "--kubeconfig", kubeconfig)
 			warns := strings.HasPrefix(strings.ToLower(out), "no controller is running")
 			if err != nil || warns != (k.state == cli.ControllerNotRunning) || !strings.Contains(out, k.says) || !strings.Contains(out, "node-3") {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("got error %v, want the state %s, %q and the open cases\n%s", err, k.state, k.says, out)
 			}
 			out, _, err = run(t, "status", "-o", "json", "--kubeconfig", kubeconfig)
 			var got view.ClusterStatus
 			if err != nil || json.Unmarshal([]byte(out), &got) != nil || got.Controller.State != k.state || len(got.OpenCases) == 0 {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("got error %v, want JSON with the state %s and the open cases\n%s", err, k.state, out)
 			}
 			out, _, err = run(t, "status", "--namespace", "shop", "--kubeconfig", kubeconfig)
 			if err != nil || strings.HasPrefix(strings.ToLower(out), "no controller is running") != warns {
-				t.Errorf("with --namespace: %v\n%s", err, out)
+				t.Errorf("with --namespace: got error %v, want the same warning as without it\n%s", err, out)
 			}
 		})
 	}
@@ -98,7 +98,8 @@ func TestStatusStartsWithTheLeadersProblem(t *testing.T) {
 	}
 }
 
-// TestStatusAsksForOpenCases, and shows them also where the API server cannot select them.
+// TestStatusAsksForOpenCases checks that status requests only open cases, and falls back to all cases if the API server
+// does not support the field selector.
 func TestStatusAsksForOpenCases(t *testing.T) {
 	routes, _ := nightRoutes(t, true)
 	serve := withWatches(routes, nil)
@@ -121,14 +122,14 @@ func TestStatusAsksForOpenCases(t *testing.T) {
 				root.SetArgs([]string{"status", fmt.Sprint("--watch=", watch), "--kubeconfig", api.Kubeconfig})
 				root.SetOut(out)
 				if err := root.ExecuteContext(ctx); err != nil || !out.shown || askedForAll.Load() == selects {
-					t.Errorf("%v; the open case is shown: %t; all cases were asked for: %t", err, out.shown, askedForAll.Load())
+					t.Errorf("got error %v, case shown %t, all cases listed %t; want nil, true, %t", err, out.shown, askedForAll.Load(), !selects)
 				}
 			})
 		}
 	}
 }
 
-// untilShown stops a command that has written a text.
+// untilShown is a writer that calls stop when it receives text.
 type untilShown struct {
 	text  string
 	stop  func()

@@ -45,7 +45,7 @@ func serveWatch(w http.ResponseWriter, r *http.Request, events <-chan any) {
 	}
 }
 
-// writtenSoFar is what a command has written so far.
+// syncBuffer is a buffer that is safe for concurrent use.
 type writtenSoFar struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -63,7 +63,7 @@ func (p *writtenSoFar) String() string {
 	return p.b.String()
 }
 
-// TestWatch: a change is shown when the API server tells of it, and stopping is no failure.
+// TestWatch checks that status --watch shows each change, and exits without an error when it is interrupted.
 func TestWatch(t *testing.T) {
 	events := make(chan any)
 	routes, cases := nightRoutes(t, true)
@@ -82,7 +82,7 @@ func TestWatch(t *testing.T) {
 		for deadline := time.Now().Add(time.Minute); !strings.Contains(out.String(), text); time.Sleep(10 * time.Millisecond) {
 			select {
 			case err := <-ended:
-				t.Fatalf("it ended: %v\n%s", err, out)
+				t.Fatalf("the command exited early: %v\n%s", err, out)
 			default:
 			}
 			if time.Now().After(deadline) {
@@ -97,6 +97,6 @@ func TestWatch(t *testing.T) {
 	shows("node-3  Recovering")
 	cancel()
 	if err := <-ended; err != nil {
-		t.Errorf("stopping it is a failure: %v", err)
+		t.Errorf("got error %v after the interruption, want none", err)
 	}
 }

@@ -30,7 +30,7 @@ func TestEveryCommandIsInAGroup(t *testing.T) {
 	}
 	out, _, err := run(t, "--help")
 	if err != nil || strings.Contains(out, "Additional Commands") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got error %v, want help without ungrouped commands\n%s", err, out)
 	}
 	for _, g := range root.Groups() {
 		if !strings.Contains(out, "\n"+g.Title+"\n  ") {
@@ -117,7 +117,7 @@ func TestEveryClusterCommandHonoursContext(t *testing.T) {
 		}
 		_, errs, err := run(t, strings.Fields(path+" "+more+" --context elsewhere --kubeconfig "+kubeconfig)...)
 		if err == nil || !strings.Contains(err.Error(), `context "elsewhere" does not exist`) {
-			t.Errorf("%s: %v\n%s", path, err, errs)
+			t.Errorf("%s: got error %v, want one about the unknown context\n%s", path, err, errs)
 		}
 	})
 }
@@ -131,7 +131,7 @@ func TestEveryOutputAcceptsYAML(t *testing.T) {
 			return
 		}
 		if o.Shorthand != "o" || !slices.Contains(formatsOf(o), "yaml") {
-			t.Errorf("%s: -%s, %s", pathOf(c), o.Shorthand, o.Usage)
+			t.Errorf("%s: got -%s with the usage %q, want -o with yaml", pathOf(c), o.Shorthand, o.Usage)
 		}
 		line := pathOf(c) + " " + args[pathOf(c)]
 		if c.Flags().Lookup("kubeconfig") != nil {
@@ -140,7 +140,7 @@ func TestEveryOutputAcceptsYAML(t *testing.T) {
 		for format, valid := range map[string]bool{"yaml": true, "xml": false} {
 			_, _, err := run(t, strings.Fields(line+" -o "+format)...)
 			if rejected := err != nil && strings.Contains(err.Error(), "--output"); rejected == valid {
-				t.Errorf("%s -o %s: %v", line, format, err)
+				t.Errorf("%s -o %s: got error %v, want the format accepted: %t", line, format, err, valid)
 			}
 		}
 	})
@@ -154,7 +154,7 @@ func sameInYAML(t *testing.T, args ...string) {
 		out, errs, err := run(t, append(slices.Clone(args), "-o", format)...)
 		var v any
 		if clitest.ExitStatus(err) == cli.ExitFailure || yaml.Unmarshal([]byte(out), &v) != nil || v == nil {
-			t.Fatalf("%v -o %s: %v\n%s%s", args, format, err, out, errs)
+			t.Fatalf("%v -o %s: got error %v, want data in that format\n%s%s", args, format, err, out, errs)
 		}
 		if format == "yaml" && out != "[]\n" && json.Valid([]byte(out)) {
 			t.Errorf("%v -o yaml prints JSON", args)
@@ -162,7 +162,7 @@ func sameInYAML(t *testing.T, args ...string) {
 		data[i], _ = json.Marshal(v)
 	}
 	if string(data[0]) != string(data[1]) {
-		t.Errorf("%v:\njson: %s\nyaml: %s", args, data[0], data[1])
+		t.Errorf("%v: the formats differ:\njson: %s\nyaml: %s", args, data[0], data[1])
 	}
 }
 
@@ -189,12 +189,12 @@ func TestEveryDurationAcceptsDays(t *testing.T) {
 			seen++
 			for text, want := range map[string]time.Duration{"7d": 7 * day, "1d12h": 36 * time.Hour, "0.5d": day / 2, "-1d1h": -25 * time.Hour, "90m": 90 * time.Minute, "0": 0} {
 				if err := f.Value.Set(text); err != nil || f.Value.String() != want.String() {
-					t.Errorf("%s --%s %s: %s, %v", pathOf(c), f.Name, text, f.Value, err)
+					t.Errorf("%s --%s %s: got %s, %v; want %s", pathOf(c), f.Name, text, f.Value, err, want)
 				}
 			}
 			for _, text := range []string{"", "d", "7", "7days", "1d1d", "1d-1h", "1d2", "9999999d"} {
 				if err := f.Value.Set(text); err == nil || !strings.Contains(err.Error(), "7d") {
-					t.Errorf("%s --%s %q: %v", pathOf(c), f.Name, text, err)
+					t.Errorf("%s --%s %q: got error %v, want one with the example 7d", pathOf(c), f.Name, text, err)
 				}
 			}
 		})
@@ -229,7 +229,7 @@ func TestUsageErrorsNameTheArgument(t *testing.T) {
 	for line, want := range cases {
 		out, _, err := run(t, append(strings.Fields(line), "--kubeconfig", "/nonexistent")...)
 		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
-			t.Errorf("nodefence %s: %v, want %q", line, err, want)
+			t.Errorf("nodefence %s: got %v, want %q", line, err, want)
 		}
 	}
 }

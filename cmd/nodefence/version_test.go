@@ -23,16 +23,16 @@ func TestVersion(t *testing.T) {
 		t.Errorf("got %q, %q, %v; want a text that begins with %q", out, errs, err, want)
 	}
 	if _, _, err := run(t, "version", "please"); err == nil {
-		t.Error("version takes an argument")
+		t.Error("version accepts an argument, want an error")
 	}
 	out, _, err = run(t, "version", "-o", "json")
 	var got metrics.Build
 	if err != nil || json.Unmarshal([]byte(out), &got) != nil || got != thisBuild() {
-		t.Errorf("-o json gives %s (%v), which is not %+v", out, err, thisBuild())
+		t.Errorf("-o json: got %s (%v), want %+v", out, err, thisBuild())
 	}
 }
 
-// TestBuildFrom: what the linker set counts, and what Go recorded where it set nothing.
+// TestBuildFrom checks that values from the linker take precedence over Go's build information.
 func TestBuildFrom(t *testing.T) {
 	recorded := &debug.BuildInfo{
 		Main: debug.Module{Version: "v1.2.3"},

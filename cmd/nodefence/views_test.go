@@ -62,7 +62,7 @@ func nightRoutes(t *testing.T, installed bool) (clitest.Routes, []*v1alpha1.Fenc
 	return routes, c.Cases
 }
 
-// recorded gives what a leader writes down of a channel that fails.
+// encodeOutage returns the Lease annotation in which the leader records a failing notification channel.
 func recorded(t *testing.T, o message.Outage) string {
 	t.Helper()
 	var text bytes.Buffer
@@ -83,7 +83,7 @@ func goldenView(t *testing.T, name string) string {
 	return string(text)
 }
 
-// TestViews: the commands show what package inspect makes of the cluster, in each form.
+// TestViews checks that the commands print the views of package inspect, in each format.
 func TestViews(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
 	for args, want := range map[string]string{
@@ -92,11 +92,11 @@ func TestViews(t *testing.T) {
 	} {
 		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig)...)
 		if err != nil || errs != "" || out != want {
-			t.Errorf("nodefence %s: %v %s\n%s", args, err, errs, out)
+			t.Errorf("nodefence %s: got error %v, %q and\n%s\nwant\n%s", args, err, errs, out, want)
 		}
 	}
 	if out, errs, err := run(t, "report", cases[0].Name, "-o", "svg", "--kubeconfig", kubeconfig); err != nil || errs != "" || !strings.HasPrefix(out, "<svg ") || !strings.Contains(out, "proved off, tainted") {
-		t.Errorf("the picture as a file: %v %s\n%s", err, errs, out)
+		t.Errorf("got error %v and %q, want an SVG timeline\n%s", err, errs, out)
 	}
 	out, _, err := run(t, "status", "-o", "yaml", "--kubeconfig", kubeconfig)
 	var status struct {
@@ -106,14 +106,14 @@ func TestViews(t *testing.T) {
 	}
 	if err != nil || yaml.Unmarshal([]byte(out), &status) != nil || len(status.OpenCases) != 5 || len(status.Paused) != 1 || !strings.Contains(status.Paused[0].Why, "new memory") ||
 		len(status.Channels) != 1 || status.Channels[0] != night.Cluster(t).Outages[0] {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got error %v, want 5 open cases, 1 paused node and 1 failing channel\n%s", err, out)
 	}
 	if out, _, err := run(t, "history", "--since", "1h", "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "No closed case") {
-		t.Errorf("nothing was closed in the last hour: %v\n%s", err, out)
+		t.Errorf("got error %v, want no closed case in the last hour\n%s", err, out)
 	}
 }
 
-// TestViewsFail with what is wrong and what to do.
+// TestViewsFail checks that each error states the problem or the next step.
 func TestViewsFail(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
 	bare, _ := nightServer(t, false)
@@ -128,7 +128,7 @@ func TestViewsFail(t *testing.T) {
 		"history --since -24h --kubeconfig " + kubeconfig:                       "--since: -24h0m0s",
 	} {
 		if out, _, err := run(t, strings.Fields(args)...); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
-			t.Errorf("nodefence %s: %v\n%s", args, err, out)
+			t.Errorf("nodefence %s: got error %v and the output %q, want %q and no output", args, err, out, want)
 		}
 	}
 }
@@ -142,17 +142,17 @@ groups:
 - {name: workers, selector: {}, provider: bmc, mode: Observe, machine: {annotation: example.com/bmc}}
 `
 
-// TestCompletion offers the names that there are.
+// TestCompletion checks that shell completion offers the names of existing nodes and cases.
 func TestCompletion(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
 	for args, want := range map[string]string{"explain": "node-3\n", "pause": "node-3\n", "report": cases[0].Name, "replay": cases[0].Name} {
 		if out, _, err := run(t, "__complete", args, "--kubeconfig", kubeconfig, ""); err != nil || !strings.Contains(out, want) {
-			t.Errorf("nodefence %s <tab>: %v\n%s", args, err, out)
+			t.Errorf("nodefence %s <tab>: got error %v, want %q in\n%s", args, err, want, out)
 		}
 	}
 }
 
-// TestPluginName: run by kubectl, the program calls itself as people have called it.
+// TestPluginName checks that the help uses "kubectl nodefence" when the binary runs as a kubectl plugin.
 func TestPluginName(t *testing.T) {
 	root := newRootCommand()
 	usePluginName(root, "/usr/local/bin/kubectl-nodefence")
@@ -164,7 +164,7 @@ func TestPluginName(t *testing.T) {
 		var out strings.Builder
 		c.SetOut(&out)
 		if err := c.Help(); err != nil || !strings.Contains(out.String(), "  kubectl nodefence ") || strings.Contains(out.String(), "\n  nodefence ") {
-			t.Errorf("%v\n%s", err, out.String())
+			t.Errorf("got error %v, want help that uses only the plugin's name\n%s", err, out.String())
 		}
 	}
 }

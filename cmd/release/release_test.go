@@ -43,7 +43,7 @@ func args(root, out, cliPlatforms string) []string {
 	}
 }
 
-// sourceCopy gives what is built from at another place, with other times.
+// sourceCopy copies the sources to another directory, with new modification times, and returns that directory.
 func sourceCopy(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "elsewhere")
@@ -63,7 +63,7 @@ func sourceCopy(t *testing.T) string {
 	unpack := exec.CommandContext(t.Context(), "tar", "-C", dir, "--touch", "-x")
 	unpack.Stdin = bytes.NewReader(all)
 	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("unpack the sources: %v: %s", err, out)
 	}
 	return dir
 }
@@ -92,7 +92,7 @@ func TestRelease(t *testing.T) {
 	t.Run("chart", func(t *testing.T) { checkChart(t, first) })
 	t.Run("manifests", func(t *testing.T) {
 		if text := read(t, first, "nodefence_"+version+"_manifests.yaml"); !strings.Contains(text, "image: "+imageRepository+":"+version+"\n") || !strings.Contains(text, "kind: CustomResourceDefinition") {
-			t.Error("they lack the image of this version, or the resources")
+			t.Error("the manifests lack this version's image or the CRDs")
 		}
 	})
 	t.Run("plugin", func(t *testing.T) { checkPlugin(t, first, platforms) })
@@ -177,7 +177,7 @@ func read(t *testing.T, dir, name string) string {
 	return string(body)
 }
 
-// unpacked gives the files of an archive.
+// unpacked returns the files of a tar archive.
 func unpacked(t *testing.T, from io.Reader) map[string][]byte {
 	t.Helper()
 	files, archive := map[string][]byte{}, tar.NewReader(from)
@@ -214,9 +214,9 @@ func checkProgram(t *testing.T, dir string) {
 		t.Error("licences are missing")
 	}
 	if said := regexp.MustCompile(`The binary is (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "install.md")); said == nil {
-		t.Error("the documentation does not say how large the program is")
+		t.Error("docs/install.md does not state the binary's size")
 	} else if mb, _ := strconv.Atoi(said[1]); abs(len(files["nodefence"])/1e6-mb) > 4 {
-		t.Errorf("the program has %d MB, and the documentation says %d", len(files["nodefence"])/1e6, mb)
+		t.Errorf("the binary is %d MB, but docs/install.md states %d MB", len(files["nodefence"])/1e6, mb)
 	}
 	bin := t.TempDir()
 	output(t, bin, nil, "tar", "-xzf", filepath.Join(dir, name), "nodefence")
@@ -229,7 +229,7 @@ func checkImage(t *testing.T, dir string) {
 	t.Helper()
 	place := t.TempDir()
 	if out, err := exec.CommandContext(t.Context(), "tar", "-C", place, "-xf", filepath.Join(dir, "nodefence_"+version+"_image.tar")).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("unpack the image: %v: %s", err, out)
 	}
 	outer, err := layout.ImageIndexFromPath(place)
 	if err != nil {
@@ -237,7 +237,7 @@ func checkImage(t *testing.T, dir string) {
 	}
 	names, err := outer.IndexManifest()
 	if err != nil || len(names.Manifests) != 1 || names.Manifests[0].Annotations["org.opencontainers.image.ref.name"] != version {
-		t.Fatalf("%+v, %v", names, err)
+		t.Fatalf("got the index %+v (%v), want one manifest named after the version", names, err)
 	}
 	inner, err := outer.ImageIndex(names.Manifests[0].Digest)
 	if err != nil {
@@ -245,7 +245,7 @@ func checkImage(t *testing.T, dir string) {
 	}
 	all, err := inner.IndexManifest()
 	if err != nil || len(all.Manifests) != len(strings.Split(*built, ",")) {
-		t.Fatalf("%+v, %v", all, err)
+		t.Fatalf("got the index %+v (%v), want one manifest per architecture", all, err)
 	}
 	dockerfile := read(t, "../..", "Dockerfile")
 	_, slim, _ := strings.Cut(dockerfile, "FROM scratch AS slim")
@@ -264,7 +264,7 @@ func checkImage(t *testing.T, dir string) {
 	}
 }
 
-// checkConfig holds the image against what the Dockerfile says.
+// checkConfig checks that the image's configuration matches the Dockerfile.
 func checkConfig(t *testing.T, one v1.Image, arch, dockerfile string) {
 	t.Helper()
 	file, err := one.ConfigFile()
@@ -272,7 +272,7 @@ func checkConfig(t *testing.T, one v1.Image, arch, dockerfile string) {
 		t.Fatal(err)
 	}
 	if file.Architecture != arch || file.OS != "linux" || !slices.Equal(file.Config.Entrypoint, []string{"/nodefence"}) {
-		t.Errorf("%+v", file)
+		t.Errorf("got %+v, want linux/%s with the entrypoint /nodefence", file, arch)
 	}
 	want := []string{"USER " + file.Config.User + "\n", `ENTRYPOINT ["` + file.Config.Entrypoint[0] + `"]`}
 	for port := range file.Config.ExposedPorts {
@@ -291,7 +291,7 @@ func checkConfig(t *testing.T, one v1.Image, arch, dockerfile string) {
 	}
 	for _, line := range want {
 		if !strings.Contains(dockerfile, line) {
-			t.Errorf("the image has %q, which the Dockerfile's has not", line)
+			t.Errorf("the image has %q, but the Dockerfile does not", line)
 		}
 	}
 }
@@ -303,11 +303,11 @@ func checkChart(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	if c.Metadata.AppVersion != version || len(c.Templates) < 5 {
-		t.Errorf("%+v with %d templates", c.Metadata, len(c.Templates))
+		t.Errorf("got %+v with %d templates, want appVersion %s and at least 5 templates", c.Metadata, len(c.Templates), version)
 	}
 }
 
-// TestRefusals: what cannot become a release is refused before anything is built or removed.
+// TestRefusals checks that invalid arguments are rejected before anything is built or removed.
 func TestRefusals(t *testing.T) {
 	home := t.TempDir()
 	mine := filepath.Join(home, "thesis.txt")
@@ -321,7 +321,7 @@ func TestRefusals(t *testing.T) {
 		"thesis.txt, which is not a release file": {"-version", version, "-commit-date", "2026-12-01T00:00:00Z", "-out", home},
 	} {
 		if err := run(t.Context(), args); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", args, err, want)
+			t.Errorf("%q: got %v, want %q", args, err, want)
 		}
 	}
 	if _, err := os.Stat(mine); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog"
 )
 
-// TestConfigured: a node is proved by its own agent and no other, and nobody tries to power it off that way.
+// TestConfigured checks that a node's address is always its own agent, and that the provider is read-only.
 func TestConfigured(t *testing.T) {
 	sample, err := os.ReadFile("../../config/samples/watchdog.yaml")
 	if err != nil {
@@ -25,11 +25,11 @@ func TestConfigured(t *testing.T) {
 	for _, name := range []string{"node-1", "192.0.2.7", "n.example.com"} {
 		m, err := way.Machine(config.NodeView{Name: name})
 		if s := way.Source(); err != nil || m.Address != name || !s.Watchdog || !s.ReadOnly {
-			t.Errorf("%s: %v, %+v, %+v", name, err, m, s)
+			t.Errorf("%s: got %v, %+v, %+v; want a read-only watchdog source at the node's name", name, err, m, s)
 		}
 	}
 	_, err = config.Parse(append(sample, "  machine: {annotation: example.com/agent}\n"...), registry)
 	if err == nil || !strings.Contains(err.Error(), "remove it") {
-		t.Errorf("another address: %v", err)
+		t.Errorf("another address: got error %v, want the advice to remove it", err)
 	}
 }

@@ -20,7 +20,8 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// answer is what the server is about to say of a Lease in some second. x is silent, and its peers a and b renew.
+// leaseResponse is the API server's response for one Lease at a given second. By default, node x has stopped renewing,
+// and its peers a and b renew.
 type answer struct {
 	protocol.Statement
 	second  int64
@@ -30,12 +31,12 @@ type answer struct {
 	instead http.HandlerFunc
 }
 
-// readAll reads x every five seconds of a played clock, until it has ended or two minutes are over.
+// readAll reads x every 5 simulated seconds, until its boot is proved to have ended or 2 minutes have passed.
 func readAll(t *testing.T, options string, change func(*answer)) (r fencing.Reading, second int64) {
 	var now atomic.Int64
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method != http.MethodGet || req.URL.Query().Has("resourceVersion") {
-			t.Errorf("%s %s is no reading from the store", req.Method, req.URL)
+			t.Errorf("got %s %s, want a GET that bypasses the watch cache", req.Method, req.URL)
 		}
 		node := path.Base(req.URL.Path)
 		a := answer{second: now.Load(), version: "1", Statement: protocol.Statement{
@@ -63,14 +64,14 @@ users: [{name: u, user: {token: secret-token}}]`, server.URL, ca)}}
 		t.Fatal(err)
 	}
 	if d.PowerOff(t.Context(), m) == nil || d.PowerOn(t.Context(), m) == nil {
-		t.Error("it claims to switch the power")
+		t.Error("PowerOff or PowerOn succeeded, want errors from both")
 	}
 	for ; ; now.Add(5) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		r = d.Read(ctx, m)
 		cancel()
 		if r.Power != fencing.Unknown || strings.Contains(fmt.Sprint(r), "secret-token") {
-			t.Fatalf("it says more than it may: %+v", r)
+			t.Fatalf("got %+v, want an unknown power state and no token", r)
 		}
 		if !r.Watchdog.EndedBy.IsZero() || now.Load() == 120 {
 			return r, now.Load()
@@ -103,29 +104,29 @@ func TestRead(t *testing.T) {
 		change  func(*answer)
 		want    string
 	}{
-		"silent":                      {"", func(*answer) {}, "60 Ended"},
-		"it renews":                   {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
-		"a peer has stopped renewing": {"", renewing(of("a", 0, 120, behind)), "120 Uncovered"},
-		"a peer has no Lease":         {"", renewing(of("a", 0, 120, missing)), "120 Uncovered"},
-		"a peer has another key":      {"", renewing(of("a", 0, 120, func(a *answer) { a.Self.Key = "new" })), "120 Uncovered"},
-		"a peer's clock is behind":    {"", of("a", 0, 120, behind), "60 Ended"},
-		"disarmed at last":            {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
-		"virtual":                     {"", virtual, "120 Uncovered"},
-		"virtual, for tests":          {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
-		"no Lease":                    {"", of("x", 60, 120, missing), "120 Uncovered"},
-		"none of a peer":              {"", of("a", 0, 120, missing), "120 Armed"},
-		"a peer's name is a path":     {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
-		"another node's":              {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
-		"no resource version":         {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
-		"later rules":                 {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
-		"the server dies half-way":    {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
-		"it hangs at the last look":   {"", of("x", 60, 60, hangs), "65 Ended"},
+		"it has stopped renewing":          {"", func(*answer) {}, "60 Ended"},
+		"it renews":                        {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
+		"a peer has stopped renewing":      {"", renewing(of("a", 0, 120, behind)), "120 Uncovered"},
+		"a peer has no Lease":              {"", renewing(of("a", 0, 120, missing)), "120 Uncovered"},
+		"a peer has another key":           {"", renewing(of("a", 0, 120, func(a *answer) { a.Self.Key = "new" })), "120 Uncovered"},
+		"a peer's clock is behind":         {"", of("a", 0, 120, behind), "60 Ended"},
+		"disarmed before the proof":        {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
+		"virtual":                          {"", virtual, "120 Uncovered"},
+		"virtual, for tests":               {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
+		"no Lease":                         {"", of("x", 60, 120, missing), "120 Uncovered"},
+		"stopped, and a peer has no Lease": {"", of("a", 0, 120, missing), "120 Armed"},
+		"a peer's name is a path":          {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
+		"another node's statement":         {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
+		"no resource version":              {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
+		"a newer protocol version":         {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
+		"a truncated response":             {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
+		"the final read hangs":             {"", of("x", 60, 60, hangs), "65 Ended"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, second := readAll(t, c.options, c.change)
 			if got := strings.TrimSpace(fmt.Sprintln(second, r.Said(), r.Failure.Kind)); got != c.want {
-				t.Errorf("%s, want %s: %+v", got, c.want, r)
+				t.Errorf("got %s, want %s: %+v", got, c.want, r)
 			}
 		})
 	}

@@ -1,3 +1,4 @@
-// Package watchdog is `make watchdog`: the real agent on Linux under QEMU, with emulated hardware watchdogs, beside the real
-// control plane and controller. Kubelets run outside the machines, and begin and end with their boots.
+// Package watchdog contains the tests of `make watchdog`. They run the real agent on Linux under QEMU, with emulated
+// hardware watchdogs, a real control plane and the controller. Each kubelet runs outside its machine, and starts and
+// stops with each boot.
 package watchdog

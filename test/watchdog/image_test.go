@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// timer is a kind of watchdog: QEMU's arguments for it, and Linux's modules in their order.
+// timer is a watchdog model: its QEMU arguments, and its kernel modules in load order.
 type timer struct{ qemu, modules string }
 
 const (
@@ -48,7 +48,7 @@ func run(t *testing.T, dir string, command ...string) {
 	}
 }
 
-// linux gives where Debian's kernel is unpacked. It is not installed, so it needs no root.
+// linux returns the directory with Debian's kernel. The package is only unpacked, which does not require root.
 func linux(t *testing.T) string {
 	cache, err := controlplane.CacheDir()
 	must(t, err)
@@ -68,7 +68,7 @@ func buildImage(t *testing.T) image {
 	add := func(name, from string) {
 		data, err := os.ReadFile(from)
 		must(t, err)
-		// The format newc, as Linux's Documentation/driver-api/early-userspace/buffer-format.rst has it.
+		// This is the cpio format newc; see Documentation/driver-api/early-userspace/buffer-format.rst in Linux.
 		archive = append(archive, "070701"...)
 		for _, field := range [13]int{1: 0o100755, 4: 1, 6: len(data), 11: len(name) + 1} {
 			archive = fmt.Appendf(archive, "%08x", field)

@@ -19,7 +19,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// machine is one under QEMU. A reset ends its process, and the next boot is another.
+// machine is a QEMU virtual machine. A reset ends its process, and the next boot starts a new one.
 type machine struct {
 	*room
 	name, uuid, disk string
@@ -36,7 +36,7 @@ type machine struct {
 	mu       sync.Mutex
 	console  io.Writer
 	boot     string
-	// ran is when each boot last said that it runs, and measured the last answer to measure.
+	// ran records when each boot last reported that it was running. measured is the last output of the command measure.
 	ran      map[string]time.Time
 	measured string
 	resets   int
@@ -55,7 +55,7 @@ func (m *machine) tell(order string) {
 	fmt.Fprintln(m.console, order)
 }
 
-// plug connects it to the switch, which gives each frame to all others on the same side of a cut.
+// plug connects the machine to the switch, which forwards each frame to all other machines in the same partition.
 func (m *machine) plug() {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	must(m.t, err)
@@ -69,7 +69,7 @@ func (m *machine) plug() {
 	m.port = port
 	go func() {
 		defer port.Close()
-		frame := make([]byte, 4+1<<16) // after its length
+		frame := make([]byte, 4+1<<16) // a 4-byte length, then the frame
 		for {
 			_, err := io.ReadFull(port, frame[:4])
 			end := 4 + int(frame[2])<<8 + int(frame[3])
@@ -93,7 +93,7 @@ func (m *machine) receive(frame []byte) {
 	port, up := m.port, m.boot != ""
 	m.mu.Unlock()
 	if up {
-		_, _ = port.Write(frame) // it may just have ended
+		_, _ = port.Write(frame) // the machine may have just stopped
 	}
 }
 
@@ -126,13 +126,13 @@ func (m *machine) powerOn() {
 	})
 }
 
-// live is one boot, and tells whether a reset has ended it.
+// runBoot runs one boot, and reports whether a reset ended it.
 func (m *machine) live(ctx context.Context) bool {
 	m.plug()
 	defer m.card.Close()
 	qemu := exec.CommandContext(ctx, m.qemu, append(strings.Fields(m.timer.qemu+" -accel tcg -m 256 -nodefaults -display none -no-reboot -serial stdio"),
 		"-uuid", m.uuid, "-kernel", m.image.kernel, "-initrd", m.image.initramfs,
-		// On a busy host Linux gets the rate of those clocks wrong that it has to measure.
+		// On a busy host, Linux miscalibrates the TSC and the local APIC timer.
 		"-append", fmt.Sprintf("console=ttyS0 quiet no_timer_check tsc=unstable nolapic_timer cryptomgr.notests NODE=%s ADDRESS=198.51.100.%d MODULES=%s", m.name, m.number, always+m.timer.modules),
 		"-virtfs", "local,mount_tag=disk,security_model=none,path="+m.disk,
 		"-netdev", "user,id=up,restrict=on,net=192.0.2.0/24"+m.forward("192.0.2.100:443", m.service)+m.forward("192.0.2.101:6443", m.uplink),
@@ -154,7 +154,7 @@ func (m *machine) live(ctx context.Context) bool {
 	return err == nil
 }
 
-// follow reads the console until the boot has ended, and has a kubelet run for so long.
+// follow reads the console and runs a kubelet until the boot ends.
 func (m *machine) follow(ctx context.Context, out io.Reader, console io.Writer) {
 	var kubelet *controlplane.NodeAgent
 	for lines := bufio.NewScanner(out); lines.Scan(); {

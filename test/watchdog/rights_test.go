@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// agentOf registers a node, and gives the Leases as its agent may use them.
+// agentOf registers a node, and returns a Lease client with the permissions of its agent.
 func (r *room) agentOf(node string) typed.LeaseInterface {
 	_, err := r.Cluster.Admin.CoreV1().Nodes().Create(r.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, metav1.CreateOptions{})
 	must(r.t, err)
@@ -92,8 +92,8 @@ func TestRemoval(t *testing.T) {
 	}
 }
 
-// BenchmarkRenewal gives the processor time of API server and etcd for a renewal as long as that of an agent with eight peers,
-// and for one of a kubelet.
+// BenchmarkRenewal measures the CPU time of the API server and etcd per Lease renewal, for an agent with eight peers and
+// for a kubelet.
 func BenchmarkRenewal(b *testing.B) {
 	r := newRoom(b)
 	agent := r.agentOf("n1")

@@ -23,7 +23,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// room is a cluster with Kubernetes' and nodefence's own times, in which the agent is installed.
+// room is a cluster with the default timing of Kubernetes and nodefence, in which the agent is installed.
 type room struct {
 	*story.World
 	t        testing.TB
@@ -45,7 +45,8 @@ func newRoom(t testing.TB) *room {
 }
 
 func (r *room) install() {
-	// The lab's kubelets run no containers, and would make the pod's directory on the machine that tests.
+	// Keep the DaemonSet off the nodes. The lab's kubelets run no containers, and would create the pod's directory on the
+	// test host.
 	r.want(0, "daemonset.apps/nodefence-agent created", "nodefence watchdog manifests | sed 's|io/os: linux|io/os: none|' | kubectl apply -f -")
 }
 
@@ -71,11 +72,11 @@ func (r *room) await(what string, done func() bool) {
 	r.t.Helper()
 	err := wait.PollUntilContextTimeout(r.t.Context(), 200*time.Millisecond, 5*time.Minute, true, func(context.Context) (bool, error) { return done(), nil })
 	if err != nil {
-		r.t.Fatalf("never so: %s", what)
+		r.t.Fatalf("timed out waiting for: %s", what)
 	}
 }
 
-// token is that of an agent on the node.
+// token returns a ServiceAccount token for the node's agent.
 func (r *room) token(node string) (token string) {
 	r.await("a token for "+node, func() bool {
 		asked := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
@@ -90,7 +91,7 @@ func (r *room) token(node string) (token string) {
 	return token
 }
 
-// withMachines starts two in each of the racks a, b and c, and the controller.
+// withMachines starts two machines in each of the racks a, b and c, and writes the controller's configuration.
 func withMachines(t *testing.T, timers [6]timer) *room {
 	r := newRoom(t)
 	r.qemu = peers.Require(t, "qemu-system-x86_64")

@@ -34,7 +34,7 @@ func TestMachines(t *testing.T) {
 		r.Cluster.StopAPIServer()
 		time.Sleep(2 * time.Minute)
 		must(t, r.Cluster.StartAPIServer(t.Context()))
-		controller.Kill() // it has lost the lead, and a kubelet would start it again
+		controller.Kill() // it has lost leadership, and a kubelet would restart it
 		r.startController()
 		time.Sleep(30 * time.Second)
 	})
@@ -51,11 +51,12 @@ func (m *machine) tainted() bool {
 	return slices.ContainsFunc(m.node().Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService })
 }
 
-// well waits until all nodes take pods, and all agents have each other for peers and are armed if they can be.
+// awaitHealthy waits until all nodes are Ready and untainted, and all agents are each other's peers and are armed if
+// they can be.
 func (r *room) well() {
 	r.t.Helper()
 	for _, m := range r.machines {
-		r.await(m.name+" is well", func() bool {
+		r.await(m.name+" is healthy", func() bool {
 			s, n := m.says(), m.node()
 			boot, _ := m.state()
 			return s.BootID == boot && len(s.Peers) == len(r.machines)-1 && s.Armed == (s.Test.ResetWithin > 0) && controlplane.Ready(n) == corev1.ConditionTrue && len(n.Spec.Taints) == 0
@@ -79,14 +80,14 @@ func (r *room) tested() {
 	tests.Go(func() { r.want(2, "did not reset the machine", "nodefence watchdog test c-2") })
 	for _, m := range r.machines[1:5] {
 		tests.Go(func() { r.want(0, "is covered", "nodefence watchdog test "+m.name) })
-		time.Sleep(20 * time.Second) // a machine that boots would slow the one that measures
+		time.Sleep(20 * time.Second) // a booting machine would distort another's measurement
 	}
 	tests.Wait()
 	r.machines[0].place("first")
 	r.want(2, "default/first-0", "nodefence watchdog test a-1")
 	r.want(0, "is covered", "nodefence watchdog test a-1 --drain")
 	if s := r.machines[3].says(); s.Test.ResetWithin < 19 {
-		r.t.Errorf("the slow timer was measured at %v s", s.Test.ResetWithin)
+		r.t.Errorf("the slow timer was measured at %v s, want at least 19 s", s.Test.ResetWithin)
 	}
 	r.want(0, "c-2 no", "nodefence watchdog status")
 	r.want(2, "the machine is virtual", "nodefence check --config sample.yaml")
@@ -103,7 +104,8 @@ func (r *room) ownedByNodes() {
 	}
 }
 
-// released has a rack fail on which StatefulSets run, sees them run elsewhere, and gives how long the last taint took.
+// failOver places a StatefulSet on each machine, fails the machines, and waits until the pods run elsewhere. It returns
+// the time until the last taint.
 func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 	r.well()
 	for _, m := range rack {
@@ -137,7 +139,7 @@ func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 func (r *room) rackWithoutPower(rack []*machine) {
 	r.Timeline.Title("A rack loses power", "The machines have no BMCs. Their workloads fail over without manual confirmation.")
 	if took := r.released(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
-		r.t.Errorf("released after %s; the goal is 90 s", took)
+		r.t.Errorf("the last taint took %s, want at most 90 s", took)
 	}
 	r.want(0, "the watchdog had reset the machine", "nodefence explain "+rack[0].name)
 	for _, m := range rack {
@@ -189,7 +191,7 @@ func (r *room) unharmed(title string, do func()) {
 	do()
 	r.well()
 	if after := resets(); !slices.Equal(before, after) {
-		r.t.Errorf("resets before: %v, after: %v", before, after)
+		r.t.Errorf("got the reset counts %v, want them unchanged at %v", after, before)
 	}
 }
 

@@ -21,7 +21,7 @@ func (m *machine) order(boot string, lasts time.Duration) {
 	m.w.store(l)
 }
 
-// armed is play with watchdogs that have passed their tests.
+// armed is like simulate, but starts with watchdogs that have passed their tests.
 func armed(t *testing.T, racks string, story func(*world)) {
 	play(t, racks, func(w *world) {
 		for _, m := range w.machines {
@@ -36,7 +36,7 @@ func armed(t *testing.T, racks string, story func(*world)) {
 	})
 }
 
-// want holds the machine to why it is not covered, and to how often it was reset and called ended.
+// want checks why the machine is not covered (empty if it is), and how often it was reset and proved to have stopped.
 func (m *machine) want(why string, resets, proofs int) {
 	m.w.t.Helper()
 	got := m.says().Uncovered(false)
@@ -65,7 +65,7 @@ func TestRackWithoutPower(t *testing.T) {
 	})
 }
 
-// TestRackCutOff: its machines see each other, and are most of the cluster.
+// TestRackCutOff checks that a partitioned rack is reset, although its machines reach each other and are the majority.
 func TestRackCutOff(t *testing.T) {
 	armed(t, "aaaaaaaabbbccc", func(w *world) {
 		for _, m := range w.machines[:8] {
@@ -73,14 +73,14 @@ func TestRackCutOff(t *testing.T) {
 		}
 		w.pass(3 * time.Minute)
 		for _, m := range w.machines[:8] {
-			m.want("", 1, 1) // once: without the API server it is not armed again
+			m.want("", 1, 1) // only once, because the agent cannot arm again without the API server
 		}
 		w.wantWell(w.machines[8:])
 	})
 }
 
-// TestOutageResetsNobody: the API server goes at any moment between two renewals, with a whole rack, and is found again by
-// one after the other.
+// TestOutageResetsNobody checks that no machine is reset if the API server fails together with a rack, at any point
+// between two renewals, and the agents then reconnect one by one.
 func TestOutageResetsNobody(t *testing.T) {
 	for phase := range 5 {
 		armed(t, "aabbcc", func(w *world) {
@@ -116,16 +116,16 @@ func TestOneLosesTheAPIServer(t *testing.T) {
 
 func TestEnds(t *testing.T) {
 	for name, story := range map[string]func(*world, *machine){
-		"in order": func(w *world, m *machine) {
+		"graceful shutdown": func(w *world, m *machine) {
 			m.agent.terminate()
 			w.pass(2 * time.Second)
 			if m.agent != nil {
-				w.t.Error("it still runs")
+				w.t.Error("the agent is still running")
 			}
 			w.pass(2 * time.Minute)
 			m.want("shutting down", 0, 0)
 		},
-		"in order, without the API server": func(w *world, m *machine) {
+		"graceful shutdown without the API server": func(w *world, m *machine) {
 			w.away = true
 			m.agent.terminate()
 			w.pass(2 * time.Minute)
@@ -133,13 +133,13 @@ func TestEnds(t *testing.T) {
 			w.pass(time.Minute)
 			m.want("shutting down", 0, 0)
 		},
-		"in order, cut off": func(w *world, m *machine) {
+		"graceful shutdown while cut off": func(w *world, m *machine) {
 			m.side = 1
 			m.agent.terminate()
 			w.pass(2 * time.Minute)
 			m.want("", 1, 1)
 		},
-		"all at once": func(w *world, _ *machine) {
+		"all agents shut down together": func(w *world, _ *machine) {
 			for _, m := range w.machines {
 				m.agent.terminate()
 			}
@@ -183,7 +183,7 @@ func TestEnds(t *testing.T) {
 			w.pass(4 * time.Minute)
 			m.want("", 0, 0)
 		},
-		"an obstacle goes while it is cut off": func(w *world, m *machine) {
+		"an obstacle is removed while it is cut off": func(w *world, m *machine) {
 			m.facts.Obstacle = "nfs"
 			w.pass(20 * time.Second)
 			m.side = 1
@@ -232,20 +232,20 @@ func TestTrial(t *testing.T) {
 		resets int
 		bound  time.Duration
 	}{
-		"keeps its time":            {func(*machine) {}, "", 1, 46 * time.Second},
-		"takes twice":               {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
-		"takes half":                {func(m *machine) { m.takes /= 2 }, "could reset a healthy machine", 1, 0},
+		"accurate timeout":          {func(*machine) {}, "", 1, 46 * time.Second},
+		"twice the timeout":         {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
+		"half the timeout":          {func(m *machine) { m.takes /= 2 }, "could reset a healthy machine", 1, 0},
 		"did not reset the machine": {func(m *machine) { m.takes = 0 }, "did not reset the machine", 0, 0},
 		"takes a minute":            {func(m *machine) { m.takes = time.Minute }, "did not reset the machine", 0, 0},
 		"softdog":                   {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
-		"the BMC's":                 {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
+		"the BMC's watchdog":        {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
 		"cannot be stopped":         {func(m *machine) { m.noWayOut = true }, "nowayout", 1, 0},
-		"is taken":                  {func(m *machine) { m.identity = "" }, "another program", 0, 0},
+		"device in use":             {func(m *machine) { m.identity = "" }, "another program", 0, 0},
 		"the disk stalls":           {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
 		"the disk is slow":          {meanwhile(func(m *machine) { m.stall = 1100 * time.Millisecond }), "", 1, 50 * time.Second},
 		"the agent restarts":        {meanwhile(func(m *machine) { m.kill(); m.boot() }), "exited before", 0, 0},
-		"an old order":              {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
-		"of another boot":           {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
+		"an expired order":          {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
+		"order for another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
 		"virtual":                   {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
 		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
 			m.takes = 0
@@ -271,7 +271,7 @@ func TestTrial(t *testing.T) {
 	}
 }
 
-// TestSeeds has everything go wrong. The world sees to it that no machine is called ended that runs.
+// TestSeeds injects random faults. The world checks that no running machine is ever proved to have stopped.
 func TestSeeds(t *testing.T) {
 	proofs := 0
 	for seed := range uint64(*seeds) {
@@ -307,6 +307,6 @@ func TestSeeds(t *testing.T) {
 	}
 	t.Logf("%d proofs", proofs)
 	if proofs == 0 {
-		t.Error("nothing was ever proved")
+		t.Error("got no proof in any run, want at least one")
 	}
 }

@@ -142,7 +142,7 @@ func TestDenialExpires(t *testing.T) {
 			a.grants(plea, fmt.Sprint(i))
 		}
 		if len(a.pleaders) > maxPleaders {
-			w.t.Errorf("%d pleaders are watched", len(a.pleaders))
+			w.t.Errorf("the agent tracks %d pleaders, want at most %d", len(a.pleaders), maxPleaders)
 		}
 	})
 }

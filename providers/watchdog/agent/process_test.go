@@ -19,7 +19,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/host"
 )
 
-// process is all that one run of the agent can touch.
+// process is the simulated host, socket and HTTP transport of one agent process.
 type process struct {
 	m         *machine
 	terminate func()
@@ -33,7 +33,7 @@ type datagram struct {
 	data []byte
 }
 
-// do ends the goroutine of a process that was killed.
+// do calls f with the world locked. If the process was killed, it ends the calling goroutine instead.
 func (p *process) do(f func()) {
 	p.m.w.mu.Lock()
 	defer p.m.w.mu.Unlock()
@@ -49,7 +49,7 @@ func (p *process) stalls() {
 	time.Sleep(d)
 }
 
-// Uptime is slow by half of what the bound allows.
+// Uptime runs slow by half of the clock drift that the bound allows.
 func (p *process) Uptime() (d time.Duration) {
 	p.do(func() { d = (time.Minute + time.Since(p.m.bootedAt)) * 995 / 1000 })
 	return d
@@ -124,7 +124,7 @@ func (p *process) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int, err
 	return len(b), nil
 }
 
-// RoundTrip carries a request out even if its sender has stopped waiting.
+// RoundTrip delivers a request to the API server, which executes it even if the sender has stopped waiting.
 func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := p.m.w
 	answer := make(chan *http.Response, 1)

@@ -51,7 +51,7 @@ func TestFallbackVerifiesTheConfiguredName(t *testing.T) {
 		err = api.call(t.Context(), http.MethodGet, "/", nil, &struct{}{})
 		var untrusted *tls.CertificateVerificationError
 		if (err == nil) != trusted || errors.As(err, &untrusted) == trusted || (requests.Load() == 1) != trusted {
-			t.Errorf("%s: %d requests arrived: %v", name, requests.Load(), err)
+			t.Errorf("%s: got %d requests and error %v, want the server trusted: %t", name, requests.Load(), err, trusted)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestDiscoverFallbacks(t *testing.T) {
 		err = (&Agent{Settings: Settings{API: api, Machine: &host.Linux{}}}).discoverFallbacks(t.Context())
 		server.Close()
 		if got := fmt.Sprint(api.route.fallbacks); got != want {
-			t.Errorf("%s: %s, want %s (%v)", slice, got, want, err)
+			t.Errorf("%s: got %s, want %s (%v)", slice, got, want, err)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestOwnerIsSetOnlyAtCreation(t *testing.T) {
 	armed(t, "abc", func(w *world) {
 		for _, m := range w.machines {
 			if owners := w.leases[m.name].Metadata.OwnerReferences; len(owners) != 1 || owners[0]["uid"] != "uid-"+m.name {
-				w.t.Errorf("the Lease of %s has the owners %v", m.name, owners)
+				w.t.Errorf("the Lease of %s has the owners %v, want only its Node", m.name, owners)
 			}
 		}
 		// An earlier version could leave a Lease without an owner, and a Node can be registered again.

@@ -21,7 +21,8 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// TestOnlyAnAnswerPermits: nothing that a server does permits a feed, but to store the statement.
+// TestOnlyAnAnswerPermits checks that the agent may feed the watchdog only after a response that shows that its
+// statement was stored.
 func TestOnlyAnAnswerPermits(t *testing.T) {
 	const token = "the-token"
 	stores := func(change func(*lease)) http.HandlerFunc {
@@ -34,15 +35,15 @@ func TestOnlyAnAnswerPermits(t *testing.T) {
 		}
 	}
 	for name, serve := range map[string]http.HandlerFunc{
-		"stores":        stores(func(*lease) {}),
-		"echoes":        stores(func(l *lease) { l.Metadata.ResourceVersion = "1" }),
-		"stores others": stores(func(l *lease) { l.Metadata.Annotations = nil }),
-		"too much":      stores(func(l *lease) { l.Spec.HolderIdentity = strings.Repeat("x", maxResponseBytes) }),
-		"says OK":       func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") },
-		"refuses":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) },
-		"redirects":     func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/", http.StatusTemporaryRedirect) },
-		"hangs":         func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body); <-r.Context().Done() },
-		"dies half-way": func(w http.ResponseWriter, r *http.Request) {
+		"stores":              stores(func(*lease) {}),
+		"echoes":              stores(func(l *lease) { l.Metadata.ResourceVersion = "1" }),
+		"drops the statement": stores(func(l *lease) { l.Metadata.Annotations = nil }),
+		"oversized response":  stores(func(l *lease) { l.Spec.HolderIdentity = strings.Repeat("x", maxResponseBytes) }),
+		"empty object":        func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") },
+		"refuses":             func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) },
+		"redirects":           func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/", http.StatusTemporaryRedirect) },
+		"hangs":               func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body); <-r.Context().Done() },
+		"truncated response": func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", "99999")
 			stores(func(*lease) {})(w, r)
 		},
@@ -64,23 +65,23 @@ func TestOnlyAnAnswerPermits(t *testing.T) {
 			a := &Agent{Settings: Settings{Node: "n", API: api, Machine: &host.Linux{}}, permit: protocol.Permit{Limit: time.Hour}}
 			_, err = a.renewOnce(t.Context(), &lease{Metadata: metadata{ResourceVersion: "1"}})
 			if may := a.permit.MayFeed(a.Machine.Uptime()); may != (name == "stores") || may != (err == nil) || err != nil && strings.Contains(err.Error(), token) {
-				t.Errorf("may feed: %t; %v", may, err)
+				t.Errorf("got MayFeed %t and error %v, want %t, and an error without the token only on failure", may, err, name == "stores")
 			}
 		})
 	}
 }
 
-// TestOnlyThePeerExcuses: an answer counts when the peer's key has signed this very question.
+// TestOnlyThePeerExcuses checks that an excuse counts only if the peer's key has signed this exact plea.
 func TestOnlyThePeerExcuses(t *testing.T) {
 	public, key, _ := ed25519.GenerateKey(nil)
 	_, other, _ := ed25519.GenerateKey(nil)
 	for name, sign := range map[string]func(question []byte) []byte{
-		"the peer":       func(q []byte) []byte { return ed25519.Sign(key, q) },
-		"another key":    func(q []byte) []byte { return ed25519.Sign(other, q) },
-		"a greeting":     func(q []byte) []byte { q[0] = greeting; return ed25519.Sign(key, q) },
-		"an earlier one": func(q []byte) []byte { q[1]++; return ed25519.Sign(key, q) },
-		"another's plea": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
-		"cut short":      func([]byte) []byte { return nil },
+		"the peer":            func(q []byte) []byte { return ed25519.Sign(key, q) },
+		"another key":         func(q []byte) []byte { return ed25519.Sign(other, q) },
+		"a greeting":          func(q []byte) []byte { q[0] = greeting; return ed25519.Sign(key, q) },
+		"an earlier plea":     func(q []byte) []byte { q[1]++; return ed25519.Sign(key, q) },
+		"another node's plea": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
+		"no signature":        func([]byte) []byte { return nil },
 	} {
 		play(t, "", func(w *world) {
 			wire := &echo{sign: sign, process: process{inbox: make(chan datagram, 2), closed: make(chan struct{})}}
@@ -89,13 +90,13 @@ func TestOnlyThePeerExcuses(t *testing.T) {
 			go a.answer()
 			by := a.ask(context.Background(), plea, []protocol.Peer{{Node: "peer", Address: "[::1]:1", Key: base64.StdEncoding.EncodeToString(public)}})
 			if len(by) > 1 || (len(by) == 1) != (name == "the peer") {
-				w.t.Errorf("%s: excused by %v", name, by)
+				w.t.Errorf("%s: excused by %v, want one excuse for a valid signature and none otherwise", name, by)
 			}
 		})
 	}
 }
 
-// echo answers each question twice.
+// echo is a socket that responds twice to each plea.
 type echo struct {
 	process
 	sign func([]byte) []byte

@@ -16,12 +16,13 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// world has real agents and the real proof in virtual time, with played machines, wires and a store between them. It fails
-// the test when a boot is called ended that was not. test/watchdog has real ones of each.
+// world runs real agents and the real proof in virtual time, with simulated machines, network and API server. It fails
+// the test if a boot is proved to have ended while it was still running. Package test/watchdog uses virtual machines and
+// a real API server instead.
 type world struct {
 	t  *testing.T
 	mu sync.Mutex
-	// chance is for the wires: they lose that share, and delay the rest by up to late.
+	// The network drops the fraction loss of all messages, and delays the rest by up to maxDelay.
 	chance *rand.Rand
 	loss   float64
 	late   time.Duration
@@ -47,29 +48,30 @@ type machine struct {
 	address    netip.AddrPort
 	facts      host.Facts
 	disk       []byte
-	// side is its part of a divided network; the API server is in part 0. noAPI takes that alone from it.
+	// partition is the machine's network partition; the API server is in partition 0. noAPI cuts off only the API server.
 	side                     int
 	noAPI, noToken, noWayOut bool
 	// noKubelet stops the kubelet's heartbeats, as noAPI does. staysDown keeps the agent from starting after a reset.
 	noKubelet, staysDown bool
 	// skew is the error of the machine's wall clock.
 	skew time.Duration
-	// takes is how long its watchdog really does; zero for one that is ignored.
+	// resetAfter is the watchdog's actual timeout, or zero if it never resets the machine.
 	takes time.Duration
-	// stall is how long the next feed or note takes.
+	// stall is how long the next feed or disk write takes.
 	stall    time.Duration
 	identity string
 	dog      *time.Timer
 	agent    *process
 	bootedAt time.Time
-	// ends are when its boots ended, and resets how many by the watchdog.
+	// ends records when each boot ended. resets counts the boots that the watchdog ended.
 	ends   map[string]time.Time
 	resets int
 	proof  protocol.Proof
 	proofs int
 }
 
-// play runs a story with machines in these racks, whose agents run and have not tested their watchdogs.
+// simulate runs a scenario with one machine for each letter of racks, which names its rack. The agents are running, but
+// have not tested their watchdogs.
 func play(t *testing.T, racks string, story func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, chance: rand.New(rand.NewPCG(1, 1))}
@@ -97,7 +99,7 @@ func play(t *testing.T, racks string, story func(*world)) {
 	})
 }
 
-// pass lets time go by, and the prover read every second. Only meanwhile a story does not have the lock.
+// advance advances time, and runs the prover every second. A scenario holds the world's lock except during this call.
 func (w *world) pass(d time.Duration) {
 	for ; d > 0; d -= time.Second {
 		w.mu.Unlock()
@@ -144,7 +146,7 @@ func (m *machine) prove() {
 	}
 	m.proofs++
 	if at, ended := m.ends[own.Statement.BootID]; !ended || at.After(by) {
-		m.w.t.Fatalf("%s is called ended by %s, and ran on", m.name, by)
+		m.w.t.Fatalf("%s was proved to have stopped by %s, but kept running", m.name, by)
 	}
 }
 
@@ -158,7 +160,7 @@ func (w *world) after(d time.Duration, do func()) *time.Timer {
 	})
 }
 
-// send has something arrive, or not.
+// send calls arrive after a network delay, unless the message is lost.
 func (w *world) send(arrive func()) {
 	if w.chance.Float64() >= w.loss {
 		w.after(time.Millisecond+time.Duration(w.chance.Int64N(int64(w.late)+1)), arrive)

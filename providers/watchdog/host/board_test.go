@@ -29,7 +29,7 @@ func TestBoardWithoutDMI(t *testing.T) {
 	} {
 		f := board(t, has)
 		if f.SystemUUID != want || (f.Obstacle == "") != (want != "") || f.Virtual != "" {
-			t.Errorf("%q: %+v, want the UUID %q", has, f, want)
+			t.Errorf("%q: got %+v, want the UUID %q", has, f, want)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestAnotherBoardNeedsItsOwnTest(t *testing.T) {
 	first := board(t, nil).Settings
 	for _, file := range []string{"etc/machine-id", "sys/firmware/devicetree/base/serial-number", "sys/firmware/devicetree/base/chosen/u-boot,version"} {
 		if board(t, files{file: "other"}).Settings == first {
-			t.Errorf("a change of %s needs no new test", file)
+			t.Errorf("a change of %s does not invalidate the watchdog test", file)
 		}
 	}
 }

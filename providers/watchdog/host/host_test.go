@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// files are those of a machine. A text that begins with → is a link, and - stands for none.
+// files maps a machine's paths to their contents. "→TARGET" is a symbolic link, and "-" omits the file.
 type files map[string]string
 
 const (
@@ -109,7 +109,7 @@ func TestVirtual(t *testing.T) {
 		{"sys/hypervisor/type": "xen\n"}, {"sys/firmware/dmi/entries/0-0/raw": "\x00\x18" + strings.Repeat("\x00", 17) + "\x1c\x00"},
 	} {
 		if got := machine(t, has).Inspect().Virtual; (got == "") != (has == nil) {
-			t.Errorf("%q: %q", has, got)
+			t.Errorf("%q: got the hypervisor %q, want one: %t", has, got, has != nil)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestSettings(t *testing.T) {
 		"proc/sys/kernel/random/boot_id": false, "etc/machine-id": false, "proc/device-tree/model": false,
 	} {
 		if changed := machine(t, files{file: "new"}).Inspect().Settings != first; changed != counts {
-			t.Errorf("%s asks for a new test: %t", file, changed)
+			t.Errorf("a change of %s invalidates the watchdog test: got %t, want %t", file, changed, counts)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func TestSettings(t *testing.T) {
 func TestNothingIsWrittenToWhatIsNoWatchdog(t *testing.T) {
 	l := machine(t, nil)
 	if _, err := l.Open(); err == nil || l.read(l.Device) != "" {
-		t.Errorf("%v, and it holds %q", err, l.read(l.Device))
+		t.Errorf("got error %v and the contents %q, want an error and an empty file", err, l.read(l.Device))
 	}
 }
 
@@ -139,12 +139,12 @@ func TestState(t *testing.T) {
 	l := machine(t, nil)
 	var got string
 	if l.Load(&got) != nil || l.Save("kept") != nil || l.Load(&got) != nil || got != "kept" {
-		t.Errorf("%q was kept", got)
+		t.Errorf("loaded %q, want the saved value and no errors", got)
 	}
 	if l.Lock() != nil || l.Lock() == nil {
-		t.Error("not exactly one agent may run")
+		t.Error("want the first Lock to succeed and the second to fail")
 	}
 	if machine(t, files{"state.json": `{"se`}).Load(&got) == nil {
-		t.Error("half a file is taken")
+		t.Error("Load accepted a truncated file")
 	}
 }

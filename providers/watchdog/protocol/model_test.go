@@ -17,12 +17,12 @@ import (
 // The constants are this package's own. The tests of package agent check that the code behaves like the model.
 
 type rules struct {
-	// circles are the sets of peers that the agent may name, as bits.
+	// peerSets are the sets of peers that the agent may name, as bit masks.
 	circles []uint8
 	// retries lets a renewal fail with an error response or a timeout. The agent then retries through another API server,
 	// while the first server may still store the failed renewal.
 	retries bool
-	// Each of the others breaks one rule.
+	// Each remaining field breaks one rule.
 	fewerTimeouts, noMargin, fewerWitnesses, fewerRenewals, fromTheAnswer, forgetsRun, disarmsAtOnce, opensAtOnce, oldPeersSuffice bool
 	errorPermits, errorMeansNotStored, unrecordedExcuse                                                                            bool
 }
@@ -39,8 +39,8 @@ const (
 	isStored
 )
 
-// The stages of a testimony: the peer was not read after the bound yet, then one for each statement since; or its ledger has
-// changed.
+// A peer's testimony is unread until the prover reads that peer after the bound. It then increases with each statement,
+// or becomes invalidated if the peer's ledger has changed.
 const (
 	unread  = 0
 	spoiled = 9
@@ -50,9 +50,9 @@ const none = -1
 
 type state struct {
 	dead, killed, stopped, lagged bool
-	// dog, permit, renewal and plea are the ticks that each has left, or none.
+	// timer, permit, renewal and plea are the ticks that each has left, or none.
 	dog, permit, renewal, plea int8
-	// feeding: the agent has looked at its clock, and not yet written.
+	// feeding means that the agent has checked its clock, but has not yet written to the device.
 	feeding                bool
 	stage                  uint8
 	stored, sent, answered statement
@@ -64,8 +64,8 @@ type state struct {
 	// granted are the peers that have granted the plea.
 	granted uint8
 
-	// waited is the prover's ticks since it read the Leases, or none. excused are the peers that have excused since, and
-	// written those with a statement on its way that does not show it.
+	// waited counts the prover's ticks since it read the Leases, or is none. excused are the peers that have granted an
+	// excuse since then. written are the peers with a statement in flight that shows no such excuse.
 	waited           int8
 	excused, written uint8
 	testimony        [4]uint8
@@ -105,7 +105,7 @@ func (s *state) forgetProof() {
 	s.waited, s.excused, s.written, s.testimony, s.lagged = none, 0, 0, [4]uint8{}, false
 }
 
-// step offers one that is possible.
+// step explores the transition do if it is possible.
 type step func(name string, possible bool, do func(*state))
 
 func (r rules) agent(s state, may step) {
@@ -140,14 +140,14 @@ func (r rules) agent(s state, may step) {
 	may("agent pleads", runs, func(s *state) { s.plea, s.granted = 1, 0 })
 	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
 	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.plea) })
-	may("agent looks at the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
+	may("agent checks the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
 	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.dog = false, 1 })
 	may("agent disarms", runs && (free || r.disarmsAtOnce && !s.sent.armed), func(s *state) { s.stopped, s.dog, s.feeding = true, 1, false })
 	may("agent arms", runs && free, func(s *state) { s.stopped = false })
 	may("agent is killed", runs, func(s *state) {
 		s.killed, s.dog, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
 	})
-	may("next agent says disarmed, and opens the device", s.killed, func(s *state) {
+	may("next agent reports disarmed, and opens the device", s.killed, func(s *state) {
 		s.stored.armed, s.failed, s.maybeArmed = false, statement{}, false
 		s.killed, s.dog, s.stage, s.sent, s.answered = false, 1, idle, s.stored, s.stored
 		s.forgetProof()
@@ -173,7 +173,7 @@ func (r rules) peers(s state, may step) {
 				s.excused &^= peer
 			}
 		})
-		// It writes the next one at once, which is the worst: that shows the least.
+		// The peer sends its next statement immediately. That is the worst case, because it shows the fewest excuses.
 		may("peer's statement is stored", watched, func(s *state) {
 			if s.written&peer == 0 {
 				s.testimony[i] = spoiled
@@ -193,7 +193,7 @@ func (r rules) prover(s state, may step) {
 	may("tick that the machine misses", waits && !s.lagged && !s.dead, func(s *state) { s.waited++; s.lagged = true })
 }
 
-// search gives the shortest story in which a machine that runs is called ended, if there is one.
+// search returns the shortest trace in which a running machine is proved to have stopped, or nil if there is none.
 func (r rules) search() (story []string, states, proofs int) {
 	type visit struct {
 		state
@@ -255,17 +255,18 @@ func TestModel(t *testing.T) {
 		story, states, proofs := r.search()
 		t.Logf("%s: %d states, %d with a proof", name, states, proofs)
 		if story != nil || proofs == 0 {
-			t.Errorf("%s: %d proofs, and a machine that runs is called ended by: %s", name, proofs, strings.Join(story, "; "))
+			t.Errorf("%s: got %d proofs and the counterexample [%s], want proofs and no counterexample", name, proofs, strings.Join(story, "; "))
 		}
 	}
 }
 
-// TestModelNeedsEachRule shows that the model can fail, and that no rule is there for nothing.
+// TestModelNeedsEachRule checks that breaking any one rule produces a counterexample, so the model can fail and no rule
+// is redundant.
 func TestModelNeedsEachRule(t *testing.T) {
 	for name, r := range map[string]rules{
 		"two timeouts":                    {circles: twoPeers, fewerTimeouts: true},
-		"no room for a slow clock":        {circles: twoPeers, noMargin: true},
-		"one witness less":                {circles: twoPeers, fewerWitnesses: true},
+		"no margin for a slow clock":      {circles: twoPeers, noMargin: true},
+		"one peer fewer":                  {circles: twoPeers, fewerWitnesses: true},
 		"a peer's next statement counts":  {circles: twoPeers, fewerRenewals: true},
 		"a permit counts from the answer": {circles: twoPeers, fromTheAnswer: true},
 		"a peer's restart is not seen":    {circles: twoPeers, forgetsRun: true},
@@ -279,7 +280,7 @@ func TestModelNeedsEachRule(t *testing.T) {
 		story, _, _ := r.search()
 		t.Logf("%s: %s", name, strings.Join(story, "; "))
 		if story == nil {
-			t.Errorf("%s: no harm is found", name)
+			t.Errorf("%s: got no counterexample, want one", name)
 		}
 	}
 }

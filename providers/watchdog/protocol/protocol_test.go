@@ -53,7 +53,7 @@ func TestUncovered(t *testing.T) {
 	}
 	for _, text := range []string{"", "null", "[]", `{"version":2}`, `{"version":1,"armed":"yes"}`} {
 		if _, err := Parse(text); err == nil {
-			t.Errorf("%q is taken for a statement", text)
+			t.Errorf("Parse(%q) succeeded, want an error", text)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func TestBound(t *testing.T) {
 		s := armed()
 		s.Test.ResetWithin = measured
 		if s.Bound() != want {
-			t.Errorf("a timer of 10 s that takes %v: %s, want %s", measured, s.Bound(), want)
+			t.Errorf("a timer of 10 s that takes %v: got %s, want %s", measured, s.Bound(), want)
 		}
 	}
 }
@@ -73,23 +73,23 @@ func TestPermit(t *testing.T) {
 	want := func(what string, ok bool) {
 		t.Helper()
 		if !ok {
-			t.Error("not so:", what)
+			t.Error("violated:", what)
 		}
 	}
 	want("a new agent may do nothing", !p.Excused(peers("a"), 1) && !p.MayFeed(1) && !p.Free())
 	p.Sending(false, peers("a", "b"))
-	want("a statement counts when it is answered", !p.Free())
+	want("a statement counts only after the response", !p.Free())
 	p.Answered(false, 100)
-	want("it counts from when it was sent", p.Free() && p.MayFeed(109) && !p.MayFeed(110))
+	want("a permit starts when the renewal was sent", p.Free() && p.MayFeed(109) && !p.MayFeed(110))
 	p.Sending(true, peers("b", "c"))
 	p.Sending(false, p.Peers(peers("d", "e")))
-	want("armed may be stored yet", !p.Free())
+	want("an armed statement may still be stored", !p.Free())
 	want("one change of peers at a time", len(p.Asks()) == 3)
 	want("old and new peers must excuse", !p.Excused(peers("a", "z"), 200) && !p.Excused(peers("c"), 200) && !p.MayFeed(200))
 	want("an excuse counts from the plea", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
 }
 
-// TestProof reads every second, and has the peers renew every five.
+// TestProof checks when a proof completes. The prover reads every second, and the peers renew every 5 seconds.
 func TestProof(t *testing.T) {
 	const never = 0
 	from := func(second int, node string, change func(*Sight)) func(int, *Sight) {
@@ -108,14 +108,14 @@ func TestProof(t *testing.T) {
 		"a renewal":                    {from(50, "x", func(s *Sight) { s.ResourceVersion = "2" }), 105},
 		"another Lease of that name":   {from(50, "x", func(s *Sight) { s.UID = "2" }), 105},
 		"an excuse":                    {from(55, "a", excuses), 110},
-		"an excuse for somebody else":  {from(20, "a", func(s *Sight) { s.Statement.Excuse("y") }), 55},
+		"an excuse for another node":   {from(20, "a", func(s *Sight) { s.Statement.Excuse("y") }), 55},
 		"excuses for a minute":         {func(now int, s *Sight) { s.Statement.Excused = map[string]uint64{"x": uint64(min(now, 60))} }, 115},
 		"a peer restarts":              {from(50, "a", func(s *Sight) { s.Statement.Run = "2" }), 105},
-		"its ledger was full":          {from(50, "a", func(s *Sight) { s.Statement.Page = 1 }), 105},
-		"it renews once more, no more": {from(50, "a", func(s *Sight) { s.Statement.Sequence = 10 }), never},
-		"another machine has its name": {from(0, "a", func(s *Sight) { s.Statement.Self.Key = "new" }), never},
-		"slow answers":                 {func(_ int, s *Sight) { s.AnsweredAt = s.AskedAt.Add(5 * time.Second) }, 60},
-		"each speaks for another span": {func(now int, s *Sight) {
+		"a peer's ledger was full":     {from(50, "a", func(s *Sight) { s.Statement.Page = 1 }), 105},
+		"a peer renews only once more": {from(50, "a", func(s *Sight) { s.Statement.Sequence = 10 }), never},
+		"a peer has another key":       {from(0, "a", func(s *Sight) { s.Statement.Self.Key = "new" }), never},
+		"slow responses":               {func(_ int, s *Sight) { s.AnsweredAt = s.AskedAt.Add(5 * time.Second) }, 60},
+		"peers cover different periods": {func(now int, s *Sight) {
 			from(60, "a", func(s *Sight) { s.Statement.Sequence = 12 })(now, s)
 			from(50, "b", excuses)(now, s)
 		}, never},
@@ -151,13 +151,13 @@ func TestLedgerNeverLooksTheSameAgain(t *testing.T) {
 		l.Excuse("x")
 		l.Excuse(fmt.Sprint(i))
 		if seen[[2]uint64{l.Page, l.Excused["x"]}] || len(l.Excused) > pageSize {
-			t.Fatalf("after %d excuses: %+v", i, l)
+			t.Fatalf("after %d excuses: got %+v, want a new state that fits one page", i, l)
 		}
 	}
 }
 
-// TestChoose: unless a caution says otherwise, whichever rack is lost, its machines can be proved, cannot excuse each other,
-// and all others can.
+// TestChoose checks the chosen peers against the loss of any one rack. Unless Choose returns a caution, that rack's
+// machines can be proved to have stopped and cannot excuse each other, and all other machines can still be excused.
 func TestChoose(t *testing.T) {
 	for _, c := range []struct {
 		racks   []int
@@ -183,7 +183,7 @@ func TestChoose(t *testing.T) {
 			good = good && n-lost >= ToExcuse(n)
 		}
 		if n != min(len(all)-1, MostPeers) || good != (caution == "") || good != (c.caution == "") || !strings.Contains(caution, c.caution) {
-			t.Errorf("racks %v: peers in %v, %q", c.racks, in, caution)
+			t.Errorf("racks %v: got peers in %v and the caution %q, want %d peers and %q", c.racks, in, caution, min(len(all)-1, MostPeers), c.caution)
 		}
 	}
 }
@@ -206,11 +206,11 @@ func TestUnwitnessed(t *testing.T) {
 		}
 		spoil(all, "a")
 		if got := own.Unwitnessed(all); got != "" {
-			t.Errorf("%s, one peer: %s", name, got)
+			t.Errorf("%s, one peer: got %q, want no problem", name, got)
 		}
 		spoil(all, "c")
 		if got := own.Unwitnessed(all); !strings.HasSuffix(got, ": a, c") {
-			t.Errorf("%s, two peers: %q", name, got)
+			t.Errorf("%s, two peers: got %q, want a problem that names a and c", name, got)
 		}
 	}
 }

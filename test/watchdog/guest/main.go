@@ -1,6 +1,6 @@
-// Command guest is /init of the lab's virtual machines. It runs the agent as the console tells it to, and stands for a
-// workload: it says ten times a second that its boot runs. Outside a machine it is what QEMU starts for each connection to
-// the API server.
+// Command guest is /init in the lab's virtual machines. It starts and stops the agent on commands from the console. It
+// also stands in for a workload, by printing its boot ID 10 times per second. On the host, QEMU runs it to forward each
+// connection to the API server.
 package main
 
 import (
@@ -58,7 +58,7 @@ func read(name string) string {
 }
 
 func pipe(address string) {
-	c, err := net.Dial("tcp", address) //nolint:noctx // loopback answers at once
+	c, err := net.Dial("tcp", address) //nolint:noctx // a loopback connection does not block
 	must(err)
 	go func() {
 		_, _ = io.Copy(c, os.Stdin)
@@ -72,7 +72,7 @@ func mount(source, point, kind, options string) {
 	must(unix.Mount(source, point, kind, 0, options))
 }
 
-// setUp takes its settings from the environment, where the kernel puts what it does not know of its command line.
+// setUp reads its settings from the environment, where the kernel puts unrecognised command-line parameters.
 func setUp() {
 	mount("proc", "/proc", "proc", "")
 	mount("sys", "/sys", "sysfs", "")
@@ -89,7 +89,7 @@ func setUp() {
 	must(os.WriteFile("/etc/hosts", []byte("192.0.2.100 kubernetes.default.svc\n"), 0o644))
 }
 
-// connect gives an interface an address, whose class makes its network a /24.
+// connect assigns an address to an interface and brings it up. A class C address implies a /24 network.
 func connect(name, ip string) {
 	s, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
 	must(err)
@@ -110,8 +110,7 @@ func start() *exec.Cmd {
 	return agent
 }
 
-// measure says the most memory that a process has had and how much is not locked, in kB, and how many of its threads lack
-// real-time priority.
+// measure prints a process's peak and unlocked memory in kB, and the number of its threads without real-time priority.
 func measure(pid int) {
 	dir := fmt.Sprint("/proc/", pid)
 	kB := func(file, field string) (n int) {

@@ -132,7 +132,7 @@ func TestFailoverTools(t *testing.T) {
 				got += certainty + strings.Fields(strings.TrimPrefix(f.What, "failover by "))[0]
 			}
 			if got != c.want {
-				t.Errorf("%q, want %q", got, c.want)
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/nodefence/nodefence/config/installation"
 )
 
-// TestTablesFit: tables have at most 100 columns where there is no terminal. What is to be copied stands on one line.
+// TestTablesFit checks that tables have at most 100 columns without a terminal, and that commands to copy are not
+// wrapped.
 func TestTablesFit(t *testing.T) {
 	long := strings.Repeat("as long as a BMC likes to explain it, ", 8)
 	var machines, cluster bytes.Buffer
@@ -33,15 +34,15 @@ func TestTablesFit(t *testing.T) {
 	}
 	table, commands, _ := strings.Cut(cluster.String(), "\nHow to fix:\n")
 	if commands != "  "+remedy+"\n" {
-		t.Errorf("the remedy cannot be copied: %q", commands)
+		t.Errorf("got the remedy %q, want it on one line", commands)
 	}
 	for name, text := range map[string]string{"check": machines.String(), "check --cluster": table, "providers": drivers} {
 		if strings.Count(text, "\n") < 3 {
-			t.Errorf("%s: %s", name, text)
+			t.Errorf("%s: got %q, want at least 3 lines", name, text)
 		}
 		for line := range strings.Lines(text) {
 			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > cli.DefaultColumns {
-				t.Errorf("%s: %d columns: %s", name, n, line)
+				t.Errorf("%s: got %d columns, want at most %d: %s", name, n, cli.DefaultColumns, line)
 			}
 		}
 	}

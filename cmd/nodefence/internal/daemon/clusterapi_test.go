@@ -18,7 +18,7 @@ func TestClusterAPIFlagsAreRefused(t *testing.T) {
 		{"fleet/shop", os.DevNull}:            "--management-kubeconfig " + os.DevNull,
 	} {
 		if _, err := f.management(&rest.Config{}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want %q", f, err, want)
+			t.Errorf("%+v: got %v, want %q", f, err, want)
 		}
 	}
 }

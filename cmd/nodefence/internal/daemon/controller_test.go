@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-// TestBuildIsMeasured: what the controller serves names this build.
+// TestBuildIsMeasured checks that the metric nodefence_build_info identifies the running build.
 func TestBuildIsMeasured(t *testing.T) {
 	before := cli.Build
 	t.Cleanup(func() { cli.Build = before })

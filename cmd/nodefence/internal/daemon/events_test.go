@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/tools/record"
 )
 
-// slowEvents is an API server in an outage.
+// slowEvents records Events as slowly as an API server does during an outage.
 type slowEvents struct {
 	typedcorev1.EventInterface
 	mu      sync.Mutex
@@ -49,7 +49,7 @@ func TestEventsOfAnOutageComeWholeAndInOrder(t *testing.T) {
 		synctest.Wait()
 		for n := range nodes {
 			if got := server.reasons[fmt.Sprint("node-", n)]; !slices.Equal(got, story) {
-				t.Fatalf("node-%d has the Events %v", n, got)
+				t.Fatalf("node-%d has the Events %v, want %v", n, got, story)
 			}
 		}
 	})
@@ -65,11 +65,11 @@ func TestEventText(t *testing.T) {
 	for pad := range 4 {
 		long := strings.Repeat("x", pad) + strings.Repeat("é", 1000)
 		if got := recorded(long); !utf8.ValidString(got) || len(got) > 1024 || !strings.HasPrefix(long, strings.TrimSuffix(got, "…")) || len(got) < 900 {
-			t.Errorf("%d bytes, cut badly: %q", len(got), got)
+			t.Errorf("got %d bytes, want a valid UTF-8 prefix of 900 to 1024 bytes: %q", len(got), got)
 		}
 	}
 	if got := recorded("short"); got != "short" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the message unchanged", got)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestEventsOfStepsAreNotTakenForSpam(t *testing.T) {
 			}
 		}
 		if written["Verdict"] > 30 {
-			t.Errorf("%d changes of the verdict were written", written["Verdict"])
+			t.Errorf("got %d Verdict Events, want at most 30", written["Verdict"])
 		}
 	})
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// arrivals is a connection on which there are always so many bytes.
+// steadyConn is a connection that always has the same number of bytes available.
 type arrivals struct {
 	net.Conn
 	there int
@@ -28,7 +28,7 @@ type arrivals struct {
 
 func (a arrivals) Read(p []byte) (int, error) { return min(a.there, len(p)), nil }
 
-// A few bytes wait for others; a list that is still coming is read at once.
+// TestBatchingConn checks that small reads are delayed to form batches, and that a large response is read without delay.
 func TestBatchingConn(t *testing.T) {
 	for name, c := range map[string]struct {
 		there int
@@ -43,11 +43,11 @@ func TestBatchingConn(t *testing.T) {
 				conn, begin := batchingConn{Conn: arrivals{there: c.there}}, time.Now()
 				for range 10 {
 					if n, err := conn.Read(make([]byte, batchBytes)); err != nil || n != min(c.there, batchBytes) {
-						t.Fatalf("%d bytes, %v", n, err)
+						t.Fatalf("got %d bytes and error %v, want %d bytes", n, err, min(c.there, batchBytes))
 					}
 				}
 				if took := time.Since(begin); took != c.takes {
-					t.Errorf("ten reads took %s, not %s", took, c.takes)
+					t.Errorf("ten reads took %s, want %s", took, c.takes)
 				}
 			})
 		})
@@ -63,7 +63,7 @@ func TestLeaseClientWatchesWithProtobuf(t *testing.T) {
 	}
 	server := clitest.NewAPIServer(t, clitest.Routes{"*": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if accept := r.Header.Get("Accept"); !strings.HasPrefix(accept, runtime.ContentTypeProtobuf) {
-			t.Errorf("the client accepts %q", accept)
+			t.Errorf("the client accepts %q, want protobuf first", accept)
 		}
 		w.Header().Set("Content-Type", runtime.ContentTypeProtobuf)
 		codec, _ := runtime.SerializerInfoForMediaType(scheme.Codecs.SupportedMediaTypes(), runtime.ContentTypeProtobuf)

@@ -20,10 +20,10 @@ func TestInstallation(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := installationID(&rest.Config{BearerTokenFile: file}); got != want {
-			t.Errorf("%q: %q, want %q", token, got, want)
+			t.Errorf("%q: got %q, want %q", token, got, want)
 		}
 	}
 	if got := installationID(&rest.Config{}); got != "" {
-		t.Errorf("without a token: %q", got)
+		t.Errorf("without a token: got %q, want no ID", got)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestReload: a good change is put in force and the nodes are looked at anew; a bad
-// one is told, and changes nothing.
+// TestReload checks that a valid change takes effect and requeues the nodes, and that an invalid change is reported and
+// ignored.
 func TestReload(t *testing.T) {
 	first := strings.Replace(clitest.Config, "SECRET", "first", 1)
 	path := clitest.File(t, "nodefence.yaml", first)
@@ -59,7 +59,7 @@ func TestReload(t *testing.T) {
 		t.Errorf("the event does not say what is wrong: %s", e)
 	}
 	if r.store.Load() != cfg {
-		t.Error("a bad configuration was taken")
+		t.Error("an invalid configuration took effect")
 	}
 	awaitRejection := func(want bool) {
 		t.Helper()
@@ -77,19 +77,19 @@ func TestReload(t *testing.T) {
 	select {
 	case <-requeued:
 	case <-time.After(10 * time.Second):
-		t.Error("the nodes are not looked at anew")
+		t.Error("the nodes were not requeued")
 	}
 	if got := r.store.Load().Provider("bmcs").From.Secret.Name; got != "second" {
-		t.Errorf("in force is %q", got)
+		t.Errorf("the active configuration uses the Secret %q, want second", got)
 	}
 	cancel()
 	<-done
 	if len(requeued) != 0 {
-		t.Error("looked at anew for a change that was refused")
+		t.Error("a rejected change requeued the nodes")
 	}
 }
 
-// replace puts a file in place as a whole.
+// replace replaces a file atomically.
 func replace(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.Rename(clitest.File(t, "next", text), path); err != nil {

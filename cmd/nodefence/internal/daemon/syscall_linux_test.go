@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestOneByteIsReadAfterAPause: the leader's own renewal must not wait for others that never come.
+// TestOneByteIsReadAfterAPause checks that an incomplete batch is delivered. The leader's own renewal must not wait for
+// more data.
 func TestOneByteIsReadAfterAPause(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -31,7 +32,7 @@ func TestOneByteIsReadAfterAPause(t *testing.T) {
 	for _, after := range []time.Duration{0, batchDelay / 2, 2 * batchDelay} {
 		time.AfterFunc(after, func() { _, _ = server.Write([]byte{1}) })
 		if n, err := g.Read(make([]byte, 10)); n != 1 || err != nil {
-			t.Fatalf("sent after %s: %d bytes, %v", after, n, err)
+			t.Fatalf("sent after %s: got %d bytes and error %v, want 1 byte", after, n, err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 func TestSamplesFitTheDefaultLease(t *testing.T) {
 	files, err := filepath.Glob("../../../../config/samples/*.yaml")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%d samples: %v", len(files), err)
+		t.Fatalf("got %d samples and error %v, want at least one sample", len(files), err)
 	}
 	for _, file := range files {
 		c, err := config.Load(file, all.Registry())
@@ -25,7 +25,7 @@ func TestSamplesFitTheDefaultLease(t *testing.T) {
 		}
 		e := election.DefaultSettings()
 		if err := validateActionTimeouts(c, e); err != nil {
-			t.Errorf("%s: %v", file, err)
+			t.Errorf("%s: got error %v, want none", file, err)
 		}
 		c.Close()
 	}
@@ -43,10 +43,10 @@ func TestDraftsFitTheDefaultLease(t *testing.T) {
 		text := setup.NewPlan(nodes, nil, nil).Draft(setup.Names{Namespace: "nodefence", File: "nodefence.yaml"})
 		c, err := config.Parse([]byte(text), all.Registry())
 		if err != nil || len(c.Groups) == 0 {
-			t.Fatalf("%s: %v\n%s", id, err, text)
+			t.Fatalf("%s: got error %v, want a valid draft with a group\n%s", id, err, text)
 		}
 		if err := validateActionTimeouts(c, election.DefaultSettings()); err != nil {
-			t.Errorf("%s: %v", id, err)
+			t.Errorf("%s: got error %v, want none", id, err)
 		}
 		c.Close()
 	}
@@ -66,7 +66,7 @@ groups: [{name: workers, selector: {}, provider: tinkerbell, machine: {template:
 	defer c.Close()
 	e := election.DefaultSettings()
 	if err := validateActionTimeouts(c, e); err == nil || !strings.Contains(err.Error(), "limit an action to 22s") {
-		t.Errorf("with the default lease: %v", err)
+		t.Errorf("with the default lease: got error %v, want a limit of 22s", err)
 	}
 	e.LeaseDuration = (45 + 8) * time.Second
 	if err := validateActionTimeouts(c, e); err != nil {

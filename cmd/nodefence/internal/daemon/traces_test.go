@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestTracesAreSent over OTLP, the last of them at the end.
+// TestTracesAreSent checks that spans are exported over OTLP, and flushed at shutdown.
 func TestTracesAreSent(t *testing.T) {
 	got := make(chan []byte, 1)
 	collector := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -33,11 +33,11 @@ func TestTracesAreSent(t *testing.T) {
 	tracer.Closed(fencing.Case{Name: "node-1-0123456789", Node: "node-1", State: fencing.Closed, OpenedAt: now, ClosedAt: now})
 	closeAll()
 	if body := <-got; !bytes.Contains(body, []byte("node-1-0123456789")) {
-		t.Errorf("the collector got %q", body)
+		t.Errorf("the collector got %q, want the case's name", body)
 	}
 }
 
-// TestCollectorHangs: it delays neither a span nor our end.
+// TestCollectorHangs checks that a hung collector blocks neither recording nor shutdown. It fails by timing out.
 func TestCollectorHangs(t *testing.T) {
 	release := make(chan struct{})
 	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
@@ -47,17 +47,18 @@ func TestCollectorHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 10_000 { // more than are kept
+	for range 10_000 { // more than the queue holds
 		tracer.Closed(fencing.Case{Name: "x", State: fencing.Closed})
 	}
 	closeAll()
 }
 
-// TestTracesNowhere: without its scheme, an address would be taken for one, and each trace be lost.
+// TestTracesNowhere checks that an endpoint must be an HTTP URL. Otherwise the host could be parsed as the scheme, and
+// every trace would be lost.
 func TestTracesNowhere(t *testing.T) {
 	for _, endpoint := range []string{"collector:4318", "collector", "grpc://collector:4317", "http://", "//collector:4318", "http://a b"} {
 		if _, _, err := openTraces(t.Context(), endpoint, zap.NewNop()); err == nil || !strings.Contains(err.Error(), "such as http://collector:4318/v1/traces") {
-			t.Errorf("%s: %v", endpoint, err)
+			t.Errorf("%s: got error %v, want one with an example URL", endpoint, err)
 		}
 	}
 }
@@ -65,7 +66,7 @@ func TestTracesNowhere(t *testing.T) {
 func TestNoTraces(t *testing.T) {
 	tracer, closeAll, err := openTraces(t.Context(), "", zap.NewNop())
 	if tracer != nil || err != nil {
-		t.Errorf("%v, %v", tracer, err)
+		t.Errorf("got %v, %v; want no tracer and no error", tracer, err)
 	}
 	tracer.Closed(fencing.Case{State: fencing.Closed})
 	closeAll()

@@ -91,10 +91,10 @@ func TestConfigurationSizes(t *testing.T) {
 			}
 			text, annotation := printedConfigMap(t, out)
 			if (text == file) != c.plain || len(text) > corev1.MaxSecretSize {
-				t.Errorf("%d bytes became %d", len(file), len(text))
+				t.Errorf("%d bytes became %d, want a size that fits a ConfigMap (uncompressed: %t)", len(file), len(text), c.plain)
 			}
 			if annotation > apivalidation.TotalAnnotationSizeLimitB != c.serverSide || strings.Contains(errs, "--server-side") != c.serverSide {
-				t.Errorf("the annotation has %d bytes, and the command says %q", annotation, errs)
+				t.Errorf("got an annotation of %d bytes and the advice %q, want server-side apply: %t", annotation, errs, c.serverSide)
 			}
 			if cfg, err := config.Parse([]byte(text), all.Registry()); err != nil || len(cfg.Groups[0].Addressing.Nodes) != c.nodes {
 				t.Fatalf("the controller does not get all nodes: %v", err)
@@ -127,11 +127,11 @@ func TestUnpublishedImageIsReported(t *testing.T) {
 	} {
 		cli.Build.Version = version
 		if _, errs, err := run("", "--all"); err != nil || strings.Contains(errs, Image(version)+" is not published") == published {
-			t.Errorf("%s: %v, %q", version, err, errs)
+			t.Errorf("%s: got error %v and %q, want no error (warning: %t)", version, err, errs, !published)
 		}
 		for _, args := range [][]string{{"--all", "--image", ownImage}, {"rbac/rbac.yaml"}} {
 			if _, errs, err := run("", args...); err != nil || errs != "" {
-				t.Errorf("%s %q: %v, %q", version, args, err, errs)
+				t.Errorf("%s %q: got error %v and %q, want no error or warning", version, args, err, errs)
 			}
 		}
 	}
@@ -145,11 +145,11 @@ func TestImageFlag(t *testing.T) {
 	} {
 		out, _, err := run("", "--all", "--image", image)
 		if (err == nil) != valid || !valid && out != "" {
-			t.Errorf("%q: %v", image, err)
+			t.Errorf("%q: got error %v and %d bytes of output, want success: %t", image, err, len(out), valid)
 		}
 		_, deployment, found := strings.Cut(out, "apiVersion: apps/v1\n")
 		if valid && (!found || !strings.Contains(out, image) || yaml.Unmarshal([]byte(deployment), new(any)) != nil) {
-			t.Errorf("%q does not arrive in a valid Deployment", image)
+			t.Errorf("got no valid Deployment with the image %q", image)
 		}
 	}
 }

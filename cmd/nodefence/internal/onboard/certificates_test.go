@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestInitAsks: one question for all certificates, and only a yes counts.
+// TestInitAsks checks that init prompts once for all certificates, and accepts only the answer "yes".
 func TestInitAsks(t *testing.T) {
 	m := lab.New(lab.Config{Name: "node-1", Running: true})
 	t.Cleanup(m.Close)
@@ -30,7 +30,7 @@ func TestInitAsks(t *testing.T) {
 		var screen bytes.Buffer
 		got, err := askToAccept(t.Context(), shown, 2, strings.NewReader(typed), &screen)
 		if (err == nil) != approved || got.has(b.URL(), b.Fingerprint()) != approved {
-			t.Errorf("%q: %v, %v", typed, got, err)
+			t.Errorf("%q: got %v, %v; want accepted: %t", typed, got, err, approved)
 		}
 		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "Send the password to this machine, and to 2 machines over IPMI, which has no certificates? [yes/no]"} {
 			if !strings.Contains(screen.String(), want) {
@@ -39,11 +39,12 @@ func TestInitAsks(t *testing.T) {
 		}
 	}
 	if len(b.Requests()) != 0 {
-		t.Error("the machine was asked for more than its certificate")
+		t.Error("the BMC received a request, want only a TLS handshake")
 	}
 }
 
-// TestAcceptedForOneAddress: an address limits a fingerprint, whatever letters it has, and a caption does not.
+// TestAcceptedForOneAddress checks that an address before a fingerprint limits it to that address, even if the address
+// contains "sha". A label such as "SHA256:" does not.
 func TestAcceptedForOneAddress(t *testing.T) {
 	key := strings.Repeat("ab", 32)
 	for before, want := range map[string]string{
@@ -52,7 +53,7 @@ func TestAcceptedForOneAddress(t *testing.T) {
 	} {
 		got, err := readAccepted("-", strings.NewReader(before+key))
 		if err != nil || !slices.Equal(got[key], []string{want}) {
-			t.Errorf("%q: %q, %v", before, got, err)
+			t.Errorf("%q: got %q, %v; want the address %q", before, got, err, want)
 		}
 	}
 }
@@ -65,6 +66,6 @@ func TestAcceptReadsYAML(t *testing.T) {
 	}
 	got, err := readAccepted("-", strings.NewReader(out.String()))
 	if err != nil || !got.has("bmc-1", fingerprint) || got.has("bmc-2", fingerprint) {
-		t.Errorf("%v, %v\n%s", got, err, &out)
+		t.Errorf("got %v, %v; want the fingerprint accepted only for bmc-1\n%s", got, err, &out)
 	}
 }

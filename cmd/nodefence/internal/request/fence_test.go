@@ -22,17 +22,17 @@ func TestFenceDespiteHeartbeats(t *testing.T) {
 		"with the flag":    {args: "fence --despite-heartbeats", bootID: "boot-7", wantBootID: "boot-7"},
 		"without the flag": {args: "fence", bootID: "boot-7"},
 		"only --force":     {args: "fence --force", bootID: "boot-7", wantForce: true},
-		"no boot ID":       {args: "fence --despite-heartbeats", wantError: "node well-1 reports no boot ID"},
+		"no boot ID":       {args: "fence --despite-heartbeats", wantError: "node healthy-1 reports no boot ID"},
 		"confirm-off":      {args: "confirm-off --despite-heartbeats", bootID: "boot-7", wantError: "unknown flag"},
 		"release":          {args: "release --despite-heartbeats", bootID: "boot-7", wantError: "unknown flag"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRack(t)
-			r.api.Set("/api/v1/nodes/well-1", fmt.Sprintf(`{"metadata":{"uid":"uid-1"},"status":{"nodeInfo":{"bootID":%q}}}`, c.bootID))
+			r.api.Set("/api/v1/nodes/healthy-1", fmt.Sprintf(`{"metadata":{"uid":"uid-1"},"status":{"nodeInfo":{"bootID":%q}}}`, c.bootID))
 			root := &cobra.Command{}
 			root.AddCommand(Commands()...)
-			out, _, err := clitest.Run(t, root, append(strings.Fields(c.args), "well-1", "--reason", "disk failure", "--kubeconfig", r.kubeconfig)...)
-			got, exists := r.made()["well-1"]
+			out, _, err := clitest.Run(t, root, append(strings.Fields(c.args), "healthy-1", "--reason", "disk failure", "--kubeconfig", r.kubeconfig)...)
+			got, exists := r.made()["healthy-1"]
 			if c.wantError != "" {
 				if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), c.wantError) || exists {
 					t.Errorf("got error %v and the requests %+v, want %q and no request", err, r.made(), c.wantError)

@@ -20,17 +20,17 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect/night"
 )
 
-// rack is the API server of a cluster with a rack that has lost its power, and a nodefence that
-// answers requests at once.
+// rack is a cluster with a rack that has lost power, and a controller that responds to requests immediately. The API
+// server's lock guards its fields.
 type rack struct {
 	api      *clitest.APIServer
 	nodes    []corev1.Node
 	leases   map[string]*metav1.MicroTime
 	cases    []*v1alpha1.FencingCase
 	requests []v1alpha1.FencingRequest
-	// forbidden are the nodes for which no request may be made, mute those that get no answer.
+	// Requests for forbidden nodes are denied by the API server. Requests for unanswered nodes stay pending.
 	forbidden, mute map[string]bool
-	// heard is called at each request.
+	// onCreate is called before each FencingRequest is created.
 	heard      func()
 	kubeconfig string
 }
@@ -47,7 +47,7 @@ func newRack(t *testing.T) *rack {
 	r := &rack{heard: func() {}, leases: map[string]*metav1.MicroTime{}, forbidden: map[string]bool{}, mute: map[string]bool{}}
 	r.api = clitest.NewAPIServer(t, r.routes())
 	r.kubeconfig = r.api.Kubeconfig
-	for name, story := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "speaks-1": clitest.PowerLost, "new-1": "", "well-1": "", "other-1": clitest.PowerLost} {
+	for name, story := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "renewing-1": clitest.PowerLost, "new-1": "", "healthy-1": "", "other-1": clitest.PowerLost} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{"rack": "r12"}}}
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
 		r.leases[name] = &metav1.MicroTime{Time: night.Now}
@@ -57,11 +57,11 @@ func newRack(t *testing.T) *rack {
 			r.cases, r.leases[name] = append(r.cases, fc), fc.Status.LeaseRenewedAt
 		}
 		switch name {
-		case "well-1":
+		case "healthy-1":
 			n.Status.Conditions[0].Status = corev1.ConditionTrue
 		case "other-1":
 			n.Labels["rack"] = "r13"
-		case "speaks-1":
+		case "renewing-1":
 			r.renew(name)
 		}
 		r.nodes = append(r.nodes, n)
@@ -69,14 +69,14 @@ func newRack(t *testing.T) *rack {
 	return r
 }
 
-// renew has a kubelet speak.
+// renew renews a kubelet's Lease.
 func (r *rack) renew(node string) {
 	r.api.Lock()
 	defer r.api.Unlock()
 	r.leases[node] = &metav1.MicroTime{Time: r.leases[node].Add(10 * time.Second)}
 }
 
-// made gives the requests by their nodes.
+// submitted returns the requests by node name.
 func (r *rack) made() map[string]v1alpha1.FencingRequestSpec {
 	r.api.Lock()
 	defer r.api.Unlock()
@@ -128,7 +128,7 @@ func byName[T any](q *http.Request, objects []T, name func(*T) string) any {
 	return clitest.NotFound
 }
 
-// hear stores a request, and answers it as nodefence does: not when the kubelet has spoken since.
+// create stores a request and responds as the controller does: it refuses if the kubelet has renewed its Lease since.
 func (r *rack) hear(q *http.Request) any {
 	r.heard()
 	var asked v1alpha1.FencingRequest

@@ -15,18 +15,18 @@ func TestRemoteCertificateIsVerified(t *testing.T) {
 	kubeconfig := clitest.Context{Server: "https://127.0.0.1:1", User: "token: secret"}.Kubeconfig(t)
 	at, local, err := pageServer{address: "https://nodefence.example"}.parse()
 	if err != nil || local {
-		t.Fatalf("%v, a loopback address: %t", err, local)
+		t.Fatalf("got error %v and loopback %t, want a valid remote address", err, local)
 	}
 	client, err := pageServer{}.client(&cli.Access{Kubeconfig: kubeconfig}, at, local)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if config := tlsOf(t, client.Transport); config != nil && config.InsecureSkipVerify {
-		t.Error("the certificate of an address elsewhere is not looked at")
+		t.Error("the certificate of a remote address is not verified")
 	}
 }
 
-// tlsOf gives what a client verifies.
+// tlsOf returns a transport's TLS configuration.
 func tlsOf(t *testing.T, r http.RoundTripper) *tls.Config {
 	t.Helper()
 	config, err := utilnet.TLSClientConfig(r)

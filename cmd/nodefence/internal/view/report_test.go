@@ -21,11 +21,11 @@ func TestLatestCase(t *testing.T) {
 	}
 	for node, want := range map[string]string{"a": "a-3", "b": "b-open"} {
 		if got := latestCase(all, node); got == nil || got.Name != want {
-			t.Errorf("%s: %v, want %s", node, got, want)
+			t.Errorf("%s: got %v, want %s", node, got, want)
 		}
 	}
 	if got := latestCase(all, "c"); got != nil {
-		t.Errorf("a node without a case has %s", got.Name)
+		t.Errorf("got %s for a node without a case, want nil", got.Name)
 	}
 	o := inspect.Outages{
 		Down: []inspect.Outage{{Node: "a", Case: "a-3", DownSince: time.Unix(3, 0)}},
@@ -33,7 +33,7 @@ func TestLatestCase(t *testing.T) {
 	}
 	for name, want := range map[string]string{"a": "a-3", "a-1": "a-1", "c": "c"} {
 		if got := resolveCaseName(o, name); got != want {
-			t.Errorf("in a namespace, %s: %s, want %s", name, got, want)
+			t.Errorf("in a namespace, %s: got %s, want %s", name, got, want)
 		}
 	}
 }

@@ -98,12 +98,12 @@ func TestLeavesAFailedServer(t *testing.T) {
 		servers []http.HandlerFunc
 		within  time.Duration
 	}{
-		"no response":                        {[]http.HandlerFunc{hung, ready}, 4 * time.Second},
-		"not ready":                          {[]http.HandlerFunc{unready, ready}, time.Second},
-		"the same server is reached again":   {[]http.HandlerFunc{hung, hung, ready}, 6 * time.Second},
-		"the others are electing a leader":   {[]http.HandlerFunc{hung, unready, unready, ready}, 6 * time.Second},
-		"a proxy rejects the check":          {[]http.HandlerFunc{hung, hidden}, 4 * time.Second},
-		"the first attempts are all in vain": {[]http.HandlerFunc{hung, hung, hung, hung, hung, hung, ready}, 25 * time.Second},
+		"no response":                      {[]http.HandlerFunc{hung, ready}, 4 * time.Second},
+		"not ready":                        {[]http.HandlerFunc{unready, ready}, time.Second},
+		"the same server is reached again": {[]http.HandlerFunc{hung, hung, ready}, 6 * time.Second},
+		"the others are electing a leader": {[]http.HandlerFunc{hung, unready, unready, ready}, 6 * time.Second},
+		"a proxy rejects the check":        {[]http.HandlerFunc{hung, hidden}, 4 * time.Second},
+		"the first attempts all fail":      {[]http.HandlerFunc{hung, hung, hung, hung, hung, hung, ready}, 25 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
