@@ -29,7 +29,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
+func TestUnreadLogDoesNotBlock(t *testing.T) {
 	r, w := io.Pipe()
 	defer r.Close()
 	log := newNonBlockingWriter(w)

@@ -65,30 +65,30 @@ groups:
 		t.Errorf("unknown provider: got error %v, want a failure that names it", err)
 	}
 	for right, want := range map[string]struct {
-		status int
-		says   string
+		status  int
+		message string
 	}{
 		"": {0, "add the expected result to the file"},
 		`"right":{"power":"Off","identity":"Proved"},`:   {0, "as expected"},
 		`"right":{"power":"On","identity":"Proved"},`:    {cli.ExitFindings, "WRONG: the power state is Off"},
 		`"right":{"power":"Offline","identity":"None"},`: {cli.ExitFailure, ""},
 	} {
-		played := clitest.File(t, "played.json", strings.Replace(string(text), "{", "{"+right, 1))
-		if out, _, err := run(t, "check", "--capture", played); clitest.ExitStatus(err) != want.status || !strings.Contains(out, want.says) {
-			t.Errorf("%s: got error %v, want status %d and %q\n%s", right, err, want.status, want.says, out)
+		captureFile := clitest.File(t, "played.json", strings.Replace(string(text), "{", "{"+right, 1))
+		if out, _, err := run(t, "check", "--capture", captureFile); clitest.ExitStatus(err) != want.status || !strings.Contains(out, want.message) {
+			t.Errorf("%s: got error %v, want status %d and %q\n%s", right, err, want.status, want.message, out)
 		}
 	}
 }
 
-// TestCaptureForPrograms checks that check --capture reads "-" as standard input and prints its result as JSON.
-func TestCaptureForPrograms(t *testing.T) {
-	played, err := os.Open("../../providers/redfish/testdata/captures/ordinary.json")
+// TestCaptureAsJSON checks that check --capture reads "-" as standard input and prints its result as JSON.
+func TestCaptureAsJSON(t *testing.T) {
+	captureFile, err := os.Open("../../providers/redfish/testdata/captures/ordinary.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer played.Close()
+	defer captureFile.Close()
 	stdin := os.Stdin
-	os.Stdin = played
+	os.Stdin = captureFile
 	defer func() { os.Stdin = stdin }()
 	out, errs, err := run(t, "check", "--capture", "-", "-o", "json")
 	var got check.CaptureResult

@@ -7,9 +7,9 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestAddressesInTheFileAlone checks that --file-only reports an unusable address with its line number. Only a syntax
+// TestFileOnlyReportsUnusableAddresses checks that --file-only reports an unusable address with its line number. Only a syntax
 // error makes the file invalid.
-func TestAddressesInTheFileAlone(t *testing.T) {
+func TestFileOnlyReportsUnusableAddresses(t *testing.T) {
 	for _, c := range []struct {
 		driver, machine, want string
 		invalid               bool
@@ -28,8 +28,8 @@ func TestAddressesInTheFileAlone(t *testing.T) {
 		text := "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n- {name: p, driver: " + c.driver + ", credentials: {secret: {namespace: a, name: b}}}\n" +
 			"groups:\n- name: g\n  selector: {}\n  provider: p\n  machine:\n    " + c.machine + "\n"
 		_, errs, err := run(t, "check", "--file-only", "--config", clitest.File(t, "nodefence.yaml", text))
-		_, said, _ := strings.Cut(strings.Join(strings.Fields(errs), " "), "line 10: ")
-		if (err != nil) != c.invalid || !strings.Contains(said, c.want) {
+		_, output, _ := strings.Cut(strings.Join(strings.Fields(errs), " "), "line 10: ")
+		if (err != nil) != c.invalid || !strings.Contains(output, c.want) {
 			t.Errorf("%s, %s: got error %v, want %q at line 10 (invalid: %t)\n%s", c.driver, c.machine, err, c.want, c.invalid, errs)
 		}
 	}

@@ -99,9 +99,9 @@ func TestCheckFindings(t *testing.T) {
 		}
 	}
 	table, _, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig)
-	machines, doubts, _ := strings.Cut(table, "\n\nProblems and warnings:\n")
+	machines, problems, _ := strings.Cut(table, "\n\nProblems and warnings:\n")
 	lines := strings.Split(machines, "\n")
-	if clitest.ExitStatus(err) != cli.ExitFindings || len(lines) != 1+len(want) || !strings.Contains(doubts, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
+	if clitest.ExitStatus(err) != cli.ExitFindings || len(lines) != 1+len(want) || !strings.Contains(problems, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
 		t.Errorf("got error %v, want findings and a table with one row per node, followed by the problems\n%s", err, table)
 	}
 	if strings.Contains(out+errs+table, clitest.Canary) {
@@ -205,8 +205,8 @@ func TestConfigurationFromStdin(t *testing.T) {
 	}
 }
 
-// TestDoubtfulTemplate checks that a template that fails only for some notifications is accepted with a warning.
-func TestDoubtfulTemplate(t *testing.T) {
+// TestPartlyFailingTemplateWarns checks that a template that fails only for some notifications is accepted with a warning.
+func TestPartlyFailingTemplateWarns(t *testing.T) {
 	for template, warned := range map[string]bool{"{{.Title}}": false, "{{.Title}}{{if .Again}}{{.Tittle}}{{end}}": true, "{{.Title}}{{if .Cluster}}{{.Clustr}}{{end}}": true} {
 		cfg := clitest.File(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
 kind: Configuration

@@ -26,13 +26,13 @@ const (
 )
 
 // sampleOutputs names the golden file with each command's sample output.
-var shown = map[string]string{
+var sampleOutputs = map[string]string{
 	"status": "status.txt", "explain": "explain-node-3.txt", "history": "history.txt", "replay": "replay-other.txt", "impact": "impact.txt",
 	"rehearse": "../../rehearsal/testdata/rehearsal.txt",
 }
 
 // outputTypes are the types that -o json and -o yaml print.
-var forms = map[string]reflect.Type{
+var outputTypes = map[string]reflect.Type{
 	"status": reflect.TypeFor[view.ClusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
 	"report": reflect.TypeFor[inspect.Report](), "impact": reflect.TypeFor[impact.Loss](), "replay": reflect.TypeFor[[]inspect.Replayed](),
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
@@ -92,11 +92,11 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	block(c.UseLine() + "\n\n" + c.LocalFlags().FlagUsagesWrapped(120))
 	page.WriteString("Examples:\n\n")
 	block(c.Example)
-	if form := forms[pathOf(c)]; form != nil {
+	if form := outputTypes[pathOf(c)]; form != nil {
 		page.WriteString("JSON and YAML fields (capitalised types are defined by the FencingCase):\n\n")
 		block(strings.Join(fieldsOf(form, "."), "\n"))
 	}
-	if file := shown[pathOf(c)]; file != "" {
+	if file := sampleOutputs[pathOf(c)]; file != "" {
 		page.WriteString("Sample output:\n\n")
 		block(goldenView(t, file))
 	}

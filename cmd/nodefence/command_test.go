@@ -59,7 +59,7 @@ func TestEveryCommandIsDescribed(t *testing.T) {
 	walk(newRootCommand())
 }
 
-func TestWrongUse(t *testing.T) {
+func TestUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"check --bogus":                             "unknown flag: --bogus",
 		"controller --bogus":                        "unknown flag: --bogus",

@@ -54,9 +54,9 @@ func TestDeploymentFits(t *testing.T) {
 	}
 }
 
-// TestNamesAtTheStart checks that the controller fails at startup on a name that the API server would reject in every
+// TestControllerRejectsInvalidNames checks that the controller fails at startup on a name that the API server would reject in every
 // request.
-func TestNamesAtTheStart(t *testing.T) {
+func TestControllerRejectsInvalidNames(t *testing.T) {
 	for flag, name := range map[string]string{"--namespace": "My fences", "--node": "node_1"} {
 		if _, _, err := run(t, "controller", "--config", "/nowhere", flag, name); err == nil || !strings.HasPrefix(err.Error(), flag+": ") || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got error %v, want one that names the flag and its value", flag, err)

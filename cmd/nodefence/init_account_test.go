@@ -38,8 +38,8 @@ func TestPasswordBeforeAComment(t *testing.T) {
 	names("the rejected login", reading)
 }
 
-// TestInitAsOtherToolsAreUsed checks that arguments in the style of other tools either work or produce a hint.
-func TestInitAsOtherToolsAreUsed(t *testing.T) {
+// TestInitHintsAtCommonMistakes checks that arguments in the style of other tools either work or produce a hint.
+func TestInitHintsAtCommonMistakes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	r := newRoom(t)
 	r.cloudNode("node-1", "hcloud://42")

@@ -69,8 +69,8 @@ func TestInitBadBMCs(t *testing.T) {
 	r.parsed(got.Configuration)
 }
 
-// TestInitTwins checks that a UUID that two machines report identifies neither.
-func TestInitTwins(t *testing.T) {
+// TestInitDuplicateUUID checks that a UUID that two machines report identifies neither.
+func TestInitDuplicateUUID(t *testing.T) {
 	r := newRoom(t)
 	one := r.redfish(r.node("one"))
 	two := r.redfish(r.node("two"))
@@ -80,13 +80,13 @@ func TestInitTwins(t *testing.T) {
 	if clitest.ExitStatus(err) != cli.ExitFindings || strings.Count(strings.Join(strings.Fields(errs), " "), "reports the same system UUID") != 2 {
 		t.Errorf("got error %v, want two findings about the duplicate UUID\n%s", err, errs)
 	}
-	if got := r.where(r.parsed(out)); strings.Contains(got, "at "+one.Addr()) || strings.Contains(got, "at "+two.Addr()) || !strings.Contains(got, "at "+three.Addr()) {
+	if got := r.addresses(r.parsed(out)); strings.Contains(got, "at "+one.Addr()) || strings.Contains(got, "at "+two.Addr()) || !strings.Contains(got, "at "+three.Addr()) {
 		t.Errorf("got the addresses below, want only the machine with a unique UUID:\n%s", got)
 	}
 }
 
-// TestInitRefused checks that init sends a rejected password to no further machine.
-func TestInitRefused(t *testing.T) {
+// TestInitStopsAfterARejectedPassword checks that init sends a rejected password to no further machine.
+func TestInitStopsAfterARejectedPassword(t *testing.T) {
 	r := newRoom(t)
 	list := "node,bmc,account\n"
 	var bmcs []*redfishbmc.BMC
@@ -119,13 +119,13 @@ func TestInitRefused(t *testing.T) {
 	if strings.Contains(out+errs, clitest.Canary) {
 		t.Error("the output contains a password")
 	}
-	if got := r.where(r.parsed(out)); !strings.Contains(got, "node-3: redfish at "+bmcs[3].Addr()) {
+	if got := r.addresses(r.parsed(out)); !strings.Contains(got, "node-3: redfish at "+bmcs[3].Addr()) {
 		t.Errorf("the machine of the other account is not found:\n%s", got)
 	}
 }
 
-// TestInitRefusedAtOneOfSeveral checks that an account that a BMC has rejected is not then tried on a vCenter.
-func TestInitRefusedAtOneOfSeveral(t *testing.T) {
+// TestInitRejectedAccountSkipsOtherDrivers checks that an account that a BMC has rejected is not then tried on a vCenter.
+func TestInitRejectedAccountSkipsOtherDrivers(t *testing.T) {
 	r := newRoom(t)
 	center := r.vcenter(r.node("virtual"))
 	b := r.redfish(r.node("metal"))
@@ -160,7 +160,7 @@ func TestInitSendsNothingFirst(t *testing.T) {
 	if clitest.ExitStatus(err) != cli.ExitFindings || len(other.Requests()) != 0 || len(mine.Requests()) == 0 {
 		t.Errorf("got error %v and %d requests to the other machine, want findings and requests only to the accepted machine\n%s", err, len(other.Requests()), errs)
 	}
-	got := r.where(r.parsed(out))
+	got := r.addresses(r.parsed(out))
 	if !strings.Contains(got, "mine: redfish at "+mine.Addr()) || !strings.Contains(strings.Join(strings.Fields(errs), " "), onboard.NotAccepted) {
 		t.Errorf("got %s, want the accepted machine, and the other reported as not accepted\n%s", got, errs)
 	}

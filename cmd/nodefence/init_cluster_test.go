@@ -29,7 +29,7 @@ func TestInitObjects(t *testing.T) {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	want := "metal: redfish at " + metal.Addr() + "\nannotated: redfish at " + annotated.Addr() + "\n"
-	if got := r.where(r.parsed(out)); got != want || !strings.Contains(out, `system: "/redfish/v1/Systems/1"`) || !strings.Contains(out, "serial: SN-metal") {
+	if got := r.addresses(r.parsed(out)); got != want || !strings.Contains(out, `system: "/redfish/v1/Systems/1"`) || !strings.Contains(out, "serial: SN-metal") {
 		t.Errorf("got %q, want %q with the system path and serial number in\n%s", got, want, out)
 	}
 }
@@ -63,7 +63,7 @@ func TestInitOperators(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
-	if diff := cmp.Diff("node-a: redfish at "+metal.Addr()+"\nnode-b: redfish at "+tink.Addr()+"\n", r.where(r.parsed(out))); diff != "" {
+	if diff := cmp.Diff("node-a: redfish at "+metal.Addr()+"\nnode-b: redfish at "+tink.Addr()+"\n", r.addresses(r.parsed(out))); diff != "" {
 		t.Errorf("addresses (-want +got):\n%s\n%s", diff, out)
 	}
 }

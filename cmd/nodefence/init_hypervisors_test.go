@@ -44,7 +44,7 @@ func TestInitNutanix(t *testing.T) {
 	prism := prismapi.Start(records, prismapi.Account{Name: "admin", Password: "adminpass"})
 	t.Cleanup(prism.Close)
 	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", "Name,Prism Central\n,https://"+prism.Addr()+"/console/\n"), "--account", r.account("prism"))
-	if err != nil || strings.Count(r.where(r.parsed(out)), "nutanix at "+prism.Addr()) != 3 {
+	if err != nil || strings.Count(r.addresses(r.parsed(out)), "nutanix at "+prism.Addr()) != 3 {
 		t.Fatalf("got error %v, want three Nutanix machines\n%s%s", err, out, errs)
 	}
 	prism.With(func(all *prismapi.Records) { all.VMs[0].State = "ON" })
@@ -60,7 +60,7 @@ func TestInitLibvirt(t *testing.T) {
 		t.Cleanup(func() { r.must(d.Do(name, libvirthost.Destroy)) }) // QEMU would outlive its daemon
 	}
 	var daemons []*libvirthost.Daemon
-	var doors []*libvirthost.SSH
+	var sshServers []*libvirthost.SSH
 	list := "name,hypervisor\n"
 	first := r.node("node-0")
 	for i := range 2 {
@@ -72,7 +72,7 @@ func TestInitLibvirt(t *testing.T) {
 		r.must(err)
 		t.Cleanup(s.Close)
 		daemons = append(daemons, d)
-		doors = append(doors, s)
+		sshServers = append(sshServers, s)
 		list += fmt.Sprintf("kvm-%d,qemu+ssh://admin@%s/session\n", i, s.Addr())
 	}
 	define(daemons[0], "second", r.node("node-1").UUID().String())
@@ -81,11 +81,11 @@ func TestInitLibvirt(t *testing.T) {
 
 	shown, errs, _ := run(t, append([]string{"init", "--kubeconfig", r.kubeconfig}, args...)...)
 	keys := onboard.HostKeyIn.FindAllString(shown, -1)
-	if len(keys) != 2 || doors[0].LogIns() != 0 {
+	if len(keys) != 2 || sshServers[0].LogIns() != 0 {
 		t.Fatalf("before the keys are accepted: got the output below, want two host keys and no login\n%s%s", shown, errs)
 	}
 	out, errs, _ := r.init(slices.Concat(args, []string{"--accept", clitest.File(t, "keys", "256 "+keys[0]+" root@kvm-0 (ED25519)\n")})...)
-	if doors[1].LogIns() != 0 || !strings.Contains(out, "CHANGE THIS") || !strings.Contains(out, doors[1].Addr()) || strings.Contains(out, keys[1]) {
+	if sshServers[1].LogIns() != 0 || !strings.Contains(out, "CHANGE THIS") || !strings.Contains(out, sshServers[1].Addr()) || strings.Contains(out, keys[1]) {
 		t.Errorf("with one key accepted: got the output below, want a placeholder for the other host and no login there\n%s%s", out, errs)
 	}
 	_, errs, err := r.init(args...)

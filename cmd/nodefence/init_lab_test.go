@@ -137,8 +137,8 @@ func (r *room) parsed(text string) *config.Configuration {
 	return c
 }
 
-// where returns each node's group and address, one node per line.
-func (r *room) where(c *config.Configuration) string {
+// addresses returns each node's group and address, one node per line.
+func (r *room) addresses(c *config.Configuration) string {
 	r.t.Helper()
 	var b strings.Builder
 	for _, n := range r.nodes {

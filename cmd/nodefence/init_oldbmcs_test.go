@@ -95,7 +95,7 @@ func TestInitUsesBasicAuthOnlyWhereNeeded(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
-	if got, want := r.where(r.parsed(out)), "one: redfish-basic-auth at "+old+"\ntwo: redfish at "+modern+"\n"; got != want {
+	if got, want := r.addresses(r.parsed(out)), "one: redfish-basic-auth at "+old+"\ntwo: redfish at "+modern+"\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

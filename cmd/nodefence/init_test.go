@@ -49,7 +49,7 @@ func TestInitMixedFleet(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := r.parsed(out)
-	if diff := cmp.Diff(want, r.where(c)); diff != "" {
+	if diff := cmp.Diff(want, r.addresses(c)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -70,7 +70,7 @@ func TestInitClouds(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
-	got := r.where(r.parsed(out))
+	got := r.addresses(r.parsed(out))
 	for i, driver := range []string{"aws at aws:///eu-west-1a/i-0", "azure at azure:///", "gcp at gce://", "hetzner at hcloud://42", "openstack at openstack:///", "vsphere at vcenter.example.com", "proxmox at pve-1.example.com", "kubevirt at tenant/node-7", "metal3 at metal3://", "tinkerbell at tinkerbell://", "nutanix at prism.example.com"} {
 		if want := fmt.Sprintf("node-%d: %s", i, driver); !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s\n%s", want, got, out)
@@ -83,7 +83,7 @@ func TestInitClouds(t *testing.T) {
 
 	r = newRoom(t)
 	r.cloudNode("node-1", "baremetalhost:///openshift-machine-api/host-1/uid")
-	if out, errs, err := r.init(); err != nil || !strings.Contains(out, "operatorLease: openshift-machine-api/") || !strings.Contains(r.where(r.parsed(out)), "node-1: metal3") {
+	if out, errs, err := r.init(); err != nil || !strings.Contains(out, "operatorLease: openshift-machine-api/") || !strings.Contains(r.addresses(r.parsed(out)), "node-1: metal3") {
 		t.Errorf("got error %v, want a metal3 group with OpenShift's operator Lease\n%s%s", err, out, errs)
 	}
 
@@ -91,7 +91,7 @@ func TestInitClouds(t *testing.T) {
 	r.cloudNode("instance-1", "aws:///eu-west-1a/i-0123456789abcdef0")
 	r.cloudNode("fargate-1", "aws:///eu-west-1a/x/fargate-1", "eks.amazonaws.com/compute-type", "fargate")
 	out, errs, err = r.init()
-	if got := r.where(r.parsed(out)); err != nil || !strings.Contains(got, "instance-1: aws") || !strings.Contains(got, "fargate-1: no group") {
+	if got := r.addresses(r.parsed(out)); err != nil || !strings.Contains(got, "instance-1: aws") || !strings.Contains(got, "fargate-1: no group") {
 		t.Errorf("got error %v, want a group for the instance and none for Fargate\n%s\n%s", err, got, errs)
 	}
 }
@@ -106,13 +106,13 @@ func TestInitChassis(t *testing.T) {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
 	want := fmt.Sprintf("blade-1: redfish at %s\nblade-2: redfish at %[1]s\n", chassis.Addr())
-	if got := r.where(r.parsed(out)); got != want {
+	if got := r.addresses(r.parsed(out)); got != want {
 		t.Errorf("got %q, want %q\n%s", got, want, out)
 	}
 }
 
-// TestInitAgain checks that init --config reports what has changed, and does not modify the file.
-func TestInitAgain(t *testing.T) {
+// TestInitReportsChanges checks that init --config reports what has changed, and does not modify the file.
+func TestInitReportsChanges(t *testing.T) {
 	r := newRoom(t)
 	var bmcs []*redfishbmc.BMC
 	list := "name bmc\n"
@@ -185,8 +185,8 @@ func TestInitAgain(t *testing.T) {
 	t.Logf("%v\n%s", err, out)
 }
 
-// TestInitWrongUse checks that init reports invalid arguments and files before it contacts a machine.
-func TestInitWrongUse(t *testing.T) {
+// TestInitUsageErrors checks that init reports invalid arguments and files before it contacts a machine.
+func TestInitUsageErrors(t *testing.T) {
 	good := clitest.File(t, "list.csv", "name,bmc\nnode-1,127.0.0.1:1\n")
 	for args, want := range map[string]string{
 		"-o xml":                   `--output: unknown format "xml"; use one of text, json, yaml`,
@@ -224,9 +224,9 @@ func TestInitWrongUse(t *testing.T) {
 	}
 }
 
-// TestInitOtherWays checks that --ipmi finds BMCs without Redfish, that one inventory row is enough for a Proxmox
+// TestInitIPMIAndProxmox checks that --ipmi finds BMCs without Redfish, that one inventory row is enough for a Proxmox
 // cluster, and that unused addresses in a scanned range are only counted.
-func TestInitOtherWays(t *testing.T) {
+func TestInitIPMIAndProxmox(t *testing.T) {
 	r := newRoom(t)
 	old := r.ipmi(r.node("old"))
 	web := r.redfish(r.node("web"))
@@ -240,19 +240,19 @@ func TestInitOtherWays(t *testing.T) {
 	account := clitest.File(t, "pve.yaml", "username: "+token.ID+"\npassword: "+token.Secret+"\n")
 	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "3s"}
 	_, errs, err := r.init(args...)
-	if said := strings.Join(strings.Fields(errs), " "); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(said, "no certificate was found at one address in the scanned ranges") {
+	if output := strings.Join(strings.Fields(errs), " "); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(output, "no certificate was found at one address in the scanned ranges") {
 		t.Errorf("got error %v, want findings that count the unused address\n%s", err, errs)
 	}
 	out, errs, err := r.init(append(args, "--ipmi")...)
-	got := r.where(r.parsed(out))
+	got := r.addresses(r.parsed(out))
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(got, "old: ipmi at "+old.Addr()) || !strings.Contains(got, "virtual: proxmox at ") || strings.Contains(got, web.Addr()) {
 		t.Errorf("got error %v, want findings, and only the IPMI and Proxmox machines\n%s\n%s", err, got, errs)
 	}
 }
 
-// TestInitAgainByHand checks that init --config also compares a handwritten configuration that uses a CA and an address
+// TestInitComparesAHandwrittenConfiguration checks that init --config also compares a handwritten configuration that uses a CA and an address
 // annotation.
-func TestInitAgainByHand(t *testing.T) {
+func TestInitComparesAHandwrittenConfiguration(t *testing.T) {
 	r := newRoom(t)
 	b := r.redfish(r.node("node-0"))
 	r.nodes[0].Annotations = map[string]string{"bmc": b.Addr()}

@@ -78,7 +78,7 @@ vcenter,127.0.0.6,vSphere
 		want += fmt.Sprintf("%s: no group <nil>\n", name)
 	}
 	want += "virtual: vsphere at 127.0.0.6\n"
-	if got := r.where(r.parsed(out)); got != want || strings.Count(out, "requireFingerprint: true") != 2 {
+	if got := r.addresses(r.parsed(out)); got != want || strings.Count(out, "requireFingerprint: true") != 2 {
 		t.Errorf("got\n%swant\n%sand two providers that require fingerprints, in\n%s", got, want, out)
 	}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // inputFiles are the kinds of files that commands read, each with an example and the arguments that read it.
-var saved = map[string]struct {
+var inputFiles = map[string]struct {
 	example string
 	read    func(path string) []string
 	// limit is the maximum file size in bytes.
@@ -29,8 +29,8 @@ var saved = map[string]struct {
 	"capture":       {"../../providers/redfish/testdata/captures/ordinary.json", func(p string) []string { return []string{"check", "--capture", p} }, 16 << 20},
 }
 
-// TestSavedBySomebody checks that a file's encoding, line endings and trailing white space do not affect the result.
-func TestSavedBySomebody(t *testing.T) {
+// TestInputEncodings checks that a file's encoding, line endings and trailing white space do not affect the result.
+func TestInputEncodings(t *testing.T) {
 	windows := func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }
 	wide := func(order unicode.Endianness) func(string) string {
 		return func(s string) string {
@@ -41,7 +41,7 @@ func TestSavedBySomebody(t *testing.T) {
 			return out
 		}
 	}
-	for kind, k := range saved {
+	for kind, k := range inputFiles {
 		text, err := os.ReadFile(k.example)
 		if err != nil {
 			t.Fatal(err)
@@ -99,7 +99,7 @@ func TestTooLarge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for kind, k := range saved {
+	for kind, k := range inputFiles {
 		path := filepath.Join(t.TempDir(), "large"+filepath.Ext(k.example))
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -113,9 +113,9 @@ func TestTooLarge(t *testing.T) {
 		out, errs, err := run(t, k.read(path)...)
 		took := time.Since(begin)
 		runtime.ReadMemStats(&after)
-		said, limit := fmt.Sprint(out, errs, err), fmt.Sprint(k.limit)
-		if !strings.Contains(said, "more than "+limit+" bytes") || !strings.Contains(string(page), limit) {
-			t.Errorf("%s: got %q, want the limit %s both there and in docs/limits.md", kind, said, limit)
+		output, limit := fmt.Sprint(out, errs, err), fmt.Sprint(k.limit)
+		if !strings.Contains(output, "more than "+limit+" bytes") || !strings.Contains(string(page), limit) {
+			t.Errorf("%s: got %q, want the limit %s both there and in docs/limits.md", kind, output, limit)
 		}
 		if grown := after.TotalAlloc - before.TotalAlloc; took > 5*time.Second || grown > 8*uint64(k.limit)+(64<<20) {
 			t.Errorf("%s: the rejection took %s and %d bytes, want at most 5s and memory in proportion to the limit", kind, took, grown)

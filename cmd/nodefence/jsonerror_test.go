@@ -65,7 +65,7 @@ func TestJSONAlways(t *testing.T) {
 	}
 }
 
-func TestJSONBehindAWrongFlag(t *testing.T) {
+func TestJSONAfterAnInvalidFlag(t *testing.T) {
 	for _, line := range []string{"status --wrong -o json", "history --since never --output=json", "check -z -ojson"} {
 		var out, errs strings.Builder
 		root := newRootCommand()

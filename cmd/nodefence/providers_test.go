@@ -59,13 +59,13 @@ func TestProvidersPage(t *testing.T) {
 		a := about[name]
 		drivers += fmt.Sprintf("| [%s](%s.md) | %s | %s | %s | %s | %s |\n", name, name, a.Machines, a.Identity, strings.Join(check.Abilities(a), ", "), a.ToRead, cli.OrDash(a.ToPowerOff))
 	}
-	seen := "| vendor | model | firmware | driver | what the capture shows |\n|---|---|---|---|---|\n" + strings.Join(seenWith(t), "")
-	want := between(t, between(t, string(body), "drivers", drivers), "seen", seen)
+	seen := "| vendor | model | firmware | driver | what the capture shows |\n|---|---|---|---|---|\n" + strings.Join(capturedHardware(t), "")
+	want := replaceSection(t, replaceSection(t, string(body), "drivers", drivers), "seen", seen)
 	golden.File(t, page, want)
 }
 
 // replaceSection replaces the text between the two HTML comments with the given name.
-func between(t *testing.T, page, name, part string) string {
+func replaceSection(t *testing.T, page, name, part string) string {
 	t.Helper()
 	before, rest, begins := strings.Cut(page, "<!-- "+name+" -->\n")
 	_, after, ends := strings.Cut(rest, "<!-- end of "+name+" -->\n")
@@ -76,7 +76,7 @@ func between(t *testing.T, page, name, part string) string {
 }
 
 // capturedHardware returns a table row for each capture that identifies its hardware.
-func seenWith(t *testing.T) (lines []string) {
+func capturedHardware(t *testing.T) (lines []string) {
 	t.Helper()
 	files, err := filepath.Glob("../../providers/*/testdata/captures/*.json")
 	if err != nil || len(files) == 0 {

@@ -28,8 +28,8 @@ import (
 )
 
 const (
-	actorUUID = "4c4c4544-0039-5910-804a-b9c04f4c3632"
-	rehearsed = `apiVersion: nodefence.io/v1alpha1
+	rehearsalUUID   = "4c4c4544-0039-5910-804a-b9c04f4c3632"
+	rehearsalConfig = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
 - name: bmcs
@@ -47,23 +47,23 @@ groups:
 )
 
 // rehearsalCluster has two nodes, and a machine for node-1. The kubelets renew their Leases each time that one is read.
-type theatre struct {
+type rehearsalCluster struct {
 	api     *clitest.APIServer
 	nodes   []corev1.Node
 	renewed time.Time
 	// unresponsive is true if the kubelet of node-1 has stopped.
-	silent     bool
-	bmc        *rf.BMC
-	machine    *lab.Machine
-	config     string
-	kubeconfig string
+	unresponsive bool
+	bmc          *rf.BMC
+	machine      *lab.Machine
+	config       string
+	kubeconfig   string
 }
 
 // newRehearsalCluster starts the cluster. The BMC account is an operator, or read-only if mode ends in " as reader".
-func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
+func newRehearsalCluster(t *testing.T, mode string, quirks ...rf.Quirk) *rehearsalCluster {
 	t.Helper()
-	h := &theatre{renewed: time.Now().UTC().Truncate(time.Microsecond)}
-	h.machine = lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(actorUUID), Serial: "ABC1234", Running: true})
+	h := &rehearsalCluster{renewed: time.Now().UTC().Truncate(time.Microsecond)}
+	h.machine = lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(rehearsalUUID), Serial: "ABC1234", Running: true})
 	t.Cleanup(h.machine.Close)
 	var err error
 	h.bmc, err = rf.StartOne(h.machine)
@@ -79,7 +79,7 @@ func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
 	}
 	for _, name := range []string{"node-1", "node-2"} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid-" + "1", Labels: map[string]string{"role": "worker"}}}
-		n.Status.NodeInfo = corev1.NodeSystemInfo{SystemUUID: actorUUID, BootID: "boot"}
+		n.Status.NodeInfo = corev1.NodeSystemInfo{SystemUUID: rehearsalUUID, BootID: "boot"}
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 		h.nodes = append(h.nodes, n)
 	}
@@ -88,11 +88,11 @@ func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
 	h.api = clitest.NewAPIServer(t, h.routes())
 	h.kubeconfig = h.api.Kubeconfig
 	h.config = clitest.File(t, "nodefence.yaml", strings.NewReplacer("MODE", mode, "ADDRESS", h.bmc.Addr(), "CA", clitest.File(t, "ca.pem", string(h.bmc.CAPEM())),
-		"CREDENTIALS", clitest.File(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n")).Replace(rehearsed))
+		"CREDENTIALS", clitest.File(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n")).Replace(rehearsalConfig))
 	return h
 }
 
-func (h *theatre) routes() clitest.Routes {
+func (h *rehearsalCluster) routes() clitest.Routes {
 	const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 	claim := &corev1.ObjectReference{Namespace: "shop", Name: "data-db-0"}
 	volume := corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{ClaimRef: claim}}
@@ -126,12 +126,12 @@ func (h *theatre) routes() clitest.Routes {
 }
 
 // nodeLeases serves one kubelet's Lease, or the list of both.
-func (h *theatre) nodeLeases(r *http.Request) any {
+func (h *rehearsalCluster) nodeLeases(r *http.Request) any {
 	lease := func(name string, at time.Time) coordinationv1.Lease {
 		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}, LeaseDurationSeconds: new(int32(40))}}
 	}
 	newest := h.renewed.Add(time.Minute)
-	if !h.silent {
+	if !h.unresponsive {
 		h.renewed = h.renewed.Add(10 * time.Second)
 		newest = h.renewed
 	}
@@ -153,7 +153,7 @@ func database() *corev1.Pod {
 
 // rehearse runs the command, and checks that it changed nothing on the BMC. The API server itself fails the test on any
 // write.
-func (h *theatre) rehearse(t *testing.T, args ...string) (out, errs string, err error) {
+func (h *rehearsalCluster) rehearse(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()
 	out, errs, err = run(t, slices.Concat([]string{"rehearse", "--config", h.config, "--kubeconfig", h.kubeconfig}, args)...)
 	for _, r := range h.bmc.Requests() {
@@ -190,7 +190,7 @@ func TestRehearse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newTheatre(t, k.mode, k.quirks...)
+			h := newRehearsalCluster(t, k.mode, k.quirks...)
 			out, errs, err := h.rehearse(t, "node-1", "-o", "json")
 			var got rehearsal.Rehearsal
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Stories) != 2 {
@@ -215,11 +215,11 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// TestRehearseForPeople checks the content and width of the text output, and that simulate reproduces the scenario
+// TestRehearseTextAndScenario checks the content and width of the text output, and that simulate reproduces the scenario
 // output.
-func TestRehearseForPeople(t *testing.T) {
+func TestRehearseTextAndScenario(t *testing.T) {
 	t.Parallel()
-	h := newTheatre(t, "Observe")
+	h := newRehearsalCluster(t, "Observe")
 	out, errs, err := h.rehearse(t, "node-1")
 	if err != nil || errs != "" {
 		t.Fatalf("got error %v, want no error or warning\n%s", err, errs)
@@ -234,21 +234,21 @@ func TestRehearseForPeople(t *testing.T) {
 			t.Errorf("line exceeds %d columns: %s", cli.DefaultColumns, line)
 		}
 	}
-	story, _, err := h.rehearse(t, "node-1", "-o", "scenario")
+	scenario, _, err := h.rehearse(t, "node-1", "-o", "scenario")
 	if err != nil {
 		t.Fatal(err)
 	}
-	played, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story))
-	if err != nil || errs != "" || strings.TrimSpace(played) != strings.TrimSpace(story) {
-		t.Errorf("simulate: got error %v, %q and the transcript\n%s\nwant\n%s", err, errs, played, story)
+	transcript, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", scenario))
+	if err != nil || errs != "" || strings.TrimSpace(transcript) != strings.TrimSpace(scenario) {
+		t.Errorf("simulate: got error %v, %q and the transcript\n%s\nwant\n%s", err, errs, transcript, scenario)
 	}
 	for _, want := range []string{"  1:15  case    WorkloadsGone", "held for PoweredOn"} {
-		if !strings.Contains(story, want) {
-			t.Errorf("no %q in\n%s", want, story)
+		if !strings.Contains(scenario, want) {
+			t.Errorf("no %q in\n%s", want, scenario)
 		}
 	}
-	if strings.Contains(story, "PowerState=") {
-		t.Errorf("the scenario contains raw responses from the running machine:\n%s", story)
+	if strings.Contains(scenario, "PowerState=") {
+		t.Errorf("the scenario contains raw responses from the running machine:\n%s", scenario)
 	}
 	// The standby's proof is complete before Kubernetes marks the node NotReady, so losing the leader costs no time.
 	const want = "1:15 (min:s) after a power loss"
@@ -277,22 +277,22 @@ func TestNotRehearsed(t *testing.T) {
 	t.Parallel()
 	for name, k := range map[string]struct {
 		node   string
-		change func(*theatre)
+		change func(*rehearsalCluster)
 		want   string
 	}{
-		"no such node": {"node-9", func(*theatre) {}, `there is no node "node-9"`},
-		"capitals":     {"Node-1", func(*theatre) {}, `there is no node "Node-1"; did you mean "node-1"?`},
-		"no group":     {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
-		"not Ready":    {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
-		"unresponsive": {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
-		"an open case": {"node-1", func(h *theatre) {
+		"no such node": {"node-9", func(*rehearsalCluster) {}, `there is no node "node-9"`},
+		"capitals":     {"Node-1", func(*rehearsalCluster) {}, `there is no node "Node-1"; did you mean "node-1"?`},
+		"no group":     {"node-2", func(*rehearsalCluster) {}, "no group of the configuration selects node node-2"},
+		"not Ready":    {"node-1", func(h *rehearsalCluster) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
+		"unresponsive": {"node-1", func(h *rehearsalCluster) { h.unresponsive = true }, "node node-1 is already unresponsive"},
+		"an open case": {"node-1", func(h *rehearsalCluster) {
 			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", night.Play(t, "node-1", clitest.PowerLost)))
 		}, "node node-1 has recovered, but its last case is still open"},
-		"only a flag": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
+		"only a flag": {"--grace-period=-1s", func(*rehearsalCluster) {}, "missing argument NODE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newTheatre(t, "Confirm")
+			h := newRehearsalCluster(t, "Confirm")
 			k.change(h)
 			out, _, err := h.rehearse(t, k.node)
 			if clitest.ExitStatus(err) != cli.ExitFailure || out != "" || !strings.Contains(err.Error(), k.want) {
@@ -300,7 +300,7 @@ func TestNotRehearsed(t *testing.T) {
 			}
 		})
 	}
-	h := newTheatre(t, "Confirm")
+	h := newRehearsalCluster(t, "Confirm")
 	h.nodes[0].Annotations = map[string]string{"nodefence.io/paused": "new memory"}
 	out, _, err := h.rehearse(t, "node-1")
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
@@ -310,7 +310,7 @@ func TestNotRehearsed(t *testing.T) {
 
 // TestAccountInsteadOfASecret checks that rehearse and capture work before the Secret exists.
 func TestAccountInsteadOfASecret(t *testing.T) {
-	h := newTheatre(t, "Confirm")
+	h := newRehearsalCluster(t, "Confirm")
 	text, err := os.ReadFile(h.config)
 	if err != nil {
 		t.Fatal(err)

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// TestPersonsArguments checks that missing or ambiguous arguments are rejected before the cluster is contacted.
-func TestPersonsArguments(t *testing.T) {
+// TestRequestUsageErrors checks that missing or ambiguous arguments are rejected before the cluster is contacted.
+func TestRequestUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"confirm-off node-1":                                   "reason",
 		"confirm-off --reason x":                               "missing argument NODE",

@@ -80,7 +80,7 @@ func TestSamples(t *testing.T) {
 				t.Errorf("the sample is invalid:\n%v", err)
 			}
 			// Users also enable the lines that are commented out.
-			if _, err := config.Parse([]byte(withOffers(t, string(data))), all.Registry()); err != nil {
+			if _, err := config.Parse([]byte(uncommented(t, string(data))), all.Registry()); err != nil {
 				t.Errorf("the sample is invalid with its optional lines enabled:\n%v", err)
 			}
 		})
@@ -95,7 +95,7 @@ func TestSamples(t *testing.T) {
 }
 
 // uncommented enables the optional YAML lines of a sample.
-func withOffers(t *testing.T, text string) string {
+func uncommented(t *testing.T, text string) string {
 	t.Helper()
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {

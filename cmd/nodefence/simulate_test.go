@@ -11,11 +11,11 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-const story = "# why\nmachine loses-power\nrun 2m\n----\n"
+const scenarioText = "# why\nmachine loses-power\nrun 2m\n----\n"
 
 func TestSimulate(t *testing.T) {
-	out, _, err := run(t, "simulate", clitest.File(t, "story.txt", story))
-	if err != nil || !strings.HasPrefix(out, story) || !strings.Contains(out, "Tainted") {
+	out, _, err := run(t, "simulate", clitest.File(t, "story.txt", scenarioText))
+	if err != nil || !strings.HasPrefix(out, scenarioText) || !strings.Contains(out, "Tainted") {
 		t.Errorf("got error %v, want the scenario and a transcript with a taint\n%s", err, out)
 	}
 	again, _, err := run(t, "simulate", "--verify", clitest.File(t, "again.txt", out))
@@ -41,17 +41,17 @@ func TestSimulate(t *testing.T) {
 
 // TestSimulateSeed checks that a generated scenario can be saved and reproduced.
 func TestSimulateSeed(t *testing.T) {
-	story, errs, err := run(t, "simulate", "--seed", "7")
-	if err != nil || errs != "" || !strings.HasPrefix(story, "# Generated from seed 7.") {
-		t.Fatalf("got error %v, want a scenario generated from seed 7\n%s\n%s", err, errs, story)
+	scenarioText, errs, err := run(t, "simulate", "--seed", "7")
+	if err != nil || errs != "" || !strings.HasPrefix(scenarioText, "# Generated from seed 7.") {
+		t.Fatalf("got error %v, want a scenario generated from seed 7\n%s\n%s", err, errs, scenarioText)
 	}
-	if other, _, _ := run(t, "simulate", "--seed", "8"); other == story {
+	if other, _, _ := run(t, "simulate", "--seed", "8"); other == scenarioText {
 		t.Error("seeds 7 and 8 generate the same scenario")
 	}
-	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story)); err != nil {
+	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", scenarioText)); err != nil {
 		t.Errorf("--verify: got error %v, want none\n%s", err, errs)
 	}
-	if _, _, err := run(t, "simulate", "--seed", "7", clitest.File(t, "story.txt", story)); clitest.ExitStatus(err) != cli.ExitFailure {
+	if _, _, err := run(t, "simulate", "--seed", "7", clitest.File(t, "story.txt", scenarioText)); clitest.ExitStatus(err) != cli.ExitFailure {
 		t.Errorf("a seed and a file: got error %v, want status 1", err)
 	}
 }

@@ -45,21 +45,21 @@ func lostShop() *v1alpha1.FencingCase {
 }
 
 // fakePage stands in for the controller's status page. It records the Authorization header of each request.
-type pageOf struct {
+type fakePage struct {
 	*httptest.Server
 	mu   sync.Mutex
 	seen []string
 }
 
-func (p *pageOf) tokens() []string {
+func (p *fakePage) tokens() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.seen
 }
 
-func newPage(t *testing.T, encrypted bool, answer http.HandlerFunc) *pageOf {
+func newPage(t *testing.T, encrypted bool, answer http.HandlerFunc) *fakePage {
 	t.Helper()
-	p := &pageOf{}
+	p := &fakePage{}
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p.mu.Lock()
 		p.seen = append(p.seen, r.Header.Get("Authorization"))
@@ -75,7 +75,7 @@ func newPage(t *testing.T, encrypted bool, answer http.HandlerFunc) *pageOf {
 	return p
 }
 
-func aboutShop(w http.ResponseWriter, r *http.Request) {
+func serveShopOutages(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/namespaces/shop/outages" {
 		http.Error(w, "no such page", http.StatusNotFound)
 		return
@@ -90,10 +90,10 @@ func ownersKubeconfig(t *testing.T, server string) string {
 	return clitest.Context{Server: server, Namespace: "shop", User: "token: " + secretToken}.Kubeconfig(t)
 }
 
-// TestOwnersAskThePage checks that a user without cluster-wide permissions can use status, history and report through
+// TestOwnersQueryThePage checks that a user without cluster-wide permissions can use status, history and report through
 // --server.
-func TestOwnersAskThePage(t *testing.T) {
-	p := newPage(t, true, aboutShop)
+func TestOwnersQueryThePage(t *testing.T) {
+	p := newPage(t, true, serveShopOutages)
 	ca := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw})))
 	kubeconfig := ownersKubeconfig(t, "https://127.0.0.1:1")
 	for args, want := range map[string][]string{
@@ -124,24 +124,24 @@ func TestOwnersAskThePage(t *testing.T) {
 // TestTokenIsForTheNamedAddress checks that the token is sent only to the given address, only over TLS, and not if the
 // certificate fails verification.
 func TestTokenIsForTheNamedAddress(t *testing.T) {
-	other := newPage(t, true, aboutShop)
-	leads := newPage(t, true, func(w http.ResponseWriter, r *http.Request) {
+	other := newPage(t, true, serveShopOutages)
+	redirecting := newPage(t, true, func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, other.URL+r.URL.Path, http.StatusFound)
 	})
-	plain := newPage(t, false, aboutShop)
-	strangers := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("nobody's")})))
+	plain := newPage(t, false, serveShopOutages)
+	untrustedCA := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("nobody's")})))
 	kubeconfig := ownersKubeconfig(t, "https://127.0.0.1:1")
 	ask := func(args ...string) error {
 		_, _, err := run(t, append([]string{"status", "--kubeconfig", kubeconfig, "--server"}, args...)...)
 		return err
 	}
-	if err := ask(leads.URL); err == nil || !strings.Contains(err.Error(), "sent a redirect") || len(other.tokens()) > 0 {
+	if err := ask(redirecting.URL); err == nil || !strings.Contains(err.Error(), "sent a redirect") || len(other.tokens()) > 0 {
 		t.Errorf("redirect: got error %v and the tokens %v at its target, want an error and no request", err, other.tokens())
 	}
 	if err := ask(plain.URL); err != nil || len(plain.tokens()) != 1 || plain.tokens()[0] != "" {
 		t.Errorf("plain HTTP: got error %v and the tokens %q, want one request without a token", err, plain.tokens())
 	}
-	if err := ask(other.URL, "--server-ca", strangers); err == nil || len(other.tokens()) > 0 {
+	if err := ask(other.URL, "--server-ca", untrustedCA); err == nil || len(other.tokens()) > 0 {
 		t.Errorf("untrusted certificate: got error %v and the tokens %v, want an error and no request", err, other.tokens())
 	}
 	for address, want := range map[string]string{
@@ -158,7 +158,7 @@ func TestTokenIsForTheNamedAddress(t *testing.T) {
 
 // TestTokenOfAPlugin checks that a token from an exec plugin is used, and that a kubeconfig without a token is reported.
 func TestTokenOfAPlugin(t *testing.T) {
-	p := newPage(t, true, aboutShop)
+	p := newPage(t, true, serveShopOutages)
 	const credential = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"token-of-a-plugin"}}`
 	for user, want := range map[string]string{
 		fmt.Sprintf(`exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [%q]}`, credential): "",
@@ -192,7 +192,7 @@ func TestPageRefuses(t *testing.T) {
 				w.WriteHeader(http.StatusServiceUnavailable)
 				return
 			}
-			aboutShop(w, r)
+			serveShopOutages(w, r)
 		},
 	} {
 		p := newPage(t, true, answer)

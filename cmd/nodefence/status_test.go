@@ -50,8 +50,8 @@ func TestStatusStartsWithAMissingController(t *testing.T) {
 		}}
 	}
 	for name, k := range map[string]struct {
-		leases      []coordinationv1.Lease
-		state, says string
+		leases         []coordinationv1.Lease
+		state, message string
 	}{
 		"never started":           {[]coordinationv1.Lease{}, cli.ControllerNotRunning, "kubectl get pods"},
 		"stopped":                 {[]coordinationv1.Lease{lease("nodefence", "", 0)}, cli.ControllerNotRunning, "fences no nodes"},
@@ -64,8 +64,8 @@ func TestStatusStartsWithAMissingController(t *testing.T) {
 			kubeconfig := withLeaderLeases(t, k.leases)
 			out, _, err := run(t, "status", "--kubeconfig", kubeconfig)
 			warns := strings.HasPrefix(strings.ToLower(out), "no controller is running")
-			if err != nil || warns != (k.state == cli.ControllerNotRunning) || !strings.Contains(out, k.says) || !strings.Contains(out, "node-3") {
-				t.Errorf("got error %v, want the state %s, %q and the open cases\n%s", err, k.state, k.says, out)
+			if err != nil || warns != (k.state == cli.ControllerNotRunning) || !strings.Contains(out, k.message) || !strings.Contains(out, "node-3") {
+				t.Errorf("got error %v, want the state %s, %q and the open cases\n%s", err, k.state, k.message, out)
 			}
 			out, _, err = run(t, "status", "-o", "json", "--kubeconfig", kubeconfig)
 			var got view.ClusterStatus
@@ -98,9 +98,9 @@ func TestStatusStartsWithTheLeadersProblem(t *testing.T) {
 	}
 }
 
-// TestStatusAsksForOpenCases checks that status requests only open cases, and falls back to all cases if the API server
+// TestStatusSelectsOpenCases checks that status requests only open cases, and falls back to all cases if the API server
 // does not support the field selector.
-func TestStatusAsksForOpenCases(t *testing.T) {
+func TestStatusSelectsOpenCases(t *testing.T) {
 	routes, _ := nightRoutes(t, true)
 	serve := withWatches(routes, nil)
 	for _, selects := range []bool{true, false} {

@@ -46,18 +46,18 @@ func serveWatch(w http.ResponseWriter, r *http.Request, events <-chan any) {
 }
 
 // syncBuffer is a buffer that is safe for concurrent use.
-type writtenSoFar struct {
+type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (p *writtenSoFar) Write(text []byte) (int, error) {
+func (p *syncBuffer) Write(text []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.b.Write(text)
 }
 
-func (p *writtenSoFar) String() string {
+func (p *syncBuffer) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.b.String()
@@ -70,7 +70,7 @@ func TestWatch(t *testing.T) {
 	kubeconfig := clitest.NewAPIServer(t, clitest.Routes{"*": withWatches(routes, events)}).Kubeconfig
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	out, ended := &writtenSoFar{}, make(chan error, 1)
+	out, ended := &syncBuffer{}, make(chan error, 1)
 	go func() {
 		root := newRootCommand()
 		root.SetArgs([]string{"status", "--watch", "--kubeconfig", kubeconfig})

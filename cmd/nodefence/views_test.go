@@ -57,13 +57,13 @@ func nightRoutes(t *testing.T, installed bool) (clitest.Routes, []*v1alpha1.Fenc
 		routes[fencingAPI+"fencingmachines"] = clitest.List("nodefence.io/v1alpha1", "FencingMachine", c.Machines...)
 		routes[fencingAPI+"fencingrequests"] = clitest.List[any]("nodefence.io/v1alpha1", "FencingRequest")
 	}
-	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "nodefence-storm", Annotations: map[string]string{"nodefence.io/told": recorded(t, c.Outages[0])}}}
+	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "nodefence-storm", Annotations: map[string]string{"nodefence.io/told": encodeOutage(t, c.Outages[0])}}}
 	routes["/apis/coordination.k8s.io/v1/leases"] = clitest.List("coordination.k8s.io/v1", "Lease", lease)
 	return routes, c.Cases
 }
 
 // encodeOutage returns the Lease annotation in which the leader records a failing notification channel.
-func recorded(t *testing.T, o message.Outage) string {
+func encodeOutage(t *testing.T, o message.Outage) string {
 	t.Helper()
 	var text bytes.Buffer
 	encoded := base64.NewEncoder(base64.StdEncoding, &text)

@@ -213,9 +213,9 @@ func checkProgram(t *testing.T, dir string) {
 	if files["LICENSE"] == nil || files["licenses/k8s.io/client-go/LICENSE"] == nil || files["licenses/go.LICENSE"] == nil {
 		t.Error("licences are missing")
 	}
-	if said := regexp.MustCompile(`The binary is (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "install.md")); said == nil {
+	if documented := regexp.MustCompile(`The binary is (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "install.md")); documented == nil {
 		t.Error("docs/install.md does not state the binary's size")
-	} else if mb, _ := strconv.Atoi(said[1]); abs(len(files["nodefence"])/1e6-mb) > 4 {
+	} else if mb, _ := strconv.Atoi(documented[1]); abs(len(files["nodefence"])/1e6-mb) > 4 {
 		t.Errorf("the binary is %d MB, but docs/install.md states %d MB", len(files["nodefence"])/1e6, mb)
 	}
 	bin := t.TempDir()

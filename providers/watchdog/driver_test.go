@@ -22,31 +22,31 @@ import (
 
 // leaseResponse is the API server's response for one Lease at a given second. By default, node x has stopped renewing,
 // and its peers a and b renew.
-type answer struct {
+type leaseResponse struct {
 	protocol.Statement
 	second  int64
 	version string
 	// behind is how much earlier than the others this agent has renewed.
-	behind  time.Duration
-	instead http.HandlerFunc
+	behind   time.Duration
+	override http.HandlerFunc
 }
 
 // readAll reads x every 5 simulated seconds, until its boot is proved to have ended or 2 minutes have passed.
-func readAll(t *testing.T, options string, change func(*answer)) (r fencing.Reading, second int64) {
+func readAll(t *testing.T, options string, change func(*leaseResponse)) (r fencing.Reading, second int64) {
 	var now atomic.Int64
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method != http.MethodGet || req.URL.Query().Has("resourceVersion") {
 			t.Errorf("got %s %s, want a GET that bypasses the watch cache", req.Method, req.URL)
 		}
 		node := path.Base(req.URL.Path)
-		a := answer{second: now.Load(), version: "1", Statement: protocol.Statement{
+		a := leaseResponse{second: now.Load(), version: "1", Statement: protocol.Statement{
 			Version: protocol.Version, Sequence: uint64(now.Load() / 5), BootID: "boot", SystemUUID: "uuid", Self: protocol.Peer{Node: node}, Armed: true, Limit: 10, Timeout: 10,
 			Peers: []protocol.Peer{{Node: "a"}, {Node: "b"}}, Settings: "s", Test: protocol.Test{ID: "1", Settings: "s", ResetWithin: 11},
 		}}
 		change(&a)
 		w.Header().Set("Content-Type", "application/json")
-		if a.instead != nil {
-			a.instead(w, req)
+		if a.override != nil {
+			a.override(w, req)
 			return
 		}
 		text, _ := json.Marshal(a.Statement)
@@ -80,45 +80,47 @@ users: [{name: u, user: {token: secret-token}}]`, server.URL, ca)}}
 }
 
 func TestRead(t *testing.T) {
-	of := func(node string, from, until int64, change func(*answer)) func(*answer) {
-		return func(a *answer) {
+	of := func(node string, from, until int64, change func(*leaseResponse)) func(*leaseResponse) {
+		return func(a *leaseResponse) {
 			if a.Self.Node == node && a.second >= from && a.second <= until {
 				change(a)
 			}
 		}
 	}
-	virtual := func(a *answer) { a.Virtual = "QEMU" }
-	renewing := func(change func(*answer)) func(*answer) {
-		return func(a *answer) { a.version = fmt.Sprint(a.second); change(a) }
+	virtual := func(a *leaseResponse) { a.Virtual = "QEMU" }
+	renewing := func(change func(*leaseResponse)) func(*leaseResponse) {
+		return func(a *leaseResponse) { a.version = fmt.Sprint(a.second); change(a) }
 	}
-	behind := func(a *answer) { a.behind = time.Minute }
-	missing := func(a *answer) { a.instead = http.NotFound }
-	hangs := func(a *answer) { a.instead = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() } }
-	dies := func(a *answer) {
-		a.instead = func(w http.ResponseWriter, _ *http.Request) {
+	behind := func(a *leaseResponse) { a.behind = time.Minute }
+	missing := func(a *leaseResponse) { a.override = http.NotFound }
+	hangs := func(a *leaseResponse) {
+		a.override = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	}
+	dies := func(a *leaseResponse) {
+		a.override = func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"apiVersion":"coordination.k8s.io/v1","kind":"Le`)
 		}
 	}
 	for name, c := range map[string]struct {
 		options string
-		change  func(*answer)
+		change  func(*leaseResponse)
 		want    string
 	}{
-		"it has stopped renewing":          {"", func(*answer) {}, "60 Ended"},
-		"it renews":                        {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
+		"it has stopped renewing":          {"", func(*leaseResponse) {}, "60 Ended"},
+		"it renews":                        {"", func(a *leaseResponse) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
 		"a peer has stopped renewing":      {"", renewing(of("a", 0, 120, behind)), "120 Uncovered"},
 		"a peer has no Lease":              {"", renewing(of("a", 0, 120, missing)), "120 Uncovered"},
-		"a peer has another key":           {"", renewing(of("a", 0, 120, func(a *answer) { a.Self.Key = "new" })), "120 Uncovered"},
+		"a peer has another key":           {"", renewing(of("a", 0, 120, func(a *leaseResponse) { a.Self.Key = "new" })), "120 Uncovered"},
 		"a peer's clock is behind":         {"", of("a", 0, 120, behind), "60 Ended"},
-		"disarmed before the proof":        {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
+		"disarmed before the proof":        {"", of("x", 60, 120, func(a *leaseResponse) { a.Armed = false }), "120 Uncovered"},
 		"virtual":                          {"", virtual, "120 Uncovered"},
 		"virtual, for tests":               {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
 		"no Lease":                         {"", of("x", 60, 120, missing), "120 Uncovered"},
 		"stopped, and a peer has no Lease": {"", of("a", 0, 120, missing), "120 Armed"},
-		"a peer's name is a path":          {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
-		"another node's statement":         {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
-		"no resource version":              {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
-		"a newer protocol version":         {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
+		"a peer's name is a path":          {"", func(a *leaseResponse) { a.Peers[0].Node = "../b" }, "120 Armed"},
+		"another node's statement":         {"", func(a *leaseResponse) { a.Self.Node = "a" }, "120 Unknown Malformed"},
+		"no resource version":              {"", func(a *leaseResponse) { a.version = "" }, "120 Unknown Malformed"},
+		"a newer protocol version":         {"", func(a *leaseResponse) { a.Version++ }, "120 Unknown Malformed"},
 		"a truncated response":             {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
 		"the final read hangs":             {"", of("x", 60, 60, hangs), "65 Ended"},
 	} {

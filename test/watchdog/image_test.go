@@ -17,13 +17,13 @@ import (
 type timer struct{ qemu, modules string }
 
 const (
-	always  = "virtio_ring,virtio,virtio_pci_modern_dev,virtio_pci_legacy_dev,virtio_pci,failover,net_failover,virtio_net,netfs,fscache,9pnet,9pnet_virtio,9p,watchdog,"
-	forITCO = "lpc_ich,intel_pmc_bxt,iTCO_vendor_support,iTCO_wdt"
+	baseModules = "virtio_ring,virtio,virtio_pci_modern_dev,virtio_pci_legacy_dev,virtio_pci,failover,net_failover,virtio_net,netfs,fscache,9pnet,9pnet_virtio,9p,watchdog,"
+	forITCO     = "lpc_ich,intel_pmc_bxt,iTCO_vendor_support,iTCO_wdt"
 )
 
 var (
 	exact   = timer{"-machine pc -device i6300esb", "i6300esb"}
-	oldKind = timer{"-machine pc -device ib700", "ib700wdt"}
+	legacy  = timer{"-machine pc -device ib700", "ib700wdt"}
 	slow    = timer{"-machine q35 -global ICH9-LPC.noreboot=off", forITCO}
 	ignored = timer{"-machine q35 -global ICH9-LPC.noreboot=on", forITCO}
 )
@@ -80,7 +80,7 @@ func buildImage(t *testing.T) image {
 	}
 	add("init", i.guest)
 	add("nodefence-agent", filepath.Join(dir, "nodefence-agent"))
-	modules := strings.Split(always+exact.modules+","+oldKind.modules+","+forITCO, ",")
+	modules := strings.Split(baseModules+exact.modules+","+legacy.modules+","+forITCO, ",")
 	must(t, filepath.WalkDir(linux(t), func(path string, _ fs.DirEntry, err error) error {
 		name := filepath.Base(path)
 		if module, is := strings.CutSuffix(name, ".ko"); is && slices.Contains(modules, module) {

@@ -48,7 +48,7 @@ func (m *machine) state() (boot string, resets int) {
 	return m.boot, m.resets
 }
 
-func (m *machine) tell(order string) {
+func (m *machine) command(order string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.Timeline.Add("machine", "%s: %s the agent", m.name, order)
@@ -117,7 +117,7 @@ func (m *machine) powerOn() {
 	var running sync.WaitGroup
 	m.powerOff = func() { cancel(); running.Wait() }
 	running.Go(func() {
-		for m.live(ctx) {
+		for m.runBoot(ctx) {
 			m.Timeline.Add("machine", "%s is reset", m.name)
 			m.mu.Lock()
 			m.resets++
@@ -127,13 +127,13 @@ func (m *machine) powerOn() {
 }
 
 // runBoot runs one boot, and reports whether a reset ended it.
-func (m *machine) live(ctx context.Context) bool {
+func (m *machine) runBoot(ctx context.Context) bool {
 	m.plug()
 	defer m.card.Close()
 	qemu := exec.CommandContext(ctx, m.qemu, append(strings.Fields(m.timer.qemu+" -accel tcg -m 256 -nodefaults -display none -no-reboot -serial stdio"),
 		"-uuid", m.uuid, "-kernel", m.image.kernel, "-initrd", m.image.initramfs,
 		// On a busy host, Linux miscalibrates the TSC and the local APIC timer.
-		"-append", fmt.Sprintf("console=ttyS0 quiet no_timer_check tsc=unstable nolapic_timer cryptomgr.notests NODE=%s ADDRESS=198.51.100.%d MODULES=%s", m.name, m.number, always+m.timer.modules),
+		"-append", fmt.Sprintf("console=ttyS0 quiet no_timer_check tsc=unstable nolapic_timer cryptomgr.notests NODE=%s ADDRESS=198.51.100.%d MODULES=%s", m.name, m.number, baseModules+m.timer.modules),
 		"-virtfs", "local,mount_tag=disk,security_model=none,path="+m.disk,
 		"-netdev", "user,id=up,restrict=on,net=192.0.2.0/24"+m.forward("192.0.2.100:443", m.service)+m.forward("192.0.2.101:6443", m.uplink),
 		"-device", "virtio-net-pci,romfile=,netdev=up",

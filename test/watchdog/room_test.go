@@ -59,12 +59,12 @@ func (r *room) shell(line string) (status int, out string) {
 	return cmd.ProcessState.ExitCode(), string(text)
 }
 
-func (r *room) want(status int, says, line string) {
+func (r *room) want(status int, text, line string) {
 	r.t.Helper()
 	got, out := r.shell(line)
 	r.t.Logf("$ %s\n%s", line, out)
-	if got != status || !strings.Contains(strings.Join(strings.Fields(out), " "), says) {
-		r.t.Errorf("status %d, want %d and %q", got, status, says)
+	if got != status || !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
+		r.t.Errorf("status %d, want %d and %q", got, status, text)
 	}
 }
 
@@ -142,7 +142,7 @@ func (r *room) startController() *controlplane.Process {
 	return p
 }
 
-func (m *machine) says() protocol.Statement {
+func (m *machine) statement() protocol.Statement {
 	l, err := m.Cluster.Admin.CoordinationV1().Leases(protocol.Namespace).Get(m.t.Context(), m.name, metav1.GetOptions{})
 	if err != nil {
 		return protocol.Statement{}

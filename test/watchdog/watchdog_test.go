@@ -14,23 +14,23 @@ import (
 )
 
 func TestMachines(t *testing.T) {
-	r := withMachines(t, [6]timer{exact, exact, oldKind, slow, exact, ignored})
+	r := withMachines(t, [6]timer{exact, exact, legacy, slow, exact, ignored})
 	controller := r.startController()
-	r.tested()
+	r.testWatchdogs()
 	r.ownedByNodes()
 	r.rackWithoutPower(r.machines[:2])
 	r.rackCutOff(r.machines[2:4])
-	r.unharmed("The kubernetes Service is unreachable from every node", r.serviceBroken)
+	r.wantNoResets("The kubernetes Service is unreachable from every node", r.serviceBroken)
 	r.onlyPeersReachable(r.machines[4])
-	r.unharmed("One agent is upgraded, and another is killed and restarted", func() {
+	r.wantNoResets("One agent is upgraded, and another is killed and restarted", func() {
 		upgraded, killed := r.machines[2], r.machines[4]
-		upgraded.tell("terminate")
-		killed.tell("kill")
-		killed.tell("start")
+		upgraded.command("terminate")
+		killed.command("kill")
+		killed.command("start")
 		time.Sleep(25 * time.Second)
-		upgraded.tell("start")
+		upgraded.command("start")
 	})
-	r.unharmed("The API server is unavailable for 2 minutes", func() {
+	r.wantNoResets("The API server is unavailable for 2 minutes", func() {
 		r.Cluster.StopAPIServer()
 		time.Sleep(2 * time.Minute)
 		must(t, r.Cluster.StartAPIServer(t.Context()))
@@ -38,7 +38,7 @@ func TestMachines(t *testing.T) {
 		r.startController()
 		time.Sleep(30 * time.Second)
 	})
-	r.machines[0].small()
+	r.machines[0].checkFootprint()
 }
 
 func (m *machine) node() *corev1.Node {
@@ -53,11 +53,11 @@ func (m *machine) tainted() bool {
 
 // awaitHealthy waits until all nodes are Ready and untainted, and all agents are each other's peers and are armed if
 // they can be.
-func (r *room) well() {
+func (r *room) awaitHealthy() {
 	r.t.Helper()
 	for _, m := range r.machines {
 		r.await(m.name+" is healthy", func() bool {
-			s, n := m.says(), m.node()
+			s, n := m.statement(), m.node()
 			boot, _ := m.state()
 			return s.BootID == boot && len(s.Peers) == len(r.machines)-1 && s.Armed == (s.Test.ResetWithin > 0) && controlplane.Ready(n) == corev1.ConditionTrue && len(n.Spec.Taints) == 0
 		})
@@ -72,9 +72,9 @@ func (m *machine) place(app string) {
 	}
 }
 
-func (r *room) tested() {
+func (r *room) testWatchdogs() {
 	r.Timeline.Title("Test each watchdog", "One watchdog takes twice its reported timeout to reset the machine, and another never resets it.")
-	r.well()
+	r.awaitHealthy()
 	r.want(2, "never tested", "nodefence check --config lab.yaml")
 	var tests sync.WaitGroup
 	tests.Go(func() { r.want(2, "did not reset the machine", "nodefence watchdog test c-2") })
@@ -86,7 +86,7 @@ func (r *room) tested() {
 	r.machines[0].place("first")
 	r.want(2, "default/first-0", "nodefence watchdog test a-1")
 	r.want(0, "is covered", "nodefence watchdog test a-1 --drain")
-	if s := r.machines[3].says(); s.Test.ResetWithin < 19 {
+	if s := r.machines[3].statement(); s.Test.ResetWithin < 19 {
 		r.t.Errorf("the slow timer was measured at %v s, want at least 19 s", s.Test.ResetWithin)
 	}
 	r.want(0, "c-2 no", "nodefence watchdog status")
@@ -106,8 +106,8 @@ func (r *room) ownedByNodes() {
 
 // failOver places a StatefulSet on each machine, fails the machines, and waits until the pods run elsewhere. It returns
 // the time until the last taint.
-func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
-	r.well()
+func (r *room) failOver(rack []*machine, fail func(*machine)) time.Duration {
+	r.awaitHealthy()
 	for _, m := range rack {
 		m.place("db-" + m.name)
 	}
@@ -138,7 +138,7 @@ func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 
 func (r *room) rackWithoutPower(rack []*machine) {
 	r.Timeline.Title("A rack loses power", "The machines have no BMCs. Their workloads fail over without manual confirmation.")
-	if took := r.released(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
+	if took := r.failOver(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
 		r.t.Errorf("the last taint took %s, want at most 90 s", took)
 	}
 	r.want(0, "the watchdog had reset the machine", "nodefence explain "+rack[0].name)
@@ -149,7 +149,7 @@ func (r *room) rackWithoutPower(rack []*machine) {
 
 func (r *room) rackCutOff(rack []*machine) {
 	r.Timeline.Title("A rack is cut off", "The rack's machines can reach only each other. Their watchdogs reset them before nodefence taints the nodes.")
-	r.released(rack, func(m *machine) { m.cut(true) })
+	r.failOver(rack, func(m *machine) { m.cut(true) })
 	for _, m := range rack {
 		m.cut(false)
 	}
@@ -160,10 +160,10 @@ func (r *room) serviceBroken() {
 	before := map[*machine]uint64{}
 	for _, m := range r.machines {
 		m.service.Cut(true)
-		before[m] = m.says().Sequence
+		before[m] = m.statement().Sequence
 	}
 	for _, m := range r.machines {
-		r.await(m.name+" renews without the Service", func() bool { return m.says().Sequence >= before[m]+4 })
+		r.await(m.name+" renews without the Service", func() bool { return m.statement().Sequence >= before[m]+4 })
 	}
 	for _, m := range r.machines {
 		m.service.Cut(false)
@@ -173,12 +173,12 @@ func (r *room) serviceBroken() {
 // onlyPeersReachable succeeds only if the peers can read the kubelet's Lease: until then they excuse the machine.
 func (r *room) onlyPeersReachable(m *machine) {
 	r.Timeline.Title("One machine loses the API server, but not its peers", "The peers keep the machine from being reset until its kubelet's Lease expires.")
-	r.released([]*machine{m}, func(m *machine) { m.cutFromAPIServer(true) })
+	r.failOver([]*machine{m}, func(m *machine) { m.cutFromAPIServer(true) })
 	m.cutFromAPIServer(false)
 }
 
-func (r *room) unharmed(title string, do func()) {
-	r.well()
+func (r *room) wantNoResets(title string, do func()) {
+	r.awaitHealthy()
 	r.Timeline.Title(title, "No machine is reset.")
 	resets := func() (all []int) {
 		for _, m := range r.machines {
@@ -189,23 +189,23 @@ func (r *room) unharmed(title string, do func()) {
 	}
 	before := resets()
 	do()
-	r.well()
+	r.awaitHealthy()
 	if after := resets(); !slices.Equal(before, after) {
 		r.t.Errorf("got the reset counts %v, want them unchanged at %v", after, before)
 	}
 }
 
-func (m *machine) small() {
-	m.tell("measure")
-	var most, unlocked, ordinary int
+func (m *machine) checkFootprint() {
+	m.command("measure")
+	var peak, unlocked, ordinary int
 	m.await("the agent is measured", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		_, err := fmt.Sscan(m.measured, &most, &unlocked, &ordinary)
+		_, err := fmt.Sscan(m.measured, &peak, &unlocked, &ordinary)
 		return err == nil
 	})
-	m.t.Logf("the agent had %d kB at most; %d kB are not locked, %d threads lack real-time priority", most, unlocked, ordinary)
-	if most<<10 > 20e6 || unlocked > 64 || ordinary > 0 {
+	m.t.Logf("the agent had %d kB at most; %d kB are not locked, %d threads lack real-time priority", peak, unlocked, ordinary)
+	if peak<<10 > 20e6 || unlocked > 64 || ordinary > 0 {
 		m.t.Error("want under 20 MB, all locked but the kernel's own pages, all threads real-time")
 	}
 }

@@ -22,30 +22,30 @@ func (m *machine) order(boot string, lasts time.Duration) {
 }
 
 // armed is like simulate, but starts with watchdogs that have passed their tests.
-func armed(t *testing.T, racks string, story func(*world)) {
-	play(t, racks, func(w *world) {
+func armed(t *testing.T, racks string, scenario func(*world)) {
+	simulate(t, racks, func(w *world) {
 		for _, m := range w.machines {
 			m.order(m.facts.BootID, time.Minute)
 		}
-		w.pass(130 * time.Second)
+		w.advance(130 * time.Second)
 		for _, m := range w.machines {
 			m.want("", 1, 0)
 			m.resets = 0
 		}
-		story(w)
+		scenario(w)
 	})
 }
 
 // want checks why the machine is not covered (empty if it is), and how often it was reset and proved to have stopped.
 func (m *machine) want(why string, resets, proofs int) {
 	m.w.t.Helper()
-	got := m.says().Uncovered(false)
+	got := m.storedStatement().Uncovered(false)
 	if !strings.Contains(got, why) || why == "" && got != "" || m.resets != resets || m.proofs != proofs {
 		m.w.t.Errorf("%s: %q, %d resets, %d proofs; want %q, %d, %d", m.name, got, m.resets, m.proofs, why, resets, proofs)
 	}
 }
 
-func (w *world) wantWell(machines []*machine) {
+func (w *world) wantHealthy(machines []*machine) {
 	w.t.Helper()
 	for _, m := range machines {
 		m.want("", 0, 0)
@@ -57,11 +57,11 @@ func TestRackWithoutPower(t *testing.T) {
 		for _, m := range w.machines[:3] {
 			m.powerOff()
 		}
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		for _, m := range w.machines[:3] {
 			m.want("", 0, 1)
 		}
-		w.wantWell(w.machines[3:])
+		w.wantHealthy(w.machines[3:])
 	})
 }
 
@@ -69,13 +69,13 @@ func TestRackWithoutPower(t *testing.T) {
 func TestRackCutOff(t *testing.T) {
 	armed(t, "aaaaaaaabbbccc", func(w *world) {
 		for _, m := range w.machines[:8] {
-			m.side = 1
+			m.partition = 1
 		}
-		w.pass(3 * time.Minute)
+		w.advance(3 * time.Minute)
 		for _, m := range w.machines[:8] {
 			m.want("", 1, 1) // only once, because the agent cannot arm again without the API server
 		}
-		w.wantWell(w.machines[8:])
+		w.wantHealthy(w.machines[8:])
 	})
 }
 
@@ -84,21 +84,21 @@ func TestRackCutOff(t *testing.T) {
 func TestOutageResetsNobody(t *testing.T) {
 	for phase := range 5 {
 		armed(t, "aabbcc", func(w *world) {
-			w.pass(time.Duration(phase) * time.Second)
-			w.away = true
+			w.advance(time.Duration(phase) * time.Second)
+			w.apiDown = true
 			for _, m := range w.machines[4:] {
 				m.powerOff()
 			}
-			w.pass(3 * time.Minute)
-			w.away = false
+			w.advance(3 * time.Minute)
+			w.apiDown = false
 			for _, m := range w.machines {
 				m.noAPI = true
 			}
 			for _, m := range w.machines {
 				m.noAPI = false
-				w.pass(15 * time.Second)
+				w.advance(15 * time.Second)
 			}
-			w.wantWell(w.machines[:4])
+			w.wantHealthy(w.machines[:4])
 		})
 	}
 }
@@ -107,118 +107,118 @@ func TestOneLosesTheAPIServer(t *testing.T) {
 	armed(t, "abc", func(w *world) {
 		m := w.machines[0]
 		m.noAPI = true
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		m.want("", 0, 0)
-		w.pass(2 * time.Minute)
+		w.advance(2 * time.Minute)
 		m.want("", 1, 1)
 	})
 }
 
-func TestEnds(t *testing.T) {
-	for name, story := range map[string]func(*world, *machine){
+func TestAgentLifecycle(t *testing.T) {
+	for name, scenario := range map[string]func(*world, *machine){
 		"graceful shutdown": func(w *world, m *machine) {
 			m.agent.terminate()
-			w.pass(2 * time.Second)
+			w.advance(2 * time.Second)
 			if m.agent != nil {
 				w.t.Error("the agent is still running")
 			}
-			w.pass(2 * time.Minute)
+			w.advance(2 * time.Minute)
 			m.want("shutting down", 0, 0)
 		},
 		"graceful shutdown without the API server": func(w *world, m *machine) {
-			w.away = true
+			w.apiDown = true
 			m.agent.terminate()
-			w.pass(2 * time.Minute)
-			w.away = false
-			w.pass(time.Minute)
+			w.advance(2 * time.Minute)
+			w.apiDown = false
+			w.advance(time.Minute)
 			m.want("shutting down", 0, 0)
 		},
 		"graceful shutdown while cut off": func(w *world, m *machine) {
-			m.side = 1
+			m.partition = 1
 			m.agent.terminate()
-			w.pass(2 * time.Minute)
+			w.advance(2 * time.Minute)
 			m.want("", 1, 1)
 		},
 		"all agents shut down together": func(w *world, _ *machine) {
 			for _, m := range w.machines {
 				m.agent.terminate()
 			}
-			w.pass(2 * time.Minute)
+			w.advance(2 * time.Minute)
 			for _, m := range w.machines {
 				m.want("shutting down", 0, 0)
 			}
 		},
 		"killed, and started again": func(w *world, m *machine) {
 			m.kill()
-			w.pass(5 * time.Second)
+			w.advance(5 * time.Second)
 			m.boot()
-			w.pass(2 * time.Minute)
+			w.advance(2 * time.Minute)
 			m.want("", 0, 0)
 		},
 		"killed again and again, cut off": func(w *world, m *machine) {
-			m.side = 1
+			m.partition = 1
 			for range 30 {
 				m.kill()
 				m.boot()
-				w.pass(3 * time.Second)
+				w.advance(3 * time.Second)
 			}
 			m.want("", 1, 1)
 		},
 		"stalled before its last feed, and killed after it": func(w *world, m *machine) {
-			for before := m.says().Sequence; m.says().Sequence == before; {
-				w.pass(time.Second)
+			for before := m.storedStatement().Sequence; m.storedStatement().Sequence == before; {
+				w.advance(time.Second)
 			}
-			m.side = 1
-			w.pass(8 * time.Second)
+			m.partition = 1
+			w.advance(8 * time.Second)
 			m.stall = 9 * time.Second
-			w.pass(18 * time.Second)
+			w.advance(18 * time.Second)
 			m.kill()
-			w.pass(9 * time.Second)
+			w.advance(9 * time.Second)
 			m.want("", 0, 0)
-			w.pass(time.Minute)
+			w.advance(time.Minute)
 			m.want("", 1, 1)
 		},
 		"its token is refused": func(w *world, m *machine) {
 			m.noToken = true
-			w.pass(4 * time.Minute)
+			w.advance(4 * time.Minute)
 			m.want("", 0, 0)
 		},
 		"an obstacle is removed while it is cut off": func(w *world, m *machine) {
 			m.facts.Obstacle = "nfs"
-			w.pass(20 * time.Second)
-			m.side = 1
-			w.pass(20 * time.Second)
+			w.advance(20 * time.Second)
+			m.partition = 1
+			w.advance(20 * time.Second)
 			m.facts.Obstacle = ""
-			w.pass(time.Minute)
+			w.advance(time.Minute)
 			m.want("nfs", 0, 0)
 		},
 		"a new kernel": func(w *world, m *machine) {
 			m.facts.Settings = "second"
-			w.pass(time.Minute)
+			w.advance(time.Minute)
 			m.want("have changed", 0, 0)
 		},
 		"another device": func(w *world, m *machine) {
 			m.kill()
 			m.identity = "other"
 			m.boot()
-			w.pass(20 * time.Second)
+			w.advance(20 * time.Second)
 			m.want(`the tested device was "lab"`, 0, 0)
 		},
 		"shared storage is mounted": func(w *world, m *machine) {
 			m.facts.Obstacle = "nfs"
-			w.pass(time.Minute)
+			w.advance(time.Minute)
 			m.want("nfs", 0, 0)
 		},
 		"its peers leave": func(w *world, m *machine) {
 			w.machines[1].agent.terminate()
-			w.pass(30 * time.Second)
-			w.away = true
+			w.advance(30 * time.Second)
+			w.apiDown = true
 			w.machines[2].powerOff()
-			w.pass(time.Minute)
+			w.advance(time.Minute)
 			m.want("fewer than 2", 0, 0)
 		},
 	} {
-		t.Run(name, func(t *testing.T) { armed(t, "abc", func(w *world) { story(w, w.machines[0]) }) })
+		t.Run(name, func(t *testing.T) { armed(t, "abc", func(w *world) { scenario(w, w.machines[0]) }) })
 	}
 }
 
@@ -233,10 +233,10 @@ func TestTrial(t *testing.T) {
 		bound  time.Duration
 	}{
 		"accurate timeout":          {func(*machine) {}, "", 1, 46 * time.Second},
-		"twice the timeout":         {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
-		"half the timeout":          {func(m *machine) { m.takes /= 2 }, "could reset a healthy machine", 1, 0},
-		"did not reset the machine": {func(m *machine) { m.takes = 0 }, "did not reset the machine", 0, 0},
-		"takes a minute":            {func(m *machine) { m.takes = time.Minute }, "did not reset the machine", 0, 0},
+		"twice the timeout":         {func(m *machine) { m.resetAfter *= 2 }, "", 1, 76 * time.Second},
+		"half the timeout":          {func(m *machine) { m.resetAfter /= 2 }, "could reset a healthy machine", 1, 0},
+		"did not reset the machine": {func(m *machine) { m.resetAfter = 0 }, "did not reset the machine", 0, 0},
+		"takes a minute":            {func(m *machine) { m.resetAfter = time.Minute }, "did not reset the machine", 0, 0},
 		"softdog":                   {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
 		"the BMC's watchdog":        {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
 		"cannot be stopped":         {func(m *machine) { m.noWayOut = true }, "nowayout", 1, 0},
@@ -248,22 +248,22 @@ func TestTrial(t *testing.T) {
 		"order for another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
 		"virtual":                   {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
 		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
-			m.takes = 0
-			m.w.pass(56 * time.Second)
+			m.resetAfter = 0
+			m.w.advance(56 * time.Second)
 			m.kill()
-			m.w.pass(bootsWithin + time.Minute)
+			m.w.advance(bootsWithin + time.Minute)
 			m.powerOff()
 			m.boot()
 		}, "exited before", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			play(t, "abc", func(w *world) {
+			simulate(t, "abc", func(w *world) {
 				m := w.machines[0]
 				m.order(m.facts.BootID, time.Minute)
 				c.setUp(m)
-				w.pass(2 * time.Minute)
+				w.advance(2 * time.Minute)
 				m.want(c.why, c.resets, 0)
-				if got := m.says().Bound(); c.why == "" && got != c.bound {
+				if got := m.storedStatement().Bound(); c.why == "" && got != c.bound {
 					t.Errorf("the bound is %s, want %s", got, c.bound)
 				}
 			})
@@ -280,24 +280,24 @@ func TestSeeds(t *testing.T) {
 			armed(t, "abcabc"[:3+r.IntN(4)], func(w *world) {
 				for range 30 {
 					m := w.machines[r.IntN(len(w.machines))]
-					mishaps := []func(){
+					injections := []func(){
 						m.kill, m.powerOff, m.boot, m.boot,
-						func() { m.side = r.IntN(3) },
+						func() { m.partition = r.IntN(3) },
 						func() { m.noAPI = !m.noAPI },
 						func() { m.noKubelet = !m.noKubelet },
 						func() {
 							w.oneServerOfThree([]outcome{{}, {lost: true}, {status: 500}, {delay: 7 * time.Second}}[r.IntN(4)])
 						},
-						func() { w.away = r.IntN(3) == 0 },
-						func() { w.loss, w.late = r.Float64()/3, time.Second<<r.IntN(6)/4 },
-						func() { w.loss, w.late = 0, 0 },
+						func() { w.apiDown = r.IntN(3) == 0 },
+						func() { w.loss, w.maxDelay = r.Float64()/3, time.Second<<r.IntN(6)/4 },
+						func() { w.loss, w.maxDelay = 0, 0 },
 						func() { m.stall = time.Duration(r.IntN(10)) * time.Second },
 						func() { delete(w.leases, m.name) },
-						func() { m.side, m.noAPI = 0, false },
+						func() { m.partition, m.noAPI = 0, false },
 						func() { m.boot(); m.agent.terminate() },
 					}
-					mishaps[r.IntN(len(mishaps))]()
-					w.pass(time.Duration(r.IntN(40)) * time.Second)
+					injections[r.IntN(len(injections))]()
+					w.advance(time.Duration(r.IntN(40)) * time.Second)
 				}
 				for _, m := range w.machines {
 					proofs += m.proofs

@@ -67,9 +67,9 @@ func TestResetOnlyForAFailover(t *testing.T) {
 		}, 0},
 		"one reading of the BMC fails": {func(w *world, m *machine) {
 			withCase(poweredOn)(w, m)
-			w.pass(80 * time.Second)
+			w.advance(80 * time.Second)
 			w.caseStatus = ""
-			w.pass(9 * time.Second)
+			w.advance(9 * time.Second)
 			w.caseStatus = poweredOn
 		}, 0},
 		"the BMC responds":                    {withCase(poweredOn), 0},
@@ -90,11 +90,11 @@ func TestResetOnlyForAFailover(t *testing.T) {
 			armed(t, "abc", func(w *world) {
 				m := w.machines[0]
 				c.inject(w, m)
-				w.pass(150 * time.Second)
+				w.advance(150 * time.Second)
 				if m.resets != c.resets || m.proofs != c.resets {
 					w.t.Errorf("%d resets and %d proofs, want %d of each", m.resets, m.proofs, c.resets)
 				}
-				w.wantWell(w.machines[1:])
+				w.wantHealthy(w.machines[1:])
 			})
 		})
 	}
@@ -112,21 +112,21 @@ func TestTrickleIsBounded(t *testing.T) {
 		}
 		for _, m := range w.machines[:3] {
 			m.noAPI = true
-			w.pass(2 * time.Minute)
+			w.advance(2 * time.Minute)
 		}
 		want(2)
 		w.machines[0].noAPI = false
-		w.pass(4 * time.Minute)
+		w.advance(4 * time.Minute)
 		want(2)
-		w.pass(2 * time.Minute)
+		w.advance(2 * time.Minute)
 		want(3)
 	})
 }
 
 // TestDenialExpires checks that an old observation denies nothing.
 func TestDenialExpires(t *testing.T) {
-	play(t, "a", func(w *world) {
-		w.pass(time.Minute)
+	simulate(t, "a", func(w *world) {
+		w.advance(time.Minute)
 		p := w.machines[0].agent
 		w.mu.Unlock()
 		defer w.mu.Lock()

@@ -35,7 +35,7 @@ func (w *world) spread(n int, pause time.Duration, fault func(*http.Request) out
 	}
 	for _, m := range w.machines[:n] {
 		affected[m] = true
-		w.pass(pause)
+		w.advance(pause)
 	}
 }
 
@@ -56,7 +56,7 @@ func (w *world) trickle(n int, pause time.Duration, fail func(*machine)) {
 	for _, m := range w.machines[:n] {
 		m.staysDown = true
 		fail(m)
-		w.pass(pause)
+		w.advance(pause)
 	}
 }
 
@@ -70,27 +70,27 @@ func (w *world) terminateAgents(machines []*machine) {
 	for _, m := range machines {
 		m.agent.terminate()
 	}
-	w.pass(5 * time.Second)
+	w.advance(5 * time.Second)
 }
 
 // shutDown signals all agents, and kills them 10 s later, as the graceful node shutdown of Talos does. The API server accepts
 // requests for apiLasts after the signal. The machines stay on.
 func (w *world) shutDown(apiLasts time.Duration) {
 	w.after(100*time.Millisecond, func() { // between two feeds
-		w.away = apiLasts == 0
-		w.after(apiLasts, func() { w.away = true })
+		w.apiDown = apiLasts == 0
+		w.after(apiLasts, func() { w.apiDown = true })
 		for _, m := range w.machines {
 			m.agent.terminate()
 		}
 	})
-	w.pass(10 * time.Second)
+	w.advance(10 * time.Second)
 	w.trickle(len(w.machines), 0, (*machine).kill)
 }
 
 func TestAgentDisarmsAsSoonAsItIsSignalled(t *testing.T) {
 	armed(t, "abcabc", func(w *world) {
 		w.shutDown(50 * time.Millisecond)
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		if got := w.resets(); got != 0 {
 			w.t.Errorf("%d machines were reset, want 0", got)
 		}
@@ -115,7 +115,7 @@ var faults = []struct {
 	renews bool
 	inject func(*world)
 }{
-	{name: "The API server is down", inject: func(w *world) { w.away = true }},
+	{name: "The API server is down", inject: func(w *world) { w.apiDown = true }},
 	{name: "The API server responds after 4 s", inject: func(w *world) { w.everywhere(outcome{delay: 4 * time.Second}) }},
 	{name: "The API server responds after 30 s", inject: func(w *world) {
 		w.stopKubelets()
@@ -133,11 +133,11 @@ var faults = []struct {
 	}},
 	{name: "etcd is restored from a backup", renews: true, inject: func(w *world) {
 		agents, kubelets := maps.Clone(w.leases), maps.Clone(w.heartbeats)
-		w.pass(time.Minute)
-		w.away = true
-		w.pass(2 * time.Minute)
-		w.leases, w.heartbeats, w.away = agents, kubelets, false
-		w.pass(time.Minute)
+		w.advance(time.Minute)
+		w.apiDown = true
+		w.advance(2 * time.Minute)
+		w.leases, w.heartbeats, w.apiDown = agents, kubelets, false
+		w.advance(time.Minute)
 		clear(w.leases) // as the documentation says
 	}},
 	{name: "The API server's certificate expires", inject: func(w *world) {
@@ -171,7 +171,7 @@ var faults = []struct {
 			for _, m := range batch {
 				m.boot()
 			}
-			w.pass(20 * time.Second)
+			w.advance(20 * time.Second)
 		}
 	}},
 	{name: "An agent that never starts is rolled out to all nodes", inject: func(w *world) {
@@ -190,7 +190,7 @@ var faults = []struct {
 	}},
 	{name: "All nodes shut down, and the API server stops 50 ms after the agents are signalled", inject: func(w *world) { w.shutDown(50 * time.Millisecond) }},
 	{name: "The API server is down while one rack is off", inject: func(w *world) {
-		w.away = true
+		w.apiDown = true
 		for i := 0; i < len(w.machines); i += 3 {
 			w.machines[i].powerOff()
 		}
@@ -200,17 +200,17 @@ var faults = []struct {
 		w.trickle(15, 2*time.Minute, func(m *machine) { m.noAPI = true })
 	}},
 	{name: "All nodes lose their whole network at once", resets: 15, inject: func(w *world) {
-		w.trickle(15, 0, func(m *machine) { m.side = int(m.address.Port()) })
+		w.trickle(15, 0, func(m *machine) { m.partition = int(m.address.Port()) })
 	}},
 	{name: "8 nodes lose their whole network one by one", resets: 8, inject: func(w *world) {
-		w.trickle(8, time.Minute, func(m *machine) { m.side = int(m.address.Port()) })
+		w.trickle(8, time.Minute, func(m *machine) { m.partition = int(m.address.Port()) })
 	}},
 	{name: "The API server is down while 8 machines are off", resets: 7, inject: func(w *world) {
-		w.away = true
+		w.apiDown = true
 		w.trickle(8, 0, (*machine).powerOff)
 	}},
 	{name: "The API server is down while the agents' UDP port is blocked", resets: 15, inject: func(w *world) {
-		w.away = true
+		w.apiDown = true
 		w.noUDP = true
 	}},
 	{name: "10 agents exit, and the other 5 lose their permissions before they can disarm", resets: 5, inject: func(w *world) {
@@ -235,7 +235,7 @@ func TestFaults(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			armed(t, strings.Repeat("abc", 5), func(w *world) {
 				f.inject(w)
-				w.pass(3 * time.Minute)
+				w.advance(3 * time.Minute)
 				if got := w.resets(); got != f.resets {
 					w.t.Errorf("%d machines were reset, want %d", got, f.resets)
 				}
@@ -263,12 +263,12 @@ func TestFaultsAreDocumented(t *testing.T) {
 func (w *world) wantRenewing(machines []*machine) {
 	w.t.Helper()
 	before := w.version
-	w.pass(10 * time.Second)
+	w.advance(10 * time.Second)
 	for _, m := range machines {
 		var version int
 		_, err := fmt.Sscan(w.leases[m.name].Metadata.ResourceVersion, &version)
-		if err != nil || version <= before || !m.says().Armed {
-			w.t.Errorf("%s is not renewing an armed Lease: %q", m.name, m.says().Why)
+		if err != nil || version <= before || !m.storedStatement().Armed {
+			w.t.Errorf("%s is not renewing an armed Lease: %q", m.name, m.storedStatement().Why)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (d dog) Disarm() error {
 	d.do(func() {
 		d.open = false
 		if !d.m.noWayOut {
-			d.m.stopDog()
+			d.m.stopWatchdog()
 		}
 	})
 	return nil
@@ -116,7 +116,7 @@ func (p *process) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 func (p *process) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int, error) {
 	p.do(func() {
 		p.m.w.send(func() {
-			if to := p.m.w.machines[address.Port()-1]; to.agent != nil && !p.m.w.noUDP && to.side == p.m.side && len(to.agent.inbox) < cap(to.agent.inbox) {
+			if to := p.m.w.machines[address.Port()-1]; to.agent != nil && !p.m.w.noUDP && to.partition == p.m.partition && len(to.agent.inbox) < cap(to.agent.inbox) {
 				to.agent.inbox <- datagram{p.m.address, b}
 			}
 		})
@@ -133,7 +133,7 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 		if w.fault != nil {
 			fault = w.fault(p.m, r)
 		}
-		if w.away || p.m.noAPI || p.m.side != 0 || fault.lost || fault.err != nil {
+		if w.apiDown || p.m.noAPI || p.m.partition != 0 || fault.lost || fault.err != nil {
 			return
 		}
 		w.send(func() {

@@ -22,10 +22,10 @@ func TestFallbackKeepsRenewing(t *testing.T) {
 	armed(t, "abc", func(w *world) {
 		for _, working := range []string{"[2001:db8::3]:6443", service} {
 			w.fault = func(_ *machine, r *http.Request) outcome { return outcome{lost: r.URL.Host != working} }
-			w.pass(30 * time.Second)
+			w.advance(30 * time.Second)
 			w.wantRenewing(w.machines)
 		}
-		w.wantWell(w.machines)
+		w.wantHealthy(w.machines)
 	})
 }
 

@@ -21,9 +21,9 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// TestOnlyAnAnswerPermits checks that the agent may feed the watchdog only after a response that shows that its
+// TestOnlyAStoredRenewalPermitsFeeding checks that the agent may feed the watchdog only after a response that shows that its
 // statement was stored.
-func TestOnlyAnAnswerPermits(t *testing.T) {
+func TestOnlyAStoredRenewalPermitsFeeding(t *testing.T) {
 	const token = "the-token"
 	stores := func(change func(*lease)) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -83,7 +83,7 @@ func TestOnlyThePeerExcuses(t *testing.T) {
 		"another node's plea": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
 		"no signature":        func([]byte) []byte { return nil },
 	} {
-		play(t, "", func(w *world) {
+		simulate(t, "", func(w *world) {
 			wire := &echo{sign: sign, process: process{inbox: make(chan datagram, 2), closed: make(chan struct{})}}
 			defer wire.Close()
 			a := &Agent{Settings: Settings{Node: "n", Socket: wire}, rounds: map[nonce]*round{}}

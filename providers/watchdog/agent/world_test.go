@@ -23,10 +23,10 @@ type world struct {
 	t  *testing.T
 	mu sync.Mutex
 	// The network drops the fraction loss of all messages, and delays the rest by up to maxDelay.
-	chance *rand.Rand
-	loss   float64
-	late   time.Duration
-	away   bool
+	random   *rand.Rand
+	loss     float64
+	maxDelay time.Duration
+	apiDown  bool
 	// noUDP drops all datagrams between the agents.
 	noUDP bool
 	// fault, if set, can replace the API server's response to a request; see faults_test.go.
@@ -49,14 +49,14 @@ type machine struct {
 	facts      host.Facts
 	disk       []byte
 	// partition is the machine's network partition; the API server is in partition 0. noAPI cuts off only the API server.
-	side                     int
+	partition                int
 	noAPI, noToken, noWayOut bool
 	// noKubelet stops the kubelet's heartbeats, as noAPI does. staysDown keeps the agent from starting after a reset.
 	noKubelet, staysDown bool
 	// skew is the error of the machine's wall clock.
 	skew time.Duration
 	// resetAfter is the watchdog's actual timeout, or zero if it never resets the machine.
-	takes time.Duration
+	resetAfter time.Duration
 	// stall is how long the next feed or disk write takes.
 	stall    time.Duration
 	identity string
@@ -72,13 +72,13 @@ type machine struct {
 
 // simulate runs a scenario with one machine for each letter of racks, which names its rack. The agents are running, but
 // have not tested their watchdogs.
-func play(t *testing.T, racks string, story func(*world)) {
+func simulate(t *testing.T, racks string, scenario func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, chance: rand.New(rand.NewPCG(1, 1))}
+		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, random: rand.New(rand.NewPCG(1, 1))}
 		for i, rack := range racks {
 			name := fmt.Sprintf("%c-%d", rack, i)
 			w.machines = append(w.machines, &machine{
-				w: w, name: name, rack: string(rack), address: netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i+1)), takes: 10 * time.Second, identity: "lab",
+				w: w, name: name, rack: string(rack), address: netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i+1)), resetAfter: 10 * time.Second, identity: "lab",
 				facts: host.Facts{SystemUUID: name, Timeout: 10 * time.Second, Settings: "first"}, ends: map[string]time.Time{},
 			})
 		}
@@ -93,14 +93,14 @@ func play(t *testing.T, racks string, story func(*world)) {
 		}()
 		for _, m := range w.machines {
 			m.boot()
-			w.pass(time.Second)
+			w.advance(time.Second)
 		}
-		story(w)
+		scenario(w)
 	})
 }
 
 // advance advances time, and runs the prover every second. A scenario holds the world's lock except during this call.
-func (w *world) pass(d time.Duration) {
+func (w *world) advance(d time.Duration) {
 	for ; d > 0; d -= time.Second {
 		w.mu.Unlock()
 		time.Sleep(time.Second)
@@ -118,11 +118,11 @@ func (w *world) sight(node string) *protocol.Sight {
 	return &protocol.Sight{AskedAt: time.Now(), AnsweredAt: time.Now(), UID: m.UID, ResourceVersion: m.ResourceVersion, Statement: s}
 }
 
-func (m *machine) says() *protocol.Statement { return &m.w.sight(m.name).Statement }
+func (m *machine) storedStatement() *protocol.Statement { return &m.w.sight(m.name).Statement }
 
 // heartbeat renews the kubelet's Lease every 10 seconds while the kubelet can reach the API server.
 func (m *machine) heartbeat() {
-	if time.Now().Unix()%10 != 0 || !m.runs() || m.noKubelet || m.noAPI || m.side != 0 || m.w.away {
+	if time.Now().Unix()%10 != 0 || !m.runs() || m.noKubelet || m.noAPI || m.partition != 0 || m.w.apiDown {
 		return
 	}
 	var l lease
@@ -162,8 +162,8 @@ func (w *world) after(d time.Duration, do func()) *time.Timer {
 
 // send calls arrive after a network delay, unless the message is lost.
 func (w *world) send(arrive func()) {
-	if w.chance.Float64() >= w.loss {
-		w.after(time.Millisecond+time.Duration(w.chance.Int64N(int64(w.late)+1)), arrive)
+	if w.random.Float64() >= w.loss {
+		w.after(time.Millisecond+time.Duration(w.random.Int64N(int64(w.maxDelay)+1)), arrive)
 	}
 }
 
@@ -203,22 +203,22 @@ func (m *machine) kill() {
 
 func (m *machine) powerOff() {
 	m.agent = nil
-	m.stopDog()
+	m.stopWatchdog()
 	if m.runs() {
 		m.ends[m.facts.BootID] = time.Now()
 	}
 }
 
-func (m *machine) stopDog() {
+func (m *machine) stopWatchdog() {
 	if m.dog != nil {
 		m.dog.Stop()
 	}
 }
 
 func (m *machine) feed() {
-	m.stopDog()
-	if m.takes > 0 {
-		m.dog = m.w.after(m.takes, func() {
+	m.stopWatchdog()
+	if m.resetAfter > 0 {
+		m.dog = m.w.after(m.resetAfter, func() {
 			m.resets++
 			m.powerOff()
 			if !m.staysDown {

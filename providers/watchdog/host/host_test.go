@@ -53,7 +53,7 @@ func TestObstacles(t *testing.T) {
 		return "30 25 " + number + " / " + point + " " + options + " shared:2 - " + kind + " rw\n"
 	}
 	for _, c := range []struct {
-		says string
+		want string
 		has  files
 	}{
 		{"", nil},
@@ -96,8 +96,8 @@ func TestObstacles(t *testing.T) {
 		{"the host at /later", files{"etc/fstab": "# nas:/a /a nfs rw\n\nUUID=1 /later xfs noauto,_netdev 0 0\n"}},
 	} {
 		got := machine(t, c.has).Inspect().Obstacle
-		if !strings.Contains(got, c.says) || c.says == "" && got != "" {
-			t.Errorf("%q: want %q, got %q", c.has, c.says, got)
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%q: want %q, got %q", c.has, c.want, got)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestNothingIsWrittenToWhatIsNoWatchdog(t *testing.T) {
+func TestOpenDoesNotWriteToARegularFile(t *testing.T) {
 	l := machine(t, nil)
 	if _, err := l.Open(); err == nil || l.read(l.Device) != "" {
 		t.Errorf("got error %v and the contents %q, want an error and an empty file", err, l.read(l.Device))

@@ -18,13 +18,13 @@ import (
 
 type rules struct {
 	// peerSets are the sets of peers that the agent may name, as bit masks.
-	circles []uint8
+	peerSets []uint8
 	// retries lets a renewal fail with an error response or a timeout. The agent then retries through another API server,
 	// while the first server may still store the failed renewal.
 	retries bool
 	// Each remaining field breaks one rule.
-	fewerTimeouts, noMargin, fewerWitnesses, fewerRenewals, fromTheAnswer, forgetsRun, disarmsAtOnce, opensAtOnce, oldPeersSuffice bool
-	errorPermits, errorMeansNotStored, unrecordedExcuse                                                                            bool
+	fewerTimeouts, noMargin, fewerPeers, fewerRenewals, fromTheAnswer, forgetsRun, disarmsEarly, opensEarly, oldPeersSuffice bool
+	errorPermits, errorMeansNotStored, unrecordedExcuse                                                                      bool
 }
 
 type statement struct {
@@ -35,15 +35,15 @@ type statement struct {
 // The stages of a renewal.
 const (
 	idle = iota
-	onItsWay
+	inFlight
 	isStored
 )
 
 // A peer's testimony is unread until the prover reads that peer after the bound. It then increases with each statement,
 // or becomes invalidated if the peer's ledger has changed.
 const (
-	unread  = 0
-	spoiled = 9
+	unread      = 0
+	invalidated = 9
 )
 
 const none = -1
@@ -51,7 +51,7 @@ const none = -1
 type state struct {
 	dead, killed, stopped, lagged bool
 	// timer, permit, renewal and plea are the ticks that each has left, or none.
-	dog, permit, renewal, plea int8
+	timer, permit, renewal, plea int8
 	// feeding means that the agent has checked its clock, but has not yet written to the device.
 	feeding                bool
 	stage                  uint8
@@ -84,9 +84,9 @@ func one(b bool) int8 {
 }
 
 func (r rules) proved(s state) bool {
-	n := int(one(r.fewerWitnesses))
+	n := int(one(r.fewerPeers))
 	for _, t := range s.testimony {
-		n += int(one(t != spoiled && t > Renewals-uint8(one(r.fewerRenewals))))
+		n += int(one(t != invalidated && t > Renewals-uint8(one(r.fewerRenewals))))
 	}
 	return s.waited == r.bound() && n >= ToProve(bits.OnesCount8(s.stored.peers))
 }
@@ -94,9 +94,9 @@ func (r rules) proved(s state) bool {
 func (s *state) tick() {
 	s.permit, s.renewal, s.plea = max(s.permit-1, none), max(s.renewal-1, none), max(s.plea-1, none)
 	if !s.stopped {
-		s.dog--
+		s.timer--
 	}
-	if s.dog < 0 {
+	if s.timer < 0 {
 		*s = state{dead: true, stored: s.stored, waited: s.waited, excused: s.excused, written: s.written, testimony: s.testimony}
 	}
 }
@@ -111,15 +111,15 @@ type step func(name string, possible bool, do func(*state))
 func (r rules) agent(s state, may step) {
 	runs := !s.dead && !s.killed
 	free := !s.answered.armed && !s.sent.armed && !s.maybeArmed
-	for _, peers := range r.circles {
+	for _, peers := range r.peerSets {
 		if s.sent.peers != s.answered.peers && peers != s.sent.peers {
 			continue // one change of peers at a time
 		}
 		for _, armed := range []bool{false, true} {
-			may("renewal is sent", runs && s.stage == idle && !(armed && s.stopped), func(s *state) { s.stage, s.sent, s.renewal = onItsWay, statement{armed, peers}, 1 })
+			may("renewal is sent", runs && s.stage == idle && !(armed && s.stopped), func(s *state) { s.stage, s.sent, s.renewal = inFlight, statement{armed, peers}, 1 })
 		}
 	}
-	may("renewal is stored", s.stage == onItsWay, func(s *state) { s.stage, s.stored, s.failed = isStored, s.sent, statement{}; s.forgetProof() })
+	may("renewal is stored", s.stage == inFlight, func(s *state) { s.stage, s.stored, s.failed = isStored, s.sent, statement{}; s.forgetProof() })
 	may("renewal is answered", runs && s.stage == isStored, func(s *state) {
 		s.stage, s.answered, s.permit, s.renewal = idle, s.sent, max(s.permit, s.renewal, 2*one(r.fromTheAnswer)-1), none
 		s.maybeArmed = false
@@ -135,31 +135,31 @@ func (r rules) agent(s state, may step) {
 		}
 	}
 	may("renewal fails", r.retries && runs && s.stage != idle, fail)
-	may("renewal fails, but stays in flight", r.retries && runs && s.stage == onItsWay, func(s *state) { s.failed = s.sent; fail(s) })
+	may("renewal fails, but stays in flight", r.retries && runs && s.stage == inFlight, func(s *state) { s.failed = s.sent; fail(s) })
 	may("failed renewal is stored", s.failed != statement{}, func(s *state) { s.stored, s.failed = s.failed, statement{}; s.forgetProof() })
 	may("agent pleads", runs, func(s *state) { s.plea, s.granted = 1, 0 })
 	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
 	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.plea) })
 	may("agent checks the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
-	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.dog = false, 1 })
-	may("agent disarms", runs && (free || r.disarmsAtOnce && !s.sent.armed), func(s *state) { s.stopped, s.dog, s.feeding = true, 1, false })
+	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.timer = false, 1 })
+	may("agent disarms", runs && (free || r.disarmsEarly && !s.sent.armed), func(s *state) { s.stopped, s.timer, s.feeding = true, 1, false })
 	may("agent arms", runs && free, func(s *state) { s.stopped = false })
 	may("agent is killed", runs, func(s *state) {
-		s.killed, s.dog, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
+		s.killed, s.timer, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
 	})
 	may("next agent reports disarmed, and opens the device", s.killed, func(s *state) {
 		s.stored.armed, s.failed, s.maybeArmed = false, statement{}, false
-		s.killed, s.dog, s.stage, s.sent, s.answered = false, 1, idle, s.stored, s.stored
+		s.killed, s.timer, s.stage, s.sent, s.answered = false, 1, idle, s.stored, s.stored
 		s.forgetProof()
 	})
-	may("next agent opens the device", s.killed && r.opensAtOnce, func(s *state) { s.dog = 1 })
+	may("next agent opens the device", s.killed && r.opensEarly, func(s *state) { s.timer = 1 })
 	may("machine's clocks run ahead", !s.dead, (*state).tick)
 }
 
 func (r rules) peers(s state, may step) {
 	for i, t := range s.testimony {
 		peer := uint8(1) << i
-		watched := s.waited != none && s.stored.peers&peer != 0 && t != spoiled && t <= Renewals
+		watched := s.waited != none && s.stored.peers&peer != 0 && t != invalidated && t <= Renewals
 		may("peer excuses", !s.dead && s.plea >= 0 && (s.sent.peers|s.answered.peers)&peer != 0, func(s *state) {
 			s.granted |= peer
 			if watched {
@@ -176,7 +176,7 @@ func (r rules) peers(s state, may step) {
 		// The peer sends its next statement immediately. That is the worst case, because it shows the fewest excuses.
 		may("peer's statement is stored", watched, func(s *state) {
 			if s.written&peer == 0 {
-				s.testimony[i] = spoiled
+				s.testimony[i] = invalidated
 			} else if t != unread {
 				s.testimony[i]++
 			}
@@ -194,24 +194,24 @@ func (r rules) prover(s state, may step) {
 }
 
 // search returns the shortest trace in which a running machine is proved to have stopped, or nil if there is none.
-func (r rules) search() (story []string, states, proofs int) {
+func (r rules) search() (trace []string, states, proofs int) {
 	type visit struct {
 		state
 		from int
 		by   string
 	}
-	first := statement{true, r.circles[0]}
-	all := []visit{{state: state{dog: 1, permit: 1, renewal: none, plea: none, waited: none, stored: first, sent: first, answered: first}}}
+	first := statement{true, r.peerSets[0]}
+	all := []visit{{state: state{timer: 1, permit: 1, renewal: none, plea: none, waited: none, stored: first, sent: first, answered: first}}}
 	seen := map[state]bool{all[0].state: true}
 	var next state
 	for i := 0; i < len(all); i++ {
 		s := all[i].state
 		if r.proved(s) && !s.dead {
 			for ; i > 0; i = all[i].from {
-				story = append(story, all[i].by)
+				trace = append(trace, all[i].by)
 			}
-			slices.Reverse(story)
-			return story, len(all), proofs
+			slices.Reverse(trace)
+			return trace, len(all), proofs
 		}
 		proofs += int(one(r.proved(s)))
 		may := func(name string, possible bool, do func(*state)) {
@@ -244,18 +244,18 @@ var (
 )
 
 func TestModel(t *testing.T) {
-	settings := map[string]rules{"two peers": {circles: twoPeers}, "one peer, with retries": {circles: onePeer, retries: true}}
+	settings := map[string]rules{"two peers": {peerSets: twoPeers}, "one peer, with retries": {peerSets: onePeer, retries: true}}
 	if *deep {
-		settings["three peers"] = rules{circles: []uint8{0b111}}
-		settings["peers that change"] = rules{circles: changing}
-		settings["two peers, with retries"] = rules{circles: twoPeers, retries: true}
-		settings["one peer that changes, with retries"] = rules{circles: []uint8{0b01, 0b10}, retries: true}
+		settings["three peers"] = rules{peerSets: []uint8{0b111}}
+		settings["peers that change"] = rules{peerSets: changing}
+		settings["two peers, with retries"] = rules{peerSets: twoPeers, retries: true}
+		settings["one peer that changes, with retries"] = rules{peerSets: []uint8{0b01, 0b10}, retries: true}
 	}
 	for name, r := range settings {
-		story, states, proofs := r.search()
+		trace, states, proofs := r.search()
 		t.Logf("%s: %d states, %d with a proof", name, states, proofs)
-		if story != nil || proofs == 0 {
-			t.Errorf("%s: got %d proofs and the counterexample [%s], want proofs and no counterexample", name, proofs, strings.Join(story, "; "))
+		if trace != nil || proofs == 0 {
+			t.Errorf("%s: got %d proofs and the counterexample [%s], want proofs and no counterexample", name, proofs, strings.Join(trace, "; "))
 		}
 	}
 }
@@ -264,22 +264,22 @@ func TestModel(t *testing.T) {
 // is redundant.
 func TestModelNeedsEachRule(t *testing.T) {
 	for name, r := range map[string]rules{
-		"two timeouts":                    {circles: twoPeers, fewerTimeouts: true},
-		"no margin for a slow clock":      {circles: twoPeers, noMargin: true},
-		"one peer fewer":                  {circles: twoPeers, fewerWitnesses: true},
-		"a peer's next statement counts":  {circles: twoPeers, fewerRenewals: true},
-		"a permit counts from the answer": {circles: twoPeers, fromTheAnswer: true},
-		"a peer's restart is not seen":    {circles: twoPeers, forgetsRun: true},
-		"disarmed before the answer":      {circles: twoPeers, disarmsAtOnce: true},
-		"opened before a renewal":         {circles: twoPeers, opensAtOnce: true},
-		"the old peers excuse alone":      {circles: changing, oldPeersSuffice: true},
-		"an error response is a permit":   {circles: onePeer, retries: true, errorPermits: true},
-		"an error means not stored":       {circles: onePeer, retries: true, errorMeansNotStored: true},
-		"an excuse is not recorded":       {circles: onePeer, unrecordedExcuse: true},
+		"two timeouts":                    {peerSets: twoPeers, fewerTimeouts: true},
+		"no margin for a slow clock":      {peerSets: twoPeers, noMargin: true},
+		"one peer fewer":                  {peerSets: twoPeers, fewerPeers: true},
+		"a peer's next statement counts":  {peerSets: twoPeers, fewerRenewals: true},
+		"a permit counts from the answer": {peerSets: twoPeers, fromTheAnswer: true},
+		"a peer's restart is not seen":    {peerSets: twoPeers, forgetsRun: true},
+		"disarmed before the answer":      {peerSets: twoPeers, disarmsEarly: true},
+		"opened before a renewal":         {peerSets: twoPeers, opensEarly: true},
+		"the old peers excuse alone":      {peerSets: changing, oldPeersSuffice: true},
+		"an error response is a permit":   {peerSets: onePeer, retries: true, errorPermits: true},
+		"an error means not stored":       {peerSets: onePeer, retries: true, errorMeansNotStored: true},
+		"an excuse is not recorded":       {peerSets: onePeer, unrecordedExcuse: true},
 	} {
-		story, _, _ := r.search()
-		t.Logf("%s: %s", name, strings.Join(story, "; "))
-		if story == nil {
+		trace, _, _ := r.search()
+		t.Logf("%s: %s", name, strings.Join(trace, "; "))
+		if trace == nil {
 			t.Errorf("%s: got no counterexample, want one", name)
 		}
 	}

@@ -24,7 +24,7 @@ func armed() Statement {
 
 func TestUncovered(t *testing.T) {
 	for _, c := range []struct {
-		says   string
+		want   string
 		change func(*Statement)
 	}{
 		{"", func(*Statement) {}},
@@ -47,8 +47,8 @@ func TestUncovered(t *testing.T) {
 	} {
 		s := armed()
 		c.change(&s)
-		if got := s.Uncovered(false); !strings.Contains(got, c.says) || c.says == "" && got != "" {
-			t.Errorf("want %q, got %q", c.says, got)
+		if got := s.Uncovered(false); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("want %q, got %q", c.want, got)
 		}
 	}
 	for _, text := range []string{"", "null", "[]", `{"version":2}`, `{"version":1,"armed":"yes"}`} {
@@ -193,7 +193,7 @@ func TestUnwitnessed(t *testing.T) {
 	s := armed()
 	s.Peers = peers("a", "b", "c", "d")
 	own := Renewal{&s, time.Unix(1000, 0)}
-	for name, spoil := range map[string]func(map[string]Renewal, string){
+	for name, invalidate := range map[string]func(map[string]Renewal, string){
 		"no Lease":    func(all map[string]Renewal, node string) { delete(all, node) },
 		"another key": func(all map[string]Renewal, node string) { all[node].Statement.Self.Key = "new" },
 		"an old renewal": func(all map[string]Renewal, node string) {
@@ -204,11 +204,11 @@ func TestUnwitnessed(t *testing.T) {
 		for _, p := range s.Peers {
 			all[p.Node] = Renewal{&Statement{Self: p}, own.At.Add(-s.Bound())}
 		}
-		spoil(all, "a")
+		invalidate(all, "a")
 		if got := own.Unwitnessed(all); got != "" {
 			t.Errorf("%s, one peer: got %q, want no problem", name, got)
 		}
-		spoil(all, "c")
+		invalidate(all, "c")
 		if got := own.Unwitnessed(all); !strings.HasSuffix(got, ": a, c") {
 			t.Errorf("%s, two peers: got %q, want a problem that names a and c", name, got)
 		}

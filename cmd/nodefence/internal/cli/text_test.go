@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSomeOf(t *testing.T) {
+func TestJoinNames(t *testing.T) {
 	names := make([]string, 0, 25)
 	for i := range 25 {
 		names = append(names, fmt.Sprintf("n%02d", 24-i))

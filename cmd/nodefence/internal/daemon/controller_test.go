@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-// TestBuildIsMeasured checks that the metric nodefence_build_info identifies the running build.
-func TestBuildIsMeasured(t *testing.T) {
+// TestBuildInfoMetric checks that the metric nodefence_build_info identifies the running build.
+func TestBuildInfoMetric(t *testing.T) {
 	before := cli.Build
 	t.Cleanup(func() { cli.Build = before })
 	cli.Build = metrics.Build{Version: "v1.2.3", Commit: "abc", GoVersion: "go1.26"}

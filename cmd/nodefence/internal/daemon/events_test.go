@@ -31,16 +31,16 @@ func (s *slowEvents) CreateWithEventNamespace(e *corev1.Event) (*corev1.Event, e
 	return e, nil
 }
 
-func TestEventsOfAnOutageComeWholeAndInOrder(t *testing.T) {
+func TestOutageEventsAreCompleteAndOrdered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes = 500
-		story := []string{"CaseOpened", "Verdict", "NodeNotReady", "TaintIntended", "TaintApplied", "WorkloadsGone"}
+		reasons := []string{"CaseOpened", "Verdict", "NodeNotReady", "TaintIntended", "TaintApplied", "WorkloadsGone"}
 		server := &slowEvents{reasons: map[string][]string{}}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		events := newRecorders(ctx, server)
 		for n := range nodes {
-			for _, reason := range story {
+			for _, reason := range reasons {
 				events.Event(&corev1.ObjectReference{Kind: "Node", Name: fmt.Sprint("node-", n)}, corev1.EventTypeNormal, reason, "")
 			}
 			time.Sleep(time.Minute / nodes)
@@ -48,8 +48,8 @@ func TestEventsOfAnOutageComeWholeAndInOrder(t *testing.T) {
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		for n := range nodes {
-			if got := server.reasons[fmt.Sprint("node-", n)]; !slices.Equal(got, story) {
-				t.Fatalf("node-%d has the Events %v, want %v", n, got, story)
+			if got := server.reasons[fmt.Sprint("node-", n)]; !slices.Equal(got, reasons) {
+				t.Fatalf("node-%d has the Events %v, want %v", n, got, reasons)
 			}
 		}
 	})
@@ -79,7 +79,7 @@ func (s *slowEvents) PatchWithEventNamespace(e *corev1.Event, _ []byte) (*corev1
 
 // A flapping BMC causes an Event for each change of the verdict. Those are throttled, but no step is ever dropped, however
 // often it recurs.
-func TestEventsOfStepsAreNotTakenForSpam(t *testing.T) {
+func TestStepEventsAreNotThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &slowEvents{reasons: map[string][]string{}}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -21,29 +21,29 @@ import (
 )
 
 // steadyConn is a connection that always has the same number of bytes available.
-type arrivals struct {
+type steadyConn struct {
 	net.Conn
-	there int
+	available int
 }
 
-func (a arrivals) Read(p []byte) (int, error) { return min(a.there, len(p)), nil }
+func (a steadyConn) Read(p []byte) (int, error) { return min(a.available, len(p)), nil }
 
 // TestBatchingConn checks that small reads are delayed to form batches, and that a large response is read without delay.
 func TestBatchingConn(t *testing.T) {
 	for name, c := range map[string]struct {
-		there int
-		takes time.Duration // for ten reads
+		available int
+		takes     time.Duration // for ten reads
 	}{
-		"renewals":      {there: 300, takes: 9 * batchDelay},
-		"a full window": {there: 60_000, takes: 0},
-		"a list":        {there: 1 << 20, takes: 0},
+		"renewals":      {available: 300, takes: 9 * batchDelay},
+		"a full window": {available: 60_000, takes: 0},
+		"a list":        {available: 1 << 20, takes: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				conn, begin := batchingConn{Conn: arrivals{there: c.there}}, time.Now()
+				conn, begin := batchingConn{Conn: steadyConn{available: c.available}}, time.Now()
 				for range 10 {
-					if n, err := conn.Read(make([]byte, batchBytes)); err != nil || n != min(c.there, batchBytes) {
-						t.Fatalf("got %d bytes and error %v, want %d bytes", n, err, min(c.there, batchBytes))
+					if n, err := conn.Read(make([]byte, batchBytes)); err != nil || n != min(c.available, batchBytes) {
+						t.Fatalf("got %d bytes and error %v, want %d bytes", n, err, min(c.available, batchBytes))
 					}
 				}
 				if took := time.Since(begin); took != c.takes {

@@ -53,9 +53,9 @@ func TestCollectorHangs(t *testing.T) {
 	closeAll()
 }
 
-// TestTracesNowhere checks that an endpoint must be an HTTP URL. Otherwise the host could be parsed as the scheme, and
+// TestInvalidTraceEndpoint checks that an endpoint must be an HTTP URL. Otherwise the host could be parsed as the scheme, and
 // every trace would be lost.
-func TestTracesNowhere(t *testing.T) {
+func TestInvalidTraceEndpoint(t *testing.T) {
 	for _, endpoint := range []string{"collector:4318", "collector", "grpc://collector:4317", "http://", "//collector:4318", "http://a b"} {
 		if _, _, err := openTraces(t.Context(), endpoint, zap.NewNop()); err == nil || !strings.Contains(err.Error(), "such as http://collector:4318/v1/traces") {
 			t.Errorf("%s: got error %v, want one with an example URL", endpoint, err)

@@ -15,8 +15,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// TestInitAsks checks that init prompts once for all certificates, and accepts only the answer "yes".
-func TestInitAsks(t *testing.T) {
+// TestInitPrompts checks that init prompts once for all certificates, and accepts only the answer "yes".
+func TestInitPrompts(t *testing.T) {
 	m := lab.New(lab.Config{Name: "node-1", Running: true})
 	t.Cleanup(m.Close)
 	b, err := redfishbmc.StartOne(m)

@@ -20,18 +20,18 @@ import (
 var rack12 = []string{"-l", "rack=r12", "--reason", "no power", "--kubeconfig"}
 
 // terminalInput is a user's input. It calls before while the prompt is waiting.
-type typing struct {
+type terminalInput struct {
 	io.Reader
 	before func()
 }
 
-func (p typing) Read(b []byte) (int, error) {
+func (p terminalInput) Read(b []byte) (int, error) {
 	p.before()
 	return p.Reader.Read(b)
 }
 
 // confirmAtTerminal runs confirm-off for rack r12, with in as the terminal.
-func confirmAs(ctx context.Context, t *testing.T, r *rack, in io.Reader) (out, errs string, err error) {
+func confirmAtTerminal(ctx context.Context, t *testing.T, r *rack, in io.Reader) (out, errs string, err error) {
 	t.Helper()
 	f := confirmFlags{requestFlags: requestFlags{Access: cli.Access{Kubeconfig: r.kubeconfig}, reason: "no power", timeout: time.Minute}}
 	selector, err := labels.Parse("rack=r12")
@@ -57,11 +57,11 @@ func TestConfirmRack(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got error %v, want none\n%s", err, errs)
 	}
-	made := r.made()
-	if got := nodesOf(made); got != "dead-1 dead-2 dead-3" {
+	submitted := r.submitted()
+	if got := nodesOf(submitted); got != "dead-1 dead-2 dead-3" {
 		t.Errorf("got requests for %s, want dead-1 dead-2 dead-3", got)
 	}
-	for node, s := range made {
+	for node, s := range submitted {
 		if s.Action != "ConfirmOff" || s.NodeUID != "uid-"+node || !s.LeaseRenewedAt.Equal(r.leases[node]) || s.RequestedBy != "jane" || s.Reason != "no power" || !s.Force {
 			t.Errorf("%s: got %+v, want jane's forced ConfirmOff with the reason, node UID and last renewal", node, s)
 		}
@@ -90,24 +90,24 @@ func TestConfirmRack(t *testing.T) {
 func TestConfirmNamed(t *testing.T) {
 	r := newRack(t)
 	out, errs, err := clitest.Run(t, newConfirmOffCommand(), "dead-1", "other-1", "healthy-1", "lost-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig)
-	if got := nodesOf(r.made()); clitest.ExitStatus(err) != cli.ExitFailure || got != "dead-1 other-1" || !strings.HasSuffix(out, "\n2 granted\n") || !matches(`No Node has this name\. +lost-1`, errs) {
+	if got := nodesOf(r.submitted()); clitest.ExitStatus(err) != cli.ExitFailure || got != "dead-1 other-1" || !strings.HasSuffix(out, "\n2 granted\n") || !matches(`No Node has this name\. +lost-1`, errs) {
 		t.Errorf("got error %v and requests for %s, want a failure and requests for dead-1 other-1\n%s%s", err, got, errs, out)
 	}
 	if _, _, err := clitest.Run(t, newConfirmOffCommand(), "dead-1", "other-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig); err != nil {
 		t.Errorf("all granted: got error %v, want none", err)
 	}
 	_, _, err = clitest.Run(t, newConfirmOffCommand(), "on-1", "healthy-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig)
-	if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "none of these nodes can be confirmed off") || len(r.made()) != 2 {
+	if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "none of these nodes can be confirmed off") || len(r.submitted()) != 2 {
 		t.Errorf("no eligible node: got error %v, want a failure and no new request", err)
 	}
 }
 
-// TestConfirmAsks checks that no request is submitted unless the user types "yes" at a terminal. Piped input does not
+// TestConfirmPrompts checks that no request is submitted unless the user types "yes" at a terminal. Piped input does not
 // count.
-func TestConfirmAsks(t *testing.T) {
+func TestConfirmPrompts(t *testing.T) {
 	r := newRack(t)
 	for typed, want := range map[string]string{"no\n": "did not answer yes", "\n": "did not answer yes", "": "did not answer yes", "y\n": "did not answer yes"} {
-		if out, errs, err := confirmAs(t.Context(), t, r, strings.NewReader(typed)); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" || !strings.Contains(errs, "Are these 3 machines off?") {
+		if out, errs, err := confirmAtTerminal(t.Context(), t, r, strings.NewReader(typed)); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" || !strings.Contains(errs, "Are these 3 machines off?") {
 			t.Errorf("%q: got error %v, want a prompt and then a failure\n%s%s", typed, err, errs, out)
 		}
 	}
@@ -121,14 +121,14 @@ func TestConfirmAsks(t *testing.T) {
 		t.Errorf("without a terminal: got error %v, want the list of nodes and a failure that names --yes\n%s", err, &errs)
 	}
 	stopped, stop := context.WithCancel(t.Context())
-	hand, _ := io.Pipe() // never receives input
-	if _, _, err := confirmAs(stopped, t, r, typing{hand, stop}); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "no request was submitted") {
+	idle, _ := io.Pipe() // never receives input
+	if _, _, err := confirmAtTerminal(stopped, t, r, terminalInput{idle, stop}); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "no request was submitted") {
 		t.Errorf("interrupted at the prompt: got error %v, want a failure without a request", err)
 	}
-	if made := r.made(); len(made) > 0 {
-		t.Errorf("got requests for %s, want none", nodesOf(made))
+	if submitted := r.submitted(); len(submitted) > 0 {
+		t.Errorf("got requests for %s, want none", nodesOf(submitted))
 	}
-	if out, _, err := confirmAs(t.Context(), t, r, strings.NewReader("Yes\n")); err != nil || len(r.made()) != 3 {
+	if out, _, err := confirmAtTerminal(t.Context(), t, r, strings.NewReader("Yes\n")); err != nil || len(r.submitted()) != 3 {
 		t.Errorf("got error %v, want 3 requests\n%s", err, out)
 	}
 }
@@ -136,7 +136,7 @@ func TestConfirmAsks(t *testing.T) {
 // TestConfirmOutdated checks that a heartbeat during the prompt invalidates the confirmation of that node.
 func TestConfirmOutdated(t *testing.T) {
 	r := newRack(t)
-	out, _, err := confirmAs(t.Context(), t, r, typing{strings.NewReader("yes\n"), func() { r.renew("dead-2") }})
+	out, _, err := confirmAtTerminal(t.Context(), t, r, terminalInput{strings.NewReader("yes\n"), func() { r.renew("dead-2") }})
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "dead-2: refused: the kubelet has renewed its Lease\n") || !strings.HasSuffix(out, "\n2 granted, 1 refused\n") {
 		t.Errorf("got error %v, want dead-2 refused and 2 granted\n%s", err, out)
 	}
@@ -145,7 +145,7 @@ func TestConfirmOutdated(t *testing.T) {
 // TestConfirmFails checks that a request that is forbidden or gets no response does not block the others.
 func TestConfirmFails(t *testing.T) {
 	r := newRack(t)
-	r.forbidden["dead-1"], r.mute["dead-2"] = true, true
+	r.forbidden["dead-1"], r.unanswered["dead-2"] = true, true
 	out, _, err := clitest.Run(t, newConfirmOffCommand(), append(rack12, r.kubeconfig, "--yes", "--timeout", "2s")...)
 	if clitest.ExitStatus(err) != cli.ExitFailure || !matches(`dead-1: not submitted: create the request: .*\n`, out) || !matches(`dead-2: no response: request confirmoff-\d is still pending`, out) ||
 		!strings.Contains(out, "dead-3: granted") || !strings.HasSuffix(out, "\n1 granted, 1 pending, 1 not submitted\n") {
@@ -157,12 +157,12 @@ func TestConfirmFails(t *testing.T) {
 func TestConfirmStopped(t *testing.T) {
 	r := newRack(t)
 	ctx, stop := context.WithCancel(t.Context())
-	r.heard = stop
-	out, _, err := confirmAs(ctx, t, r, strings.NewReader("yes\n"))
-	if clitest.ExitStatus(err) != cli.ExitFailure || len(r.made()) == 0 {
+	r.onCreate = stop
+	out, _, err := confirmAtTerminal(ctx, t, r, strings.NewReader("yes\n"))
+	if clitest.ExitStatus(err) != cli.ExitFailure || len(r.submitted()) == 0 {
 		t.Errorf("got error %v, want a failure after at least one request\n%s", err, out)
 	}
-	for node := range r.made() {
+	for node := range r.submitted() {
 		if !matches(node+`: no response: request confirmoff-\d is still pending`, out) {
 			t.Errorf("the request for %s is not named:\n%s", node, out)
 		}
@@ -190,10 +190,10 @@ func TestConfirmOne(t *testing.T) {
 			t.Errorf("%s: got error %v, want a granted request\n%s%s", node, err, errs, out)
 		}
 	}
-	if s := r.made()["dead-1"]; s.NodeUID != "uid-dead-1" || !s.LeaseRenewedAt.Equal(r.leases["dead-1"]) || s.Force {
+	if s := r.submitted()["dead-1"]; s.NodeUID != "uid-dead-1" || !s.LeaseRenewedAt.Equal(r.leases["dead-1"]) || s.Force {
 		t.Errorf("got %+v, want an unforced request with the UID and last renewal of dead-1", s)
 	}
-	r.mute["dead-2"] = true
+	r.unanswered["dead-2"] = true
 	if _, _, err := clitest.Run(t, newConfirmOffCommand(), "dead-2", "--timeout", "10ms", "--reason", "no power", "--kubeconfig", r.kubeconfig); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "did not respond within 10ms") {
 		t.Errorf("no response: got error %v, want a timeout", err)
 	}
@@ -210,7 +210,7 @@ func TestConfirmDeletedNode(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "read node healthy-1") {
 		t.Errorf("a deleted Node without a case: got error %v, want a failure to read the Node", err)
 	}
-	if made := r.made(); len(made) != 1 || made["dead-1"].NodeUID != "uid-dead-1" {
-		t.Errorf("got %+v, want one request with the UID of dead-1", made)
+	if submitted := r.submitted(); len(submitted) != 1 || submitted["dead-1"].NodeUID != "uid-dead-1" {
+		t.Errorf("got %+v, want one request with the UID of dead-1", submitted)
 	}
 }

@@ -32,10 +32,10 @@ func TestFenceDespiteHeartbeats(t *testing.T) {
 			root := &cobra.Command{}
 			root.AddCommand(Commands()...)
 			out, _, err := clitest.Run(t, root, append(strings.Fields(c.args), "healthy-1", "--reason", "disk failure", "--kubeconfig", r.kubeconfig)...)
-			got, exists := r.made()["healthy-1"]
+			got, exists := r.submitted()["healthy-1"]
 			if c.wantError != "" {
 				if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), c.wantError) || exists {
-					t.Errorf("got error %v and the requests %+v, want %q and no request", err, r.made(), c.wantError)
+					t.Errorf("got error %v and the requests %+v, want %q and no request", err, r.submitted(), c.wantError)
 				}
 				return
 			}

@@ -29,9 +29,9 @@ type rack struct {
 	cases    []*v1alpha1.FencingCase
 	requests []v1alpha1.FencingRequest
 	// Requests for forbidden nodes are denied by the API server. Requests for unanswered nodes stay pending.
-	forbidden, mute map[string]bool
+	forbidden, unanswered map[string]bool
 	// onCreate is called before each FencingRequest is created.
-	heard      func()
+	onCreate   func()
 	kubeconfig string
 }
 
@@ -44,15 +44,15 @@ const (
 
 func newRack(t *testing.T) *rack {
 	t.Helper()
-	r := &rack{heard: func() {}, leases: map[string]*metav1.MicroTime{}, forbidden: map[string]bool{}, mute: map[string]bool{}}
+	r := &rack{onCreate: func() {}, leases: map[string]*metav1.MicroTime{}, forbidden: map[string]bool{}, unanswered: map[string]bool{}}
 	r.api = clitest.NewAPIServer(t, r.routes())
 	r.kubeconfig = r.api.Kubeconfig
-	for name, story := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "renewing-1": clitest.PowerLost, "new-1": "", "healthy-1": "", "other-1": clitest.PowerLost} {
+	for name, scenario := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "renewing-1": clitest.PowerLost, "new-1": "", "healthy-1": "", "other-1": clitest.PowerLost} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{"rack": "r12"}}}
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
 		r.leases[name] = &metav1.MicroTime{Time: night.Now}
-		if story != "" {
-			fc := night.Play(t, name, story)
+		if scenario != "" {
+			fc := night.Play(t, name, scenario)
 			fc.Spec.NodeUID = string(n.UID)
 			r.cases, r.leases[name] = append(r.cases, fc), fc.Status.LeaseRenewedAt
 		}
@@ -77,7 +77,7 @@ func (r *rack) renew(node string) {
 }
 
 // submitted returns the requests by node name.
-func (r *rack) made() map[string]v1alpha1.FencingRequestSpec {
+func (r *rack) submitted() map[string]v1alpha1.FencingRequestSpec {
 	r.api.Lock()
 	defer r.api.Unlock()
 	specs := map[string]v1alpha1.FencingRequestSpec{}
@@ -114,7 +114,7 @@ func (r *rack) routes() clitest.Routes {
 		cases:              func(*http.Request) any { return clitest.List(version, "FencingCase", r.cases...) },
 		requests:           func(*http.Request) any { return clitest.List(version, "FencingRequest", r.requests...) },
 		requests + "/*":    func(q *http.Request) any { return byName(q, r.requests, (*v1alpha1.FencingRequest).GetName) },
-		"POST " + requests: r.hear,
+		"POST " + requests: r.create,
 	}
 }
 
@@ -129,24 +129,24 @@ func byName[T any](q *http.Request, objects []T, name func(*T) string) any {
 }
 
 // create stores a request and responds as the controller does: it refuses if the kubelet has renewed its Lease since.
-func (r *rack) hear(q *http.Request) any {
-	r.heard()
-	var asked v1alpha1.FencingRequest
-	if err := json.NewDecoder(q.Body).Decode(&asked); err != nil {
+func (r *rack) create(q *http.Request) any {
+	r.onCreate()
+	var request v1alpha1.FencingRequest
+	if err := json.NewDecoder(q.Body).Decode(&request); err != nil {
 		return clitest.Failure(http.StatusBadRequest, err.Error())
 	}
-	node := asked.Spec.NodeName
+	node := request.Spec.NodeName
 	if r.forbidden[node] {
 		return clitest.Forbidden
 	}
-	asked.Name = fmt.Sprintf("%s%d", asked.GenerateName, len(r.requests)+1)
+	request.Name = fmt.Sprintf("%s%d", request.GenerateName, len(r.requests)+1)
 	switch {
-	case r.mute[node]:
-	case asked.Spec.LeaseRenewedAt.Equal(r.leases[node]):
-		asked.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestGranted, Message: "the machine counts as off"}
+	case r.unanswered[node]:
+	case request.Spec.LeaseRenewedAt.Equal(r.leases[node]):
+		request.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestGranted, Message: "the machine counts as off"}
 	default:
-		asked.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestRefused, Message: "the kubelet has renewed its Lease"}
+		request.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestRefused, Message: "the kubelet has renewed its Lease"}
 	}
-	r.requests = append(r.requests, asked)
-	return asked
+	r.requests = append(r.requests, request)
+	return request
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/nodefence/nodefence/test/spreadsheet"
 )
 
-// TestInitEveryList checks that every inventory format produces the same valid configuration.
-func TestInitEveryList(t *testing.T) {
+// TestInitInventoryFormats checks that every inventory format produces the same valid configuration.
+func TestInitInventoryFormats(t *testing.T) {
 	r := newRoom(t)
 	a := r.redfish(r.node("node-a")).Addr()
 	b := r.redfish(r.node("node-b")).Addr()
@@ -49,7 +49,7 @@ func TestInitEveryList(t *testing.T) {
 			t.Errorf("%s: got error %v, want none\n%s", name, err, errs)
 			continue
 		}
-		if got := r.where(r.parsed(out)); got != fmt.Sprintf("node-a: redfish at %s\nnode-b: redfish at %s\n", a, b) {
+		if got := r.addresses(r.parsed(out)); got != fmt.Sprintf("node-a: redfish at %s\nnode-b: redfish at %s\n", a, b) {
 			t.Errorf("%s: got the addresses below, want each node at its own BMC\n%s", name, got)
 		}
 		if first == "" {
