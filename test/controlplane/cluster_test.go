@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// start brings up a control plane that notices a silent node soon.
+// start starts a control plane that quickly marks an unresponsive node NotReady.
 func start(t *testing.T) (context.Context, *controlplane.Cluster) {
 	t.Helper()
 	if testing.Short() {
@@ -44,8 +44,8 @@ func (w testWriter) Write(b []byte) (int, error) {
 
 func isReady(n *corev1.Node) bool { return controlplane.Ready(n) == corev1.ConditionTrue }
 
-// The whole road that nodefence will walk, walked by hand: what the tests rely on
-// is Kubernetes' own.
+// TestPowerLossByHand checks that a manually applied out-of-service taint fails over a StatefulSet and its volume.
+// The end-to-end tests rely on Kubernetes to do this.
 func TestPowerLossByHand(t *testing.T) {
 	ctx, c := start(t)
 	uuids := map[string]string{"n1": "4c4c4544-0035-3410-8050-c6c04f314733", "n2": "420e3f74-ea84-f9a2-8050-c6c04f314734", "n3": "11e3f740-ea84-f9a2-8050-c6c04f314735"}
@@ -70,7 +70,7 @@ func TestPowerLossByHand(t *testing.T) {
 	first, err := c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
 	if vas, err := c.Attachments(ctx, first); err != nil || len(vas) != 1 || !vas[0].Status.Attached {
-		t.Fatalf("attachments of %s: %v, %v", first, vas, err)
+		t.Fatalf("attachments of %s: got %v, %v; want one attached volume", first, vas, err)
 	}
 
 	agents[first].Kill()
@@ -87,14 +87,14 @@ func TestPowerLossByHand(t *testing.T) {
 	must(t, err)
 	var story []string
 	for _, e := range ledger {
-		// The attacher repeats what it is not sure of; a repetition changes nothing.
+		// The attacher may retry a call. The calls are idempotent, so ignore repetitions.
 		if line := e.Op + " " + e.Node + " " + e.Error; len(story) == 0 || story[len(story)-1] != line {
 			story = append(story, line)
 		}
 	}
 	want := []string{"publish " + first + " ", "unpublish " + first + " ", "publish " + second + " "}
 	if strings.Join(story, ",") != strings.Join(want, ",") {
-		t.Errorf("the disk saw %q, want %q", story, want)
+		t.Errorf("the ledger has %q, want %q", story, want)
 	}
 
 	boot(first, "boot-2-"+first)
@@ -104,7 +104,7 @@ func TestPowerLossByHand(t *testing.T) {
 	must(t, c.Check())
 	c.Stop()
 	if _, err := os.Stat(c.Dir); !os.IsNotExist(err) {
-		t.Errorf("%s is left behind", c.Dir)
+		t.Errorf("Stop did not remove %s", c.Dir)
 	}
 }
 

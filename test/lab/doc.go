@@ -1,20 +1,14 @@
-// Package lab is the machine room of the tests: machines with power, a time to
-// boot, an identity and an operating system that can be killed.
+// Package lab simulates machines for tests. Each machine has a power state, a boot time, an identity and an
+// operating system that can be killed.
 //
-// A [Machine] is the ground truth. What a management controller says about it
-// (packages ipmibmc, ipmisim and redfishbmc beneath this one) may be late,
-// wrong or missing, as in a real machine room; what the machine's [History]
-// says is what happened. A test compares what nodefence concluded with it:
-// "the taint was set at t, and the machine had been off without a break since
-// t0".
+// A [Machine] is the ground truth. The subpackages simulate BMCs, hypervisors and cloud APIs, whose readings may
+// be late, wrong or missing. The machine's [History] records what really happened, so a test can check nodefence's
+// conclusions against it: for example, that the machine was continuously off before its node was tainted.
 //
-// What lives here: machines, their clockwork, their history. What must not:
-// anything of nodefence (no import of fencing, providers or controller; a lab
-// that shared code with what it judges would share its mistakes), protocols
-// (they are in the folders below), and Kubernetes (an [OS] ties a machine to a
-// kubelet from outside).
+// The package must not import fencing, providers or controller, because it would then share the bugs that it
+// should detect. Protocols belong in the subpackages. The package does not depend on Kubernetes either: a caller
+// connects a machine to a kubelet by implementing [OS].
 //
-// Time is the time package's. Inside a testing/synctest bubble the whole room
-// therefore runs in virtual time, and needs no clock of its own: make the
-// machine in the bubble, and Close it there.
+// Machines use the time package, so they run in virtual time inside a testing/synctest bubble. Create and close a
+// machine in the same bubble.
 package lab

@@ -11,34 +11,34 @@ import (
 type EventKind string
 
 const (
-	PoweredOn         EventKind = "PoweredOn"         // main power came; written before anything runs
-	PoweredOff        EventKind = "PoweredOff"        // main power is gone; written after everything has ended
-	BootStarted       EventKind = "BootStarted"       // after power on or reset, with the new boot ID
-	OSUp              EventKind = "OSUp"              // the operating system runs
+	PoweredOn         EventKind = "PoweredOn"         // recorded before any code runs on the machine
+	PoweredOff        EventKind = "PoweredOff"        // recorded after the operating system has stopped
+	BootStarted       EventKind = "BootStarted"       // after a power-on or reset, with the new boot ID
+	OSUp              EventKind = "OSUp"              // the operating system started
 	OSFailed          EventKind = "OSFailed"          // the operating system did not start
-	ShutdownRequested EventKind = "ShutdownRequested" // an orderly shutdown was asked for
+	ShutdownRequested EventKind = "ShutdownRequested" // a graceful shutdown was requested
 	ResetDone         EventKind = "ResetDone"         // a warm reset; power stayed on
-	Hung              EventKind = "Hung"              // the operating system stands still, power on
-	Unhung            EventKind = "Unhung"            // it goes on
+	Hung              EventKind = "Hung"              // the operating system froze; power stayed on
+	Unhung            EventKind = "Unhung"            // the operating system continued after a hang
 	SuspendedNow      EventKind = "Suspended"         // suspended to memory
 	Resumed           EventKind = "Resumed"           // resumed from memory
-	MainsLost         EventKind = "MainsLost"         // the supply is gone
-	MainsBack         EventKind = "MainsBack"         // the supply is back
+	MainsLost         EventKind = "MainsLost"         // mains power failed
+	MainsBack         EventKind = "MainsBack"         // mains power returned
 )
 
-// Event is one line of a machine's history.
+// Event is an entry in a machine's history.
 type Event struct {
 	At     time.Time
 	Kind   EventKind
-	By     string // who asked
-	BootID string // of the boot that the event belongs to, if any
+	By     string // the actor that caused the event
+	BootID string // the boot that the event belongs to, if any
 }
 
 func (e Event) String() string {
 	return fmt.Sprintf("%s %s by %s boot %s", e.At.Format("15:04:05.000"), e.Kind, e.By, e.BootID)
 }
 
-// History is what happened to a machine, oldest first.
+// History lists a machine's events, oldest first.
 type History []Event
 
 func (h History) String() string {
@@ -49,7 +49,7 @@ func (h History) String() string {
 	return b.String()
 }
 
-// Count says how many events of a kind there are.
+// Count returns the number of events of a kind.
 func (h History) Count(kind EventKind) int {
 	n := 0
 	for _, e := range h {
@@ -70,10 +70,9 @@ func (h History) Last(kind EventKind) (Event, bool) {
 	return Event{}, false
 }
 
-// OffThroughout says whether the machine was off at from, at to, and at every
-// instant between. Of several events at one instant the last decides what was
-// true at it. A time before the history began counts as not off: nothing is
-// known about it.
+// OffThroughout reports whether the machine was continuously off between from and to, inclusive. If several events
+// happened at the instant from, the last one counts. A time before the first event counts as not off, because the
+// state is unknown.
 func (h History) OffThroughout(from, to time.Time) bool {
 	off := false
 	for _, e := range h {
@@ -90,5 +89,5 @@ func (h History) OffThroughout(from, to time.Time) bool {
 	return off && !to.Before(from)
 }
 
-// OffAt says whether the machine was off at t.
+// OffAt reports whether the machine was off at t.
 func (h History) OffAt(t time.Time) bool { return h.OffThroughout(t, t) }

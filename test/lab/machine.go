@@ -9,72 +9,71 @@ import (
 )
 
 var (
-	// ErrOff: the operation needs a machine that is powered.
+	// ErrOff means that the machine is off, or otherwise not in the power state that the operation requires.
 	ErrOff = errors.New("lab: the machine is off")
-	// ErrNoMains: the supply is gone, nothing can be switched on.
+	// ErrNoMains means that the machine cannot be powered on, because it has no mains power.
 	ErrNoMains = errors.New("lab: the machine has no mains")
-	// ErrClosed: the machine was taken out of the lab.
+	// ErrClosed means that Close has been called.
 	ErrClosed = errors.New("lab: the machine is closed")
 )
 
-// Config describes a machine. Only Name is needed.
+// Config describes a machine. Only Name is required.
 type Config struct {
 	Name   string
 	UUID   UUID   // random when zero
-	Serial string // made from the name when empty
+	Serial string // derived from Name when empty
 
-	BootTime     time.Duration // from power on or reset to the running OS; 0: at once
-	ShutdownTime time.Duration // an orderly shutdown takes so long; 0: at once
+	BootTime     time.Duration // from a power-on or reset until the OS starts; may be 0
+	ShutdownTime time.Duration // duration of a graceful shutdown; may be 0
 	Restore      RestorePolicy
 
 	OS        OS            // [NoOS] when nil
 	NewBootID func() string // random UUIDs when nil
-	Running   bool          // made with power on and its OS up, without BootTime
+	Running   bool          // start with the OS running, without waiting for BootTime
 }
 
-// Machine is one computer. Make it with [New]; all methods may be called from
-// any goroutine, except from inside an [OS].
+// Machine is a simulated computer. Create it with [New]. It is safe for concurrent use, but an [OS] must not start
+// an operation from within its own methods.
 //
-// Operations are done one after the other, each complete when it returns: after
-// ForceOff the operating system has ended, and only then does the history say
-// PoweredOff and does State read Off.
+// Operations are serialized, and take effect before they return. For example, ForceOff first kills the operating
+// system. Only then does the history record PoweredOff and State report Off.
 type Machine struct {
 	cfg Config
 
-	// turn is held during an operation. It is a channel and not a mutex,
-	// because waiting for a mutex does not let a synctest bubble's time move on.
+	// turn is held during an operation. It is a channel because time in a synctest bubble does not advance while a
+	// goroutine waits for a mutex.
 	turn chan struct{}
 	wg   sync.WaitGroup // timers and their callbacks
 
-	mu      sync.Mutex // guards all below; never held while calling the OS
+	mu      sync.Mutex // guards the following fields; never held while calling the OS
 	st      State
 	history History
-	boot    context.CancelFunc // ends the Boot that runs now
-	timer   *time.Timer        // the one pending step: boot done, shutdown done, cycle over
-	step    uint64             // counts steps, so that a late timer knows itself outdated
-	enders  int                // operations under way that will end any boot
-	before  Power              // when the mains went
+	boot    context.CancelFunc // cancels the running call of OS.Boot
+	timer   *time.Timer        // the pending step: the end of a boot, shutdown or power cycle
+	step    uint64             // incremented on cancellation, so that a late timer does nothing
+	enders  int                // the number of waiting operations that cancel any boot
+	before  Power              // the power state when mains power failed
 	closed  bool
 }
 
-// State is what is true of a machine at one moment.
+// State is a snapshot of a machine's real state.
 type State struct {
 	Power     Power
 	Mains     bool
 	Hung      bool
-	BootID    string // of the present or, when off, the last boot
+	BootID    string // the current boot, or the last one if the machine is off
 	Boots     int
 	Progress  BootProgress
-	LastReset time.Time // last power on or reset
+	LastReset time.Time // the last power-on or reset
 	Restore   RestorePolicy
-	LastOnBy  string // who switched on last
-	LastOffBy string // who switched off last
+	LastOnBy  string // the actor of the last power-on
+	LastOffBy string // the actor of the last power-off
 	OffSince  time.Time
 	OnFor     time.Duration // how long the power has been on, 0 when off
 	poweredAt time.Time
 }
 
-// New makes a machine: off, or running if the configuration says so.
+// New returns a machine, which is off unless cfg.Running is set.
 func New(cfg Config) *Machine {
 	if cfg.UUID == (UUID{}) {
 		cfg.UUID = NewUUID()
@@ -102,22 +101,22 @@ func New(cfg Config) *Machine {
 	return m
 }
 
-// Name is the machine's name in the lab.
+// Name returns the machine's name.
 func (m *Machine) Name() string { return m.cfg.Name }
 
-// UUID is the machine's SMBIOS UUID.
+// UUID returns the machine's SMBIOS UUID.
 func (m *Machine) UUID() UUID { return m.cfg.UUID }
 
-// Serial is the machine's serial number.
+// Serial returns the machine's serial number.
 func (m *Machine) Serial() string { return m.cfg.Serial }
 
-// BootID is the ID of the present or last boot.
+// BootID returns the ID of the current or last boot.
 func (m *Machine) BootID() string { return m.State().BootID }
 
-// Power is the true power state.
+// Power returns the machine's real power state.
 func (m *Machine) Power() Power { return m.State().Power }
 
-// State returns what is true now.
+// State returns the machine's current state.
 func (m *Machine) State() State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,37 +124,35 @@ func (m *Machine) State() State {
 	if s.Power != Off {
 		s.OnFor = time.Since(s.poweredAt)
 	}
-	// The firmware hands over half-way; nothing but this answer depends on it.
+	// The firmware hands over to the OS halfway through the boot. Only State shows this, so it needs no timer.
 	if s.Progress == BootFirmware && time.Since(s.LastReset) >= m.cfg.BootTime/2 {
 		s.Progress = BootOSStarting
 	}
 	return s
 }
 
-// History returns all that happened so far.
+// History returns a copy of the machine's history.
 func (m *Machine) History() History {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.history)
 }
 
-// OffThroughout says whether the machine was off without a break from t0 to
-// now.
+// OffThroughout reports whether the machine has been continuously off since t0.
 func (m *Machine) OffThroughout(t0 time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.history.OffThroughout(t0, time.Now())
 }
 
-// SetRestorePolicy changes what happens when the mains come back.
+// SetRestorePolicy sets what the machine does when mains power returns.
 func (m *Machine) SetRestorePolicy(p RestorePolicy) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.st.Restore = p
 }
 
-// Close takes the machine out of the lab: power off, no timer and no boot left.
-// It may be called again.
+// Close powers the machine off, and cancels its timers and any boot. It is idempotent.
 func (m *Machine) Close() {
 	_ = m.do(func() error {
 		m.mu.Lock()
@@ -171,8 +168,8 @@ func (m *Machine) Close() {
 	m.wg.Wait()
 }
 
-// do runs one operation when it is its turn. A destructive operation ends a
-// boot that is under way instead of waiting for it.
+// do runs op when no other operation is running. A destructive operation cancels a boot in progress instead of
+// waiting for it.
 func (m *Machine) do(op func() error, destructive bool) error {
 	if destructive {
 		m.mu.Lock()
@@ -196,7 +193,7 @@ func (m *Machine) do(op func() error, destructive bool) error {
 	return op()
 }
 
-// record adds to the history; the caller holds mu.
+// record appends an event to the history. The caller holds mu.
 func (m *Machine) record(kind EventKind, by string) {
 	e := Event{At: time.Now(), Kind: kind, By: by, BootID: m.st.BootID}
 	if kind == PoweredOn {
@@ -205,8 +202,8 @@ func (m *Machine) record(kind EventKind, by string) {
 	m.history = append(m.history, e)
 }
 
-// after plans the next step, in place of any other. A step runs as an operation
-// of its own, if nothing has replaced it until its turn.
+// after schedules op to run as an operation after d, and cancels any other pending step. The step can still be
+// canceled while it waits for another operation.
 func (m *Machine) after(d time.Duration, op func()) {
 	m.cancelStep()
 	m.mu.Lock()

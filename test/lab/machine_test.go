@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeOS notes what its machine does to it.
+// fakeOS records the calls from its machine.
 type fakeOS struct {
 	mu    sync.Mutex
 	calls []string
@@ -53,8 +53,7 @@ func (o *fakeOS) got(t *testing.T, want ...string) {
 	}
 }
 
-// inRoom runs a story in virtual time with one running machine that boots in a
-// minute and shuts down in 20 s.
+// inRoom runs a test in virtual time, with a running machine that boots in 1 minute and shuts down in 20 s.
 func inRoom(t *testing.T, story func(t *testing.T, m *lab.Machine, os *fakeOS)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -84,20 +83,20 @@ func TestPowerLossAndRestorePolicies(t *testing.T) {
 				do(t, m.PowerLoss("test"))
 				lost := time.Now()
 				if m.Power() != lab.Off {
-					t.Errorf("power %s after its loss", m.Power())
+					t.Errorf("after a power loss: got %s, want Off", m.Power())
 				}
 				os.got(t, "boot", "kill")
 				if err := m.PowerOn("test"); !errors.Is(err, lab.ErrNoMains) {
-					t.Errorf("power on without mains: %v", err)
+					t.Errorf("PowerOn without mains power: got %v, want ErrNoMains", err)
 				}
 				sleep(time.Minute)
 				if !m.OffThroughout(lost) || m.OffThroughout(lost.Add(-time.Nanosecond)) {
-					t.Error("OffThroughout is wrong about the loss")
+					t.Error("OffThroughout does not begin exactly at the power loss")
 				}
 				do(t, m.PowerRestore("test"))
 				sleep(2 * time.Minute)
 				if starts := policy != lab.AlwaysOff; (m.Power() == lab.On) != starts || (m.BootID() != boot) != starts {
-					t.Errorf("after the mains came back: %+v", m.State())
+					t.Errorf("after mains power returned: got %+v, want on with a new boot ID = %t", m.State(), starts)
 				}
 			})
 		})
@@ -108,7 +107,7 @@ func TestBootTakesItsTime(t *testing.T) {
 	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 		do(t, m.ForceOff("test"))
 		if got := m.State().Progress; got != lab.BootNone {
-			t.Errorf("progress %s when off", got)
+			t.Errorf("boot progress while off: got %s, want None", got)
 		}
 		do(t, m.PowerOn("test"))
 		for _, want := range []lab.BootProgress{lab.BootFirmware, lab.BootOSStarting, lab.BootOSRunning} {
@@ -119,7 +118,7 @@ func TestBootTakesItsTime(t *testing.T) {
 		}
 		os.got(t, "boot", "kill", "boot")
 		if a, b := os.boots[0], os.boots[1]; a.BootID == b.BootID || b.Count != 2 || b.BootID != m.BootID() {
-			t.Errorf("boots %+v, %+v", a, b)
+			t.Errorf("got boots %+v and %+v, want the second to have Count 2 and the machine's new boot ID", a, b)
 		}
 	})
 }
@@ -130,12 +129,12 @@ func TestShutdownRunsOnUntilItIsOff(t *testing.T) {
 		sleep(19 * time.Second)
 		os.got(t, "boot")
 		if m.Power() != lab.PoweringOff {
-			t.Errorf("power %s during a shutdown", m.Power())
+			t.Errorf("during a shutdown: got %s, want PoweringOff", m.Power())
 		}
 		sleep(time.Second)
 		os.got(t, "boot", "kill")
 		if m.Power() != lab.Off {
-			t.Errorf("power %s after a shutdown", m.Power())
+			t.Errorf("after a shutdown: got %s, want Off", m.Power())
 		}
 	})
 }
@@ -146,7 +145,7 @@ func TestAHungMachineHearsNoShutdown(t *testing.T) {
 		do(t, m.GracefulShutdown("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.On || !m.State().Hung {
-			t.Errorf("state %+v", m.State())
+			t.Errorf("got %+v, want the machine on and hung", m.State())
 		}
 		do(t, m.Unhang("test"))
 		os.got(t, "boot", "freeze", "thaw")
@@ -160,7 +159,7 @@ func TestResetIsNeverOff(t *testing.T) {
 		sleep(2 * time.Minute)
 		os.got(t, "boot", "kill", "boot")
 		if h := m.History(); m.BootID() == boot || h.Count(lab.PoweredOff) != 1 {
-			t.Errorf("history of a reset:\n%s", h)
+			t.Errorf("want a new boot without a power-off, got:\n%s", h)
 		}
 	})
 }
@@ -171,11 +170,11 @@ func TestPowerCycle(t *testing.T) {
 		t0 := time.Now()
 		sleep(9 * time.Second)
 		if !m.OffThroughout(t0) {
-			t.Error("not off within a cycle")
+			t.Error("the machine did not stay off during the power cycle")
 		}
 		sleep(time.Second)
 		if m.Power() != lab.On || m.OffThroughout(t0) || !m.History().OffThroughout(t0, t0.Add(9*time.Second)) {
-			t.Errorf("after a cycle:\n%s", m.History())
+			t.Errorf("want the machine off for 10 s and then on, got:\n%s", m.History())
 		}
 	})
 	inRoom(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
@@ -183,7 +182,7 @@ func TestPowerCycle(t *testing.T) {
 		do(t, m.ForceOff("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.Off {
-			t.Error("a power-off within a cycle did not hold")
+			t.Error("ForceOff did not cancel the power cycle")
 		}
 	})
 }
@@ -194,30 +193,30 @@ func TestSuspendIsNotOff(t *testing.T) {
 		do(t, m.Suspend("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.Suspended || m.OffThroughout(t0) {
-			t.Error("a suspended machine is not called so")
+			t.Error("the machine is not Suspended, or its history counts that as off")
 		}
 		do(t, m.PowerOn("test"))
 		os.got(t, "boot", "freeze", "thaw")
 		if m.BootID() != boot || m.Power() != lab.On {
-			t.Error("not the same boot after it woke")
+			t.Error("PowerOn did not resume the same boot")
 		}
 	})
 }
 
-// A boot that takes for ever must not keep the power on.
+// TestForceOffEndsABoot checks that a boot that never finishes cannot block a power-off.
 func TestForceOffEndsABoot(t *testing.T) {
 	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 		os.boot = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		do(t, m.Reset("test"))
-		sleep(time.Minute) // the boot hangs now
+		sleep(time.Minute) // Boot is now blocked
 		done := make(chan struct{})
 		go func() { defer close(done); do(t, m.ForceOff("test")) }()
 		<-done
 		if m.Power() != lab.Off {
-			t.Errorf("power %s", m.Power())
+			t.Errorf("after ForceOff: got %s, want Off", m.Power())
 		}
 		if h := m.History(); h.Count(lab.OSFailed) != 1 {
-			t.Errorf("history:\n%s", h)
+			t.Errorf("want one OSFailed event, got:\n%s", h)
 		}
 	})
 }
@@ -227,10 +226,10 @@ func TestHistoryKnowsNothingBeforeItBegan(t *testing.T) {
 		do(t, m.ForceOff("test"))
 		h := m.History()
 		if h.OffAt(h[0].At.Add(-time.Second)) || !h.OffAt(time.Now()) {
-			t.Errorf("history:\n%s", h)
+			t.Errorf("want OffAt to be false before the first event and true now; history:\n%s", h)
 		}
 		if e, ok := h.Last(lab.PoweredOff); !ok || e.By != "test" {
-			t.Errorf("last power-off %v", e)
+			t.Errorf("last power-off: got %v, want one by test", e)
 		}
 	})
 }
@@ -240,12 +239,12 @@ func TestOperationsOfAClosedMachine(t *testing.T) {
 	m.Close()
 	m.Close()
 	if err := m.PowerOn("test"); !errors.Is(err, lab.ErrClosed) || m.Power() != lab.Off {
-		t.Errorf("power on: %v, %s", err, m.Power())
+		t.Errorf("PowerOn after Close: got %v and power %s, want ErrClosed and Off", err, m.Power())
 	}
 }
 
-// Whatever is done at once, the history stays a true story: on and off take
-// turns, and the state is its end.
+// TestManyHandsAtOnce checks that PoweredOn and PoweredOff alternate in the history despite concurrent operations,
+// and that the history ends with the machine off after Close.
 func TestManyHandsAtOnce(t *testing.T) {
 	m := lab.New(lab.Config{Name: "m1", BootTime: time.Millisecond, ShutdownTime: time.Millisecond})
 	var wg sync.WaitGroup
@@ -279,18 +278,18 @@ func TestManyHandsAtOnce(t *testing.T) {
 		switch e.Kind {
 		case lab.PoweredOff:
 			if off {
-				t.Fatalf("off twice:\n%s", m.History())
+				t.Fatalf("two PoweredOff events without a PoweredOn between them:\n%s", m.History())
 			}
 			off = true
 		case lab.PoweredOn:
 			if !off {
-				t.Fatalf("on twice:\n%s", m.History())
+				t.Fatalf("two PoweredOn events without a PoweredOff between them:\n%s", m.History())
 			}
 			off = false
 		}
 	}
 	if !off {
-		t.Error("on after Close")
+		t.Error("the history shows the machine on after Close")
 	}
 }
 
@@ -300,14 +299,14 @@ func TestUUIDOrders(t *testing.T) {
 		u.String():            "4c4c4544-0035-3410-8050-c6c04f314733",
 		u.Swapped().String():  "44454c4c-3500-1034-8050-c6c04f314733",
 		u.Reversed().String(): "3347314f-c0c6-5080-1034-350044454c4c",
-		// The third order of a real Dell's dump: what lies in memory, reversed.
+		// A dump of a real Dell BMC has a third order: the reverse of the memory order.
 		u.Swapped().Reversed().String(): "3347314f-c0c6-5080-3410-00354c4c4544",
 	} {
 		if got != want {
-			t.Errorf("%s, want %s", got, want)
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 	if _, err := lab.ParseUUID("4c4c4544"); err == nil {
-		t.Error("a short UUID was read")
+		t.Error("ParseUUID accepted a truncated UUID")
 	}
 }

@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// The operations. Each takes the name of who asks, for the history.
+// This file contains the operations on a machine. Their parameter by names the actor, for the history.
 
-// PowerOn starts a machine that is off, wakes one that is suspended, and leaves
-// any other alone.
+// PowerOn boots a machine that is off, and resumes one that is suspended. Otherwise it does nothing.
 func (m *Machine) PowerOn(by string) error {
 	return m.do(func() error { return m.powerOn(by) }, false)
 }
@@ -25,8 +24,7 @@ func (m *Machine) powerOn(by string) error {
 	return nil
 }
 
-// ForceOff cuts the main power at once. On a machine that is off it does
-// nothing, except that it ends a power cycle.
+// ForceOff cuts the power immediately. If the machine is already off, ForceOff only cancels a pending power cycle.
 func (m *Machine) ForceOff(by string) error {
 	return m.do(func() error {
 		m.cancelStep()
@@ -37,9 +35,8 @@ func (m *Machine) ForceOff(by string) error {
 	}, true)
 }
 
-// GracefulShutdown asks the operating system to shut down. It returns at once;
-// the machine runs on for its ShutdownTime (PoweringOff) and is off only then.
-// An operating system that hangs or is not up does not hear it.
+// GracefulShutdown requests a shutdown and returns immediately. The machine keeps running in the state PoweringOff
+// for its ShutdownTime. An operating system that is hung or not running ignores the request.
 func (m *Machine) GracefulShutdown(by string) error {
 	return m.do(func() error {
 		st := m.State()
@@ -60,8 +57,7 @@ func (m *Machine) GracefulShutdown(by string) error {
 	}, false)
 }
 
-// Reset is a warm reset: the operating system dies and the machine boots again,
-// and at no time is the power off.
+// Reset performs a warm reset: it kills the operating system and starts a new boot. The power stays on.
 func (m *Machine) Reset(by string) error {
 	return m.do(func() error {
 		if m.Power() == Off {
@@ -77,9 +73,8 @@ func (m *Machine) Reset(by string) error {
 	}, true)
 }
 
-// PowerCycle cuts the power and restores it after offFor. In between the
-// machine truly is off, and a reader of its power sees just that: the trap that
-// a fencing service must not fall into. It returns when the power is off.
+// PowerCycle cuts the power and restores it after offFor. It returns when the power is off. Until the power
+// returns, Off readings are correct, but a fencing service must not conclude that the machine will stay off.
 func (m *Machine) PowerCycle(by string, offFor time.Duration) error {
 	return m.do(func() error {
 		if m.Power() == Off {
@@ -91,8 +86,7 @@ func (m *Machine) PowerCycle(by string, offFor time.Duration) error {
 	}, true)
 }
 
-// PowerLoss takes the mains away: the machine is off at once, and stays so
-// until PowerRestore.
+// PowerLoss cuts mains power. The machine goes off immediately, and cannot start until PowerRestore.
 func (m *Machine) PowerLoss(by string) error {
 	return m.do(func() error {
 		st := m.State()
@@ -112,7 +106,7 @@ func (m *Machine) PowerLoss(by string) error {
 	}, true)
 }
 
-// PowerRestore brings the mains back; the restore policy decides what follows.
+// PowerRestore restores mains power. The restore policy determines whether the machine boots.
 func (m *Machine) PowerRestore(by string) error {
 	return m.do(func() error {
 		m.mu.Lock()
@@ -131,12 +125,12 @@ func (m *Machine) PowerRestore(by string) error {
 	}, false)
 }
 
-// Hang freezes the operating system: it falls silent, and the power stays on.
+// Hang freezes the operating system. The power stays on.
 func (m *Machine) Hang(by string) error {
 	return m.do(func() error { return m.setHung(by, true) }, false)
 }
 
-// Unhang lets a hung operating system go on as if nothing had been.
+// Unhang lets a hung operating system continue where it stopped.
 func (m *Machine) Unhang(by string) error {
 	return m.do(func() error { return m.setHung(by, false) }, false)
 }
@@ -169,7 +163,7 @@ func (m *Machine) setHung(by string, hung bool) error {
 	return nil
 }
 
-// Suspend stops a running machine and keeps its memory. It is not off.
+// Suspend suspends a running machine to memory. A suspended machine is not off.
 func (m *Machine) Suspend(by string) error {
 	return m.do(func() error {
 		if st := m.State(); st.Power != On || st.Progress != BootOSRunning {
@@ -184,7 +178,7 @@ func (m *Machine) Suspend(by string) error {
 	}, false)
 }
 
-// Resume wakes a suspended machine: the same boot, the same memory.
+// Resume wakes a suspended machine, which continues the same boot.
 func (m *Machine) Resume(by string) error {
 	return m.do(func() error {
 		if m.Power() != Suspended {
@@ -206,7 +200,7 @@ func (m *Machine) resume(by string) {
 	}
 }
 
-// powerUp switches a machine on that is off, and boots it in bootTime.
+// powerUp powers on a machine that is off, and starts a boot that takes bootTime.
 func (m *Machine) powerUp(by string, bootTime time.Duration) {
 	m.mu.Lock()
 	m.record(PoweredOn, by)
@@ -218,7 +212,7 @@ func (m *Machine) powerUp(by string, bootTime time.Duration) {
 	m.startBoot(by, bootTime)
 }
 
-// powerDown ends everything, and only then says that the machine is off.
+// powerDown kills the operating system, and only then records that the machine is off.
 func (m *Machine) powerDown(by string) {
 	m.cancelStep()
 	m.cfg.OS.Kill()
@@ -232,7 +226,7 @@ func (m *Machine) powerDown(by string) {
 	m.st.OffSince = m.history[len(m.history)-1].At
 }
 
-// startBoot begins a boot with an ID of its own.
+// startBoot starts a boot with a new boot ID.
 func (m *Machine) startBoot(by string, bootTime time.Duration) {
 	id := m.cfg.NewBootID()
 	m.mu.Lock()
@@ -251,14 +245,14 @@ func (m *Machine) startBoot(by string, bootTime time.Duration) {
 	m.after(bootTime, func() { m.runOS(by) })
 }
 
-// runOS starts the operating system at the end of the firmware's part.
+// runOS starts the operating system after the boot time has passed.
 func (m *Machine) runOS(by string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	m.mu.Lock()
 	m.boot = cancel
 	if m.enders > 0 {
-		cancel() // somebody already waits to end this boot
+		cancel() // a destructive operation is already waiting
 	}
 	info := BootInfo{
 		Machine: m.cfg.Name, UUID: m.cfg.UUID, Serial: m.cfg.Serial,
@@ -268,7 +262,7 @@ func (m *Machine) runOS(by string) {
 	m.mu.Unlock()
 	err := m.cfg.OS.Boot(ctx, info)
 	if err != nil {
-		m.cfg.OS.Kill() // nothing half-started may run on
+		m.cfg.OS.Kill() // stop anything that the failed boot started
 	} else if hung {
 		m.cfg.OS.Freeze()
 	}

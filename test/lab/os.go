@@ -5,28 +5,24 @@ import (
 	"time"
 )
 
-// OS is what runs on a machine: a hollow kubelet in the end-to-end tests,
-// nothing in most others.
+// OS is the software on a machine: a hollow kubelet in the end-to-end tests, and [NoOS] in most others.
 //
-// A machine calls one method at a time and never while it holds its state, so
-// an OS may read the machine. It must not operate it from inside these methods
-// (a reboot from inside is an operation from another goroutine).
+// A machine calls one method at a time, without locking its state, so the methods may read that state. They must
+// not start an operation, which would deadlock. To reboot its machine, an OS must use another goroutine.
 type OS interface {
-	// Boot starts the operating system and returns when it runs. The context
-	// ends when the machine loses power or is reset: Boot must then return
-	// soon. An error leaves the machine powered with nothing running.
+	// Boot starts the operating system and returns when it is running. If the machine loses power or is reset, ctx is
+	// canceled and Boot must return promptly. An error leaves the machine on with nothing running.
 	Boot(ctx context.Context, info BootInfo) error
-	// Kill ends everything at once, as a loss of power does. It is called after
-	// Boot has returned, also after a failed Boot, and must be idempotent. Only
-	// when it has returned is the machine off.
+	// Kill stops everything immediately, like a power loss. It is never called during Boot, is also called after a
+	// failed Boot, and must be idempotent. The machine is off only after Kill returns.
 	Kill()
-	// Freeze stops it where it stands: a hang, or a suspend.
+	// Freeze pauses the operating system, for a hang or a suspend.
 	Freeze()
-	// Thaw lets it go on.
+	// Thaw undoes Freeze.
 	Thaw()
 }
 
-// BootInfo is what an operating system learns from its machine at boot.
+// BootInfo describes the machine and the boot to an operating system.
 type BootInfo struct {
 	Machine string    // the machine's name
 	UUID    UUID      // SMBIOS UUID
@@ -36,7 +32,7 @@ type BootInfo struct {
 	Started time.Time // when the machine was powered on or reset
 }
 
-// NoOS is an operating system without any effect.
+// NoOS is an operating system that does nothing.
 type NoOS struct{}
 
 // Boot does nothing.

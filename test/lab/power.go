@@ -2,19 +2,18 @@ package lab
 
 import "fmt"
 
-// Power is the state of a machine's main power, as it truly is.
+// Power is a machine's real power state.
 type Power int
 
 const (
-	// Off: no instruction is executed. The only state in which a machine cannot
-	// write to a disk.
+	// Off means that the machine executes no instructions. It is the only state that rules out further disk writes.
 	Off Power = iota
-	// On: powered. The operating system may be booting, running or hung.
+	// On means that the machine has power. The operating system may be booting, running or hung.
 	On
-	// PoweringOff: a shutdown was accepted and the operating system still runs.
+	// PoweringOff means that the operating system has accepted a shutdown, but is still running.
 	PoweringOff
-	// Suspended: the processors stand still and memory is kept. Not off: the
-	// machine goes on where it was.
+	// Suspended means that the CPUs are stopped and memory is preserved. The machine is not off, because it can
+	// resume.
 	Suspended
 )
 
@@ -32,15 +31,15 @@ func (p Power) String() string {
 	return fmt.Sprintf("Power(%d)", int(p))
 }
 
-// RestorePolicy says what a machine does when its mains come back.
+// RestorePolicy determines what a machine does when mains power returns.
 type RestorePolicy int
 
 const (
-	// AlwaysOff stays off until somebody switches it on.
+	// AlwaysOff leaves the machine off.
 	AlwaysOff RestorePolicy = iota
-	// LastState does what the machine did when the mains went.
+	// LastState boots the machine unless it was off when mains power failed.
 	LastState
-	// AlwaysOn starts.
+	// AlwaysOn boots the machine.
 	AlwaysOn
 )
 
@@ -56,17 +55,17 @@ func (p RestorePolicy) String() string {
 	return fmt.Sprintf("RestorePolicy(%d)", int(p))
 }
 
-// BootProgress says how far the present boot has come.
+// BootProgress is the stage of the current boot.
 type BootProgress int
 
 const (
-	// BootNone: not powered.
+	// BootNone means that the machine is off.
 	BootNone BootProgress = iota
-	// BootFirmware: the firmware initialises the hardware.
+	// BootFirmware means that the firmware is initializing the hardware.
 	BootFirmware
-	// BootOSStarting: the firmware has handed over to the operating system.
+	// BootOSStarting means that the firmware has handed over to the operating system.
 	BootOSStarting
-	// BootOSRunning: the operating system is up, or hung after it was up.
+	// BootOSRunning means that the operating system has started. It may have hung since.
 	BootOSRunning
 )
 

@@ -8,11 +8,10 @@ import (
 	"strings"
 )
 
-// UUID is a machine's SMBIOS UUID in the order in which people write it
-// (RFC 4122, most significant byte first).
+// UUID is a machine's SMBIOS UUID, in the byte order of its text form (RFC 4122, most significant byte first).
 type UUID [16]byte
 
-// NewUUID makes a random one.
+// NewUUID returns a random UUID.
 func NewUUID() UUID {
 	var u UUID
 	_, _ = rand.Read(u[:]) // crypto/rand never returns an error
@@ -21,7 +20,7 @@ func NewUUID() UUID {
 	return u
 }
 
-// ParseUUID reads the usual form with hyphens, in either case.
+// ParseUUID parses the hyphenated form, in upper or lower case.
 func ParseUUID(s string) (UUID, error) {
 	var u UUID
 	b, err := hex.DecodeString(strings.ReplaceAll(s, "-", ""))
@@ -32,7 +31,7 @@ func ParseUUID(s string) (UUID, error) {
 	return u, nil
 }
 
-// MustUUID is [ParseUUID] for constants in tests.
+// MustUUID is like [ParseUUID], but panics on an error.
 func MustUUID(s string) UUID {
 	u, err := ParseUUID(s)
 	if err != nil {
@@ -41,15 +40,14 @@ func MustUUID(s string) UUID {
 	return u
 }
 
-// String gives the usual lower-case form, as a kubelet reports it.
+// String returns the hyphenated lower-case form, as a kubelet reports it.
 func (u UUID) String() string {
 	h := hex.EncodeToString(u[:])
 	return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
 }
 
-// Swapped has the bytes of the first three fields in reverse, as SMBIOS keeps
-// them in memory; many controllers send these 16 bytes, or print them as they
-// lie.
+// Swapped returns u with the bytes of each of the first three fields reversed, as SMBIOS stores them in memory.
+// Many BMCs send or print the bytes in this order.
 func (u UUID) Swapped() UUID {
 	slices.Reverse(u[0:4])
 	slices.Reverse(u[4:6])
@@ -57,7 +55,7 @@ func (u UUID) Swapped() UUID {
 	return u
 }
 
-// Reversed has all bytes in reverse, as the IPMI specification orders a GUID.
+// Reversed returns u with all bytes reversed, which is the order of a GUID in the IPMI specification.
 func (u UUID) Reversed() UUID {
 	slices.Reverse(u[:])
 	return u

@@ -43,7 +43,7 @@ func (r *run) fencingCases(ctx context.Context) ([]v1alpha1.FencingCase, error) 
 func (r *run) fencingMachines(ctx context.Context) ([]v1alpha1.FencingMachine, error) {
 	machines, err := list[v1alpha1.FencingMachine](ctx, r, v1alpha1.FencingMachines)
 	if err == nil && len(machines) != len(r.bed.Machines) {
-		return nil, fmt.Errorf("there are %d FencingMachines", len(machines))
+		return nil, fmt.Errorf("there are %d FencingMachines, want %d", len(machines), len(r.bed.Machines))
 	}
 	return machines, err
 }

@@ -59,7 +59,7 @@ func (r *run) await(what string, condition func(context.Context) error) {
 	})
 }
 
-// watchFor lets a time pass, in which the observer looks for an unsafe taint.
+// watchFor waits for d, while the observer checks for unsafe taints.
 func (r *run) watchFor(d time.Duration) {
 	if r.ctx.Err() != nil {
 		return

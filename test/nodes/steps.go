@@ -131,7 +131,7 @@ func (r *run) awaitFailover(m *testbed.Machine, proof string) v1alpha1.FencingCa
 	return c
 }
 
-// firstNewWrite returns the first write after the fault by another writer than before.
+// firstNewWrite returns the first write by a new writer since the fault began.
 func (r *run) firstNewWrite() (testbed.Write, bool) {
 	return r.bed.Writes.First(func(w testbed.Write) bool { return w.Received.After(r.began) && w.Writer != r.writer })
 }
@@ -169,7 +169,7 @@ func poweredOffByBMC(m *testbed.Machine) bool {
 func (r *run) expect(what string, isTrue func() bool) {
 	r.do("expect that "+what, func(context.Context) error {
 		if !isTrue() {
-			return errors.New("it is not so")
+			return errors.New("the condition is false")
 		}
 		return nil
 	})

@@ -12,14 +12,13 @@ import (
 	"time"
 )
 
-// want is a peer, the package that brings it, and how to see that it is there.
+// want describes a required program, its Debian package and how to find it.
 type want struct {
 	name, pkg string
 	find      func(context.Context) (string, error)
 }
 
-// stateDir is where test processes agree on who installs, and remember what
-// failed.
+// stateDir returns the directory in which test processes share the installation lock and record failures.
 var stateDir = func() (string, error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
@@ -67,7 +66,7 @@ var run = func(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// mayInstall says why packages may not be installed here, or nil.
+// mayInstall returns an error if packages must not or cannot be installed on this host.
 var mayInstall = func() error {
 	if os.Getenv("NODEFENCE_INSTALL") == "no" {
 		return errors.New("automatic installation is disabled by NODEFENCE_INSTALL=no")
@@ -84,7 +83,7 @@ var mayInstall = func() error {
 	return nil
 }
 
-// get returns where the peer is, after installing it if need be.
+// get returns the path of a program, which it installs if necessary.
 func get(ctx context.Context, w want) (string, error) {
 	path, err := w.find(ctx)
 	if err == nil {
@@ -104,8 +103,8 @@ func get(ctx context.Context, w want) (string, error) {
 	return w.find(ctx)
 }
 
-// install brings a package in, one process at a time. A failure is remembered
-// for a while: the next test must not wait for it again.
+// install installs a package, one process at a time. It caches a failure for 10 minutes, so that later tests do
+// not wait for the same failure.
 func install(ctx context.Context, w want) error {
 	dir, err := stateDir()
 	if err != nil {
@@ -129,7 +128,7 @@ func install(ctx context.Context, w want) error {
 		if err := run(ctx, "apt-get", "update"); err == nil {
 			_ = os.WriteFile(updated, nil, 0o600)
 		}
-		// A failed update is no reason not to try: the lists at hand may do.
+		// Continue after a failed update, because the existing package lists may be sufficient.
 	}
 	err = run(ctx, "apt-get", "install", "-y", "--no-install-recommends",
 		"-o", "Dpkg::Lock::Timeout=60", w.pkg)
@@ -149,8 +148,8 @@ func fresh(file string, age time.Duration) bool {
 	return err == nil && time.Since(st.ModTime()) < age
 }
 
-// lock takes a lock that other processes see and that dies with this one. It
-// asks again and again, because a wait in the kernel has no deadline.
+// lock takes a file lock, which the kernel releases if this process exits. It polls, because a blocking flock
+// cannot be canceled.
 func lock(ctx context.Context, file string) (func(), error) {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

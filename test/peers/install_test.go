@@ -77,6 +77,6 @@ func awaitFile(t *testing.T, dir, name string) {
 func TestFailedInstallationNamesItsCause(t *testing.T) {
 	err := run(t.Context(), "sh", "-c", "echo reading; echo E: no such package >&2; exit 100")
 	if err == nil || !strings.HasSuffix(err.Error(), "exit status 100: E: no such package") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want the exit status and the last line of output", err)
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Prefix begins the reason of every test that was skipped for want of a peer.
+// Prefix starts the skip message of every test that lacks a program.
 const Prefix = "NOT RUN: external tool "
 
-// packages tells which Debian package brings an executable.
+// packages maps executables to their Debian packages.
 var packages = map[string]string{
 	"amtool":                  "prometheus-alertmanager",
 	"ceph-mon":                "ceph-mon",
@@ -43,7 +43,7 @@ var packages = map[string]string{
 	"virsh":                   "libvirt-clients",
 }
 
-// modules tells which Debian package brings a Python module.
+// modules maps Python modules to their Debian packages.
 var modules = map[string]string{
 	"http.server": "python3",
 	"pyghmi":      "python3-pyghmi",
@@ -51,7 +51,7 @@ var modules = map[string]string{
 	"sushy":       "python3-sushy",
 }
 
-// extraDirs are searched after PATH: a user's PATH often lacks them.
+// extraDirs are searched after PATH, which often lacks them.
 var extraDirs = []string{"/usr/sbin", "/sbin", "/usr/local/sbin", "/usr/libexec/fence-agents"}
 
 // installTime bounds the wait for one installation, including the wait for other tests that
@@ -89,7 +89,7 @@ func RequirePython(t testing.TB, module string) string {
 		name: "python3-" + module,
 		pkg:  modules[module],
 		find: func(ctx context.Context) (string, error) {
-			// Debian's modules belong to Debian's python, not to the first in PATH.
+			// Debian installs modules for its own Python, which may not be the first in PATH.
 			const python = "/usr/bin/python3"
 			if out, err := exec.CommandContext(ctx, python, "-c", "import "+module).CombinedOutput(); err != nil {
 				return "", fmt.Errorf("%s cannot import %s: %w %s", python, module, err, lastLine(out))
@@ -103,7 +103,7 @@ func RequirePython(t testing.TB, module string) string {
 	return path
 }
 
-// RequireInstalled ends the test as Require would, if err says why a program could not be installed.
+// RequireInstalled ends the test as Require would if err, the result of installing a program, is not nil.
 func RequireInstalled(t testing.TB, name string, err error) {
 	t.Helper()
 	if err != nil {
@@ -111,7 +111,7 @@ func RequireInstalled(t testing.TB, name string, err error) {
 	}
 }
 
-// Find looks an executable up without installing anything.
+// Find returns the path of an executable without installing anything.
 func Find(name string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
@@ -125,7 +125,7 @@ func Find(name string) (string, error) {
 	return "", fmt.Errorf("%s is not installed", name)
 }
 
-// missing ends the test: a failure in CI, a skip that leaves a trace elsewhere.
+// missing fails the test in CI. Elsewhere it skips the test and records the skip.
 func missing(t testing.TB, name string, err error) {
 	t.Helper()
 	reason := Prefix + name + " is missing: " + err.Error()
@@ -135,7 +135,7 @@ func missing(t testing.TB, name string, err error) {
 	}
 	if file := os.Getenv("NODEFENCE_NOT_RUN"); file != "" {
 		if err := note(file, t.Name()+"\t"+reason+"\n"); err != nil {
-			// A skip that nobody would learn of is worse than a failure.
+			// An unreported skip could be mistaken for a pass.
 			t.Fatalf("%s (cannot write to the file in NODEFENCE_NOT_RUN: %v)", reason, err)
 			return
 		}
@@ -143,8 +143,8 @@ func missing(t testing.TB, name string, err error) {
 	t.Skip(reason)
 }
 
-// note appends one line; several test processes write to the same file, and a
-// short append is not torn.
+// note appends a line to a file. Several test processes share the file, which is safe because short appends are
+// atomic.
 func note(file, line string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// recorder is a test that notes how it was ended.
+// recorder is a testing.TB that records a skip or a failure.
 type recorder struct {
 	testing.TB
 	skipped, failed string
@@ -39,7 +39,7 @@ func require(t *testing.T, name string) *recorder {
 	return r
 }
 
-// fakeApt stands in for the package manager; it records what is asked of it.
+// fakeApt replaces the package manager, and returns the list in which it records the commands.
 func fakeApt(t *testing.T, fail error) *[]string {
 	t.Helper()
 	dir := t.TempDir()
@@ -60,7 +60,7 @@ func fakeApt(t *testing.T, fail error) *[]string {
 
 func TestRequireFindsWhatIsThere(t *testing.T) {
 	if path := Require(t, "sh"); !filepath.IsAbs(path) {
-		t.Errorf("Require(sh) = %q", path)
+		t.Errorf("Require(sh) = %q, want an absolute path", path)
 	}
 }
 
@@ -70,21 +70,21 @@ func TestMissingPeerIsSkippedAndNoted(t *testing.T) {
 	t.Setenv("CI", "")
 	r := require(t, "no_such_peer")
 	if !strings.HasPrefix(r.skipped, "NOT RUN: external tool no_such_peer is missing: ") {
-		t.Errorf("skipped with %q", r.skipped)
+		t.Errorf("got the skip message %q, want NOT RUN and the missing program", r.skipped)
 	}
 	got, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := "TestOfSomethingReal\t" + r.skipped + "\n"; string(got) != want {
-		t.Errorf("noted %q, want %q", got, want)
+		t.Errorf("recorded %q, want %q", got, want)
 	}
 }
 
 func TestMissingPeerFailsInCI(t *testing.T) {
 	t.Setenv("CI", "true")
 	if r := require(t, "no_such_peer"); r.failed == "" || r.skipped != "" {
-		t.Errorf("failed %q, skipped %q", r.failed, r.skipped)
+		t.Errorf("got failure %q and skip %q, want only a failure", r.failed, r.skipped)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestASkipThatCannotBeNotedFails(t *testing.T) {
 	t.Setenv("CI", "")
 	t.Setenv("NODEFENCE_NOT_RUN", filepath.Join(t.TempDir(), "no", "such", "folder"))
 	if r := require(t, "no_such_peer"); r.failed == "" {
-		t.Errorf("skipped with %q", r.skipped)
+		t.Errorf("skipped with %q, want a failure", r.skipped)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestInstallation(t *testing.T) {
 		}
 		return "", errors.New("x is not installed")
 	}}
-	t.Run("updates once, installs each", func(t *testing.T) {
+	t.Run("updates the package lists only once", func(t *testing.T) {
 		asked := fakeApt(t, nil)
 		for range 2 {
 			if err := install(t.Context(), w); err != nil {
@@ -113,25 +113,25 @@ func TestInstallation(t *testing.T) {
 		}
 		want := "apt-get update,apt-get install,apt-get install"
 		if got := strings.Join(*asked, ","); got != want {
-			t.Errorf("asked %s, want %s", got, want)
+			t.Errorf("ran %s, want %s", got, want)
 		}
 	})
 	t.Run("remembers a failure", func(t *testing.T) {
 		asked := fakeApt(t, errors.New("no such package"))
 		for range 3 {
 			if _, err := get(t.Context(), w); err == nil || !strings.Contains(err.Error(), "no such package") {
-				t.Fatalf("error %v", err)
+				t.Fatalf("got %v, want the installer's error", err)
 			}
 		}
 		if len(*asked) != 2 {
-			t.Errorf("asked %v: a failure was tried again", *asked)
+			t.Errorf("ran %v, want one update and one installation, without a retry", *asked)
 		}
 	})
-	t.Run("asks nothing when it is there", func(t *testing.T) {
+	t.Run("does not install an existing program", func(t *testing.T) {
 		asked := fakeApt(t, nil)
 		there = true
 		if path, err := get(t.Context(), w); err != nil || path != "/x" || len(*asked) != 0 {
-			t.Errorf("get = %q, %v; asked %v", path, err, *asked)
+			t.Errorf("get returned %q, %v and ran %v; want /x and no commands", path, err, *asked)
 		}
 	})
 }
@@ -145,7 +145,7 @@ func TestLockHasADeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 150*time.Millisecond)
 	defer cancel()
 	if _, err := lock(ctx, file); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a second lock: %v", err)
+		t.Errorf("second lock: got %v, want context.DeadlineExceeded", err)
 	}
 	unlock()
 	again, err := lock(t.Context(), file)

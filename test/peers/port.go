@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// Port is a loopback TCP port that is reserved for a program. Until Release, the kernel gives it to no
-// socket that asks for any free port, even while the program is not running. Connections are refused
-// whenever the program is not listening.
+// Port is a loopback TCP port that is reserved for a program. Until Release, the kernel does not assign it as an
+// ephemeral port, even while the program is not running. Connections are refused whenever the program is not
+// listening.
 //
 // An idle connection to the port holds it. The program must set SO_REUSEADDR, as servers usually do.
 type Port struct {

@@ -1,7 +1,7 @@
-// Package spreadsheet writes workbooks as Excel saves them (ECMA-376), for tests that read what people keep.
+// Package spreadsheet writes Excel workbooks (ECMA-376), for tests that read inventories.
 //
-// What lives here: the parts that a workbook must have, and those peculiarities of Excel that readers stumble over:
-// shared texts, texts in several runs, cells that are left out, large numbers with an exponent.
+// It writes the required parts of a workbook, and the features of Excel that parsers often mishandle: shared
+// strings, rich text runs, omitted cells, and large numbers in scientific notation.
 package spreadsheet
 
 import (
@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Sheet is one sheet of a workbook. Cells that are digits alone are stored as numbers, and empty ones not at all.
+// Sheet is a worksheet. Cells that contain only digits are stored as numbers, and empty cells are omitted.
 type Sheet struct {
 	Name   string
 	Hidden bool
@@ -27,7 +27,7 @@ const (
 	packages  = `xmlns="http://schemas.openxmlformats.org/package/2006/`
 )
 
-// Workbook gives the bytes of a file.
+// Workbook returns the contents of an .xlsx file.
 func Workbook(sheets ...Sheet) ([]byte, error) {
 	var texts texts
 	parts := []struct{ name, body string }{}
@@ -69,7 +69,7 @@ func Workbook(sheets ...Sheet) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// texts are those that cells share.
+// texts is the shared string table.
 type texts []string
 
 func (t *texts) rows(rows [][]string) string {
@@ -95,7 +95,8 @@ func (t *texts) rows(rows [][]string) string {
 	return b.String()
 }
 
-// shared writes a text, those of more than one word in runs, as when a word of a cell is bold.
+// shared returns an entry of the shared string table. It splits a text with several words into runs, as Excel does
+// if one word is bold.
 func shared(text string) string {
 	first, rest, several := strings.Cut(text, " ")
 	if !several {
@@ -106,6 +107,6 @@ func shared(text string) string {
 
 func escaped(text string) string {
 	var b bytes.Buffer
-	_ = xml.EscapeText(&b, []byte(text)) // a buffer takes everything
+	_ = xml.EscapeText(&b, []byte(text)) // writing to a buffer cannot fail
 	return b.String()
 }

@@ -21,18 +21,17 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 )
 
-// Store is the store behind all clients: one for the whole world, so that a
-// controller that starts anew finds what the last one has left. It has what
-// decisions hang on: resource versions and conflicts, UIDs, the status subresource,
-// patches that test, and watches that begin at a version.
+// Store contains the objects of one cluster. All clients share it, so a restarted controller finds what its
+// predecessor wrote. It implements the semantics that nodefence's decisions depend on: resource versions and
+// conflicts, UIDs, the status subresource, JSON Patch tests, and watches that start at a resource version.
 //
-// What is stored is never changed: a write puts another object in its place. So
-// whoever only reads needs no copy, and a life of fifty nodes is cheap.
+// Stored objects are immutable: a write replaces the object. Readers therefore need no copy, which keeps a
+// simulation of 50 nodes cheap.
 type Store struct {
 	mu    sync.Mutex
 	kinds map[schema.GroupVersionResource]*kind
 	uids  int
-	// streams are all watches, by their names.
+	// streams lists all watches, sorted by name.
 	streams []*stream
 }
 
@@ -42,15 +41,15 @@ type Object interface {
 	metav1.Object
 }
 
-// kind is all objects of one resource.
+// kind contains all objects of one resource.
 type kind struct {
 	resource schema.GroupVersionResource
-	// version is that of the newest change.
+	// version is the resource version of the latest change.
 	version int64
 	objects map[types.NamespacedName]Object
-	// byNode holds what is bound to a node, by its name.
+	// byNode indexes the objects by the result of NodeOf.
 	byNode map[string]map[types.NamespacedName]Object
-	// changes are the newest ones, for watches that begin in the past.
+	// changes lists the recent changes, for watches that start at an earlier version.
 	changes []Change
 	streams []*stream
 }
@@ -69,7 +68,7 @@ func New() *Store {
 	return &Store{kinds: map[schema.GroupVersionResource]*kind{}}
 }
 
-// kind gives what is stored of a resource; the caller holds the lock.
+// kind returns the storage of a resource, which it creates if necessary. The caller holds the lock.
 func (s *Store) kind(r schema.GroupVersionResource) *kind {
 	k := s.kinds[r]
 	if k == nil {
@@ -79,7 +78,7 @@ func (s *Store) kind(r schema.GroupVersionResource) *kind {
 	return k
 }
 
-// Get gives an object as stored: to be read, not to be changed.
+// Get returns a stored object. The caller must not modify it.
 func (s *Store) Get(r schema.GroupVersionResource, ns, name string) (Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,8 +92,8 @@ func (k *kind) get(ns, name string) (Object, error) {
 	return nil, apierrors.NewNotFound(k.resource.GroupResource(), name)
 }
 
-// List gives the objects in a namespace, or in all, by their names, and the version
-// of the list. With a node, only those that are bound to it.
+// List returns the objects, sorted by namespace and name, and the list's resource version. It filters by ns and
+// node unless they are empty.
 func (s *Store) List(r schema.GroupVersionResource, ns, node string) ([]Object, int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +114,7 @@ func (s *Store) List(r schema.GroupVersionResource, ns, node string) ([]Object, 
 	return all, k.version
 }
 
-// Create stores a new object, which is the store's from then on.
+// Create stores a new object and takes ownership of it.
 func (s *Store) Create(r schema.GroupVersionResource, o Object) (Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,8 +131,8 @@ func (s *Store) Create(r schema.GroupVersionResource, o Object) (Object, error) 
 	return o, nil
 }
 
-// Update puts an object in the place of the one of its name. It refuses one that was
-// made from an older version, or is about another object of the same name.
+// Update replaces the object of the same name. It returns a conflict if o specifies a different resource version
+// or UID.
 func (s *Store) Update(r schema.GroupVersionResource, o Object) (Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +156,7 @@ func (s *Store) Update(r schema.GroupVersionResource, o Object) (Object, error) 
 	return o, nil
 }
 
-// Remove deletes an object, or marks it as deleted as long as a finalizer keeps it.
+// Remove deletes an object. If the object has finalizers, Remove only sets its deletion timestamp.
 func (s *Store) Remove(r schema.GroupVersionResource, ns, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,7 +167,7 @@ func (s *Store) Remove(r schema.GroupVersionResource, ns, name string) error {
 	}
 	last, ok := o.DeepCopyObject().(Object)
 	if !ok {
-		return fmt.Errorf("stored is a %T", o)
+		return fmt.Errorf("the stored object has the unexpected type %T", o)
 	}
 	if len(last.GetFinalizers()) > 0 {
 		now := metav1.Now()
@@ -180,7 +179,7 @@ func (s *Store) Remove(r schema.GroupVersionResource, ns, name string) error {
 	return nil
 }
 
-// store makes a change and tells those who watch. The caller holds the lock.
+// store applies a change and notifies the watches. The caller holds the lock.
 func (k *kind) store(what watch.EventType, o Object) {
 	k.version++
 	o.SetResourceVersion(fmt.Sprint(k.version))
@@ -219,7 +218,7 @@ func (s *Store) SetVersion(r schema.GroupVersionResource, ns, name, version stri
 	}
 	again, ok := o.DeepCopyObject().(Object)
 	if !ok {
-		return fmt.Errorf("stored is a %T", o)
+		return fmt.Errorf("the stored object has the unexpected type %T", o)
 	}
 	again.SetResourceVersion(version)
 	k.objects[types.NamespacedName{Namespace: ns, Name: name}] = again
@@ -238,7 +237,7 @@ func OwnCopy(o Object) Object {
 	return o
 }
 
-// NodeOf gives the node that a pod, a volume or a case is about.
+// NodeOf returns the spec.nodeName of a Pod, VolumeAttachment or custom resource, and "" for other objects.
 func NodeOf(o Object) string {
 	switch o := o.(type) {
 	case *unstructured.Unstructured:
@@ -252,7 +251,7 @@ func NodeOf(o Object) string {
 	return ""
 }
 
-// UpdateStatus writes the status of a case and nothing else.
+// UpdateStatus replaces only the status of a custom resource.
 func (s *Store) UpdateStatus(r schema.GroupVersionResource, u *unstructured.Unstructured) (Object, error) {
 	stored, err := s.Get(r, u.GetNamespace(), u.GetName())
 	if err != nil {
@@ -260,11 +259,11 @@ func (s *Store) UpdateStatus(r schema.GroupVersionResource, u *unstructured.Unst
 	}
 	old, ok := stored.(*unstructured.Unstructured)
 	if !ok {
-		return nil, fmt.Errorf("stored is a %T", stored)
+		return nil, fmt.Errorf("the stored object has the unexpected type %T", stored)
 	}
 	next := map[string]any{}
 	for key, value := range old.Object {
-		next[key] = value // shared: nobody changes what is stored
+		next[key] = value // stored objects are immutable, so they can share values
 	}
 	meta := map[string]any{}
 	for key, value := range old.Object["metadata"].(map[string]any) {
@@ -281,8 +280,7 @@ func (s *Store) UpdateStatus(r schema.GroupVersionResource, u *unstructured.Unst
 	return s.Update(r, merged)
 }
 
-// Patch changes an object as client-go's own fake does. A test that fails is a 422,
-// as from a real API server.
+// Patch applies a patch with client-go's fake. A failed test operation returns 422, as on a real API server.
 func (s *Store) Patch(r schema.GroupVersionResource, ns, name string, kind types.PatchType, patch []byte) (Object, error) {
 	t := &patchTarget{s: s}
 	_, _, err := clienttesting.ObjectReaction(t)(clienttesting.NewPatchAction(r, ns, name, kind, patch))
@@ -295,14 +293,14 @@ func (s *Store) Patch(r schema.GroupVersionResource, ns, name string, kind types
 	return t.patched, nil
 }
 
-// patchTarget is what client-go's fake needs of a store to patch an object.
+// patchTarget implements the part of ObjectTracker that client-go's fake needs to apply a patch.
 type patchTarget struct {
 	clienttesting.ObjectTracker
 	s       *Store
 	patched Object
 }
 
-// Get gives the object to be patched.
+// Get returns a copy of the object to patch, or the result once it is stored.
 func (t *patchTarget) Get(r schema.GroupVersionResource, ns, name string, _ ...metav1.GetOptions) (runtime.Object, error) {
 	if t.patched != nil {
 		return t.patched, nil
@@ -314,18 +312,18 @@ func (t *patchTarget) Get(r schema.GroupVersionResource, ns, name string, _ ...m
 	return o.DeepCopyObject(), nil
 }
 
-// Patch stores what the patch has made of it.
+// Patch stores the patched object.
 func (t *patchTarget) Patch(r schema.GroupVersionResource, o runtime.Object, _ string, _ ...metav1.PatchOptions) error {
 	next, ok := o.(Object)
 	if !ok {
-		return fmt.Errorf("patched is a %T", o)
+		return fmt.Errorf("the patched object has the unexpected type %T", o)
 	}
 	var err error
 	t.patched, err = t.s.Update(r, next)
 	return err
 }
 
-// Since gives the changes after a version, and the newest version.
+// Since returns the retained changes after a version, and the latest version.
 func (s *Store) Since(r schema.GroupVersionResource, version int64) ([]Change, int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,16 +17,16 @@ type stream struct {
 	k       *kind
 	process string
 	ns      string
-	name    string // of process and resource
+	name    string // the sort key: process, resource and namespace
 	events  chan watch.Event
 	ended   bool
-	// late is until when nothing arrives; held is what has to.
+	// late is the end of a delay, during which events are queued in held.
 	late time.Time
 	held []watch.Event
 }
 
-// WatchFrom begins a watch after a version. Of changes that are compacted it knows
-// nothing any more, as the real one.
+// WatchFrom starts a watch after a resource version. Like a real API server, it fails if that version has been
+// compacted.
 func (s *Store) WatchFrom(process string, r schema.GroupVersionResource, ns, version string) (watch.Interface, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,8 +52,8 @@ func (s *Store) WatchFrom(process string, r schema.GroupVersionResource, ns, ver
 	return st, nil
 }
 
-// send gives the watcher a copy of its own, now or when the watch is not late any
-// more. One that does not keep up is ended. The caller holds the lock.
+// send delivers an event with the OwnCopy of its object, or queues it if the watch is delayed. It closes a watch
+// whose buffer is full. The caller holds the lock.
 func (st *stream) send(e watch.Event) {
 	o, ok := e.Object.(Object)
 	if st.ended || !ok || st.ns != "" && o.GetNamespace() != st.ns {
@@ -70,8 +70,8 @@ func (st *stream) send(e watch.Event) {
 	}
 }
 
-// end closes the watch: who watches begins another at the version that it has seen.
-// The caller holds the lock.
+// end closes the watch. The client then starts a new one at the last version that it saw. The caller holds the
+// lock.
 func (st *stream) end() {
 	if st.ended {
 		return
@@ -90,10 +90,10 @@ func (st *stream) Stop() {
 	st.end()
 }
 
-// ResultChan gives what comes.
+// ResultChan returns the channel of events.
 func (st *stream) ResultChan() <-chan watch.Event { return st.events }
 
-// Deliver sends one thing that was late and is due, and tells whether there was one.
+// Deliver sends one delayed event that is due, and reports whether there was one.
 func (s *Store) Deliver() (sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,15 +109,14 @@ func (s *Store) Deliver() (sent bool) {
 	return sent
 }
 
-// eachStream goes through all watches, always in the same order. The caller holds the
-// lock.
+// eachStream calls do for each watch, in a deterministic order. The caller holds the lock.
 func (s *Store) eachStream(do func(*stream)) {
 	for _, st := range slices.Clone(s.streams) {
 		do(st)
 	}
 }
 
-// DelayWatches lets nothing arrive at a process until then.
+// DelayWatches delays the events of all watches of one process until the given time.
 func (s *Store) DelayWatches(process string, until time.Time) {
 	s.DelayMatching(until, func(of, _ string) bool { return of == process })
 }
@@ -138,8 +137,8 @@ func (s *Store) DelayMatching(until time.Time, match func(process, namespace str
 	})
 }
 
-// BreakWatches ends the watches of a process. Those that have expired begin with a
-// new list.
+// BreakWatches closes the watches of a process. If expired is set, it first sends 410 Gone, so the client must
+// relist.
 func (s *Store) BreakWatches(process string, expired bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +157,7 @@ func (s *Store) BreakWatches(process string, expired bool) {
 	})
 }
 
-// Late tells whether something has not arrived yet at a process.
+// Late reports whether any watch of a process is delayed or has queued events.
 func (s *Store) Late(process string) (is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// instance is a machine that EC2 rents out. Its state there is that of the lab's machine, until it is deleted.
+// instance is an EC2 instance. Its state follows the lab machine's until it is terminated.
 type instance struct {
 	*ec2api.Server
 	machine *lab.Machine
@@ -35,18 +35,19 @@ func startInstance(_ context.Context, spec story.MachineSpec) (*lab.Machine, sto
 	return i.machine, i, nil
 }
 
-// Delete terminates the instance, as somebody does by mistake.
+// Delete terminates the instance, as an operator might by mistake.
 func (i *instance) Delete(by string) error {
 	i.deleted.Store(true)
 	return i.machine.ForceOff(by)
 }
 
-// answers has the API tell what is true now, and do what it is told.
+// answers applies a power command to the lab machine, and copies the machine's state to the fake API. It returns
+// false, so that the API writes the response.
 func (i *instance) answers(_ http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
 	switch {
 	case c.DryRun():
 	case c.Action == "StopInstances":
-		_ = i.machine.ForceOff("EC2") // it fails only when the lab ends
+		_ = i.machine.ForceOff("EC2") // it fails only if the machine is closed
 	case c.Action == "StartInstances":
 		_ = i.machine.PowerOn("EC2")
 	}
@@ -76,7 +77,7 @@ func (i *instance) Unreachable(on bool) {
 	}
 }
 func (i *instance) AnswersForAnother(bool) error {
-	return errors.New("EC2 finds instances by their IDs and answers for no other")
+	return errors.New("EC2 looks up instances by ID, so it cannot respond for another machine")
 }
 func (i *instance) PowerCycle(off time.Duration) error {
 	return i.machine.PowerCycle("an operator", off)

@@ -13,11 +13,10 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// guest is a machine that QEMU emulates, on a hypervisor host of its own with libvirt. The lab's
-// machine and the domain are one: what is done to either happens to the other. A reset is not
-// played: libvirt would see the domain end.
+// guest is a QEMU domain on its own libvirt host. Its power state is synchronized with a lab machine's in both
+// directions. Warm resets are not simulated, because libvirt would see the domain stop.
 type guest struct {
-	lab.OS  // the kubelet inside
+	lab.OS  // the guest's kubelet
 	host    *libvirthost.Daemon
 	ssh     *libvirthost.SSH
 	machine *lab.Machine
@@ -25,10 +24,10 @@ type guest struct {
 	done    sync.WaitGroup
 
 	mu sync.Mutex // held while the domain is changed
-	on bool       // what the lab's machine knows of the domain
+	on bool       // the domain's power state at the last synchronization
 }
 
-// startGuest starts a hypervisor with one domain, and the lab's machine around that domain.
+// startGuest starts a hypervisor with one domain, and a lab machine that is tied to the domain.
 func startGuest(ctx context.Context, spec story.MachineSpec) (*lab.Machine, story.BMC, error) {
 	var paths [2]string
 	for i, program := range []string{"libvirtd", "qemu-system-x86_64"} {
@@ -57,16 +56,16 @@ func startGuest(ctx context.Context, spec story.MachineSpec) (*lab.Machine, stor
 	return g.machine, g, nil
 }
 
-// Boot starts the domain, unless libvirt has, and then what runs in it.
+// Boot starts the domain unless it is already running, and then the guest's OS.
 func (g *guest) Boot(ctx context.Context, info lab.BootInfo) error {
 	err := g.turn(true, func() error { return g.host.Do(info.Machine, libvirthost.Create) })
 	return errors.Join(err, g.OS.Boot(ctx, info))
 }
 
-// Kill ends the domain's process, as a crash of its host does.
+// Kill kills the guest's OS and the QEMU process, as a crash of the host would.
 func (g *guest) Kill() {
 	g.OS.Kill()
-	_ = g.turn(false, func() error { return g.host.Kill(g.machine.Name()) }) // libvirt may have ended it
+	_ = g.turn(false, func() error { return g.host.Kill(g.machine.Name()) }) // libvirt may have stopped it already
 }
 
 func (g *guest) turn(on bool, change func() error) error {
@@ -79,7 +78,7 @@ func (g *guest) turn(on bool, change func() error) error {
 	return change()
 }
 
-// follow does to the lab's machine what somebody did to the domain.
+// follow polls the domain, and applies changes of its power state to the lab machine.
 func (g *guest) follow() {
 	for {
 		select {
@@ -97,7 +96,7 @@ func (g *guest) follow() {
 		g.mu.Unlock()
 		switch {
 		case changed && on:
-			_ = g.machine.PowerOn("libvirt") // it fails only when the lab ends
+			_ = g.machine.PowerOn("libvirt") // it fails only if the machine is closed or has no mains power
 		case changed:
 			_ = g.machine.ForceOff("libvirt")
 		}
@@ -108,13 +107,13 @@ func (g *guest) Kind() story.Kind { return story.Libvirt }
 func (g *guest) Driver() string   { return "libvirt" }
 func (g *guest) Address() string  { return "qemu+ssh://" + g.ssh.Addr() + "/session" }
 
-// Options are those of the provider.
+// Options returns the provider's options.
 func (g *guest) Options() string {
 	return fmt.Sprintf("{knownHostsFile: %q, plainQEMU: true}", g.host.KnownHosts())
 }
 func (g *guest) Unreachable(on bool) { g.ssh.Silence(on) }
 func (g *guest) AnswersForAnother(bool) error {
-	return errors.New("libvirt finds domains by their UUIDs and answers for no other")
+	return errors.New("libvirt looks up domains by UUID, so it cannot respond for another machine")
 }
 func (g *guest) PowerCycle(off time.Duration) error {
 	return g.machine.PowerCycle("an operator", off)

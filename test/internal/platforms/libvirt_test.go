@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// TestGuest: the lab's machine and the QEMU machine are one, whoever switches either.
+// TestGuest checks that the lab machine and the QEMU domain follow each other's power state.
 func TestGuest(t *testing.T) {
 	for _, name := range []string{"libvirtd", "qemu-system-x86_64"} {
 		peers.Require(t, name)
@@ -35,11 +35,11 @@ func TestGuest(t *testing.T) {
 				return
 			}
 			if time.Now().After(end) {
-				t.Fatalf("%s: the machine is %v, the domain's state %d, %v", what, g.machine.Power(), state, err)
+				t.Fatalf("%s: got power %v and domain state %d (error: %v), want both %v", what, g.machine.Power(), state, err, power)
 			}
 		}
 	}
-	is("made", lab.On)
+	is("initially", lab.On)
 	for what, do := range map[string]struct{ off, on func() error }{
 		"by the lab": {func() error { return g.machine.PowerLoss("test") }, func() error {
 			if err := g.machine.PowerRestore("test"); err != nil {

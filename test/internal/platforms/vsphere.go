@@ -42,7 +42,7 @@ func (v *virtual) Unreachable(on bool) {
 	}
 }
 func (v *virtual) AnswersForAnother(bool) error {
-	return errors.New("vCenter finds machines by their UUIDs and answers for no other")
+	return errors.New("vCenter looks up virtual machines by UUID, so it cannot respond for another machine")
 }
 func (v *virtual) PowerCycle(off time.Duration) error {
 	return v.machine.PowerCycle("an operator", off)

@@ -197,7 +197,7 @@ func TestUnusableProgramsAreReported(t *testing.T) {
 			must(t, os.Symlink(path, filepath.Join(m.second, kubectl)))
 			out := m.want(allPinned)
 			if !strings.Contains(out, "Not using "+path+": ") || strings.Count(out, cause) != 1 || len(out) > 1000 {
-				t.Errorf("%s: the output is %.2000q", body, out)
+				t.Errorf("%s: got %.2000q, want at most 1,000 bytes that name the program, and the cause once", body, out)
 			}
 		})
 	}
@@ -205,7 +205,7 @@ func TestUnusableProgramsAreReported(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(m.first, etcd), []byte("for another architecture"), 0o755))
 	must(t, os.Mkdir(filepath.Join(m.first, kubectl), 0o755))
 	if out := m.want(allPinned); !strings.Contains(out, "exec format error") || !strings.Contains(out, "permission denied") {
-		t.Errorf("the output is %q", out)
+		t.Errorf("got %q, want both an exec format error and a permission error", out)
 	}
 }
 
@@ -238,7 +238,7 @@ func TestCondaForge(t *testing.T) {
 		m := newMachine(t)
 		m.script(filepath.Join(m.second, "micromamba"), `/bin/mkdir -p "$5/bin"; echo the channel is unreachable; exit 1`)
 		if out := m.want(allPinned); !strings.Contains(out, "the channel is unreachable") {
-			t.Errorf("the output is %q", out)
+			t.Errorf("got %q, want micromamba's error message", out)
 		}
 		m.conda()
 		m.want(installed)
@@ -251,7 +251,7 @@ func TestInterruptedSelectionChoosesNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := Select(ctx, io.Discard); !errors.Is(err, context.Canceled) {
-		t.Errorf("the error is %v", err)
+		t.Errorf("Select returned %v, want context.Canceled", err)
 	}
 }
 
@@ -267,13 +267,13 @@ func TestBuildUsesReadyMadePrograms(t *testing.T) {
 		b, err := s.Build(t.Context(), &out)
 		must(t, err)
 		if b.APIServer != filepath.Join(m.first, apiServer) || b.Etcd != m.pinned.path(etcd) || b.Version != "v1.35.2" || !strings.Contains(out.String(), b.Scheduler) {
-			t.Errorf("%+v\n%s", b, &out)
+			t.Errorf("got %+v, want the cached etcd and the ready-made v1.35.2 servers, listed in this output:\n%s", b, &out)
 		}
 		entries, err := os.ReadDir(b.Dir)
 		must(t, err)
 		target, err := os.Readlink(filepath.Join(b.Dir, kubectl))
 		if err != nil || len(entries) != 1 || target != filepath.Join(m.first, kubectl) {
-			t.Errorf("the directory for PATH has %v, and its kubectl is %s (%v)", entries, target, err)
+			t.Errorf("the directory for PATH has %v, and its kubectl is %s (%v); want only a link to the ready-made kubectl", entries, target, err)
 		}
 	}
 }
@@ -298,10 +298,10 @@ func TestCompleteBuildsOnlyWhatIsMissing(t *testing.T) {
 	var out strings.Builder
 	err = b.complete(t.Context(), b.names(), &out)
 	if err == nil || !strings.Contains(err.Error(), "undefined: unknown") || !strings.HasPrefix(out.String(), "Building broken from") {
-		t.Errorf("%v\n%s", err, &out)
+		t.Errorf("got %v, want a compile error from building only the broken program; output:\n%s", err, &out)
 	}
 	if missing := b.missing(b.names()...); !slices.Equal(missing, []string{"broken"}) {
-		t.Errorf("%v are missing", missing)
+		t.Errorf("%v are missing, want only broken", missing)
 	}
 }
 

@@ -28,7 +28,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
-// What every machine of the server has in common.
+// The tenant, subscription and resource group of all machines.
 const (
 	Tenant       = "11111111-2222-3333-4444-555555555555"
 	Subscription = "aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee"
@@ -51,12 +51,12 @@ type Call struct {
 	Client      string
 }
 
-// transport is what the SDK's fakes have in common.
+// transport is the interface of the SDK's fakes.
 type transport interface {
 	Do(*http.Request) (*http.Response, error)
 }
 
-// Server is an Azure on loopback.
+// Server is a fake Azure API on loopback.
 type Server struct {
 	quota.Limits
 	http    *httptest.Server

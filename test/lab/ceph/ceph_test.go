@@ -182,10 +182,10 @@ func TestCluster(t *testing.T) {
 		f := newFailover(t, c)
 		c.Stop()
 		if err := f.image.Check(t.Context()); err == nil {
-			t.Error("Check succeeded")
+			t.Error("Check succeeded after Stop")
 		}
 		if _, err := c.AddNode(t.Context()); err == nil {
-			t.Error("AddNode succeeded")
+			t.Error("AddNode succeeded after Stop")
 		}
 	})
 }
@@ -200,6 +200,6 @@ func TestStartNamesTheProgramThatFailed(t *testing.T) {
 		c.Stop()
 	}
 	if err == nil || !strings.Contains(err.Error(), "false a --mkfs ended with exit status 1") {
-		t.Errorf("Start returned %v", err)
+		t.Errorf("Start returned %v, want an error with the failed command and its exit status", err)
 	}
 }

@@ -3,7 +3,7 @@
 //
 // It follows the discovery document of compute v1, revision 20260908. Server.EnforceLimits turns on separate quotas
 // for reads and for commands, which refill each minute (https://cloud.google.com/compute/api-quota). That page no longer
-// gives defaults. An earlier edition gave 1,500 per minute for global reads (read_requests) and for global mutations
+// lists defaults. An earlier edition listed 1,500 per minute for global reads (read_requests) and global mutations
 // (default). The fake assumes the same for the zonal methods.
 package gceapi
 

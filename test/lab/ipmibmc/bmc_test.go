@@ -79,11 +79,11 @@ func TestStatusIsTheMachines(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !got.PowerIsOn || got.PowerRestorePolicy != chassis.PowerRestorePolicyPrevious {
-		t.Errorf("status %+v", got)
+		t.Errorf("got status %+v, want power on and the restore policy Previous", got)
 	}
 	_ = m.PowerLoss("test")
 	if got, err = read(t, b); err != nil || got.PowerIsOn || !got.ACFailed {
-		t.Errorf("status after the loss of power %+v, %v", got, err)
+		t.Errorf("after a power loss: got %+v, %v; want power off and ACFailed", got, err)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestSuitesUsersAndGUID(t *testing.T) {
 	for _, suite := range []types.CipherSuiteID{types.CipherSuiteID3, types.CipherSuiteID17} {
 		c, err := connect(t, b, "reader", "readerpass", types.PrivilegeLevelUser, suite)
 		if err != nil {
-			t.Fatalf("suite %d: %v", suite, err)
+			t.Fatalf("connect with cipher suite %d: %v", suite, err)
 		}
 		guid, err := c.GetSystemGUID(t.Context())
 		if err != nil {
@@ -100,19 +100,19 @@ func TestSuitesUsersAndGUID(t *testing.T) {
 		}
 		u, err := types.ParseGUID(guid.GUID[:], types.GUIDModeSMBIOS)
 		if err != nil || u.String() != m.UUID().String() {
-			t.Errorf("suite %d: GUID %v, %v", suite, u, err)
+			t.Errorf("suite %d: got GUID %v, %v; want %s", suite, u, err, m.UUID())
 		}
 		if _, err := c.ChassisControl(t.Context(), chassis.ChassisControlPowerDown); err == nil || m.Power() != lab.On {
-			t.Errorf("a reader switched off: %v", err)
+			t.Errorf("power-off by a read-only user: got %v, want an error and the machine still on", err)
 		}
 	}
 	for _, bad := range [][2]string{{"admin", "wrong"}, {"nobody", "adminpass"}, {"", ""}} {
 		if _, err := connect(t, b, bad[0], bad[1], types.PrivilegeLevelUser, types.CipherSuiteID3); err == nil {
-			t.Errorf("a session for %q", bad)
+			t.Errorf("the invalid credentials %q opened a session", bad)
 		}
 	}
 	if _, err := connect(t, b, "reader", "readerpass", types.PrivilegeLevelAdministrator, types.CipherSuiteID3); err == nil {
-		t.Error("a reader became administrator")
+		t.Error("a read-only user opened an administrator session")
 	}
 }
 
@@ -125,15 +125,15 @@ func TestControl(t *testing.T) {
 	control := func(what chassis.ChassisControl, fails bool) {
 		t.Helper()
 		if _, err := c.ChassisControl(t.Context(), what); (err != nil) != fails {
-			t.Errorf("control %d: %v", what, err)
+			t.Errorf("Chassis Control %d: got error %v, want failure = %t", what, err, fails)
 		}
 	}
 	control(chassis.ChassisControlPowerDown, false)
 	if m.Power() != lab.Off || m.State().LastOffBy != "ipmi:operator" {
-		t.Errorf("after power down: %+v", m.State())
+		t.Errorf("after a power-off: got %+v, want the machine powered off by ipmi:operator", m.State())
 	}
-	control(chassis.ChassisControlPowerCycle, true) // not of a machine that is off
-	control(chassis.ChassisControlHardReset, false) // answered OK, without effect
+	control(chassis.ChassisControlPowerCycle, true) // rejected, because the machine is off
+	control(chassis.ChassisControlHardReset, false) // accepted, but has no effect
 	if m.Power() != lab.Off {
 		t.Error("a reset started a machine that was off")
 	}
@@ -141,17 +141,17 @@ func TestControl(t *testing.T) {
 	boot := m.BootID()
 	control(chassis.ChassisControlHardReset, false)
 	if m.BootID() == boot || m.Power() != lab.On {
-		t.Error("a reset did not boot")
+		t.Error("a reset did not start a new boot")
 	}
 	control(chassis.ChassisControlPowerCycle, false)
 	if got, err := read(t, b); err != nil || got.PowerIsOn {
-		t.Errorf("within a cycle: %+v, %v", got, err)
+		t.Errorf("during a power cycle: got %+v, %v; want power off", got, err)
 	}
 	for end := time.Now().Add(5 * time.Second); m.Power() != lab.On && time.Now().Before(end); {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if got, err := read(t, b); err != nil || !got.PowerIsOn || !got.LastPowerOnByCommand {
-		t.Errorf("after a cycle: %+v, %v", got, err)
+		t.Errorf("after a power cycle: got %+v, %v; want power on and LastPowerOnByCommand", got, err)
 	}
 }
 
@@ -173,11 +173,11 @@ func TestFaultsThatFail(t *testing.T) {
 			_, b := start(t, ipmibmc.Config{})
 			b.SetFaults(f)
 			if got, err := read(t, b); err == nil {
-				t.Errorf("a reading: %+v", got)
+				t.Errorf("got status %+v, want an error", got)
 			}
 			b.SetFaults(ipmibmc.Faults{})
 			if got, err := read(t, b); err != nil || !got.PowerIsOn {
-				t.Errorf("healed: %+v, %v", got, err)
+				t.Errorf("after clearing the fault: got %+v, %v; want power on", got, err)
 			}
 		})
 	}
@@ -187,16 +187,16 @@ func TestFaultsThatLie(t *testing.T) {
 	m, b := start(t, ipmibmc.Config{DiesWithMains: true})
 	b.SetFaults(ipmibmc.Faults{ReadsOff: true, PowerFault: true})
 	if got, err := read(t, b); err != nil || got.PowerIsOn || !got.PowerFault {
-		t.Errorf("reads off: %+v, %v", got, err)
+		t.Errorf("ReadsOff and PowerFault: got %+v, %v; want power off and a power fault", got, err)
 	}
 	_ = m.ForceOff("test")
 	b.SetFaults(ipmibmc.Faults{ReadsOn: true})
 	if got, err := read(t, b); err != nil || !got.PowerIsOn {
-		t.Errorf("reads on: %+v, %v", got, err)
+		t.Errorf("ReadsOn: got %+v, %v; want power on", got, err)
 	}
 	_ = m.PowerLoss("test")
 	if got, err := read(t, b); err == nil {
-		t.Errorf("a controller without mains: %+v", got)
+		t.Errorf("without mains power: got status %+v, want an error", got)
 	}
 }
 
@@ -213,18 +213,18 @@ func TestIPMITool(t *testing.T) {
 			cmd.Env = append(cmd.Environ(), "IPMI_PASSWORD=adminpass")
 			out, err := cmd.CombinedOutput()
 			if err != nil {
-				t.Errorf("suite %s: %v: %v: %s", suite, args, err, out)
+				t.Errorf("suite %s: ipmitool %v failed: %v: %s", suite, args, err, out)
 			}
 			return string(out)
 		}
 		if got := run("power", "status"); !strings.Contains(got, "Chassis Power is on") {
-			t.Errorf("suite %s: %s", suite, got)
+			t.Errorf("suite %s: want power on, got: %s", suite, got)
 		}
 		if got := run("mc", "guid", "smbios"); !strings.Contains(got, m.UUID().String()) {
-			t.Errorf("suite %s: %s", suite, got)
+			t.Errorf("suite %s: want the machine's UUID, got: %s", suite, got)
 		}
 		if got := run("chassis", "status"); !strings.Contains(got, "Power Restore Policy : previous") {
-			t.Errorf("suite %s: %s", suite, got)
+			t.Errorf("suite %s: want the restore policy previous, got: %s", suite, got)
 		}
 		run("power", "off")
 		if m.Power() != lab.Off {
@@ -247,7 +247,7 @@ func TestConfigIsChecked(t *testing.T) {
 	} {
 		if b, err := ipmibmc.Start(m, cfg); err == nil {
 			_ = b.Close()
-			t.Errorf("%s: no error", name)
+			t.Errorf("%s: Start accepted an invalid configuration", name)
 		}
 	}
 }

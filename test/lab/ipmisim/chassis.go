@@ -100,7 +100,7 @@ func (d *chassis) serve() {
 			}
 		}
 		text := ""
-		err := errors.New("ipmisim: the script was told to fail")
+		err := errors.New("ipmisim: injected script failure")
 		if !fails {
 			text, err = d.do(words[1:])
 		}
@@ -140,7 +140,7 @@ func (d *chassis) do(words []string) (string, error) {
 		}
 	case "check":
 	default:
-		return "", fmt.Errorf("ipmisim: the script was asked %q", words)
+		return "", fmt.Errorf("ipmisim: unknown script command %q", words)
 	}
 	return out.String(), nil
 }

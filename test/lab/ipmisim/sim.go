@@ -150,9 +150,9 @@ func (s *Sim) waitReady(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("no answer: %w", ctx.Err())
+			return fmt.Errorf("no response: %w", ctx.Err())
 		case <-s.exited:
-			return errors.New("the simulator ended")
+			return errors.New("the simulator exited")
 		case <-time.After(5 * time.Millisecond):
 		}
 	}

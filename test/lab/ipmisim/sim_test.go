@@ -36,7 +36,7 @@ func start(t *testing.T) (*lab.Machine, *ipmisim.Sim) {
 	return m, s
 }
 
-// ipmitool runs one command. The password goes by the environment.
+// ipmitool runs one command. It passes the password in the environment.
 func ipmitool(t *testing.T, s *ipmisim.Sim, user, pass string, args ...string) (string, error) {
 	t.Helper()
 	exe := peers.Require(t, "ipmitool")
@@ -62,13 +62,13 @@ func admin(t *testing.T, s *ipmisim.Sim, args ...string) string {
 func TestPowerIsTheMachines(t *testing.T) {
 	m, s := start(t)
 	if got := admin(t, s, "power", "status"); got != "Chassis Power is on" {
-		t.Errorf("status %q", got)
+		t.Errorf("got status %q, want power on", got)
 	}
 	if err := m.PowerLoss("test"); err != nil {
 		t.Fatal(err)
 	}
 	if got := admin(t, s, "power", "status"); got != "Chassis Power is off" {
-		t.Errorf("status after the loss of power %q", got)
+		t.Errorf("after a power loss: got status %q, want power off", got)
 	}
 	if err := m.PowerRestore("test"); err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func TestCycleTrulyIsOffForAWhile(t *testing.T) {
 	off, _ := h.Last(lab.PoweredOff)
 	on, _ := h.Last(lab.PoweredOn)
 	if h.Count(lab.PoweredOff) != 2 || on.At.Sub(off.At) < 300*time.Millisecond {
-		t.Errorf("history of a power cycle:\n%s", h)
+		t.Errorf("want the power cycle to keep the machine off for at least 300 ms, got:\n%s", h)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestReset(t *testing.T) {
 	before := m.BootID()
 	admin(t, s, "power", "reset")
 	if m.BootID() == before || m.History().Count(lab.PoweredOff) != 1 {
-		t.Errorf("history of a reset:\n%s", m.History())
+		t.Errorf("want a new boot without a power-off, got:\n%s", m.History())
 	}
 }
 
@@ -111,20 +111,20 @@ func TestGUIDIsInSMBIOSOrder(t *testing.T) {
 	_, s := start(t)
 	got := admin(t, s, "mc", "guid", "smbios")
 	if !strings.Contains(got, "00112233-4455-6677-8899-aabbccddeeff") {
-		t.Errorf("mc guid:\n%s", got)
+		t.Errorf("want the machine's UUID from mc guid, got:\n%s", got)
 	}
 }
 
 func TestAReaderMayNotSwitch(t *testing.T) {
 	m, s := start(t)
 	out, err := ipmitool(t, s, "reader", "readerpass", "-L", "USER", "power", "status")
-	// ipmitool prints a complaint before it, about a question of its own.
+	// Before the status, ipmitool prints a warning about one of its own requests.
 	if err != nil || !strings.HasSuffix(out, "\nChassis Power is on") {
-		t.Errorf("status for a reader: %q, %v", out, err)
+		t.Errorf("status for a read-only user: got %q, %v; want power on", out, err)
 	}
 	out, err = ipmitool(t, s, "reader", "readerpass", "-L", "USER", "power", "off")
 	if err == nil || !strings.Contains(out, "nsufficient privilege") || m.Power() != lab.On {
-		t.Errorf("power off for a reader: %q, %v; the machine is %s", out, err, m.Power())
+		t.Errorf("power-off by a read-only user: got %q, %v and power %s; want insufficient privilege and On", out, err, m.Power())
 	}
 }
 
@@ -133,13 +133,13 @@ func TestFaults(t *testing.T) {
 	fails := func(name string) {
 		t.Helper()
 		if out, err := ipmitool(t, s, "admin", "adminpass", "power", "status"); err == nil {
-			t.Errorf("%s: ipmitool says %q", name, out)
+			t.Errorf("%s: ipmitool printed %q, want an error", name, out)
 		}
 	}
 	works := func(name string) {
 		t.Helper()
 		if got := admin(t, s, "power", "status"); got != "Chassis Power is on" {
-			t.Errorf("after %s: %q", name, got)
+			t.Errorf("after %s: got status %q, want power on", name, got)
 		}
 	}
 	s.SetScriptFails(true)
@@ -151,7 +151,7 @@ func TestFaults(t *testing.T) {
 	begin := time.Now()
 	works("a slow script")
 	if took := time.Since(begin); took < 300*time.Millisecond {
-		t.Errorf("a slow script took %v", took)
+		t.Errorf("a delayed command took %v, want at least 300 ms", took)
 	}
 	s.SetScriptDelay(0)
 
@@ -169,7 +169,7 @@ func TestFaults(t *testing.T) {
 		t.Error("the port is open after Kill")
 	}
 	if m.Power() != lab.On {
-		t.Error("the machine went with its controller")
+		t.Error("killing the BMC changed the machine's power state")
 	}
 }
 
@@ -181,11 +181,11 @@ func TestStartRefusesWhatTheSimulatorCannotTake(t *testing.T) {
 	cancel()
 	if s, err := ipmisim.Start(ctx, m, ipmisim.Config{}); err == nil {
 		s.Close()
-		t.Error("started under a context that had ended")
+		t.Error("Start succeeded with a canceled context")
 	}
 }
 
-// refused says whether the simulator's port is closed.
+// refused reports whether the simulator's port is closed.
 func refused(t *testing.T, s *ipmisim.Sim) bool {
 	t.Helper()
 	conn, err := net.Dial("udp4", s.Addr())

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// writeCertificates makes a CA, and certificates of it for the host and for a client. They
-// exist nowhere else.
+// writeCertificates generates a throwaway CA, a server certificate and a client certificate in dir.
 func writeCertificates(dir string) error {
 	now := time.Now()
 	ca := &x509.Certificate{
@@ -41,7 +40,7 @@ func writeCertificates(dir string) error {
 	return nil
 }
 
-// issue writes NAME.pem and NAME.key; without a signer the certificate signs itself.
+// issue writes NAME.pem and NAME.key. If signer is nil, the certificate is self-signed.
 func issue(dir, name string, cert, parent *x509.Certificate, signer *ecdsa.PrivateKey) (*ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -1,12 +1,11 @@
-// Package libvirthost is a hypervisor host of the lab: Debian's real libvirtd with the test
-// driver that libvirt brings along, whose domains live in its memory alone, and an SSH
-// server in front of it that plays what a healthy daemon never does.
+// Package libvirthost runs a hypervisor host for tests: Debian's real libvirtd, with either libvirt's in-memory
+// test driver or QEMU. An SSH server in front of the daemon can inject faults.
 //
 // The daemon (libvirt 9.0.0 in Debian 12) enforces its own limits. The SSH server follows drop_connection in OpenSSH 10's
 // sshd.c. Its EnforceLimits models the default MaxStartups on a host where a login takes 2 seconds, and drops every
 // connection above 10, where sshd begins by dropping 30%.
 //
-// What must not live here: expectations. Those are the drivers'.
+// Assertions belong in the driver's tests, not in this package.
 package libvirthost
 
 import (
@@ -31,32 +30,32 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// Daemon is a libvirtd of its own. Start it with [Start].
+// Daemon is a private libvirtd process. Start it with [Start] or [StartQEMU].
 type Daemon struct {
-	// Dir has its sockets, and the certificates for TLS.
+	// Dir contains the sockets and the TLS certificates.
 	Dir string
-	// TLSAddr is where it listens for TLS, on loopback.
+	// TLSAddr is the loopback address of the TLS listener.
 	TLSAddr string
 
-	// uri is what clients open.
+	// uri is the connection URI.
 	uri    string
 	port   *peers.Port
 	cmd    *exec.Cmd
-	output bytes.Buffer // read it only when exited is closed
+	output bytes.Buffer // read only after exited is closed
 	exited chan struct{}
-	// keeper stays connected: the test driver forgets its domains with the last connection.
-	// It is a client that the driver under test shares nothing with.
+	// keeper stays connected, because the test driver discards its domains when the last connection closes. This
+	// client shares no code with the driver under test.
 	keeper *client.Libvirt
 
 	mu sync.Mutex // held while known_hosts is written
 }
 
-// URI is what clients open: the test driver.
+// URI is the connection URI of libvirt's test driver.
 const URI = "test:///default"
 
-// Start runs a daemon and returns when it answers. exe is the path of libvirtd.
+// Start runs a daemon and waits until it responds. exe is the path of libvirtd.
 func Start(ctx context.Context, exe string) (*Daemon, error) {
-	// Without its loadable drivers it leaves this host's networks and machines alone.
+	// The daemon gets no loadable drivers, so it cannot affect the host's networks or virtual machines.
 	return start(ctx, exe, URI, func(*Daemon) error { return nil })
 }
 
@@ -65,7 +64,7 @@ func start(ctx context.Context, exe, uri string, prepare func(*Daemon) error) (*
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "lv-") // short: the path of a socket has 107 bytes
+	dir, err := os.MkdirTemp("", "lv-") // a socket's path is limited to 107 bytes
 	if err != nil {
 		port.Release()
 		return nil, err
@@ -110,7 +109,7 @@ key_file = %q
 	}
 	started := make(chan error)
 	go func() {
-		// The kernel sends Pdeathsig when the thread ends that started the process.
+		// The kernel sends Pdeathsig when the thread that started the process ends.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer close(d.exited)
@@ -126,7 +125,7 @@ key_file = %q
 	return d.connect(ctx)
 }
 
-// connect waits until the daemon lets the keeper in.
+// connect retries until the daemon accepts the connection for d.keeper.
 func (d *Daemon) connect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -140,20 +139,20 @@ func (d *Daemon) connect(ctx context.Context) error {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-d.exited:
-			return fmt.Errorf("it ended: %s", bytes.TrimSpace(d.output.Bytes()))
+			return fmt.Errorf("libvirtd exited: %s", bytes.TrimSpace(d.output.Bytes()))
 		case <-ctx.Done():
-			return fmt.Errorf("it does not answer: %w", err)
+			return fmt.Errorf("libvirtd is not responding: %w", err)
 		}
 	}
 }
 
-// File gives the path of one of its files.
+// File returns the path of a file in the daemon's directory.
 func (d *Daemon) File(name string) string { return filepath.Join(d.Dir, name) }
 
-// KnownHosts is a file with the keys of all SSH servers that were started in front of it.
+// KnownHosts returns the path of a known_hosts file with the keys of all the daemon's SSH servers.
 func (d *Daemon) KnownHosts() string { return d.File("known_hosts") }
 
-// know adds a server to known_hosts. The file is replaced whole, because others read it.
+// know adds a server to known_hosts. It replaces the file atomically, because clients may be reading it.
 func (d *Daemon) know(s *SSH) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -168,16 +167,17 @@ func (d *Daemon) know(s *SSH) error {
 	return os.Rename(d.File("next"), d.KnownHosts())
 }
 
-// Socket is the one that may write.
+// Socket returns the path of the read-write socket.
 func (d *Daemon) Socket() string { return d.File("libvirt-sock") }
 
-// ReadOnlySocket is the one that may not.
+// ReadOnlySocket returns the path of the read-only socket.
 func (d *Daemon) ReadOnlySocket() string { return d.File("libvirt-sock-ro") }
 
-// Close ends the daemon and removes its files.
+// Close stops the daemon and removes its files.
 func (d *Daemon) Close() {
 	if d.keeper != nil {
-		// QEMU outlives its daemon. One that no longer answers has been reported by the test.
+		// QEMU processes would outlive the daemon. Errors are ignored, because the test has already reported an
+		// unresponsive daemon.
 		guests, _, _ := d.keeper.ConnectListAllDomains(1, client.ConnectListDomainsActive)
 		for _, guest := range guests {
 			_ = d.keeper.DomainDestroy(guest)
@@ -197,7 +197,7 @@ func (d *Daemon) Close() {
 	_ = os.RemoveAll(d.Dir)
 }
 
-// Define makes a domain with a lasting definition, and starts it.
+// Define creates and starts a persistent domain.
 func (d *Daemon) Define(name, uuid string) error {
 	dom, err := d.keeper.DomainDefineXML(definition(name, uuid))
 	if err != nil {
@@ -206,7 +206,7 @@ func (d *Daemon) Define(name, uuid string) error {
 	return d.keeper.DomainCreate(dom)
 }
 
-// DefineTransient makes one that is gone when it ends.
+// DefineTransient starts a transient domain, which disappears when it stops.
 func (d *Daemon) DefineTransient(name, uuid string) error {
 	_, err := d.keeper.DomainCreateXML(definition(name, uuid), 0)
 	return err
@@ -216,7 +216,7 @@ func definition(name, uuid string) string {
 	return fmt.Sprintf(`<domain type="test"><name>%s</name><uuid>%s</uuid><memory>1024</memory><os><type>hvm</type></os></domain>`, name, uuid)
 }
 
-// Operation is what somebody does to a domain.
+// Operation is an operation on a domain.
 type Operation func(*client.Libvirt, client.Domain) error
 
 // The operations, named as virsh names them.
@@ -231,7 +231,8 @@ var (
 	ManagedSave Operation = func(l *client.Libvirt, dom client.Domain) error { return l.DomainManagedSave(dom, 0) }
 )
 
-// Do does something to a domain. That it is so already is no error.
+// Do applies op to a domain. It ignores the errors that libvirt returns if the domain is already in the target
+// state.
 func (d *Daemon) Do(name string, op Operation) error {
 	dom, err := d.keeper.DomainLookupByName(name)
 	if err != nil {
@@ -239,14 +240,14 @@ func (d *Daemon) Do(name string, op Operation) error {
 	}
 	err = op(d.keeper, dom)
 	var refused client.Error
-	// The test driver calls some of these refusals an internal error.
+	// The test driver reports some invalid operations as internal errors.
 	if errors.As(err, &refused) && slices.Contains([]client.ErrorNumber{client.ErrOperationInvalid, client.ErrInternalError}, client.ErrorNumber(refused.Code)) {
 		return nil
 	}
 	return err
 }
 
-// State is the domain's true state and reason.
+// State returns the domain's real state and reason.
 func (d *Daemon) State(name string) (state, reason int32, err error) {
 	dom, err := d.keeper.DomainLookupByName(name)
 	if err != nil {

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// QEMUURI is what clients of a daemon with real machines open: that of a user without rights,
-// so that nothing of this host is touched.
+// QEMUURI is the connection URI of a daemon that runs QEMU. It selects an unprivileged session, so that the host
+// is not affected.
 const QEMUURI = "qemu:///session"
 
-// nobody is who runs the machines when the tests are root: Debian's user of that name.
+// nobody is the ID of Debian's user nobody, who runs the machines if the tests run as root.
 const nobody = 65534
 
-// driverDirs are where Debian has libvirt's loadable drivers.
+// driverDirs matches the path of libvirt's QEMU driver on Debian.
 const driverDirs = "/usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so"
 
-// StartQEMU runs a daemon for QEMU machines, which software emulates: no KVM is needed.
+// StartQEMU runs a daemon for QEMU machines. They are emulated, so KVM is not required.
 func StartQEMU(ctx context.Context, exe string) (*Daemon, error) {
 	return start(ctx, exe, QEMUURI, func(d *Daemon) error {
 		found, err := filepath.Glob(driverDirs)
@@ -53,8 +53,8 @@ func StartQEMU(ctx context.Context, exe string) (*Daemon, error) {
 	})
 }
 
-// DefineQEMU makes a machine with a lasting definition, and starts it. It has no disk: its
-// firmware runs, and that is enough for a power state. exe is the path of QEMU.
+// DefineQEMU creates and starts a persistent QEMU domain. It has no disk, because running the firmware is enough
+// to have a power state. exe is the path of QEMU.
 func (d *Daemon) DefineQEMU(name, uuid, exe string) error {
 	dom, err := d.keeper.DomainDefineXML(fmt.Sprintf(`<domain type="qemu"><name>%s</name><uuid>%s</uuid><memory unit="MiB">32</memory>
 <os><type arch="x86_64" machine="pc">hvm</type></os>
@@ -68,7 +68,7 @@ func (d *Daemon) DefineQEMU(name, uuid, exe string) error {
 // ShutOff is the state of a domain without a process.
 const ShutOff = 5
 
-// PID gives the process of a QEMU machine.
+// PID returns the ID of a domain's QEMU process.
 func (d *Daemon) PID(name string) (int, error) {
 	text, err := os.ReadFile(filepath.Join(d.Dir, "libvirt", "qemu", "run", name+".pid"))
 	if err != nil {
@@ -77,7 +77,7 @@ func (d *Daemon) PID(name string) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(text)))
 }
 
-// Kill ends the process of a QEMU machine, as a crash does, and returns when libvirt has seen it.
+// Kill kills a domain's QEMU process to simulate a crash, and waits until libvirt reports the domain as shut off.
 func (d *Daemon) Kill(name string) error {
 	pid, err := d.PID(name)
 	if err != nil {
@@ -91,5 +91,5 @@ func (d *Daemon) Kill(name string) error {
 			return err
 		}
 	}
-	return fmt.Errorf("libvirt has not seen that %s ended", name)
+	return fmt.Errorf("libvirt does not report the killed domain %s as shut off", name)
 }

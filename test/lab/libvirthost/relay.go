@@ -21,36 +21,36 @@ const (
 
 const headerSize = 28
 
-// Calls gives the procedures that clients have called so far.
+// Calls returns the procedures that clients have called so far.
 func (s *SSH) Calls() []uint32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
 }
 
-// Silence lets clients connect, and answers none of them.
+// Silence sets whether the server accepts new connections without ever responding.
 func (s *SSH) Silence(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.silent = on
 }
 
-// Delay holds back each reply.
+// Delay delays each reply by d.
 func (s *SSH) Delay(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.delay = d
 }
 
-// Change replaces replies: it gets each packet of the daemon and gives what is sent instead.
-// With nil they are sent as they are. After a packet that is not whole the connection ends.
+// Change replaces each packet from the daemon with the result of f. If f is nil, packets are sent unchanged. The
+// connection closes after a packet whose length does not match its header.
 func (s *SSH) Change(f func(procedure uint32, packet []byte) []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.change = f
 }
 
-// relay carries packets between a client and the daemon, until one of them ends.
+// relay forwards packets between a client and the daemon until either disconnects.
 func (s *SSH) relay(client ssh.Channel, daemon net.Conn) {
 	s.sessions.Add(1)
 	defer s.sessions.Add(-1)
@@ -117,21 +117,21 @@ func whole(packet []byte) bool {
 
 func procedure(packet []byte) uint32 { return binary.BigEndian.Uint32(packet[12:]) }
 
-// WithBody gives a reply another body, made of numbers.
+// WithBody returns a copy of a reply whose body consists of the given numbers.
 func WithBody(packet []byte, numbers ...uint32) []byte {
 	return finish(slices.Clone(packet[:headerSize]), numbers...)
 }
 
-// Refusal makes a refusal with one of libvirt's error codes out of a reply.
+// Refusal converts a reply into an error reply with one of libvirt's error codes.
 func Refusal(packet []byte, code uint32, message string) []byte {
 	packet = slices.Clone(packet[:headerSize])
-	binary.BigEndian.PutUint32(packet[24:], 1) // the status of an error
+	binary.BigEndian.PutUint32(packet[24:], 1) // status: error
 	for _, n := range []uint32{code, 0, 1, uint32(len(message))} {
 		packet = binary.BigEndian.AppendUint32(packet, n)
 	}
 	packet = append(packet, message...)
 	packet = append(packet, make([]byte, (4-len(message)%4)%4)...)
-	// level, no domain, three texts, two numbers, no network
+	// The remaining fields are the level, no domain, three absent strings, two integers and no network.
 	return finish(packet, 2, 0, 0, 0, 0, 0, 0, 0)
 }
 

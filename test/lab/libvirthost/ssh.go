@@ -17,17 +17,17 @@ import (
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
-// Account may log in by SSH.
+// Account is an SSH login.
 type Account struct {
 	Name, Password string
 	// Key may be used instead of the password.
 	Key ssh.PublicKey
-	// ReadOnly accounts get the read-only socket, whichever they ask for.
+	// ReadOnly accounts are always connected to the read-only socket.
 	ReadOnly bool
 }
 
-// SSH is an SSH server that forwards to a daemon's sockets, as OpenSSH does. On its host they
-// are in the usual place. Start it with [Daemon.ServeSSH].
+// SSH is an SSH server that forwards to a daemon's sockets, as OpenSSH does. It ignores the directory of a
+// requested socket, so clients can use the default path. Start it with [Daemon.ServeSSH].
 type SSH struct {
 	quota.Limits
 	daemon   *Daemon
@@ -94,16 +94,16 @@ func (s *SSH) letIn(user string, proves func(Account) bool) (*ssh.Permissions, e
 	return nil, errors.New("no such account")
 }
 
-// Addr is where it listens.
+// Addr returns the server's host:port.
 func (s *SSH) Addr() string { return s.listener.Addr().String() }
 
-// LogIns counts the passwords that were tried.
+// LogIns returns the number of password login attempts.
 func (s *SSH) LogIns() int { return int(s.logins.Load()) }
 
-// Sessions counts the connections to the daemon that are open.
+// Sessions returns the number of open connections to the daemon.
 func (s *SSH) Sessions() int { return int(s.sessions.Load()) }
 
-// Close ends it, and every connection.
+// Close stops the server and closes all connections.
 func (s *SSH) Close() {
 	s.mu.Lock()
 	s.closed = true
@@ -129,7 +129,7 @@ func (s *SSH) accept() {
 		silent := s.silent
 		s.mu.Unlock()
 		if silent {
-			continue // it stays open until Close, and nobody speaks
+			continue // the connection stays open and idle until Close
 		}
 		s.wg.Go(func() {
 			s.serve(conn)

@@ -32,7 +32,7 @@ type Credential struct {
 
 // Call is one parsed request.
 type Call struct {
-	// Name is "log in", "list", "show", "os-stop" or "os-start".
+	// Name is "log in", "list", "show", "actions", "os-stop" or "os-start".
 	Name string
 	// ID and Region are the server and region in the path.
 	ID, Region string
@@ -86,7 +86,7 @@ func (c *Cloud) Close() { c.http.Close() }
 // Regions sets the regions that the catalog has.
 func (c *Cloud) Regions(names ...string) { c.locked(func() { c.regions = names }) }
 
-// PerPage sets how many servers the cloud lists at most at once (max_limit).
+// PerPage sets the maximum number of servers on a page (max_limit).
 func (c *Cloud) PerPage(n int) { c.locked(func() { c.perPage = n }) }
 
 // TokensLive sets the lifetime of new tokens.

@@ -10,7 +10,7 @@ import (
 
 type object map[string]any
 
-// answer gives the data, or a status and a message. The caller holds mu.
+// answer returns the response's data, or an error status and message. The caller holds mu.
 func (s *Server) answer(t Token, r *http.Request, path string) (data any, status int, message string) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	switch {
@@ -46,7 +46,7 @@ func (s *Server) answer(t Token, r *http.Request, path string) (data any, status
 	return s.one(t, r.Method, v, strings.Join(parts[4:], "/"))
 }
 
-// one answers about one virtual machine.
+// one handles a request for a single virtual machine.
 func (s *Server) one(t Token, method string, v VM, what string) (data any, status int, message string) {
 	switch method + " " + what {
 	case "GET config":
@@ -77,7 +77,7 @@ func (s *Server) one(t Token, method string, v VM, what string) (data any, statu
 	return nil, http.StatusNotImplemented, "Method '" + method + " " + what + "' not implemented"
 }
 
-// run does what a task does, and gives how it ended.
+// run executes a stop or start task, and returns its exit status.
 func (s *Server) run(v VM, what string) string {
 	switch {
 	case v.Lock != "":
@@ -86,7 +86,7 @@ func (s *Server) run(v VM, what string) string {
 		v.Status = "stopped"
 		v.QMP = ""
 		if v.HA != "" {
-			v.HA = "stopped" // the API tells the HA manager, and that stops it
+			v.HA = "stopped" // the API delegates the stop to the HA manager
 		}
 	case v.Status == "running":
 		return fmt.Sprintf("VM %d already running", v.ID)
@@ -118,7 +118,7 @@ func (s *Server) members() []object {
 	return all
 }
 
-// resources are told as the nodes have last broadcast them: a node that is gone stays there.
+// resources returns the guests as their nodes last broadcast them, so it includes those of offline nodes.
 func (s *Server) resources() []object {
 	all := []object{}
 	for _, v := range s.vms {

@@ -1,14 +1,12 @@
-// Package pveapi speaks the part of Proxmox VE's API that fencing needs
-// (https://pve.proxmox.com/pve-docs/api-viewer/): a cluster with its nodes and virtual
-// machines, which are told of, stopped and started, with the statuses and words that the real
-// one has, for who has a token with the privileges.
+// Package pveapi is a fake of the parts of Proxmox VE's API that fencing needs
+// (https://pve.proxmox.com/pve-docs/api-viewer/). It lists a cluster's nodes and virtual machines, stops and
+// starts the machines, and checks the privileges of API tokens. It uses the real API's status codes and messages.
 //
 // Sources: qemu-server 9.2.6 (PVE/API2/Qemu.pm, PVE/QemuServer.pm), pve-http-server 6.0.5 (PVE/APIServer/AnyEvent.pm)
 // and pve-manager 9.2.11 (PVE/Service/pveproxy.pm). Proxmox VE has no rate limit: requests wait for a worker, and excess
 // connections wait to be accepted. EnforceLimits adds a reverse proxy's rate limit.
 //
-// What lives here: a well-behaved API. What must not: faults; a test plays those by
-// Server.Intercept.
+// Tests inject faults with Server.Intercept.
 package pveapi
 
 import (
@@ -39,23 +37,23 @@ type VM struct {
 	ID         int
 	Name, Node string
 	UUID       string
-	// Uptime is for how many seconds it has run.
+	// Uptime is in seconds.
 	Uptime int
-	// Status is running or stopped, QMP QEMU's run state, and Lock the configuration's.
+	// Status is running or stopped. QMP is QEMU's run state, and Lock is the lock in the VM's configuration.
 	Status, QMP, Lock string
-	// HA is the state that HA wants; empty when it does not care.
+	// HA is the requested HA state, or empty if HA does not manage the VM.
 	HA string
-	// Template and Container are not what fencing looks for.
+	// Template and Container mark guests that are not fencing targets.
 	Template, Container bool
 }
 
 // Call is one request.
 type Call struct{ Method, Path string }
 
-// Command tells whether it would change a machine's power.
+// Command reports whether the call is a power command.
 func (c Call) Command() bool { return c.Method == http.MethodPost }
 
-// Server is the API on loopback, as any node of the cluster gives it.
+// Server is the API of one cluster node, on loopback.
 type Server struct {
 	quota.Limits
 	// Workers and Connections are those of the node that serves the API.
@@ -70,30 +68,30 @@ type Server struct {
 	alone     bool
 	lost      bool
 	calls     []Call
-	tasks     []string // how each ended
+	tasks     []string // the exit status of each task
 	intercept func(http.ResponseWriter, *http.Request) bool
 }
 
-// Start starts a server of a cluster without virtual machines.
+// Start starts a server for a cluster without virtual machines.
 func Start(tokens ...Token) *Server {
 	s := &Server{tokens: tokens, vms: map[int]VM{}, offline: map[string]bool{}}
 	s.Workers, s.Connections = quota.NewQueue(workers), quota.NewQueue(maxConnections)
 	s.http = httptest.NewUnstartedServer(s)
 	s.http.Listener = newCappedListener(s.http.Listener, s.Connections)
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // clients that go away are part of the tests
+	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()
 	return s
 }
 
-// Addr is host and port.
+// Addr returns the server's host:port.
 func (s *Server) Addr() string { return s.http.Listener.Addr().String() }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
 // Put adds a virtual machine, or replaces it.
@@ -103,7 +101,7 @@ func (s *Server) Put(v VM) {
 	s.vms[v.ID] = v
 }
 
-// Get gives a virtual machine as it truly is.
+// Get returns a virtual machine's real state.
 func (s *Server) Get(id int) VM {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,43 +115,42 @@ func (s *Server) Delete(id int) {
 	delete(s.vms, id)
 }
 
-// Offline takes a node from the cluster, or gives it back.
+// Offline sets whether a cluster node is offline.
 func (s *Server) Offline(node string, offline bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.offline[node] = offline
 }
 
-// LoseQuorum lets the node that answers be in the minority.
+// LoseQuorum sets whether the node that serves the API has lost quorum.
 func (s *Server) LoseQuorum(lost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lost = lost
 }
 
-// StandAlone makes it a node without a cluster.
+// StandAlone makes the server a single node that belongs to no cluster.
 func (s *Server) StandAlone() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.alone = true
 }
 
-// Intercept has f see each request first. When it tells that it has answered, nobody else
-// does.
+// Intercept passes each request to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// Calls gives all requests so far.
+// Calls returns all requests so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path := strings.TrimPrefix(r.URL.Path, "/api2/json")
 	s.mu.Lock()
@@ -169,7 +166,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	leave, err := s.Workers.Enter(r.Context())
 	if err != nil {
-		return // the client has gone
+		return // the client has disconnected
 	}
 	defer leave()
 	if s.Connections.Free() <= keepAliveReserve {
@@ -192,13 +189,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	Write(w, data)
 }
 
-// Write answers with data.
+// Write writes a successful response with data.
 func Write(w http.ResponseWriter, data any) {
 	w.Header().Set("Content-Type", "application/json;charset=UTF-8")
 	_ = json.NewEncoder(w).Encode(map[string]any{"data": data})
 }
 
-// Refuse answers with a message. The real API has it beside the status as well.
+// Refuse writes an error response. The real API also puts the message in the status line.
 func Refuse(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json;charset=UTF-8")
 	w.WriteHeader(status)

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// bench is a machine, its controller, and a client that trusts the lab's CA.
+// bench is a machine, its BMC, and a client that trusts the lab's CA.
 type bench struct {
 	*rf.BMC
 	m      *lab.Machine
@@ -103,7 +103,7 @@ func TestSystemTellsTheMachine(t *testing.T) {
 	b := start(t)
 	a := b.system()
 	if a.err != nil || a.status != 200 {
-		t.Fatalf("%d %v %s", a.status, a.err, a.body)
+		t.Fatalf("got status %d and error %v, want 200; body: %s", a.status, a.err, a.body)
 	}
 	for property, want := range map[string]any{
 		"@odata.id": "/redfish/v1/Systems/1", "UUID": b.m.UUID().String(), "SerialNumber": "SN-m1",
@@ -119,23 +119,23 @@ func TestSystemTellsTheMachine(t *testing.T) {
 	}
 	for _, path := range []string{"/redfish", "/redfish/v1", "/redfish/v1/", "/redfish/v1/odata"} {
 		if a := b.ask("GET", path, "", nil); a.status != 200 {
-			t.Errorf("%s without authentication: %d", path, a.status)
+			t.Errorf("%s without authentication: got status %d, want 200", path, a.status)
 		}
 	}
 	for _, path := range []string{"/redfish/v1/Systems", "/redfish/v1/Chassis/1", "/redfish/v1/Managers/1", "/redfish/v1/SessionService"} {
 		if a := b.ask("GET", path, "reader", nil); a.status != 200 || a.doc["@odata.id"] != path {
-			t.Errorf("%s: %d %s", path, a.status, a.body)
+			t.Errorf("%s: got %d %s, want 200 and that resource", path, a.status, a.body)
 		}
 		if a := b.ask("GET", path, "", nil); a.status != 401 {
-			t.Errorf("%s without authentication: %d", path, a.status)
+			t.Errorf("%s without authentication: got status %d, want 401", path, a.status)
 		}
 	}
 	if a := b.ask("GET", b.SystemURI("2"), "admin", nil); a.status != 404 {
-		t.Errorf("a system that is not there: %d", a.status)
+		t.Errorf("unknown system: got status %d, want 404", a.status)
 	}
 	_ = b.m.PowerLoss("test")
 	if got := b.power(); got != "Off" {
-		t.Errorf("PowerState %v after the loss of power", got)
+		t.Errorf("after a power loss: got PowerState %v, want Off", got)
 	}
 }
 
@@ -145,48 +145,48 @@ func TestSessions(t *testing.T) {
 		return b.ask("POST", "/redfish/v1/SessionService/Sessions", "", map[string]any{"UserName": user, "Password": pass})
 	}
 	if a := login("admin", "wrong"); a.status != 401 || b.OpenSessions() != 0 {
-		t.Errorf("a wrong password: %d", a.status)
+		t.Errorf("login with a wrong password: got status %d, want 401 and no session", a.status)
 	}
 	first := login("admin", "adminpass")
 	if first.status != 201 || b.OpenSessions() != 1 {
-		t.Fatalf("login: %d %s", first.status, first.body)
+		t.Fatalf("login: got %d %s, want 201 and one session", first.status, first.body)
 	}
 	b.token = first.header.Get("X-Auth-Token")
 	if a := b.ask("GET", b.SystemURI("1"), "", nil); a.status != 200 {
-		t.Errorf("by the session: %d", a.status)
+		t.Errorf("GET with a session token: got status %d, want 200", a.status)
 	}
 	last := b.Requests()[len(b.Requests())-1]
 	if last.Session != "1" || last.User != "admin" || last.Status != 200 || last.Method != "GET" {
-		t.Errorf("the log says %+v", last)
+		t.Errorf("got the log entry %+v, want a successful GET by admin in session 1", last)
 	}
 	login("reader", "readerpass")
 	if a := login("admin", "adminpass"); a.status != 503 || !strings.Contains(string(a.body), "RAC0218") {
-		t.Errorf("one session too many: %d %s", a.status, a.body)
+		t.Errorf("login above the session limit: got %d %s, want 503 and RAC0218", a.status, a.body)
 	}
 	location := first.header.Get("Location")
 	b.Set(rf.SessionDeleteFails)
 	if a := b.ask("DELETE", location, "", nil); a.status != 500 || b.OpenSessions() != 2 {
-		t.Errorf("a DELETE that fails: %d", a.status)
+		t.Errorf("SessionDeleteFails: got status %d, want 500 and both sessions still open", a.status)
 	}
 	b.Clear()
 	if a := b.ask("DELETE", location, "", nil); a.status != 204 || b.OpenSessions() != 1 {
-		t.Errorf("DELETE: %d, %d sessions", a.status, b.OpenSessions())
+		t.Errorf("logout: got status %d and %d sessions, want 204 and 1", a.status, b.OpenSessions())
 	}
 	if a := b.ask("GET", b.SystemURI("1"), "", nil); a.status != 401 {
-		t.Errorf("by a closed session: %d", a.status)
+		t.Errorf("GET with a closed session's token: got status %d, want 401", a.status)
 	}
 }
 
 func TestResetAndRoles(t *testing.T) {
 	b := start(t)
 	if a := b.reset("reader", "ForceOff"); a.status != 403 || b.m.Power() != lab.On {
-		t.Errorf("a reader's ForceOff: %d", a.status)
+		t.Errorf("ForceOff by a read-only user: got status %d, want 403 and the machine still on", a.status)
 	}
 	if a := b.reset("operator", "ForceOff"); a.status != 204 || b.m.Power() != lab.Off {
-		t.Errorf("ForceOff: %d, the machine is %s", a.status, b.m.Power())
+		t.Errorf("ForceOff: got status %d and power %s, want 204 and Off", a.status, b.m.Power())
 	}
 	if by := b.m.State().LastOffBy; by != "redfish:operator" {
-		t.Errorf("switched off by %q", by)
+		t.Errorf("LastOffBy is %q, want redfish:operator", by)
 	}
 	for kind, want := range map[string]int{"ForceOff": 204, "ForceRestart": 409, "GracefulShutdown": 409, "Nonsense": 400} {
 		if a := b.reset("admin", kind); a.status != want {
@@ -194,21 +194,21 @@ func TestResetAndRoles(t *testing.T) {
 		}
 	}
 	if a := b.reset("admin", "On"); a.status != 204 || b.m.Power() != lab.On {
-		t.Errorf("On: %d", a.status)
+		t.Errorf("On: got status %d, want 204 and the machine on", a.status)
 	}
 	if a := b.reset("admin", "ForceRestart", "If-Match", `"old"`); a.status != 412 {
-		t.Errorf("an old ETag: %d", a.status)
+		t.Errorf("stale ETag: got status %d, want 412", a.status)
 	}
 	if a := b.reset("admin", "ForceRestart", "If-Match", b.system().header.Get("ETag")); a.status != 204 {
-		t.Errorf("the right ETag: %d %s", a.status, a.body)
+		t.Errorf("current ETag: got %d %s, want 204", a.status, a.body)
 	}
 	if a := b.reset("admin", "GracefulShutdown"); a.status != 204 || b.power() != "PoweringOff" {
-		t.Errorf("GracefulShutdown: %d", a.status)
+		t.Errorf("GracefulShutdown: got status %d, want 204 and PowerState PoweringOff", a.status)
 	}
 	eventually(t, "off", func() bool { return b.power() == "Off" })
 	_ = b.m.PowerOn("test")
 	if a := b.reset("admin", "PowerCycle"); a.status != 204 || b.power() != "Off" {
-		t.Errorf("PowerCycle: %d", a.status)
+		t.Errorf("PowerCycle: got status %d, want 204 and PowerState Off", a.status)
 	}
 	eventually(t, "on again", func() bool { return b.power() == "On" })
 	n := 0
@@ -217,8 +217,8 @@ func TestResetAndRoles(t *testing.T) {
 			n++
 		}
 	}
-	if n != 9 { // the reader's and the old ETag's were refused before they were read
-		t.Errorf("%d commands in the log", n)
+	if n != 9 { // the requests that got 403 and 412 were rejected before their bodies were read
+		t.Errorf("the log has %d commands, want 9", n)
 	}
 }
 
@@ -226,7 +226,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("never %s", what)
+			t.Fatalf("timed out waiting for the system to be %s", what)
 		}
 	}
 }
@@ -243,17 +243,17 @@ func TestCertificates(t *testing.T) {
 		b.client.CloseIdleConnections()
 		a := b.system()
 		if a.err == nil || !(strings.Contains(a.err.Error(), text) || kind == rf.CertSelfSigned) {
-			t.Errorf("kind %d: %v", kind, a.err)
+			t.Errorf("certificate %d: got %v, want an error about %q", kind, a.err, text)
 		}
 		if b.Fingerprint() == good {
-			t.Errorf("kind %d has the good one's fingerprint", kind)
+			t.Errorf("certificate %d has the fingerprint of CertGood", kind)
 		}
 	}
 	if err := b.SetCertificate(rf.CertGood); err != nil {
 		t.Fatal(err)
 	}
 	if a := b.system(); a.err != nil || b.Fingerprint() != good {
-		t.Errorf("the good one again: %v", a.err)
+		t.Errorf("after restoring CertGood: got error %v, want none and the original fingerprint", a.err)
 	}
 }
 
@@ -271,17 +271,17 @@ func TestSeveralSystemsInOneChassis(t *testing.T) {
 		return a.doc["Members"].([]any)[0].(map[string]any)["@odata.id"]
 	}
 	if one, two := first(), first(); one == two {
-		t.Errorf("the order does not change: %v", one)
+		t.Errorf("the first member was %v twice, want the order to change", one)
 	}
 	_ = host.ForceOff("test")
 	for id, want := range map[string]string{"DGX": "Off", "HGX_Baseboard_0": "On"} {
 		a := b.ask("GET", b.SystemURI(id), "admin", nil)
 		if a.doc["PowerState"] != want || a.doc["Name"] != "System" {
-			t.Errorf("%s: %s", id, a.body)
+			t.Errorf("%s: got %s, want PowerState %s and Name System", id, a.body, want)
 		}
 	}
 	if a := b.ask("GET", "/redfish/v1/Chassis/1", "admin", nil); a.doc["PowerState"] != "On" {
-		t.Errorf("chassis: %s", a.body)
+		t.Errorf("chassis: got %s, want PowerState On", a.body)
 	}
 }
 
@@ -289,7 +289,7 @@ func TestConfigIsChecked(t *testing.T) {
 	for name, cfg := range map[string]rf.Config{"no system": {}, "no machine": {Systems: []rf.System{{}}}} {
 		if b, err := rf.Start(cfg); err == nil {
 			_ = b.Close()
-			t.Errorf("%s: no error", name)
+			t.Errorf("%s: Start accepted an invalid configuration", name)
 		}
 	}
 }

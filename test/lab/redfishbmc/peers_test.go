@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// run runs a client that we did not write, and returns what it printed.
+// run runs a third-party client and returns its output.
 func run(t *testing.T, stdin string, env []string, exe string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -28,7 +28,7 @@ func run(t *testing.T, stdin string, env []string, exe string, args ...string) (
 	return string(out), err
 }
 
-// caFile writes the lab's CA where a client can read it.
+// caFile writes the lab's CA certificate to a file and returns its path.
 func caFile(t *testing.T, b *bench) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "ca.pem")
@@ -38,7 +38,8 @@ func caFile(t *testing.T, b *bench) string {
 	return file
 }
 
-// ClusterLabs' agent, as Pacemaker calls it: options by standard input.
+// TestPeerFenceRedfish checks the fake against ClusterLabs' fence agent. Like Pacemaker, it passes the options on
+// standard input.
 func TestPeerFenceRedfish(t *testing.T) {
 	exe := peers.Require(t, "fence_redfish")
 	b := start(t)
@@ -50,21 +51,21 @@ func TestPeerFenceRedfish(t *testing.T) {
 		}, "\n"), nil, exe)
 	}
 	if out, err := agent("status"); err != nil || !strings.Contains(out, "Status: ON") {
-		t.Errorf("status: %v %s", err, out)
+		t.Errorf("status: got error %v and output %s, want ON", err, out)
 	}
 	if out, err := agent("off"); err != nil || b.m.Power() != lab.Off {
-		t.Errorf("off: %v %s; the machine is %s", err, out, b.m.Power())
+		t.Errorf("off: got error %v, output %s and power %s, want Off", err, out, b.m.Power())
 	}
-	// Exit code 2 is the agent's word for off.
+	// The agent exits with status 2 if the machine is off.
 	if out, err := agent("status"); err == nil || !strings.Contains(out, "Status: OFF") {
-		t.Errorf("status when off: %v %s", err, out)
+		t.Errorf("status when off: got error %v and output %s, want OFF and a nonzero exit status", err, out)
 	}
 	if out, err := agent("on"); err != nil || b.m.Power() != lab.On {
-		t.Errorf("on: %v %s", err, out)
+		t.Errorf("on: got error %v and output %s, want the machine on", err, out)
 	}
 }
 
-// DMTF's own tool, with sessions.
+// TestPeerRedfishtool checks the fake against DMTF's redfishtool, with session authentication.
 func TestPeerRedfishtool(t *testing.T) {
 	exe := peers.Require(t, "redfishtool")
 	b := start(t)
@@ -73,19 +74,19 @@ func TestPeerRedfishtool(t *testing.T) {
 	}
 	out, err := tool("Systems", "-I", "1")
 	if err != nil || !strings.Contains(out, `"PowerState": "On"`) || !strings.Contains(out, b.m.UUID().String()) {
-		t.Errorf("Systems: %v %s", err, out)
+		t.Errorf("Systems: got error %v and output %s, want PowerState On and the machine's UUID", err, out)
 	}
 	if out, err := tool("Systems", "-I", "1", "reset", "ForceOff"); err != nil || b.m.Power() != lab.Off {
-		t.Errorf("reset ForceOff: %v %s", err, out)
+		t.Errorf("reset ForceOff: got error %v and output %s, want the machine off", err, out)
 	}
 	if b.SessionsOpened() == 0 || b.OpenSessions() != 0 {
-		t.Errorf("%d sessions opened, %d left open", b.SessionsOpened(), b.OpenSessions())
+		t.Errorf("%d sessions were opened and %d left open, want at least 1 and 0", b.SessionsOpened(), b.OpenSessions())
 	}
 	if out, err := tool("Chassis", "-1"); err != nil || !strings.Contains(out, `"ChassisType"`) {
-		t.Errorf("Chassis: %v %s", err, out)
+		t.Errorf("Chassis: got error %v and output %s, want a ChassisType", err, out)
 	}
 	if out, err := tool("Managers", "-1"); err != nil || !strings.Contains(out, `"ManagerType"`) {
-		t.Errorf("Managers: %v %s", err, out)
+		t.Errorf("Managers: got error %v and output %s, want a ManagerType", err, out)
 	}
 }
 
@@ -102,26 +103,26 @@ print(system.power_state.value, s.get_manager("/redfish/v1/Managers/1").manager_
 s.get_session_service().close_session(s._conn._auth.get_session_resource_id())
 `
 
-// OpenStack's library, which Ironic and Metal3 use; it verifies the
+// TestPeerSushy checks the fake against OpenStack's sushy, which Ironic and Metal3 use. This client verifies the
 // certificate.
 func TestPeerSushy(t *testing.T) {
 	python := peers.RequirePython(t, "sushy")
 	b := start(t)
 	ca := caFile(t, b)
-	// The library's HTTP client lets these variables overrule what it is told,
-	// and a proxy has no business here.
+	// In sushy's HTTP client, the environment overrides the arguments, so set the CA there too. Requests to loopback
+	// must not use a proxy.
 	env := []string{"URL=" + b.URL(), "CA=" + ca, "REQUESTS_CA_BUNDLE=" + ca, "NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1"}
 	out, err := run(t, sushyStory, env, python, "-")
 	want := b.m.UUID().String() + " On ('/redfish/v1/Systems/1',)\nOff BMC\n"
 	if err != nil || out != want {
-		t.Errorf("%v\n%s\nwant\n%s", err, out, want)
+		t.Errorf("got error %v and output\n%s\nwant\n%s", err, out, want)
 	}
 	if b.m.Power() != lab.Off || b.OpenSessions() != 0 {
-		t.Errorf("the machine is %s, %d sessions are open", b.m.Power(), b.OpenSessions())
+		t.Errorf("got power %s and %d open sessions, want Off and 0", b.m.Power(), b.OpenSessions())
 	}
 }
 
-// The library that the driver uses.
+// TestPeerGofish checks the fake against gofish, the library that the Redfish driver uses.
 func TestPeerGofish(t *testing.T) {
 	b := start(t)
 	c, err := gofish.ConnectContext(t.Context(), gofish.ClientConfig{
@@ -132,10 +133,10 @@ func TestPeerGofish(t *testing.T) {
 	}
 	systems, err := c.Service.Systems()
 	if err != nil || len(systems) != 1 || systems[0].PowerState != "On" || systems[0].UUID != b.m.UUID().String() {
-		t.Errorf("systems %v, %v", systems, err)
+		t.Errorf("got systems %v, %v; want one that is on and has the machine's UUID", systems, err)
 	}
 	c.Logout()
 	if b.OpenSessions() != 0 {
-		t.Errorf("%d sessions left", b.OpenSessions())
+		t.Errorf("%d sessions are open after the logout, want 0", b.OpenSessions())
 	}
 }

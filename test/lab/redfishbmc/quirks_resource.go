@@ -95,8 +95,7 @@ var (
 	})
 	// SerialDefault reports the serial number of an unprogrammed board.
 	SerialDefault = setSystem("SerialDefault", "SerialNumber", "To be filled by O.E.M.")
-	// RootUUIDIsSystems gives the service root and the Manager the system's UUID (Lenovo,
-	// Supermicro).
+	// RootUUIDIsSystems makes the service root and the Manager report the system's UUID (Lenovo, Supermicro).
 	RootUUIDIsSystems = Quirk{Name: "RootUUIDIsSystems", area: AreaRoot | AreaManager, edit: func(c *call, v any) any {
 		if doc, ok := v.(map[string]any); ok && doc["UUID"] != nil {
 			doc["UUID"] = c.b.systems[0].machine().UUID().String()
@@ -116,7 +115,7 @@ func WrongMachine() Quirk {
 	})
 }
 
-// Hints.
+// Quirks of the reset time and boot progress.
 var (
 	// LastReset1970 imitates a BMC whose clock is not set.
 	LastReset1970 = setSystem("LastReset1970", "LastResetTime", "1970-01-01T00:00:12Z")

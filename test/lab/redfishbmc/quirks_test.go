@@ -11,7 +11,7 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// is makes a check of one property of the system.
+// is returns a check that a response has status 200 and a property with the value want.
 func is(property string, want any) func(*bench, answer) bool {
 	return func(_ *bench, a answer) bool {
 		got, present := a.doc[property]
@@ -32,10 +32,10 @@ func says(status int, text string) func(*bench, answer) bool {
 
 func failed(_ *bench, a answer) bool { return a.err != nil }
 
-// uuid is that of the machine on the bench.
+// uuid is the UUID of the machine that start creates.
 const uuid = "00112233-4455-6677-8899-aabbccddeeff"
 
-// readingQuirks are the quirks that show in a reading of the system.
+// readingQuirks lists the quirks that affect a GET of the system, each with a check for its effect.
 var readingQuirks = []struct {
 	quirk rf.Quirk
 	shows func(*bench, answer) bool
@@ -92,7 +92,7 @@ var readingQuirks = []struct {
 	{rf.WithoutReset, missing("Actions")},
 }
 
-// Each quirk shows as its name says, and leaves nothing behind.
+// TestQuirksOfReading checks that each quirk has its effect, and that Clear undoes it.
 func TestQuirksOfReading(t *testing.T) {
 	for _, c := range readingQuirks {
 		t.Run(c.quirk.Name, func(t *testing.T) {
@@ -100,23 +100,23 @@ func TestQuirksOfReading(t *testing.T) {
 			b := start(t)
 			patience := b.client.Timeout
 			switch c.quirk.Name {
-			case "HangForever", "Slow", "EndlessBody": // these end with the client's patience
+			case "HangForever", "Slow", "EndlessBody": // these may block until the client times out
 				b.client.Timeout = 200 * time.Millisecond
 			}
 			b.Set(c.quirk)
 			if a := b.system(); !c.shows(b, a) {
-				t.Errorf("%d %v %.300s", a.status, a.err, a.body)
+				t.Errorf("the response lacks the quirk's effect: status %d, error %v, body %.300s", a.status, a.err, a.body)
 			}
 			b.Clear()
 			b.client.Timeout = patience
 			if a := b.system(); a.err != nil || a.doc["PowerState"] != "On" || a.doc["UUID"] != uuid {
-				t.Errorf("healed: %d %v %.300s", a.status, a.err, a.body)
+				t.Errorf("after Clear: got status %d, error %v and body %.300s; want PowerState On and the machine's UUID", a.status, a.err, a.body)
 			}
 		})
 	}
 }
 
-// Quirks of other places than the system.
+// TestQuirksElsewhere checks the quirks of resources other than the system.
 func TestQuirksElsewhere(t *testing.T) {
 	for _, c := range []struct {
 		quirk rf.Quirk
@@ -141,7 +141,7 @@ func TestQuirksElsewhere(t *testing.T) {
 			b := start(t)
 			b.Set(c.quirk)
 			if a := b.ask("GET", c.path, "admin", nil); !c.shows(b, a) {
-				t.Errorf("%d %v %s", a.status, a.err, a.body)
+				t.Errorf("the response lacks the quirk's effect: status %d, error %v, body %s", a.status, a.err, a.body)
 			}
 		})
 	}
@@ -151,28 +151,28 @@ func TestQuirksOfCommands(t *testing.T) {
 	b := start(t)
 	b.Set(rf.IgnoresReset)
 	if a := b.reset("admin", "ForceOff"); a.status != 204 || b.m.Power() != lab.On {
-		t.Errorf("IgnoresReset: %d, %s", a.status, b.m.Power())
+		t.Errorf("IgnoresReset: got status %d and power %s, want 204 and On", a.status, b.m.Power())
 	}
 	b.Set(rf.PreconditionFailed)
 	if a := b.reset("admin", "ForceRestart", "If-Match", b.system().header.Get("ETag")); a.status != 412 {
-		t.Errorf("PreconditionFailed: %d", a.status)
+		t.Errorf("PreconditionFailed: got status %d, want 412", a.status)
 	}
 	if a := b.reset("admin", "ForceRestart"); a.status != 204 {
-		t.Errorf("PreconditionFailed without If-Match: %d", a.status)
+		t.Errorf("PreconditionFailed without If-Match: got status %d, want 204", a.status)
 	}
 	b.Set(rf.QueuedForceOff(time.Second), rf.OffWhenAccepted)
 	if a := b.reset("admin", "ForceOff"); a.status != 202 || b.m.Power() != lab.On || b.power() != "Off" {
-		t.Errorf("QueuedForceOff and OffWhenAccepted: %d, the machine is %s", a.status, b.m.Power())
+		t.Errorf("QueuedForceOff and OffWhenAccepted: got status %d and power %s, want 202 and On, reported as Off", a.status, b.m.Power())
 	}
 	eventually(t, "off", func() bool { return b.m.Power() == lab.Off })
 	b.Set(rf.ForceOffRefusedWhenOff(http.StatusConflict))
 	if a := b.reset("admin", "ForceOff"); a.status != 409 {
-		t.Errorf("ForceOffRefusedWhenOff: %d", a.status)
+		t.Errorf("ForceOffRefusedWhenOff: got status %d, want 409", a.status)
 	}
 	_ = b.m.PowerOn("test")
 	b.Set(rf.StaleAfterForceOff(time.Hour))
 	if a := b.reset("admin", "ForceOff"); a.status != 204 || b.m.Power() != lab.Off || b.power() != "On" {
-		t.Errorf("StaleAfterForceOff: %d", a.status)
+		t.Errorf("StaleAfterForceOff: got status %d, want 204 and the machine off but reported as On", a.status)
 	}
 	b.Clear()
 	b.Set(rf.StaleAfterForceOff(20 * time.Millisecond))
@@ -181,7 +181,7 @@ func TestQuirksOfCommands(t *testing.T) {
 	_ = b.m.PowerOn("test")
 	b.Set(rf.ResetDoneAnswerLost)
 	if a := b.reset("admin", "ForceOff"); a.err == nil || b.m.Power() != lab.Off {
-		t.Errorf("ResetDoneAnswerLost: %d, %s", a.status, b.m.Power())
+		t.Errorf("ResetDoneAnswerLost: got status %d and power %s, want no response and Off", a.status, b.m.Power())
 	}
 }
 
@@ -190,36 +190,36 @@ func TestQuirksOfStates(t *testing.T) {
 	_ = b.m.GracefulShutdown("test")
 	b.Set(rf.OffWhenAccepted)
 	if got := b.power(); got != "Off" || b.m.Power() != lab.PoweringOff {
-		t.Errorf("OffWhenAccepted: %v while the machine is %s", got, b.m.Power())
+		t.Errorf("OffWhenAccepted: got %v while the machine is %s, want Off while it is PoweringOff", got, b.m.Power())
 	}
 	b.Set(rf.OnWhileShuttingDown)
 	if got := b.power(); got != "On" {
-		t.Errorf("OnWhileShuttingDown: %v", got)
+		t.Errorf("OnWhileShuttingDown: got %v, want On", got)
 	}
 	eventually(t, "off", func() bool { return b.m.Power() == lab.Off })
 	_ = b.m.PowerOn("test")
 	_ = b.m.Suspend("test")
 	b.Clear()
 	if got := b.power(); got != "Paused" {
-		t.Errorf("suspended: %v", got)
+		t.Errorf("suspended machine: got %v, want Paused", got)
 	}
 	b.Set(rf.SuspendedReadsOff)
 	if got := b.power(); got != "Off" {
-		t.Errorf("SuspendedReadsOff: %v", got)
+		t.Errorf("SuspendedReadsOff: got %v, want Off", got)
 	}
 }
 
 func TestRestartOfTheController(t *testing.T) {
 	b := start(t)
-	// What is to be seen lasts a minute, and what is to pass a moment: a busy machine misses neither.
+	// To tolerate a busy host, a phase lasts 1 minute if the test must observe it, and 20 ms if it must end.
 	b.RestartBMC(time.Minute, 0)
 	if a := b.system(); a.err == nil {
-		t.Errorf("an answer while it restarts: %d", a.status)
+		t.Errorf("during the restart: got status %d, want no response", a.status)
 	}
 	b.RestartBMC(20*time.Millisecond, time.Minute)
 	eventually(t, "Off", func() bool { return b.power() == "Off" })
 	if b.m.Power() != lab.On {
-		t.Error("the machine went with its controller")
+		t.Error("restarting the BMC changed the machine's power state")
 	}
 	b.RestartBMC(0, 20*time.Millisecond)
 	eventually(t, "On", func() bool { return b.power() == "On" })
@@ -233,7 +233,7 @@ func TestRestartOfTheController(t *testing.T) {
 	b.system()
 	b.system()
 	if a := b.system(); a.err == nil {
-		t.Errorf("the third poll: %d", a.status)
+		t.Errorf("CrashesWhenPolled: the third request got status %d, want no response", a.status)
 	}
 }
 
@@ -246,11 +246,11 @@ func TestLoginQuirks(t *testing.T) {
 	}
 	b.Set(rf.SessionRedirect(301, other.URL))
 	if a := login(); a.status != 301 || !strings.HasPrefix(a.header.Get("Location"), other.URL) || b.OpenSessions() != 0 {
-		t.Errorf("SessionRedirect: %d", a.status)
+		t.Errorf("SessionRedirect: got status %d, want 301 to the other server and no session", a.status)
 	}
 	b.Set(rf.SessionLimit)
 	if a := login(); a.status != 503 || !strings.Contains(string(a.body), "RAC0218") {
-		t.Errorf("SessionLimit: %d", a.status)
+		t.Errorf("SessionLimit: got status %d, want 503 and RAC0218", a.status)
 	}
 	b.Set(rf.UnauthorizedNowAndThen(3))
 	var codes []int
@@ -258,12 +258,12 @@ func TestLoginQuirks(t *testing.T) {
 		codes = append(codes, b.system().status)
 	}
 	if codes[2] != 401 || codes[5] != 401 || codes[0] != 200 || codes[4] != 200 {
-		t.Errorf("UnauthorizedNowAndThen(3): %v", codes)
+		t.Errorf("UnauthorizedNowAndThen(3): got statuses %v, want 401 for every third request and otherwise 200", codes)
 	}
 }
 
-// Every quirk on every area, one after the other: nothing may panic or hang
-// beyond the client's patience (Close reports a panic).
+// TestNothingPanics applies a selection of quirks to every area, and checks that no handler panics or blocks the
+// test. BMC.Close reports any panic during cleanup.
 func TestNothingPanics(t *testing.T) {
 	b := start(t)
 	b.client.Timeout = 30 * time.Millisecond

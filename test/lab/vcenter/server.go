@@ -26,23 +26,23 @@ import (
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
-// Account may log in.
+// Account is a vCenter login.
 type Account struct {
 	Name, Password string
-	// ReadOnly accounts may read, and change nothing.
+	// ReadOnly accounts cannot control the power.
 	ReadOnly bool
 }
 
 // Config describes a server.
 type Config struct {
-	// Machines are there from the start, each as a virtual machine on the one host.
+	// Machines become the virtual machines of a single host.
 	Machines []*lab.Machine
 	Accounts []Account
 }
 
-// Call is one request, as far as the door looks at it.
+// Call is one SOAP request.
 type Call struct {
-	// Method is the API's, such as RetrievePropertiesEx.
+	// Method is the name of the API method, such as RetrievePropertiesEx.
 	Method string
 	Body   []byte
 }
@@ -50,7 +50,7 @@ type Call struct {
 // Server is a vCenter on loopback. Start it with [Start].
 type Server struct {
 	quota.Limits
-	// Requests are those that vCenter executes concurrently.
+	// Requests limits how many requests vCenter executes concurrently.
 	Requests *quota.Queue
 
 	model    *simulator.Model
@@ -59,10 +59,10 @@ type Server struct {
 	vms      []*machineVM
 	closed   sync.Once
 
-	mu            sync.Mutex // guards all below
+	mu            sync.Mutex // guards the following fields
 	calls         []Call
 	intercept     func(http.ResponseWriter, *http.Request, Call) bool
-	sessions      map[string]bool // the cookies that are good
+	sessions      map[string]bool // the valid session cookies
 	otherSessions int
 }
 
@@ -83,28 +83,28 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s.replace()
 	service := s.model.Service
-	service.Listen = &url.URL{User: url.UserPassword("nobody", "")} // so that ValidLogin is asked
+	service.Listen = &url.URL{User: url.UserPassword("nobody", "")} // makes the simulator call ValidLogin
 	service.RegisterSDK(s.registry())
 	s.http = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // handshakes that a client gave up, as some tests want
+	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // some tests abort handshakes on purpose
 	s.http.StartTLS()
 	return s, nil
 }
 
 func (s *Server) registry() *simulator.Registry { return s.model.Map() }
 
-// URL is the server's base, without the path.
+// URL returns the server's base URL, without a path.
 func (s *Server) URL() string { return s.http.URL }
 
-// Addr is the server's host:port.
+// Addr returns the server's host:port.
 func (s *Server) Addr() string { return s.http.Listener.Addr().String() }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() {
 	s.closed.Do(func() {
 		s.http.CloseClientConnections()
@@ -113,27 +113,27 @@ func (s *Server) Close() {
 	})
 }
 
-// Fingerprint is the SHA-256 of the certificate, in lower-case hexadecimal.
+// Fingerprint returns the SHA-256 of the certificate, in lower-case hexadecimal.
 func (s *Server) Fingerprint() string {
 	sum := sha256.Sum256(s.http.Certificate().Raw)
 	return hex.EncodeToString(sum[:])
 }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else does.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// Calls gives all calls so far.
+// Calls returns all calls so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
 }
 
-// Count tells how often a method was called.
+// Count returns the total number of calls of the given methods.
 func (s *Server) Count(methods ...string) (n int) {
 	for _, c := range s.Calls() {
 		if slices.Contains(methods, c.Method) {
@@ -143,14 +143,14 @@ func (s *Server) Count(methods ...string) (n int) {
 	return n
 }
 
-// Sessions counts those that are open.
+// Sessions returns the number of open sessions.
 func (s *Server) Sessions() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.sessions)
 }
 
-// ForgetSessions ends them all, as a restart of vCenter does.
+// ForgetSessions drops all sessions, as a restart of vCenter does.
 func (s *Server) ForgetSessions() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,11 +181,11 @@ func (s *Server) full() bool {
 
 var methodForm = regexp.MustCompile(`<Body[^>]*><(\w+)`)
 
-// serve is the door: it notes each call, and keeps the book of sessions.
+// serve records a call, applies the limits and passes the call to the simulator. It also tracks the sessions.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<20))
 	if err != nil {
-		return // the client has gone
+		return // the client has disconnected
 	}
 	c := Call{Body: body}
 	if m := methodForm.FindSubmatch(body); m != nil {
@@ -204,7 +204,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	leave, err := s.Requests.Enter(r.Context())
 	if err != nil {
-		return // the client has gone
+		return // the client has disconnected
 	}
 	defer leave()
 	if c.Method == "Login" && s.full() {
@@ -212,7 +212,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	cookie, err := r.Cookie(soap.SessionCookieName)
-	s.mu.Lock() // a client may know a session that has ended
+	s.mu.Lock() // the cookie may belong to a session that has ended
 	if err == nil && !s.sessions[cookie.Value] {
 		r.Header.Del("Cookie")
 	}
@@ -231,13 +231,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// bookkeeper notes a new session before the client learns of it.
+// bookkeeper records a new session before the client receives its cookie.
 type bookkeeper struct {
 	http.ResponseWriter
 	server *Server
 }
 
-// WriteHeader notes the session that the header opens.
+// WriteHeader records any session cookie in the response.
 func (b *bookkeeper) WriteHeader(status int) {
 	for _, c := range (&http.Response{Header: b.Header()}).Cookies() {
 		if c.Name == soap.SessionCookieName {
@@ -249,8 +249,7 @@ func (b *bookkeeper) WriteHeader(status int) {
 	b.ResponseWriter.WriteHeader(status)
 }
 
-// replace puts our own checks in place of the simulator's, which allows everybody
-// everything.
+// replace overrides the simulator's authentication and authorization, which allow everything.
 func (s *Server) replace() {
 	s.registry().SessionManager().ValidLogin = func(l *types.Login) bool {
 		correct := slices.ContainsFunc(s.accounts, func(a Account) bool { return a.Name == l.UserName && a.Password == l.Password })
@@ -259,7 +258,7 @@ func (s *Server) replace() {
 	s.registry().Put(&authorization{s.registry().Get(*s.model.ServiceContent.AuthorizationManager).(*simulator.AuthorizationManager), s})
 }
 
-// mayChange tells whether who asks has more than read-only access.
+// mayChange reports whether the caller has more than read-only access.
 func (s *Server) mayChange(ctx *simulator.Context) bool {
 	return ctx.Session != nil && slices.ContainsFunc(s.accounts, func(a Account) bool { return a.Name == ctx.Session.UserName && !a.ReadOnly })
 }

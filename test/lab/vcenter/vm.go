@@ -19,10 +19,10 @@ type machineVM struct {
 	*simulator.VirtualMachine // must be first: the simulator looks for its object there
 	server                    *Server
 	machine                   *lab.Machine
-	stale                     bool // vCenter hears nothing new of it
+	stale                     bool // vCenter receives no updates of the power state
 }
 
-// adopt puts the lab's machines in the place of the simulator's.
+// adopt backs each of the simulator's virtual machines with a lab machine.
 func (s *Server) adopt(machines []*lab.Machine) error {
 	made := s.registry().All("VirtualMachine")
 	if len(made) != len(machines) {
@@ -38,14 +38,14 @@ func (s *Server) adopt(machines []*lab.Machine) error {
 	return nil
 }
 
-// locked does something with a virtual machine while nobody reads it.
+// locked calls do while holding the simulator's lock for the virtual machine.
 func (vm *machineVM) locked(do func()) {
 	registry := vm.server.registry()
 	registry.WithLock(&simulator.Context{Context: context.Background(), Map: registry}, vm, do)
 }
 
-// follow has each virtual machine say what is true of its machine. vCenter knows three
-// states: a guest that shuts down is on.
+// follow copies each lab machine's power state to its virtual machine, unless that is stale. vCenter has only
+// three states, so a guest that is shutting down is on.
 func (s *Server) follow() {
 	for _, vm := range s.vms {
 		vm.locked(func() {
@@ -76,29 +76,28 @@ func (s *Server) find(m *lab.Machine) *machineVM {
 	panic(errUnknown)
 }
 
-// Change changes what the API says of a machine's virtual machine. What it says of power
-// is the machine's own, unless vCenter has lost it.
+// Change edits the properties of m's virtual machine. The next request overwrites the power state, unless Lose has
+// made it stale.
 func (s *Server) Change(m *lab.Machine, do func(*mo.VirtualMachine)) {
 	vm := s.find(m)
 	vm.locked(func() { do(&vm.VirtualMachine.VirtualMachine) })
 }
 
-// Lose has vCenter hear nothing more of a machine, or again: it goes on saying what it last
-// knew.
+// Lose sets whether vCenter has lost contact with m. While it has, vCenter reports the last known power state.
 func (s *Server) Lose(m *lab.Machine, lost bool) {
 	s.follow()
 	vm := s.find(m)
 	vm.locked(func() { vm.stale = lost })
 }
 
-// ChangeHost changes what the API says of the one host.
+// ChangeHost edits the properties of the only host.
 func (s *Server) ChangeHost(do func(*mo.HostSystem)) {
 	registry := s.registry()
 	host := registry.Any("HostSystem").(*simulator.HostSystem)
 	registry.WithLock(&simulator.Context{Context: context.Background(), Map: registry}, host, func() { do(&host.HostSystem) })
 }
 
-// Task starts a task that does not end, such as VirtualMachine.powerOn.
+// Task adds a task that never finishes. description identifies the operation, such as VirtualMachine.powerOn.
 func (s *Server) Task(m *lab.Machine, description string) {
 	task := &mo.Task{}
 	task.Self = types.ManagedObjectReference{Type: "Task", Value: "task-" + m.Name() + "-" + description}
@@ -107,8 +106,8 @@ func (s *Server) Task(m *lab.Machine, description string) {
 	s.Change(m, func(vm *mo.VirtualMachine) { vm.RecentTask = append(vm.RecentTask, task.Self) })
 }
 
-// power is a task that changes the machine's power. vCenter refuses to bring a machine into
-// the state in which it is.
+// power runs a task that changes the machine's power state. As in vCenter, the task fails if the machine is
+// already in that state.
 func (vm *machineVM) power(ctx *simulator.Context, name string, to types.VirtualMachinePowerState, do func(by string) error) types.ManagedObjectReference {
 	return simulator.CreateTask(vm.Self, name, func(*simulator.Task) (types.AnyType, types.BaseMethodFault) {
 		if vm.Runtime.PowerState == to {
@@ -143,13 +142,13 @@ func (vm *machineVM) PowerOnVMTask(ctx *simulator.Context, _ *types.PowerOnVM_Ta
 	return &methods.PowerOnVM_TaskBody{Res: &types.PowerOnVM_TaskResponse{Returnval: task}}
 }
 
-// authorization tells what an account may do.
+// authorization is an AuthorizationManager that supports read-only accounts.
 type authorization struct {
 	*simulator.AuthorizationManager
 	server *Server
 }
 
-// HasPrivilegeOnEntities grants everything to those who may change something.
+// HasPrivilegeOnEntities grants all privileges to the caller's session, unless its account is read-only.
 func (a *authorization) HasPrivilegeOnEntities(ctx *simulator.Context, r *types.HasPrivilegeOnEntities) soap.HasFault {
 	out := &types.HasPrivilegeOnEntitiesResponse{}
 	for _, entity := range r.Entity {
@@ -163,14 +162,13 @@ func (a *authorization) HasPrivilegeOnEntities(ctx *simulator.Context, r *types.
 	return &methods.HasPrivilegeOnEntitiesBody{Res: out}
 }
 
-// Delete takes a machine's virtual machine out of the inventory.
+// Delete removes m's virtual machine from the inventory.
 func (s *Server) Delete(m *lab.Machine) {
 	registry := s.registry()
 	registry.Remove(&simulator.Context{Context: context.Background(), Map: registry}, s.find(m).Self)
 }
 
-// Host adds a host beside the first one, or has an earlier one be in another state. It runs
-// nothing of itself.
+// Host adds a host without virtual machines, or sets the connection state of a host that it added earlier.
 func (s *Server) Host(name string, state types.HostSystemConnectionState) types.ManagedObjectReference {
 	registry := s.registry()
 	host := &mo.HostSystem{}

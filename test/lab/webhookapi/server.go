@@ -1,7 +1,8 @@
-// Package webhookapi is an endpoint as docs/providers/webhook.md describes it, written from that page
-// (protocol version 1) and not from the driver. The protocol sets no rate; EnforceLimits allows 20 requests a second.
+// Package webhookapi is a fake endpoint for version 1 of the webhook protocol. It is based on
+// docs/providers/webhook.md, not on the driver's code. The protocol sets no rate limit; EnforceLimits allows 20
+// requests per second.
 //
-// What must not live here: faults; a test plays those by Server.Intercept.
+// Tests inject faults with Server.Intercept.
 package webhookapi
 
 import (
@@ -23,21 +24,21 @@ import (
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
-// Key is one that the endpoint knows.
+// Key is a signing key that the endpoint accepts.
 type Key struct {
 	Name, Secret string
-	// ReadOnly keys may not switch.
+	// ReadOnly keys cannot control the power.
 	ReadOnly bool
 }
 
-// Machine is what the endpoint tells of one.
+// Machine is the state that the endpoint reports for a machine.
 type Machine struct {
 	Name, Power  string
 	UUID, Serial string
 	Age          time.Duration
 }
 
-// Call is one question.
+// Call is one parsed request.
 type Call struct {
 	Action, Machine, Nonce string
 	Identity               map[string]string
@@ -74,21 +75,21 @@ func (s *Server) EnforceLimits(now func() time.Time) {
 	s.now = now
 }
 
-// URL is the endpoint's.
+// URL returns the endpoint's URL.
 func (s *Server) URL() string { return s.http.URL + "/power" }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Fingerprint is the SHA-256 of its certificate.
+// Fingerprint returns the SHA-256 of the certificate, in lower-case hexadecimal.
 func (s *Server) Fingerprint() string {
 	sum := sha256.Sum256(s.http.Certificate().Raw)
 	return hex.EncodeToString(sum[:])
 }
 
-// Close ends the endpoint. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
 // Put adds a machine, or replaces it.
@@ -98,35 +99,35 @@ func (s *Server) Put(m Machine) {
 	s.machines[m.Name] = m
 }
 
-// Get gives a machine as it is.
+// Get returns a machine's real state.
 func (s *Server) Get(name string) Machine {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.machines[name]
 }
 
-// Calls are the questions so far.
+// Calls returns all calls so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]Call(nil), s.calls...)
 }
 
-// Intercept has f answer instead, as long as it returns true.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// ServeHTTP answers one question.
+// ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<16))
 	if err != nil {
 		return
 	}
 	var c Call
-	_ = json.Unmarshal(body, &c) // what it lacks is refused below
+	_ = json.Unmarshal(body, &c) // an incomplete call is rejected below
 	c.Nonce = r.Header.Get("Nodefence-Nonce")
 	c.Status = s.judge(r, body, &c)
 	s.mu.Lock()
@@ -155,7 +156,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Answer(w, c, m, now)
 }
 
-// judge gives the status of the answer.
+// judge authenticates and validates a call, and returns the HTTP status of the response.
 func (s *Server) judge(r *http.Request, body []byte, c *Call) int {
 	at := r.Header.Get("Nodefence-Time")
 	seconds, _ := strconv.ParseInt(at, 10, 64)
@@ -184,19 +185,19 @@ func (s *Server) judge(r *http.Request, body []byte, c *Call) int {
 	return http.StatusOK
 }
 
-// Answer signs what is said of a machine.
+// Answer writes a signed response that describes m.
 func (s *Server) Answer(w http.ResponseWriter, c Call, m Machine, now time.Time) {
 	body, err := json.Marshal(map[string]any{
 		"version": 1, "nonce": c.Nonce, "machine": c.Machine, "power": m.Power, "ageSeconds": m.Age.Seconds(),
 		"identity": map[string]string{"uuid": m.UUID, "serial": m.Serial}, "mayPowerOff": !c.key.ReadOnly,
 	})
 	if err != nil {
-		panic(err) // it is made of text, numbers and booleans
+		panic(err) // the body contains only strings, numbers and booleans
 	}
 	s.Sign(w, c, string(body), now)
 }
 
-// Sign sends any body with the signature that belongs to it.
+// Sign writes an arbitrary body with a valid signature.
 func (s *Server) Sign(w http.ResponseWriter, c Call, body string, now time.Time) {
 	at := strconv.FormatInt(now.Unix(), 10)
 	w.Header().Set("Nodefence-Time", at)

@@ -336,7 +336,7 @@ func testNodes(t *testing.T, f *fixture) {
 		wantJSON(t, node, "status.state", `"Connected"`)
 		wantJSON(t, node, "status.networkFenceClientStatus", `[{"ClientDetails":[{"cidrs":["`+cidr+`"],"id":"fsid"}],"networkFenceClassName":"rbd"}]`)
 		if got := node.GetAnnotations()["csiaddons.openshift.io/networkfenceclass-names"]; got != `["rbd"]` {
-			t.Errorf("the annotation lists the classes %s", got)
+			t.Errorf("the annotation lists the classes %s, want only rbd", got)
 		}
 		if owner := metav1.GetControllerOf(node); owner == nil || owner.Kind != "DaemonSet" {
 			t.Errorf("the owner is %v, want a DaemonSet", owner)
@@ -349,7 +349,7 @@ func testNodes(t *testing.T, f *fixture) {
 	wantJSON(t, provisioner, "spec.driver.nodeID", `"n1"`)
 	wantJSON(t, provisioner, "status.networkFenceClientStatus", `null`)
 	if capabilities, _, _ := unstructured.NestedStringSlice(provisioner.Object, "status", "capabilities"); !slices.Contains(capabilities, "network_fence.NETWORK_FENCE") {
-		t.Errorf("the provisioner's capabilities are %v", capabilities)
+		t.Errorf("the provisioner's capabilities are %v, want NETWORK_FENCE among them", capabilities)
 	}
 
 	must(t, f.driver.RemoveNode(t.Context(), "n1"))
@@ -374,7 +374,7 @@ func testAutoUnfence(t *testing.T, f *fixture) {
 		must(t, f.blocklist.RemoveFromBlocklist(t.Context(), address))
 		must(t, f.blocklist.AddToBlocklist(t.Context(), address, c.before))
 		if err := f.driver.PublishNode(t.Context(), "n2", address); (err != nil) != c.fails {
-			t.Errorf("%+v: PublishNode returned %v", c, err)
+			t.Errorf("%+v: PublishNode returned %v, want failure = %t", c, err, c.fails)
 		}
 		f.wantRemaining(c.after)
 	}
@@ -428,7 +428,7 @@ func testWithCeph(t *testing.T, client dynamic.Interface) {
 				remaining, err := cluster.BlocklistedFor(ctx, node.CIDR())
 				must(t, err)
 				if remaining <= csiaddons.AutoFenceDuration {
-					t.Errorf("the entry lasts only %s", remaining)
+					t.Errorf("the entry lasts %s, want more than AutoFenceDuration", remaining)
 				}
 				must(t, image.Check(ctx))
 				return

@@ -143,8 +143,8 @@ func (d *Driver) fenceClient(ctx context.Context, class *networkFenceClass, cidr
 	return clientDetail{ID: cluster.FSID, CIDRs: []string{cidr}}, nil
 }
 
-// autoUnfence removes an entry that ceph-csi takes for its own. ceph-csi goes only by the remaining
-// duration, and ignores taints, boot IDs and NetworkFences.
+// autoUnfence removes an entry that ceph-csi considers its own. ceph-csi checks only the remaining duration, and
+// ignores taints, boot IDs and NetworkFences.
 func autoUnfence(ctx context.Context, blocklist Blocklist, cidr string) error {
 	remaining, err := blocklist.BlocklistedFor(ctx, cidr)
 	switch {

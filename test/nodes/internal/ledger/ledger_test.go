@@ -74,7 +74,7 @@ func TestWritersThatTakeTurnsPass(t *testing.T) {
 	// Acknowledgements may be dropped or duplicated.
 	h.acks = append(h.acks[10:], h.acks[20])
 	if r := h.check(); !r.Passed() || len(r.Writers) != 3 || r.Records != 600 || r.Acknowledged != 590 {
-		t.Errorf("got:\n%s", r)
+		t.Errorf("want a pass with 3 writers, 600 records and 590 acknowledgements, got:\n%s", r)
 	}
 	if _, err := h.start().Append(); err == nil {
 		t.Error("a write to a full disk was acknowledged")
@@ -96,7 +96,7 @@ func TestOneLateWriteFails(t *testing.T) {
 			}
 			h.append(old, 1)
 			if r := h.check(); r.Passed() || len(r.Overlaps) != 1 || r.Lost != 1 {
-				t.Errorf("got:\n%s", r)
+				t.Errorf("want 1 overlap and 1 lost record, got:\n%s", r)
 			}
 		})
 	}
@@ -110,7 +110,7 @@ func TestOverlapFailsWithoutItsAcknowledgements(t *testing.T) {
 	h.append(old, 5) // erases every record of the second writer
 	h.acks = h.acks[:1]
 	if r := h.check(); r.Passed() || len(r.Overlaps) != 1 || r.Lost != 0 {
-		t.Errorf("got:\n%s", r)
+		t.Errorf("want 1 overlap and no lost record, got:\n%s", r)
 	}
 }
 
@@ -119,11 +119,11 @@ func TestLostWritesFail(t *testing.T) {
 	h.append(h.start(), 5)
 	clear(h.disk.data[3*blockSize:])
 	if r := h.check(); r.Passed() || r.Lost != 2 {
-		t.Errorf("after the loss:\n%s", r)
+		t.Errorf("after the loss: want 2 lost records, got:\n%s", r)
 	}
 	h.append(h.start(), 5)
 	if r := h.check(); r.Passed() || r.Lost != 2 || len(r.Overlaps) != 0 {
-		t.Errorf("after the next writer:\n%s", r)
+		t.Errorf("after the next writer: want 2 lost records and no overlap, got:\n%s", r)
 	}
 }
 
@@ -170,7 +170,7 @@ func TestOtherDataIsNeitherOverwrittenNorAccepted(t *testing.T) {
 			h.append(h.start(), 3)
 			h.disk.data[offset] ^= 1
 			if _, err := NewWriter(h.disk, "node-1"); err == nil {
-				t.Error("a writer started")
+				t.Error("NewWriter accepted a damaged disk")
 			}
 			if _, err := Check(h.disk, h.acks); err == nil {
 				t.Error("the check returned no error")
@@ -205,7 +205,7 @@ func TestParseAcks(t *testing.T) {
 	want := []Ack{{"node-1/A", 0, 0}, {"node-2/B", 3, 9}}
 	got, err := ParseAcks(want[0].String() + want[1].String())
 	if err != nil || !slices.Equal(got, want) || got[1].Node() != "node-2" {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("ParseAcks returned %v, %v; want %v", got, err, want)
 	}
 	for _, text := range []string{"\n", "ack a 1\n", "ack a 1 2", "ack a 1 -2\n", "ack a -1 2\n", "ack a 1 2 3\n", "nack a 1 2\n"} {
 		if _, err := ParseAcks(text); err == nil {

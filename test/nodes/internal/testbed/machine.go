@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// Who operated a machine, in its history. A BMC records its protocol and the account.
+// The actors in a machine's history. A BMC records its protocol and the account instead.
 const (
 	ByLab   = "lab"
 	ByGuest = "guest"
