@@ -85,16 +85,16 @@ func TestPowerLossByHand(t *testing.T) {
 
 	ledger, err := c.Ledger()
 	must(t, err)
-	var story []string
+	var operations []string
 	for _, e := range ledger {
 		// The attacher may retry a call. The calls are idempotent, so ignore repetitions.
-		if line := e.Op + " " + e.Node + " " + e.Error; len(story) == 0 || story[len(story)-1] != line {
-			story = append(story, line)
+		if line := e.Op + " " + e.Node + " " + e.Error; len(operations) == 0 || operations[len(operations)-1] != line {
+			operations = append(operations, line)
 		}
 	}
 	want := []string{"publish " + first + " ", "unpublish " + first + " ", "publish " + second + " "}
-	if strings.Join(story, ",") != strings.Join(want, ",") {
-		t.Errorf("the ledger has %q, want %q", story, want)
+	if strings.Join(operations, ",") != strings.Join(want, ",") {
+		t.Errorf("the ledger has %q, want %q", operations, want)
 	}
 
 	boot(first, "boot-2-"+first)

@@ -40,20 +40,20 @@ type Config struct {
 type Machine struct {
 	cfg Config
 
-	// turn is held during an operation. It is a channel because time in a synctest bubble does not advance while a
+	// opLock is held during an operation. It is a channel because time in a synctest bubble does not advance while a
 	// goroutine waits for a mutex.
-	turn chan struct{}
-	wg   sync.WaitGroup // timers and their callbacks
+	opLock chan struct{}
+	wg     sync.WaitGroup // timers and their callbacks
 
-	mu      sync.Mutex // guards the following fields; never held while calling the OS
-	st      State
-	history History
-	boot    context.CancelFunc // cancels the running call of OS.Boot
-	timer   *time.Timer        // the pending step: the end of a boot, shutdown or power cycle
-	step    uint64             // incremented on cancellation, so that a late timer does nothing
-	enders  int                // the number of waiting operations that cancel any boot
-	before  Power              // the power state when mains power failed
-	closed  bool
+	mu           sync.Mutex // guards the following fields; never held while calling the OS
+	st           State
+	history      History
+	boot         context.CancelFunc // cancels the running call of OS.Boot
+	timer        *time.Timer        // the pending step: the end of a boot, shutdown or power cycle
+	step         uint64             // incremented on cancellation, so that a late timer does nothing
+	interrupters int                // the number of waiting operations that cancel any boot
+	beforeLoss   Power              // the power state when mains power failed
+	closed       bool
 }
 
 // State is a snapshot of a machine's real state.
@@ -87,16 +87,16 @@ func New(cfg Config) *Machine {
 	if cfg.NewBootID == nil {
 		cfg.NewBootID = func() string { return NewUUID().String() }
 	}
-	m := &Machine{cfg: cfg, turn: make(chan struct{}, 1)}
+	m := &Machine{cfg: cfg, opLock: make(chan struct{}, 1)}
 	m.st = State{Power: Off, Mains: true, Restore: cfg.Restore}
 	m.mu.Lock()
 	m.record(PoweredOff, "made")
 	m.st.OffSince = m.history[0].At
 	m.mu.Unlock()
 	if cfg.Running {
-		m.turn <- struct{}{}
+		m.opLock <- struct{}{}
 		m.powerUp("made", 0)
-		<-m.turn
+		<-m.opLock
 	}
 	return m
 }
@@ -173,17 +173,17 @@ func (m *Machine) Close() {
 func (m *Machine) do(op func() error, destructive bool) error {
 	if destructive {
 		m.mu.Lock()
-		m.enders++
+		m.interrupters++
 		if m.boot != nil {
 			m.boot()
 		}
 		m.mu.Unlock()
 	}
-	m.turn <- struct{}{}
-	defer func() { <-m.turn }()
+	m.opLock <- struct{}{}
+	defer func() { <-m.opLock }()
 	m.mu.Lock()
 	if destructive {
-		m.enders--
+		m.interrupters--
 	}
 	closed := m.closed
 	m.mu.Unlock()

@@ -24,14 +24,14 @@ type fakeOS struct {
 	boot  func(context.Context) error
 }
 
-func (o *fakeOS) note(s string) {
+func (o *fakeOS) record(s string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.calls = append(o.calls, s)
 }
 
 func (o *fakeOS) Boot(ctx context.Context, info lab.BootInfo) error {
-	o.note("boot")
+	o.record("boot")
 	o.mu.Lock()
 	o.boots = append(o.boots, info)
 	o.mu.Unlock()
@@ -40,11 +40,11 @@ func (o *fakeOS) Boot(ctx context.Context, info lab.BootInfo) error {
 	}
 	return nil
 }
-func (o *fakeOS) Kill()   { o.note("kill") }
-func (o *fakeOS) Freeze() { o.note("freeze") }
-func (o *fakeOS) Thaw()   { o.note("thaw") }
+func (o *fakeOS) Kill()   { o.record("kill") }
+func (o *fakeOS) Freeze() { o.record("freeze") }
+func (o *fakeOS) Thaw()   { o.record("thaw") }
 
-func (o *fakeOS) got(t *testing.T, want ...string) {
+func (o *fakeOS) wantCalls(t *testing.T, want ...string) {
 	t.Helper()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -53,18 +53,18 @@ func (o *fakeOS) got(t *testing.T, want ...string) {
 	}
 }
 
-// inRoom runs a test in virtual time, with a running machine that boots in 1 minute and shuts down in 20 s.
-func inRoom(t *testing.T, story func(t *testing.T, m *lab.Machine, os *fakeOS)) {
+// withMachine runs a test in virtual time, with a running machine that boots in 1 minute and shuts down in 20 s.
+func withMachine(t *testing.T, test func(t *testing.T, m *lab.Machine, os *fakeOS)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		os := &fakeOS{}
 		m := lab.New(lab.Config{Name: "m1", OS: os, BootTime: time.Minute, ShutdownTime: 20 * time.Second, Running: true})
 		defer m.Close()
-		story(t, m, os)
+		test(t, m, os)
 	})
 }
 
-func do(t *testing.T, err error) {
+func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Error(err)
@@ -76,16 +76,16 @@ func sleep(d time.Duration) { time.Sleep(d); synctest.Wait() }
 func TestPowerLossAndRestorePolicies(t *testing.T) {
 	for _, policy := range []lab.RestorePolicy{lab.AlwaysOff, lab.LastState, lab.AlwaysOn} {
 		t.Run(policy.String(), func(t *testing.T) {
-			inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+			withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 				m.SetRestorePolicy(policy)
 				boot := m.BootID()
 				sleep(time.Hour)
-				do(t, m.PowerLoss("test"))
+				check(t, m.PowerLoss("test"))
 				lost := time.Now()
 				if m.Power() != lab.Off {
 					t.Errorf("after a power loss: got %s, want Off", m.Power())
 				}
-				os.got(t, "boot", "kill")
+				os.wantCalls(t, "boot", "kill")
 				if err := m.PowerOn("test"); !errors.Is(err, lab.ErrNoMains) {
 					t.Errorf("PowerOn without mains power: got %v, want ErrNoMains", err)
 				}
@@ -93,7 +93,7 @@ func TestPowerLossAndRestorePolicies(t *testing.T) {
 				if !m.OffThroughout(lost) || m.OffThroughout(lost.Add(-time.Nanosecond)) {
 					t.Error("OffThroughout does not begin exactly at the power loss")
 				}
-				do(t, m.PowerRestore("test"))
+				check(t, m.PowerRestore("test"))
 				sleep(2 * time.Minute)
 				if starts := policy != lab.AlwaysOff; (m.Power() == lab.On) != starts || (m.BootID() != boot) != starts {
 					t.Errorf("after mains power returned: got %+v, want on with a new boot ID = %t", m.State(), starts)
@@ -103,61 +103,61 @@ func TestPowerLossAndRestorePolicies(t *testing.T) {
 	}
 }
 
-func TestBootTakesItsTime(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
-		do(t, m.ForceOff("test"))
+func TestBootProgress(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+		check(t, m.ForceOff("test"))
 		if got := m.State().Progress; got != lab.BootNone {
 			t.Errorf("boot progress while off: got %s, want None", got)
 		}
-		do(t, m.PowerOn("test"))
+		check(t, m.PowerOn("test"))
 		for _, want := range []lab.BootProgress{lab.BootFirmware, lab.BootOSStarting, lab.BootOSRunning} {
 			if got := m.State().Progress; got != want {
 				t.Errorf("progress %s, want %s", got, want)
 			}
 			sleep(30 * time.Second)
 		}
-		os.got(t, "boot", "kill", "boot")
+		os.wantCalls(t, "boot", "kill", "boot")
 		if a, b := os.boots[0], os.boots[1]; a.BootID == b.BootID || b.Count != 2 || b.BootID != m.BootID() {
 			t.Errorf("got boots %+v and %+v, want the second to have Count 2 and the machine's new boot ID", a, b)
 		}
 	})
 }
 
-func TestShutdownRunsOnUntilItIsOff(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
-		do(t, m.GracefulShutdown("test"))
+func TestMachineRunsUntilShutdownCompletes(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+		check(t, m.GracefulShutdown("test"))
 		sleep(19 * time.Second)
-		os.got(t, "boot")
+		os.wantCalls(t, "boot")
 		if m.Power() != lab.PoweringOff {
 			t.Errorf("during a shutdown: got %s, want PoweringOff", m.Power())
 		}
 		sleep(time.Second)
-		os.got(t, "boot", "kill")
+		os.wantCalls(t, "boot", "kill")
 		if m.Power() != lab.Off {
 			t.Errorf("after a shutdown: got %s, want Off", m.Power())
 		}
 	})
 }
 
-func TestAHungMachineHearsNoShutdown(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
-		do(t, m.Hang("test"))
-		do(t, m.GracefulShutdown("test"))
+func TestHungMachineIgnoresShutdown(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+		check(t, m.Hang("test"))
+		check(t, m.GracefulShutdown("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.On || !m.State().Hung {
 			t.Errorf("got %+v, want the machine on and hung", m.State())
 		}
-		do(t, m.Unhang("test"))
-		os.got(t, "boot", "freeze", "thaw")
+		check(t, m.Unhang("test"))
+		os.wantCalls(t, "boot", "freeze", "thaw")
 	})
 }
 
-func TestResetIsNeverOff(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+func TestResetKeepsPowerOn(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 		boot := m.BootID()
-		do(t, m.Reset("test"))
+		check(t, m.Reset("test"))
 		sleep(2 * time.Minute)
-		os.got(t, "boot", "kill", "boot")
+		os.wantCalls(t, "boot", "kill", "boot")
 		if h := m.History(); m.BootID() == boot || h.Count(lab.PoweredOff) != 1 {
 			t.Errorf("want a new boot without a power-off, got:\n%s", h)
 		}
@@ -165,8 +165,8 @@ func TestResetIsNeverOff(t *testing.T) {
 }
 
 func TestPowerCycle(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
-		do(t, m.PowerCycle("test", 10*time.Second))
+	withMachine(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
+		check(t, m.PowerCycle("test", 10*time.Second))
 		t0 := time.Now()
 		sleep(9 * time.Second)
 		if !m.OffThroughout(t0) {
@@ -177,9 +177,9 @@ func TestPowerCycle(t *testing.T) {
 			t.Errorf("want the machine off for 10 s and then on, got:\n%s", m.History())
 		}
 	})
-	inRoom(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
-		do(t, m.PowerCycle("test", 10*time.Second))
-		do(t, m.ForceOff("test"))
+	withMachine(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
+		check(t, m.PowerCycle("test", 10*time.Second))
+		check(t, m.ForceOff("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.Off {
 			t.Error("ForceOff did not cancel the power cycle")
@@ -188,29 +188,29 @@ func TestPowerCycle(t *testing.T) {
 }
 
 func TestSuspendIsNotOff(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 		boot, t0 := m.BootID(), time.Now()
-		do(t, m.Suspend("test"))
+		check(t, m.Suspend("test"))
 		sleep(time.Hour)
 		if m.Power() != lab.Suspended || m.OffThroughout(t0) {
 			t.Error("the machine is not Suspended, or its history counts that as off")
 		}
-		do(t, m.PowerOn("test"))
-		os.got(t, "boot", "freeze", "thaw")
+		check(t, m.PowerOn("test"))
+		os.wantCalls(t, "boot", "freeze", "thaw")
 		if m.BootID() != boot || m.Power() != lab.On {
 			t.Error("PowerOn did not resume the same boot")
 		}
 	})
 }
 
-// TestForceOffEndsABoot checks that a boot that never finishes cannot block a power-off.
-func TestForceOffEndsABoot(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
+// TestForceOffCancelsBoot checks that a boot that never finishes cannot block a power-off.
+func TestForceOffCancelsBoot(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, os *fakeOS) {
 		os.boot = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-		do(t, m.Reset("test"))
+		check(t, m.Reset("test"))
 		sleep(time.Minute) // Boot is now blocked
 		done := make(chan struct{})
-		go func() { defer close(done); do(t, m.ForceOff("test")) }()
+		go func() { defer close(done); check(t, m.ForceOff("test")) }()
 		<-done
 		if m.Power() != lab.Off {
 			t.Errorf("after ForceOff: got %s, want Off", m.Power())
@@ -221,9 +221,9 @@ func TestForceOffEndsABoot(t *testing.T) {
 	})
 }
 
-func TestHistoryKnowsNothingBeforeItBegan(t *testing.T) {
-	inRoom(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
-		do(t, m.ForceOff("test"))
+func TestMachineIsNotOffBeforeFirstEvent(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *lab.Machine, _ *fakeOS) {
+		check(t, m.ForceOff("test"))
 		h := m.History()
 		if h.OffAt(h[0].At.Add(-time.Second)) || !h.OffAt(time.Now()) {
 			t.Errorf("want OffAt to be false before the first event and true now; history:\n%s", h)
@@ -243,9 +243,9 @@ func TestOperationsOfAClosedMachine(t *testing.T) {
 	}
 }
 
-// TestManyHandsAtOnce checks that PoweredOn and PoweredOff alternate in the history despite concurrent operations,
+// TestConcurrentOperations checks that PoweredOn and PoweredOff alternate in the history despite concurrent operations,
 // and that the history ends with the machine off after Close.
-func TestManyHandsAtOnce(t *testing.T) {
+func TestConcurrentOperations(t *testing.T) {
 	m := lab.New(lab.Config{Name: "m1", BootTime: time.Millisecond, ShutdownTime: time.Millisecond})
 	var wg sync.WaitGroup
 	for i := range 8 {

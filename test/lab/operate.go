@@ -45,12 +45,12 @@ func (m *Machine) GracefulShutdown(by string) error {
 		}
 		m.mu.Lock()
 		m.record(ShutdownRequested, by)
-		hears := st.Power == On && !st.Hung && st.Progress == BootOSRunning
-		if hears {
+		accepted := st.Power == On && !st.Hung && st.Progress == BootOSRunning
+		if accepted {
 			m.st.Power = PoweringOff
 		}
 		m.mu.Unlock()
-		if hears {
+		if accepted {
 			m.after(m.cfg.ShutdownTime, func() { m.powerDown(by) })
 		}
 		return nil
@@ -95,7 +95,7 @@ func (m *Machine) PowerLoss(by string) error {
 		}
 		m.cancelStep()
 		m.mu.Lock()
-		m.before = st.Power
+		m.beforeLoss = st.Power
 		m.st.Mains = false
 		m.record(MainsLost, by)
 		m.mu.Unlock()
@@ -116,7 +116,7 @@ func (m *Machine) PowerRestore(by string) error {
 		}
 		m.st.Mains = true
 		m.record(MainsBack, by)
-		start := m.st.Restore == AlwaysOn || m.st.Restore == LastState && m.before != Off
+		start := m.st.Restore == AlwaysOn || m.st.Restore == LastState && m.beforeLoss != Off
 		m.mu.Unlock()
 		if start {
 			m.powerUp("restore policy", m.cfg.BootTime)
@@ -251,7 +251,7 @@ func (m *Machine) runOS(by string) {
 	defer cancel()
 	m.mu.Lock()
 	m.boot = cancel
-	if m.enders > 0 {
+	if m.interrupters > 0 {
 		cancel() // a destructive operation is already waiting
 	}
 	info := BootInfo{

@@ -134,7 +134,7 @@ func missing(t testing.TB, name string, err error) {
 		return
 	}
 	if file := os.Getenv("NODEFENCE_NOT_RUN"); file != "" {
-		if err := note(file, t.Name()+"\t"+reason+"\n"); err != nil {
+		if err := appendLine(file, t.Name()+"\t"+reason+"\n"); err != nil {
 			// An unreported skip could be mistaken for a pass.
 			t.Fatalf("%s (cannot write to the file in NODEFENCE_NOT_RUN: %v)", reason, err)
 			return
@@ -143,9 +143,9 @@ func missing(t testing.TB, name string, err error) {
 	t.Skip(reason)
 }
 
-// note appends a line to a file. Several test processes share the file, which is safe because short appends are
+// appendLine appends a line to a file. Several test processes share the file, which is safe because short appends are
 // atomic.
-func note(file, line string) error {
+func appendLine(file, line string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err

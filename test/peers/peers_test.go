@@ -43,10 +43,10 @@ func require(t *testing.T, name string) *recorder {
 func fakeApt(t *testing.T, fail error) *[]string {
 	t.Helper()
 	dir := t.TempDir()
-	var asked []string
+	var commands []string
 	oldRun, oldMay, oldDir := run, mayInstall, stateDir
 	run = func(_ context.Context, args ...string) error {
-		asked = append(asked, strings.Join(args[:2], " "))
+		commands = append(commands, strings.Join(args[:2], " "))
 		if args[1] == "install" {
 			return fail
 		}
@@ -55,16 +55,16 @@ func fakeApt(t *testing.T, fail error) *[]string {
 	mayInstall = func() error { return nil }
 	stateDir = func() (string, error) { return dir, nil }
 	t.Cleanup(func() { run, mayInstall, stateDir = oldRun, oldMay, oldDir })
-	return &asked
+	return &commands
 }
 
-func TestRequireFindsWhatIsThere(t *testing.T) {
+func TestRequireFindsInstalledProgram(t *testing.T) {
 	if path := Require(t, "sh"); !filepath.IsAbs(path) {
 		t.Errorf("Require(sh) = %q, want an absolute path", path)
 	}
 }
 
-func TestMissingPeerIsSkippedAndNoted(t *testing.T) {
+func TestMissingPeerIsSkippedAndRecorded(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "not-run")
 	t.Setenv("NODEFENCE_NOT_RUN", file)
 	t.Setenv("CI", "")
@@ -88,7 +88,7 @@ func TestMissingPeerFailsInCI(t *testing.T) {
 	}
 }
 
-func TestASkipThatCannotBeNotedFails(t *testing.T) {
+func TestUnrecordableSkipFails(t *testing.T) {
 	t.Setenv("CI", "")
 	t.Setenv("NODEFENCE_NOT_RUN", filepath.Join(t.TempDir(), "no", "such", "folder"))
 	if r := require(t, "no_such_peer"); r.failed == "" {
@@ -97,41 +97,41 @@ func TestASkipThatCannotBeNotedFails(t *testing.T) {
 }
 
 func TestInstallation(t *testing.T) {
-	there := false
+	installed := false
 	w := want{name: "x", pkg: "x-pkg", find: func(context.Context) (string, error) {
-		if there {
+		if installed {
 			return "/x", nil
 		}
 		return "", errors.New("x is not installed")
 	}}
 	t.Run("updates the package lists only once", func(t *testing.T) {
-		asked := fakeApt(t, nil)
+		commands := fakeApt(t, nil)
 		for range 2 {
 			if err := install(t.Context(), w); err != nil {
 				t.Fatal(err)
 			}
 		}
 		want := "apt-get update,apt-get install,apt-get install"
-		if got := strings.Join(*asked, ","); got != want {
+		if got := strings.Join(*commands, ","); got != want {
 			t.Errorf("ran %s, want %s", got, want)
 		}
 	})
 	t.Run("remembers a failure", func(t *testing.T) {
-		asked := fakeApt(t, errors.New("no such package"))
+		commands := fakeApt(t, errors.New("no such package"))
 		for range 3 {
 			if _, err := get(t.Context(), w); err == nil || !strings.Contains(err.Error(), "no such package") {
 				t.Fatalf("got %v, want the installer's error", err)
 			}
 		}
-		if len(*asked) != 2 {
-			t.Errorf("ran %v, want one update and one installation, without a retry", *asked)
+		if len(*commands) != 2 {
+			t.Errorf("ran %v, want one update and one installation, without a retry", *commands)
 		}
 	})
 	t.Run("does not install an existing program", func(t *testing.T) {
-		asked := fakeApt(t, nil)
-		there = true
-		if path, err := get(t.Context(), w); err != nil || path != "/x" || len(*asked) != 0 {
-			t.Errorf("get returned %q, %v and ran %v; want /x and no commands", path, err, *asked)
+		commands := fakeApt(t, nil)
+		installed = true
+		if path, err := get(t.Context(), w); err != nil || path != "/x" || len(*commands) != 0 {
+			t.Errorf("get returned %q, %v and ran %v; want /x and no commands", path, err, *commands)
 		}
 	})
 }

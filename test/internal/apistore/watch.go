@@ -20,9 +20,9 @@ type stream struct {
 	name    string // the sort key: process, resource and namespace
 	events  chan watch.Event
 	ended   bool
-	// late is the end of a delay, during which events are queued in held.
-	late time.Time
-	held []watch.Event
+	// delayedUntil is the end of a delay, during which events are queued in held.
+	delayedUntil time.Time
+	held         []watch.Event
 }
 
 // WatchFrom starts a watch after a resource version. Like a real API server, it fails if that version has been
@@ -59,7 +59,7 @@ func (st *stream) send(e watch.Event) {
 	if st.ended || !ok || st.ns != "" && o.GetNamespace() != st.ns {
 		return
 	}
-	if len(st.held) > 0 || time.Now().Before(st.late) {
+	if len(st.held) > 0 || time.Now().Before(st.delayedUntil) {
 		st.held = append(st.held, e)
 		return
 	}
@@ -98,7 +98,7 @@ func (s *Store) Deliver() (sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.eachStream(func(st *stream) {
-		if !sent && len(st.held) > 0 && !time.Now().Before(st.late) {
+		if !sent && len(st.held) > 0 && !time.Now().Before(st.delayedUntil) {
 			sent = true
 			held := st.held
 			st.held = nil
@@ -132,7 +132,7 @@ func (s *Store) DelayMatching(until time.Time, match func(process, namespace str
 	defer s.mu.Unlock()
 	s.eachStream(func(st *stream) {
 		if match(st.process, st.ns) {
-			st.late = until
+			st.delayedUntil = until
 		}
 	})
 }
@@ -161,6 +161,8 @@ func (s *Store) BreakWatches(process string, expired bool) {
 func (s *Store) Late(process string) (is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.eachStream(func(st *stream) { is = is || st.process == process && (len(st.held) > 0 || time.Now().Before(st.late)) })
+	s.eachStream(func(st *stream) {
+		is = is || st.process == process && (len(st.held) > 0 || time.Now().Before(st.delayedUntil))
+	})
 	return is
 }

@@ -41,9 +41,9 @@ func (i *instance) Delete(by string) error {
 	return i.machine.ForceOff(by)
 }
 
-// answers applies a power command to the lab machine, and copies the machine's state to the fake API. It returns
+// intercept applies a power command to the lab machine, and copies the machine's state to the fake API. It returns
 // false, so that the API writes the response.
-func (i *instance) answers(_ http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
+func (i *instance) intercept(_ http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
 	switch {
 	case c.DryRun():
 	case c.Action == "StopInstances":
@@ -68,7 +68,7 @@ func (i *instance) Address() string  { return "eu-west-1/" + i.id }
 func (i *instance) Options() string  { return fmt.Sprintf("{endpoint: %q}", i.URL()) }
 func (i *instance) CAFile() string   { return i.ca }
 func (i *instance) Unreachable(on bool) {
-	i.Intercept(i.answers)
+	i.Intercept(i.intercept)
 	if on {
 		i.Intercept(func(_ http.ResponseWriter, r *http.Request, _ ec2api.Call) bool {
 			<-r.Context().Done()

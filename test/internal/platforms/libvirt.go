@@ -52,23 +52,23 @@ func startGuest(ctx context.Context, spec story.MachineSpec) (*lab.Machine, stor
 	}
 	spec.Machine.OS = g
 	g.machine = lab.New(spec.Machine)
-	g.done.Go(g.follow)
+	g.done.Go(g.syncPower)
 	return g.machine, g, nil
 }
 
 // Boot starts the domain unless it is already running, and then the guest's OS.
 func (g *guest) Boot(ctx context.Context, info lab.BootInfo) error {
-	err := g.turn(true, func() error { return g.host.Do(info.Machine, libvirthost.Create) })
+	err := g.setPower(true, func() error { return g.host.Do(info.Machine, libvirthost.Create) })
 	return errors.Join(err, g.OS.Boot(ctx, info))
 }
 
 // Kill kills the guest's OS and the QEMU process, as a crash of the host would.
 func (g *guest) Kill() {
 	g.OS.Kill()
-	_ = g.turn(false, func() error { return g.host.Kill(g.machine.Name()) }) // libvirt may have stopped it already
+	_ = g.setPower(false, func() error { return g.host.Kill(g.machine.Name()) }) // libvirt may have stopped it already
 }
 
-func (g *guest) turn(on bool, change func() error) error {
+func (g *guest) setPower(on bool, change func() error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.on == on {
@@ -78,8 +78,8 @@ func (g *guest) turn(on bool, change func() error) error {
 	return change()
 }
 
-// follow polls the domain, and applies changes of its power state to the lab machine.
-func (g *guest) follow() {
+// syncPower polls the domain, and applies changes of its power state to the lab machine.
+func (g *guest) syncPower() {
 	for {
 		select {
 		case <-g.stop:

@@ -27,7 +27,7 @@ func TestGuest(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	is := func(what string, power lab.Power) {
+	awaitPower := func(what string, power lab.Power) {
 		t.Helper()
 		for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 			state, _, err := g.host.State("node-1")
@@ -39,7 +39,7 @@ func TestGuest(t *testing.T) {
 			}
 		}
 	}
-	is("initially", lab.On)
+	awaitPower("initially", lab.On)
 	for what, do := range map[string]struct{ off, on func() error }{
 		"by the lab": {func() error { return g.machine.PowerLoss("test") }, func() error {
 			if err := g.machine.PowerRestore("test"); err != nil {
@@ -52,10 +52,10 @@ func TestGuest(t *testing.T) {
 		if err := do.off(); err != nil {
 			t.Fatal(err)
 		}
-		is("off "+what, lab.Off)
+		awaitPower("off "+what, lab.Off)
 		if err := do.on(); err != nil {
 			t.Fatal(err)
 		}
-		is("on "+what, lab.On)
+		awaitPower("on "+what, lab.On)
 	}
 }

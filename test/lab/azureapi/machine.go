@@ -82,7 +82,7 @@ func (m *Machine) observe() (statuses []*armcompute.InstanceViewStatus) {
 	return statuses
 }
 
-func (m *Machine) abilities() *armcompute.AdditionalCapabilities {
+func (m *Machine) capabilities() *armcompute.AdditionalCapabilities {
 	return &armcompute.AdditionalCapabilities{HibernationEnabled: to.Ptr(m.Hibernates)}
 }
 
@@ -119,8 +119,8 @@ func accepted[T any](status int, code string) (p azfake.PollerResponder[T], e az
 // graceful is the error for a graceful stop, which an unresponsive guest never completes.
 const graceful = "the guest does not answer"
 
-// singles returns the fake for standalone machines.
-func (s *Server) singles() *fake.VirtualMachinesServer {
+// standaloneVMs returns the fake for standalone machines.
+func (s *Server) standaloneVMs() *fake.VirtualMachinesServer {
 	return &fake.VirtualMachinesServer{
 		Get: func(_ context.Context, group, name string, o *armcompute.VirtualMachinesClientGetOptions) (r azfake.Responder[armcompute.VirtualMachinesClientGetResponse], e azfake.ErrorResponder) {
 			s.mu.Lock()
@@ -130,7 +130,7 @@ func (s *Server) singles() *fake.VirtualMachinesServer {
 				e.SetResponseError(http.StatusNotFound, "ResourceNotFound")
 				return r, e
 			}
-			p := &armcompute.VirtualMachineProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.abilities()}
+			p := &armcompute.VirtualMachineProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.capabilities()}
 			if o != nil && o.Expand != nil {
 				p.InstanceView = &armcompute.VirtualMachineInstanceView{Statuses: m.observe()}
 			}
@@ -151,8 +151,8 @@ func (s *Server) singles() *fake.VirtualMachinesServer {
 	}
 }
 
-// members returns the fake for scale set instances.
-func (s *Server) members() *fake.VirtualMachineScaleSetVMsServer {
+// scaleSetVMs returns the fake for scale set instances.
+func (s *Server) scaleSetVMs() *fake.VirtualMachineScaleSetVMsServer {
 	return &fake.VirtualMachineScaleSetVMsServer{
 		Get: func(_ context.Context, group, set, name string, o *armcompute.VirtualMachineScaleSetVMsClientGetOptions) (r azfake.Responder[armcompute.VirtualMachineScaleSetVMsClientGetResponse], e azfake.ErrorResponder) {
 			s.mu.Lock()
@@ -195,7 +195,7 @@ func (s *Server) members() *fake.VirtualMachineScaleSetVMsServer {
 }
 
 func (m *Machine) member(view bool) armcompute.VirtualMachineScaleSetVM {
-	p := &armcompute.VirtualMachineScaleSetVMProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.abilities()}
+	p := &armcompute.VirtualMachineScaleSetVMProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.capabilities()}
 	if view {
 		p.InstanceView = &armcompute.VirtualMachineScaleSetVMInstanceView{Statuses: m.observe()}
 	}

@@ -228,10 +228,10 @@ func (s *Server) permissions(w http.ResponseWriter, c Client) {
 func (s *Server) machine(w http.ResponseWriter, r *http.Request, c Call) {
 	client := "VirtualMachinesClient."
 	method := map[string]string{"Get": "Get", "List": "NewListPager", "PowerOff": "BeginPowerOff", "Start": "BeginStart"}[c.Name]
-	var to transport = fake.NewVirtualMachinesServerTransport(s.singles())
+	var to transport = fake.NewVirtualMachinesServerTransport(s.standaloneVMs())
 	if strings.Contains(c.Path, "/virtualmachinescalesets/") {
 		client = "VirtualMachineScaleSetVMsClient."
-		to = fake.NewVirtualMachineScaleSetVMsServerTransport(s.members())
+		to = fake.NewVirtualMachineScaleSetVMsServerTransport(s.scaleSetVMs())
 	}
 	if c.Name == "List" {
 		path, _, later := strings.Cut(c.Path, laterPage)

@@ -72,7 +72,7 @@ func read(t *testing.T, b *ipmibmc.BMC) (*chassis.GetChassisStatusResponse, erro
 	return c.GetChassisStatus(ctx)
 }
 
-func TestStatusIsTheMachines(t *testing.T) {
+func TestChassisStatusFollowsMachine(t *testing.T) {
 	m, b := start(t, ipmibmc.Config{})
 	got, err := read(t, b)
 	if err != nil {
@@ -155,7 +155,7 @@ func TestControl(t *testing.T) {
 	}
 }
 
-func TestFaultsThatFail(t *testing.T) {
+func TestFaultsThatCauseErrors(t *testing.T) {
 	for name, f := range map[string]ipmibmc.Faults{
 		"dead":      {Dead: true},
 		"hang":      {Hang: true},
@@ -183,7 +183,7 @@ func TestFaultsThatFail(t *testing.T) {
 	}
 }
 
-func TestFaultsThatLie(t *testing.T) {
+func TestFalseReadings(t *testing.T) {
 	m, b := start(t, ipmibmc.Config{DiesWithMains: true})
 	b.SetFaults(ipmibmc.Faults{ReadsOff: true, PowerFault: true})
 	if got, err := read(t, b); err != nil || got.PowerIsOn || !got.PowerFault {

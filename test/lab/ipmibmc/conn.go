@@ -34,14 +34,14 @@ func (c *faultyConn) begin() bool {
 func (c *faultyConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	for {
 		n, addr, err := c.UDPConn.ReadFrom(buf)
-		if err != nil || !c.silent() && !(c.bmc.cfg.Doors.OnlyV15 && isV20(buf[:n])) {
+		if err != nil || !c.unresponsive() && !(c.bmc.cfg.Doors.OnlyV15 && isV20(buf[:n])) {
 			c.bmc.checkLogin(buf[:n])
 			return n, addr, err
 		}
 	}
 }
 
-func (c *faultyConn) silent() bool {
+func (c *faultyConn) unresponsive() bool {
 	if c.bmc.Faults().Dead {
 		return true
 	}
@@ -65,7 +65,7 @@ func (c *faultyConn) WriteTo(data []byte, addr net.Addr) (int, error) {
 		}
 	}
 	switch {
-	case c.silent(), f.Hang && inSession(data):
+	case c.unresponsive(), f.Hang && inSession(data):
 		return len(data), nil
 	case f.Garbage:
 		data = noise(len(data))

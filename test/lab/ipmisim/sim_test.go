@@ -59,7 +59,7 @@ func admin(t *testing.T, s *ipmisim.Sim, args ...string) string {
 	return out
 }
 
-func TestPowerIsTheMachines(t *testing.T) {
+func TestPowerStateFollowsMachine(t *testing.T) {
 	m, s := start(t)
 	if got := admin(t, s, "power", "status"); got != "Chassis Power is on" {
 		t.Errorf("got status %q, want power on", got)
@@ -83,7 +83,7 @@ func TestPowerIsTheMachines(t *testing.T) {
 	}
 }
 
-func TestCycleTrulyIsOffForAWhile(t *testing.T) {
+func TestPowerCycleHasOffPeriod(t *testing.T) {
 	m, s := start(t)
 	admin(t, s, "power", "cycle")
 	deadline := time.Now().Add(5 * time.Second)
@@ -115,7 +115,7 @@ func TestGUIDIsInSMBIOSOrder(t *testing.T) {
 	}
 }
 
-func TestAReaderMayNotSwitch(t *testing.T) {
+func TestReadOnlyUserCannotPowerOff(t *testing.T) {
 	m, s := start(t)
 	out, err := ipmitool(t, s, "reader", "readerpass", "-L", "USER", "power", "status")
 	// Before the status, ipmitool prints a warning about one of its own requests.
@@ -173,7 +173,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func TestStartRefusesWhatTheSimulatorCannotTake(t *testing.T) {
+func TestStartFailsWithCanceledContext(t *testing.T) {
 	peers.Require(t, "ipmi_sim")
 	m := lab.New(lab.Config{Name: "m1"})
 	defer m.Close()

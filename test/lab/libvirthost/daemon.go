@@ -152,8 +152,8 @@ func (d *Daemon) File(name string) string { return filepath.Join(d.Dir, name) }
 // KnownHosts returns the path of a known_hosts file with the keys of all the daemon's SSH servers.
 func (d *Daemon) KnownHosts() string { return d.File("known_hosts") }
 
-// know adds a server to known_hosts. It replaces the file atomically, because clients may be reading it.
-func (d *Daemon) know(s *SSH) error {
+// addKnownHost adds a server to known_hosts. It replaces the file atomically, because clients may be reading it.
+func (d *Daemon) addKnownHost(s *SSH) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before, err := os.ReadFile(d.KnownHosts())

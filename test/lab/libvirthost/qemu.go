@@ -20,13 +20,13 @@ const QEMUURI = "qemu:///session"
 // nobody is the ID of Debian's user nobody, who runs the machines if the tests run as root.
 const nobody = 65534
 
-// driverDirs matches the path of libvirt's QEMU driver on Debian.
-const driverDirs = "/usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so"
+// qemuDriverPattern matches the path of libvirt's QEMU driver on Debian.
+const qemuDriverPattern = "/usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so"
 
 // StartQEMU runs a daemon for QEMU machines. They are emulated, so KVM is not required.
 func StartQEMU(ctx context.Context, exe string) (*Daemon, error) {
 	return start(ctx, exe, QEMUURI, func(d *Daemon) error {
-		found, err := filepath.Glob(driverDirs)
+		found, err := filepath.Glob(qemuDriverPattern)
 		if err != nil || len(found) == 0 {
 			return errors.New("libvirt's driver for QEMU is missing: install libvirt-daemon-driver-qemu")
 		}

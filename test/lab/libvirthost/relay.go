@@ -32,7 +32,7 @@ func (s *SSH) Calls() []uint32 {
 func (s *SSH) Silence(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.silent = on
+	s.unresponsive = on
 }
 
 // Delay delays each reply by d.
@@ -89,7 +89,7 @@ func (s *SSH) relay(client ssh.Channel, daemon net.Conn) {
 			if change != nil {
 				packet = change(procedure(packet), packet)
 			}
-			if _, err := client.Write(packet); err != nil || len(packet) > 0 && !whole(packet) {
+			if _, err := client.Write(packet); err != nil || len(packet) > 0 && !isComplete(packet) {
 				return
 			}
 		}
@@ -111,7 +111,7 @@ func readPacket(from io.Reader) ([]byte, error) {
 	return packet, err
 }
 
-func whole(packet []byte) bool {
+func isComplete(packet []byte) bool {
 	return len(packet) >= headerSize && int(binary.BigEndian.Uint32(packet)) == len(packet)
 }
 

@@ -39,13 +39,13 @@ type SSH struct {
 	logins, sessions atomic.Int32
 	wg               sync.WaitGroup
 
-	mu     sync.Mutex
-	silent bool
-	closed bool
-	delay  time.Duration
-	change func(procedure uint32, packet []byte) []byte
-	calls  []uint32
-	conns  map[net.Conn]bool
+	mu           sync.Mutex
+	unresponsive bool
+	closed       bool
+	delay        time.Duration
+	change       func(procedure uint32, packet []byte) []byte
+	calls        []uint32
+	conns        map[net.Conn]bool
 }
 
 // ServeSSH starts an SSH server in front of the daemon.
@@ -62,10 +62,10 @@ func (d *Daemon) ServeSSH(accounts ...Account) (*SSH, error) {
 	s.config = &ssh.ServerConfig{
 		PasswordCallback: func(c ssh.ConnMetadata, password []byte) (*ssh.Permissions, error) {
 			s.logins.Add(1)
-			return s.letIn(c.User(), func(a Account) bool { return a.Password == string(password) })
+			return s.authenticate(c.User(), func(a Account) bool { return a.Password == string(password) })
 		},
 		PublicKeyCallback: func(c ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
-			return s.letIn(c.User(), func(a Account) bool { return a.Key != nil && string(a.Key.Marshal()) == string(key.Marshal()) })
+			return s.authenticate(c.User(), func(a Account) bool { return a.Key != nil && string(a.Key.Marshal()) == string(key.Marshal()) })
 		},
 	}
 	s.config.AddHostKey(s.hostKey)
@@ -74,16 +74,16 @@ func (d *Daemon) ServeSSH(accounts ...Account) (*SSH, error) {
 		return nil, err
 	}
 	s.wg.Go(s.accept)
-	if err := d.know(s); err != nil {
+	if err := d.addKnownHost(s); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *SSH) letIn(user string, proves func(Account) bool) (*ssh.Permissions, error) {
+func (s *SSH) authenticate(user string, matches func(Account) bool) (*ssh.Permissions, error) {
 	for _, a := range s.accounts {
-		if a.Name == user && proves(a) {
+		if a.Name == user && matches(a) {
 			p := &ssh.Permissions{Extensions: map[string]string{}}
 			if a.ReadOnly {
 				p.Extensions["read-only"] = "yes"
@@ -126,9 +126,9 @@ func (s *SSH) accept() {
 			_ = conn.Close()
 		}
 		s.conns[conn] = true
-		silent := s.silent
+		unresponsive := s.unresponsive
 		s.mu.Unlock()
-		if silent {
+		if unresponsive {
 			continue // the connection stays open and idle until Close
 		}
 		s.wg.Go(func() {
@@ -151,13 +151,13 @@ func (s *SSH) serve(conn net.Conn) {
 		return
 	}
 	s.wg.Go(func() { ssh.DiscardRequests(requests) })
-	for asked := range channels {
+	for request := range channels {
 		var to struct {
 			Path, Reserved string
 			More           uint32
 		}
-		if asked.ChannelType() != "direct-streamlocal@openssh.com" || ssh.Unmarshal(asked.ExtraData(), &to) != nil {
-			_ = asked.Reject(ssh.UnknownChannelType, "only sockets are forwarded")
+		if request.ChannelType() != "direct-streamlocal@openssh.com" || ssh.Unmarshal(request.ExtraData(), &to) != nil {
+			_ = request.Reject(ssh.UnknownChannelType, "only sockets are forwarded")
 			continue
 		}
 		path := s.daemon.File(filepath.Base(to.Path))
@@ -166,10 +166,10 @@ func (s *SSH) serve(conn net.Conn) {
 		}
 		socket, err := net.Dial("unix", path) //nolint:noctx // it does not block
 		if err != nil {
-			_ = asked.Reject(ssh.ConnectionFailed, "open failed")
+			_ = request.Reject(ssh.ConnectionFailed, "open failed")
 			continue
 		}
-		channel, more, err := asked.Accept()
+		channel, more, err := request.Accept()
 		if err != nil {
 			_ = socket.Close()
 			continue

@@ -62,14 +62,14 @@ type Server struct {
 	http   *httptest.Server
 	tokens []Token
 
-	mu        sync.Mutex
-	vms       map[int]VM
-	offline   map[string]bool
-	alone     bool
-	lost      bool
-	calls     []Call
-	tasks     []string // the exit status of each task
-	intercept func(http.ResponseWriter, *http.Request) bool
+	mu         sync.Mutex
+	vms        map[int]VM
+	offline    map[string]bool
+	standalone bool
+	quorumLost bool
+	calls      []Call
+	tasks      []string // the exit status of each task
+	intercept  func(http.ResponseWriter, *http.Request) bool
 }
 
 // Start starts a server for a cluster without virtual machines.
@@ -123,17 +123,17 @@ func (s *Server) Offline(node string, offline bool) {
 }
 
 // LoseQuorum sets whether the node that serves the API has lost quorum.
-func (s *Server) LoseQuorum(lost bool) {
+func (s *Server) LoseQuorum(quorumLost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lost = lost
+	s.quorumLost = quorumLost
 }
 
 // StandAlone makes the server a single node that belongs to no cluster.
 func (s *Server) StandAlone() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.alone = true
+	s.standalone = true
 }
 
 // Intercept passes each request to f first. If f returns true, it has written the response.
@@ -181,7 +181,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data, status, message := s.answer(s.tokens[i], r, path)
+	data, status, message := s.route(s.tokens[i], r, path)
 	if message != "" {
 		Refuse(w, status, message)
 		return

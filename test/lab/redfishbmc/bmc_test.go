@@ -19,15 +19,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// bench is a machine, its BMC, and a client that trusts the lab's CA.
-type bench struct {
+// fixture is a machine, its BMC, and a client that trusts the lab's CA.
+type fixture struct {
 	*rf.BMC
 	m      *lab.Machine
 	client *http.Client
 	token  string
 }
 
-func start(t *testing.T) *bench {
+func start(t *testing.T) *fixture {
 	t.Helper()
 	m := lab.New(lab.Config{
 		Name: "m1", UUID: lab.MustUUID("00112233-4455-6677-8899-aabbccddeeff"),
@@ -37,7 +37,7 @@ func start(t *testing.T) *bench {
 	return serve(t, m, rf.Config{Systems: []rf.System{{Machine: m}}, MaxSessions: 2})
 }
 
-func serve(t *testing.T, m *lab.Machine, cfg rf.Config) *bench {
+func serve(t *testing.T, m *lab.Machine, cfg rf.Config) *fixture {
 	t.Helper()
 	b, err := rf.Start(cfg)
 	if err != nil {
@@ -50,13 +50,13 @@ func serve(t *testing.T, m *lab.Machine, cfg rf.Config) *bench {
 			t.Error(err)
 		}
 	})
-	return &bench{BMC: b, m: m, client: &http.Client{
+	return &fixture{BMC: b, m: m, client: &http.Client{
 		Transport: tr, Timeout: 5 * time.Second,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-type answer struct {
+type response struct {
 	status int
 	header http.Header
 	body   []byte
@@ -64,13 +64,13 @@ type answer struct {
 	err    error
 }
 
-func (b *bench) ask(method, path, user string, body any, header ...string) answer {
+func (b *fixture) request(method, path, user string, body any, header ...string) response {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	data, _ := json.Marshal(body)
 	r, err := http.NewRequestWithContext(ctx, method, b.URL()+path, bytes.NewReader(data))
 	if err != nil {
-		return answer{err: err}
+		return response{err: err}
 	}
 	if user != "" {
 		r.SetBasicAuth(user, user+"pass")
@@ -82,24 +82,24 @@ func (b *bench) ask(method, path, user string, body any, header ...string) answe
 	}
 	resp, err := b.client.Do(r)
 	if err != nil {
-		return answer{err: err}
+		return response{err: err}
 	}
 	defer func() { _ = resp.Body.Close() }()
-	a := answer{status: resp.StatusCode, header: resp.Header}
+	a := response{status: resp.StatusCode, header: resp.Header}
 	a.body, a.err = io.ReadAll(io.LimitReader(resp.Body, 8<<20))
 	_ = json.Unmarshal(a.body, &a.doc)
 	return a
 }
 
-func (b *bench) system() answer { return b.ask("GET", b.SystemURI("1"), "admin", nil) }
+func (b *fixture) system() response { return b.request("GET", b.SystemURI("1"), "admin", nil) }
 
-func (b *bench) power() any { return b.system().doc["PowerState"] }
+func (b *fixture) power() any { return b.system().doc["PowerState"] }
 
-func (b *bench) reset(user, kind string, header ...string) answer {
-	return b.ask("POST", b.SystemURI("1")+"/Actions/ComputerSystem.Reset", user, map[string]any{"ResetType": kind}, header...)
+func (b *fixture) reset(user, kind string, header ...string) response {
+	return b.request("POST", b.SystemURI("1")+"/Actions/ComputerSystem.Reset", user, map[string]any{"ResetType": kind}, header...)
 }
 
-func TestSystemTellsTheMachine(t *testing.T) {
+func TestSystemDescribesMachine(t *testing.T) {
 	b := start(t)
 	a := b.system()
 	if a.err != nil || a.status != 200 {
@@ -118,19 +118,19 @@ func TestSystemTellsTheMachine(t *testing.T) {
 		t.Error("the ETag header differs from the property")
 	}
 	for _, path := range []string{"/redfish", "/redfish/v1", "/redfish/v1/", "/redfish/v1/odata"} {
-		if a := b.ask("GET", path, "", nil); a.status != 200 {
+		if a := b.request("GET", path, "", nil); a.status != 200 {
 			t.Errorf("%s without authentication: got status %d, want 200", path, a.status)
 		}
 	}
 	for _, path := range []string{"/redfish/v1/Systems", "/redfish/v1/Chassis/1", "/redfish/v1/Managers/1", "/redfish/v1/SessionService"} {
-		if a := b.ask("GET", path, "reader", nil); a.status != 200 || a.doc["@odata.id"] != path {
+		if a := b.request("GET", path, "reader", nil); a.status != 200 || a.doc["@odata.id"] != path {
 			t.Errorf("%s: got %d %s, want 200 and that resource", path, a.status, a.body)
 		}
-		if a := b.ask("GET", path, "", nil); a.status != 401 {
+		if a := b.request("GET", path, "", nil); a.status != 401 {
 			t.Errorf("%s without authentication: got status %d, want 401", path, a.status)
 		}
 	}
-	if a := b.ask("GET", b.SystemURI("2"), "admin", nil); a.status != 404 {
+	if a := b.request("GET", b.SystemURI("2"), "admin", nil); a.status != 404 {
 		t.Errorf("unknown system: got status %d, want 404", a.status)
 	}
 	_ = b.m.PowerLoss("test")
@@ -141,8 +141,8 @@ func TestSystemTellsTheMachine(t *testing.T) {
 
 func TestSessions(t *testing.T) {
 	b := start(t)
-	login := func(user, pass string) answer {
-		return b.ask("POST", "/redfish/v1/SessionService/Sessions", "", map[string]any{"UserName": user, "Password": pass})
+	login := func(user, pass string) response {
+		return b.request("POST", "/redfish/v1/SessionService/Sessions", "", map[string]any{"UserName": user, "Password": pass})
 	}
 	if a := login("admin", "wrong"); a.status != 401 || b.OpenSessions() != 0 {
 		t.Errorf("login with a wrong password: got status %d, want 401 and no session", a.status)
@@ -152,7 +152,7 @@ func TestSessions(t *testing.T) {
 		t.Fatalf("login: got %d %s, want 201 and one session", first.status, first.body)
 	}
 	b.token = first.header.Get("X-Auth-Token")
-	if a := b.ask("GET", b.SystemURI("1"), "", nil); a.status != 200 {
+	if a := b.request("GET", b.SystemURI("1"), "", nil); a.status != 200 {
 		t.Errorf("GET with a session token: got status %d, want 200", a.status)
 	}
 	last := b.Requests()[len(b.Requests())-1]
@@ -165,14 +165,14 @@ func TestSessions(t *testing.T) {
 	}
 	location := first.header.Get("Location")
 	b.Set(rf.SessionDeleteFails)
-	if a := b.ask("DELETE", location, "", nil); a.status != 500 || b.OpenSessions() != 2 {
+	if a := b.request("DELETE", location, "", nil); a.status != 500 || b.OpenSessions() != 2 {
 		t.Errorf("SessionDeleteFails: got status %d, want 500 and both sessions still open", a.status)
 	}
 	b.Clear()
-	if a := b.ask("DELETE", location, "", nil); a.status != 204 || b.OpenSessions() != 1 {
+	if a := b.request("DELETE", location, "", nil); a.status != 204 || b.OpenSessions() != 1 {
 		t.Errorf("logout: got status %d and %d sessions, want 204 and 1", a.status, b.OpenSessions())
 	}
-	if a := b.ask("GET", b.SystemURI("1"), "", nil); a.status != 401 {
+	if a := b.request("GET", b.SystemURI("1"), "", nil); a.status != 401 {
 		t.Errorf("GET with a closed session's token: got status %d, want 401", a.status)
 	}
 }
@@ -267,7 +267,7 @@ func TestSeveralSystemsInOneChassis(t *testing.T) {
 	}})
 	b.Set(rf.MembersRotate())
 	first := func() any {
-		a := b.ask("GET", "/redfish/v1/Systems", "admin", nil)
+		a := b.request("GET", "/redfish/v1/Systems", "admin", nil)
 		return a.doc["Members"].([]any)[0].(map[string]any)["@odata.id"]
 	}
 	if one, two := first(), first(); one == two {
@@ -275,12 +275,12 @@ func TestSeveralSystemsInOneChassis(t *testing.T) {
 	}
 	_ = host.ForceOff("test")
 	for id, want := range map[string]string{"DGX": "Off", "HGX_Baseboard_0": "On"} {
-		a := b.ask("GET", b.SystemURI(id), "admin", nil)
+		a := b.request("GET", b.SystemURI(id), "admin", nil)
 		if a.doc["PowerState"] != want || a.doc["Name"] != "System" {
 			t.Errorf("%s: got %s, want PowerState %s and Name System", id, a.body, want)
 		}
 	}
-	if a := b.ask("GET", "/redfish/v1/Chassis/1", "admin", nil); a.doc["PowerState"] != "On" {
+	if a := b.request("GET", "/redfish/v1/Chassis/1", "admin", nil); a.doc["PowerState"] != "On" {
 		t.Errorf("chassis: got %s, want PowerState On", a.body)
 	}
 }

@@ -29,7 +29,7 @@ func run(t *testing.T, stdin string, env []string, exe string, args ...string) (
 }
 
 // caFile writes the lab's CA certificate to a file and returns its path.
-func caFile(t *testing.T, b *bench) string {
+func caFile(t *testing.T, b *fixture) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(file, b.CAPEM(), 0o600); err != nil {
@@ -90,7 +90,7 @@ func TestPeerRedfishtool(t *testing.T) {
 	}
 }
 
-const sushyStory = `
+const sushyScript = `
 import os, sushy
 from sushy import auth
 s = sushy.Sushy(os.environ["URL"] + "/redfish/v1/", verify=os.environ["CA"],
@@ -112,7 +112,7 @@ func TestPeerSushy(t *testing.T) {
 	// In sushy's HTTP client, the environment overrides the arguments, so set the CA there too. Requests to loopback
 	// must not use a proxy.
 	env := []string{"URL=" + b.URL(), "CA=" + ca, "REQUESTS_CA_BUNDLE=" + ca, "NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1"}
-	out, err := run(t, sushyStory, env, python, "-")
+	out, err := run(t, sushyScript, env, python, "-")
 	want := b.m.UUID().String() + " On ('/redfish/v1/Systems/1',)\nOff BMC\n"
 	if err != nil || out != want {
 		t.Errorf("got error %v and output\n%s\nwant\n%s", err, out, want)

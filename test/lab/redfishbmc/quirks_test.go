@@ -11,26 +11,26 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// is returns a check that a response has status 200 and a property with the value want.
-func is(property string, want any) func(*bench, answer) bool {
-	return func(_ *bench, a answer) bool {
+// hasProperty returns a check that a response has status 200 and a property with the value want.
+func hasProperty(property string, want any) func(*fixture, response) bool {
+	return func(_ *fixture, a response) bool {
 		got, present := a.doc[property]
 		return a.status == 200 && present && got == want
 	}
 }
 
-func missing(property string) func(*bench, answer) bool {
-	return func(_ *bench, a answer) bool {
+func missing(property string) func(*fixture, response) bool {
+	return func(_ *fixture, a response) bool {
 		_, present := a.doc[property]
 		return a.status == 200 && a.doc["@odata.id"] != nil && !present
 	}
 }
 
-func says(status int, text string) func(*bench, answer) bool {
-	return func(_ *bench, a answer) bool { return a.status == status && strings.Contains(string(a.body), text) }
+func responds(status int, text string) func(*fixture, response) bool {
+	return func(_ *fixture, a response) bool { return a.status == status && strings.Contains(string(a.body), text) }
 }
 
-func failed(_ *bench, a answer) bool { return a.err != nil }
+func failed(_ *fixture, a response) bool { return a.err != nil }
 
 // uuid is the UUID of the machine that start creates.
 const uuid = "00112233-4455-6677-8899-aabbccddeeff"
@@ -38,67 +38,67 @@ const uuid = "00112233-4455-6677-8899-aabbccddeeff"
 // readingQuirks lists the quirks that affect a GET of the system, each with a check for its effect.
 var readingQuirks = []struct {
 	quirk rf.Quirk
-	shows func(*bench, answer) bool
+	shows func(*fixture, response) bool
 }{
-	{rf.HTMLBody, says(200, "<html>")},
-	{rf.NullBody, says(200, "null")},
-	{rf.EmptyBody, func(_ *bench, a answer) bool { return a.status == 200 && len(a.body) == 0 }},
-	{rf.EmptyObject, says(200, "{}")},
-	{rf.TruncatedJSON, func(_ *bench, a answer) bool { return a.status == 200 && len(a.body) > 9 && a.doc == nil }},
+	{rf.HTMLBody, responds(200, "<html>")},
+	{rf.NullBody, responds(200, "null")},
+	{rf.EmptyBody, func(_ *fixture, a response) bool { return a.status == 200 && len(a.body) == 0 }},
+	{rf.EmptyObject, responds(200, "{}")},
+	{rf.TruncatedJSON, func(_ *fixture, a response) bool { return a.status == 200 && len(a.body) > 9 && a.doc == nil }},
 	{rf.CutHalfway, failed},
 	{rf.CutAtOnce, failed},
-	{rf.Megabyte, func(_ *bench, a answer) bool { return len(a.body) > 1<<20 && a.doc["PowerState"] == "On" }},
-	{rf.EndlessBody, func(_ *bench, a answer) bool { return a.err != nil || len(a.body) == 8<<20 }},
+	{rf.Megabyte, func(_ *fixture, a response) bool { return len(a.body) > 1<<20 && a.doc["PowerState"] == "On" }},
+	{rf.EndlessBody, func(_ *fixture, a response) bool { return a.err != nil || len(a.body) == 8<<20 }},
 	{rf.HangForever, failed},
 	{rf.Slow(time.Minute), failed},
-	{rf.Unauthorized, says(401, "NoValidSession")},
-	{rf.UnauthorizedNowAndThen(1), says(401, "")},
-	{rf.Forbidden, says(403, "InsufficientPrivilege")},
-	{rf.NotFound, says(404, "ResourceMissingAtURI")},
-	{rf.InternalError, says(500, "InternalError")},
-	{rf.HPENotReady, says(503, "ResourceNotReadyRetry")},
-	{rf.IDRACNotReady, says(400, "SWC0700")},
-	{rf.Unavailable(30 * time.Second), func(_ *bench, a answer) bool { return a.status == 503 && a.header.Get("Retry-After") == "30" }},
-	{rf.Redirect(307, "https://example.invalid"), func(_ *bench, a answer) bool {
+	{rf.Unauthorized, responds(401, "NoValidSession")},
+	{rf.UnauthorizedNowAndThen(1), responds(401, "")},
+	{rf.Forbidden, responds(403, "InsufficientPrivilege")},
+	{rf.NotFound, responds(404, "ResourceMissingAtURI")},
+	{rf.InternalError, responds(500, "InternalError")},
+	{rf.HPENotReady, responds(503, "ResourceNotReadyRetry")},
+	{rf.IDRACNotReady, responds(400, "SWC0700")},
+	{rf.Unavailable(30 * time.Second), func(_ *fixture, a response) bool { return a.status == 503 && a.header.Get("Retry-After") == "30" }},
+	{rf.Redirect(307, "https://example.invalid"), func(_ *fixture, a response) bool {
 		return a.status == 307 && a.header.Get("Location") == "https://example.invalid/redfish/v1/Systems/1"
 	}},
-	{rf.PowerStateNull, is("PowerState", nil)},
+	{rf.PowerStateNull, hasProperty("PowerState", nil)},
 	{rf.PowerStateMissing, missing("PowerState")},
-	{rf.PowerStateText("Reset"), is("PowerState", "Reset")},
-	{rf.PowerStateValue(7), is("PowerState", 7.0)},
-	{rf.ReadsOff, is("PowerState", "Off")},
-	{rf.ReadsOn, is("PowerState", "On")},
-	{rf.NotANumber, says(200, "N/A")},
-	{rf.SystemProperty("Model", 3), is("Model", 3.0)},
-	{rf.SystemUUID("x"), is("UUID", "x")},
-	{rf.UUIDVendorDefault, is("UUID", "03000200-0400-0500-0006-000700080009")},
-	{rf.UUIDZero, is("UUID", "00000000-0000-0000-0000-000000000000")},
+	{rf.PowerStateText("Reset"), hasProperty("PowerState", "Reset")},
+	{rf.PowerStateValue(7), hasProperty("PowerState", 7.0)},
+	{rf.ReadsOff, hasProperty("PowerState", "Off")},
+	{rf.ReadsOn, hasProperty("PowerState", "On")},
+	{rf.NotANumber, responds(200, "N/A")},
+	{rf.SystemProperty("Model", 3), hasProperty("Model", 3.0)},
+	{rf.SystemUUID("x"), hasProperty("UUID", "x")},
+	{rf.UUIDVendorDefault, hasProperty("UUID", "03000200-0400-0500-0006-000700080009")},
+	{rf.UUIDZero, hasProperty("UUID", "00000000-0000-0000-0000-000000000000")},
 	{rf.UUIDMissing, missing("UUID")},
-	{rf.UUIDUpperCase, is("UUID", strings.ToUpper(uuid))},
-	{rf.UUIDSwapped, is("UUID", "33221100-5544-7766-8899-aabbccddeeff")},
-	{rf.UUIDReversed, is("UUID", "ffeeddcc-bbaa-9988-7766-554433221100")},
-	{rf.UUIDRawReversed, is("UUID", "ffeeddcc-bbaa-9988-6677-445500112233")},
-	{rf.SerialDefault, is("SerialNumber", "To be filled by O.E.M.")},
-	{rf.WrongMachine(), func(_ *bench, a answer) bool { return a.status == 200 && a.doc["UUID"] != uuid }},
-	{rf.LastReset1970, is("LastResetTime", "1970-01-01T00:00:12Z")},
-	{rf.LastResetZero, is("LastResetTime", "0000-00-00T00:00:00Z")},
+	{rf.UUIDUpperCase, hasProperty("UUID", strings.ToUpper(uuid))},
+	{rf.UUIDSwapped, hasProperty("UUID", "33221100-5544-7766-8899-aabbccddeeff")},
+	{rf.UUIDReversed, hasProperty("UUID", "ffeeddcc-bbaa-9988-7766-554433221100")},
+	{rf.UUIDRawReversed, hasProperty("UUID", "ffeeddcc-bbaa-9988-6677-445500112233")},
+	{rf.SerialDefault, hasProperty("SerialNumber", "To be filled by O.E.M.")},
+	{rf.WrongMachine(), func(_ *fixture, a response) bool { return a.status == 200 && a.doc["UUID"] != uuid }},
+	{rf.LastReset1970, hasProperty("LastResetTime", "1970-01-01T00:00:12Z")},
+	{rf.LastResetZero, hasProperty("LastResetTime", "0000-00-00T00:00:00Z")},
 	{rf.LastResetMissing, missing("LastResetTime")},
-	{rf.BootProgressUnspecified, says(200, `"LastState":"Unspecified"`)},
-	{rf.BootProgressStuck, says(200, `"LastState":"SystemHardwareInitializationComplete"`)},
+	{rf.BootProgressUnspecified, responds(200, `"LastState":"Unspecified"`)},
+	{rf.BootProgressStuck, responds(200, `"LastState":"SystemHardwareInitializationComplete"`)},
 	{rf.BootProgressMissing, missing("BootProgress")},
-	{rf.WrongODataType, is("@odata.type", "#Chassis.v1_20_0.Chassis")},
-	{rf.WrongODataID, is("@odata.id", "/redfish/v1/Systems/another")},
-	{rf.WithoutForceOff, func(_ *bench, a answer) bool { return !strings.Contains(string(a.body), "ForceOff") }},
+	{rf.WrongODataType, hasProperty("@odata.type", "#Chassis.v1_20_0.Chassis")},
+	{rf.WrongODataID, hasProperty("@odata.id", "/redfish/v1/Systems/another")},
+	{rf.WithoutForceOff, func(_ *fixture, a response) bool { return !strings.Contains(string(a.body), "ForceOff") }},
 	{rf.WithoutReset, missing("Actions")},
 }
 
-// TestQuirksOfReading checks that each quirk has its effect, and that Clear undoes it.
-func TestQuirksOfReading(t *testing.T) {
+// TestSystemQuirks checks that each quirk has its effect, and that Clear undoes it.
+func TestSystemQuirks(t *testing.T) {
 	for _, c := range readingQuirks {
 		t.Run(c.quirk.Name, func(t *testing.T) {
 			t.Parallel()
 			b := start(t)
-			patience := b.client.Timeout
+			timeout := b.client.Timeout
 			switch c.quirk.Name {
 			case "HangForever", "Slow", "EndlessBody": // these may block until the client times out
 				b.client.Timeout = 200 * time.Millisecond
@@ -108,7 +108,7 @@ func TestQuirksOfReading(t *testing.T) {
 				t.Errorf("the response lacks the quirk's effect: status %d, error %v, body %.300s", a.status, a.err, a.body)
 			}
 			b.Clear()
-			b.client.Timeout = patience
+			b.client.Timeout = timeout
 			if a := b.system(); a.err != nil || a.doc["PowerState"] != "On" || a.doc["UUID"] != uuid {
 				t.Errorf("after Clear: got status %d, error %v and body %.300s; want PowerState On and the machine's UUID", a.status, a.err, a.body)
 			}
@@ -116,38 +116,38 @@ func TestQuirksOfReading(t *testing.T) {
 	}
 }
 
-// TestQuirksElsewhere checks the quirks of resources other than the system.
-func TestQuirksElsewhere(t *testing.T) {
+// TestOtherResourceQuirks checks the quirks of resources other than the system.
+func TestOtherResourceQuirks(t *testing.T) {
 	for _, c := range []struct {
 		quirk rf.Quirk
 		path  string
-		shows func(*bench, answer) bool
+		shows func(*fixture, response) bool
 	}{
 		{rf.RootWithoutSystems, "/redfish/v1/", missing("Systems")},
-		{rf.RootUUIDIsSystems, "/redfish/v1/", is("UUID", "00112233-4455-6677-8899-aabbccddeeff")},
-		{rf.RootUUIDIsSystems, "/redfish/v1/Managers/1", is("UUID", "00112233-4455-6677-8899-aabbccddeeff")},
+		{rf.RootUUIDIsSystems, "/redfish/v1/", hasProperty("UUID", "00112233-4455-6677-8899-aabbccddeeff")},
+		{rf.RootUUIDIsSystems, "/redfish/v1/Managers/1", hasProperty("UUID", "00112233-4455-6677-8899-aabbccddeeff")},
 		{rf.ManagerWithoutPowerState, "/redfish/v1/Managers/1", missing("PowerState")},
-		{rf.ChassisPower("Off"), "/redfish/v1/Chassis/1", is("PowerState", "Off")},
+		{rf.ChassisPower("Off"), "/redfish/v1/Chassis/1", hasProperty("PowerState", "Off")},
 		{rf.NoMembers, "/redfish/v1/Systems", missing("Members")},
-		{rf.EmptyCollection, "/redfish/v1/Systems", says(200, `"Members":[]`)},
-		{rf.MemberNull, "/redfish/v1/Systems", says(200, `"Members":[null]`)},
-		{rf.MemberEmpty, "/redfish/v1/Systems", says(200, `"Members":[{}]`)},
-		{rf.MemberEmptyID, "/redfish/v1/Systems", says(200, `"Members":[{"@odata.id":""}]`)},
-		{rf.MemberIsRoot, "/redfish/v1/Systems", says(200, `"Members":[{"@odata.id":"/redfish/v1/"}]`)},
-		{rf.HTMLBody.At(rf.AreaRoot), "/redfish/v1/", says(200, "<html>")},
+		{rf.EmptyCollection, "/redfish/v1/Systems", responds(200, `"Members":[]`)},
+		{rf.MemberNull, "/redfish/v1/Systems", responds(200, `"Members":[null]`)},
+		{rf.MemberEmpty, "/redfish/v1/Systems", responds(200, `"Members":[{}]`)},
+		{rf.MemberEmptyID, "/redfish/v1/Systems", responds(200, `"Members":[{"@odata.id":""}]`)},
+		{rf.MemberIsRoot, "/redfish/v1/Systems", responds(200, `"Members":[{"@odata.id":"/redfish/v1/"}]`)},
+		{rf.HTMLBody.At(rf.AreaRoot), "/redfish/v1/", responds(200, "<html>")},
 	} {
 		t.Run(c.quirk.Name, func(t *testing.T) {
 			t.Parallel()
 			b := start(t)
 			b.Set(c.quirk)
-			if a := b.ask("GET", c.path, "admin", nil); !c.shows(b, a) {
+			if a := b.request("GET", c.path, "admin", nil); !c.shows(b, a) {
 				t.Errorf("the response lacks the quirk's effect: status %d, error %v, body %s", a.status, a.err, a.body)
 			}
 		})
 	}
 }
 
-func TestQuirksOfCommands(t *testing.T) {
+func TestResetQuirks(t *testing.T) {
 	b := start(t)
 	b.Set(rf.IgnoresReset)
 	if a := b.reset("admin", "ForceOff"); a.status != 204 || b.m.Power() != lab.On {
@@ -185,7 +185,7 @@ func TestQuirksOfCommands(t *testing.T) {
 	}
 }
 
-func TestQuirksOfStates(t *testing.T) {
+func TestPowerStateQuirks(t *testing.T) {
 	b := start(t)
 	_ = b.m.GracefulShutdown("test")
 	b.Set(rf.OffWhenAccepted)
@@ -209,7 +209,7 @@ func TestQuirksOfStates(t *testing.T) {
 	}
 }
 
-func TestRestartOfTheController(t *testing.T) {
+func TestBMCRestart(t *testing.T) {
 	b := start(t)
 	// To tolerate a busy host, a phase lasts 1 minute if the test must observe it, and 20 ms if it must end.
 	b.RestartBMC(time.Minute, 0)
@@ -241,8 +241,8 @@ func TestLoginQuirks(t *testing.T) {
 	b := start(t)
 	other := httptest.NewTLSServer(http.NotFoundHandler())
 	defer other.Close()
-	login := func() answer {
-		return b.ask("POST", "/redfish/v1/SessionService/Sessions", "", map[string]any{"UserName": "admin", "Password": "adminpass"})
+	login := func() response {
+		return b.request("POST", "/redfish/v1/SessionService/Sessions", "", map[string]any{"UserName": "admin", "Password": "adminpass"})
 	}
 	b.Set(rf.SessionRedirect(301, other.URL))
 	if a := login(); a.status != 301 || !strings.HasPrefix(a.header.Get("Location"), other.URL) || b.OpenSessions() != 0 {
@@ -277,8 +277,8 @@ func TestNothingPanics(t *testing.T) {
 			"/", "/redfish", "/redfish/v1/", "/redfish/v1/Systems", "/redfish/v1/Systems/1", "/redfish/v1/Systems/2",
 			"/redfish/v1/Systems//", "/redfish/v1/Chassis/1", "/redfish/v1/Managers", "/redfish/v1/SessionService/Sessions/x",
 		} {
-			b.ask("GET", path, "admin", nil)
-			b.ask("PATCH", path, "", nil)
+			b.request("GET", path, "admin", nil)
+			b.request("PATCH", path, "", nil)
 		}
 		b.reset("admin", "On")
 	}

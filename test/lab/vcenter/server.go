@@ -81,7 +81,7 @@ func Start(cfg Config) (*Server, error) {
 		s.model.Remove()
 		return nil, err
 	}
-	s.replace()
+	s.installAuth()
 	service := s.model.Service
 	service.Listen = &url.URL{User: url.UserPassword("nobody", "")} // makes the simulator call ValidLogin
 	service.RegisterSDK(s.registry())
@@ -179,7 +179,7 @@ func (s *Server) full() bool {
 	return len(s.sessions)+s.otherSessions >= MaxSessions
 }
 
-var methodForm = regexp.MustCompile(`<Body[^>]*><(\w+)`)
+var methodPattern = regexp.MustCompile(`<Body[^>]*><(\w+)`)
 
 // serve records a call, applies the limits and passes the call to the simulator. It also tracks the sessions.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
@@ -188,7 +188,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return // the client has disconnected
 	}
 	c := Call{Body: body}
-	if m := methodForm.FindSubmatch(body); m != nil {
+	if m := methodPattern.FindSubmatch(body); m != nil {
 		c.Method = string(m[1])
 	}
 	s.mu.Lock()
@@ -221,9 +221,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	s.follow()
+	s.syncPower()
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	s.model.Service.ServeMux.ServeHTTP(&bookkeeper{ResponseWriter: w, server: s}, r)
+	s.model.Service.ServeMux.ServeHTTP(&sessionRecorder{ResponseWriter: w, server: s}, r)
 	if c.Method == "Logout" && err == nil {
 		s.mu.Lock()
 		delete(s.sessions, cookie.Value)
@@ -231,14 +231,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// bookkeeper records a new session before the client receives its cookie.
-type bookkeeper struct {
+// sessionRecorder records a new session before the client receives its cookie.
+type sessionRecorder struct {
 	http.ResponseWriter
 	server *Server
 }
 
 // WriteHeader records any session cookie in the response.
-func (b *bookkeeper) WriteHeader(status int) {
+func (b *sessionRecorder) WriteHeader(status int) {
 	for _, c := range (&http.Response{Header: b.Header()}).Cookies() {
 		if c.Name == soap.SessionCookieName {
 			b.server.mu.Lock()
@@ -249,8 +249,8 @@ func (b *bookkeeper) WriteHeader(status int) {
 	b.ResponseWriter.WriteHeader(status)
 }
 
-// replace overrides the simulator's authentication and authorization, which allow everything.
-func (s *Server) replace() {
+// installAuth overrides the simulator's authentication and authorization, which allow everything.
+func (s *Server) installAuth() {
 	s.registry().SessionManager().ValidLogin = func(l *types.Login) bool {
 		correct := slices.ContainsFunc(s.accounts, func(a Account) bool { return a.Name == l.UserName && a.Password == l.Password })
 		return s.LogIn(l.UserName, correct, lockout)

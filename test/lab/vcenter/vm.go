@@ -44,9 +44,9 @@ func (vm *machineVM) locked(do func()) {
 	registry.WithLock(&simulator.Context{Context: context.Background(), Map: registry}, vm, do)
 }
 
-// follow copies each lab machine's power state to its virtual machine, unless that is stale. vCenter has only
+// syncPower copies each lab machine's power state to its virtual machine, unless that is stale. vCenter has only
 // three states, so a guest that is shutting down is on.
-func (s *Server) follow() {
+func (s *Server) syncPower() {
 	for _, vm := range s.vms {
 		vm.locked(func() {
 			if vm.stale {
@@ -85,7 +85,7 @@ func (s *Server) Change(m *lab.Machine, do func(*mo.VirtualMachine)) {
 
 // Lose sets whether vCenter has lost contact with m. While it has, vCenter reports the last known power state.
 func (s *Server) Lose(m *lab.Machine, lost bool) {
-	s.follow()
+	s.syncPower()
 	vm := s.find(m)
 	vm.locked(func() { vm.stale = lost })
 }

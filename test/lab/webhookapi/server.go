@@ -129,7 +129,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var c Call
 	_ = json.Unmarshal(body, &c) // an incomplete call is rejected below
 	c.Nonce = r.Header.Get("Nodefence-Nonce")
-	c.Status = s.judge(r, body, &c)
+	c.Status = s.validate(r, body, &c)
 	s.mu.Lock()
 	s.calls = append(s.calls, c)
 	intercept := s.intercept
@@ -156,8 +156,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Answer(w, c, m, now)
 }
 
-// judge authenticates and validates a call, and returns the HTTP status of the response.
-func (s *Server) judge(r *http.Request, body []byte, c *Call) int {
+// validate authenticates and validates a call, and returns the HTTP status of the response.
+func (s *Server) validate(r *http.Request, body []byte, c *Call) int {
 	at := r.Header.Get("Nodefence-Time")
 	seconds, _ := strconv.ParseInt(at, 10, 64)
 	for _, k := range s.keys {

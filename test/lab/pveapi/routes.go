@@ -10,8 +10,8 @@ import (
 
 type object map[string]any
 
-// answer returns the response's data, or an error status and message. The caller holds mu.
-func (s *Server) answer(t Token, r *http.Request, path string) (data any, status int, message string) {
+// route returns the response's data, or an error status and message. The caller holds mu.
+func (s *Server) route(t Token, r *http.Request, path string) (data any, status int, message string) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	switch {
 	case path == "/cluster/status":
@@ -43,11 +43,11 @@ func (s *Server) answer(t Token, r *http.Request, path string) (data any, status
 	if !ok || v.Node != parts[1] {
 		return nil, http.StatusInternalServerError, missing(VM{ID: id, Node: parts[1]})
 	}
-	return s.one(t, r.Method, v, strings.Join(parts[4:], "/"))
+	return s.handleVM(t, r.Method, v, strings.Join(parts[4:], "/"))
 }
 
-// one handles a request for a single virtual machine.
-func (s *Server) one(t Token, method string, v VM, what string) (data any, status int, message string) {
+// handleVM handles a request for a single virtual machine.
+func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, status int, message string) {
 	switch method + " " + what {
 	case "GET config":
 		config := object{"name": v.Name, "memory": "2048", "digest": "0"}
@@ -100,11 +100,11 @@ func (s *Server) run(v VM, what string) string {
 
 func (s *Server) members() []object {
 	nodes := []string{"pve-1", "pve-2", "pve-3"}
-	if s.alone {
+	if s.standalone {
 		return []object{{"type": "node", "id": "node/pve-1", "name": "pve-1", "nodeid": 0, "online": 1, "local": 1}}
 	}
 	quorate := 1
-	if s.lost {
+	if s.quorumLost {
 		quorate = 0
 	}
 	all := []object{{"type": "cluster", "id": "cluster", "name": "lab", "nodes": len(nodes), "quorate": quorate, "version": 3}}
