@@ -9,11 +9,9 @@ package azureapi
 import (
 	"context"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"slices"
 	"strconv"
@@ -25,6 +23,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/compute/armcompute/v7/fake"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -44,7 +43,7 @@ type Client struct {
 
 // Call is one parsed request.
 type Call struct {
-	// Name is LogIn, Get, List, PowerOff, Start or Permissions, or empty for login discovery.
+	// Name is LogIn, Get, List, PowerOff, Start or Permissions, or empty for login discovery, which Calls omits.
 	Name string
 	// Path is in lower case.
 	Path, Query string
@@ -56,37 +55,24 @@ type transport interface {
 	Do(*http.Request) (*http.Response, error)
 }
 
-// Server is a fake Azure API on loopback.
+// Server is a fake Azure API on loopback. It serves the login at the same URL.
 type Server struct {
 	quota.Limits
-	http    *httptest.Server
+	endpoint.Endpoint[Call]
 	clients []Client
 
-	mu        sync.Mutex
-	lists     map[string]transport // by path; each tracks its next page
-	machines  []*Machine
-	calls     []Call
-	intercept func(http.ResponseWriter, *http.Request, Call) bool
-	perPage   int
+	mu       sync.Mutex
+	lists    map[string]transport // by path; each tracks its next page
+	machines []*Machine
+	perPage  int
 }
 
 // Start starts a server that knows these clients.
 func Start(clients ...Client) *Server {
 	s := &Server{clients: clients, perPage: 100, lists: map[string]transport{}}
-	s.http = httptest.NewTLSServer(s)
+	s.Listen(s)
 	return s
 }
-
-// URL returns the endpoint of both the API and the login.
-func (s *Server) URL() string { return s.http.URL }
-
-// CAPEM returns the certificate to trust.
-func (s *Server) CAPEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
-}
-
-// Close stops the server. A hanging interceptor must return when its request's context ends.
-func (s *Server) Close() { s.http.Close() }
 
 // PerPage sets how many machines a page of a list has.
 func (s *Server) PerPage(n int) {
@@ -95,31 +81,11 @@ func (s *Server) PerPage(n int) {
 	s.perPage = n
 }
 
-// Intercept passes each call to f first. If f returns true, it has written the response.
-func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.intercept = f
-}
-
-// Calls returns all named calls so far.
-func (s *Server) Calls() []Call {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.calls)
-}
-
 // ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	client := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer token-of-")
 	c := Call{Name: nameOf(r), Path: strings.ToLower(r.URL.Path), Query: r.URL.RawQuery, Client: client}
-	s.mu.Lock()
-	if c.Name != "" {
-		s.calls = append(s.calls, c)
-	}
-	intercept := s.intercept
-	s.mu.Unlock()
-	if intercept != nil && intercept(w, r, c) {
+	if _, handled := s.Receive(w, r, c, c.Name != ""); handled {
 		return
 	}
 	if strings.Contains(c.Path, "/oauth2/") || strings.Contains(c.Path, "/.well-known/") {
@@ -194,7 +160,7 @@ const laterPage = "/fake_page_"
 // logIn implements
 // https://learn.microsoft.com/entra/identity-platform/v2-oauth2-client-creds-grant-flow.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
-	base := s.http.URL + "/" + Tenant
+	base := s.URL() + "/" + Tenant
 	if r.Method == http.MethodGet {
 		write(w, http.StatusOK, map[string]string{
 			"issuer": base + "/v2.0", "authorization_endpoint": base + "/oauth2/v2.0/authorize", "token_endpoint": base + "/oauth2/v2.0/token",
@@ -262,7 +228,7 @@ func (s *Server) machine(w http.ResponseWriter, r *http.Request, c Call) {
 	}
 	if resp.StatusCode == http.StatusAccepted {
 		w.Header().Del("Fake-Poller-Status")
-		w.Header().Set("Azure-AsyncOperation", s.http.URL+"/operations/1")
+		w.Header().Set("Azure-AsyncOperation", s.URL()+"/operations/1")
 	}
 	w.WriteHeader(resp.StatusCode)
 	_, _ = io.Copy(w, resp.Body) // the client may have disconnected

@@ -10,10 +10,8 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/pem"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"slices"
@@ -24,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -43,7 +42,7 @@ type Call struct {
 	Form                  url.Values
 	// IDs are the instances that it names.
 	IDs []string
-	// Code is the response's error code, or empty.
+	// Code is the response's error code. It is empty if the call succeeded or an interceptor responded.
 	Code string
 }
 
@@ -53,33 +52,20 @@ func (c Call) DryRun() bool { return c.Form.Get("DryRun") == "true" }
 // Server is an EC2 API on loopback, the same for all regions.
 type Server struct {
 	quota.Limits
-	http *httptest.Server
+	endpoint.Endpoint[Call]
 	keys []Key
 
 	mu        sync.Mutex
 	instances map[string]*Instance
-	calls     []Call
-	intercept func(http.ResponseWriter, *http.Request, Call) bool
 	pages     int
 }
 
 // Start starts a server that knows these keys.
 func Start(keys ...Key) *Server {
 	s := &Server{keys: keys, instances: map[string]*Instance{}}
-	s.http = httptest.NewTLSServer(s)
+	s.Listen(s)
 	return s
 }
-
-// URL returns the endpoint.
-func (s *Server) URL() string { return s.http.URL }
-
-// CAPEM returns the certificate to trust.
-func (s *Server) CAPEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
-}
-
-// Close stops the server. A hanging interceptor must return when its request's context ends.
-func (s *Server) Close() { s.http.Close() }
 
 // Put adds an instance, or replaces it.
 func (s *Server) Put(i Instance) {
@@ -108,21 +94,6 @@ func (s *Server) Paged() {
 	s.pages = 1
 }
 
-// Intercept passes each call to f first. If f returns true, it has written the response, and the
-// call's Code stays empty.
-func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.intercept = f
-}
-
-// Calls returns all calls so far.
-func (s *Server) Calls() []Call {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.calls)
-}
-
 // ServeHTTP handles one call.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
@@ -132,12 +103,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	form, _ := url.ParseQuery(string(body))
 	c := Call{Action: form.Get("Action"), Form: form, IDs: instanceIDs(form)}
 	key, fault := s.signer(r, body, &c)
-	s.mu.Lock()
-	intercept := s.intercept
-	n := len(s.calls)
-	s.calls = append(s.calls, c) // before the client sees a response
-	s.mu.Unlock()
-	if intercept != nil && intercept(w, r, c) {
+	index, handled := s.Receive(w, r, c, true)
+	if handled {
 		return
 	}
 	if fault == nil {
@@ -148,9 +115,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	s.mu.Lock()
-	s.calls[n].Code = fault.Code
-	s.mu.Unlock()
+	c.Code = fault.Code
+	s.Amend(index, c)
 	WriteError(w, fault.status, fault.Code, fault.Message)
 }
 
@@ -180,7 +146,7 @@ func (s *Server) signer(r *http.Request, body []byte, c *Call) (Key, *fault) {
 		return Key{}, &fault{http.StatusUnauthorized, "AuthFailure", "AWS was not able to validate the provided access credentials"}
 	}
 	key := s.keys[i]
-	again, err := http.NewRequestWithContext(r.Context(), r.Method, s.http.URL+r.URL.RequestURI(), bytes.NewReader(body))
+	again, err := http.NewRequestWithContext(r.Context(), r.Method, s.URL()+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
 		return Key{}, &fault{http.StatusBadRequest, "MalformedQueryString", err.Error()}
 	}

@@ -17,13 +17,13 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -74,53 +74,26 @@ type Call struct {
 // Server is a Compute Engine API on loopback.
 type Server struct {
 	quota.Limits
-	http     *httptest.Server
+	endpoint.Endpoint[Call]
 	accounts []Account
 
 	mu        sync.Mutex
 	instances []*Instance
-	calls     []Call
-	intercept func(http.ResponseWriter, *http.Request, Call) bool
 	perPage   int
 }
 
 // Start starts a server that knows these accounts.
 func Start(accounts ...Account) *Server {
 	s := &Server{accounts: accounts, perPage: 500}
-	s.http = httptest.NewTLSServer(s)
+	s.Listen(s)
 	return s
 }
-
-// URL returns the endpoint.
-func (s *Server) URL() string { return s.http.URL }
-
-// CAPEM returns the certificate to trust.
-func (s *Server) CAPEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
-}
-
-// Close stops the server. A hanging interceptor must return when its request's context ends.
-func (s *Server) Close() { s.http.Close() }
 
 // PerPage sets how many instances a page of a list has.
 func (s *Server) PerPage(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.perPage = n
-}
-
-// Intercept passes each call to f first. If f returns true, it has written the response.
-func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.intercept = f
-}
-
-// Calls returns all calls so far.
-func (s *Server) Calls() []Call {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.calls)
 }
 
 var path = regexp.MustCompile(`^/projects/([^/]+)/zones/([^/]+)/instances(?:/([^/]+)(?:/(stop|start|testIamPermissions))?)?$`)
@@ -139,11 +112,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		c.Name = "list"
 	}
-	s.mu.Lock()
-	s.calls = append(s.calls, c)
-	intercept := s.intercept
-	s.mu.Unlock()
-	if intercept != nil && intercept(w, r, c) {
+	if _, handled := s.Receive(w, r, c, true); handled {
 		return
 	}
 	i := slices.IndexFunc(s.accounts, func(a Account) bool { return a.Email == account })
