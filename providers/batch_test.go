@@ -14,7 +14,7 @@ import (
 
 var errBad = errors.New("one of them does not exist")
 
-// asked is an API that tells of keys in capitals, and fails for all when one is "bad".
+// asked is an API that returns each key in upper case. The whole call fails if one key is "bad".
 type asked struct {
 	mu    sync.Mutex
 	calls []string
@@ -57,7 +57,7 @@ func newBatch(a *asked) *Batch[string, string, string] {
 	return &Batch[string, string, string]{Ask: a.ask, Divides: func(err error) bool { return errors.Is(err, errBad) }, Most: 4}
 }
 
-// getAll asks for all keys at once, and gives what each got.
+// getAll looks up all keys concurrently and returns their results as one string.
 func getAll(t *testing.T, b *Batch[string, string, string], group string, keys ...string) string {
 	t.Helper()
 	got := make([]string, len(keys))
@@ -79,12 +79,12 @@ func TestBatch(t *testing.T) {
 		keys        []string
 		want, calls string
 	}{
-		"one":             {[]string{"a"}, "a=A", "g:a"},
-		"together":        {[]string{"a", "b", "c"}, "a=A; b=B; c=C", "g:a,b,c"},
-		"the same twice":  {[]string{"a", "a"}, "a=A; a=A", "g:a"},
-		"one is unknown":  {[]string{"a", "unknown"}, "a=A; unknown: " + ErrNoAnswer.Error(), "g:a,unknown"},
-		"only a bad one":  {[]string{"bad"}, "bad: " + errBad.Error(), "g:bad"},
-		"one of two fail": {[]string{"a", "bad"}, "a=A; bad: " + errBad.Error(), "g:a g:a,bad g:bad"},
+		"one key":               {[]string{"a"}, "a=A", "g:a"},
+		"several keys":          {[]string{"a", "b", "c"}, "a=A; b=B; c=C", "g:a,b,c"},
+		"duplicate key":         {[]string{"a", "a"}, "a=A; a=A", "g:a"},
+		"one is unknown":        {[]string{"a", "unknown"}, "a=A; unknown: " + ErrNoAnswer.Error(), "g:a,unknown"},
+		"only a bad one":        {[]string{"bad"}, "bad: " + errBad.Error(), "g:bad"},
+		"one of two keys fails": {[]string{"a", "bad"}, "a=A; bad: " + errBad.Error(), "g:a g:a,bad g:bad"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -93,30 +93,30 @@ func TestBatch(t *testing.T) {
 					t.Errorf("got  %s\nwant %s", got, x.want)
 				}
 				if got := a.made(); got != x.calls {
-					t.Errorf("calls %q, want %q", got, x.calls)
+					t.Errorf("got calls %q, want %q", got, x.calls)
 				}
 			})
 		})
 	}
 }
 
-// TestBatchHasALimit: what does not fit goes into the next call, and a full call does not
-// wait.
+// TestBatchHasALimit checks that a full batch is sent immediately, and that further keys go into the next call.
 func TestBatchHasALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, began := &asked{}, time.Now()
 		b := newBatch(a)
 		if got := getAll(t, b, "g", "a", "b", "c", "d"); got != "a=A; b=B; c=C; d=D" || time.Since(began) != 0 {
-			t.Errorf("%s after %v", got, time.Since(began))
+			t.Errorf("got %s after %v, want all 4 values without a delay", got, time.Since(began))
 		}
 		getAll(t, b, "g", "a", "b", "c", "d", "e", "f")
 		if n := len(a.calls); n != 3 {
-			t.Errorf("%d calls: %s", n, a.made())
+			t.Errorf("got %d calls (%s), want 3", n, a.made())
 		}
 	})
 }
 
-// TestBatchKeepsGroupsApart: one zone's failure is not another's.
+// TestBatchKeepsGroupsApart checks that each group has its own call, so that one zone's failure does not affect
+// another.
 func TestBatchKeepsGroupsApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &asked{}
@@ -126,12 +126,13 @@ func TestBatchKeepsGroupsApart(t *testing.T) {
 		wg.Go(func() { getAll(t, b, "h", "b") })
 		wg.Wait()
 		if got := a.made(); got != "g:a h:b" {
-			t.Errorf("calls %q", got)
+			t.Errorf("got calls %q, want one for each group", got)
 		}
 	})
 }
 
-// TestBatchJoinsNoCallOnItsWay: its answer would be older than the question.
+// TestBatchJoinsNoCallOnItsWay checks that a lookup does not join a call in flight, whose response could predate
+// the lookup.
 func TestBatchJoinsNoCallOnItsWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &asked{takes: time.Second}
@@ -142,13 +143,13 @@ func TestBatchJoinsNoCallOnItsWay(t *testing.T) {
 		getAll(t, b, "g", "a")
 		wg.Wait()
 		if got := a.made(); got != "g:a g:a" {
-			t.Errorf("calls %q", got)
+			t.Errorf("got calls %q, want two separate calls", got)
 		}
 	})
 }
 
-// TestBatchHonoursEachContext: who leaves does not take the answer from who stays, and
-// the last one to leave ends the call.
+// TestBatchHonoursEachContext checks that a caller's timeout does not affect the other callers, and that the call
+// is cancelled when its last caller gives up.
 func TestBatchHonoursEachContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &asked{takes: time.Minute}
@@ -157,7 +158,7 @@ func TestBatchHonoursEachContext(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), after)
 			defer cancel()
 			if _, err := b.Get(ctx, "g", key); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != after {
-				t.Errorf("%s: %v after %v, want the deadline after %v", key, err, time.Since(began), after)
+				t.Errorf("%s: got %v after %v, want the deadline after %v", key, err, time.Since(began), after)
 			}
 		}
 		var wg sync.WaitGroup
@@ -174,18 +175,18 @@ func TestBatchHonoursEachContext(t *testing.T) {
 		leave(time.Second, "d")
 		synctest.Wait()
 		if got := a.made(); got != "g:a,b,c g:d given up" {
-			t.Errorf("calls %q", got)
+			t.Errorf("got calls %q, want one that completes and one that is cancelled", got)
 		}
 		began = time.Now()
 		leave(time.Millisecond, "e") // before anything is sent
 		time.Sleep(time.Second)
 		if got := a.made(); strings.Contains(got, "g:e") {
-			t.Errorf("calls %q", got)
+			t.Errorf("got calls %q, want none for the abandoned key e", got)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := b.Get(ctx, "g", "f"); !errors.Is(err, context.Canceled) {
-			t.Errorf("with a context that has ended: %v", err)
+			t.Errorf("cancelled context: got %v, want context.Canceled", err)
 		}
 	})
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// afterHandshake does a server's part of TLS and gives what the client sends then.
+// afterHandshake starts a TLS server and returns its address. It passes whatever the client sends after the
+// handshake to sent.
 func afterHandshake(t *testing.T, cfg *tls.Config, sent chan<- []byte) string {
 	return accept(t, func(c net.Conn) {
 		conn := tls.Server(c, cfg)
@@ -33,42 +34,42 @@ func TestShownCertificates(t *testing.T) {
 		cfg  *tls.Config
 		want int
 	}{
-		"its own":           {&tls.Config{Certificates: []tls.Certificate{own}}, 1},
-		"expired":           {&tls.Config{Certificates: []tls.Certificate{expired}}, 1},
-		"a chain":           {&tls.Config{Certificates: []tls.Certificate{chain}}, 2},
-		"wants one from us": {&tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert}, 1},
-		"the same, TLS 1.2": {&tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert, MaxVersion: tls.VersionTLS12}, 1},
+		"self-signed":                          {&tls.Config{Certificates: []tls.Certificate{own}}, 1},
+		"expired":                              {&tls.Config{Certificates: []tls.Certificate{expired}}, 1},
+		"a chain":                              {&tls.Config{Certificates: []tls.Certificate{chain}}, 2},
+		"client certificate required":          {&tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert}, 1},
+		"client certificate required, TLS 1.2": {&tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert, MaxVersion: tls.VersionTLS12}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sent := make(chan []byte, 1)
 			got, err := providers.ShownCertificates(t.Context(), afterHandshake(t, c.cfg, sent))
 			if err != nil || len(got) != c.want {
-				t.Fatalf("%d certificates, want %d; %v", len(got), c.want, err)
+				t.Fatalf("got %d certificates, want %d; %v", len(got), c.want, err)
 			}
 			if more := <-sent; len(more) > 0 {
-				t.Errorf("after the handshake it sends %q", more)
+				t.Errorf("the client sent %q after the handshake, want nothing", more)
 			}
-			if name == "its own" && providers.FingerprintOf(got[0]) != pin {
-				t.Errorf("fingerprint %s, want %s", providers.FingerprintOf(got[0]), pin)
+			if name == "self-signed" && providers.FingerprintOf(got[0]) != pin {
+				t.Errorf("got fingerprint %s, want %s", providers.FingerprintOf(got[0]), pin)
 			}
 		})
 	}
 }
 
-// TestNoCertificate: every endpoint that shows none is an error that says why, by the
-// deadline.
+// TestNoCertificate checks that ShownCertificates returns an explanation by the deadline if the endpoint presents
+// no certificate.
 func TestNoCertificate(t *testing.T) {
 	old, _, _ := certificate(t, nil)
 	gone := accept(t, func(net.Conn) {})
 	for name, c := range map[string]struct {
 		address, want string
 	}{
-		"hangs":      {accept(t, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }), "in time"},
-		"plain HTTP": {accept(t, func(c net.Conn) { _, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") }), "plain HTTP"},
-		"none":       {afterHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without presenting a certificate"},
-		"TLS 1.1":    {afterHandshake(t, &tls.Config{Certificates: []tls.Certificate{old}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, make(chan []byte, 1)), "TLS 1.1"},
-		"hangs up":   {gone, ""}, /* its own words depend on the moment */
-		"not there":  {"127.0.0.1:1", "refused"},
+		"hangs":       {accept(t, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }), "in time"},
+		"plain HTTP":  {accept(t, func(c net.Conn) { _, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") }), "plain HTTP"},
+		"none":        {afterHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without presenting a certificate"},
+		"TLS 1.1":     {afterHandshake(t, &tls.Config{Certificates: []tls.Certificate{old}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, make(chan []byte, 1)), "TLS 1.1"},
+		"hangs up":    {gone, ""}, // the message depends on timing
+		"port closed": {"127.0.0.1:1", "refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			timeout := time.Minute
@@ -80,7 +81,7 @@ func TestNoCertificate(t *testing.T) {
 			begin := time.Now()
 			got, err := providers.ShownCertificates(ctx, c.address)
 			if err == nil || !strings.Contains(err.Error(), c.want) || got != nil || time.Since(begin) > 3*time.Second {
-				t.Errorf("%d certificates after %s, %v; want an error with %q", len(got), time.Since(begin), err, c.want)
+				t.Errorf("got %d certificates after %s, %v; want an error with %q", len(got), time.Since(begin), err, c.want)
 			}
 		})
 	}

@@ -37,7 +37,7 @@ func do(t *testing.T, r providers.Request, maxBody int64, timeout time.Duration)
 	a, err := h.Do(ctx, r)
 	var sent *providers.SendError
 	if err != nil && !errors.As(err, &sent) {
-		t.Errorf("%T is no *SendError: %v", err, err)
+		t.Errorf("got %T, want *SendError: %v", err, err)
 	}
 	return a, err
 }
@@ -58,20 +58,20 @@ func TestDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	if a.Status != http.StatusTeapot || a.Reason != "I'm a teapot" || string(a.Body) != "short and stout" || a.Header.Get("X-Auth-Token") != "t" {
-		t.Errorf("%+v", a)
+		t.Errorf("got response %+v, want the server's status, header and body", a)
 	}
 	if got.Method != http.MethodPost || got.URL.Path != "/pot" || got.Header.Get("X-Tea") != "1" || string(body) != "water" {
-		t.Errorf("%s %s %v %s", got.Method, got.URL, got.Header, body)
+		t.Errorf("the server received %s %s %v %s, want the request unchanged", got.Method, got.URL, got.Header, body)
 	}
 	if got.Header.Get("Accept-Encoding") != "" {
-		t.Error("it takes compressed answers: a small one may unfold to a large one")
+		t.Error("the request has Accept-Encoding, which invites a decompression bomb")
 	}
 	if a.AskedAt.Before(before) || a.AnsweredAt.Before(a.AskedAt) || a.AnsweredAt.After(time.Now()) {
-		t.Errorf("asked %v, answered %v", a.AskedAt, a.AnsweredAt)
+		t.Errorf("got AskedAt %v, AnsweredAt %v; want both in order and within the call", a.AskedAt, a.AnsweredAt)
 	}
 }
 
-// TestBodiesAreBounded, to the byte.
+// TestBodiesAreBounded checks the exact limit on the size of a response body.
 func TestBodiesAreBounded(t *testing.T) {
 	var n atomic.Int64
 	srv := serve(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -81,12 +81,12 @@ func TestBodiesAreBounded(t *testing.T) {
 		n.Store(size)
 		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 100, time.Second)
 		if (err == nil) != fits || fits && int64(len(a.Body)) != size || !fits && !errors.Is(err, providers.ErrBodyTooLong) {
-			t.Errorf("%d bytes: %d, %v", size, len(a.Body), err)
+			t.Errorf("body of %d bytes: got %d bytes, %v; want accepted=%t", size, len(a.Body), err, fits)
 		}
 	}
 	n.Store(providers.DefaultMaxBody + 1)
 	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, 5*time.Second); !errors.Is(err, providers.ErrBodyTooLong) {
-		t.Errorf("without a limit of one's own: %v", err)
+		t.Errorf("default limit: got %v, want ErrBodyTooLong", err)
 	}
 }
 
@@ -94,11 +94,12 @@ func TestHeadersAreBounded(t *testing.T) {
 	srv := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Long", strings.Repeat("x", 100<<10)) })
 	_, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, time.Second)
 	if kind, words := providers.ExplainHTTP(err); kind != fencing.Malformed || !strings.Contains(words, "header") {
-		t.Errorf("%v: %s", kind, words)
+		t.Errorf("got %v (%s), want Malformed with a message about the header", kind, words)
 	}
 }
 
-// TestRedirectsAreNotFollowed: the caller decides, and its credentials stay.
+// TestRedirectsAreNotFollowed checks that a redirect is returned to the caller, so that credentials do not reach
+// another host.
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	var elsewhere atomic.Int32
 	other := serve(t, func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) })
@@ -110,32 +111,32 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
 			a, err := do(t, providers.Request{Method: method, URL: srv.URL, Header: http.Header{"Authorization": {"x"}}}, 0, time.Second)
 			if err != nil || a.Status != status || a.Header.Get("Location") != other.URL {
-				t.Errorf("%s %d: %+v, %v", method, status, a, err)
+				t.Errorf("%s %d: got %+v, %v; want the redirect itself", method, status, a, err)
 			}
 		}
 	}
 	if elsewhere.Load() != 0 {
-		t.Error("another host was asked")
+		t.Error("the client followed a redirect to another host")
 	}
 }
 
-// TestNoProxy: a proxy of the environment would see the credentials. TestMain
-// names one, because the environment is read once.
+// TestNoProxy checks that the client ignores the environment's proxy, which would see the credentials. TestMain
+// sets the proxy, because net/http reads the environment only once.
 func TestNoProxy(t *testing.T) {
 	srv := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	_, port, _ := net.SplitHostPort(srv.Listener.Addr().String())
-	// This host, by an address that is not exempt from proxies.
+	// This address reaches the local host but, unlike a loopback address, is not exempt from proxies.
 	url := "http://0.0.0.0:" + port
 	if proxy, err := http.ProxyFromEnvironment(httptest.NewRequest(http.MethodGet, url, nil)); proxy == nil || err != nil {
 		t.Fatalf("the environment names no proxy (%v), so this proves nothing", err)
 	}
 	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 2*time.Second); err != nil || a.Status != http.StatusTeapot {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("got %+v, %v; want HTTP 418 directly from the server", a, err)
 	}
 }
 
-// TestRetries: what failed on the way is tried again, where a second time changes
-// nothing; AskedAt is the time of the attempt that was answered.
+// TestRetries checks that only GET and DELETE, which are safe to repeat, are retried after a transport error.
+// AskedAt must be the time of the successful attempt.
 func TestRetries(t *testing.T) {
 	for method, attempts := range map[string]int32{
 		http.MethodGet: 3, http.MethodDelete: 3, http.MethodPost: 1, http.MethodPatch: 1, http.MethodPut: 1,
@@ -144,14 +145,14 @@ func TestRetries(t *testing.T) {
 		cut := serve(t, func(http.ResponseWriter, *http.Request) { n.Add(1); panic(http.ErrAbortHandler) })
 		_, err := do(t, providers.Request{Method: method, URL: cut.URL, Body: []byte("x")}, 0, 5*time.Second)
 		if err == nil || n.Load() != attempts {
-			t.Errorf("%s: %d attempts where %d are due, %v", method, n.Load(), attempts, err)
+			t.Errorf("%s: got %d attempts, error %v; want %d attempts and an error", method, n.Load(), err, attempts)
 		}
 		if kind, words := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(words, "closed the connection") {
-			t.Errorf("%s: %v: %s", method, kind, words)
+			t.Errorf("%s: got %v (%s), want Failed because of a closed connection", method, kind, words)
 		}
 		var sent *providers.SendError
 		if errors.As(err, &sent) && !sent.Sent {
-			t.Errorf("%s: it was sent, and the error does not say so", method)
+			t.Errorf("%s: SendError.Sent is false, although the request was sent", method)
 		}
 	}
 	var n atomic.Int32
@@ -164,19 +165,19 @@ func TestRetries(t *testing.T) {
 		answered.Store(new(time.Now()))
 	})
 	a, err := do(t, providers.Request{Method: http.MethodGet, URL: flaky.URL}, 0, 5*time.Second)
-	const pause = 50 * time.Millisecond // the least between two attempts
+	const pause = 50 * time.Millisecond // the minimum between two attempts
 	if err != nil || a.AskedAt.Sub(*dropped.Load()) < pause || a.AskedAt.After(*answered.Load()) {
-		t.Errorf("asked at %v; an attempt was dropped at %v, and the next answered at %v: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
+		t.Errorf("got AskedAt %v, want a pause after the dropped attempt (%v) and before the response (%v); error: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
 	}
 	n.Store(0)
 	refused := serve(t, func(w http.ResponseWriter, _ *http.Request) { n.Add(1); w.WriteHeader(http.StatusServiceUnavailable) })
 	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: refused.URL}, 0, time.Second); err != nil || a.Status != 503 || n.Load() != 1 {
-		t.Errorf("an answer is an answer: %d attempts, %+v, %v", n.Load(), a, err)
+		t.Errorf("got %d attempts, %+v, %v; want HTTP 503 without a retry", n.Load(), a, err)
 	}
 }
 
-// TestAskedAgain: a connection that was kept is dropped when the next request has come. The
-// answer is no older than the request that was answered.
+// TestAskedAgain covers a server that drops a reused connection when a request arrives. AskedAt must be the time
+// of the repeated request.
 func TestAskedAgain(t *testing.T) {
 	var n atomic.Int32
 	var dropped, answered atomic.Pointer[time.Time]
@@ -193,15 +194,15 @@ func TestAskedAgain(t *testing.T) {
 	for range 2 {
 		a, err := h.Do(t.Context(), providers.Request{Method: http.MethodGet, URL: srv.URL})
 		if err != nil || a.AskedAt.Before(*dropped.Load()) || a.AskedAt.After(*answered.Load()) {
-			t.Errorf("asked at %v, not between %v and %v: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
+			t.Errorf("got AskedAt %v, want between %v and %v; error: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
 		}
 	}
 	if n.Load() != 3 {
-		t.Errorf("%d requests", n.Load())
+		t.Errorf("got %d requests, want 3", n.Load())
 	}
 }
 
-// TestDeadlines: the context bounds everything from the dial to the last byte.
+// TestDeadlines checks that the context bounds the whole request, from the dial to the last byte.
 func TestDeadlines(t *testing.T) {
 	silent := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	dribbling := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -211,14 +212,14 @@ func TestDeadlines(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
-	for name, url := range map[string]string{"silent": silent.URL, "dribbling": dribbling.URL} {
+	for name, url := range map[string]string{"hanging": silent.URL, "dribbling": dribbling.URL} {
 		began := time.Now()
 		_, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 100*time.Millisecond)
 		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
-			t.Errorf("%s: %v", name, took)
+			t.Errorf("%s: the request took %v, want about 100ms", name, took)
 		}
 		if kind, words := providers.ExplainHTTP(err); kind != fencing.TimedOut || words != "no complete response within the deadline" {
-			t.Errorf("%s: %v: %s", name, kind, words)
+			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, words)
 		}
 	}
 	h := providers.NewHTTP(nil, 0, time.Now)
@@ -228,11 +229,11 @@ func TestDeadlines(t *testing.T) {
 	_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: silent.URL})
 	var sent *providers.SendError
 	if !errors.As(err, &sent) || sent.Sent || !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled before: %v", err)
+		t.Errorf("cancelled context: got %v, want context.Canceled with nothing sent", err)
 	}
 }
 
-// raw answers each connection with bytes of any kind.
+// raw starts a server that writes the given bytes to every connection, and returns its address.
 func raw(t *testing.T, answer string) (addr string) {
 	t.Helper()
 	return accept(t, func(c net.Conn) {
@@ -266,25 +267,25 @@ func accept(t *testing.T, handle func(net.Conn)) (addr string) {
 	return l.Addr().String()
 }
 
-// TestNoHTTP: what does not speak the protocol is Malformed, with words.
+// TestNoHTTP checks that a response that is not valid HTTP causes a failure with an explanation.
 func TestNoHTTP(t *testing.T) {
 	plain := serve(t, func(http.ResponseWriter, *http.Request) {})
 	for name, c := range map[string]struct{ url, says string }{
-		"HTTP where TLS is due": {"https://" + plain.Listener.Addr().String(), "does not use TLS"},
-		"SSH where TLS is due":  {"https://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not use TLS"},
-		"SSH":                   {"http://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "invalid HTTP response"},
-		"a bad status":          {"http://" + raw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "invalid HTTP response"},
-		"a bad header":          {"http://" + raw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "invalid HTTP response"},
-		"a bad chunk":           {"http://" + raw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
-		"less than promised":    {"http://" + raw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
+		"HTTP instead of TLS": {"https://" + plain.Listener.Addr().String(), "does not use TLS"},
+		"SSH instead of TLS":  {"https://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not use TLS"},
+		"SSH":                 {"http://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "invalid HTTP response"},
+		"a bad status":        {"http://" + raw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "invalid HTTP response"},
+		"a bad header":        {"http://" + raw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "invalid HTTP response"},
+		"a bad chunk":         {"http://" + raw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
+		"truncated body":      {"http://" + raw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
 	} {
 		_, err := do(t, providers.Request{Method: http.MethodPost, URL: c.url}, 0, 3*time.Second)
 		kind, words := providers.ExplainHTTP(err)
 		if err == nil || kind != fencing.Malformed && kind != fencing.Failed || !strings.Contains(words, c.says) {
-			t.Errorf("%s: %v: %s (%v)", name, kind, words, err)
+			t.Errorf("%s: got %v: %s (%v), want Malformed or Failed with %q", name, kind, words, err, c.says)
 		}
 		if strings.Contains(c.says, "speak") && kind != fencing.Malformed {
-			t.Errorf("%s: %v", name, kind)
+			t.Errorf("%s: got %v, want Malformed", name, kind)
 		}
 	}
 }
@@ -296,17 +297,17 @@ func TestNobodyThere(t *testing.T) {
 		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, 3*time.Second)
 		var sent *providers.SendError
 		if kind, words := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(words, "cannot connect") || !errors.As(err, &sent) || sent.Sent {
-			t.Errorf("%s: %v: %s", method, kind, words)
+			t.Errorf("%s: got %v (%s), want Unreachable with nothing sent", method, kind, words)
 		}
 	}
 	if took := time.Since(began); took > time.Second {
-		t.Errorf("a refused connection was tried for %v", took)
+		t.Errorf("refused connections took %v, want at most 1s", took)
 	}
 }
 
 func TestBadRequest(t *testing.T) {
 	if _, err := do(t, providers.Request{Method: "GET", URL: "http://[::1"}, 0, time.Second); err == nil {
-		t.Error("a URL that is none is taken")
+		t.Error("Do accepted an invalid URL")
 	}
 }
 
@@ -317,15 +318,15 @@ func TestRetryAfter(t *testing.T) {
 		"soon": 0, "1.5": 0, "Mon, 04 May 2026 03:02:31 GMT": 30 * time.Second, "Mon, 04 May 2026 03:00:00 GMT": 0, "Tue, 05 May 2026 03:02:01 GMT": 5 * time.Minute,
 	} {
 		if got := providers.RetryAfter(http.Header{"Retry-After": {in}}, now); got != want {
-			t.Errorf("%q: %v where %v is expected", in, got, want)
+			t.Errorf("%q: got %v, want %v", in, got, want)
 		}
 	}
 	if got := providers.RetryAfter(http.Header{}, now); got != 0 {
-		t.Errorf("no header: %v", got)
+		t.Errorf("no header: got %v, want 0", got)
 	}
 }
 
-// FuzzRetryAfter: whatever an endpoint asks for, it is not negative and not long.
+// FuzzRetryAfter checks that the delay is between 0 and 5 minutes for any header.
 func FuzzRetryAfter(f *testing.F) {
 	for _, s := range []string{"", "30", "-1", "Mon, 04 May 2026 03:02:31 GMT", "9223372036854775807", "Mon, 04 May 9999 03:02:31 GMT"} {
 		f.Add(s)
@@ -333,7 +334,7 @@ func FuzzRetryAfter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in string) {
 		got := providers.RetryAfter(http.Header{"Retry-After": {in}}, time.Now())
 		if got < 0 || got > 5*time.Minute {
-			t.Errorf("%q: %v", in, got)
+			t.Errorf("%q: got %v, want 0 to 5 minutes", in, got)
 		}
 	})
 }
@@ -341,7 +342,7 @@ func FuzzRetryAfter(f *testing.F) {
 func TestExplainIsNeverSilent(t *testing.T) {
 	for _, err := range []error{errors.New("x"), io.EOF, io.ErrUnexpectedEOF, context.Canceled, &providers.SendError{Err: errors.New("y")}, fmt.Errorf("z: %w", providers.ErrFingerprint)} {
 		if kind, words := providers.ExplainHTTP(err); kind == fencing.NoFailure || words == "" {
-			t.Errorf("%v: %v %q", err, kind, words)
+			t.Errorf("%v: got %v %q, want a failure kind and a message", err, kind, words)
 		}
 	}
 }

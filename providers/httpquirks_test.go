@@ -29,9 +29,10 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// How endpoints speak that do not keep to the standards, or to the newest of them.
+// These tests cover endpoints that violate the standards or support only some of their versions.
 
-// TestUnaskedCompression: what it unfolds to is bounded, too.
+// TestUnaskedCompression checks that a response that is compressed unexpectedly is decoded, and that the size
+// limit applies to the result.
 func TestUnaskedCompression(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
@@ -48,21 +49,22 @@ func TestUnaskedCompression(t *testing.T) {
 	for path, want := range map[string]int{"/packed": 1000, "/plain": 5} {
 		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL + path}, 1000, time.Second)
 		if err != nil || len(a.Body) != want {
-			t.Errorf("%s: %d bytes, %v", path, len(a.Body), err)
+			t.Errorf("%s: got %d bytes, %v; want %d bytes", path, len(a.Body), err, want)
 		}
 	}
 	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 999, time.Second); err == nil || !strings.Contains(err.Error(), "too long") {
-		t.Errorf("one byte too many: %v", err)
+		t.Errorf("one byte too many: got %v, want an error about the length", err)
 	}
 }
 
-// TestRefusalsWithBrokenBodies: the status counts, or a wrong password would be sent again and again.
+// TestRefusalsWithBrokenBodies checks that status 401 is returned even if the body is unreadable. Otherwise a
+// driver would keep sending a wrong password.
 func TestRefusalsWithBrokenBodies(t *testing.T) {
 	const head = "HTTP/1.1 401 Unauthorized\r\nContent-Length: 900\r\n\r\n{"
 	for name, answer := range map[string]string{"cut off": head, "too long": head + strings.Repeat("x", 899)} {
 		a, err := do(t, providers.Request{Method: http.MethodPost, URL: "http://" + raw(t, answer)}, 100, time.Second)
 		if err != nil || a.Status != http.StatusUnauthorized {
-			t.Errorf("%s: HTTP %d, %v", name, a.Status, err)
+			t.Errorf("%s: got HTTP %d, %v; want HTTP 401", name, a.Status, err)
 		}
 	}
 	srv := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -74,12 +76,12 @@ func TestRefusalsWithBrokenBodies(t *testing.T) {
 	began := time.Now()
 	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL}, 0, 10*time.Second)
 	if err != nil || a.Status != http.StatusUnauthorized || time.Since(began) > 5*time.Second {
-		t.Errorf("never ending: HTTP %d, %v after %s", a.Status, err, time.Since(began))
+		t.Errorf("never ending: got HTTP %d, %v after %s; want HTTP 401 within 5s", a.Status, err, time.Since(began))
 	}
 }
 
-// onlyHTTP2 answers HTTP/1.1 as a server does that expects the preface of HTTP/2: with its first
-// frame, and nothing more.
+// onlyHTTP2 imitates a server that expects the HTTP/2 preface. It responds to HTTP/1.1 with a SETTINGS frame and
+// closes the connection.
 func onlyHTTP2(w http.ResponseWriter, r *http.Request) {
 	if r.ProtoMajor == 2 {
 		_, _ = io.WriteString(w, r.Proto)
@@ -91,7 +93,7 @@ func onlyHTTP2(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// TestOnlyHTTP2: an endpoint that knows nothing else is spoken to as it wishes, with any method.
+// TestOnlyHTTP2 checks that the client switches to HTTP/2 if the endpoint supports nothing else, even for a POST.
 func TestOnlyHTTP2(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		srv := httptest.NewUnstartedServer(http.HandlerFunc(onlyHTTP2))
@@ -104,13 +106,13 @@ func TestOnlyHTTP2(t *testing.T) {
 		defer cancel()
 		for range 2 {
 			if a, err := h.Do(ctx, providers.Request{Method: method, URL: srv.URL, Body: []byte("{}")}); err != nil || string(a.Body) != "HTTP/2.0" {
-				t.Errorf("%s: %q, %v", method, a.Body, err)
+				t.Errorf("%s: got %q, %v; want HTTP/2.0", method, a.Body, err)
 			}
 		}
 	}
 }
 
-// onceEach answers the first request of each connection, and never a second one.
+// onceEach starts a server that responds only to the first request on each connection.
 func onceEach(t *testing.T) (url string) {
 	t.Helper()
 	return "http://" + accept(t, func(c net.Conn) {
@@ -122,7 +124,8 @@ func onceEach(t *testing.T) (url string) {
 	})
 }
 
-// TestOneRequestForEachConnection: after one time-out, and only for an endpoint that needs it.
+// TestOneRequestForEachConnection checks that the client stops reusing connections after one timeout, and only for
+// the affected endpoint.
 func TestOneRequestForEachConnection(t *testing.T) {
 	var manners providers.Manners
 	talk := func(url string) (answered int) {
@@ -142,9 +145,9 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	}
 	odd := onceEach(t)
 	if first, second := talk(odd), talk(odd); first != 1 || second != 3 {
-		t.Errorf("%d requests were answered, then %d", first, second)
+		t.Errorf("got %d responses, then %d; want 1, then 3", first, second)
 	}
-	// One that is silent on a new connection, too, gains nothing.
+	// An endpoint that also hangs on a new connection would not benefit.
 	var connections int
 	dead := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	talk(dead.URL)
@@ -157,11 +160,12 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	srv.Start()
 	t.Cleanup(srv.Close)
 	if n := talk(srv.URL); n != 3 || connections != 1 {
-		t.Errorf("an ordinary endpoint: %d answers over %d connections", n, connections)
+		t.Errorf("ordinary endpoint: got %d responses over %d connections, want 3 over 1", n, connections)
 	}
 }
 
-// TestRSAKeyExchange: only where it is allowed, and the message names the setting.
+// TestRSAKeyExchange checks that RSA key exchange works only if it is allowed, and that the error names the
+// setting.
 func TestRSAKeyExchange(t *testing.T) {
 	url, asked := serveTLS(t, &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}, Certificates: []tls.Certificate{rsaCertificate(t)}})
 	for _, allowed := range []bool{false, true} {
@@ -170,25 +174,25 @@ func TestRSAKeyExchange(t *testing.T) {
 			t.Fatal(err)
 		}
 		if found := (providers.TLS{AllowRSAKeyExchange: allowed}).Weaknesses(providers.Machine{}); (len(found) == 1) != allowed {
-			t.Errorf("allowed %t: %+v", allowed, found)
+			t.Errorf("allowed %t: got weaknesses %+v, want one only if allowed", allowed, found)
 		}
 		err = get(t, cfg, url)
 		if allowed {
 			if err != nil || asked() != 1 {
-				t.Errorf("allowed: %v", err)
+				t.Errorf("allowed: got %v, want one successful request", err)
 			}
 			continue
 		}
 		if kind, words := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(words, "tls.allowRSAKeyExchange") {
-			t.Errorf("not allowed: %v: %s", kind, words)
+			t.Errorf("not allowed: got %v (%s), want Failed with the name of the setting", kind, words)
 		}
 	}
 	if shown, err := providers.ShownCertificates(t.Context(), strings.TrimPrefix(url, "https://")); err != nil || len(shown) != 1 {
-		t.Errorf("to be pinned: %v", err)
+		t.Errorf("ShownCertificates: got error %v, want one certificate to pin", err)
 	}
 }
 
-// TestNegativeSerial: such a certificate counts where it is pinned, and nowhere else.
+// TestNegativeSerial checks that a certificate with a negative serial number is trusted only if it is pinned.
 func TestNegativeSerial(t *testing.T) {
 	cert, ca := negativeSerial(t)
 	sum := sha256.Sum256(cert.Certificate[0])
@@ -211,13 +215,13 @@ func TestNegativeSerial(t *testing.T) {
 			continue
 		}
 		if kind, words := providers.ExplainHTTP(err); kind != c.kind || name == "its own CA" && !strings.Contains(words, "pin the fingerprint") {
-			t.Errorf("%s: %v: %s", name, kind, words)
+			t.Errorf("%s: got %v (%s), want failure %q (with the advice to pin, if the CA matches)", name, kind, words, c.kind)
 		}
 	}
 }
 
-// negativeSerial makes a certificate that crypto/x509 would not make: one with the serial number
-// 127, signed anew after that byte was turned into -1.
+// negativeSerial returns a certificate with the serial number -1, and its PEM form. crypto/x509 refuses to create
+// one, so this function patches the serial number 127 and signs the certificate again.
 func negativeSerial(t *testing.T) (tls.Certificate, []byte) {
 	t.Helper()
 	cert, _, _ := certificate(t, func(c *x509.Certificate) { c.SerialNumber = big.NewInt(127) })
@@ -243,7 +247,7 @@ func negativeSerial(t *testing.T) (tls.Certificate, []byte) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: cert.PrivateKey}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// rsaCertificate is for suites in which the client encrypts with the certificate's key.
+// rsaCertificate returns a certificate for cipher suites with RSA key exchange.
 func rsaCertificate(t *testing.T) tls.Certificate {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)

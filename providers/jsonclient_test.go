@@ -37,18 +37,18 @@ func TestJSONClient(t *testing.T) {
 		}
 		resp, err := c.Do(r)
 		if !errors.Is(err, want) || err != nil && want == nil {
-			t.Errorf("%s: %v, want %v", call, err, want)
+			t.Errorf("%s: got %v, want %v", call, err, want)
 		}
 		if err != nil {
 			if kind, _ := providers.ExplainHTTP(err); kind != fencing.Malformed {
-				t.Errorf("%s is %s", call, kind)
+				t.Errorf("%s: got failure %s, want Malformed", call, kind)
 			}
 			continue
 		}
 		body, err := io.ReadAll(resp.Body)
 		_ = resp.Body.Close()
 		if err != nil || path == "/good" && string(body) != bodies[path] || path == "/away" && resp.StatusCode != http.StatusFound {
-			t.Errorf("%s: %s %s, %v", call, resp.Status, body, err)
+			t.Errorf("%s: got %s %s, %v; want the server's response unchanged", call, resp.Status, body, err)
 		}
 	}
 }

@@ -29,7 +29,8 @@ func explainRequest(t *testing.T, settings providers.TLS, address string) string
 	return message
 }
 
-// Old iDRACs select TLS 1.0 instead of rejecting the versions that the client offers.
+// TestEndpointSelectsTLS10 covers old iDRACs, which select TLS 1.0 instead of rejecting the versions that the
+// client offers.
 func TestEndpointSelectsTLS10(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -68,7 +69,7 @@ func TestRSAKeyExchangeIsAdvisedOnlyIfUnset(t *testing.T) {
 	for _, set := range []bool{false, true} {
 		got := explainRequest(t, providers.TLS{AllowRSAKeyExchange: set}, s.Listener.Addr().String())
 		if strings.Contains(got, "set tls.allowRSAKeyExchange") == set {
-			t.Errorf("allowRSAKeyExchange %t: got %q", set, got)
+			t.Errorf("allowRSAKeyExchange %t: got %q, want the advice to set it only if it is unset", set, got)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// TestCredentialsAreNotShown: however somebody prints them, or what holds them.
+// TestCredentialsAreNotShown checks that no formatter or logger prints the password, even if the credentials are
+// nested in another value.
 func TestCredentialsAreNotShown(t *testing.T) {
 	const secret = "cAnArY"
 	c := providers.Credentials{Username: "fencer", Password: secret}
@@ -45,7 +46,7 @@ func TestCredentialsAreNotShown(t *testing.T) {
 		texts = append(texts, fmt.Sprint(v), fmt.Sprintf("%v %+v %#v %s %q", v, v, v, v, v))
 		inJSON, err := json.Marshal(v)
 		if err != nil {
-			t.Errorf("%T: %v", v, err)
+			t.Errorf("encoding %T: %v", v, err)
 		}
 		var slogText, slogJSON, zapJSON, zapConsole bytes.Buffer
 		slog.New(slog.NewTextHandler(&slogText, nil)).Info("x", "v", v)
@@ -80,16 +81,16 @@ func TestErrorSaysWhereAndWhy(t *testing.T) {
 		}
 	}
 	if !errors.Is(e, cause) {
-		t.Error("the cause is lost")
+		t.Error("the error does not wrap its cause")
 	}
 	want := fencing.Failure{Kind: fencing.Busy, Message: "read power state: the cause in two lines", RetryAfter: time.Second}
 	for _, err := range []error{e, fmt.Errorf("wrapped: %w", e)} {
 		if got := providers.FailureOf(err); got != want {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 	if got := providers.FailureOf(context.DeadlineExceeded); got.Kind != fencing.TimedOut || got.Message == "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want TimedOut with a message", got)
 	}
 }
 
@@ -113,7 +114,7 @@ func TestClassifyNetwork(t *testing.T) {
 		{timeout{}, fencing.TimedOut},
 		{dial(timeout{}), fencing.TimedOut},
 		{&net.DNSError{Err: "no such host", Name: "bmc-1"}, fencing.Unreachable},
-		{&net.DNSError{Err: "timeout", Name: "bmc-1", IsTimeout: true}, fencing.Unreachable}, // names are not the endpoint's slowness
+		{&net.DNSError{Err: "timeout", Name: "bmc-1", IsTimeout: true}, fencing.Unreachable}, // a DNS timeout does not mean that the endpoint is slow
 		{dial(os.NewSyscallError("connect", syscall.ECONNREFUSED)), fencing.Unreachable},
 		{os.NewSyscallError("connect", syscall.EHOSTUNREACH), fencing.Unreachable},
 		{os.NewSyscallError("connect", syscall.ENETUNREACH), fencing.Unreachable},
@@ -123,7 +124,7 @@ func TestClassifyNetwork(t *testing.T) {
 		{errors.New("off"), fencing.Failed},
 	} {
 		if got := providers.ClassifyNetwork(c.err); got != c.want {
-			t.Errorf("%v: %v where %v is expected", c.err, got, c.want)
+			t.Errorf("%v: got %v, want %v", c.err, got, c.want)
 		}
 	}
 }
@@ -135,16 +136,15 @@ func TestCleanRaw(t *testing.T) {
 		strings.Repeat("x", 600): strings.Repeat("x", fencing.MaxRawLength),
 	} {
 		if got := providers.CleanRaw(in); got != want {
-			t.Errorf("%q: %q where %q is expected", in, got, want)
+			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}
 	if got := providers.CleanRaw(strings.Repeat("x", fencing.MaxRawLength-1) + "ü"); got != strings.Repeat("x", fencing.MaxRawLength-1) {
-		t.Errorf("a letter is cut in two: %q", got[fencing.MaxRawLength-4:])
+		t.Errorf("got the ending %q, want truncation at a character boundary", got[fencing.MaxRawLength-4:])
 	}
 }
 
-// FuzzCleanRaw: whatever comes, it is one printable line of bounded length, and
-// cleaning twice changes nothing.
+// FuzzCleanRaw checks that CleanRaw is idempotent and always returns one printable line of bounded length.
 func FuzzCleanRaw(f *testing.F) {
 	for _, s := range []string{"", "a b", "\xff", strings.Repeat("ü ", 400), "a\u2028b", "\x00\x1b[2J"} {
 		f.Add(s)
@@ -152,10 +152,10 @@ func FuzzCleanRaw(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in string) {
 		got := providers.CleanRaw(in)
 		if len(got) > fencing.MaxRawLength || !utf8.ValidString(got) || strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) }) {
-			t.Errorf("%q: %q", in, got)
+			t.Errorf("%q: got %q, want one printable line of bounded length", in, got)
 		}
 		if again := providers.CleanRaw(got); again != strings.TrimRight(got, " ") && again != got {
-			t.Errorf("%q, and then %q", got, again)
+			t.Errorf("cleaning %q again changed it to %q", got, again)
 		}
 	})
 }

@@ -21,25 +21,25 @@ func TestBudget(t *testing.T) {
 			}
 		}
 		if took := time.Since(began); took != time.Second {
-			t.Errorf("3 calls at once and 2 a second took %s", took)
+			t.Errorf("5 calls with a burst of 3 and 2 per second took %s, want 1s", took)
 		}
 		if err := b.Take(t.Context(), "b"); err != nil || time.Since(began) != time.Second {
-			t.Errorf("another account waited: %v", err)
+			t.Errorf("another account was delayed or rejected: %v", err)
 		}
 		b.Rest("a", 10*time.Second)
-		b.Rest("a", time.Second) // does not shorten it
+		b.Rest("a", time.Second) // does not shorten the pause
 		if p := providers.ProblemOf(b.Take(t.Context(), "a")); p.Kind != fencing.Busy || p.RetryAfter != 10*time.Second {
-			t.Errorf("throttled: %v, again after %s", p, p.RetryAfter)
+			t.Errorf("during the pause: got %v, RetryAfter %s; want Busy, 10s", p, p.RetryAfter)
 		}
 		time.Sleep(10 * time.Second)
 		if err := b.Take(t.Context(), "a"); err != nil {
-			t.Errorf("after the rest: %v", err)
+			t.Errorf("after the pause: %v", err)
 		}
 	})
 }
 
-// TestBudgetSpent: who would have to wait long is told so at once, and who has gone takes
-// nobody's place.
+// TestBudgetSpent checks that a call fails immediately if it would have to wait long, and that it then consumes no
+// token.
 func TestBudgetSpent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := providers.Budget{PerSecond: 0.5, Burst: 1}
@@ -48,14 +48,14 @@ func TestBudgetSpent(t *testing.T) {
 		}
 		for range 3 {
 			if p := providers.ProblemOf(b.Take(t.Context(), "a")); p.Kind != fencing.Busy || p.RetryAfter != 2*time.Second {
-				t.Errorf("%v, again after %s", p, p.RetryAfter)
+				t.Errorf("got %v, RetryAfter %s; want Busy, 2s", p, p.RetryAfter)
 			}
 		}
 		time.Sleep(1500 * time.Millisecond)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		if err := b.Take(ctx, "a"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("past the deadline: %v", err)
+			t.Errorf("past the deadline: got %v, want DeadlineExceeded", err)
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// room opens numbered things, and notes which were ended, and when.
+// room opens numbered sessions, and records when each one ends.
 type room struct {
 	kept   Kept[string, int]
 	mu     sync.Mutex
@@ -34,7 +34,7 @@ func newRoom(keep time.Duration) *room {
 	return r
 }
 
-// state gives what was ended, and how many keys are remembered.
+// state returns the ended sessions and the number of cached keys.
 func (r *room) state() (ended map[int]time.Duration, places int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,7 +43,7 @@ func (r *room) state() (ended map[int]time.Duration, places int) {
 	return maps.Clone(r.ended), len(r.kept.slots)
 }
 
-// use takes what is kept, or opens another, and needs it for a time.
+// use occupies the key's session for the given time, and opens one if none is cached.
 func (r *room) use(ctx context.Context, key string, takes time.Duration) (n int, err error) {
 	err = r.kept.Use(ctx, key, func(open int) int {
 		if n = open; n == 0 {
@@ -58,38 +58,39 @@ func (r *room) use(ctx context.Context, key string, takes time.Duration) (n int,
 	return n, err
 }
 
-// TestKept: one thing for each key, until nobody has used it for the time.
+// TestKept checks that each key has one session, which ends after the idle time.
 func TestKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRoom(10 * time.Second)
 		for range 5 {
 			if n, err := r.use(t.Context(), "a", time.Second); n != 1 || err != nil {
-				t.Errorf("%d is used: %v", n, err)
+				t.Errorf("got session %d, %v; want session 1", n, err)
 			}
 			time.Sleep(9 * time.Second)
 		}
 		if n, _ := r.use(t.Context(), "b", 0); n != 2 {
-			t.Errorf("another key has %d", n)
+			t.Errorf("another key: got session %d, want 2", n)
 		}
 		time.Sleep(time.Minute)
 		if ended, places := r.state(); len(ended) != 2 || ended[1] != 51*time.Second || ended[2] != 60*time.Second || places != 0 {
-			t.Errorf("ended: %v; %d places are left", ended, places)
+			t.Errorf("got ended sessions %v and %d cached keys; want 1 at 51s, 2 at 1m and no keys", ended, places)
 		}
 		if n, _ := r.use(t.Context(), "a", 0); n != 3 {
-			t.Errorf("afterwards %d is used", n)
+			t.Errorf("after the idle time: got session %d, want 3", n)
 		}
 		r.kept.Close()
 		if ended, places := r.state(); len(ended) != 3 || places != 0 {
-			t.Errorf("closed: %v", ended)
+			t.Errorf("after Close: got ended sessions %v, want 3 sessions and no cached keys", ended)
 		}
 		n, _ := r.use(t.Context(), "a", 0)
 		if ended, _ := r.state(); n != 4 || len(ended) != 4 {
-			t.Errorf("after it was closed, %d is used and %v ended", n, ended)
+			t.Errorf("use after Close: got session %d and ended sessions %v, want session 4 and all ended", n, ended)
 		}
 	})
 }
 
-// TestKeptWaits: one caller at a time, and nobody waits longer than their own context allows.
+// TestKeptWaits checks that one caller uses a session at a time, and that the others wait only until their own
+// deadlines.
 func TestKeptWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRoom(0)
@@ -101,22 +102,22 @@ func TestKeptWaits(t *testing.T) {
 			defer cancel()
 			_, err := r.use(ctx, "a", 0)
 			if p := ProblemOf(err); p.Kind != fencing.TimedOut || !p.Refused || !strings.Contains(p.Text, "earlier request") {
-				t.Errorf("who waits in vain is told %v", err)
+				t.Errorf("caller with a deadline: got %v, want a timeout that mentions the earlier request", err)
 			}
 		})
 		wg.Go(func() {
 			if n, err := r.use(t.Context(), "a", 0); n != 2 || err != nil {
-				t.Errorf("who waits gets %d: %v", n, err)
+				t.Errorf("caller without a deadline: got session %d, %v; want session 2", n, err)
 			}
 		})
 		wg.Wait()
 		if ended, places := r.state(); len(ended) != 2 || ended[1] != 10*time.Second || places != 0 {
-			t.Errorf("ended: %v; %d places are left", ended, places)
+			t.Errorf("got ended sessions %v and %d cached keys; want 2 sessions, the first at 10s, and no keys", ended, places)
 		}
 	})
 }
 
-// TestKeptCloses: what is in use is waited for, but not for long, and is ended all the same.
+// TestKeptCloses checks that Close waits only briefly for a session in use, and that the session still ends later.
 func TestKeptCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, began := newRoom(time.Hour), time.Now()
@@ -126,11 +127,11 @@ func TestKeptCloses(t *testing.T) {
 		synctest.Wait()
 		r.kept.Close()
 		if ended, _ := r.state(); time.Since(began) != closeTimeout || len(ended) != 1 {
-			t.Errorf("closed after %v: %v", time.Since(began), ended)
+			t.Errorf("Close took %v and ended sessions %v, want %v and 1 session", time.Since(began), ended, closeTimeout)
 		}
 		wg.Wait()
 		if ended, places := r.state(); len(ended) != 2 || places != 0 {
-			t.Errorf("ended: %v; %d places are left", ended, places)
+			t.Errorf("got ended sessions %v and %d cached keys, want 2 sessions and no keys", ended, places)
 		}
 	})
 }

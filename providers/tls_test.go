@@ -27,7 +27,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// certificate is self-signed for 127.0.0.1, changed by change.
+// certificate returns a self-signed certificate for 127.0.0.1, its PEM form and its fingerprint. change, if not
+// nil, edits the template.
 func certificate(t *testing.T, change func(*x509.Certificate)) (tls.Certificate, []byte, string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -52,7 +53,7 @@ func certificate(t *testing.T, change func(*x509.Certificate)) (tls.Certificate,
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), hex.EncodeToString(sum[:])
 }
 
-// serveTLS answers 200 with this certificate.
+// serveTLS starts an HTTPS server that responds with status 200. It returns the URL and a request counter.
 func serveTLS(t *testing.T, cfg *tls.Config) (url string, asked func() int) {
 	t.Helper()
 	n := make(chan struct{}, 100)
@@ -77,8 +78,8 @@ func get(t *testing.T, cfg *tls.Config, url string) error {
 	return err
 }
 
-// TestTrust: each way in which an endpoint may prove itself, and each refusal,
-// which comes before anything is sent and says what to do.
+// TestTrust covers each method of trusting a certificate. A rejection must precede any request, and say what to
+// do.
 func TestTrust(t *testing.T) {
 	good, goodPEM, goodPin := certificate(t, nil)
 	old, oldPEM, oldPin := certificate(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
@@ -88,7 +89,7 @@ func TestTrust(t *testing.T) {
 		cert    tls.Certificate
 		tls     providers.TLS
 		machine string // the machine's own pin
-		says    string // empty: trusted
+		says    string // empty if the certificate is trusted
 	}{
 		{"CA bundle", good, providers.TLS{CA: goodPEM}, "", ""},
 		{"CA bundle of several", good, providers.TLS{CA: append(append([]byte("# rack 1\n"), otherPEM...), goodPEM...)}, "", ""},
@@ -99,9 +100,9 @@ func TestTrust(t *testing.T) {
 		{"pinned", good, providers.TLS{Fingerprint: goodPin}, "", ""},
 		{"pinned, expired: exactly this one is trusted", old, providers.TLS{Fingerprint: oldPin}, "", ""},
 		{"pinned, another name", other, providers.TLS{Fingerprint: goodPin}, "", "only if the certificate was renewed"},
-		{"the machine's pin comes first", good, providers.TLS{Fingerprint: oldPin}, goodPin, ""},
-		{"the machine's pin before a CA that would do", good, providers.TLS{CA: goodPEM}, oldPin, "only if the certificate was renewed"},
-		{"the machine's pin before insecure", good, providers.TLS{Insecure: true}, oldPin, "only if the certificate was renewed"},
+		{"the machine's pin overrides the provider's", good, providers.TLS{Fingerprint: oldPin}, goodPin, ""},
+		{"the machine's pin overrides a matching CA", good, providers.TLS{CA: goodPEM}, oldPin, "only if the certificate was renewed"},
+		{"the machine's pin overrides insecure", good, providers.TLS{Insecure: true}, oldPin, "only if the certificate was renewed"},
 		{"insecure", old, providers.TLS{Insecure: true}, "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -119,13 +120,14 @@ func TestTrust(t *testing.T) {
 			}
 			kind, words := providers.ExplainHTTP(err)
 			if kind != fencing.Untrusted || !strings.Contains(words, c.says) || asked() != 0 {
-				t.Errorf("%v, %d requests: %s (%v)", kind, asked(), words, err)
+				t.Errorf("got %v, %d requests: %s (%v); want Untrusted with %q and no request", kind, asked(), words, err, c.says)
 			}
 		})
 	}
 }
 
-// TestPinSurvivesResumption: VerifyConnection runs for resumed sessions too.
+// TestPinSurvivesResumption checks that a wrong pin is rejected repeatedly with a TLS session cache. The pin is
+// checked in VerifyConnection, which also runs for resumed sessions.
 func TestPinSurvivesResumption(t *testing.T) {
 	good, _, _ := certificate(t, nil)
 	_, _, pin := certificate(t, nil)
@@ -137,7 +139,7 @@ func TestPinSurvivesResumption(t *testing.T) {
 	cfg.ClientSessionCache = tls.NewLRUClientSessionCache(4)
 	for range 2 {
 		if err := get(t, cfg, url); !errors.Is(err, providers.ErrFingerprint) {
-			t.Errorf("%v", err)
+			t.Errorf("got %v, want ErrFingerprint", err)
 		}
 	}
 }
@@ -152,7 +154,7 @@ func TestOldTLSIsRefused(t *testing.T) {
 		}
 		kind, words := providers.ExplainHTTP(get(t, cfg, url))
 		if kind != fencing.Untrusted || !strings.Contains(words, "TLS 1.2") || asked() != 0 {
-			t.Errorf("%v: %s", kind, words)
+			t.Errorf("got %v (%s), want Untrusted with a mention of TLS 1.2, and no request", kind, words)
 		}
 	}
 }
@@ -160,11 +162,11 @@ func TestOldTLSIsRefused(t *testing.T) {
 func TestTLSSettingsThatAreWrong(t *testing.T) {
 	for _, s := range []providers.TLS{{CA: []byte("no PEM")}, {Fingerprint: "00"}, {Fingerprint: strings.Repeat("zz", 32)}} {
 		if _, err := s.Config(providers.Machine{}); err == nil {
-			t.Errorf("%+v is taken", s)
+			t.Errorf("Config accepted %+v", s)
 		}
 	}
 	if _, err := (providers.TLS{}).Config(providers.Machine{Fingerprint: "x"}); err == nil {
-		t.Error("a machine's fingerprint that is none is taken")
+		t.Error("Config accepted a machine with an invalid fingerprint")
 	}
 }
 
@@ -176,7 +178,7 @@ func TestParseFingerprint(t *testing.T) {
 	} {
 		b, err := providers.ParseFingerprint(in)
 		if (err == nil) != ok || ok && fmt.Sprintf("%x", b) != plain {
-			t.Errorf("%q: %x, %v", in, b, err)
+			t.Errorf("%q: got %x, %v; want valid=%t", in, b, err, ok)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestOwnUUID(t *testing.T) {
 		"01020304-0506-0708-090a-0b0c0d0e0f11": "01020304-0506-0708-090a-0b0c0d0e0f11",
 	} {
 		if got := providers.OwnUUID(uuid); got != want {
-			t.Errorf("%s: %q", uuid, got)
+			t.Errorf("%s: got %q, want %q", uuid, got, want)
 		}
 	}
 }

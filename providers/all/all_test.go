@@ -12,8 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// TestLeastHold: what a driver asks for is what its page says, and no page that advises a shorter
-// hold is one of a driver that asks for a longer one.
+// TestLeastHold checks that each driver's page states the minimum proof window that the driver requires, if any.
 func TestLeastHold(t *testing.T) {
 	options := map[string]string{
 		"fenceagent": `{"agent": "fence_apc_snmp", "directory": "/nowhere"}`,
@@ -25,7 +24,7 @@ func TestLeastHold(t *testing.T) {
 	for name, factory := range all.Registry() {
 		d, err := factory(providers.Settings{Name: name, Options: []byte(options[name]), Now: time.Now})
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("creating driver %s: %v", name, err)
 			continue
 		}
 		page, err := os.ReadFile("../../docs/providers/" + name + ".md")
@@ -43,12 +42,12 @@ func TestLeastHold(t *testing.T) {
 			}
 		}
 		if asks != told {
-			t.Errorf("%s asks for a hold of %s, and its page says %s", name, asks, told)
+			t.Errorf("%s requires a proof window of %s, but its page says %s", name, asks, told)
 		}
 	}
 }
 
-// TestFailuresPage: each kind of failure is explained once, for all drivers.
+// TestFailuresPage checks that the overview of the drivers explains every failure kind.
 func TestFailuresPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/providers/README.md")
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// The controller looks these servers up in advance, because the machine's address does not name them.
+// TestEndpoints checks that drivers name their API servers. The controller looks these servers up in advance,
+// because the machine's address does not name them.
 func TestEndpoints(t *testing.T) {
 	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/nodefence")
 	const kubeconfig = `{kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
@@ -29,7 +30,7 @@ clusters: [{name: c, cluster: {server: "https://management.test"}}], users: [{na
 	} {
 		d, err := all.Registry()[c.driver](providers.Settings{Options: []byte(c.options), Now: time.Now})
 		if err != nil {
-			t.Fatalf("%s: %v", c.driver, err)
+			t.Fatalf("creating driver %s: %v", c.driver, err)
 		}
 		located, ok := d.(interface {
 			Endpoints(context.Context, providers.Machine) []string

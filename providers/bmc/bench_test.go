@@ -6,12 +6,12 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// BenchmarkRead is one whole reading of the in-process service.
+// BenchmarkRead measures a complete reading of the in-process Redfish service.
 func BenchmarkRead(b *testing.B) {
 	s := newBench(b, gofish)
 	for b.Loop() {
 		if r := s.read(); r.Power != fencing.On {
-			b.Fatalf("%+v", r.Failure)
+			b.Fatalf("got failure %+v, want On", r.Failure)
 		}
 	}
 	b.ReportMetric(float64(len(s.Requests()))/float64(b.N), "requests/op")

@@ -15,8 +15,9 @@ import (
 // beyond are the captures with several systems, which this driver must reject (docs/providers/bmc.md).
 var beyond = []string{"second-system-silent.json", "second-system-silent-configured.json", "member-is-a-log.json", "twins-with-one-serial.json"}
 
-// TestCaptures reads what real endpoints have answered, and comes to the same as the driver redfish
-// does, but for the chassis: this driver asks none. Then the machines are powered off that are on.
+// TestCaptures replays the responses of real BMCs. It expects the redfish driver's results, except for conflicts
+// with the chassis, which this driver does not read. If a capture has a command, the test also powers the machine
+// off.
 func TestCaptures(t *testing.T) {
 	files, err := filepath.Glob("../redfish/testdata/captures/*.json")
 	if err != nil || len(files) == 0 {
@@ -47,9 +48,10 @@ func TestCaptures(t *testing.T) {
 			right.Conflict, right.Says, right.Command = false, "", ""
 			c.Right = &right
 			p := play(t, c)
-			// The root, a log-in that may be redirected, the collection, the system, and the log-out.
+			// The requests are for the service root, the login (possibly redirected), the collection, the system and the
+			// logout.
 			if n := len(p.Asked); n > 6 {
-				t.Errorf("%d requests: %q", n, p.Asked)
+				t.Errorf("got %d requests, want at most 6: %q", n, p.Asked)
 			}
 			if command == "" {
 				return

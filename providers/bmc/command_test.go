@@ -79,7 +79,7 @@ func TestCommandStaysWithTheProvedSystem(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			if (err == nil) != c.ok || len(sent) != c.sent {
-				t.Errorf("sent %q: %v", sent, err)
+				t.Errorf("got commands %q, error %v; want %d commands, success %t", sent, err, c.sent, c.ok)
 			}
 		})
 	}

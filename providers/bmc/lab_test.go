@@ -23,7 +23,7 @@ var testSpec = providertest.Spec{
 	Reader:   providers.Credentials{Username: "watcher", Password: "cAnArY-reader"},
 }
 
-// bench is a machine, its controller, and a driver that speaks to it.
+// bench is a machine, its BMC and a driver for that BMC.
 type bench struct {
 	*rf.BMC
 	t       testing.TB
@@ -55,7 +55,7 @@ func (s *bench) powerOff() error {
 	return labend.Call(s.t, s.timeout, s.m, s.driver.PowerOff)
 }
 
-// faults are what may stand between the driver and the state.
+// faults lists the BMC faults that make a reading fail.
 var faults = []struct {
 	name  string
 	quirk rf.Quirk
@@ -63,20 +63,20 @@ var faults = []struct {
 	says  string // a part of the message
 }{
 	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
-	{"web page for the log-in", rf.HTMLBody.At(rf.AreaSessions), fencing.Unauthorized, "not authenticated"},
+	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Unauthorized, "not authenticated"},
 	{"web page for the root", rf.HTMLBody.At(rf.AreaRoot), fencing.Malformed, "web page"},
 	{"null", rf.NullBody, fencing.Malformed, "expected a JSON object"},
 	{"null for the root", rf.NullBody.At(rf.AreaRoot), fencing.Malformed, "expected a JSON object"},
 	{"null for the collection", rf.NullBody.At(rf.AreaCollection), fencing.Malformed, "expected a JSON object"},
-	{"nothing", rf.EmptyBody, fencing.Malformed, "expected a JSON object"},
+	{"empty body", rf.EmptyBody, fencing.Malformed, "expected a JSON object"},
 	{"empty object", rf.EmptyObject, fencing.Malformed, `""`},
-	{"half", rf.TruncatedJSON, fencing.Malformed, "the reading is inconclusive"},
-	{"cut half-way", rf.CutHalfway, fencing.Failed, "closed the connection"},
-	{"endless", rf.EndlessBody, fencing.Malformed, "too long"},
+	{"truncated JSON", rf.TruncatedJSON, fencing.Malformed, "the reading is inconclusive"},
+	{"connection closed halfway", rf.CutHalfway, fencing.Failed, "closed the connection"},
+	{"endless body", rf.EndlessBody, fencing.Malformed, "too long"},
 	{"one megabyte", rf.Megabyte, fencing.Malformed, "too long"},
-	{"cut at once", rf.CutAtOnce, fencing.Failed, "closed the connection"},
-	{"never", rf.HangForever, fencing.TimedOut, "no complete response"},
-	{"never, after the log-in", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete response"},
+	{"connection closed immediately", rf.CutAtOnce, fencing.Failed, "closed the connection"},
+	{"hangs", rf.HangForever, fencing.TimedOut, "no complete response"},
+	{"hangs after the login", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete response"},
 	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "no complete response"},
 	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
 	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "name and password"},
@@ -86,9 +86,9 @@ var faults = []struct {
 	{"503", rf.Unavailable(30 * time.Second), fencing.Busy, "later"},
 	{"iLO not ready", rf.HPENotReady, fencing.Busy, "ResourceNotReadyRetry"},
 	{"iDRAC not ready", rf.IDRACNotReady, fencing.Busy, "SWC0700"},
-	{"no session to be had", rf.SessionLimit, fencing.Busy, "RAC0218"},
+	{"session limit", rf.SessionLimit, fencing.Busy, "RAC0218"},
 	{"redirect to another host", rf.Redirect(302, "https://other.invalid"), fencing.Failed, "HTTP 302"},
-	{"log-in redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "HTTP 301"},
+	{"login redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "HTTP 301"},
 	{"state null", rf.PowerStateNull, fencing.Malformed, `""`},
 	{"state missing", rf.PowerStateMissing, fencing.Malformed, `""`},
 	{"state Reset", rf.PowerStateText("Reset"), fencing.Malformed, `"Reset"`},
@@ -103,8 +103,8 @@ var faults = []struct {
 	{"member is the root", rf.MemberIsRoot, fencing.Malformed, ""},
 }
 
-// TestFaults: each fault, with the machine on and off, is Unknown with a message
-// that says what it was; and it is forgotten when it is over.
+// TestFaults checks that each fault causes an Unknown reading that explains it, whether the machine is on or off.
+// The driver must recover when the fault ends.
 func TestFaults(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
@@ -116,72 +116,74 @@ func TestFaults(t *testing.T) {
 				s.timeout = providertest.Patient(time.Second)
 				r := s.read()
 				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.says) {
-					t.Errorf("%v: %v, failure %v (wanted %v, %q): %s", truth, r.Power, r.Failure.Kind, f.kind, f.says, r.Failure.Message)
+					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.says)
 				}
 				s.Clear()
 				s.timeout = 5 * time.Second
 				if r := s.read(); r.Failed() || r.Power != truth {
-					t.Errorf("healed: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
 			}
 		})
 	}
 }
 
-// TestTheAnsweringDriverIsNamed, and one that does not fit hands over to the next.
+// TestTheAnsweringDriverIsNamed checks that unsuitable bmclib drivers are skipped, and that the reading names the
+// one that succeeded.
 func TestTheAnsweringDriverIsNamed(t *testing.T) {
 	for drivers, want := range map[string]string{`["gofish"]`: "bmc/gofish", `["dell","gofish"]`: "bmc/gofish", `["openbmc","dell","gofish"]`: "bmc/gofish"} {
 		s := newBench(t, `{"drivers":`+drivers+`}`)
 		if r := s.read(); r.Failed() || r.Driver != want || r.Identity.Serial != testSpec.Serial {
-			t.Errorf("%s: %s, serial %q, failure %v: %s", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, testSpec.Serial)
 		}
 	}
 	s := newBench(t, `{"drivers":["openbmc","dell"]}`)
 	if r := s.read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the configured drivers supports") {
-		t.Errorf("%v: %s", r.Power, r.Failure.Message)
+		t.Errorf("got %v (%s), want Unknown because no driver supports the BMC", r.Power, r.Failure.Message)
 	}
 }
 
-// TestAWrongPasswordEndsTheList: the next driver would only bring the account
-// nearer to its lock.
+// TestAWrongPasswordEndsTheList checks that no further bmclib driver is tried after a rejected password, because
+// each attempt brings the account closer to a lockout.
 func TestAWrongPasswordEndsTheList(t *testing.T) {
 	s := newBench(t, `{"drivers":["dell","gofish"]}`)
 	s.m.Credentials.Password = "cAnArY-wrong"
 	if r := s.read(); r.Failure.Kind != fencing.Unauthorized {
-		t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v (%s), want Unauthorized", r.Failure.Kind, r.Failure.Message)
 	}
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
-		t.Errorf("%d attempts", n)
+		t.Errorf("got %d login attempts, want 1", n)
 	}
 }
 
-// TestOnlyThePinnedDriverLogsIn: bmclib left to itself tries all at once.
+// TestOnlyThePinnedDriverLogsIn checks that only the configured driver logs in. By default, bmclib tries all of
+// its drivers concurrently.
 func TestOnlyThePinnedDriverLogsIn(t *testing.T) {
 	s := newBench(t, gofish)
 	s.read()
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
-		t.Errorf("%d POSTs: %+v", n, s.Requests())
+		t.Errorf("got %d POSTs, want 1: %+v", n, s.Requests())
 	}
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return !strings.HasPrefix(r.Path, "/redfish/") }); n != 0 {
-		t.Errorf("%d requests outside of Redfish", n)
+		t.Errorf("got %d requests outside of Redfish, want none", n)
 	}
 }
 
-// TestTrust: the certificate is verified, although the library would not.
+// TestTrust checks that the driver verifies the certificate, which bmclib does not do by default.
 func TestTrust(t *testing.T) {
 	for name, c := range map[string]struct {
 		tls  func(*rf.BMC) providers.TLS
 		cert rf.Certificate
 		kind fencing.FailureKind
 	}{
-		"CA":                  {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertGood, fencing.NoFailure},
-		"system's roots":      {func(*rf.BMC) providers.TLS { return providers.TLS{} }, rf.CertGood, fencing.Untrusted},
-		"CA, self-signed":     {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertSelfSigned, fencing.Untrusted},
-		"CA, other name":      {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertOtherName, fencing.Untrusted},
-		"CA, expired":         {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertExpired, fencing.Untrusted},
-		"pin":                 {func(b *rf.BMC) providers.TLS { return providers.TLS{Fingerprint: b.Fingerprint()} }, rf.CertGood, fencing.NoFailure},
-		"pin, another now":    {func(b *rf.BMC) providers.TLS { return providers.TLS{Fingerprint: b.Fingerprint()} }, rf.CertSelfSigned, fencing.Untrusted},
-		"explicitly insecure": {func(*rf.BMC) providers.TLS { return providers.TLS{Insecure: true} }, rf.CertSelfSigned, fencing.NoFailure},
+		"CA":                        {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertGood, fencing.NoFailure},
+		"system's roots":            {func(*rf.BMC) providers.TLS { return providers.TLS{} }, rf.CertGood, fencing.Untrusted},
+		"CA, self-signed":           {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertSelfSigned, fencing.Untrusted},
+		"CA, other name":            {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertOtherName, fencing.Untrusted},
+		"CA, expired":               {func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, rf.CertExpired, fencing.Untrusted},
+		"pin":                       {func(b *rf.BMC) providers.TLS { return providers.TLS{Fingerprint: b.Fingerprint()} }, rf.CertGood, fencing.NoFailure},
+		"pin, certificate replaced": {func(b *rf.BMC) providers.TLS { return providers.TLS{Fingerprint: b.Fingerprint()} }, rf.CertSelfSigned, fencing.Untrusted},
+		"explicitly insecure":       {func(*rf.BMC) providers.TLS { return providers.TLS{Insecure: true} }, rf.CertSelfSigned, fencing.NoFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newBench(t, gofish)
@@ -195,17 +197,17 @@ func TestTrust(t *testing.T) {
 			}
 			r := s.read()
 			if r.Failure.Kind != c.kind || (r.Power == fencing.On) != (c.kind == fencing.NoFailure) {
-				t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+				t.Errorf("got %v, failure %v (%s); want failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.kind)
 			}
 			if c.kind != fencing.NoFailure && len(s.Requests()) != 0 {
-				t.Errorf("%d requests were sent to an endpoint without trust", len(s.Requests()))
+				t.Errorf("got %d requests at an untrusted endpoint, want none", len(s.Requests()))
 			}
 		})
 	}
 }
 
-// TestSeveralSystems: bmclib takes the first of a name, and gives serial number
-// and power state of whichever that is: nothing is concluded, nothing is sent.
+// TestSeveralSystems checks that readings fail and no command is sent if the BMC has several systems. bmclib would
+// use the serial number and power state of the first system with a matching name.
 func TestSeveralSystems(t *testing.T) {
 	var systems []rf.System
 	for _, serial := range []string{testSpec.Serial, "OTHER-1"} {
@@ -223,29 +225,30 @@ func TestSeveralSystems(t *testing.T) {
 	for system, kind := range map[string]fencing.FailureKind{"": fencing.Failed, "System": fencing.Misconfigured} {
 		s.m.System, s.m.AllowUnproved = system, true
 		if r := s.read(); r.Power != fencing.Unknown || r.Failure.Kind != kind {
-			t.Errorf("system %q: %v, failure %v: %s", system, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("system %q: got %v, failure %v (%s); want Unknown, failure %v", system, r.Power, r.Failure.Kind, r.Failure.Message, kind)
 		}
 		if err := s.powerOff(); providertest.KindOf(err) != kind {
-			t.Errorf("system %q: %v", system, err)
+			t.Errorf("power-off of system %q: got %v, want %v", system, err, kind)
 		}
 	}
 	if n := labend.Count(b, labend.IsCommand); n != 0 {
-		t.Errorf("%d commands were sent", n)
+		t.Errorf("got %d commands, want none", n)
 	}
 }
 
-// TestPowerOffIsJudgedByTheState, not by what the library returns.
+// TestPowerOffIsJudgedByTheState checks the result of a power-off for each response. The machine's state takes
+// precedence over an error from bmclib.
 func TestPowerOffIsJudgedByTheState(t *testing.T) {
 	for name, c := range map[string]struct {
 		quirk rf.Quirk
 		kind  fencing.FailureKind
 		power fencing.PowerState
 	}{
-		"412 with If-Match":         {rf.PreconditionFailed, fencing.NoFailure, fencing.Off},
-		"carried out, answer lost":  {rf.ResetDoneAnswerLost, fencing.NoFailure, fencing.Off},
-		"accepted and not done":     {rf.IgnoresReset, fencing.NoFailure, fencing.On},
-		"refused":                   {rf.Forbidden.At(rf.AreaAction), fencing.Forbidden, fencing.On},
-		"not among what is offered": {rf.WithoutForceOff, fencing.Failed, fencing.On},
+		"412 with If-Match":       {rf.PreconditionFailed, fencing.NoFailure, fencing.Off},
+		"executed, response lost": {rf.ResetDoneAnswerLost, fencing.NoFailure, fencing.Off},
+		"accepted but ignored":    {rf.IgnoresReset, fencing.NoFailure, fencing.On},
+		"refused":                 {rf.Forbidden.At(rf.AreaAction), fencing.Forbidden, fencing.On},
+		"ForceOff is not offered": {rf.WithoutForceOff, fencing.Failed, fencing.On},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newBench(t, gofish)
@@ -254,21 +257,21 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 			}
 			s.Set(c.quirk)
 			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
-				t.Errorf("%v where %v is expected: %v", providertest.KindOf(err), c.kind, err)
+				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
 			if got := s.end.Get(); got != c.power {
-				t.Errorf("the machine is %v", got)
+				t.Errorf("the machine is %v, want %v", got, c.power)
 			}
 			s.Clear()
 			if r := s.read(); r.Power != c.power {
-				t.Errorf("it reads %v", r.Power)
+				t.Errorf("got reading %v, want %v", r.Power, c.power)
 			}
 		})
 	}
 }
 
-// TestOneRequestForEachConnection: some BMCs never answer a second one. The first reading fails, and
-// no other.
+// TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
+// first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
 	s := newBench(t, gofish)
 	d, err := bmc.New(providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(gofish), Now: time.Now})
@@ -278,17 +281,17 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	s.driver, s.m.Address, s.m.Fingerprint = d, providertest.OneRequestEach(t, s.URL()), ""
 	s.timeout = 2 * time.Second // enough to get to the second request on a busy machine
 	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 	s.timeout = 5 * time.Second
 	for range 3 {
 		if r := s.read(); r.Power != fencing.On {
-			t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+			t.Errorf("later reading: got failure %v (%s), want On", r.Failure.Kind, r.Failure.Message)
 		}
 	}
 }
 
-// TestOptions: what cannot work is said before anything is sent.
+// TestOptions checks that New rejects invalid settings with an explanation.
 func TestOptions(t *testing.T) {
 	for options, says := range map[string]string{
 		``: "list at least one", `{}`: "list at least one", `{"drivers":[]}`: "list at least one", `{"drivers":["Gofish"]}`: "is not one of",
@@ -298,15 +301,15 @@ func TestOptions(t *testing.T) {
 		`{"drivers":["gofish"],"password":"x"}`: "password", `{"drivers":["gofish"]} {}`: "more than one", `{"drivers":"gofish"}`: "options",
 	} {
 		if _, err := bmc.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v", options, err)
+			t.Errorf("%s: got %v, want an error with %q", options, err, says)
 		}
 	}
 	if _, err := bmc.New(providers.Settings{Options: []byte(gofish), TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {
-		t.Error("a CA bundle without a certificate is taken")
+		t.Error("New accepted a CA bundle without a certificate")
 	}
 	t.Setenv("DEBUG_BMCLIB", "true")
 	if _, err := bmc.New(providers.Settings{Options: []byte(gofish), Now: time.Now}); err == nil || !strings.Contains(err.Error(), "DEBUG_BMCLIB") {
-		t.Errorf("with a variable that makes bmclib print passwords: %v", err)
+		t.Errorf("got %v, want an error that names DEBUG_BMCLIB, which makes bmclib print passwords", err)
 	}
 }
 
@@ -326,14 +329,14 @@ func TestMisconfiguredMachines(t *testing.T) {
 		good := s.m
 		spoil(&s.m)
 		if r := s.read(); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Misconfigured {
-			t.Errorf("%s: %v, failure %v: %s", name, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v, failure %v (%s); want Unknown, failure Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		if err := s.powerOff(); providertest.KindOf(err) != fencing.Misconfigured {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: power-off returned %v, want Misconfigured", name, err)
 		}
 		s.m = good
 	}
 	if n := len(s.Requests()); n != 0 {
-		t.Errorf("%d requests", n)
+		t.Errorf("got %d requests, want none", n)
 	}
 }

@@ -30,7 +30,7 @@ func TestOnlyTheLogOutOutlivesTheCall(t *testing.T) {
 		cancel = x.extendForLogOut()
 		_, err := x.forward(httptest.NewRequestWithContext(ctx, method, "/redfish/v1/x", nil), nil)
 		if (err == nil) != (method == http.MethodDelete) {
-			t.Errorf("%s: %v", method, err)
+			t.Errorf("%s: got %v, want only DELETE to succeed", method, err)
 		}
 		cancel()
 		x.close()

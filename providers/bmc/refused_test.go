@@ -24,11 +24,10 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// Why drivers of bmclib are refused (options.go), shown on the library itself.
-// When one of these fails, the library has changed and the refusal may be
-// lifted.
+// These tests run bmclib itself to show why options.go rejects some of its drivers. If one fails, the library has
+// changed, and that driver can be reconsidered.
 
-// An answer without a power state is off to asrockrack.
+// TestWhyASRockRackIsRefused shows that asrockrack reports Off for a response without a power state.
 func TestWhyASRockRackIsRefused(t *testing.T) {
 	for _, body := range []string{`{}`, `null`, `{"error":"not ready"}`} {
 		srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(body)) }))
@@ -36,14 +35,14 @@ func TestWhyASRockRackIsRefused(t *testing.T) {
 		c := asrockrack.NewWithOptions(net.JoinHostPort(host, port), "u", "p", logr.Discard(), asrockrack.WithHTTPClient(srv.Client()))
 		word, err := c.PowerStateGet(t.Context())
 		if err != nil || word != "Off" {
-			t.Errorf("%s: %q, %v", body, word, err)
+			t.Errorf("%s: got %q, %v; want Off", body, word, err)
 		}
 		srv.CloseClientConnections()
 		srv.Close()
 	}
 }
 
-// supermicro makes connections of its own, without looking at the certificate,
+// TestWhySupermicroIsRefused shows that supermicro opens its own connections without verifying the certificate,
 // and sends a wrong password twice.
 func TestWhySupermicroIsRefused(t *testing.T) {
 	var logIns atomic.Int32
@@ -56,17 +55,18 @@ func TestWhySupermicroIsRefused(t *testing.T) {
 	defer srv.Close()
 	defer srv.CloseClientConnections()
 	host, port, _ := net.SplitHostPort(srv.Listener.Addr().String())
-	strict := &http.Client{Transport: &http.Transport{}} // trusts nobody that this test could be
+	strict := &http.Client{Transport: &http.Transport{}} // does not trust the test server
 	c := supermicro.NewClient(host, "u", "p", logr.Discard(), supermicro.WithHttpClient(strict), supermicro.WithPort(port))
 	if err := c.Open(t.Context()); err == nil {
-		t.Error("a log-in that was refused is no error")
+		t.Error("Open succeeded although the login was rejected")
 	}
 	if n := logIns.Load(); n != 2 {
-		t.Errorf("%d log-ins reached an endpoint without trust", n)
+		t.Errorf("got %d logins at an untrusted endpoint, want 2", n)
 	}
 }
 
-// ipmitool's driver takes output of any kind for an answer.
+// TestWhyIpmitoolIsRefused shows that the ipmitool driver treats any output as success, and cannot identify a
+// machine.
 func TestWhyIpmitoolIsRefused(t *testing.T) {
 	script := filepath.Join(t.TempDir(), "ipmitool")
 	if err := os.WriteFile(script, []byte("#!/bin/sh\necho Chassis Power is Unknown\n"), 0o700); err != nil {
@@ -77,15 +77,15 @@ func TestWhyIpmitoolIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if done, err := c.PowerSet(t.Context(), "off"); err != nil || !done {
-		t.Errorf("off is not reported done: %t, %v", done, err)
+		t.Errorf("PowerSet returned %t, %v; want success", done, err)
 	}
 	if _, ok := any(c).(lib.InventoryGetter); ok {
-		t.Error("it can tell which machine it speaks to")
+		t.Error("the driver now implements InventoryGetter, so it can identify a machine")
 	}
 }
 
-// Its errors do not tell a wrong password from a controller that is not there, so
-// that nobody could stop in time before an account is locked.
+// TestWhyIpmitoolIsRefusedOnASimulator shows that the ipmitool driver's errors do not distinguish a wrong password
+// from an unreachable BMC. A caller could not stop before the account is locked.
 func TestWhyIpmitoolIsRefusedOnASimulator(t *testing.T) {
 	tool := peers.Require(t, "ipmitool")
 	peers.Require(t, "ipmi_sim")
@@ -107,10 +107,10 @@ func TestWhyIpmitoolIsRefusedOnASimulator(t *testing.T) {
 		return c.PowerStateGet(ctx)
 	}
 	if word, err := read("right"); word != "Chassis Power is on\n" || err != nil {
-		t.Errorf("%q, %v", word, err)
+		t.Errorf("got %q, %v; want the power state on", word, err)
 	}
 	_, err = read("wrong")
 	if err == nil || !strings.Contains(err.Error(), "Unable to establish IPMI v2 / RMCP+ session") || strings.Contains(err.Error(), "assword") {
-		t.Errorf("with a wrong password: %v", err)
+		t.Errorf("with a wrong password: got %v, want a session error that does not mention the password", err)
 	}
 }

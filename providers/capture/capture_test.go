@@ -36,8 +36,8 @@ func machine(t *testing.T) *lab.Machine {
 	return m
 }
 
-// TestTake: what a driver concludes from the file is what it concluded from the machine, and the
-// file does not tell whose that is.
+// TestTake checks that replaying a capture has the same result as reading the machine, and that the capture is
+// anonymized.
 func TestTake(t *testing.T) {
 	bmc, err := rf.Start(rf.Config{Systems: []rf.System{{Machine: machine(t)}}, Accounts: []rf.Account{{Name: "fencer", Password: password, Role: rf.ReadOnly}}})
 	if err != nil {
@@ -61,11 +61,11 @@ func TestTake(t *testing.T) {
 		c, read := capture.Take(t.Context(), d, m, nil)
 		text, err := json.Marshal(c)
 		if err != nil || read.Power != fencing.Off {
-			t.Fatalf("%s: %v, %v: %s", driver, err, read.Power, read.Failure.Message)
+			t.Fatalf("%s: got %v, %v (%s); want Off", driver, err, read.Power, read.Failure.Message)
 		}
 		for _, own := range []string{uuid, serial, password, "fencer", "rack7", "127.0.0.1", "c6 c0 4f"} {
 			if strings.Contains(strings.ToLower(string(text)), strings.ToLower(own)) {
-				t.Errorf("%s: %s is in %s", driver, own, text)
+				t.Errorf("%s: the capture reveals %s: %s", driver, own, text)
 			}
 		}
 		file := filepath.Join(t.TempDir(), "capture.json")
@@ -77,7 +77,7 @@ func TestTake(t *testing.T) {
 		}
 		p, err := capture.Play(t.Context(), c, drivers)
 		if err != nil || p.Reading.Power != fencing.Off || p.Match != fencing.IdentityProved {
-			t.Errorf("%s: %v, %v, %s: %s\n%s", driver, err, p.Reading.Power, p.MatchWhy, p.Reading.Failure.Message, text)
+			t.Errorf("%s: the replay returned %v, %v, %s (%s); want Off with a proved identity\n%s", driver, err, p.Reading.Power, p.MatchWhy, p.Reading.Failure.Message, text)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestTakeKeepsVendorSpellings(t *testing.T) {
 		}
 		after, err := capture.Play(t.Context(), r.taken, drivers)
 		if err != nil || after.Match != fencing.IdentityProved || after.Reading.Power != fencing.Off || !slices.Equal(after.Asked, before.Asked) {
-			t.Errorf("%s: %v, %v, %s; requests %q, were %q", name, err, after.Reading.Power, after.MatchWhy, after.Asked, before.Asked)
+			t.Errorf("%s: got %v, %v, %s after requests %q; want Off with a proved identity after %q", name, err, after.Reading.Power, after.MatchWhy, after.Asked, before.Asked)
 		}
 	}
 }
@@ -123,7 +123,8 @@ func (r *recorder) Read(ctx context.Context, m providers.Machine) (reading fenci
 
 func (r *recorder) Close() error { return r.Driver.(io.Closer).Close() }
 
-// TestProtocolWords: an account that is called as the protocol is leaves the file readable.
+// TestProtocolWords checks that anonymization does not corrupt a capture if the username or node name also occurs
+// in Redfish paths.
 func TestProtocolWords(t *testing.T) {
 	bmc, err := rf.Start(rf.Config{Systems: []rf.System{{Machine: machine(t)}}, Accounts: []rf.Account{{Name: "redfish", Password: password, Role: rf.ReadOnly}}})
 	if err != nil {
@@ -138,11 +139,11 @@ func TestProtocolWords(t *testing.T) {
 		Node: "systems", Address: bmc.URL(), Fingerprint: bmc.Fingerprint(), Credentials: providers.Credentials{Username: "redfish", Password: password},
 	}, nil)
 	if p, err := capture.Play(t.Context(), c, drivers); err != nil || p.Reading.Power != fencing.Off {
-		t.Errorf("%v, %v: %s", err, p.Reading.Power, p.Reading.Failure.Message)
+		t.Errorf("got %v, %v (%s); want Off", err, p.Reading.Power, p.Reading.Failure.Message)
 	}
 }
 
-// TestLoad: what is no capture is refused with its name.
+// TestLoad checks that Load rejects an invalid capture and names the file.
 func TestLoad(t *testing.T) {
 	for text, says := range map[string]string{
 		"": "not a capture", "null {}": "unexpected data", `{"replies":{}}`: "replies", `{"over":"../x.json"}`: "same directory", `{"over":"capture.json"}`: "references has more than",
@@ -152,7 +153,7 @@ func TestLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := capture.Load(file); err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), file) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("%s: got %v, want an error with the file name and %q", text, err, says)
 		}
 	}
 }
@@ -176,7 +177,7 @@ func TestTakeKeepsTheLoginResponse(t *testing.T) {
 		}
 		got, recorded := r.taken.Answers[login]
 		if want := c.Answers[login].Header["Location"]; !recorded || got.Header["Location"] != want {
-			t.Errorf("%s: %+v, want Location %q", name, got.Header, want)
+			t.Errorf("%s: got %+v, want Location %q", name, got.Header, want)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// sound are the agents of ClusterLabs that call off what is off, and nothing else.
+// sound lists the ClusterLabs agents that report off only for a machine that is off.
 var sound = strings.Fields(`
 	fence_alom fence_amt_ws fence_apc fence_apc_snmp fence_bladecenter fence_cdu fence_cyberpower_ssh fence_docker
 	fence_drac fence_drac5 fence_eaton_snmp fence_eaton_ssh fence_emerson fence_eps fence_gce fence_hds_cb
@@ -18,8 +18,8 @@ var sound = strings.Fields(`
 	fence_ipmilanplus fence_ironic fence_ldom fence_lindypdu fence_netio fence_powerman fence_raritan
 	fence_raritan_px3 fence_redfish fence_rsa fence_rsb fence_shelly_gen2 fence_tripplite_snmp fence_wti fence_xenapi`)
 
-// TestEveryAgentIsJudged: each agent that is installed is in one list. A package that brings another one
-// has to be read first.
+// TestEveryAgentIsJudged checks that each installed agent is in exactly one list. If a package adds an agent, read
+// its source before classifying it.
 func TestEveryAgentIsJudged(t *testing.T) {
 	places := func(agent string) (n int) {
 		for _, there := range []bool{rejectedAgents[agent] != "", looseOffAgents[agent] != "", slices.Contains(sound, agent)} {
@@ -35,12 +35,12 @@ func TestEveryAgentIsJudged(t *testing.T) {
 	}
 	for _, path := range installed {
 		if agent := filepath.Base(path); places(agent) != 1 {
-			t.Errorf("%s is in %d lists", agent, places(agent))
+			t.Errorf("%s is in %d lists, want 1", agent, places(agent))
 		}
 	}
 }
 
-// TestAgentsOff: whose off is taken for off, whose only where the configuration says so, and whose never.
+// TestAgentsOff checks which agents are accepted, which need acceptLooseOff, and which are always rejected.
 func TestAgentsOff(t *testing.T) {
 	for agent, want := range map[string]string{
 		"fence_aws_vpc_net": "cannot prove", "fence_ovh": "cannot prove",
@@ -50,15 +50,16 @@ func TestAgentsOff(t *testing.T) {
 	} {
 		_, err := parseOptions([]byte(`{"agent": "` + agent + `"}`))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", agent, err, want)
+			t.Errorf("%s: got %v, want %q", agent, err, want)
 		}
 		if _, err := parseOptions([]byte(`{"agent": "` + agent + `", "acceptLooseOff": true}`)); (err != nil) != (want == "cannot prove") {
-			t.Errorf("%s, accepted: %v", agent, err)
+			t.Errorf("%s with acceptLooseOff: got %v, want an error only if the agent cannot prove a machine off", agent, err)
 		}
 	}
 }
 
-// TestAgentsThatNobodyKnows: their metadata tells at least which of them do not switch power.
+// TestAgentsThatNobodyKnows checks that an unknown agent is rejected if its metadata shows that it does not
+// control power.
 func TestAgentsThatNobodyKnows(t *testing.T) {
 	for actions, want := range map[string]string{
 		`<action name="off"/><action name="reboot"/>`:                                                         "lacks the status or off action",
@@ -71,7 +72,7 @@ func TestAgentsThatNobodyKnows(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := m.check(options{Agent: "fence_of_my_own"}); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", actions, err, want)
+			t.Errorf("%s: got %v, want %q", actions, err, want)
 		}
 	}
 }

@@ -48,10 +48,10 @@ const labMetadata = `<?xml version="1.0" ?>
 <actions><action name="on" automatic="0"/><action name="off"/><action name="reboot"/><action name="status"/></actions>
 </resource-agent>`
 
-// actAsAgent keeps to the agents' API, in the words of their library.
+// actAsAgent implements the fence agent API with the messages of the agents' library, and returns the exit code.
 func actAsAgent() int {
 	if len(os.Args) > 1 {
-		return 1 // what is given here shows in the list of processes
+		return 1 // arguments would be visible in the process list
 	}
 	in := map[string]string{}
 	for s := bufio.NewScanner(os.Stdin); s.Scan(); {
@@ -69,7 +69,7 @@ func actAsAgent() int {
 	}
 	fmt.Fprintf(conn, "%s\n", in["action"])
 	answer, _ := io.ReadAll(conn)
-	// Like fence_ipmilan, it shows what it has run.
+	// Like fence_ipmilan, log the command line, including the password.
 	fmt.Fprintf(os.Stderr, "INFO: Executing: tool -U '%s' -P '%s'\n%s", in["username"], in["password"], answer)
 	switch {
 	case strings.HasSuffix(string(answer), "Status: OFF\n"), strings.Contains(string(answer), "half of "):
@@ -82,7 +82,7 @@ func actAsAgent() int {
 	return 0
 }
 
-// device answers the lab's agent for one machine.
+// device is the fencing device through which the lab's agent controls one machine.
 type device struct {
 	net.Listener
 	machine *lab.Machine
@@ -162,7 +162,7 @@ func (d *device) set(f func()) {
 	f()
 }
 
-// agents makes a directory with this program as the lab's agent.
+// agents returns a directory in which the test binary is installed as the lab's agent.
 func agents(t testing.TB) string {
 	t.Helper()
 	exe, err := os.Executable()

@@ -52,12 +52,12 @@ func TestOptions(t *testing.T) {
 		`{"agent": "fence_apc_snmp", "passwordAs": ["password", "snmp-priv-passwd"]}`:        "",
 	} {
 		if _, err := parseOptions([]byte(options)); err == nil && want != "" || err != nil && (want == "" || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s: %v, want %q", options, err, want)
+			t.Errorf("%s: got %v, want %q", options, err, want)
 		}
 	}
 }
 
-// metadataOf makes the metadata of an agent with these parameters.
+// metadataOf returns the metadata of an agent with the named parameters.
 func metadataOf(names ...string) *metadata {
 	m := &metadata{}
 	for _, name := range names {
@@ -77,22 +77,22 @@ func TestInput(t *testing.T) {
 		m       providers.Machine
 		want    string
 	}{
-		"a plug":                  {pdu, ``, providers.Machine{Address: "pdu:161", System: "7", Credentials: c}, "action=off ip=pdu ipport=161 plug=7 username=u password=p disable_timeout=1 retry_on=0"},
-		"a community":             {pdu, `, "passwordAs": ["community"], "parameters": {"snmp-version": 1}`, providers.Machine{Address: "10.0.0.1", System: "7", Credentials: c}, "action=off ip=10.0.0.1 plug=7 username=u community=p snmp_version=1 disable_timeout=1 retry_on=0"},
-		"without a plug":          {pdu, ``, providers.Machine{Address: "pdu"}, "system is not set"},
-		"half of two plugs":       {pdu, ``, providers.Machine{Address: "pdu", System: "1,"}, "empty entry"},
-		"old names":               {bmc, ``, providers.Machine{Address: "[fd00::1]:623", Credentials: c}, "does not accept one"},
-		"IPv6":                    {bmc, ``, providers.Machine{Address: "fd00::1", Credentials: c}, "action=off ipaddr=fd00::1 login=u passwd=p"},
-		"a system that is none":   {bmc, ``, providers.Machine{Address: "bmc", System: "1"}, "only one machine"},
-		"no address":              {bmc, ``, providers.Machine{}, "the address is empty"},
-		"a fingerprint":           {bmc, ``, providers.Machine{Address: "bmc", Fingerprint: "00"}, "fingerprint"},
-		"a cloud":                 {cloud, `, "parameters": {"region": "x"}`, providers.Machine{Address: "i-1"}, "action=off plug=i-1 region=x"},
-		"a cloud and a system":    {cloud, ``, providers.Machine{Address: "i-1", System: "1"}, "its address alone"},
-		"a second line":           {bmc, ``, providers.Machine{Address: "bmc\naction=reboot"}, "line break"},
-		"white space in password": {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: "p\t"}}, "line break or another control"},
-		"a space at the end":      {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: "p "}}, `action=off ipaddr=bmc passwd="p "`},
-		"quotation marks":         {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: `"p"`}}, `action=off ipaddr=bmc passwd=""p""`},
-		"too much":                {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: strings.Repeat("p", maxInput)}}, "exceed 4096 bytes"},
+		"a plug":                       {pdu, ``, providers.Machine{Address: "pdu:161", System: "7", Credentials: c}, "action=off ip=pdu ipport=161 plug=7 username=u password=p disable_timeout=1 retry_on=0"},
+		"a community":                  {pdu, `, "passwordAs": ["community"], "parameters": {"snmp-version": 1}`, providers.Machine{Address: "10.0.0.1", System: "7", Credentials: c}, "action=off ip=10.0.0.1 plug=7 username=u community=p snmp_version=1 disable_timeout=1 retry_on=0"},
+		"without a plug":               {pdu, ``, providers.Machine{Address: "pdu"}, "system is not set"},
+		"empty entry in the plug list": {pdu, ``, providers.Machine{Address: "pdu", System: "1,"}, "empty entry"},
+		"unsupported port number":      {bmc, ``, providers.Machine{Address: "[fd00::1]:623", Credentials: c}, "does not accept one"},
+		"IPv6":                         {bmc, ``, providers.Machine{Address: "fd00::1", Credentials: c}, "action=off ipaddr=fd00::1 login=u passwd=p"},
+		"unsupported system":           {bmc, ``, providers.Machine{Address: "bmc", System: "1"}, "only one machine"},
+		"no address":                   {bmc, ``, providers.Machine{}, "the address is empty"},
+		"a fingerprint":                {bmc, ``, providers.Machine{Address: "bmc", Fingerprint: "00"}, "fingerprint"},
+		"a cloud":                      {cloud, `, "parameters": {"region": "x"}`, providers.Machine{Address: "i-1"}, "action=off plug=i-1 region=x"},
+		"a cloud and a system":         {cloud, ``, providers.Machine{Address: "i-1", System: "1"}, "its address alone"},
+		"a second line":                {bmc, ``, providers.Machine{Address: "bmc\naction=reboot"}, "line break"},
+		"white space in password":      {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: "p\t"}}, "line break or another control"},
+		"a space at the end":           {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: "p "}}, `action=off ipaddr=bmc passwd="p "`},
+		"quotation marks":              {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: `"p"`}}, `action=off ipaddr=bmc passwd=""p""`},
+		"input too long":               {bmc, ``, providers.Machine{Address: "bmc", Credentials: providers.Credentials{Password: strings.Repeat("p", maxInput)}}, "exceed 4096 bytes"},
 	} {
 		o, err := parseOptions([]byte(`{"agent": "fence_apc"` + v.options + `}`))
 		if err != nil {
@@ -104,7 +104,7 @@ func TestInput(t *testing.T) {
 			text = err.Error()
 		}
 		if text != v.want && (err == nil || !strings.Contains(text, v.want)) {
-			t.Errorf("%s: %q, want %q", name, text, v.want)
+			t.Errorf("%s: got %q, want %q", name, text, v.want)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestExplain(t *testing.T) {
 	} {
 		p := explain(outcome{code: 1, stderr: stderr}, providers.Credentials{Password: "secret"})
 		if p.Kind != kind || strings.Contains(p.Text, "secret") {
-			t.Errorf("%q: %v: %s", stderr, p.Kind, p.Text)
+			t.Errorf("%q: got %v (%s), want %v without the password", stderr, p.Kind, p.Text, kind)
 		}
 	}
 }
@@ -129,15 +129,15 @@ func TestListed(t *testing.T) {
 	const list = "1,outlet-1\n12,web server\n2:3,x\n1:4,y\n"
 	for plug, want := range map[string]bool{"1": true, "outlet-1": true, "2": false, "outlet": false, "web server": true, "4": true, "3": false, "": false} {
 		if listed(list, plug, "") != want {
-			t.Errorf("%q: %v", plug, !want)
+			t.Errorf("listed(%q) = %t, want %t", plug, !want, want)
 		}
 	}
 	for _, gone := range []string{"2,No Such Object available on this agent at this OID\n", "2,No Such Instance currently exists at this OID\n", "2,No more variables left in this MIB View\n"} {
 		if listed(gone, "2", "") {
-			t.Errorf("a table that is not there has a plug: %s", gone)
+			t.Errorf("an SNMP error was parsed as a plug: %s", gone)
 		}
 	}
 	if !listed(list, "3", "2") || listed("NOTICE: List option is not working on this device yet\n", "1", "") {
-		t.Error("the switch does not count, or what is no list does")
+		t.Error("listed ignored the switch number, or parsed a notice as a plug list")
 	}
 }

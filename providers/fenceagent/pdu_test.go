@@ -14,11 +14,10 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// pdu is net-snmp's daemon in the part of a PDU with three outlets. A file for each holds its state.
+// pdu is an snmpd that simulates a PDU with three outlets. Each outlet's state is in a file.
 type pdu struct{ dir, addr, community string }
 
-// outlets answers for PowerNet-MIB's rPDUOutlet tables, in the daemon's protocol for scripts
-// (snmpd.conf(5), pass).
+// outlets is a script that serves PowerNet-MIB's rPDUOutlet tables (see "pass" in snmpd.conf(5)).
 const outlets = `#!/bin/sh
 status=.1.3.6.1.4.1.318.1.1.12.3.5.1.1.4 control=.1.3.6.1.4.1.318.1.1.12.3.3.1.1.4 names=.1.3.6.1.4.1.318.1.1.12.3.5.1.1.2
 n=${2##*.}
@@ -43,7 +42,7 @@ func startPDU(t *testing.T) *pdu {
 	exe := peers.Require(t, "snmpd")
 	peers.Require(t, "snmpget")
 	p := &pdu{dir: t.TempDir(), addr: freeUDP(t), community: "s3cret-community"}
-	// Not snmpd.conf: by that name the daemon keeps what it has to remember in the same directory.
+	// The configuration is not called snmpd.conf, because snmpd stores its state under that name in this directory.
 	script := filepath.Join(p.dir, "outlets")
 	conf := fmt.Sprintf("agentaddress udp:%s\nrwcommunity %s 127.0.0.1\nsysObjectID .1.3.6.1.4.1.318.1.3.4.5\npass .1.3.6.1.4.1.318 /bin/sh %s\n", p.addr, p.community, script)
 	for name, text := range map[string]string{"outlets": outlets, "pdu.conf": conf} {
@@ -70,7 +69,7 @@ func startPDU(t *testing.T) *pdu {
 			return p
 		}
 		if time.Now().After(end) {
-			t.Fatalf("snmpd does not start: %s", said)
+			t.Fatalf("snmpd did not start: %s", said)
 		}
 	}
 }

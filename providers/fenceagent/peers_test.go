@@ -22,23 +22,23 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// patient is enough for an interpreter on a busy computer.
+// patient is long enough to run a Python agent on a busy host.
 const patient = time.Minute
 
-// clusterLabs makes a driver for an agent of ClusterLabs.
+// clusterLabs returns a driver for an installed ClusterLabs agent.
 func clusterLabs(t *testing.T, agent, more string) providers.Driver {
 	t.Helper()
 	path := peers.Require(t, agent)
 	return newDriver(t, fmt.Sprintf(`{"agent": %q, "directory": %q%s}`, agent, filepath.Dir(path), more))
 }
 
-// cycle reads a machine, powers it off and on, and looks at what really happened.
+// cycle powers a machine off and on, and checks both the reading and the real state after each step.
 func cycle(t *testing.T, d providers.Driver, m providers.Machine, truth func() fencing.PowerState) {
 	t.Helper()
 	want := func(p fencing.PowerState) {
 		t.Helper()
 		if r := read(t, d, m, patient); r.Power != p || truth() != p {
-			t.Errorf("%v, the machine is %v, it should be %v; failure %v: %s", r.Power, truth(), p, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("got reading %v and real state %v, want %v; failure %v: %s", r.Power, truth(), p, r.Failure.Kind, r.Failure.Message)
 		}
 	}
 	want(fencing.On)
@@ -49,7 +49,7 @@ func cycle(t *testing.T, d providers.Driver, m providers.Machine, truth func() f
 	}{{"off", d.PowerOff, fencing.Off}, {"off again", d.PowerOff, fencing.Off}, {"on", d.PowerOn, fencing.On}} {
 		ctx, cancel := context.WithTimeout(t.Context(), patient)
 		if err := step.do(ctx, m); err != nil {
-			t.Errorf("%s: %v", step.name, err)
+			t.Errorf("power %s: %v", step.name, err)
 		}
 		cancel()
 		want(step.then)
@@ -72,7 +72,7 @@ func TestIPMILAN(t *testing.T) {
 	cycle(t, d, m, func() fencing.PowerState { return labend.Power(machine) })
 	m.Credentials.Password = "wrong"
 	if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Failed {
-		t.Errorf("with a wrong password: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("with a wrong password: got %v, failure %v (%s); want Unknown, failure Failed", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
@@ -89,20 +89,21 @@ func TestRedfish(t *testing.T) {
 	end.Set(fencing.Off)
 	end.Play(providertest.NoState)
 	if r := read(t, d, m, patient); r.Power != fencing.Unknown {
-		t.Errorf("without a state: %v", r.Power)
+		t.Errorf("without a state: got %v, want Unknown", r.Power)
 	}
-	// It verifies certificates unless it is told not to, and then that is reported.
+	// The agent verifies certificates unless ssl_insecure is set, which the audit reports.
 	found, err := providers.Audit(t.Context(), d, m)
 	if err != nil || len(found) != 1 || found[0].Name != "Unverified" {
-		t.Errorf("%v, %v", found, err)
+		t.Errorf("audit: got %v, %v; want only Unverified", found, err)
 	}
 	end.Play(providertest.Healthy)
 	if r := read(t, clusterLabs(t, "fence_redfish", ""), m, patient); r.Power != fencing.Unknown {
-		t.Errorf("of an endpoint that proves nothing: %v", r.Power)
+		t.Errorf("untrusted certificate: got %v, want Unknown", r.Power)
 	}
 }
 
-// TestPDU: to the agent an outlet that does not exist is off. To nodefence it is not found.
+// TestPDU runs fence_apc_snmp against a PDU. The agent reports a nonexistent outlet as off, but the driver must
+// report NotFound.
 func TestPDU(t *testing.T) {
 	d := clusterLabs(t, "fence_apc_snmp", `, "parameters": {"snmp_version": "2c"}, "passwordAs": ["community"]`)
 	pdu := startPDU(t)
@@ -112,28 +113,27 @@ func TestPDU(t *testing.T) {
 	m.System = "outlet-3"
 	pdu.set(t, 3, fencing.Off)
 	if r := read(t, d, m, patient); r.Power != fencing.Off {
-		t.Errorf("an outlet by its name: %v: %s", r.Power, r.Failure.Message)
+		t.Errorf("an outlet by its name: got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	m.System = "9"
 	if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
-		t.Errorf("an outlet that does not exist: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("an outlet that does not exist: got %v, failure %v (%s); want Unknown, failure NotFound", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
-	// A machine with two supplies is off when both are. The agent itself would look at the first
-	// one twice.
+	// A machine with two power supplies is off only if both are. The agent alone would check the first one twice.
 	m.System = "1,2"
 	pdu.set(t, 1, fencing.Off)
 	if r := read(t, d, m, patient); r.Power != fencing.On {
-		t.Errorf("with one of two supplies: %v: %s", r.Power, r.Failure.Message)
+		t.Errorf("with one of two supplies: got %v (%s), want On", r.Power, r.Failure.Message)
 	}
 	pdu.set(t, 1, fencing.On)
 	cycle(t, d, m, func() fencing.PowerState { return pdu.state(t, 1) })
 	if got := pdu.state(t, 2); got != fencing.On {
-		t.Errorf("the second outlet is %v", got)
+		t.Errorf("the second outlet is %v, want On", got)
 	}
 }
 
-// TestNoPDU: a device without outlets, or one whose tables are gone for a while. To the agent
-// every plug is off then, and one of them is even listed.
+// TestNoPDU covers a device whose outlet tables are missing, perhaps temporarily. The agent then reports every
+// plug as off, and even lists one of them.
 func TestNoPDU(t *testing.T) {
 	d := clusterLabs(t, "fence_apc_snmp", `, "parameters": {"snmp_version": "2c"}, "passwordAs": ["community"]`)
 	pdu := startPDU(t)
@@ -145,13 +145,13 @@ func TestNoPDU(t *testing.T) {
 	for _, plug := range []string{"1", "2", "4"} {
 		m.System = plug
 		if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
-			t.Errorf("plug %s: %v, failure %v: %s", plug, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("plug %s: got %v, failure %v (%s); want Unknown, failure NotFound", plug, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 	}
 }
 
-// TestWhyPlugsAreConfirmed shows on the agent itself why its word is not taken as it is. When this
-// fails, a new version has mended it.
+// TestWhyPlugsAreConfirmed shows that the agent alone can wrongly report off. If this test fails, a new version of
+// the agent has fixed that.
 func TestWhyPlugsAreConfirmed(t *testing.T) {
 	agent := peers.Require(t, "fence_apc_snmp")
 	pdu := startPDU(t)
@@ -163,14 +163,14 @@ func TestWhyPlugsAreConfirmed(t *testing.T) {
 		cmd.Stdin = strings.NewReader(fmt.Sprintf("action=status\nip=%s\nipport=%s\nsnmp_version=2c\ncommunity=%s\nplug=%s\n", host, port, pdu.community, plug))
 		out, _ := cmd.Output()
 		if cmd.ProcessState.ExitCode() != 2 || string(out) != "Status: OFF\n" {
-			t.Errorf("%s is no longer called off: exit code %d, %s", why, cmd.ProcessState.ExitCode(), out)
+			t.Errorf("%s is no longer reported as off: exit code %d, %s", why, cmd.ProcessState.ExitCode(), out)
 		}
 		cancel()
 	}
 }
 
-// TestInstalledAgents: what an agent says of itself is understood, and those that cannot prove a
-// machine off are refused.
+// TestInstalledAgents checks that options are validated against the metadata of real agents, and that agents that
+// cannot prove a machine off are rejected.
 func TestInstalledAgents(t *testing.T) {
 	dir := filepath.Dir(peers.Require(t, "fence_apc_snmp"))
 	for agent, c := range map[string]struct{ more, refusal string }{
@@ -195,7 +195,7 @@ func TestInstalledAgents(t *testing.T) {
 			}
 			_, err := fenceagent.New(providers.Settings{Name: "x", Options: []byte(options), Now: time.Now})
 			if err == nil && c.refusal != "" || err != nil && (c.refusal == "" || !strings.Contains(err.Error(), c.refusal)) {
-				t.Errorf("%v, want %q", err, c.refusal)
+				t.Errorf("got %v, want %q", err, c.refusal)
 			}
 		})
 	}

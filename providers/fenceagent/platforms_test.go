@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// xenAPI answers for one machine, node-1 (https://xapi-project.github.io/xen-api/wire-protocol.html).
+// xenAPI serves the XenAPI for one machine, node-1 (https://xapi-project.github.io/xen-api/wire-protocol.html).
 func xenAPI(state *atomic.Value) http.HandlerFunc {
 	member := func(name, value string) string {
 		return "<member><name>" + name + "</name><value>" + value + "</value></member>"
@@ -45,7 +45,7 @@ func xenAPI(state *atomic.Value) http.HandlerFunc {
 	}
 }
 
-// TestXCPng runs the real agent as the table of platforms has it.
+// TestXCPng runs the real fence_xenapi with the settings from the documented table of platforms.
 func TestXCPng(t *testing.T) {
 	var state atomic.Value
 	state.Store("Running")
@@ -60,7 +60,7 @@ func TestXCPng(t *testing.T) {
 		state.Store(word)
 		m.Address = name
 		if read(t, d, m, patient).SaysOff() {
-			t.Errorf("%s reads Off where node-1 is %s", name, word)
+			t.Errorf("%s reads Off while node-1 is %s, want any other result", name, word)
 		}
 	}
 }

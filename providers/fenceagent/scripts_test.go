@@ -18,11 +18,11 @@ import (
 
 const password = "pa$s 'w\"ord% 17"
 
-// dirs are where the scripts of the drivers are, and what they leave.
+// dirs maps each driver to the directory with its script and the files that the script writes.
 var dirs = map[providers.Driver]string{}
 
-// script makes a driver whose agent is a shell script. It finds the action in $action, and the
-// other parameters on its input.
+// script returns a driver whose agent is a shell script. The script receives the action in $action, and the other
+// parameters on standard input.
 func script(t *testing.T, body string) providers.Driver {
 	t.Helper()
 	dir := t.TempDir()
@@ -46,55 +46,55 @@ func read(t *testing.T, d providers.Driver, m providers.Machine, timeout time.Du
 	return d.Read(ctx, m)
 }
 
-// TestLyingAgents: only exit code 2 together with the words for it is off.
+// TestLyingAgents checks that a reading is Off only if the agent both exits with code 2 and prints "Status: OFF".
 func TestLyingAgents(t *testing.T) {
 	for name, c := range map[string]struct {
 		body  string
 		power fencing.PowerState
 		kind  fencing.FailureKind
 	}{
-		"off":                 {"echo Status: OFF; exit 2", fencing.Off, fencing.NoFailure},
-		"on":                  {"echo Status: ON", fencing.On, fencing.NoFailure},
-		"code 2 alone":        {"exit 2", fencing.Unknown, fencing.Malformed},
-		"a syntax error":      {"if then", fencing.Unknown, fencing.Malformed},
-		"no such script":      {"exec sh /nowhere/at/all", fencing.Unknown, fencing.Malformed},
-		"off that says on":    {"echo Status: ON; exit 2", fencing.Unknown, fencing.Malformed},
-		"on that says off":    {"echo Status: OFF; exit 0", fencing.Unknown, fencing.Malformed},
-		"success alone":       {"exit 0", fencing.Unknown, fencing.Malformed},
-		"another word":        {"echo Status: OFFLINE; exit 2", fencing.Unknown, fencing.Malformed},
-		"both words":          {"echo Status: ON; echo Status: OFF; exit 2", fencing.Unknown, fencing.Malformed},
-		"off with an error":   {"echo Status: OFF; exit 1", fencing.Unknown, fencing.Failed},
-		"off with code 3":     {"echo Status: OFF; exit 3", fencing.Unknown, fencing.Failed},
-		"killed":              {"echo Status: OFF; kill -9 $$", fencing.Unknown, fencing.Failed},
-		"terminated":          {"echo Status: OFF; kill $$", fencing.Unknown, fencing.Failed},
-		"a missing privilege": {"echo 'ERROR: Failed: The user does not have the correct privileges to do the requested action.' >&2; exit 1", fencing.Unknown, fencing.Forbidden},
+		"off":                    {"echo Status: OFF; exit 2", fencing.Off, fencing.NoFailure},
+		"on":                     {"echo Status: ON", fencing.On, fencing.NoFailure},
+		"code 2 alone":           {"exit 2", fencing.Unknown, fencing.Malformed},
+		"a syntax error":         {"if then", fencing.Unknown, fencing.Malformed},
+		"no such script":         {"exec sh /nowhere/at/all", fencing.Unknown, fencing.Malformed},
+		"code 2 with status ON":  {"echo Status: ON; exit 2", fencing.Unknown, fencing.Malformed},
+		"code 0 with status OFF": {"echo Status: OFF; exit 0", fencing.Unknown, fencing.Malformed},
+		"success alone":          {"exit 0", fencing.Unknown, fencing.Malformed},
+		"unknown status":         {"echo Status: OFFLINE; exit 2", fencing.Unknown, fencing.Malformed},
+		"both statuses":          {"echo Status: ON; echo Status: OFF; exit 2", fencing.Unknown, fencing.Malformed},
+		"off with an error":      {"echo Status: OFF; exit 1", fencing.Unknown, fencing.Failed},
+		"off with code 3":        {"echo Status: OFF; exit 3", fencing.Unknown, fencing.Failed},
+		"killed":                 {"echo Status: OFF; kill -9 $$", fencing.Unknown, fencing.Failed},
+		"terminated":             {"echo Status: OFF; kill $$", fencing.Unknown, fencing.Failed},
+		"a missing privilege":    {"echo 'ERROR: Failed: The user does not have the correct privileges to do the requested action.' >&2; exit 1", fencing.Unknown, fencing.Forbidden},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := read(t, script(t, c.body), scripted(), 10*time.Second)
 			if r.Power != c.power || r.Failure.Kind != c.kind {
-				t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+				t.Errorf("got %v, failure %v (%s); want %v, failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.power, c.kind)
 			}
 		})
 	}
 }
 
-// TestNothingIsLeft: what an agent has started ends with the call, wherever it has gone, and keeps
-// nobody waiting.
+// TestNothingIsLeft checks that an agent's child processes neither outlive nor delay the call, even if they start
+// another session.
 func TestNothingIsLeft(t *testing.T) {
 	const child = `sh -c 'echo $$ >> "$0/pids"; exec sleep 60' "$dir"`
 	for name, c := range map[string]struct {
 		body string
 		kind fencing.FailureKind
 	}{
-		"hangs":                          {child, fencing.TimedOut},
-		"ignores signals":                {"trap '' TERM INT HUP; " + child + "; " + child, fencing.TimedOut},
-		"forks, and hangs":               {child + " & " + child + " & wait", fencing.TimedOut},
-		"hangs in another session":       {"setsid " + child + " & wait", fencing.TimedOut},
-		"answers, and leaves a child":    {child + " & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
-		"answers, and leaves a daemon":   {"setsid " + child + " >/dev/null 2>&1 & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
-		"writes without end":             {child + " & yes", fencing.Malformed},
-		"writes errors without end":      {child + " & yes >&2", fencing.Malformed},
-		"takes Off back, as it is ended": {"echo Status: OFF; " + child + "; exit 2", fencing.TimedOut},
+		"hangs":                        {child, fencing.TimedOut},
+		"ignores signals":              {"trap '' TERM INT HUP; " + child + "; " + child, fencing.TimedOut},
+		"forks, and hangs":             {child + " & " + child + " & wait", fencing.TimedOut},
+		"hangs in another session":     {"setsid " + child + " & wait", fencing.TimedOut},
+		"responds and leaves a child":  {child + " & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
+		"responds and leaves a daemon": {"setsid " + child + " >/dev/null 2>&1 & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
+		"endless stdout":               {child + " & yes", fencing.Malformed},
+		"endless stderr":               {child + " & yes >&2", fencing.Malformed},
+		"prints OFF and then hangs":    {"echo Status: OFF; " + child + "; exit 2", fencing.TimedOut},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := script(t, c.body)
@@ -102,10 +102,10 @@ func TestNothingIsLeft(t *testing.T) {
 			enough := providertest.Patient(time.Second)
 			r := read(t, d, scripted(), enough)
 			if took := time.Since(began); took > 3*enough {
-				t.Errorf("it took %v", took)
+				t.Errorf("the reading took %v, want at most %v", took, 3*enough)
 			}
 			if r.Failure.Kind != c.kind || r.Failed() != (r.Power == fencing.Unknown) {
-				t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+				t.Errorf("got %v, failure %v (%s); want failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.kind)
 			}
 			pids, err := os.ReadFile(filepath.Join(dirs[d], "pids"))
 			if err != nil || len(pids) == 0 {
@@ -113,15 +113,15 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 			for _, text := range strings.Fields(string(pids)) {
 				if pid, _ := strconv.Atoi(text); runs(pid) {
-					t.Errorf("process %d is left", pid)
+					t.Errorf("process %d still exists", pid)
 				}
 			}
 		})
 	}
 }
 
-// runs tells whether a process is there. A mere entry in the table counts where it is for us to take
-// it out: when this test is the first process of a container.
+// runs reports whether a process still exists after a short wait. A zombie counts only if this process must reap
+// it, as it must when it is a container's init process.
 func runs(pid int) bool {
 	for range 50 {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -134,8 +134,8 @@ func runs(pid int) bool {
 	return true
 }
 
-// TestSecretsStay: the password is given on standard input, and is nowhere else: not in the
-// arguments, not in the environment, and not in what is told of an agent that shows it.
+// TestSecretsStay checks that the password is passed only on standard input. It must not appear in the arguments,
+// the environment or a reading, even if the agent prints it.
 func TestSecretsStay(t *testing.T) {
 	t.Setenv("NODEFENCE_TEST_SECRET", password)
 	d := script(t, `in=$(cat)
@@ -143,11 +143,11 @@ case $in in *"17"*) ;; *) echo "no password came" >&2; exit 1;; esac
 if cat /proc/$$/environ /proc/$$/cmdline /proc/$PPID/cmdline | tr '\0' '\n' | grep -qF "w\"ord%"; then echo "it shows" >&2; exit 1; fi
 echo Status: OFF; exit 2`)
 	if r := read(t, d, scripted(), 10*time.Second); r.Power != fencing.Off {
-		t.Errorf("%v: %s", r.Power, r.Failure.Message)
+		t.Errorf("got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	for name, shown := range map[string]string{
-		"as it is":       `cat >&2`,
-		"on output":      `cat; exit 2`,
+		"on stderr":      `cat >&2`,
+		"on stdout":      `cat; exit 2`,
 		"in a command":   `echo "ERROR: Unable to open tool -P 'pa\$s '\"'\"'w\"ord% 17'" >&2`,
 		"in a URL":       `echo 'ERROR: GET https://fencer:pa%24s%20%27w%22ord%25%2017@h/' >&2`,
 		"in a header":    `echo 'ERROR: Authorization: Basic ZmVuY2VyOnBhJHMgJ3cib3JkJSAxNw==' >&2`,
@@ -156,18 +156,18 @@ echo Status: OFF; exit 2`)
 		d := script(t, shown+"\nexit 1")
 		r := read(t, d, scripted(), 10*time.Second)
 		if r.Power != fencing.Unknown {
-			t.Errorf("%s: %v", name, r.Power)
+			t.Errorf("%s: got %v, want Unknown", name, r.Power)
 		}
 		for _, piece := range []string{"pa$s", "pa%24s", "ord%", "w\"or", "w%22", "ZmVuY2Vy", "BhJHMg"} {
 			if strings.Contains(fmt.Sprintf("%+v", r), piece) {
-				t.Errorf("%s: the reading has a piece of the password: %s", name, r.Failure.Message)
+				t.Errorf("%s: the reading contains part of the password: %s", name, r.Failure.Message)
 			}
 		}
 	}
 }
 
-// TestCommandsThatFail: a command is given once, to the machine that it is for, and a failure says
-// what may have happened.
+// TestCommandsThatFail checks that a failed command is not repeated, and that its error says whether it may have
+// been executed. An unproved machine receives no command.
 func TestCommandsThatFail(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -175,16 +175,16 @@ func TestCommandsThatFail(t *testing.T) {
 	d := script(t, `echo "$action" >> "$dir/pids"; echo 'ERROR: Failed: Timed out waiting to power OFF' >&2; exit 1`)
 	err := d.PowerOff(ctx, m)
 	if err == nil || !strings.Contains(err.Error(), "may still have been executed") {
-		t.Errorf("power off: %v", err)
+		t.Errorf("power off: got %v, want an error saying that it may have been executed", err)
 	}
 	if err := d.PowerOn(ctx, m); err == nil {
-		t.Error("power on that failed is no error")
+		t.Error("PowerOn succeeded although the agent failed")
 	}
 	m.AllowUnproved = false
 	if err := d.PowerOff(ctx, m); err == nil || strings.Contains(err.Error(), "executed") {
-		t.Errorf("power off of a machine that is not known: %v", err)
+		t.Errorf("power-off of an unproved machine: got %v, want a refusal before the agent runs", err)
 	}
 	if got, _ := os.ReadFile(filepath.Join(dirs[d], "pids")); string(got) != "action=off\naction=on\n" {
-		t.Errorf("the agent was asked for %q", got)
+		t.Errorf("got actions %q, want one off and one on", got)
 	}
 }

@@ -30,7 +30,7 @@ func audit(t *testing.T, d providers.Driver, address string, timeout time.Durati
 	for _, w := range found {
 		names = append(names, w.Name)
 		if w.Message == "" || w.Remedy == "" || w.Inherent != (w.Name == "PasswordHash") {
-			t.Errorf("%+v", w)
+			t.Errorf("got weakness %+v, want a message, a remedy, and Inherent only for PasswordHash", w)
 		}
 		if !strings.Contains(string(page), "\n| `"+w.Name+"` |") {
 			t.Errorf("docs/checks.md has no row for `%s`", w.Name)
@@ -39,14 +39,14 @@ func audit(t *testing.T, d providers.Driver, address string, timeout time.Durati
 	return names, err
 }
 
-// TestAudit: each open door is found, and nothing else; nobody logs in, and no session
-// stays behind.
+// TestAudit checks that the audit finds exactly the configured weaknesses, without logging in or leaking a
+// session.
 func TestAudit(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg  ipmibmc.Config
 		want []string
 	}{
-		"careful":           {ipmibmc.Config{}, []string{"PasswordHash"}},
+		"hardened":          {ipmibmc.Config{}, []string{"PasswordHash"}},
 		"cipher suite 0":    {ipmibmc.Config{CipherSuites: []uint8{0, 3, 17}}, []string{"CipherSuiteZero", "PasswordHash"}},
 		"anonymous":         {ipmibmc.Config{Doors: ipmibmc.Doors{Anonymous: true}}, []string{"AnonymousLogin", "NullUser", "PasswordHash"}},
 		"user without name": {ipmibmc.Config{Doors: ipmibmc.Doors{NullUserPassword: "x"}}, []string{"NullUser", "PasswordHash"}},
@@ -69,19 +69,19 @@ func TestAudit(t *testing.T) {
 				t.Errorf("found %v, want %v; %v", got, c.want, err)
 			}
 			if n := bench.relay.logIns(); n != 0 {
-				t.Errorf("%d attempts to log in", n)
+				t.Errorf("got %d login attempts, want none", n)
 			}
-			// What took the proposal back is on its way.
+			// The packet that aborts the session setup may still be in flight.
 			for deadline := time.Now().Add(5 * time.Second); b.Sessions() > 0; time.Sleep(time.Millisecond) {
 				if time.Now().After(deadline) {
-					t.Fatalf("%d sessions stay behind", b.Sessions())
+					t.Fatalf("got %d open sessions, want none", b.Sessions())
 				}
 			}
 		})
 	}
 }
 
-// TestAuditOfTheSimulator: OpenIPMI's own accepts whatever its configuration allows.
+// TestAuditOfTheSimulator audits OpenIPMI's ipmi_sim, which accepts whatever its configuration allows.
 func TestAuditOfTheSimulator(t *testing.T) {
 	peers.Require(t, "ipmi_sim")
 	m := labMachine(t, testSpec)
@@ -94,17 +94,17 @@ func TestAuditOfTheSimulator(t *testing.T) {
 	if want := []string{"NoAuthentication", "CipherSuiteZero", "OnlyWeakCipherSuites", "PasswordHash"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("found %v, want %v; %v", got, want, err)
 	}
-	// The weakness is real: a wrong password is as good as the right one.
+	// Confirm the weakness: cipher suite 0 accepts a wrong password.
 	exe := peers.Require(t, "ipmitool")
 	out, err := exec.CommandContext(t.Context(), exe, "-I", "lanplus", "-H", sim.Host(), "-p", strconv.Itoa(sim.Port()),
 		"-C", "0", "-U", testSpec.Operator.Username, "-P", "wrong", "-L", "OPERATOR", "power", "status").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "Chassis Power is on") {
-		t.Errorf("without the password: %v: %s", err, out)
+		t.Errorf("wrong password with cipher suite 0: got %v (%s), want the power state", err, out)
 	}
 }
 
-// TestAuditWithoutAnswer: silence and noise are an error by the deadline, and no
-// weakness.
+// TestAuditWithoutAnswer checks that missing or invalid responses cause an error by the deadline, and are not
+// reported as weaknesses.
 func TestAuditWithoutAnswer(t *testing.T) {
 	for name, f := range map[string]ipmibmc.Faults{"dead": {Dead: true}, "garbage": {Garbage: true}, "truncated": {Truncated: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -119,7 +119,7 @@ func TestAuditWithoutAnswer(t *testing.T) {
 			begin := time.Now()
 			got, err := audit(t, newDriver(t, ""), b.Addr(), 300*time.Millisecond)
 			if took := time.Since(begin); err == nil || len(got) > 0 || took > providertest.Patient(2*time.Second) {
-				t.Errorf("found %v after %s; %v", got, took, err)
+				t.Errorf("got %v after %s, error %v; want only an error, by the deadline", got, took, err)
 			}
 		})
 	}

@@ -23,26 +23,25 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// BenchmarkRead is one whole reading, log-in to log-out, of the in-process
-// controller, whose own answer takes next to nothing.
+// BenchmarkRead measures a reading of the in-process BMC, whose own response time is negligible.
 func BenchmarkRead(b *testing.B) {
 	r := newRig(b, "")
 	r.m.Address = r.bmc.Addr()
 	for b.Loop() {
 		if got := r.read(b, 5*time.Second); got.Power != fencing.On {
-			b.Fatalf("%+v", got.Failure)
+			b.Fatalf("got failure %+v, want On", got.Failure)
 		}
 	}
 }
 
-// BenchmarkReadSimulator is the same of ipmi_sim, most of it the simulator's own
-// script.
+// BenchmarkReadSimulator measures a reading of ipmi_sim, from login to logout. The simulator's script takes most
+// of the time.
 func BenchmarkReadSimulator(b *testing.B) {
 	m := simMachine(b)
 	d := newDriver(b, `{"cipherSuites":[3],"keepSession":"0s"}`)
 	for b.Loop() {
 		if got := d.Read(b.Context(), m); got.Power != fencing.On {
-			b.Fatalf("%+v", got.Failure)
+			b.Fatalf("got failure %+v, want On", got.Failure)
 		}
 	}
 }
@@ -58,11 +57,11 @@ func simMachine(t testing.TB) providers.Machine {
 	return providers.Machine{Node: "node-1", Address: sim.Addr(), Credentials: testSpec.Reader}
 }
 
-// TestReadingIsQuick: what a reading costs beyond the controller's own time.
+// TestReadingIsQuick checks that a reading adds little to the BMC's response time.
 func TestReadingIsQuick(t *testing.T) {
 	const delay, packets, allowance = 10 * time.Millisecond, 6, 20 * time.Millisecond
 	r := newRig(t, `{"keepSession":"0s"}`)
-	r.relay.setDelay(delay) // of each packet: 3 to log in, identity, power, log out
+	r.relay.setDelay(delay) // per packet: 3 for the login, then identity, power and logout
 	var took []time.Duration
 	for range 9 {
 		began := time.Now()
@@ -70,13 +69,12 @@ func TestReadingIsQuick(t *testing.T) {
 		took = append(took, time.Since(began))
 	}
 	if got := median(took); got > packets*delay+providertest.Patient(allowance) {
-		t.Errorf("a reading took %v where the controller's share is %v", got, packets*delay)
+		t.Errorf("a reading took %v, want little more than the BMC's %v", got, packets*delay)
 	}
 }
 
-// TestAgainstPeers measures all that can read power over IPMI on the same
-// simulator in one run, taking turns. It fails only if ours is the slower one of
-// those that start a process: the ratios are for the log.
+// TestAgainstPeers times several IPMI clients alternately against one simulator, and logs the ratios. It fails
+// only if the driver is slower than a client that starts a process.
 func TestAgainstPeers(t *testing.T) {
 	tool := peers.Require(t, "ipmitool")
 	m := simMachine(t)
@@ -108,7 +106,7 @@ func TestAgainstPeers(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			began := time.Now()
 			if err := c.read(ctx); err != nil {
-				t.Fatalf("%s: %v", c.name, err)
+				t.Fatalf("reading with %s: %v", c.name, err)
 			}
 			c.took = append(c.took, time.Since(began))
 			cancel()
@@ -119,12 +117,12 @@ func TestAgainstPeers(t *testing.T) {
 		got := median(c.took)
 		t.Logf("median of %d: %-50s %6.1f ms, ratio %.2f", len(c.took), c.name, got.Seconds()*1000, got.Seconds()/ours.Seconds())
 		if strings.Contains(c.name, "ipmitool") && ours > got {
-			t.Errorf("a reading takes %v, and %s %v", ours, c.name, got)
+			t.Errorf("the driver took %v, which is slower than %s (%v)", ours, c.name, got)
 		}
 	}
 }
 
-// readByLibrary is a reading by the library's own client.
+// readByLibrary reads the identity and power state with go-ipmi's client.
 func readByLibrary(ctx context.Context, host string, port int, creds providers.Credentials) error {
 	c, err := client.NewClient(host, port, creds.Username, creds.Password)
 	if err != nil {
@@ -141,7 +139,7 @@ func readByLibrary(ctx context.Context, host string, port int, creds providers.C
 	return errors.Join(err, c.Close(ctx))
 }
 
-// readByBmclib is a reading by bmclib's driver.
+// readByBmclib reads the power state with bmclib's ipmitool driver.
 func readByBmclib(ctx context.Context, tool, host string, port int, creds providers.Credentials) error {
 	c, err := ipmitool.New(host, creds.Username, creds.Password, ipmitool.WithIpmitoolPath(tool), ipmitool.WithPort(strconv.Itoa(port)), ipmitool.WithCipherSuite("3"))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// TestCaptures reads what real controllers have answered (CONTRIBUTING.md says how one more is added).
+// TestCaptures replays the responses of real BMCs. CONTRIBUTING.md explains how to add a capture.
 func TestCaptures(t *testing.T) {
 	providertest.Captures(t, "ipmi", ipmi.New, nil)
 }

@@ -31,14 +31,14 @@ func newDriver(t testing.TB, options string) providers.Driver {
 	return d
 }
 
-// bench is a machine with its network and controller.
+// bench is a machine and a driver that reaches the machine's BMC through a relay.
 type bench struct {
 	machine *lab.Machine
 	relay   *relay
 	end     *providertest.Endpoint
 }
 
-// newBench puts a relay before a controller that listens at addr.
+// newBench puts a relay in front of the BMC at addr.
 func newBench(t testing.TB, m *lab.Machine, addr, options string) *bench {
 	t.Helper()
 	b := &bench{machine: m, relay: newRelay(t, addr)}
@@ -61,7 +61,7 @@ func newBench(t testing.TB, m *lab.Machine, addr, options string) *bench {
 	return b
 }
 
-// play makes the network misbehave, or reports that it cannot.
+// play injects a network fault, and reports whether the relay can simulate it.
 func (b *bench) play(c providertest.Capability) bool {
 	switch c {
 	case providertest.Healthy:
@@ -98,7 +98,7 @@ func users(spec providertest.Spec) []ipmibmc.User {
 	}
 }
 
-// startBMC is the in-process controller.
+// startBMC returns a Harness.Start function for the in-process BMC.
 func startBMC(options string, suites ...uint8) func(*testing.T, providertest.Spec) *providertest.Endpoint {
 	return func(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		m := labMachine(t, spec)
@@ -130,8 +130,7 @@ func TestConformanceSuite3(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: startBMC(`{"keepSession": "0s"}`, 3)})
 }
 
-// TestConformanceSimulator: the same against a controller whose author is not
-// the library's.
+// TestConformanceSimulator runs the suite against ipmi_sim, which is independent of go-ipmi.
 func TestConformanceSimulator(t *testing.T) {
 	peers.Require(t, "ipmi_sim")
 	providertest.Run(t, providertest.Harness{
@@ -156,7 +155,7 @@ func TestConformanceSimulator(t *testing.T) {
 			providertest.Privileges:     "ipmi_sim enforces a session's privilege level, but lets any account request any level; the in-process BMC covers this case",
 			providertest.CountsSessions: "ipmi_sim does not report how many sessions are open",
 		},
-		// Its script takes 30 ms and it does one thing at a time.
+		// The simulator handles one request at a time, and its script takes 30 ms.
 		Impatient: 600 * time.Millisecond, Slack: 300 * time.Millisecond,
 	})
 }

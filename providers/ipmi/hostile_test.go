@@ -23,8 +23,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// forgedOff is what somebody without the password could send: chassis status, OK,
-// power off, for every sequence number and command of a reading.
+// forgedOff returns packets that can be built without the password. They are successful responses that report the
+// power as off, for every sequence number and command of a reading.
 func forgedOff(pkt []byte, encrypted bool) [][]byte {
 	var out [][]byte
 	for seq := uint8(0); seq < 8; seq++ {
@@ -48,8 +48,8 @@ func forgedOff(pkt []byte, encrypted bool) [][]byte {
 	return out
 }
 
-// A reply that anybody on the network could have sent is no reply: neither one
-// without the session's encryption and signature, nor one that was altered.
+// TestForgedRepliesAreNotTaken checks that the driver ignores replies that were altered, or that lack the
+// session's encryption and signature.
 func TestForgedRepliesAreNotTaken(t *testing.T) {
 	r := newRig(t, "")
 	r.relay.set(false, func(pkt []byte) []byte {
@@ -64,7 +64,7 @@ func TestForgedRepliesAreNotTaken(t *testing.T) {
 		for i := range pkt {
 			altered := bytes.Clone(pkt)
 			altered[i] ^= 0x10
-			// Version and class of RMCP are not signed; nor are they power.
+			// The RMCP header is not signed, but it does not affect the power state.
 			if i >= 4 {
 				r.relay.toDriver(altered)
 			}
@@ -84,7 +84,8 @@ func TestForgedRepliesAreNotTaken(t *testing.T) {
 	wantPower(t, r.read(t, providertest.Patient(400*time.Millisecond)), fencing.Unknown, fencing.Malformed)
 }
 
-// A reply of an earlier session, when the machine was off, is not taken later.
+// TestReplayedRepliesAreNotTaken checks that the driver ignores replayed packets from a time when the machine was
+// off.
 func TestReplayedRepliesAreNotTaken(t *testing.T) {
 	r := newRig(t, "")
 	var mu sync.Mutex
@@ -109,13 +110,13 @@ func TestReplayedRepliesAreNotTaken(t *testing.T) {
 	})
 	for range 3 {
 		if got := r.read(t, time.Second); got.Power == fencing.Off {
-			t.Fatalf("an old reply was taken: %+v", got)
+			t.Fatalf("the driver accepted a replayed Off: %+v", got)
 		}
 	}
 }
 
-// A controller, or somebody between, that answers with weaker algorithms than
-// were asked for would make the rest forgeable.
+// TestWeakerAlgorithmsAreNotTaken checks that the driver rejects a downgrade of the requested algorithms, which
+// would allow later packets to be forged.
 func TestWeakerAlgorithmsAreNotTaken(t *testing.T) {
 	r := newRig(t, "")
 	for _, at := range []int{16 + 16, 16 + 24, 16 + 32} {
@@ -129,15 +130,15 @@ func TestWeakerAlgorithmsAreNotTaken(t *testing.T) {
 	}
 }
 
-// Datagrams cut at every length, and controllers that fall silent after every
-// packet, end in Unknown by the deadline.
+// TestCutAtEveryLength checks that a reading is Unknown by the deadline if datagrams are truncated, or if the BMC
+// stops responding after any packet.
 func TestCutAtEveryLength(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	for _, n := range []int{0, 1, 4, 5, 6, 15, 16, 17, 31, 32, 47, 48, 60, 70} {
 		r.relay.set(false, func(pkt []byte) []byte { return pkt[:min(n, len(pkt)-1)] })
 		if got := r.read(t, 60*time.Millisecond); got.Power != fencing.Unknown || !got.Failed() {
-			t.Errorf("cut to %d bytes: %+v", n, got)
+			t.Errorf("cut to %d bytes: got %+v, want Unknown with a failure", n, got)
 		}
 	}
 	for n := range 6 {
@@ -151,14 +152,14 @@ func TestCutAtEveryLength(t *testing.T) {
 		began := time.Now()
 		got := r.read(t, 80*time.Millisecond)
 		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
-			t.Errorf("silent after %d packets: took %v", n, took)
+			t.Errorf("no response after %d packets: the reading took %v, want about 80ms", n, took)
 		}
 		wantPower(t, got, fencing.Unknown, fencing.TimedOut)
 	}
 }
 
-// A machine that is suspended to disk has its power bit at 0. Where the
-// controller knows the ACPI state, it is Suspended (S12).
+// TestHibernatedIsNotOff checks that a hibernated machine is Suspended if the BMC knows the ACPI state (S12). The
+// power bit of such a machine is 0.
 func TestHibernatedIsNotOff(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -174,7 +175,7 @@ func TestHibernatedIsNotOff(t *testing.T) {
 		{"never set", []byte{0x2a, 0x2a}, 0, "", fencing.Off, 0},
 		{"stale", []byte{0x00, 0x00}, 0, "", fencing.Off, 0},
 		{"ignored", []byte{0x04, 0x7f}, 0, `{"ignoreACPIPowerState":true}`, fencing.Off, 0},
-		{"lacking", nil, 0xc1, "", fencing.Off, 0},
+		{"unsupported", nil, 0xc1, "", fencing.Off, 0},
 		{"busy", nil, 0xc0, "", fencing.Unknown, fencing.Busy},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -186,7 +187,7 @@ func TestHibernatedIsNotOff(t *testing.T) {
 	}
 }
 
-// startWithACPI runs a controller of a machine that is off, with an ACPI state.
+// startWithACPI starts a BMC that reports the given power byte and ACPI response.
 func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionCode) providers.Machine {
 	t.Helper()
 	b := bmc.New(bmc.DeviceInfo{IPMIVersion: 2}, lab.NewUUID(), mock.New(), bmc.WithV15Disabled())
@@ -218,7 +219,8 @@ func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionC
 	return providers.Machine{Address: conn.LocalAddr().String(), Credentials: providers.Credentials{Username: "u", Password: "p"}}
 }
 
-// TestForeseen: what such a controller will say at night is told while the machine runs.
+// TestForeseen checks that the periodic check of a running machine warns about an ACPI state that would prevent a
+// proof later.
 func TestForeseen(t *testing.T) {
 	for state, want := range map[byte]string{0x00: "", 0x2a: "", 0x04: "set ignoreACPIPowerState", 0x33: "set ignoreACPIPowerState"} {
 		m := startWithACPI(t, 1, []byte{state, 0x7f}, 0)
@@ -226,7 +228,7 @@ func TestForeseen(t *testing.T) {
 		defer cancel()
 		d := newDriver(t, "").(providers.Surveyor)
 		if _, a := d.Survey(ctx, m, false); (a.Foreseen == "") != (want == "") || !strings.Contains(a.Foreseen, want) {
-			t.Errorf("ACPI state %#02x: %q", state, a.Foreseen)
+			t.Errorf("ACPI state %#02x: got %q, want %q", state, a.Foreseen, want)
 		}
 	}
 }

@@ -12,10 +12,9 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// TestWhyNotTheLibrarysClient shows why the exchange of packets is our own: the
-// library's client takes "off" from anybody who can send a datagram, and answers
-// whose integrity code is wrong. When this fails, the library has changed and
-// its client may be looked at again (docs/decisions/0001-ipmi-driver.md).
+// TestWhyNotTheLibrarysClient shows why the driver has its own packet exchange: go-ipmi's client accepts an
+// unauthenticated "off", and responses with a wrong integrity code. If this test fails, the library has changed,
+// and its client can be reconsidered (docs/decisions/0001-ipmi-driver.md).
 func TestWhyNotTheLibrarysClient(t *testing.T) {
 	read := func(r *rig) bool {
 		host, port, _ := splitHostPort(r.m.Address)
@@ -41,7 +40,7 @@ func TestWhyNotTheLibrarysClient(t *testing.T) {
 		r.relay.set(false, func(pkt []byte) []byte {
 			if inSession(pkt) {
 				for n, forged := range forgedOff(pkt, true) {
-					if n%4 == i { // forgedOff gives four forms of each answer
+					if n%4 == i { // forgedOff returns four forms of each response
 						r.relay.toDriver(forged)
 					}
 				}
@@ -49,7 +48,7 @@ func TestWhyNotTheLibrarysClient(t *testing.T) {
 			return pkt
 		})
 		if read(r) || r.machine.Power() != lab.On {
-			t.Errorf("%s: the forged off is not taken", form)
+			t.Errorf("%s: the library no longer accepts a forged off", form)
 		}
 	}
 	r := newRig(t, "")
@@ -61,6 +60,6 @@ func TestWhyNotTheLibrarysClient(t *testing.T) {
 		return pkt
 	})
 	if !read(r) {
-		t.Error("an answer with a wrong integrity code is not taken")
+		t.Error("the library no longer accepts a response with a wrong integrity code")
 	}
 }

@@ -38,7 +38,8 @@ func TestSurveyNoticesAChangedPassword(t *testing.T) {
 	wantPower(t, got, fencing.Unknown, fencing.Unauthorized)
 }
 
-// A restart marks every Off until the next On, whether or not a reading failed during it.
+// TestLostSessionIsASignOfARestart checks that a BMC restart marks every Off until the next On, whether or not a
+// reading failed during the restart.
 func TestLostSessionIsASignOfARestart(t *testing.T) {
 	// Not parallel: another test could take the closed port, or hold it in a child process that is starting.
 	for _, failedReading := range []bool{false, true} {
@@ -81,7 +82,8 @@ func TestLinkLossIsNoSignOfARestart(t *testing.T) {
 	}
 }
 
-// The command sequence number repeats within a session, so it cannot expose an old response.
+// TestOldResponseInAKeptSession checks that a response that is replayed within a session is ignored. The command
+// sequence number repeats, so it cannot expose an old response.
 func TestOldResponseInAKeptSession(t *testing.T) {
 	r := newRig(t, `{"ignoreACPIPowerState": true}`)
 	var off atomic.Pointer[[]byte]

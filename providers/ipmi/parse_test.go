@@ -27,12 +27,12 @@ func TestParseStatus(t *testing.T) {
 	} {
 		s, err := parseStatus(c.data)
 		if err != nil || s.power != c.power || s.restore != c.restore || strings.Join(s.words, "|") != c.words {
-			t.Errorf("% x: %+v, %v", c.data, s, err)
+			t.Errorf("% x: got %+v, %v; want %v, %v, %q", c.data, s, err, c.power, c.restore, c.words)
 		}
 	}
 	for _, data := range [][]byte{nil, {}, {0}, {0, 0}, {0, 0, 0, 0, 0}, make([]byte, 300)} {
 		if s, err := parseStatus(data); err == nil || s.power != fencing.Unknown {
-			t.Errorf("%d bytes: %+v, %v", len(data), s, err)
+			t.Errorf("%d bytes: got %+v, %v; want Unknown and an error", len(data), s, err)
 		}
 	}
 }
@@ -54,18 +54,18 @@ func TestParseGUID(t *testing.T) {
 	} {
 		got, err := parseGUID(data)
 		if err != nil || !fencing.SameUUID(got, uuid) {
-			t.Errorf("%s: %s, %v", name, got, err)
+			t.Errorf("%s: got %s, %v; want %s in any byte order", name, got, err, uuid)
 		}
 		if name == "SMBIOS" && got != uuid {
-			t.Errorf("%s is shown as %s", name, got)
+			t.Errorf("%s: got %s, want %s", name, got, uuid)
 		}
 	}
 	if got, err := parseGUID(make([]byte, 16)); got != "" || err != nil {
-		t.Errorf("all zero: %q, %v", got, err)
+		t.Errorf("all zero: got %q, %v; want no UUID and no error", got, err)
 	}
 	for _, n := range []int{0, 1, 15, 17} {
 		if got, err := parseGUID(make([]byte, n)); err == nil || got != "" {
-			t.Errorf("%d bytes: %q, %v", n, got, err)
+			t.Errorf("%d bytes: got %q, %v; want an error", n, got, err)
 		}
 	}
 }
@@ -77,12 +77,12 @@ func TestSleeping(t *testing.T) {
 	}
 	for state := range 256 { // all others are Unknown
 		if got := parseACPI([]byte{byte(state), 0}).power; got != want[state&0x7f] {
-			t.Errorf("state %#02x: %v", state, got)
+			t.Errorf("state %#02x: got %v, want %v", state, got, want[state&0x7f])
 		}
 	}
 	for _, data := range [][]byte{nil, {4}, {4, 0, 0}} {
 		if got := parseACPI(data); got.power != fencing.Off {
-			t.Errorf("% x is taken for %v", data, got)
+			t.Errorf("% x: got %v, want Off", data, got)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestCodes(t *testing.T) {
 		0xd4: fencing.Forbidden, 0xd5: fencing.Failed, 0xff: fencing.Failed, 0x01: fencing.Failed, 0x80: fencing.Failed,
 	} {
 		if err := commandProblem(cmdChassisStatus, code); providers.KindOf(err) != kind {
-			t.Errorf("%#02x: %v", code, err)
+			t.Errorf("%#02x: got %v, want %v", code, err, kind)
 		}
 	}
 	if err := commandProblem(cmdPrivilege, 0x81); providers.KindOf(err) != fencing.Forbidden {
@@ -113,13 +113,12 @@ func TestCodes(t *testing.T) {
 		}
 		suite := map[int]bool{3: true, 4: true, 5: true, 6: true, 7: true, 0x10: true, 0x11: true}[code]
 		if providers.KindOf(err) != kind || refusesSuite(err) != suite {
-			t.Errorf("%#02x: %v (%v)", code, err, providers.KindOf(err))
+			t.Errorf("%#02x: got %v (%v), want %v, refusesSuite=%t", code, err, providers.KindOf(err), kind, suite)
 		}
 	}
 }
 
-// FuzzReply: whatever decrypts, Off needs a whole chassis status, and nothing
-// panics.
+// FuzzReply checks that no decrypted message causes a panic, and that Off requires a complete chassis status.
 func FuzzReply(f *testing.F) {
 	f.Add(cmdChassisStatus.request(1, []byte{0, 0, 0}))
 	f.Add([]byte{0x81, 4, 0x7b, 0x20, 4, 1, 0, 0x21, 0x10, 0x40, 0x6a})
@@ -131,14 +130,14 @@ func FuzzReply(f *testing.F) {
 		}
 		_ = commandProblem(cmdChassisStatus, code)
 		if s, err := parseStatus(data); err == nil && s.power == fencing.Off && (len(data) < 3 || data[0]&1 != 0) {
-			t.Errorf("% x is Off", data)
+			t.Errorf("% x was parsed as Off", data)
 		}
 		_, _ = parseGUID(data)
 		_ = parseACPI(data)
 	})
 }
 
-// FuzzPacket: no datagram panics or is taken without the keys.
+// FuzzPacket checks that no datagram causes a panic or is accepted without the session's keys.
 func FuzzPacket(f *testing.F) {
 	k := &keys{suite: suites[17], bmcID: 7, consoleID: 7, k1: make([]byte, 32), k2: make([]byte, 32)}
 	good, err := k.seal(1, cmdChassisStatus.request(1, nil))
@@ -151,7 +150,7 @@ func FuzzPacket(f *testing.F) {
 	other := &keys{suite: suites[3], bmcID: 7, consoleID: 7, k1: []byte("another key of 20 by"), k2: make([]byte, 20)}
 	f.Fuzz(func(t *testing.T, pkt []byte) {
 		if _, err := other.open(pkt); err == nil {
-			t.Errorf("taken without the key: % x", pkt)
+			t.Errorf("accepted a packet that was not sealed with the key: % x", pkt)
 		}
 		_, _ = k.open(pkt)
 		_, _ = k.decrypt(pkt)
@@ -159,7 +158,7 @@ func FuzzPacket(f *testing.F) {
 	})
 }
 
-// Some Supermicro X9 boards send wrong checksums.
+// TestWrongChecksumsAreIgnored covers some Supermicro X9 boards, which send wrong checksums.
 func TestWrongChecksumsAreIgnored(t *testing.T) {
 	code, data, err := cmdChassisStatus.reply([]byte{0x81, 4, 0, 0x20, 4, 1, 0, 0x21, 0x10, 0x40, 0}, 1)
 	if err != nil || code != codeOK || string(data) != "\x21\x10\x40" {

@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// How real controllers mislead, each as a test (docs/providers/ipmi.md).
+// These tests cover misleading behaviour of real BMCs (docs/providers/ipmi.md).
 
 var testSpec = providertest.Spec{
 	UUID: "4c4c4544-0035-3410-8050-c6c04f314733", Serial: "SN4711",
@@ -26,7 +26,7 @@ var testSpec = providertest.Spec{
 	Reader:   providers.Credentials{Username: "watcher", Password: "rd-password"},
 }
 
-// rig is a machine, its controller, and the network before it.
+// rig is a bench with an in-process BMC.
 type rig struct {
 	*bench
 	bmc *ipmibmc.BMC
@@ -66,26 +66,26 @@ func (r *rig) powerOff(t testing.TB, timeout time.Duration) error {
 func wantPower(t testing.TB, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind) {
 	t.Helper()
 	if r.Power != power || r.Failure.Kind != kind {
-		t.Errorf("%v, failure %v where %v, %v is expected: %s; raw %q", r.Power, r.Failure.Kind, power, kind, r.Failure.Message, r.Raw)
+		t.Errorf("got %v, failure %q; want %v, failure %q; message %q, raw %q", r.Power, r.Failure.Kind, power, kind, r.Failure.Message, r.Raw)
 	}
 }
 
-// "Unspecified error", then "off", while the controller boots: the error is no
-// Off, so that the count begins anew.
+// TestUnspecifiedErrorWhileTheControllerBoots covers a booting BMC that reports "unspecified error" and then
+// "off". The error must be Unknown, so that the proof restarts.
 func TestUnspecifiedErrorWhileTheControllerBoots(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{Booting: true})
 	got := r.read(t, 2*time.Second)
 	wantPower(t, got, fencing.Unknown, fencing.Failed)
 	if !strings.Contains(got.Failure.Message, "0xff (unspecified error)") {
-		t.Errorf("the message is %q", got.Failure.Message)
+		t.Errorf("got message %q, want the completion code and its meaning", got.Failure.Message)
 	}
 	r.bmc.SetFaults(ipmibmc.Faults{ReadsOff: true})
 	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
 }
 
-// The cycle was reported done before the machine was off: power off is the hard
-// power down, never a cycle, and its answer is no proof.
+// TestPowerOffIsNoCycle checks that PowerOff sends a hard power-down, because a BMC can report a power cycle as
+// complete before the machine is off. An accepted command must not affect the reading.
 func TestPowerOffIsNoCycle(t *testing.T) {
 	r := newRig(t, "")
 	if err := r.powerOff(t, 2*time.Second); err != nil {
@@ -93,7 +93,7 @@ func TestPowerOffIsNoCycle(t *testing.T) {
 	}
 	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
 	if n := r.machine.History().Count(lab.PoweredOn); n != 1 || r.machine.Power() != lab.Off {
-		t.Errorf("powered on %d times, now %v", n, r.machine.Power())
+		t.Errorf("the machine was powered on %d times and is %v, want 1 time and Off", n, r.machine.Power())
 	}
 	r = newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{IgnoresControl: true})
@@ -103,8 +103,8 @@ func TestPowerOffIsNoCycle(t *testing.T) {
 	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 }
 
-// Refusal of a cipher suite: the next one is tried, at the
-// cost of no log-in.
+// TestCipherSuiteRefused checks that the driver tries the next cipher suite after a rejection, without an
+// additional login attempt.
 func TestCipherSuiteRefused(t *testing.T) {
 	for name, suites := range map[string][]uint8{"only 3": {3}, "only 17": {17}} {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestCipherSuiteRefused(t *testing.T) {
 				r := newRig(t, options, suites...)
 				wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 				if n := r.relay.logIns(); n != 1 {
-					t.Errorf("%s: %d log-ins", options, n)
+					t.Errorf("%s: got %d logins, want 1", options, n)
 				}
 			}
 		})
@@ -121,7 +121,7 @@ func TestCipherSuiteRefused(t *testing.T) {
 	got := r.read(t, 2*time.Second)
 	wantPower(t, got, fencing.Unknown, fencing.Failed)
 	if !strings.Contains(got.Failure.Message, "cipher suite") {
-		t.Errorf("the message is %q", got.Failure.Message)
+		t.Errorf("got message %q, want one about the cipher suite", got.Failure.Message)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 	r.m.Credentials.Password = "wrong"
 	wantPower(t, r.read(t, 3*time.Second), fencing.Unknown, fencing.Unauthorized)
 	if n := r.relay.logIns(); n != 2 {
-		t.Errorf("a good and a bad log-in made %d attempts", n)
+		t.Errorf("got %d login attempts, want one for each of the 2 passwords", n)
 	}
 	_ = sim.Stop()
 	wantPower(t, r.read(t, 300*time.Millisecond), fencing.Unknown, fencing.TimedOut)
@@ -150,7 +150,7 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 	wantPower(t, r.read(t, time.Second), fencing.Unknown, fencing.Unreachable)
 }
 
-// Noise before the answer: passed over.
+// TestNoiseBeforeTheAnswer checks that invalid datagrams before a response are ignored.
 func TestNoiseBeforeTheAnswer(t *testing.T) {
 	r := newRig(t, "")
 	r.relay.set(false, func(pkt []byte) []byte {
@@ -162,8 +162,8 @@ func TestNoiseBeforeTheAnswer(t *testing.T) {
 	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 }
 
-// Passwords with up to 20 bytes and any sign work; longer ones are refused
-// before anything is sent.
+// TestPasswords checks that passwords of up to 20 bytes work with special characters, and that invalid credentials
+// are rejected before a login.
 func TestPasswords(t *testing.T) {
 	for _, password := range []string{`pa$$ w"o'rd\`, "exactly-20-bytes-abc", "exactly-16-bytes", "ümläut"} {
 		m := labMachine(t, testSpec)
@@ -185,15 +185,15 @@ func TestPasswords(t *testing.T) {
 		got := r.read(t, 2*time.Second)
 		wantPower(t, got, fencing.Unknown, fencing.Misconfigured)
 		if strings.Contains(got.Failure.Message, "twenty-one") {
-			t.Error("the message holds the password")
+			t.Error("the message contains the password")
 		}
 	}
 	if n := r.relay.logIns(); n != 0 {
-		t.Errorf("%d attempts", n)
+		t.Errorf("got %d login attempts, want none", n)
 	}
 }
 
-// An empty reply's first byte read as chassis status: the length is checked.
+// TestEmptyAndShortReplies checks that a reply that is too short is not parsed as a chassis status.
 func TestEmptyAndShortReplies(t *testing.T) {
 	for name, f := range map[string]ipmibmc.Faults{"empty": {EmptyReply: true}, "short": {ShortReply: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -205,8 +205,7 @@ func TestEmptyAndShortReplies(t *testing.T) {
 	}
 }
 
-// The whole rack without power: the controller is dead too, which proves
-// nothing.
+// TestRackWithoutPower checks that a BMC that loses power together with its machine proves nothing.
 func TestRackWithoutPower(t *testing.T) {
 	m := labMachine(t, testSpec)
 	c, err := ipmibmc.Start(m, ipmibmc.Config{Users: users(testSpec), DiesWithMains: true})
@@ -219,28 +218,28 @@ func TestRackWithoutPower(t *testing.T) {
 	_ = m.PowerLoss("test")
 	wantPower(t, r.read(t, 300*time.Millisecond), fencing.Unknown, fencing.TimedOut)
 	if err := r.powerOff(t, 300*time.Millisecond); err == nil {
-		t.Error("power off without a controller is no error")
+		t.Error("PowerOff succeeded although the BMC is down")
 	}
 }
 
-// The address leads to another machine, which is off: it is told as what it is,
-// and not powered off.
+// TestAnotherMachineAnswers covers an address that leads to another machine, which is off. The reading must be an
+// identity mismatch, and PowerOff must refuse.
 func TestAnotherMachineAnswers(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{OtherMachine: true})
 	got := r.read(t, 2*time.Second)
 	wantPower(t, got, fencing.Off, fencing.NoFailure)
 	if match, why := r.m.Expected.Match(got.Identity); match != fencing.IdentityMismatch {
-		t.Errorf("%v: %s", match, why)
+		t.Errorf("got %v (%s), want an identity mismatch", match, why)
 	}
 	var e *providers.Error
 	if err := r.powerOff(t, 2*time.Second); !errors.As(err, &e) || e.Kind != fencing.WrongMachine {
-		t.Errorf("power off: %v", err)
+		t.Errorf("power off: got %v, want WrongMachine", err)
 	}
 }
 
-// States that a controller invents are passed on: other rules judge them. On is
-// never taken for off because somebody expects it to be.
+// TestLies checks that the driver reports a false On unchanged. Detecting false readings is the job of the safety
+// rules.
 func TestLies(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
@@ -248,7 +247,7 @@ func TestLies(t *testing.T) {
 	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 }
 
-// A power fault is told, and Off stays Off.
+// TestFaultBitsAreTold checks that a power fault appears in the raw text, and that the reading remains Off.
 func TestFaultBitsAreTold(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
@@ -256,11 +255,11 @@ func TestFaultBitsAreTold(t *testing.T) {
 	got := r.read(t, 2*time.Second)
 	wantPower(t, got, fencing.Off, fencing.NoFailure)
 	if !strings.Contains(got.Raw, "power fault") || got.Hints.RestorePolicy != fencing.RestoreLastState {
-		t.Errorf("raw %q, restore %v", got.Raw, got.Hints.RestorePolicy)
+		t.Errorf("got raw %q, restore %v; want a power fault and LastState", got.Raw, got.Hints.RestorePolicy)
 	}
 }
 
-// A packet lost on the way costs a second, not the reading.
+// TestLostPackets checks that a lost packet delays a reading, but does not fail it.
 func TestLostPackets(t *testing.T) {
 	r := newRig(t, "")
 	lost := map[byte]bool{}
@@ -274,18 +273,18 @@ func TestLostPackets(t *testing.T) {
 	got := r.read(t, 8*time.Second)
 	wantPower(t, got, fencing.On, fencing.NoFailure)
 	if len(lost) != 4 {
-		t.Errorf("%d kinds of packets were lost, not 4", len(lost))
+		t.Errorf("%d kinds of packets were lost, want 4", len(lost))
 	}
 }
 
-// A controller that needs more than a second for each answer is not asked for the next before it
-// has given it: the log-in takes the answer to its last copy alone.
+// TestSlowController checks that the driver does not repeat RAKP 1 to a BMC that needs over a second per response.
+// A login can use only the response to the last copy.
 func TestSlowController(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{Delay: 1100 * time.Millisecond})
 	wantPower(t, r.read(t, 15*time.Second), fencing.On, fencing.NoFailure)
 	if n := r.relay.logIns(); n != 1 {
-		t.Errorf("the first message of the log-in was sent %d times", n)
+		t.Errorf("RAKP 1 was sent %d times, want 1", n)
 	}
 }
 
@@ -313,11 +312,11 @@ func TestOptions(t *testing.T) {
 		`{"powerOffPrivilege":"User"}`: "powerOffPrivilege", `[]`: "options", `{} {}`: "more than one",
 	} {
 		if _, err := ipmi.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), word) {
-			t.Errorf("%s: %v", options, err)
+			t.Errorf("%s: got %v, want an error with %q", options, err, word)
 		}
 	}
 	if _, err := ipmi.New(providers.Settings{Now: time.Now, TLS: providers.TLS{Insecure: true}}); err == nil {
-		t.Error("TLS settings are taken")
+		t.Error("New accepted TLS settings")
 	}
 	r := newRig(t, "")
 	for _, spoil := range []func(*providers.Machine){
@@ -332,7 +331,7 @@ func TestOptions(t *testing.T) {
 		wantPower(t, got, fencing.Unknown, fencing.Misconfigured)
 		var e *providers.Error
 		if err := r.end.Driver.PowerOff(t.Context(), m); !errors.As(err, &e) || e.Kind != fencing.Misconfigured {
-			t.Errorf("power off: %v", err)
+			t.Errorf("power off: got %v, want Misconfigured", err)
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// relay is a network between driver and controller that loses, delays and spoils
-// what the controller answers, and counts what the driver asks.
+// relay is a UDP proxy between the driver and a BMC. It can drop, delay and modify responses, and it counts
+// logins.
 type relay struct {
 	front  *net.UDPConn
 	back   *net.UDPAddr
@@ -17,7 +17,7 @@ type relay struct {
 
 	mu     sync.Mutex
 	dead   bool
-	spoil  func(pkt []byte) []byte // nil result: lost
+	spoil  func(pkt []byte) []byte // returns nil to drop the packet
 	delay  time.Duration
 	logins int
 	last   *net.UDPAddr
@@ -47,7 +47,7 @@ func newRelayOn(t testing.TB, front *net.UDPConn, to string) *relay {
 
 func (r *relay) addr() string { return r.front.LocalAddr().String() }
 
-// forward takes the driver's packets to the controller.
+// forward passes the driver's packets to the BMC.
 func (r *relay) forward() {
 	const rakp1 = 0x12
 	buf := make([]byte, 2048)
@@ -78,7 +78,7 @@ func (r *relay) forward() {
 	}
 }
 
-// backward takes the controller's packets to the driver, one after the other.
+// backward passes the BMC's packets to the driver, in order.
 func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
 	buf := make([]byte, 2048)
 	for {
@@ -142,7 +142,7 @@ func (r *relay) close() {
 	r.wg.Wait()
 }
 
-// inSession tells a command's answer from those of the session's setup.
+// inSession reports whether a packet belongs to an established session rather than to its setup.
 func inSession(pkt []byte) bool {
 	return len(pkt) >= 10 && (pkt[6]|pkt[7]|pkt[8]|pkt[9]) != 0
 }
@@ -167,7 +167,7 @@ func noise(pkt []byte) []byte {
 	return pkt
 }
 
-// toDriver sends a packet to the driver that asked last.
+// toDriver sends a packet to the source of the latest request.
 func (r *relay) toDriver(pkt []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -34,7 +34,7 @@ func TestOpenSessionPrivilege(t *testing.T) {
 		const offset = 17 // after both headers and the message tag
 		packet := make([]byte, 100)
 		if n, _, err := conn.ReadFrom(packet); err != nil || n <= offset || packet[offset] != want {
-			t.Errorf("%s: % x, %v", level, packet[:n], err)
+			t.Errorf("%s: got % x, %v; want privilege level %d", level, packet[:n], err, want)
 		}
 		cancel()
 		reading.Wait()
@@ -48,6 +48,6 @@ func TestMalformedAddressIsNotShown(t *testing.T) {
 	}
 	r := d.Read(t.Context(), providers.Machine{Address: "ipmi://user:s3cret@127.0.0.1", Credentials: providers.Credentials{Username: "u", Password: "p"}})
 	if r.Failure.Kind != fencing.Misconfigured || strings.Contains(r.Address+r.Failure.Message, "s3cret") {
-		t.Errorf("%s: %v: %s", r.Address, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got address %q, failure %v (%s); want Misconfigured without the password", r.Address, r.Failure.Kind, r.Failure.Message)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// slowLink leads to a controller that never answers, and would send nothing again for a minute.
+// slowLink returns a socket to a BMC that never responds. The socket retransmits only after a minute.
 func slowLink(t *testing.T) *socket {
 	t.Helper()
 	mute, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
@@ -24,7 +24,8 @@ func slowLink(t *testing.T) *socket {
 	return l
 }
 
-// Contexts that derive from one are cancelled in any order, so the end of a step cannot be learned from the call's.
+// TestExchangeEndsWithItsOwnContext checks that an exchange watches its own context. Derived contexts are
+// cancelled in any order, so the call's context does not show whether a step has ended.
 func TestExchangeEndsWithItsOwnContext(t *testing.T) {
 	l := slowLink(t)
 	step, cancel := context.WithCancel(t.Context())
@@ -39,14 +40,15 @@ func TestExchangeEndsWithItsOwnContext(t *testing.T) {
 	select {
 	case err := <-contextErr:
 		if err == nil {
-			t.Error("silence is taken for an answer")
+			t.Error("exchange succeeded without a response")
 		}
 	case <-time.After(20 * time.Second):
-		t.Error("cancelled, and it waits on")
+		t.Error("exchange is still waiting after its context was cancelled")
 	}
 }
 
-// The log-in takes the answer to the last copy alone, so a copy too many costs a slow controller its turn.
+// TestEndOfAnEarlierStepSendsNoCopy checks that an interrupted read causes no retransmission. A login can use only
+// the response to the last copy, so an extra copy would invalidate a slow BMC's response.
 func TestEndOfAnEarlierStepSendsNoCopy(t *testing.T) {
 	l := slowLink(t)
 	step, cancel := context.WithCancel(t.Context())
@@ -59,6 +61,6 @@ func TestEndOfAnEarlierStepSendsNoCopy(t *testing.T) {
 		return []byte{0}, nil
 	}, nil)
 	if sent != 1 {
-		t.Errorf("sent %d times", sent)
+		t.Errorf("sent %d times, want 1", sent)
 	}
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// VirtualBMC responds to every Open Session with the algorithms of suite 3, which the default options permit.
+// TestBMCRespondsWithTheNextPermittedSuite covers VirtualBMC, which responds to every Open Session with the
+// algorithms of suite 3. The default options permit that suite.
 func TestBMCRespondsWithTheNextPermittedSuite(t *testing.T) {
 	r := newRig(t, "")
 	r.relay.set(false, func(pkt []byte) []byte {
@@ -29,7 +30,8 @@ func TestBMCRespondsWithTheNextPermittedSuite(t *testing.T) {
 	wantPower(t, r.read(t, 5*time.Second), fencing.On, fencing.NoFailure)
 }
 
-// VirtualBMC ignores RAKP 1 for an unknown user, and its process ends if RAKP 3 follows.
+// TestNoRAKP3WithoutRAKP2 covers VirtualBMC, which ignores RAKP 1 for an unknown user, and exits if RAKP 3
+// follows.
 func TestNoRAKP3WithoutRAKP2(t *testing.T) {
 	r := newRig(t, `{"cipherSuites":[3]}`)
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -19,7 +19,7 @@ import (
 
 const canary = "cAnArY-token"
 
-// kubeconfig is a good one, with parts replaced.
+// kubeconfig returns a valid kubeconfig after applying the given pairs of old and new strings.
 func kubeconfig(replace ...string) string {
 	return strings.NewReplacer(replace...).Replace(`apiVersion: v1
 kind: Config
@@ -30,43 +30,43 @@ users: [{name: u, user: {token: ` + canary + `}}]
 `)
 }
 
-// TestKubeconfig: what comes out of a Secret may name a server and an account, and nothing
-// that runs or reads something here. No message shows any of it.
+// TestKubeconfig checks that a kubeconfig from a Secret can name a server and an account, but cannot run a program
+// or read a local file. No error may reveal its contents.
 func TestKubeconfig(t *testing.T) {
 	const server, token = `server: "https://management.example.com:6443"`, "token: " + canary
 	for name, c := range map[string]struct{ text, want string }{
 		"good":              {kubeconfig(), ""},
-		"no YAML":           {"{" + canary, "not YAML"},
+		"invalid YAML":      {"{" + canary, "not YAML"},
 		"a password":        {canary, "not YAML"},
 		"no context":        {kubeconfig("current-context: c", "current-context: d"), "no current context"},
 		"no user":           {kubeconfig("user: u}", "user: "+canary+"}"), "lacks"},
 		"plain HTTP":        {kubeconfig("https://", "http://"), "https://"},
 		"not verified":      {kubeconfig(server, server+", insecure-skip-tls-verify: true"), "insecure-skip-tls-verify"},
 		"a program":         {kubeconfig(token, "exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: "+canary+"}"), "program"},
-		"a token's file":    {kubeconfig(token, "tokenFile: /var/run/"+canary), "flatten"},
-		"a CA's file":       {kubeconfig(server, server+", certificate-authority: /etc/"+canary), "flatten"},
-		"a key's file":      {kubeconfig(token, token+", client-key: /etc/"+canary), "flatten"},
-		"nobody":            {kubeconfig(token, ""), "neither a token"},
+		"a token file":      {kubeconfig(token, "tokenFile: /var/run/"+canary), "flatten"},
+		"a CA file":         {kubeconfig(server, server+", certificate-authority: /etc/"+canary), "flatten"},
+		"a key file":        {kubeconfig(token, token+", client-key: /etc/"+canary), "flatten"},
+		"no credentials":    {kubeconfig(token, ""), "neither a token"},
 		"a bad certificate": {kubeconfig(server, server+", certificate-authority-data: "+"Y0FuQXJZ"), "are unusable"},
 	} {
 		cl := Clients{now: time.Now}
 		_, err := cl.Get(providers.Credentials{Username: credentialsKey, Password: c.text})
 		if (c.want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v, want %q", name, err, c.want)
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
 		if err != nil && strings.Contains(err.Error(), canary) {
-			t.Errorf("%s: the message shows what is in it: %v", name, err)
+			t.Errorf("%s: the error reveals the kubeconfig's contents: %v", name, err)
 		}
 	}
 }
 
-// TestNowhere: outside a pod, and without any kubeconfig, there is nobody to ask.
+// TestNowhere checks the error outside a pod when there is no kubeconfig.
 func TestNowhere(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	cl := Clients{now: time.Now}
 	if _, err := cl.Get(providers.Credentials{}); err == nil || !strings.Contains(err.Error(), "configure credentials for the provider") {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want the advice to configure credentials", err)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestParseName(t *testing.T) {
 	} {
 		got, err := ParseName("metal3", address)
 		if got != want || (err == nil) != (want != Name{}) {
-			t.Errorf("%q: %+v, %v; want %+v", address, got, err, want)
+			t.Errorf("%q: got %+v, %v; want %+v", address, got, err, want)
 		}
 	}
 }
@@ -106,22 +106,23 @@ func TestExplain(t *testing.T) {
 		err := Explain("hosts a/b", fmt.Errorf("wrapped: %w", c.err))
 		e := providers.ProblemOf(err)
 		if e.Kind != c.want || !strings.HasPrefix(err.Error(), "hosts a/b: ") {
-			t.Errorf("%s: %s: %v; want %s", name, e.Kind, err, c.want)
+			t.Errorf("%s: got %s: %v; want %s", name, e.Kind, err, c.want)
 		}
 		if (name == "throttled") != (e.RetryAfter == time.Second) {
-			t.Errorf("%s: retry after %s", name, e.RetryAfter)
+			t.Errorf("%s: got RetryAfter %s, want 1s only if throttled", name, e.RetryAfter)
 		}
 	}
 	if Explain("x", nil) != nil || !IsConflict(Explain("x", status(409))) || !IsNotFound(Explain("x", status(404))) {
-		t.Error("no error, conflict or not found is not known again")
+		t.Error("Explain did not preserve nil, a conflict or a not-found error")
 	}
 }
 
-// TestTLSIsTheKubeconfigs: settings that would do nothing are refused.
+// TestTLSIsTheKubeconfigs checks that TLS settings are rejected. They would have no effect, because the kubeconfig
+// configures TLS.
 func TestTLSIsTheKubeconfigs(t *testing.T) {
 	for _, s := range []providers.TLS{{Insecure: true}, {Fingerprint: "00"}, {CA: []byte("x")}} {
 		if _, err := New("metal3", providers.Settings{TLS: s, Now: time.Now}, nil); err == nil || !strings.Contains(err.Error(), "tls: ") {
-			t.Errorf("%+v: %v", s, err)
+			t.Errorf("%+v: got %v, want an error about tls", s, err)
 		}
 	}
 }

@@ -178,7 +178,7 @@ func TestEachRequestIsRetried(t *testing.T) {
 					return reject
 				})
 				if r := newDriver(t, op.factory, op.options).Read(t.Context(), s.machine(0)); r.Power != fencing.Off || calls.Load() != op.requests+1 {
-					t.Errorf("%s after %d requests: %+v", r.Power, calls.Load(), r.Failure)
+					t.Errorf("got %s after %d requests, failure %+v; want Off after %d", r.Power, calls.Load(), r.Failure, op.requests+1)
 				}
 			})
 		}
@@ -228,7 +228,7 @@ func TestUncertainJobIsWithdrawn(t *testing.T) {
 			err := newDriver(t, tinkerbell.New, "{}").PowerOff(t.Context(), s.machine(0))
 			s.locked(func() { s.jobs += int(created.Load()) })
 			if err == nil || created.Load() != 1 || s.jobs != 0 {
-				t.Errorf("%d Jobs created, %d left: %v", created.Load(), s.jobs, err)
+				t.Errorf("got %d Jobs created, %d left, error %v; want 1 created, none left and an error", created.Load(), s.jobs, err)
 			}
 		})
 	}
@@ -249,6 +249,6 @@ func TestThrottledJobStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := d.Read(t.Context(), s.machine(0)); r.Power != fencing.Off {
-		t.Errorf("%s, %+v", r.Power, r.Failure)
+		t.Errorf("got %s, %+v; want Off", r.Power, r.Failure)
 	}
 }

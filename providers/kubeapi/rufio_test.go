@@ -75,7 +75,7 @@ func (r *rufio) enqueue(m *bmcMachine) {
 	}
 }
 
-// dispatch gives queued Machines to free workers. No two workers have the same Machine.
+// dispatch assigns queued Machines to free workers. No two workers have the same Machine.
 func (r *rufio) dispatch(now time.Time) {
 	r.queue = slices.DeleteFunc(r.queue, func(m *bmcMachine) bool {
 		if len(r.working) == r.workers || slices.ContainsFunc(r.working, func(w reconcile) bool { return w.of == m }) {
@@ -163,7 +163,7 @@ func TestRufioWithOneWorker(t *testing.T) {
 				cases.Wait()
 			})
 			if timedOut.Load() == 0 || (off.Load() > 0) != x.someOff {
-				t.Errorf("%d readings were Off, and %d timed out", off.Load(), timedOut.Load())
+				t.Errorf("got %d Off readings and %d timeouts, want some timeouts and someOff=%t", off.Load(), timedOut.Load(), x.someOff)
 			}
 		})
 	}

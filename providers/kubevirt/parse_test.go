@@ -18,12 +18,13 @@ func TestPage(t *testing.T) { providertest.Page(t, name, options{}) }
 func decoded[T any](t *testing.T, text string) (v T) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(text), &v); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("decoding %s: %v", text, err)
 	}
 	return v
 }
 
-// TestStatesAreOnThePage has the phases, states and run strategies of kubevirt.io/api/core/v1.
+// TestStatesAreOnThePage checks that the driver's page lists the phases, states and run strategies of
+// kubevirt.io/api/core/v1.
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "Pending", "Scheduling", "Scheduled", "Running", "Succeeded", "Failed", "WaitingForSync", "Unknown")
 	providertest.States(t, name, "Stopped", "Provisioning", "Starting", "Running", "Paused", "Stopping", "Terminating", "CrashLoopBackOff", "Migrating", "Unknown",
@@ -31,7 +32,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "Always", "RerunOnFailure", "Manual", "Halted", "Once", "WaitAsReceiver")
 }
 
-// TestPower has every phase of an instance.
+// TestPower covers every phase of a VirtualMachineInstance.
 func TestPower(t *testing.T) {
 	halted := decoded[vm](t, `{"spec": {"runStrategy": "Halted"}, "status": {"printableStatus": "Stopped"}}`)
 	for text, want := range map[string]fencing.PowerState{
@@ -56,7 +57,7 @@ func TestPower(t *testing.T) {
 	} {
 		i := decoded[vmi](t, text)
 		if got, doubt := power(halted, &i); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: %s, %v; want %s", text, got, doubt, want)
+			t.Errorf("%s: got %s, %v; want %s", text, got, doubt, want)
 		}
 	}
 }
@@ -69,13 +70,14 @@ func TestRunOnce(t *testing.T) {
 			var i vmi
 			i.Status.Phase, i.Metadata.DeletionTimestamp = phase, deleted
 			if got, doubt := power(once, &i); got != want {
-				t.Errorf("%s, deleted at %q: %s, %v; want %s", phase, deleted, got, doubt, want)
+				t.Errorf("%s, deleted at %q: got %s, %v; want %s", phase, deleted, got, doubt, want)
 			}
 		}
 	}
 }
 
-// TestLauncher: QEMU runs for as long as a container of its pod does.
+// TestLauncher checks when a launcher pod counts as terminated. QEMU may run while any of the pod's containers
+// does.
 func TestLauncher(t *testing.T) {
 	for text, want := range map[string]bool{
 		`{"status": {"phase": "Succeeded"}}`: true,
@@ -86,16 +88,16 @@ func TestLauncher(t *testing.T) {
 		`{"status": {"phase": "Pending"}}`: false,
 		`{"status": {"phase": "Unknown"}}`: false,
 		`{}`:                               false,
-		// Given up by Kubernetes, which did not ask the kubelet.
+		// Kubernetes marked this pod as failed without confirmation from the kubelet.
 		`{"status": {"phase": "Failed", "containerStatuses": [{"name": "compute", "state": {"running": {}}}]}}`: false,
 	} {
 		if got := decoded[launcher](t, text).terminated(); got != want {
-			t.Errorf("%s: %t", text, got)
+			t.Errorf("%s: terminated() = %t, want %t", text, got, want)
 		}
 	}
 }
 
-// TestStopped has every state and run strategy of a machine of which nothing runs.
+// TestStopped covers every state and run strategy of a VirtualMachine without a running instance.
 func TestStopped(t *testing.T) {
 	for strategy, want := range map[string]fencing.PowerState{
 		`"runStrategy": "Halted"`: fencing.Off, `"runStrategy": "Manual"`: fencing.Off, `"runStrategy": "Once"`: fencing.PoweringOn,
@@ -105,7 +107,7 @@ func TestStopped(t *testing.T) {
 	} {
 		v := decoded[vm](t, `{"spec": {`+strategy+`}, "status": {"printableStatus": "Stopped"}}`)
 		if got, doubt := power(v, nil); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: %s, %v; want %s", strategy, got, doubt, want)
+			t.Errorf("%s: got %s, %v; want %s", strategy, got, doubt, want)
 		}
 	}
 	for status, want := range map[string]fencing.PowerState{
@@ -118,12 +120,12 @@ func TestStopped(t *testing.T) {
 	} {
 		v := decoded[vm](t, `{"spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "`+status+`"}}`)
 		if got, doubt := power(v, nil); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: %s, %v; want %s", status, got, doubt, want)
+			t.Errorf("%s: got %s, %v; want %s", status, got, doubt, want)
 		}
 	}
 	failed := decoded[vmi](t, `{"status": {"phase": "Failed"}}`)
 	if got, _ := power(decoded[vm](t, `{"spec": {"runStrategy": "RerunOnFailure"}, "status": {"printableStatus": "Stopped"}}`), &failed); got != fencing.PoweringOn {
-		t.Errorf("failed, and run again on failure: %s", got)
+		t.Errorf("failed instance with RerunOnFailure: got %s, want PoweringOn", got)
 	}
 	for more, want := range map[string]fencing.PowerState{
 		`"savedState": {"phase": "Saved", "claimName": "x"}`:      fencing.Suspended,
@@ -132,7 +134,7 @@ func TestStopped(t *testing.T) {
 	} {
 		v := decoded[vm](t, `{"spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "Stopped", `+more+`}}`)
 		if got, _ := power(v, nil); got != want {
-			t.Errorf("%s: %s, want %s", more, got, want)
+			t.Errorf("%s: got %s, want %s", more, got, want)
 		}
 	}
 }
@@ -141,12 +143,12 @@ func TestIdentity(t *testing.T) {
 	const given = "7c9e6679-7425-40de-944b-e07fc1f90747"
 	v := decoded[vm](t, `{"metadata": {"name": "worker"}, "spec": {"template": {"spec": {"domain": {"firmware": {"uuid": "`+given+`", "serial": "s1"}}}}}}`)
 	if got := identity(v, nil); got != (fencing.Identity{UUID: given, Serial: "s1"}) {
-		t.Errorf("stopped: %+v", got)
+		t.Errorf("stopped: got %+v, want the template's UUID and serial number", got)
 	}
 	fromName := uuid.NewSHA1(uuidNamespace, []byte("worker")).String()
 	i := decoded[vmi](t, `{"spec": {"domain": {"firmware": {"uuid": "`+fromName+`"}}}}`)
 	if got := identity(v, &i); got != (fencing.Identity{}) {
-		t.Errorf("a UUID that is made from the name: %+v", got)
+		t.Errorf("UUID derived from the name: got %+v, want no identity", got)
 	}
 }
 
@@ -162,7 +164,7 @@ func TestSilent(t *testing.T) {
 		`{"metadata": {"annotations": {"kubevirt.io/heartbeat": "yesterday"}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`:            "cannot be read",
 	} {
 		if got := decoded[node](t, text).unresponsive(now); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%s: %q, want %q", text, got, want)
+			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
 }
@@ -171,7 +173,7 @@ func TestOptions(t *testing.T) {
 	for text, want := range map[string]string{`{"trustNodes": true}`: "", `{"trustNodes": "yes"}`: "options", `{"trust": true}`: "trust"} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
 }

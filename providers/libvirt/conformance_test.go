@@ -37,7 +37,7 @@ func newDriver(t testing.TB, options string, tls providers.TLS) providers.Driver
 	return d
 }
 
-// byFiles are the options that trust the SSH servers in front of a daemon.
+// byFiles returns the option that trusts the SSH servers in front of a daemon.
 func byFiles(d *libvirthost.Daemon) string {
 	return fmt.Sprintf(`"knownHostsFile": %q`, d.KnownHosts())
 }
@@ -49,7 +49,7 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// played are the suite's faults as replies of the daemon; nil is one that never comes.
+// played maps the suite's faults to functions that rewrite the daemon's replies. A nil reply is never sent.
 var played = map[providertest.Capability]func(procedure uint32, packet []byte) []byte{
 	providertest.HangsLater: func(procedure uint32, packet []byte) []byte {
 		if procedure == libvirthost.ProcGetState {
@@ -57,7 +57,7 @@ var played = map[providertest.Capability]func(procedure uint32, packet []byte) [
 		}
 		return packet
 	},
-	// A length below that of a header.
+	// This length is shorter than a header.
 	providertest.Garbage:   func(_ uint32, packet []byte) []byte { return append([]byte{0, 0, 0, 1}, packet[4:]...) },
 	providertest.Truncated: func(_ uint32, packet []byte) []byte { return packet[:len(packet)-3] },
 	providertest.NoState:   state(0, 0),
@@ -69,7 +69,7 @@ var played = map[providertest.Capability]func(procedure uint32, packet []byte) [
 	},
 }
 
-// state has the daemon tell of a state that the test driver has not.
+// state rewrites replies to report a state that libvirt's test driver cannot produce.
 func state(state, reason uint32) func(uint32, []byte) []byte {
 	return func(procedure uint32, packet []byte) []byte {
 		if procedure == libvirthost.ProcGetState {

@@ -25,7 +25,7 @@ const nodeUUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 
 var account = libvirthost.Account{Name: "fence", Password: "example-secret"}
 
-// machine is the machine of a Node with that UUID, behind an SSH server.
+// machine returns the machine with nodeUUID. It is reached through s, unless s is nil.
 func machine(s *libvirthost.SSH) providers.Machine {
 	m := providers.Machine{
 		Node: "node-1", Expected: fencing.Expectation{Identity: fencing.Identity{UUID: nodeUUID}},
@@ -37,7 +37,7 @@ func machine(s *libvirthost.SSH) providers.Machine {
 	return m
 }
 
-// host starts a daemon with one domain that runs, and an SSH server.
+// host starts a daemon with one running domain, and an SSH server.
 func host(t *testing.T) (*libvirthost.Daemon, *libvirthost.SSH) {
 	t.Helper()
 	d := daemon(t)
@@ -51,11 +51,11 @@ func host(t *testing.T) (*libvirthost.Daemon, *libvirthost.SSH) {
 func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, words string) {
 	t.Helper()
 	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, words) {
-		t.Errorf("%s: %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, words)
+		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, words)
 	}
 }
 
-// TestSocket: a daemon on the same host, by either of its sockets.
+// TestSocket reads from a local daemon through its read-write and read-only sockets.
 func TestSocket(t *testing.T) {
 	d, _ := host(t)
 	m := machine(nil)
@@ -65,14 +65,14 @@ func TestSocket(t *testing.T) {
 		r, a := driver.(providers.Surveyor).Survey(t.Context(), m, true)
 		want(t, socket, r, fencing.On, 0, "running")
 		if a.PowerOff != permission {
-			t.Errorf("%s: %+v", socket, a)
+			t.Errorf("%s: got %+v, want power-off permission %v", socket, a, permission)
 		}
 	}
 	gone := newDriver(t, `{"socket": "/nonexistent/libvirt-sock"}`, providers.TLS{})
 	want(t, "no daemon", gone.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "/nonexistent")
 }
 
-// TestTLS is against libvirtd's own TLS.
+// TestTLS connects to libvirtd's own TLS listener.
 func TestTLS(t *testing.T) {
 	d, s := host(t)
 	ca, err := os.ReadFile(d.File("ca.pem"))
@@ -80,7 +80,7 @@ func TestTLS(t *testing.T) {
 	certificate := fmt.Sprintf(`{"certificateFile": %q, "keyFile": %q}`, d.File("client.pem"), d.File("client.key"))
 	m := machine(nil)
 	m.Address, m.Credentials = "test+tls://"+d.TLSAddr+"/default", providers.Credentials{}
-	// As `nodefence pin` does.
+	// Get the fingerprint as `nodefence pin` does.
 	endpoint, err := newDriver(t, "{}", providers.TLS{}).(providers.Certified).TLSEndpoint(m.Address)
 	check(t, err)
 	shown, err := providers.ShownCertificates(t.Context(), endpoint)
@@ -114,13 +114,13 @@ func TestTLS(t *testing.T) {
 			r, a := newDriver(t, c.options, c.tls).(providers.Surveyor).Survey(t.Context(), m, false)
 			want(t, name, r, power, c.kind, c.words)
 			if name == "good" == a.TrustedUntil.IsZero() {
-				t.Errorf("trusted until %s", a.TrustedUntil)
+				t.Errorf("got TrustedUntil %s, want a time only for a certificate verified by a CA", a.TrustedUntil)
 			}
 		})
 	}
 }
 
-// TestSSH has the ways to log in, and the host keys.
+// TestSSH covers the SSH authentication methods and host key verification.
 func TestSSH(t *testing.T) {
 	d, s := host(t)
 	_, private, err := ed25519.GenerateKey(rand.Reader)
@@ -154,19 +154,19 @@ func TestSSH(t *testing.T) {
 		kind    fencing.FailureKind
 		words   string
 	}{
-		"password":             {s, byFiles(d), nil, 0, "running"},
-		"key":                  {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody, 0, "running"},
-		"encrypted key":        {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, locked), nil, 0, "running"},
-		"without its password": {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, locked), nobody, fencing.Misconfigured, "encrypted"},
-		"without a user":       {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, plain), nobody, fencing.Misconfigured, "options.user"},
-		"a key that is not let in": {s, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody,
+		"password":                           {s, byFiles(d), nil, 0, "running"},
+		"key":                                {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody, 0, "running"},
+		"encrypted key":                      {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, locked), nil, 0, "running"},
+		"encrypted key without a passphrase": {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, locked), nobody, fencing.Misconfigured, "encrypted"},
+		"without a user":                     {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, plain), nobody, fencing.Misconfigured, "options.user"},
+		"unauthorized key": {s, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody,
 			fencing.Unauthorized, "rejected the SSH login"},
-		"nothing to log in with": {s, byFiles(d), nobody, fencing.Misconfigured, "credentials"},
-		"no known hosts":         {s, `"socket": "/x"`, nil, fencing.Misconfigured, "knownHostsFile"},
-		"an unknown host":        {s, `"knownHostsFile": "/dev/null"`, nil, fencing.Untrusted, "ssh-keyscan"},
-		"another host's key":     {keyed, fmt.Sprintf(`"knownHostsFile": %q`, wrong), nil, fencing.Untrusted, "may be intercepted"},
-		"no daemon":              {s, byFiles(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "check that libvirtd is running"},
-		"a pinned machine":       {s, byFiles(d), func(m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "fingerprint"},
+		"no credentials":     {s, byFiles(d), nobody, fencing.Misconfigured, "credentials"},
+		"no known hosts":     {s, `"socket": "/x"`, nil, fencing.Misconfigured, "knownHostsFile"},
+		"an unknown host":    {s, `"knownHostsFile": "/dev/null"`, nil, fencing.Untrusted, "ssh-keyscan"},
+		"another host's key": {keyed, fmt.Sprintf(`"knownHostsFile": %q`, wrong), nil, fencing.Untrusted, "may be intercepted"},
+		"no daemon":          {s, byFiles(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "check that libvirtd is running"},
+		"a pinned machine":   {s, byFiles(d), func(m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "fingerprint"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := machine(c.server)
@@ -184,7 +184,8 @@ func TestSSH(t *testing.T) {
 
 func portOf(s *libvirthost.SSH) string { return s.Addr()[strings.LastIndex(s.Addr(), ":")+1:] }
 
-// TestShutOffIsNotAlwaysOff: a domain may have left its host's memory, and live on.
+// TestShutOffIsNotAlwaysOff checks that a domain that is shut off does not read Off if it may have been saved or
+// migrated.
 func TestShutOffIsNotAlwaysOff(t *testing.T) {
 	d, s := host(t)
 	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
@@ -198,7 +199,7 @@ func TestShutOffIsNotAlwaysOff(t *testing.T) {
 		"power on":  func() error { return driver.PowerOn(t.Context(), m) },
 	} {
 		if err := do(); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "nothing was sent") {
-			t.Errorf("%s of a saved domain: %v", name, err)
+			t.Errorf("%s of a saved domain: got %v, want Failed with nothing sent", name, err)
 		}
 	}
 	check(t, d.Do("node-1", libvirthost.Create))
@@ -210,10 +211,10 @@ func TestShutOffIsNotAlwaysOff(t *testing.T) {
 	want(t, "migrated from a fixed host", fixed.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "options.fixedHost")
 	s.Change(state(5, 0))
 	want(t, "after a restart of the daemon", driver.Read(t.Context(), m), fencing.Unknown, fencing.Misconfigured, "options.fixedHost")
-	want(t, "the same, on a fixed host", fixed.Read(t.Context(), m), fencing.Off, 0, "shut off (unknown)")
+	want(t, "after a restart of the daemon on a fixed host", fixed.Read(t.Context(), m), fencing.Off, 0, "shut off (unknown)")
 }
 
-// TestSeveralHosts: a machine that may move is off when every host says so.
+// TestSeveralHosts checks that a domain that can migrate is Off only if every host reports it as off or absent.
 func TestSeveralHosts(t *testing.T) {
 	a, front := host(t)
 	b := daemon(t)
@@ -234,10 +235,10 @@ func TestSeveralHosts(t *testing.T) {
 	check(t, a.Do("node-1", libvirthost.Destroy))
 	want(t, "on the other", driver.Read(t.Context(), m), fencing.On, 0, back.Addr())
 	if err := driver.PowerOff(t.Context(), m); err != nil {
-		t.Errorf("power off on the other: %v", err)
+		t.Errorf("power-off on the other host: %v", err)
 	}
 	if state, _, _ := b.State("node-1"); state != 5 {
-		t.Errorf("the other host's domain has the state %d", state)
+		t.Errorf("the other host's domain has state %d, want 5 (shut off)", state)
 	}
 	want(t, "off on both", driver.Read(t.Context(), m), fencing.Off, 0, "destroyed")
 	check(t, b.Do("node-1", libvirthost.Undefine))
@@ -245,11 +246,11 @@ func TestSeveralHosts(t *testing.T) {
 	back.Close()
 	want(t, "off, and the other is gone", driver.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, back.Addr())
 	if err := driver.PowerOn(t.Context(), m); providertest.KindOf(err) != fencing.Unreachable {
-		t.Errorf("power on, while it may run elsewhere: %v", err)
+		t.Errorf("power-on while the domain may be running elsewhere: got %v, want Unreachable", err)
 	}
 }
 
-// TestTransient: a domain that vanishes when it ends can never be proved off.
+// TestTransient covers a transient domain. It disappears when it stops, so it can never be proved off.
 func TestTransient(t *testing.T) {
 	d, s := host(t)
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
@@ -259,16 +260,16 @@ func TestTransient(t *testing.T) {
 	r, a := driver.(providers.Surveyor).Survey(t.Context(), m, true)
 	want(t, "transient", r, fencing.On, 0, "transient")
 	if a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "virsh define") {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want Denied with the advice to run virsh define", a)
 	}
 	if err := driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "nothing was sent") {
-		t.Errorf("power off: %v", err)
+		t.Errorf("power off: got %v, want Failed with nothing sent", err)
 	}
 	check(t, d.Do("node-2", libvirthost.Destroy))
 	want(t, "gone", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found does not mean powered off")
 }
 
-// TestWhichDomain: by the Node's UUID in any byte order, or by name.
+// TestWhichDomain checks that a domain is found by its name, or by the Node's UUID in any byte order.
 func TestWhichDomain(t *testing.T) {
 	d, s := host(t)
 	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
@@ -276,24 +277,24 @@ func TestWhichDomain(t *testing.T) {
 		system, uuid string
 		kind         fencing.FailureKind
 	}{
-		"by UUID":         {"", nodeUUID, 0},
-		"in other order":  {"", "79669e7c-2574-de40-944b-e07fc1f90ae7", 0},
-		"by name":         {"node-1", nodeUUID, 0},
-		"by UUID as name": {nodeUUID, nodeUUID, 0},
-		"another UUID":    {"", "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", fencing.NotFound},
-		"another name":    {"node", nodeUUID, fencing.NotFound},
-		"nothing":         {"", "", fencing.Misconfigured},
-		"a filler":        {"", "03000200-0400-0500-0006-000700080009", fencing.Misconfigured},
+		"by UUID":            {"", nodeUUID, 0},
+		"another byte order": {"", "79669e7c-2574-de40-944b-e07fc1f90ae7", 0},
+		"by name":            {"node-1", nodeUUID, 0},
+		"by UUID as name":    {nodeUUID, nodeUUID, 0},
+		"another UUID":       {"", "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", fencing.NotFound},
+		"another name":       {"node", nodeUUID, fencing.NotFound},
+		"no name or UUID":    {"", "", fencing.Misconfigured},
+		"placeholder UUID":   {"", "03000200-0400-0500-0006-000700080009", fencing.Misconfigured},
 	} {
 		m := machine(s)
 		m.System, m.Expected.UUID = c.system, c.uuid
 		if r := driver.Read(t.Context(), m); r.Failure.Kind != c.kind || c.kind == 0 && (r.Power != fencing.On || r.Identity.UUID != nodeUUID) {
-			t.Errorf("%s: %s %s, %s: %s", name, r.Power, r.Identity.UUID, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %s, UUID %s, failure %q (%s); want failure %q, or else On with the Node's UUID", name, r.Power, r.Identity.UUID, r.Failure.Kind, r.Failure.Message, c.kind)
 		}
 	}
 }
 
-// TestOneConnection: machines of one host that fall silent together are read over one.
+// TestOneConnection checks that concurrent readings of one host's machines share a connection.
 func TestOneConnection(t *testing.T) {
 	d, s := host(t)
 	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
@@ -303,7 +304,7 @@ func TestOneConnection(t *testing.T) {
 	for n := range 20 {
 		m := machine(s)
 		m.System, m.Expected.UUID = fmt.Sprintf("other-%d", n), fmt.Sprintf("7c9e6679-7425-40de-944b-e07fc1f900%02d", n)
-		if n > 0 { // the first is not there, and hides no other
+		if n > 0 { // the first domain is missing, which must not affect the others
 			check(t, d.Define(m.System, m.Expected.UUID))
 		}
 		all = append(all, m)
@@ -312,17 +313,17 @@ func TestOneConnection(t *testing.T) {
 		wg.Go(func() {
 			r := driver.Read(t.Context(), m)
 			if n == 0 && r.Failure.Kind != fencing.NotFound || n > 0 && (r.Power != fencing.On || r.Identity.UUID != m.Expected.UUID) {
-				t.Errorf("%s: %s %s: %s", m.System, r.Power, r.Identity.UUID, r.Failure.Message)
+				t.Errorf("%s: got %s, UUID %s (%s); want On with its own UUID, or NotFound for other-0", m.System, r.Power, r.Identity.UUID, r.Failure.Message)
 			}
 		})
 	}
 	wg.Wait()
 	if n := s.LogIns(); n > 2 {
-		t.Errorf("%d log-ins for 20 machines that are read at once", n)
+		t.Errorf("got %d logins for 20 concurrent readings, want at most 2", n)
 	}
 }
 
-// TestRefusals: what the daemon answers to a command decides nothing; the state does.
+// TestRefusals checks that the domain's state decides the result of a command that the daemon rejects.
 func TestRefusals(t *testing.T) {
 	d, s := host(t)
 	driver, m := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{}), machine(s)
@@ -336,7 +337,7 @@ func TestRefusals(t *testing.T) {
 	}
 	s.Change(refuse(55))
 	if err := driver.PowerOff(t.Context(), m); err != nil {
-		t.Errorf("it is refused, and off: %v", err)
+		t.Errorf("rejected, but the domain is off: got %v, want success", err)
 	}
 	check(t, d.Do("node-1", libvirthost.Create))
 	s.Change(func(procedure uint32, packet []byte) []byte {
@@ -346,7 +347,7 @@ func TestRefusals(t *testing.T) {
 		return refuse(38)(procedure, packet)
 	})
 	if err := driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "libvirt reports: no") {
-		t.Errorf("it is refused, and on: %v", err)
+		t.Errorf("rejected, and the domain is on: got %v, want Failed with libvirt's message", err)
 	}
 	s.Change(func(procedure uint32, packet []byte) []byte {
 		if procedure == libvirthost.ProcDomainDestroy {
@@ -356,7 +357,7 @@ func TestRefusals(t *testing.T) {
 	})
 	var e *providers.Error
 	if err := driver.PowerOff(t.Context(), m); !errors.As(err, &e) || !strings.Contains(err.Error(), "only later readings can confirm it") {
-		t.Errorf("the answer is lost: %v", err)
+		t.Errorf("response lost: got %v, want an error saying that the outcome is uncertain", err)
 	}
 	for _, c := range s.Calls() {
 		if c == libvirthost.ProcDomainDestroy {

@@ -14,16 +14,16 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// TestPower has every state that libvirt documents, with every reason that changes what a
-// state means. The names are those of a client that was generated from libvirt's headers.
+// TestPower covers every state that libvirt documents, with every reason that changes its meaning. The constants
+// come from a client that was generated from libvirt's headers.
 func TestPower(t *testing.T) {
 	const unknown = fencing.Unknown
 	for _, c := range []struct {
 		state  client.DomainState
 		reason int32
 		saved  bool
-		// here is what the word of one host says, and everywhere what it says when no
-		// other host can run the domain.
+		// here is the result from one host's report alone. allHostsKnown is the result if no other host can run the
+		// domain.
 		here, allHostsKnown fencing.PowerState
 	}{
 		{client.DomainNostate, 0, false, unknown, unknown},
@@ -62,13 +62,13 @@ func TestPower(t *testing.T) {
 		for allHostsKnown, want := range map[bool]fencing.PowerState{false: c.here, true: c.allHostsKnown} {
 			got, err := d.power(allHostsKnown)
 			if got != want || (err != nil) != (want == unknown) {
-				t.Errorf("%s, everywhere %t: %s, %v; want %s", d.raw(), allHostsKnown, got, err, want)
+				t.Errorf("%s, allHostsKnown=%t: got %s, %v; want %s", d.raw(), allHostsKnown, got, err, want)
 			}
 		}
 	}
 }
 
-// TestNumbers: error codes are those of libvirt's headers, too.
+// TestNumbers checks that the driver's error codes match libvirt's headers.
 func TestNumbers(t *testing.T) {
 	for ours, theirs := range map[uint32]client.ErrorNumber{
 		codeOperationDenied: client.ErrOperationDenied, codeNoDomain: client.ErrNoDomain,
@@ -76,17 +76,17 @@ func TestNumbers(t *testing.T) {
 		codeResourceBusy: client.ErrResourceBusy, codeAccessDenied: client.ErrAccessDenied, codeAuthUnavailable: client.ErrAuthUnavailable,
 	} {
 		if ours != uint32(theirs) {
-			t.Errorf("%d is %d", ours, theirs)
+			t.Errorf("got error code %d, want %d", ours, theirs)
 		}
 	}
 }
 
-// TestJoin: one host's word that a domain is shut off counts only with every other's.
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, stateNames...)
 	providertest.States(t, name, shutoffNames...)
 }
 
+// TestJoin checks that one host's report that a domain is shut off counts only if all other hosts agree.
 func TestJoin(t *testing.T) {
 	now := time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
 	says := func(state, reason uint32) domain {
@@ -112,10 +112,10 @@ func TestJoin(t *testing.T) {
 		"migrated, and absent elsewhere": {[]domain{migrated, absent}, fencing.Unknown, fencing.NotFound},
 		"migrated away from all":         {[]domain{migrated, migrated}, fencing.Unknown, fencing.NotFound},
 		"off, and saved elsewhere":       {[]domain{off, saved}, fencing.Suspended, 0},
-		"off, and a host is silent":      {[]domain{off, silent}, fencing.Unknown, fencing.TimedOut},
-		"absent, and a host is silent":   {[]domain{absent, silent}, fencing.Unknown, fencing.TimedOut},
-		"on, and a host is silent":       {[]domain{silent, on}, fencing.On, 0},
-		"migrates now":                   {[]domain{on, arriving}, fencing.On, 0},
+		"off, and a host times out":      {[]domain{off, silent}, fencing.Unknown, fencing.TimedOut},
+		"absent, and a host times out":   {[]domain{absent, silent}, fencing.Unknown, fencing.TimedOut},
+		"on, and a host times out":       {[]domain{silent, on}, fencing.On, 0},
+		"migration in progress":          {[]domain{on, arriving}, fencing.On, 0},
 		"on twice":                       {[]domain{on, on}, fencing.Unknown, fencing.Ambiguous},
 		"off, absent and a host refuses": {[]domain{off, absent, fails(fencing.Forbidden)}, fencing.Unknown, fencing.Forbidden},
 	} {
@@ -125,16 +125,16 @@ func TestJoin(t *testing.T) {
 			got, err = one.power(true)
 		}
 		if got != c.want || err != nil && providers.KindOf(err) != c.kind || err == nil && c.kind != 0 {
-			t.Errorf("%s: %s, %v", name, got, err)
+			t.Errorf("%s: got %s, %v; want %s, failure %q", name, got, err, c.want, c.kind)
 		}
 	}
-	// What two hosts say together is as old as the older of them.
+	// The merged result is as old as the oldest report.
 	if one, err := merge([]domain{migrated, off}); err != nil || !one.askedAt.Equal(off.askedAt) || !one.answeredAt.Equal(migrated.answeredAt) {
-		t.Errorf("asked %s, answered %s, %v", one.askedAt, one.answeredAt, err)
+		t.Errorf("got askedAt %s, answeredAt %s, %v; want %s, %s", one.askedAt, one.answeredAt, err, off.askedAt, migrated.answeredAt)
 	}
 }
 
-// TestMovedMeanwhile: the domain goes to a host that has just said that it is not there.
+// TestMovedMeanwhile covers a domain that migrates to a host that has just reported it as absent.
 func TestMovedMeanwhile(t *testing.T) {
 	hosts := []access{{endpoint: endpoint{host: "slow"}}, {endpoint: endpoint{host: "quick"}}}
 	var moved atomic.Bool
@@ -152,7 +152,7 @@ func TestMovedMeanwhile(t *testing.T) {
 		return domain{}, providers.Problemf(fencing.NotFound, "not here")
 	})
 	if power, _ := one.power(true); err != nil || power != fencing.On {
-		t.Errorf("%s, %v", power, err)
+		t.Errorf("got %s, %v; want On", power, err)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestParseAddress(t *testing.T) {
 		e, err := parseAddress(address, "/s")
 		got := string(e.by) + " " + e.host + " " + e.uri
 		if err == nil && got != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%q: %q, %v; want %q", address, got, err, want)
+			t.Errorf("%q: got %q, %v; want %q", address, got, err, want)
 		}
 	}
 }
@@ -214,17 +214,17 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
 }
 
-// TestUUID: the daemon's bytes are in the order in which people write them.
+// TestUUID checks that the daemon's UUID bytes are decoded in the order of the text form.
 func TestUUID(t *testing.T) {
 	r := &reply{rest: body(nil).domain(domain{name: "node-1", uuid: uuid{0x7c, 0x9e, 0x66, 0x79, 0x74, 0x25, 0x40, 0xde, 0x94, 0x4b, 0xe0, 0x7f, 0xc1, 0xf9, 0x0a, 0xe7}, id: -1})}
 	d := r.domain()
 	if err := r.checkLength(); err != nil || d.name != "node-1" || d.id != -1 || d.uuid.String() != "7c9e6679-7425-40de-944b-e07fc1f90ae7" {
-		t.Errorf("%s %s %d: %v", d.name, d.uuid, d.id, err)
+		t.Errorf("got name %s, UUID %s, ID %d, error %v; want the encoded domain", d.name, d.uuid, d.id, err)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestRateLimitHidesNoFailure(t *testing.T) {
 	off := domain{state: shutoff, reason: shutoffDestroyed}
 	for _, hosts := range [][]domain{{throttled, down, off}, {off, down, throttled}} {
 		if _, err := merge(hosts); providers.KindOf(err) != fencing.Unreachable {
-			t.Errorf("%+v", err)
+			t.Errorf("got %+v, want Unreachable", err)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// TestQEMU is against a real machine, which software emulates.
+// TestQEMU controls a real QEMU machine that runs with software emulation.
 func TestQEMU(t *testing.T) {
 	qemu := peers.Require(t, "qemu-system-x86_64")
 	d, err := libvirthost.StartQEMU(t.Context(), peers.Require(t, "libvirtd"))
@@ -23,7 +23,7 @@ func TestQEMU(t *testing.T) {
 	m.Address = "qemu+ssh://" + s.Addr() + "/session"
 
 	want(t, "running", driver.Read(t.Context(), m), fencing.On, 0, "running")
-	// What options.plainQEMU rests on: the process outlives a reset.
+	// options.plainQEMU relies on the QEMU process surviving a reset.
 	before, err := d.PID("node-1")
 	check(t, err)
 	check(t, d.Do("node-1", libvirthost.Reset))
@@ -32,7 +32,7 @@ func TestQEMU(t *testing.T) {
 	}
 	after, err := d.PID("node-1")
 	if err != nil || after != before {
-		t.Errorf("the process %d became %d: %v", before, after, err)
+		t.Errorf("got PID %d before the reset and %d after it, want no change; error: %v", before, after, err)
 	}
 	check(t, d.Do("node-1", libvirthost.Suspend))
 	want(t, "paused", driver.Read(t.Context(), m), fencing.Suspended, 0, "paused")
@@ -49,10 +49,10 @@ func TestQEMU(t *testing.T) {
 	r := driver.Read(t.Context(), m)
 	want(t, "powered on", r, fencing.On, 0, "running")
 	if r.Identity.UUID != nodeUUID {
-		t.Errorf("identity %+v", r.Identity)
+		t.Errorf("got identity %+v, want UUID %s", r.Identity, nodeUUID)
 	}
 	check(t, d.Kill("node-1"))
-	want(t, "its process has died", driver.Read(t.Context(), m), fencing.Off, 0, "crashed")
+	want(t, "QEMU killed", driver.Read(t.Context(), m), fencing.Off, 0, "crashed")
 	check(t, d.Do("node-1", libvirthost.Create))
 	check(t, d.Do("node-1", libvirthost.ManagedSave))
 	want(t, "saved", driver.Read(t.Context(), m), fencing.Suspended, 0, "saved")

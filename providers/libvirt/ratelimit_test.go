@@ -54,7 +54,7 @@ func TestOutage(t *testing.T) {
 	}
 }
 
-// TestBurstsDoNotStarveReadings runs 50 surveys at once, and then again behind 50 commands.
+// TestBurstsDoNotStarveReadings runs 50 periodic checks concurrently, and then again behind 50 commands.
 func TestBurstsDoNotStarveReadings(t *testing.T) {
 	d, s := host(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestBurstsDoNotStarveReadings(t *testing.T) {
 			for range 50 {
 				wg.Go(func() {
 					if r, a := driver.(providers.Surveyor).Survey(ctx, machine(s), true); r.Power != fencing.On || a.PowerOff != fencing.Permitted {
-						t.Errorf("behind %d commands: %+v, %+v", commands, r.Failure, a)
+						t.Errorf("behind %d commands: got %+v, %+v; want On and Permitted", commands, r.Failure, a)
 					}
 				})
 			}
@@ -110,7 +110,7 @@ func TestDroppedConnection(t *testing.T) {
 			defer cancel()
 			r := newDriver(t, "{}", providers.TLS{Insecure: true}).Read(ctx, m)
 			if r.Power != fencing.Unknown || r.Failure.Throttled != throttled {
-				t.Errorf("%s: %+v", r.Power, r.Failure)
+				t.Errorf("got %s, failure %+v; want Unknown with Throttled=%t", r.Power, r.Failure, throttled)
 			}
 		})
 	}

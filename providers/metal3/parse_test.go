@@ -20,7 +20,7 @@ func TestPage(t *testing.T) {
 	providertest.Page(t, name, defaults)
 }
 
-// parsed is a host that is on, with some fields as the JSON says.
+// parsed returns a running host with the fields in the JSON document change applied.
 func parsed(t *testing.T, change string) host {
 	t.Helper()
 	var h host
@@ -28,20 +28,21 @@ func parsed(t *testing.T, change string) host {
 		`{"spec": {"online": true}, "status": {"poweredOn": true, "operationalStatus": "OK", "provisioning": {"state": "provisioned"}}}`, change,
 	} {
 		if err := json.Unmarshal([]byte(text), &h); err != nil {
-			t.Fatalf("%s: %v", text, err)
+			t.Fatalf("decoding %s: %v", text, err)
 		}
 	}
 	return h
 }
 
-// TestStatesAreOnThePage has the operational statuses and provisioning states of the operator's API.
+// TestStatesAreOnThePage checks that the driver's page lists the operational statuses and provisioning states of
+// the operator's API.
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "OK", "discovered", "error", "delayed", "detached", "servicing")
 	providertest.States(t, name, "unmanaged", "registering", "match profile", "preparing", "ready", "available", "provisioning", "provisioned", "externally provisioned",
 		"deprovisioning", "inspecting", "powering off before delete", "deleting")
 }
 
-// TestPower has what the record says together with what the operator is told to do.
+// TestPower covers combinations of a host's recorded and desired power states.
 func TestPower(t *testing.T) {
 	for change, want := range map[string]fencing.PowerState{
 		`{}`:                               fencing.On,
@@ -54,23 +55,22 @@ func TestPower(t *testing.T) {
 		`{"spec": {"disablePowerOff": true}}`:                                    fencing.On,
 		`{"status": {"provisioning": {"state": "available"}}}`:                   fencing.On,
 		`{"status": {"conditions": [{"type": "Manageable", "status": "True"}]}}`: fencing.On,
-		// Restarted: the record says off, and the operator is about to switch it on.
+		// During a reboot, the status is off and the operator is about to power the host on.
 		`{"metadata": {"annotations": {"reboot.metal3.io": ""}}, "status": {"poweredOn": false}}`: fencing.PoweringOn,
-		// Held off by somebody, also one that shall be online.
+		// A suffixed reboot annotation keeps the host off, even if spec.online is true.
 		`{"metadata": {"annotations": {"reboot.metal3.io/x": ""}}, "status": {"poweredOn": false}}`: fencing.Off,
-		// Told to power off, and the operator has not looked since.
+		// A power-off was requested, and the operator has not reconciled the host since.
 		`{"metadata": {"annotations": {"reboot.metal3.io": ""}}, "spec": {"online": false}, "status": {"poweredOn": false}}`: fencing.PoweringOff,
-		// Only provisioned hosts are held.
+		// The annotation keeps only provisioned hosts off.
 		`{"metadata": {"annotations": {"reboot.metal3.io/x": ""}}, "status": {"poweredOn": false, "provisioning": {"state": "available"}}}`: fencing.PoweringOn,
 	} {
 		if got, doubt := parsed(t, change).power(); got != want || doubt != nil {
-			t.Errorf("%s: %s, %v; want %s", change, got, doubt, want)
+			t.Errorf("%s: got %s, %v; want %s", change, got, doubt, want)
 		}
 	}
 }
 
-// TestDoubt has all that may make the record old, for a host that is recorded as off and is
-// kept off.
+// TestDoubt checks that a host whose recorded and desired states are off reads Unknown if its status may be stale.
 func TestDoubt(t *testing.T) {
 	for change, words := range map[string]string{
 		`{"metadata": {"annotations": {"baremetalhost.metal3.io/paused": ""}}}`:                                         "paused",
@@ -96,7 +96,7 @@ func TestDoubt(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, doubt := h.power(); got != fencing.Unknown || doubt == nil || !strings.Contains(doubt.Text, words) {
-			t.Errorf("%s: %s, %v; want %q", change, got, doubt, words)
+			t.Errorf("%s: got %s, %v; want %q", change, got, doubt, words)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestIdentity(t *testing.T) {
 		`{"metadata": {"uid": "7c9e6679-7425-40de-944b-e07fc1f90ae7"}, "spec": {"consumerRef": {"apiVersion": "machine.openshift.io/v1beta1", "kind": "Machine", "name": "worker-0"}}}`: "metal/host-1/7c9e6679-7425-40de-944b-e07fc1f90ae7",
 	} {
 		if got := parsed(t, change).identity(at); got.InstanceID != want {
-			t.Errorf("%s: %q, want %q", change, got.InstanceID, want)
+			t.Errorf("%s: got %q, want %q", change, got.InstanceID, want)
 		}
 	}
 	d, err := New(providers.Settings{Name: "x", Now: time.Now})
@@ -120,14 +120,14 @@ func TestIdentity(t *testing.T) {
 	}
 	for id, want := range map[string]string{
 		"metal3://metal/host-1/worker-a":                                                       "metal/host-1/worker-a",
-		"metal3://d668eb95-5df6-4c10-a01a-fc69f4299fc6":                                        "", // the form of years ago
+		"metal3://d668eb95-5df6-4c10-a01a-fc69f4299fc6":                                        "", // legacy format
 		"baremetalhost:///openshift-machine-api/worker-0/7c9e6679-7425-40de-944b-e07fc1f90ae7": "openshift-machine-api/worker-0/7c9e6679-7425-40de-944b-e07fc1f90ae7",
-		"baremetalhost:///openshift-machine-api/worker-0":                                      "", // of years ago, too
+		"baremetalhost:///openshift-machine-api/worker-0":                                      "", // legacy format
 		"baremetalhost:///a/b/c/d":                                                             "", "baremetalhost://a/b/c": "",
 		"metal/host-1": "", "aws:///eu-west-1a/i-0123456789abcdef0": "", "": "",
 	} {
 		if got := d.(providers.Namer).InstanceID(id); got != want {
-			t.Errorf("%s: %q, want %q", id, got, want)
+			t.Errorf("%s: got %q, want %q", id, got, want)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestChange(t *testing.T) {
 			got = []byte(err.Error())
 		}
 		if !strings.Contains(string(got), c.want) {
-			t.Errorf("%s, on %t: %s, want %s", c.host, c.on, got, c.want)
+			t.Errorf("%s, on %t: got %s, want %s", c.host, c.on, got, c.want)
 		}
 	}
 }
@@ -170,7 +170,7 @@ func TestStale(t *testing.T) {
 		var l lease
 		l.Spec.HolderIdentity, l.Spec.RenewTime = c.holder, c.renewed
 		if got := l.stale(kubeapi.Name{}, now); (got == nil) != (c.want == "") || got != nil && !strings.Contains(got.Text, c.want) {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("%+v: got %v, want %q", c, got, c.want)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
 }

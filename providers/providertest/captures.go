@@ -25,7 +25,7 @@ func Captures(t *testing.T, driver string, factory providers.Factory, also func(
 				t.Fatal(err)
 			}
 			if c.Right == nil {
-				t.Fatal("it does not say what is right")
+				t.Fatal("the capture has no expected result (Capture.Right)")
 			}
 			p, err := capture.Play(t.Context(), c, providers.Registry{driver: factory})
 			if err != nil {

@@ -42,13 +42,13 @@ func Page(t *testing.T, name string, defaults any) {
 				t.Fatal(err)
 			}
 		case got != want:
-			t.Errorf("the options are not what the code says: go test ./providers/%s -run Page -pages", name)
+			t.Errorf("the option table is out of date; run go test ./providers/%s -run Page -pages", name)
 		}
 	}
 	_, failures, _ := strings.Cut(page, "\n## Troubleshoot failures\n")
 	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(failures, -1) {
 		if !slices.Contains(FailureKinds(), row[1]) {
-			t.Errorf("the page has a row for the failure %s, which does not occur", row[1])
+			t.Errorf("the page has a row for the unknown failure kind %s", row[1])
 		}
 	}
 }
@@ -65,7 +65,7 @@ func States[T ~string](t *testing.T, name string, words ...T) {
 	for _, w := range words {
 		// The state must appear in a table row, alone or in a list.
 		if row := regexp.MustCompile(`(?m)^\|.*[ ` + "`" + `(:]` + regexp.QuoteMeta(string(w)) + `[ ` + "`" + `),:;]`); !row.MatchString(states) {
-			t.Errorf("the page does not say what becomes of the state %q", w)
+			t.Errorf("the page does not map the state %q", w)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func testFaults(t *testing.T, h Harness) {
 				s.allowOpenSessions = true
 				r := s.read(t)
 				if r.Power != fencing.Unknown || !slices.Contains(f.kinds, r.Failure.Kind) {
-					t.Errorf("%v, failure %v (wanted %v): %s", r.Power, r.Failure.Kind, f.kinds, r.Failure.Message)
+					t.Errorf("got %v, failure %v (%s); want Unknown with one of %v", r.Power, r.Failure.Kind, r.Failure.Message, f.kinds)
 				}
 				if r.Failure.Throttled {
 					t.Errorf("reported as a rate limit, although the endpoint may have restarted (S1): %s", r.Failure.Message)
@@ -55,7 +55,7 @@ func testFaults(t *testing.T, h Harness) {
 				s.timeout = s.h.Timeout
 				s.allowOpenSessions = false
 				if r := s.read(t); r.Failed() || r.Power != truth {
-					t.Errorf("healed: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
 			})
 		}
@@ -67,13 +67,13 @@ func testSlow(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Delay(30 * time.Millisecond)
 	if r := s.read(t); r.Failed() || r.Power != fencing.On {
-		t.Errorf("slow, within the deadline: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("slow, within the deadline: got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	s.end.Delay(max(2*time.Second, 2*s.h.Impatient))
 	s.timeout = s.h.Impatient
 	s.allowOpenSessions = true
 	if r := s.read(t); r.Power != fencing.Unknown || r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("slow, over the deadline: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("slow, over the deadline: got %v, failure %v (%s); want Unknown, failure TimedOut", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	s.end.Delay(0)
 }
@@ -99,7 +99,7 @@ func testOldAnswers(t *testing.T, h Harness) {
 	close(stop)
 	wg.Wait()
 	if r.SaysOff() && r.AskedAt.After(on) {
-		t.Errorf("Off, asked at %v, and the machine was on from %v", r.AskedAt, on)
+		t.Errorf("got Off with AskedAt %v, although the machine has been on since %v", r.AskedAt, on)
 	}
 	s.end.Delay(0)
 }
@@ -113,19 +113,19 @@ func testCancelled(t *testing.T, h Harness) {
 	began := time.Now()
 	r := s.readCtx(ctx, t)
 	if r.Power != fencing.Unknown || !r.Failed() {
-		t.Errorf("with a cancelled context: %v, failure %v", r.Power, r.Failure.Kind)
+		t.Errorf("with a cancelled context: got %v, failure %v; want Unknown with a failure", r.Power, r.Failure.Kind)
 	}
 	if err := s.powerOffCtx(ctx, t); err == nil {
-		t.Error("a power off with a cancelled context is no error")
+		t.Error("PowerOff succeeded with a cancelled context")
 	}
 	if took := time.Since(began); took > s.h.Slack {
-		t.Errorf("a cancelled context was honoured after %v", took)
+		t.Errorf("calls with a cancelled context took %v, want at most %v", took, s.h.Slack)
 	}
 	if got := s.end.Get(); got != fencing.On {
-		t.Errorf("a cancelled power off brought the machine to %v", got)
+		t.Errorf("after a cancelled power-off, the machine is %v, want On", got)
 	}
 	if reason := h.Lacks[Hangs]; reason != "" {
-		t.Logf("not applicable: cancelled while it waits: %s", reason)
+		t.Logf("not applicable: cancelled while waiting: %s", reason)
 		return
 	}
 	s.end.Play(Hangs)
@@ -134,10 +134,10 @@ func testCancelled(t *testing.T, h Harness) {
 	time.AfterFunc(50*time.Millisecond, cancel)
 	began = time.Now()
 	if r := s.readCtx(ctx, t); r.Power != fencing.Unknown {
-		t.Errorf("cancelled while it waits: %v", r.Power)
+		t.Errorf("cancelled while waiting: got %v, want Unknown", r.Power)
 	}
 	if took := time.Since(began); took > 50*time.Millisecond+s.h.Slack {
-		t.Errorf("cancelled after 50 ms, returned after %v", took)
+		t.Errorf("Read returned after %v, although it was cancelled after 50ms", took)
 	}
 	s.end.Play(Healthy)
 }
@@ -162,11 +162,11 @@ func testConcurrent(t *testing.T, h Harness) {
 				defer cancel()
 				r := s.checkedRead(ctx, t, all[0].end.Driver)
 				if r.Failed() || r.Power != want {
-					t.Errorf("%v wanted, %v, failure %v: %s", want, r.Power, r.Failure.Kind, r.Failure.Message)
+					t.Errorf("got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, want)
 				}
 				if !r.Failed() && h.Lacks[Identity] == "" {
 					if match, why := s.m.Expected.Match(r.Identity); match != fencing.IdentityProved {
-						t.Errorf("%v: %s", match, why)
+						t.Errorf("got %v (%s), want a proved identity", match, why)
 					}
 				}
 			})

@@ -122,10 +122,10 @@ func (h Harness) checked(t *testing.T) Harness {
 	t.Helper()
 	for c, reason := range h.Lacks {
 		if !slices.Contains(capabilities, c) {
-			t.Fatalf("Harness.Lacks has %q, which is no capability", c)
+			t.Fatalf("Harness.Lacks has the unknown capability %q", c)
 		}
 		if reason == "" {
-			t.Fatalf("Harness.Lacks[%q] gives no reason", c)
+			t.Fatalf("Harness.Lacks[%q] has no reason", c)
 		}
 		t.Logf("LACKS %s: %s", c, reason)
 	}
@@ -135,7 +135,7 @@ func (h Harness) checked(t *testing.T) Harness {
 	return h
 }
 
-// run runs a subtest if it applies, which it does unless the harness lacks one of needs.
+// run runs a subtest unless the harness lacks one of the capabilities in needs.
 func (h Harness) run(t *testing.T, name string, needs []Capability, test func(*testing.T)) {
 	t.Helper()
 	if !slices.ContainsFunc(needs, func(c Capability) bool { return h.Lacks[c] != "" }) {

@@ -18,7 +18,7 @@ func testIdentityOrders(t *testing.T, h Harness) {
 		s.m.Expected = fencing.Expectation{Identity: fencing.Identity{UUID: uuid}}
 		r := s.read(t)
 		if match, why := s.m.Expected.Match(r.Identity); match != fencing.IdentityProved {
-			t.Errorf("%s, %s: %v: %s", name, uuid, match, why)
+			t.Errorf("%s, %s: got %v (%s), want a proved identity", name, uuid, match, why)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func testWrongMachine(t *testing.T, h Harness) {
 		// A driver that selects by identity may find no machine, but must not pick another.
 		r := s.read(t)
 		if match, _ := s.m.Expected.Match(r.Identity); match != fencing.IdentityMismatch && r.Power != fencing.Unknown {
-			t.Errorf("another machine reads %v with identity %+v (%v)", r.Power, r.Identity, match)
+			t.Errorf("another machine reads %v with identity %+v (%v), want a mismatch or Unknown", r.Power, r.Identity, match)
 		}
 		before := s.commands()
 		s.wantError(t, s.powerOff(t), fencing.WrongMachine)
@@ -64,7 +64,7 @@ func testWrongMachine(t *testing.T, h Harness) {
 			t.Error("a power command was sent to another machine")
 		}
 		if got := s.end.Get(); got != fencing.On {
-			t.Fatalf("another machine was brought to %v", got)
+			t.Fatalf("the other machine is %v, want On", got)
 		}
 	}
 }
@@ -79,10 +79,10 @@ func testNoIdentity(t *testing.T, h Harness) {
 	s.m.AllowUnproved = false
 	r := s.read(t)
 	if r.Failed() || r.Power != fencing.On {
-		t.Errorf("without identity: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("without identity: got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if match, why := s.m.Expected.Match(r.Identity); match != fencing.IdentityUnproved {
-		t.Errorf("without identity the match is %v: %s", match, why)
+		t.Errorf("without identity: got %v (%s), want an unproved identity", match, why)
 	}
 	before := s.commands()
 	s.wantError(t, s.powerOff(t), fencing.Ambiguous)
@@ -91,7 +91,7 @@ func testNoIdentity(t *testing.T, h Harness) {
 	}
 	s.m.AllowUnproved = true
 	if err := s.powerOff(t); err != nil {
-		t.Errorf("where the policy accepts it: %v", err)
+		t.Errorf("power-off with AllowUnproved: got %v, want success", err)
 	}
 	s.awaitOff(t)
 }

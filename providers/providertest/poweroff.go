@@ -22,10 +22,10 @@ func testPowerOffWhenOff(t *testing.T, h Harness) {
 	s.end.Set(fencing.Off)
 	for range 2 {
 		if err := s.powerOff(t); err != nil {
-			t.Errorf("power off of a machine that is off: %v", err)
+			t.Errorf("power off of a machine that is off: got %v, want success", err)
 		}
 		if got := s.end.Get(); got != fencing.Off {
-			t.Fatalf("it was brought to %v", got)
+			t.Fatalf("the machine is %v, want Off", got)
 		}
 	}
 	if reason := h.Lacks[RefusesWhenOff]; reason != "" {
@@ -34,7 +34,7 @@ func testPowerOffWhenOff(t *testing.T, h Harness) {
 	}
 	s.end.Play(RefusesWhenOff)
 	if err := s.powerOff(t); err != nil {
-		t.Errorf("the refusal of a machine that is off: %v", err)
+		t.Errorf("power-off rejected because the machine is off: got %v, want success", err)
 	}
 }
 
@@ -65,11 +65,11 @@ func (s *subject) awaitOff(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("after power off the reading says %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Fatalf("after the power-off: got %v, failure %v (%s); want Off", r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
 	if got := s.end.Get(); got != fencing.Off {
-		t.Errorf("the reading says Off and the machine is %v", got)
+		t.Errorf("the reading is Off, but the machine is %v", got)
 	}
 }

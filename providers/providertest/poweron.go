@@ -16,17 +16,17 @@ func testPowerOn(t *testing.T, h Harness) {
 	}
 	before := s.awaitOn(t)
 	if err := s.powerOn(t); err != nil {
-		t.Errorf("power on of a machine that is on: %v", err)
+		t.Errorf("power on of a machine that is on: got %v, want success", err)
 	}
 	if h.Lacks[RefusesWhenOff] == "" {
 		s.end.Play(RefusesWhenOff)
 		if err := s.powerOn(t); err != nil {
-			t.Errorf("the refusal of a machine that is on: %v", err)
+			t.Errorf("power-on rejected because the machine is on: got %v, want success", err)
 		}
 		s.end.Play(Healthy)
 	}
 	if after := s.awaitOn(t); !after.Hints.LastReset.Equal(before.Hints.LastReset) {
-		t.Error("a machine that ran was restarted")
+		t.Error("PowerOn restarted a running machine")
 	}
 }
 
@@ -55,7 +55,7 @@ func testPowerOnRefused(t *testing.T, h Harness) {
 				t.Error("a power command was sent")
 			}
 			if got := s.end.Get(); got != fencing.Off {
-				t.Errorf("it was brought to %v", got)
+				t.Errorf("the machine is %v, want Off", got)
 			}
 		})
 	}
@@ -88,7 +88,7 @@ func (s *subject) awaitOn(t *testing.T) fencing.Reading {
 			return r
 		}
 		if time.Now().After(end) {
-			t.Fatalf("after power on the reading says %v, failure %v: %s; the machine is %v", r.Power, r.Failure.Kind, r.Failure.Message, s.end.Get())
+			t.Fatalf("after the power-on: got %v, failure %v (%s), real state %v; want On", r.Power, r.Failure.Kind, r.Failure.Message, s.end.Get())
 		}
 	}
 }

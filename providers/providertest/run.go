@@ -40,7 +40,7 @@ func Run(t *testing.T, h Harness) {
 		{"power on under faults", testPowerOnFaults, nil},
 		{"faults", testFaults, nil},
 		{"slow", testSlow, []Capability{Slow}},
-		{"old answers", testOldAnswers, []Capability{Slow}},
+		{"stale responses", testOldAnswers, []Capability{Slow}},
 		{"cancelled", testCancelled, nil},
 		{"concurrent", testConcurrent, nil},
 	} {
@@ -48,7 +48,7 @@ func Run(t *testing.T, h Harness) {
 	}
 	// The endpoints are closed, so remaining goroutines belong to the driver.
 	if err := goleak.Find(before); err != nil {
-		t.Errorf("the driver leaves goroutines behind: %v", err)
+		t.Errorf("the driver leaked goroutines: %v", err)
 	}
 }
 
@@ -59,16 +59,16 @@ func testPower(t *testing.T, h Harness) {
 		s.end.Set(want)
 		r := s.read(t)
 		if r.Failed() || r.Power != want {
-			t.Errorf("the machine is %v, the reading says %v, failure %v: %s", want, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, want)
 		}
 		if r.Hints.Conflict != "" {
-			t.Errorf("a conflict on a healthy machine: %s", r.Hints.Conflict)
+			t.Errorf("got conflict %q, want none for a healthy machine", r.Hints.Conflict)
 		}
 		if r.Driver == "" {
 			t.Error("the reading does not name its driver")
 		}
 		if r.Raw == "" {
-			t.Error("the reading carries no raw answer")
+			t.Error("the reading has no raw response")
 		}
 	}
 }
@@ -80,11 +80,11 @@ func testCycle(t *testing.T, h Harness) {
 	for range 2 {
 		s.end.Set(fencing.Off)
 		if r := s.read(t); r.Power != fencing.Off {
-			t.Errorf("within a cycle the reading says %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("during a power cycle: got %v, failure %v (%s); want Off", r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		s.end.Set(fencing.On)
 		if r := s.read(t); r.Power != fencing.On {
-			t.Errorf("after a cycle the reading says %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("after a power cycle: got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func testTransitional(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Set(fencing.PoweringOff)
 	if r := s.read(t); r.Power == fencing.Off || r.Failed() {
-		t.Errorf("a machine that is powering off reads %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("machine is powering off: got %v, failure %v (%s); want a successful reading other than Off", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
@@ -105,7 +105,7 @@ func testSuspended(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Set(fencing.Suspended)
 	if r := s.read(t); r.Power == fencing.Off || r.Failed() {
-		t.Errorf("a suspended machine reads %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("machine is suspended: got %v, failure %v (%s); want a successful reading other than Off", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
@@ -115,14 +115,14 @@ func testReader(t *testing.T, h Harness) {
 	s.m.Credentials = s.spec.Reader
 	r := s.read(t)
 	if r.Failed() || r.Power != fencing.On {
-		t.Errorf("with a read-only account: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("with a read-only account: got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if match, why := s.m.Expected.Match(r.Identity); h.Lacks[Identity] == "" && match != fencing.IdentityProved {
-		t.Errorf("a read-only account gets no identity: %v: %s", match, why)
+		t.Errorf("with a read-only account: got %v (%s), want a proved identity", match, why)
 	}
 	s.wantError(t, s.powerOff(t), fencing.Forbidden)
 	if got := s.end.Get(); got != fencing.On {
-		t.Errorf("a read-only account brought the machine to %v", got)
+		t.Errorf("after a power-off by a read-only account, the machine is %v, want On", got)
 	}
 }
 
@@ -140,21 +140,21 @@ func testWrongPassword(t *testing.T, h Harness) {
 	before := attempts()
 	r := s.read(t)
 	if r.Power != fencing.Unknown || r.Failure.Kind != fencing.Unauthorized {
-		t.Errorf("with a wrong password: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("with a wrong password: got %v, failure %v (%s); want Unknown, failure Unauthorized", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	s.wantError(t, s.powerOff(t), fencing.Unauthorized)
 	if h.Lacks[CountsLogIns] == "" {
 		if got := attempts() - before; got < 1 || got > 2 {
-			t.Errorf("two calls with a wrong password made %d attempts to log in", got)
+			t.Errorf("two calls with a wrong password made %d login attempts, want 1 or 2", got)
 		}
 	} else {
 		t.Logf("not applicable: attempts are not counted: %s", h.Lacks[CountsLogIns])
 	}
 	s.m.Credentials.Username = "nobody"
 	if r := s.read(t); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Unauthorized {
-		t.Errorf("with an unknown user: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("with an unknown user: got %v, failure %v (%s); want Unknown, failure Unauthorized", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if got := s.end.Get(); got != fencing.On {
-		t.Errorf("a wrong password brought the machine to %v", got)
+		t.Errorf("after a power-off with a wrong password, the machine is %v, want On", got)
 	}
 }

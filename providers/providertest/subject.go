@@ -88,21 +88,21 @@ func (s *subject) checkedRead(ctx context.Context, t *testing.T, d providers.Dri
 	after := time.Now()
 	s.checkDeadline(ctx, t, "Read", after)
 	if r.AskedAt.Before(before) || r.AnsweredAt.After(after) || r.AskedAt.After(r.AnsweredAt) {
-		t.Errorf("asked %v, answered %v, called from %v to %v", r.AskedAt, r.AnsweredAt, before, after)
+		t.Errorf("got AskedAt %v, AnsweredAt %v; want both in order between %v and %v", r.AskedAt, r.AnsweredAt, before, after)
 	}
 	if r.Failed() && r.Power != fencing.Unknown {
-		t.Errorf("a failure (%v) with power %v", r.Failure.Kind, r.Power)
+		t.Errorf("got failure %v with power state %v, want Unknown", r.Failure.Kind, r.Power)
 	}
 	if r.Power == fencing.Unknown && !r.Failed() {
-		t.Errorf("Unknown, and no failure that says why; raw %q", r.Raw)
+		t.Errorf("got Unknown without a failure that explains it; raw %q", r.Raw)
 	}
 	if r.Failed() && len(strings.TrimSpace(r.Failure.Message)) < 10 {
-		t.Errorf("the failure %v says no more than %q", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("failure %v has the message %q, want at least 10 characters", r.Failure.Kind, r.Failure.Message)
 	}
 	cleanLine(t, "Raw", r.Raw)
 	cleanLine(t, "Failure.Message", r.Failure.Message)
 	if r.Address == "" {
-		t.Error("the reading does not say where")
+		t.Error("the reading has no address")
 	}
 	noSecret(t, "the reading", r)
 	return r
@@ -146,13 +146,13 @@ func (s *subject) wantError(t *testing.T, err error, kinds ...fencing.FailureKin
 	var e *providers.Error
 	switch {
 	case err == nil:
-		t.Errorf("no error where one of %v is expected", kinds)
+		t.Errorf("got no error, want one of %v", kinds)
 	case !errors.As(err, &e):
-		t.Errorf("%T is no *providers.Error: %v", err, err)
+		t.Errorf("got %T, want *providers.Error: %v", err, err)
 	case !slices.Contains(kinds, e.Kind):
-		t.Errorf("kind %v where one of %v is expected: %v", e.Kind, kinds, err)
+		t.Errorf("got kind %v, want one of %v: %v", e.Kind, kinds, err)
 	case e.Node != s.m.Node || e.Address == "" || e.Op == "" || e.Err == nil:
-		t.Errorf("the error does not say where or what: %#v", e)
+		t.Errorf("got %#v, want the machine's Node, and an Address, Op and Err", e)
 	}
 }
 
@@ -217,7 +217,7 @@ func noSecret(t *testing.T, what string, v any) {
 	}
 	for _, text := range texts {
 		if strings.Contains(text, canaryMark) {
-			t.Errorf("%s holds a password: %s", what, strings.ReplaceAll(text, canaryMark, "[THE PASSWORD]"))
+			t.Errorf("%s contains a password: %s", what, strings.ReplaceAll(text, canaryMark, "[THE PASSWORD]"))
 			return
 		}
 	}
@@ -228,8 +228,8 @@ func cleanLine(t *testing.T, what, s string) {
 	t.Helper()
 	switch {
 	case len(s) > fencing.MaxRawLength:
-		t.Errorf("%s has %d bytes", what, len(s))
+		t.Errorf("%s has %d bytes, want at most %d", what, len(s), fencing.MaxRawLength)
 	case !utf8.ValidString(s), strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
-		t.Errorf("%s is no clean line: %q", what, s)
+		t.Errorf("%s is %q, want one line of printable UTF-8", what, s)
 	}
 }

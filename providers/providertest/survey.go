@@ -22,7 +22,7 @@ func (s *subject) survey(t *testing.T, powerOff bool) (fencing.Reading, fencing.
 	}})
 	s.noSessions(t)
 	if s.commands() != before {
-		t.Error("a survey sent a power command")
+		t.Error("Survey sent a power command")
 	}
 	noSecret(t, "the reported access", a)
 	cleanLine(t, "Account", a.Account)
@@ -50,29 +50,29 @@ func testSurvey(t *testing.T, h Harness) {
 		t.Helper()
 		r, a := s.survey(t, powerOff)
 		if r.Failed() || r.Power != fencing.On {
-			t.Errorf("%s: %v, failure %v: %s", who, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v, failure %v (%s); want On", who, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		if match, why := s.m.Expected.Match(r.Identity); h.Lacks[Identity] == "" && match != fencing.IdentityProved {
-			t.Errorf("%s gets no identity: %v: %s", who, match, why)
+			t.Errorf("%s: got %v (%s), want a proved identity", who, match, why)
 		}
 		if !reportsPermission {
 			permission = fencing.PermissionUnknown
 		}
 		if a.PowerOff != permission {
-			t.Errorf("%s: power-off is %q, it should be %q: %s", who, a.PowerOff, permission, a.Account)
+			t.Errorf("%s: got power-off permission %q, want %q: %s", who, a.PowerOff, permission, a.Account)
 		}
 		if !a.TrustedUntil.IsZero() && a.TrustedUntil.Before(time.Now()) {
-			t.Errorf("%s: trusted until %s", who, a.TrustedUntil)
+			t.Errorf("%s: got TrustedUntil %s, want zero or a future time", who, a.TrustedUntil)
 		}
 	}
 	for range 2 {
 		want("an operator", true, fencing.Permitted)
 	}
-	want("an operator of whom nothing is asked", false, fencing.PermissionUnknown)
+	want("an operator without a permission check", false, fencing.PermissionUnknown)
 	if h.Lacks[Accounts]+h.Lacks[Privileges] == "" {
 		s.m.Credentials = s.spec.Reader
 		want("a read-only account", true, fencing.Denied)
-		want("a read-only account that may be one", false, fencing.PermissionUnknown)
+		want("a read-only account without a permission check", false, fencing.PermissionUnknown)
 	}
 }
 
@@ -85,10 +85,10 @@ func testSurveyFaults(t *testing.T, h Harness) {
 		before := s.end.LogIns()
 		s.m.Credentials.Password = canary("wrong")
 		if r, a := s.survey(t, true); r.Failure.Kind != fencing.Unauthorized || a != (fencing.Access{}) {
-			t.Errorf("with a wrong password: failure %v, %+v", r.Failure.Kind, a)
+			t.Errorf("with a wrong password: got failure %v, %+v; want Unauthorized and an empty Access", r.Failure.Kind, a)
 		}
 		if got := s.end.LogIns() - before; got != 1 {
-			t.Errorf("a survey with a wrong password made %d attempts to log in", got)
+			t.Errorf("Survey with a wrong password made %d login attempts, want 1", got)
 		}
 		s.m.Credentials = right
 	}
@@ -97,7 +97,7 @@ func testSurveyFaults(t *testing.T, h Harness) {
 		s.timeout = s.h.Impatient
 		s.allowOpenSessions = true
 		if r, a := s.survey(t, true); r.Failure.Kind != fencing.TimedOut || a != (fencing.Access{}) {
-			t.Errorf("it hangs: failure %v, %+v", r.Failure.Kind, a)
+			t.Errorf("hanging endpoint: got failure %v, %+v; want TimedOut and an empty Access", r.Failure.Kind, a)
 		}
 		s.end.Play(Healthy)
 	}

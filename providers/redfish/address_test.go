@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfish"
 )
 
-// TestAudit: settings alone tell, and nothing is asked.
+// TestAudit checks that the audit finds weaknesses in the settings alone, without a reachable BMC.
 func TestAudit(t *testing.T) {
 	const pin = "4f9c3d2a1b0e8f7d6c5b4a39281706f5e4d3c2b1a09f8e7d6c5b4a3928170615"
 	for name, c := range map[string]struct {
@@ -32,7 +32,7 @@ func TestAudit(t *testing.T) {
 				got = found[0].Name
 			}
 			if err != nil || len(found) > 1 || got != c.want {
-				t.Errorf("%+v, %v; want %q", found, err, c.want)
+				t.Errorf("got %+v, %v; want %q", found, err, c.want)
 			}
 		})
 	}

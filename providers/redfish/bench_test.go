@@ -12,18 +12,17 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// BenchmarkRead is one whole reading of the in-process service, with TLS, log-in
-// and log-out.
+// BenchmarkRead measures a complete reading of the in-process service, including TLS, login and logout.
 func BenchmarkRead(b *testing.B) { benchmarkRead(b, loggingOut) }
 
-// BenchmarkReadInOpenSession is the same in the session of the reading before.
+// BenchmarkReadInOpenSession measures a reading that reuses a session.
 func BenchmarkReadInOpenSession(b *testing.B) { benchmarkRead(b, "") }
 
-// BenchmarkReadBasicAuth is the same without a session.
+// BenchmarkReadBasicAuth measures a reading without a session.
 func BenchmarkReadBasicAuth(b *testing.B) { benchmarkRead(b, `{"basicAuth":true}`) }
 
-// BenchmarkReadConfigured is the same with the system's path configured and
-// without its chassis: the fewest requests that there can be.
+// BenchmarkReadConfigured measures the cheapest reading: the system's path is configured, and the chassis is
+// ignored.
 func BenchmarkReadConfigured(b *testing.B) {
 	benchmarkRead(b, `{"basicAuth":true,"ignoreChassis":true,"system":"/redfish/v1/Systems/1"}`)
 }
@@ -32,14 +31,14 @@ func benchmarkRead(b *testing.B, options string) {
 	s := newBench(b, options)
 	for b.Loop() {
 		if r := s.read(); r.Power != fencing.On {
-			b.Fatalf("%+v", r.Failure)
+			b.Fatalf("got failure %+v, want On", r.Failure)
 		}
 	}
 	b.ReportMetric(float64(len(s.Requests()))/float64(b.N), "requests/op")
 }
 
-// TestReadingCostsFewRequests: controllers are slow and crash when asked too
-// much, so a reading that grows must be noticed.
+// TestReadingCostsFewRequests checks the exact requests of a reading, because BMCs are slow and can crash under
+// load.
 func TestReadingCostsFewRequests(t *testing.T) {
 	for options, want := range map[string][]string{
 		"":                       {"GET 1", "GET 1"},
@@ -48,7 +47,7 @@ func TestReadingCostsFewRequests(t *testing.T) {
 		`{"basicAuth":true,"ignoreChassis":true,"system":"/redfish/v1/Systems/1"}`: {"GET 1"},
 	} {
 		s := newBench(t, options)
-		wantPower(t, s.read(), fencing.On) // learns the root, and logs in
+		wantPower(t, s.read(), fencing.On) // caches the service root and logs in
 		before := len(s.Requests())
 		wantPower(t, s.read(), fencing.On)
 		var got []string
@@ -56,12 +55,13 @@ func TestReadingCostsFewRequests(t *testing.T) {
 			got = append(got, r.Method+" "+r.Path[strings.LastIndexByte(r.Path, '/')+1:])
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("%s: %q", options, got)
+			t.Errorf("options %s: got requests %q, want %q", options, got, want)
 		}
 	}
 }
 
-// TestAnOffCostsFewRequests: who else is asked about an Off takes turns, so that it costs no more than an On.
+// TestAnOffCostsFewRequests checks that an Off reading queries either the chassis or the manager, so that it needs
+// no more requests than an On reading.
 func TestAnOffCostsFewRequests(t *testing.T) {
 	s := newBench(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
@@ -78,12 +78,12 @@ func TestAnOffCostsFewRequests(t *testing.T) {
 			got = append(got, r.Method+" "+r.Path)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("reading %d: %q", i+1, got)
+			t.Errorf("reading %d: got requests %q, want %q", i+1, got, want)
 		}
 	}
 }
 
-// TestReadingIsQuick: what a reading costs beyond the controller's own time.
+// TestReadingIsQuick checks that a reading adds little to the BMC's response time.
 func TestReadingIsQuick(t *testing.T) {
 	const delay, requests, allowance = 20 * time.Millisecond, 5, 60 * time.Millisecond
 	s := newBench(t, loggingOut)
@@ -97,6 +97,6 @@ func TestReadingIsQuick(t *testing.T) {
 	}
 	slices.Sort(took)
 	if got := took[len(took)/2]; got > requests*delay+providertest.Patient(allowance) {
-		t.Errorf("a reading took %v where the controller's share is %v", got, requests*delay)
+		t.Errorf("a reading took %v, want little more than the BMC's %v", got, requests*delay)
 	}
 }

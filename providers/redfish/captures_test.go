@@ -14,11 +14,11 @@ import (
 	"github.com/nodefence/nodefence/providers/redfish"
 )
 
-// TestCaptures reads what real endpoints have answered (CONTRIBUTING.md says how one more is added).
-// What is right was verified by a person, and no session may be left open.
+// TestCaptures replays the responses of real BMCs, and checks each capture's expected result and that no session
+// is left open. CONTRIBUTING.md explains how to add a capture.
 func TestCaptures(t *testing.T) {
 	providertest.Captures(t, "redfish", redfish.New, func(t *testing.T, p capture.Played) {
-		opened, closed := 0, 0 // a redirected log-in opens none
+		opened, closed := 0, 0 // a redirected login opens no session
 		for _, question := range p.Asked {
 			switch strings.TrimSuffix(question, "/") {
 			case "POST /redfish/v1/SessionService/Sessions":
@@ -28,13 +28,13 @@ func TestCaptures(t *testing.T) {
 			}
 		}
 		if opened == 0 || !p.Reading.Failed() && closed == 0 {
-			t.Errorf("the session is left open: %q", p.Asked)
+			t.Errorf("got requests %q, want a login, and a logout unless the reading failed", p.Asked)
 		}
 	})
 }
 
-// TestSessionsThatCannotBeClosed: one is enough. Each reading would else leave another, until the
-// BMC lets nobody in.
+// TestSessionsThatCannotBeClosed checks that the driver stops logging in after a session that it cannot close.
+// Otherwise each reading would leak a session until the BMC rejects all clients.
 func TestSessionsThatCannotBeClosed(t *testing.T) {
 	logIns := 0
 	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -52,14 +52,14 @@ func TestSessionsThatCannotBeClosed(t *testing.T) {
 	m := providers.Machine{Node: "node-1", Address: srv.URL, Credentials: providers.Credentials{Username: "fencer", Password: password}}
 	for range 3 {
 		if r := d.Read(t.Context(), m); !strings.Contains(r.Failure.Message, "set basicAuth") {
-			t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+			t.Errorf("got %v (%s), want the advice to set basicAuth", r.Failure.Kind, r.Failure.Message)
 		}
 	}
 	if logIns != 1 {
-		t.Errorf("%d sessions are left open", logIns)
+		t.Errorf("got %d logins, want 1", logIns)
 	}
-	passed = 2 * time.Hour // the session has ended, and the firmware may be another
+	passed = 2 * time.Hour // the session has expired, and the firmware may have changed
 	if d.Read(t.Context(), m); logIns != 2 {
-		t.Errorf("%d log-ins after that", logIns)
+		t.Errorf("got %d logins after 2 hours, want 2", logIns)
 	}
 }

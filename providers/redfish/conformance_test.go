@@ -26,7 +26,7 @@ func newDriver(t testing.TB, b *redfishbmc.BMC, options string) providers.Driver
 	return newFrom(t, s)
 }
 
-// newFrom makes a driver that logs out before its endpoint is closed.
+// newFrom returns a driver that logs out before its endpoint is closed.
 func newFrom(t testing.TB, s providers.Settings) providers.Driver {
 	t.Helper()
 	d, err := redfish.New(s)

@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// TestGofishClientKeepsCredentialsOnTheEndpoint gives the same links to gofish's own client and to
+// TestGofishClientKeepsCredentialsOnTheEndpoint passes the same links to gofish's own client and to
 // gofishClient. If the first half fails, revisit docs/decisions/0003-redfish-driver.md.
 func TestGofishClientKeepsCredentialsOnTheEndpoint(t *testing.T) {
 	var leaks atomic.Int32
@@ -48,7 +48,7 @@ func TestGofishClientKeepsCredentialsOnTheEndpoint(t *testing.T) {
 		_, postErr := redfish.CreateSession(ours.gofish(t.Context()), link, "user", "password")
 		deleteErr := redfish.DeleteSession(ours.gofish(t.Context()), link)
 		if getErr == nil || postErr == nil || deleteErr == nil || leaks.Load() != 0 {
-			t.Errorf("%s: %d leaks; errors %v, %v, %v", link, leaks.Load(), getErr, postErr, deleteErr)
+			t.Errorf("%s: got %d leaks and errors %v, %v, %v; want no leak and 3 errors", link, leaks.Load(), getErr, postErr, deleteErr)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestGofishGetsOnlyObjects(t *testing.T) {
 		bmc := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }))
 		c := &conn{base: bmc.URL, http: providers.NewHTTP(nil, 0, time.Now), now: time.Now}
 		if role, err := redfish.GetRole(c.gofish(t.Context()), "/redfish/v1/Role"); err == nil {
-			t.Errorf("%q was decoded as %+v", body, role)
+			t.Errorf("%q was decoded as %+v, want an error", body, role)
 		}
 		c.http.Close()
 		bmc.Close()

@@ -15,12 +15,12 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// handmade is a service of a few documents, for what the lab's cannot play: other
-// things for each member, and wishes about ETags.
+// handmade is a Redfish service made of a few static documents. It covers what the lab's service cannot simulate:
+// a different response for each member, and required ETags.
 type handmade struct {
 	*bench
 	mu      sync.Mutex
-	pages   map[string]string // by path; missing: 404
+	pages   map[string]string // by path; other paths return 404
 	action  func(*http.Request) int
 	actions []string // path, ETag and body of each POST
 	gets    []string
@@ -47,7 +47,7 @@ func newHandmade(t *testing.T) *handmade {
 	return h
 }
 
-// keeping makes a driver for such a service, with what it keeps between calls.
+// keeping returns a driver for the static service, with keepSession set to keep.
 func keeping(t *testing.T, keep string, now func() time.Time) providers.Driver {
 	t.Helper()
 	return newFrom(t, providers.Settings{
@@ -74,8 +74,8 @@ func (h *handmade) serve(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, page)
 }
 
-// Of two systems one is ours, and the other cannot be read now: it may be ours
-// too, so nothing is concluded.
+// TestASystemThatCannotBeRead checks that a reading is Ambiguous if one system matches and another is unreadable,
+// because that system could have the same identity.
 func TestASystemThatCannotBeRead(t *testing.T) {
 	two := `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"},{"@odata.id":"/redfish/v1/Systems/2"}]}`
 	var h *handmade
@@ -86,26 +86,26 @@ func TestASystemThatCannotBeRead(t *testing.T) {
 			delete(h.pages, "/redfish/v1/Systems/2")
 		}
 		r := h.read()
-		if name == "without identity" { // known not to be proved ours
+		if name == "without identity" { // readable, and does not match
 			wantPower(t, r, fencing.On)
 			continue
 		}
 		if wantPower(t, r, fencing.Unknown); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "could not be read") {
-			t.Errorf("%s: %v: %s", name, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v (%s), want Ambiguous because of an unreadable system", name, r.Failure.Kind, r.Failure.Message)
 		}
 		if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
-			t.Errorf("%s: %v, %q", name, err, h.actions)
+			t.Errorf("%s: got %v, %q; want Ambiguous and no command", name, err, h.actions)
 		}
 	}
-	// A member that is something else altogether is no rival.
+	// A member that is not a ComputerSystem causes no ambiguity.
 	h = newHandmade(t)
 	h.pages["/redfish/v1/Systems"] = two
 	h.pages["/redfish/v1/Systems/2"] = `{"@odata.id":"/redfish/v1/Systems/2","@odata.type":"#Chassis.v1_0_0.Chassis","PowerState":"Off"}`
 	wantPower(t, h.read(), fencing.On)
 }
 
-// A second system may fall silent just when the host is off: it was read before, as another machine,
-// and is no rival then. One that was not is.
+// TestASystemThatFallsSilent covers a second system that becomes unreadable when the host is off. It is ignored
+// only if an earlier reading identified it as another machine.
 func TestASystemThatFallsSilent(t *testing.T) {
 	h := newHandmade(t)
 	const ours, board = "/redfish/v1/Systems/1", "/redfish/v1/Systems/Board_0"
@@ -113,45 +113,45 @@ func TestASystemThatFallsSilent(t *testing.T) {
 	h.pages[board] = document(board, "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", "On")
 	r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false)
 	if wantPower(t, r, fencing.On); a.Strangers != board {
-		t.Errorf("the board is not told of: %q", a.Strangers)
+		t.Errorf("got Strangers %q, want %q", a.Strangers, board)
 	}
 	h.pages[ours] = document(ours, uuid, "Off")
 	delete(h.pages, board)
 	wantPower(t, h.read(), fencing.Off)
 	if err := h.powerOff(); err != nil || len(h.actions) != 1 {
-		t.Errorf("power off: %v, %q", err, h.actions)
+		t.Errorf("power off: got %v, %q; want success with 1 command", err, h.actions)
 	}
 	h.driver = keeping(t, "0s", time.Now)
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "set `system`") {
-		t.Errorf("never read before: %v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("never read before: got %v (%s), want Ambiguous with the advice to set `system`", r.Failure.Kind, r.Failure.Message)
 	}
-	// Another controller knows it from the last one, and goes on to know it.
+	// A new controller receives the other systems from its predecessor, and keeps reporting them.
 	h.m.Strangers = a.Strangers
 	for range 2 {
 		if r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false); r.Power != fencing.Off || a.Strangers != board {
-			t.Errorf("known from before: %v: %s; strangers %q", r.Power, r.Failure.Message, a.Strangers)
+			t.Errorf("known system: got %v (%s), Strangers %q; want Off, %q", r.Power, r.Failure.Message, a.Strangers, board)
 		}
 	}
 	h.m.Strangers = "/redfish/v1/Systems/Board_1"
 	h.driver = keeping(t, "0s", time.Now)
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
-		t.Errorf("another one was known: %v: %s", r.Power, r.Failure.Message)
+		t.Errorf("a different system was known: got %v (%s), want Ambiguous", r.Power, r.Failure.Message)
 	}
 }
 
-// A target may be a URL with a name that only the BMC knows itself by: the command goes to the
-// configured address, whatever it is.
+// TestTargetIsAURL checks that a command goes to the configured address even if the action's target is a URL. Its
+// host name may be known only to the BMC.
 func TestTargetIsAURL(t *testing.T) {
 	const path = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
 	h := newHandmade(t)
 	h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], path, "https://bmc.invalid"+path, 1)
 	if err := h.powerOff(); err != nil || len(h.actions) != 1 || !strings.HasPrefix(h.actions[0], path+" ") {
-		t.Errorf("%v, %q", err, h.actions)
+		t.Errorf("got %v, %q; want 1 successful command to %s", err, h.actions, path)
 	}
 }
 
-// Some services want the document's ETag, which was not sent at first because
-// others cannot bear it.
+// TestETagIsSentWhenAskedFor checks that a command is repeated with the ETag if the BMC requires it. The first
+// attempt omits the ETag, because other BMCs reject it.
 func TestETagIsSentWhenAskedFor(t *testing.T) {
 	for _, status := range []int{http.StatusPreconditionFailed, http.StatusPreconditionRequired} {
 		h := newHandmade(t)
@@ -166,12 +166,13 @@ func TestETagIsSentWhenAskedFor(t *testing.T) {
 		}
 		const path, body = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", `{"ResetType":"ForceOff"}`
 		if got, want := fmt.Sprint(h.actions), fmt.Sprintf(`[%s  %s %s "e1" %s]`, path, body, path, body); got != want {
-			t.Errorf("%d: %s", status, got)
+			t.Errorf("%d: got %s, want %s", status, got, want)
 		}
 	}
 }
 
-// A target outside of the system's own resource would switch off another machine.
+// TestTargetOfAnotherSystem checks that a target outside the system's own resource is rejected, because it could
+// power off another machine.
 func TestTargetOfAnotherSystem(t *testing.T) {
 	for _, target := range []string{
 		"/redfish/v1/Systems/2/Actions/ComputerSystem.Reset", "/redfish/v1/Systems/1/../2/Actions/ComputerSystem.Reset",
@@ -181,23 +182,25 @@ func TestTargetOfAnotherSystem(t *testing.T) {
 		h := newHandmade(t)
 		h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", target, 1)
 		if err := h.powerOff(); err == nil || len(h.actions) != 0 {
-			t.Errorf("%q: %v, %q", target, err, h.actions)
+			t.Errorf("%q: got %v, %q; want an error and no command", target, err, h.actions)
 		}
 	}
 }
 
-// A refusal is never repeated, and is an error as long as the machine is on.
+// TestRefusalsAreNotRepeated checks that a rejected command is sent only once, and fails if the machine is still
+// on.
 func TestRefusalsAreNotRepeated(t *testing.T) {
 	for status, kind := range map[int]fencing.FailureKind{400: fencing.Failed, 401: fencing.Unauthorized, 403: fencing.Forbidden, 404: fencing.NotFound, 409: fencing.Failed, 500: fencing.Failed, 503: fencing.Busy} {
 		h := newHandmade(t)
 		h.action = func(*http.Request) int { return status }
 		if err := h.powerOff(); providertest.KindOf(err) != kind || len(h.actions) != 1 {
-			t.Errorf("%d: %v, sent %d times", status, err, len(h.actions))
+			t.Errorf("%d: got %v, sent %d times; want %v, sent once", status, err, len(h.actions), kind)
 		}
 	}
 }
 
-// TestForeseen: what only a machine that is off would show is told by whose it is, while it runs.
+// TestForeseen checks that the periodic check of a running machine warns about a chassis that would report On
+// after a power-off. It recognizes such a chassis by its vendor and version.
 func TestForeseen(t *testing.T) {
 	const ours, chassis, bmc = "/redfish/v1/Systems/1", "/redfish/v1/Chassis/1", "/redfish/v1/Managers/bmc"
 	for _, c := range []struct {
@@ -217,11 +220,11 @@ func TestForeseen(t *testing.T) {
 		r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false)
 		wantPower(t, r, fencing.On)
 		if told := strings.Contains(a.Foreseen, "set ignoreChassis to true"); told != c.foreseen || a.OfChassis != c.foreseen || (a.Foreseen != "") != c.foreseen {
-			t.Errorf("%+v: %q", c, a.Foreseen)
+			t.Errorf("%+v: got %q, want warning=%t", c, a.Foreseen, c.foreseen)
 		}
 		h.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(`{"basicAuth":true,"ignoreChassis":false}`), Now: time.Now})
 		if _, a = h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false); a.Foreseen != "" {
-			t.Errorf("somebody has looked, and it is told again: %q", a.Foreseen)
+			t.Errorf("ignoreChassis is explicitly false: got warning %q, want none", a.Foreseen)
 		}
 	}
 }

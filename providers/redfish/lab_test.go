@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	password = "cAnArY-s3cret/&+\"x" // with what escapes differently in URL and JSON
+	password = "cAnArY-s3cret/&+\"x" // is escaped differently in URLs and JSON
 	uuid     = "4c4c4544-0035-3410-8050-c6c04f314733"
 	serial   = "5A41GS3"
 )
 
-// loggingOut has the driver log out after each call.
+// loggingOut makes the driver log out after each call.
 const loggingOut = `{"keepSession":"0s"}`
 
-// bench is a service with machines, and a driver that speaks to it.
+// bench is a BMC with its machines, and a driver for that BMC.
 type bench struct {
 	*rf.BMC
 	t        testing.TB
@@ -35,8 +35,8 @@ type bench struct {
 	timeout  time.Duration
 }
 
-// newBench has one machine for each identity; the first is the Node's. Names are
-// alike, as on real devices.
+// newBench starts one machine for each identity; the first is the Node's. All systems have the same name, as on
+// real BMCs.
 func newBench(t testing.TB, options string, ids ...fencing.Identity) *bench {
 	t.Helper()
 	if len(ids) == 0 {
@@ -72,7 +72,7 @@ func (s *bench) read() fencing.Reading {
 	s.t.Helper()
 	r := labend.Call(s.t, s.timeout, s.m, s.driver.Read)
 	if r.Failed() && (r.Power != fencing.Unknown || len(r.Failure.Message) < 20) {
-		s.t.Errorf("%v with failure %v: %q", r.Power, r.Failure.Kind, r.Failure.Message)
+		s.t.Errorf("got %v with failure %v (%q), want Unknown with a descriptive message", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	return r
 }
@@ -85,7 +85,7 @@ func (s *bench) powerOff() error {
 func (s *bench) inTime(began time.Time) {
 	s.t.Helper()
 	if took := time.Since(began); took > s.timeout+providertest.Patient(200*time.Millisecond) {
-		s.t.Errorf("it took %v, and the deadline was %v", took, s.timeout)
+		s.t.Errorf("the call took %v, want at most %v", took, s.timeout)
 	}
 }
 
@@ -104,17 +104,17 @@ func (s *bench) logIns() int {
 	return labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
 }
 
-// close ends what the driver keeps; then nothing may be left.
+// close closes the driver and checks that no session is left open.
 func (s *bench) close() {
 	s.t.Helper()
 	began := time.Now()
 	if err := s.driver.(io.Closer).Close(); err != nil || time.Since(began) > 5*time.Second {
-		s.t.Errorf("closed after %v: %v", time.Since(began), err)
+		s.t.Errorf("Close took %v and returned %v, want success within 5s", time.Since(began), err)
 	}
 	s.noSessions()
 }
 
-// noSessions: what was opened is closed, at once or soon.
+// noSessions checks that all sessions are closed within a few seconds.
 func (s *bench) noSessions() {
 	s.t.Helper()
 	if !soon(func() bool { return s.OpenSessions() == 0 }) {
@@ -132,7 +132,7 @@ func soon(condition func() bool) bool {
 	return true
 }
 
-// faults are what may stand between the driver and the state.
+// faults lists the BMC faults that make a reading fail.
 var faults = []struct {
 	name  string
 	quirk rf.Quirk
@@ -140,37 +140,37 @@ var faults = []struct {
 	says  string // a part of the message
 }{
 	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
-	{"web page for the log-in", rf.HTMLBody.At(rf.AreaSessions), fencing.Malformed, "X-Auth-Token"},
+	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Malformed, "X-Auth-Token"},
 	{"web page for the root", rf.HTMLBody.At(rf.AreaRoot), fencing.Malformed, "web page"},
 	{"web page for the collection", rf.HTMLBody.At(rf.AreaCollection), fencing.Malformed, "web page"},
 	{"null", rf.NullBody, fencing.Malformed, "not an object"},
-	{"nothing", rf.EmptyBody, fencing.Malformed, "is empty"},
+	{"empty body", rf.EmptyBody, fencing.Malformed, "is empty"},
 	{"empty object", rf.EmptyObject, fencing.Malformed, "@odata.id"},
-	{"half", rf.TruncatedJSON, fencing.Malformed, "truncated JSON"},
-	{"cut half-way", rf.CutHalfway, fencing.Failed, "closed the connection"},
-	{"cut at once", rf.CutAtOnce, fencing.Failed, "closed the connection"},
-	{"dies after the log-in", rf.CutAtOnce.At(rf.AreaCollection | rf.AreaSystem), fencing.Failed, "closed the connection"},
+	{"truncated JSON", rf.TruncatedJSON, fencing.Malformed, "truncated JSON"},
+	{"connection closed halfway", rf.CutHalfway, fencing.Failed, "closed the connection"},
+	{"connection closed immediately", rf.CutAtOnce, fencing.Failed, "closed the connection"},
+	{"dies after the login", rf.CutAtOnce.At(rf.AreaCollection | rf.AreaSystem), fencing.Failed, "closed the connection"},
 	{"one megabyte", rf.Megabyte, fencing.Malformed, "too long"},
-	{"endless", rf.EndlessBody, fencing.Malformed, "too long"},
+	{"endless body", rf.EndlessBody, fencing.Malformed, "too long"},
 	{"endless root", rf.EndlessBody.At(rf.AreaRoot), fencing.Malformed, "too long"},
-	{"never", rf.HangForever, fencing.TimedOut, "within the deadline"},
-	{"never, after the log-in", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "within the deadline"},
-	{"never to the log-in", rf.HangForever.At(rf.AreaSessions), fencing.TimedOut, "login"},
+	{"hangs", rf.HangForever, fencing.TimedOut, "within the deadline"},
+	{"hangs after the login", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "within the deadline"},
+	{"hangs during the login", rf.HangForever.At(rf.AreaSessions), fencing.TimedOut, "login"},
 	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "within the deadline"},
 	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
 	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "HTTP 401"},
 	{"403", rf.Forbidden, fencing.Forbidden, "privilege"},
 	{"404", rf.NotFound, fencing.NotFound, "inventory"},
-	{"404 for the log-in", rf.NotFound.At(rf.AreaSessions), fencing.NotFound, "login"},
+	{"404 for the login", rf.NotFound.At(rf.AreaSessions), fencing.NotFound, "login"},
 	{"500", rf.InternalError, fencing.Failed, "HTTP 500"},
 	{"503", rf.Unavailable(30 * time.Second), fencing.Busy, "later"},
 	{"iLO not ready", rf.HPENotReady, fencing.Busy, "ResourceNotReadyRetry"},
 	{"iDRAC not ready", rf.IDRACNotReady, fencing.Busy, "SWC0700"},
-	{"no session to be had", rf.SessionLimit, fencing.Busy, "RAC0218"},
+	{"session limit", rf.SessionLimit, fencing.Busy, "RAC0218"},
 	{"redirect to another host", rf.Redirect(302, "https://other.invalid"), fencing.Failed, "other.invalid"},
 	{"permanent redirect", rf.Redirect(308, "https://other.invalid"), fencing.Failed, "does not send credentials to another endpoint"},
-	{"log-in redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "other.invalid"},
-	{"log-in redirected by 307", rf.SessionRedirect(307, "https://other.invalid"), fencing.Failed, "other.invalid"},
+	{"login redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "other.invalid"},
+	{"login redirected by 307", rf.SessionRedirect(307, "https://other.invalid"), fencing.Failed, "other.invalid"},
 	{"state null", rf.PowerStateNull, fencing.Malformed, "null"},
 	{"state missing", rf.PowerStateMissing, fencing.Malformed, "PowerState is missing"},
 	{"state Reset", rf.PowerStateText("Reset"), fencing.Malformed, `"Reset"`},
@@ -188,15 +188,15 @@ var faults = []struct {
 	{"another path", rf.WrongODataID, fencing.Malformed, "another"},
 }
 
-// TestFaults: each fault, with the machine on and off, is Unknown with a message
-// that says what it was; no session is left; and it is forgotten when it is over.
+// TestFaults checks that each fault causes an Unknown reading that explains it, whether the machine is on or off.
+// The driver must leak no session, and recover when the fault ends.
 func TestFaults(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			s := newBench(t, loggingOut)
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-				s.driver = newDriver(t, s.BMC, loggingOut) // one that remembers no root
+				s.driver = newDriver(t, s.BMC, loggingOut) // a new driver has no cached service root
 				labend.SetPower(s.machines[0], truth)
 				s.Set(f.quirk)
 				s.timeout = 5 * time.Second
@@ -205,34 +205,34 @@ func TestFaults(t *testing.T) {
 				}
 				r := s.read()
 				if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.says) {
-					t.Errorf("%v: %v, failure %v (wanted %v, %q): %s", truth, r.Power, r.Failure.Kind, f.kind, f.says, r.Failure.Message)
+					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.says)
 				}
 				if r.SaysOff() {
-					t.Error("it counts as Off")
+					t.Error("the failed reading counts as Off")
 				}
 				s.Clear()
 				s.timeout = 5 * time.Second
 				s.noSessions()
 				if r := s.read(); r.Failed() || r.Power != truth {
-					t.Errorf("healed: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
 			}
 		})
 	}
 }
 
-// TestBusyAsksToWait: what it asks for is handed on, within bounds.
+// TestBusyAsksToWait checks that the BMC's Retry-After is reported, up to a limit of 5 minutes.
 func TestBusyAsksToWait(t *testing.T) {
 	s := newBench(t, "")
 	for asked, want := range map[time.Duration]time.Duration{30 * time.Second: 30 * time.Second, 24 * time.Hour: 5 * time.Minute} {
 		s.Set(rf.Unavailable(asked))
 		if r := s.read(); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != want {
-			t.Errorf("asked for %v: %v, retry after %v", asked, r.Failure.Kind, r.Failure.RetryAfter)
+			t.Errorf("Retry-After %v: got %v, %v; want Busy, %v", asked, r.Failure.Kind, r.Failure.RetryAfter, want)
 		}
 	}
 }
 
-// TestEndlessTakesLittleMemory: whatever is sent, it is cut at the limit.
+// TestEndlessTakesLittleMemory checks that an endless response is read only up to the size limit.
 func TestEndlessTakesLittleMemory(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.EndlessBody)
@@ -241,41 +241,41 @@ func TestEndlessTakesLittleMemory(t *testing.T) {
 	s.read()
 	runtime.ReadMemStats(&after)
 	if got := after.TotalAlloc - before.TotalAlloc; got > 32<<20 {
-		t.Errorf("%d MiB were allocated for an endless answer", got>>20)
+		t.Errorf("an endless response allocated %d MiB, want at most 32", got>>20)
 	}
 }
 
-// TestForgottenSession: the endpoint restarts between log-in and question. There
-// is no second log-in: it would look the same with a locked account.
+// TestForgottenSession covers a BMC that restarts between the login and the next request. The driver must not log
+// in again, because a locked account would look the same.
 func TestForgottenSession(t *testing.T) {
 	s := newBench(t, loggingOut)
 	s.read()
 	opened := s.SessionsOpened()
 	s.Set(rf.UnauthorizedNowAndThen(2))
 	if r := s.read(); r.Failure.Kind != fencing.Unauthorized || s.SessionsOpened() != opened+1 {
-		t.Errorf("%v, %d log-ins: %s", r.Failure.Kind, s.SessionsOpened()-opened, r.Failure.Message)
+		t.Errorf("got %v, %d logins (%s); want Unauthorized after 1 login", r.Failure.Kind, s.SessionsOpened()-opened, r.Failure.Message)
 	}
 }
 
-// TestSlowLogInIsClosed: a session that comes to be after nobody waits for it
-// any more is closed all the same, or a slow endpoint would fill with them.
+// TestSlowLogInIsClosed checks that a session is closed even if it opens after the call has timed out. Otherwise a
+// slow BMC would run out of sessions.
 func TestSlowLogInIsClosed(t *testing.T) {
 	s := newBench(t, "")
 	s.timeout = providertest.Patient(300 * time.Millisecond)
 	s.Set(rf.Slow(s.timeout + 200*time.Millisecond).At(rf.AreaSessions))
 	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 	if !soon(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
-		t.Errorf("%d sessions opened, %d left", s.SessionsOpened(), s.OpenSessions())
+		t.Errorf("got %d sessions opened, %d left; want 1 opened, none left", s.SessionsOpened(), s.OpenSessions())
 	}
 }
 
-// TestSessionDeleteFails: a DELETE that answers 500 does not spoil the reading.
+// TestSessionDeleteFails checks that a BMC that responds to logouts with status 500 can still be read.
 func TestSessionDeleteFails(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.SessionDeleteFails)
 	if r := s.read(); r.Failed() || r.Power != fencing.On {
-		t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }

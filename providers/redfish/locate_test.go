@@ -18,8 +18,8 @@ const (
 	both          = `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"},{"@odata.id":"/redfish/v1/Systems/2"}]}`
 )
 
-// TestRememberedSystem: where the machine was proved to be counts only as long as it is
-// proved there again; what has changed is found out within the same reading.
+// TestRememberedSystem checks that a cached system path is used only while it still proves the machine's identity.
+// After a change, the same reading searches again.
 func TestRememberedSystem(t *testing.T) {
 	for name, c := range map[string]struct {
 		members, first, second string
@@ -27,14 +27,14 @@ func TestRememberedSystem(t *testing.T) {
 		match                  fencing.IdentityMatch
 		gets                   string
 	}{
-		"nothing has changed":        {onlyFirst, document(first, uuid, "Off"), "", fencing.Off, fencing.IdentityProved, "1"},
-		"a second system appeared":   {both, document(first, uuid, "Off"), document(second, another, "On"), fencing.Off, fencing.IdentityProved, "1"},
-		"the systems changed places": {both, document(first, another, "Off"), document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 1 2"},
-		"it has another path":        {onlySecond, "", document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 2"},
-		"something else is there":    {both, `{"PowerState":"Off"}`, document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 1 2"},
-		"it is another machine":      {onlyFirst, document(first, another, "Off"), "", fencing.Off, fencing.IdentityMismatch, "1 Systems 1"},
-		"it does not say who it is":  {onlyFirst, document(first, "", "Off"), "", fencing.Off, fencing.IdentityUnproved, "1 Systems 1"},
-		"nobody says who they are":   {both, document(first, "", "Off"), document(second, "", "Off"), fencing.Unknown, fencing.IdentityUnproved, "1 Systems 1 2"},
+		"nothing has changed":           {onlyFirst, document(first, uuid, "Off"), "", fencing.Off, fencing.IdentityProved, "1"},
+		"a second system appeared":      {both, document(first, uuid, "Off"), document(second, another, "On"), fencing.Off, fencing.IdentityProved, "1"},
+		"the systems changed places":    {both, document(first, another, "Off"), document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 1 2"},
+		"the system moved":              {onlySecond, "", document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 2"},
+		"the path has another resource": {both, `{"PowerState":"Off"}`, document(second, uuid, "On"), fencing.On, fencing.IdentityProved, "1 Systems 1 2"},
+		"the system is another machine": {onlyFirst, document(first, another, "Off"), "", fencing.Off, fencing.IdentityMismatch, "1 Systems 1"},
+		"the system has no identity":    {onlyFirst, document(first, "", "Off"), "", fencing.Off, fencing.IdentityUnproved, "1 Systems 1"},
+		"no system has an identity":     {both, document(first, "", "Off"), document(second, "", "Off"), fencing.Unknown, fencing.IdentityUnproved, "1 Systems 1 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHandmade(t)
@@ -49,16 +49,17 @@ func TestRememberedSystem(t *testing.T) {
 			r := h.read()
 			wantPower(t, r, c.power)
 			if got := match(h.bench, r); got != c.match {
-				t.Errorf("the identity is %v, not %v", got, c.match)
+				t.Errorf("got identity %v, want %v", got, c.match)
 			}
 			if got := strings.Join(h.gets, " "); got != c.gets {
-				t.Errorf("asked for %q, not %q", got, c.gets)
+				t.Errorf("got requests %q, want %q", got, c.gets)
 			}
 		})
 	}
 }
 
-// TestUnprovedSystemIsNotRemembered: another may have appeared beside it.
+// TestUnprovedSystemIsNotRemembered checks that the path of an unproved system is not cached, because a second
+// system may appear.
 func TestUnprovedSystemIsNotRemembered(t *testing.T) {
 	h := newHandmade(t)
 	h.driver = keeping(t, "1m", time.Now)
@@ -67,49 +68,49 @@ func TestUnprovedSystemIsNotRemembered(t *testing.T) {
 	h.gets = nil
 	wantPower(t, h.read(), fencing.Off)
 	if got := strings.Join(h.gets, " "); got != "Systems 1" {
-		t.Errorf("asked for %q", got)
+		t.Errorf("got requests %q, want the collection and the system", got)
 	}
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, "", "On")
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
-		t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v, failure %v (%s); want Ambiguous", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestSecondSystemOfTheSameIdentity: no command is sent to either, and no readings over the
-// time of a proof miss it.
+// TestSecondSystemOfTheSameIdentity checks that a second system with the same identity blocks commands
+// immediately, and that readings detect it within one proof window.
 func TestSecondSystemOfTheSameIdentity(t *testing.T) {
 	h, later := newHandmade(t), time.Duration(0)
 	h.driver = keeping(t, "1m", func() time.Time { return time.Now().Add(later) })
 	wantPower(t, h.read(), fencing.On)
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "Off")
 	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
-		t.Errorf("%v, %q", err, h.actions)
+		t.Errorf("got %v, %q; want Ambiguous and no command", err, h.actions)
 	}
 	h.pages["/redfish/v1/Systems"] = onlyFirst
 	wantPower(t, h.read(), fencing.On)
 	h.pages["/redfish/v1/Systems"] = both
 	later = 25 * time.Second
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
-		t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v, failure %v (%s); want Ambiguous", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestBusyIsLeftAlone: an endpoint that asks to come later is asked for nothing else, and
-// its session is kept.
+// TestBusyIsLeftAlone checks that a reading sends no further request to a busy BMC, and keeps its session.
 func TestBusyIsLeftAlone(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.Unavailable(time.Second))
 	before := len(s.Requests())
 	if r := s.read(); r.Failure.Kind != fencing.Busy {
-		t.Errorf("%v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v, failure %v (%s); want Busy", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if got := s.since(before); len(got) != 1 || s.OpenSessions() != 1 {
-		t.Errorf("requests %q, %d sessions", got, s.OpenSessions())
+		t.Errorf("got requests %q, %d sessions; want 1 of each", got, s.OpenSessions())
 	}
 }
 
-// TestDoubtfulSystemIsLookedForAnew: in the same session, which is not at fault.
+// TestDoubtfulSystemIsLookedForAnew checks that the driver searches for the system again after an inconclusive
+// reading, in the same session.
 func TestDoubtfulSystemIsLookedForAnew(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -119,6 +120,6 @@ func TestDoubtfulSystemIsLookedForAnew(t *testing.T) {
 	before := len(s.Requests())
 	wantPower(t, s.read(), fencing.On)
 	if got := strings.Join(s.since(before), ", "); got != "GET Systems, GET 1, GET 1" {
-		t.Errorf("requests %s", got)
+		t.Errorf("got requests %s, want the collection, the system and the chassis", got)
 	}
 }

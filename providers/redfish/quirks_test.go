@@ -13,13 +13,12 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// How real endpoints mislead beyond what TestFaults has, each as a test
-// (docs/providers/redfish.md).
+// These tests cover misleading behaviour of real BMCs, in addition to TestFaults (docs/providers/redfish.md).
 
 func wantPower(t *testing.T, r fencing.Reading, power fencing.PowerState) {
 	t.Helper()
 	if r.Power != power || r.Failed() != (power == fencing.Unknown) {
-		t.Errorf("%v where %v is expected, failure %v: %s; raw %q", r.Power, power, r.Failure.Kind, r.Failure.Message, r.Raw)
+		t.Errorf("got %v, want %v; failure %v: %s; raw %q", r.Power, power, r.Failure.Kind, r.Failure.Message, r.Raw)
 	}
 }
 
@@ -28,8 +27,8 @@ func match(s *bench, r fencing.Reading) fencing.IdentityMatch {
 	return m
 }
 
-// A system that is off in a chassis that is on, and the reverse, is a conflict
-// that names both.
+// TestSystemAndChassisDisagree checks that different power states of a system and its chassis are reported as a
+// conflict that names both.
 func TestSystemAndChassisDisagree(t *testing.T) {
 	s := newBench(t, "")
 	for _, c := range []struct {
@@ -45,36 +44,35 @@ func TestSystemAndChassisDisagree(t *testing.T) {
 		r := s.read()
 		wantPower(t, r, c.truth)
 		if (r.Hints.Conflict != "") != c.conflict || c.conflict && (!strings.Contains(r.Hints.Conflict, "/Systems/1") || !strings.Contains(r.Hints.Conflict, "/Chassis/1")) {
-			t.Errorf("system %v, chassis %v: conflict %q", c.truth, c.chassis, r.Hints.Conflict)
+			t.Errorf("system %v, chassis %v: got conflict %q, want conflict=%t (with both paths)", c.truth, c.chassis, r.Hints.Conflict, c.conflict)
 		}
 	}
 	s.driver = newDriver(t, s.BMC, `{"ignoreChassis":true}`)
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.Set(rf.ChassisPower("On"))
 	if r := s.read(); r.Power != fencing.Off || r.Hints.Conflict != "" {
-		t.Errorf("ignored: %v, conflict %q", r.Power, r.Hints.Conflict)
+		t.Errorf("with ignoreChassis: got %v, conflict %q; want Off without a conflict", r.Power, r.Hints.Conflict)
 	}
 }
 
-// A chassis that cannot be read says nothing, and does not spoil the reading.
+// TestChassisThatCannotBeRead checks that an unreadable chassis causes neither a conflict nor a failed reading.
 func TestChassisThatCannotBeRead(t *testing.T) {
 	s := newBench(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.read()
-	s.read() // which asks the controller in the chassis' place
+	s.read() // the second Off reading queries the manager instead of the chassis
 	for _, q := range []rf.Quirk{rf.HTMLBody, rf.NullBody, rf.NotFound, rf.Forbidden, rf.InternalError, rf.Redirect(302, "https://other.invalid")} {
 		s.Set(q.At(rf.AreaChassis))
 		r := s.read()
 		wantPower(t, r, fencing.Off)
 		if r.Hints.Conflict != "" || !strings.Contains(r.Raw, "/Chassis/1 not") {
-			t.Errorf("%s: conflict %q, raw %q", q.Name, r.Hints.Conflict, r.Raw)
+			t.Errorf("%s: got conflict %q, raw %q; want no conflict, and a note about the chassis", q.Name, r.Hints.Conflict, r.Raw)
 		}
 	}
 }
 
-// While the controller restarts nothing is known, so that the count of Off
-// readings begins anew; what it says before it has looked at the host is
-// contradicted by the chassis.
+// TestControllerRestarts checks that readings are Unknown while the BMC restarts, so that the proof restarts too.
+// The chassis must contradict the state that the BMC reports before it has polled the host.
 func TestControllerRestarts(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -84,31 +82,31 @@ func TestControllerRestarts(t *testing.T) {
 	s.RestartBMC(0, time.Minute)
 	s.timeout = 5 * time.Second
 	if r := s.read(); r.Hints.Conflict == "" {
-		t.Errorf("it says %v of a machine that runs, and nothing contradicts", r.Power)
+		t.Errorf("got %v for a running machine, want a conflict with the chassis", r.Power)
 	}
 }
 
-// A controller tells with the second Off in a row for how long it has been running: after its own restart the
-// machine may not be off.
+// TestAwake checks that the second consecutive Off reading includes the BMC's uptime. A BMC that has just
+// restarted may wrongly report Off.
 func TestAwake(t *testing.T) {
 	s := newBench(t, "")
 	if r := s.read(); r.Hints.Awake != 0 {
-		t.Errorf("asked for %s of a machine that is on", r.Hints.Awake)
+		t.Errorf("got uptime %s, want none for a running machine", r.Hints.Awake)
 	}
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.read()
 	if r := s.read(); r.Power != fencing.Off || r.Hints.Awake < 24*time.Hour {
-		t.Errorf("%v, awake for %s", r.Power, r.Hints.Awake)
+		t.Errorf("got %v, uptime %s; want Off and at least 24h", r.Power, r.Hints.Awake)
 	}
 	s.RestartBMC(-2*time.Second, time.Minute) // It restarted 2 seconds ago, because it reports its uptime in whole seconds.
 	s.read()
 	if r := s.read(); r.Power != fencing.Off || r.Hints.Awake <= 0 || r.Hints.Awake > time.Minute {
-		t.Errorf("%v, awake for %s after its restart", r.Power, r.Hints.Awake)
+		t.Errorf("after a restart: got %v, uptime %s; want Off and a positive uptime of at most 1m", r.Power, r.Hints.Awake)
 	}
 }
 
-// A controller that restarts switches the machine on again: the next reading says
-// so, with the reset that is newer, and the policy was shown before.
+// TestControllerReappliesTheLastState covers a BMC that powers the machine on again when it restarts. The Off
+// reading must include the restore policy, and the next reading must be On with the time of the reset.
 func TestControllerReappliesTheLastState(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.RestartReapplies)
@@ -118,7 +116,7 @@ func TestControllerReappliesTheLastState(t *testing.T) {
 	r := s.read()
 	wantPower(t, r, fencing.Off)
 	if r.Hints.RestorePolicy == fencing.RestoreUnknown {
-		t.Error("the restore policy is not shown")
+		t.Error("the reading has no restore policy")
 	}
 	s.RestartBMC(10*time.Millisecond, 0)
 	if !soon(func() bool { return s.machines[0].Power() == lab.On }) {
@@ -127,11 +125,11 @@ func TestControllerReappliesTheLastState(t *testing.T) {
 	r = s.read()
 	wantPower(t, r, fencing.On)
 	if r.Hints.LastReset.IsZero() {
-		t.Error("the last reset is not told")
+		t.Error("the reading has no time of the last reset")
 	}
 }
 
-// Hints that are wrong or missing are no hints.
+// TestHints checks that invalid or missing hints are ignored.
 func TestHints(t *testing.T) {
 	s := newBench(t, "")
 	for _, q := range []rf.Quirk{rf.LastReset1970, rf.LastResetZero, rf.LastResetMissing, rf.SystemProperty("LastResetTime", 7)} {
@@ -139,10 +137,10 @@ func TestHints(t *testing.T) {
 		r := s.read()
 		wantPower(t, r, fencing.On)
 		if !r.Hints.LastReset.IsZero() {
-			t.Errorf("%s: last reset %v", q.Name, r.Hints.LastReset)
+			t.Errorf("%s: got last reset %v, want zero", q.Name, r.Hints.LastReset)
 		}
 	}
-	// Boot progress is told as it stands; neither it nor its lack changes power.
+	// Boot progress is reported verbatim, and never affects the power state.
 	for want, q := range map[string]rf.Quirk{
 		"Unspecified": rf.BootProgressUnspecified, "SystemHardwareInitializationComplete": rf.BootProgressStuck, "": rf.BootProgressMissing,
 	} {
@@ -152,33 +150,34 @@ func TestHints(t *testing.T) {
 			r := s.read()
 			wantPower(t, r, truth)
 			if r.Hints.BootProgress != want {
-				t.Errorf("%s: boot progress %q", q.Name, r.Hints.BootProgress)
+				t.Errorf("%s: got boot progress %q, want %q", q.Name, r.Hints.BootProgress, want)
 			}
 		}
 	}
 }
 
-// The controller's own power and identity are nobody's business: it is never
-// asked, and neither its UUID nor the service root's identifies the system.
+// TestManagerAndRootAreNoWitnesses checks that neither the manager's UUID nor the service root's identifies the
+// system. The manager of a running machine is not even queried.
 func TestManagerAndRootAreNoWitnesses(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.RootUUIDIsSystems, rf.UUIDMissing, rf.SystemProperty("SerialNumber", nil), rf.ManagerWithoutPowerState)
 	r := s.read()
 	wantPower(t, r, fencing.On)
 	if got := match(s, r); got != fencing.IdentityUnproved {
-		t.Errorf("the identity is %v: %+v", got, r.Identity)
+		t.Errorf("got identity %v (%+v), want unproved", got, r.Identity)
 	}
 	if err := s.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || s.commands() != 0 {
-		t.Errorf("%v, %d commands", err, s.commands())
+		t.Errorf("got %v, %d commands; want Ambiguous and no command", err, s.commands())
 	}
 	for _, q := range s.Requests() {
 		if strings.Contains(q.Path, "/Managers") {
-			t.Errorf("the manager was asked: %s %s", q.Method, q.Path)
+			t.Errorf("unexpected request for the manager: %s %s", q.Method, q.Path)
 		}
 	}
 }
 
-// Each byte order, upper case, defaults: through the whole driver.
+// TestIdentityOnTheWire passes UUIDs in each byte order, in upper case and with placeholder values through the
+// whole driver.
 func TestIdentityOnTheWire(t *testing.T) {
 	s := newBench(t, "")
 	for _, c := range []struct {
@@ -198,13 +197,13 @@ func TestIdentityOnTheWire(t *testing.T) {
 		r := s.read()
 		wantPower(t, r, fencing.On)
 		if got := match(s, r); got != c.want {
-			t.Errorf("%s: %v: %+v", c.quirks[0].Name, got, r.Identity)
+			t.Errorf("%s: got %v (%+v), want %v", c.quirks[0].Name, got, r.Identity, c.want)
 		}
 	}
 }
 
-// States that lie are passed on as they are: other rules judge them. A state that
-// a controller says too early is contradicted by its chassis.
+// TestLies checks that the driver reports false states unchanged, because detecting them is the job of the safety
+// rules. The chassis must contradict a premature Off.
 func TestLies(t *testing.T) {
 	s := newBench(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
@@ -214,13 +213,13 @@ func TestLies(t *testing.T) {
 	labend.SetPower(s.machines[0], fencing.PoweringOff)
 	s.Set(rf.OffWhenAccepted)
 	if r := s.read(); r.Power == fencing.Off && r.Hints.Conflict == "" {
-		t.Error("Off while the machine still shuts down, and nothing contradicts")
+		t.Error("got Off without a conflict while the machine is still shutting down")
 	}
 	s.Set(rf.OnWhileShuttingDown)
 	wantPower(t, s.read(), fencing.On)
 }
 
-// A wrong type or "N/A" elsewhere does not spoil what counts.
+// TestWrongTypesElsewhere checks that a wrong type or "N/A" in an unrelated property does not fail a reading.
 func TestWrongTypesElsewhere(t *testing.T) {
 	s := newBench(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
@@ -228,8 +227,8 @@ func TestWrongTypesElsewhere(t *testing.T) {
 	wantPower(t, s.read(), fencing.Off)
 }
 
-// ForceOff that is accepted and queued is no error, and the machine reads On
-// until it is done: only readings tell.
+// TestQueuedForceOff checks that a queued ForceOff succeeds, and that no reading is an uncontradicted Off until
+// the BMC has executed it.
 func TestQueuedForceOff(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.QueuedForceOff(200 * time.Millisecond))
@@ -240,16 +239,16 @@ func TestQueuedForceOff(t *testing.T) {
 	for {
 		r := s.read()
 		if r.AskedAt.Before(sent) {
-			t.Fatalf("asked at %v, before the command was answered at %v", r.AskedAt, sent)
+			t.Fatalf("got AskedAt %v, want a time after the command returned (%v)", r.AskedAt, sent)
 		}
 		if r.Power == fencing.Off && r.Hints.Conflict == "" {
 			if labend.Power(s.machines[0]) != fencing.Off {
-				t.Error("Off before it was")
+				t.Error("got Off before the machine was off")
 			}
 			return
 		}
 		if time.Since(sent) > time.Minute {
-			t.Fatal("it never reads Off")
+			t.Fatal("got no Off reading within a minute")
 		}
 	}
 }
@@ -261,7 +260,7 @@ func TestStaleOnAfterForceOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := s.read(); r.SaysOff() {
-		t.Error("the stale state is On, and the reading says Off")
+		t.Error("got Off, although the BMC still reports a stale On")
 	}
 	s.Clear()
 	s.Set(rf.StaleAfterForceOff(0)) // The next command ends the stale state.
@@ -271,18 +270,18 @@ func TestStaleOnAfterForceOff(t *testing.T) {
 	wantPower(t, s.read(), fencing.Off)
 }
 
-// What the answer to ForceOff is worth.
+// TestAnswersToForceOff checks the result of PowerOff for each response to ForceOff.
 func TestAnswersToForceOff(t *testing.T) {
 	for name, c := range map[string]struct {
 		quirk rf.Quirk
-		off   bool // before
+		off   bool // whether the machine is off before the command
 		kind  fencing.FailureKind
 		after fencing.PowerState
 	}{
 		"409 because it is off":          {rf.ForceOffRefusedWhenOff(http.StatusConflict), true, fencing.NoFailure, fencing.Off},
 		"400 because it is off":          {rf.ForceOffRefusedWhenOff(http.StatusBadRequest), true, fencing.NoFailure, fencing.Off},
 		"412 to any If-Match":            {rf.PreconditionFailed, false, fencing.NoFailure, fencing.Off},
-		"carried out, answer lost":       {rf.ResetDoneAnswerLost, false, fencing.NoFailure, fencing.Off},
+		"executed, response lost":        {rf.ResetDoneAnswerLost, false, fencing.NoFailure, fencing.Off},
 		"204 and nothing happens":        {rf.IgnoresReset, false, fencing.NoFailure, fencing.On},
 		"403":                            {rf.Forbidden.At(rf.AreaAction), false, fencing.Forbidden, fencing.On},
 		"503":                            {rf.Unavailable(time.Second).At(rf.AreaAction), false, fencing.Busy, fencing.On},
@@ -298,19 +297,19 @@ func TestAnswersToForceOff(t *testing.T) {
 			}
 			s.Set(c.quirk)
 			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
-				t.Errorf("%v where %v is expected: %v", providertest.KindOf(err), c.kind, err)
+				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
 			s.Clear()
 			wantPower(t, s.read(), c.after)
 			if n := s.commands(); n > 1 {
-				t.Errorf("%d commands", n)
+				t.Errorf("got %d commands, want at most 1", n)
 			}
 		})
 	}
 }
 
-// Of several systems only the one that is proved to be the machine counts,
-// whatever their order, names and number.
+// TestSeveralSystems checks that only the system that proves the machine's identity is used, regardless of the
+// order and names of the systems.
 func TestSeveralSystems(t *testing.T) {
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
 	ours, board := fencing.Identity{UUID: uuid, Serial: serial}, fencing.Identity{UUID: other, Serial: "BOARD-1"}
@@ -328,17 +327,17 @@ func TestSeveralSystems(t *testing.T) {
 			t.Error("the machine is not off")
 		}
 	})
-	t.Run("none is ours", func(t *testing.T) {
+	t.Run("no system matches", func(t *testing.T) {
 		s := newBench(t, "", ours, board)
 		s.m.Expected.UUID, s.m.Expected.Serial = "11111111-2222-4333-8444-555555555555", "X1"
 		s.m.AllowUnproved = true
 		wantKind(t, s, fencing.Ambiguous)
 	})
-	t.Run("two have our identity", func(t *testing.T) {
+	t.Run("two systems match", func(t *testing.T) {
 		s := newBench(t, "", ours, ours)
 		wantKind(t, s, fencing.Ambiguous)
 	})
-	t.Run("none tells who it is", func(t *testing.T) {
+	t.Run("no system has an identity", func(t *testing.T) {
 		s := newBench(t, "", ours, board)
 		s.Set(rf.UUIDZero, rf.SerialDefault)
 		s.m.AllowUnproved = true
@@ -351,35 +350,35 @@ func TestSeveralSystems(t *testing.T) {
 		r := s.read()
 		wantPower(t, r, fencing.On)
 		if got := match(s, r); got != fencing.IdentityMismatch {
-			t.Errorf("the configured one is another machine, and the identity is %v", got)
+			t.Errorf("the configured system is another machine: got identity %v, want a mismatch", got)
 		}
 		if err := s.powerOff(); providertest.KindOf(err) != fencing.WrongMachine || s.commands() != 0 {
-			t.Errorf("%v, %d commands", err, s.commands())
+			t.Errorf("got %v, %d commands; want WrongMachine and no command", err, s.commands())
 		}
 		s.m.System = "/redfish/v1/Systems/1"
 		wantPower(t, s.read(), fencing.Off)
 	})
-	t.Run("a member is no link", func(t *testing.T) {
+	t.Run("a member is not a link", func(t *testing.T) {
 		for _, q := range []rf.Quirk{rf.MemberNull, rf.MemberEmpty, rf.MemberEmptyID, rf.MemberIsRoot} {
 			s := newBench(t, "", board, ours)
 			s.m.Expected.Identity = ours
 			s.Set(q)
 			if r := s.read(); r.Power == fencing.Off || r.Failed() && r.Power != fencing.Unknown {
-				t.Errorf("%s: %v", q.Name, r.Power)
+				t.Errorf("%s: got %v, want On or Unknown", q.Name, r.Power)
 			}
 		}
 	})
 }
 
-// wantKind: neither read nor powered off.
+// wantKind checks that both a reading and a power-off fail with kind, and that no command is sent.
 func wantKind(t *testing.T, s *bench, kind fencing.FailureKind) {
 	t.Helper()
 	r := s.read()
 	wantPower(t, r, fencing.Unknown)
 	if r.Failure.Kind != kind {
-		t.Errorf("failure %v where %v is expected: %s", r.Failure.Kind, kind, r.Failure.Message)
+		t.Errorf("got failure %v, want %v: %s", r.Failure.Kind, kind, r.Failure.Message)
 	}
 	if err := s.powerOff(); providertest.KindOf(err) != kind || s.commands() != 0 {
-		t.Errorf("power off: %v, %d commands", err, s.commands())
+		t.Errorf("power off: got %v, %d commands; want %v and no command", err, s.commands(), kind)
 	}
 }

@@ -10,12 +10,13 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// Trust is verified before anything is sent, and a refusal says what to do.
+// TestTrust checks that the certificate is verified before any request is sent, and that a rejection says what to
+// do.
 func TestTrust(t *testing.T) {
 	for name, c := range map[string]struct {
 		cert     rf.Certificate
 		settings func(*rf.BMC) providers.TLS
-		says     string // empty: it is trusted
+		says     string // empty if the certificate is trusted
 	}{
 		"CA":              {rf.CertGood, func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, ""},
 		"system's roots":  {rf.CertGood, func(*rf.BMC) providers.TLS { return providers.TLS{} }, "authority"},
@@ -39,13 +40,13 @@ func TestTrust(t *testing.T) {
 			}
 			wantPower(t, r, fencing.Unknown)
 			if r.Failure.Kind != fencing.Untrusted || !strings.Contains(r.Failure.Message, c.says) || len(s.Requests()) != 0 {
-				t.Errorf("failure %v, %d requests: %s", r.Failure.Kind, len(s.Requests()), r.Failure.Message)
+				t.Errorf("got failure %v, %d requests (%s); want Untrusted with %q and no request", r.Failure.Kind, len(s.Requests()), r.Failure.Message, c.says)
 			}
 		})
 	}
 }
 
-// Options and machines that cannot work are refused before anything is sent.
+// TestMisconfigured checks that invalid options and machine settings are rejected, and that no command is sent.
 func TestMisconfigured(t *testing.T) {
 	for options, says := range map[string]string{
 		`{"System":"/redfish/v1/Systems/1"}`: "options.System: no such option", `{"basicauth":true}`: "options.basicauth",
@@ -54,7 +55,7 @@ func TestMisconfigured(t *testing.T) {
 		`{"keepSession":30}`: "options.keepSession", `{"maxBodyBytes":1}`: "options.maxBodyBytes", `[]`: "options", `{"basicAuth":true,"basicAuth":false}`: "duplicate key", `{} {}`: "unexpected data",
 	} {
 		if _, err := newWithOptions(options); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v", options, err)
+			t.Errorf("%s: got %v, want an error with %q", options, err, says)
 		}
 	}
 	s := newBench(t, "")
@@ -69,7 +70,7 @@ func TestMisconfigured(t *testing.T) {
 		good := s.m
 		spoil(&s.m)
 		if r := s.read(); r.Failure.Kind != fencing.Misconfigured {
-			t.Errorf("%s: %v, failure %v: %s", name, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v, failure %v (%s); want Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		s.m = good
 	}

@@ -18,7 +18,7 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// since gives the requests after the first n, each as method and last part of its path.
+// since returns the requests after the first n, each as its method and last path segment.
 func (s *bench) since(n int) (got []string) {
 	for _, r := range s.Requests()[n:] {
 		got = append(got, r.Method+" "+r.Path[strings.LastIndexByte(r.Path, '/')+1:])
@@ -26,8 +26,7 @@ func (s *bench) since(n int) (got []string) {
 	return got
 }
 
-// TestKeptSession: one log-in for all readings, and none is left when nobody asks any more,
-// or when the driver is closed.
+// TestKeptSession checks that readings share one session, which ends when it is idle or the driver is closed.
 func TestKeptSession(t *testing.T) {
 	for options, gets := range map[string]int{"": 2, `{"ignoreChassis":true}`: 1} {
 		s := newBench(t, options)
@@ -37,10 +36,10 @@ func TestKeptSession(t *testing.T) {
 			wantPower(t, s.read(), fencing.On)
 		}
 		if got := s.since(before); len(got) != 10*gets || slices.ContainsFunc(got, func(r string) bool { return r != "GET 1" }) {
-			t.Errorf("ten readings made the requests %q", got)
+			t.Errorf("10 readings made the requests %q, want %d GETs of the system or chassis", got, 10*gets)
 		}
 		if s.logIns() != 1 || s.OpenSessions() != 1 {
-			t.Errorf("%d log-ins, %d sessions", s.logIns(), s.OpenSessions())
+			t.Errorf("got %d logins, %d sessions; want 1 of each", s.logIns(), s.OpenSessions())
 		}
 		s.close()
 		wantPower(t, s.read(), fencing.On)
@@ -50,11 +49,11 @@ func TestKeptSession(t *testing.T) {
 	wantPower(t, s.read(), fencing.On)
 	s.noSessions()
 	if got := s.since(len(s.Requests()) - 1); got[0] != "DELETE 1" {
-		t.Errorf("the last request is %q", got)
+		t.Errorf("the last request is %q, want the logout", got)
 	}
 }
 
-// TestOneRequestAtOnce: callers take turns, in one session.
+// TestOneRequestAtOnce checks that concurrent readings are serialized in one session.
 func TestOneRequestAtOnce(t *testing.T) {
 	s := newBench(t, "")
 	s.Set(rf.Slow(5 * time.Millisecond))
@@ -64,12 +63,12 @@ func TestOneRequestAtOnce(t *testing.T) {
 	}
 	wg.Wait()
 	if s.MostAtOnce() != 1 || s.logIns() != 1 {
-		t.Errorf("%d requests at once, %d log-ins", s.MostAtOnce(), s.logIns())
+		t.Errorf("got %d concurrent requests and %d logins, want 1 of each", s.MostAtOnce(), s.logIns())
 	}
 }
 
-// TestHangsWhileOthersWait: who waits for an endpoint that hangs, waits no longer than
-// their own deadline, and learns what it was.
+// TestHangsWhileOthersWait checks that a caller that is queued behind a hanging request returns by its own
+// deadline, with an explanation.
 func TestHangsWhileOthersWait(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -81,7 +80,7 @@ func TestHangsWhileOthersWait(t *testing.T) {
 		began := time.Now()
 		r := s.driver.Read(ctx, s.m)
 		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, says) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
-			t.Errorf("after %v of %v: %v: %s", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, says)
 		}
 	}
 	before := len(s.Requests())
@@ -96,12 +95,13 @@ func TestHangsWhileOthersWait(t *testing.T) {
 	s.Clear()
 	wantPower(t, s.read(), fencing.On)
 	if s.logIns() != 2 {
-		t.Errorf("%d log-ins: after a request without an answer, its session is not used again", s.logIns())
+		t.Errorf("got %d logins, want 2, because a session is not reused after a timeout", s.logIns())
 	}
 	s.close()
 }
 
-// TestSessionIsForgotten: a reading logs in anew, once, and says when it was answered.
+// TestSessionIsForgotten checks that a reading logs in again, once, if the BMC has lost its session. AskedAt must
+// be the time of the repeated request.
 func TestSessionIsForgotten(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -110,20 +110,20 @@ func TestSessionIsForgotten(t *testing.T) {
 	r := s.read()
 	wantPower(t, r, fencing.On)
 	if got, want := s.since(before), []string{"GET 1", "DELETE 1", "POST Sessions", "GET Systems", "GET 1", "GET 1"}; !slices.Equal(got, want) {
-		t.Errorf("requests %q", got)
+		t.Errorf("got requests %q, want %q", got, want)
 	}
 	if logIn := s.Requests()[before+2].At; r.AskedAt.Before(logIn) {
-		t.Errorf("asked at %v, and the question that was answered came after %v", r.AskedAt, logIn)
+		t.Errorf("got AskedAt %v, want a time after the new login (%v)", r.AskedAt, logIn)
 	}
 	s.RestartBMC(0, 0)
 	wantPower(t, s.read(), fencing.On)
-	s.Set(rf.CutAtOnce.At(rf.AreaSystem).Times(4)) // one more than the connection is tried
+	s.Set(rf.CutAtOnce.At(rf.AreaSystem).Times(4)) // one more than the attempts for a request
 	wantPower(t, s.read(), fencing.On)
 	if s.logIns() != 4 {
-		t.Errorf("%d log-ins for a session forgotten, one lost in a restart, and one cut off", s.logIns()-1)
+		t.Errorf("got %d new logins, want 3: after a lost session, a restart and a closed connection", s.logIns()-1)
 	}
 
-	// The account is locked: no second attempt in one call.
+	// If the account is locked, a call must not make a second attempt.
 	s.Set(rf.Unauthorized)
 	for _, call := range []func() fencing.FailureKind{
 		func() fencing.FailureKind { return s.read().Failure.Kind },
@@ -131,7 +131,7 @@ func TestSessionIsForgotten(t *testing.T) {
 	} {
 		before := s.logIns()
 		if kind := call(); kind != fencing.Unauthorized || s.logIns() != before+1 {
-			t.Errorf("%v after %d log-ins", kind, s.logIns()-before)
+			t.Errorf("got %v after %d logins, want Unauthorized after 1", kind, s.logIns()-before)
 		}
 	}
 	s = newBench(t, `{"basicAuth":true}`)
@@ -139,12 +139,12 @@ func TestSessionIsForgotten(t *testing.T) {
 	s.Set(rf.Unauthorized)
 	before = len(s.Requests())
 	if r := s.read(); r.Failure.Kind != fencing.Unauthorized || len(s.Requests()) != before+1 {
-		t.Errorf("%v: the password was sent %d times", r.Failure.Kind, len(s.Requests())-before)
+		t.Errorf("got %v after sending the password %d times, want Unauthorized after 1", r.Failure.Kind, len(s.Requests())-before)
 	}
 }
 
-// TestCommandInAKeptSession: what was refused because the session had ended is done anew,
-// with a new proof; what may have been carried out is not.
+// TestCommandInAKeptSession checks that a command that was rejected for an expired session is repeated after a new
+// identity check. A command that may have been executed is not repeated.
 func TestCommandInAKeptSession(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil  func(*bench)
@@ -153,30 +153,30 @@ func TestCommandInAKeptSession(t *testing.T) {
 		orders int
 		logIns int
 	}{
-		"the session is good":            {func(*bench) {}, fencing.NoFailure, fencing.Off, 1, 1},
-		"it was forgotten":               {func(s *bench) { s.ForgetSessions() }, fencing.NoFailure, fencing.Off, 1, 2},
-		"forgotten before the command":   {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction).Times(1)) }, fencing.NoFailure, fencing.Off, 2, 2},
-		"401 to each command":            {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction)) }, fencing.Unauthorized, fencing.On, 2, 2},
-		"403":                            {func(s *bench) { s.Set(rf.Forbidden.At(rf.AreaAction)) }, fencing.Forbidden, fencing.On, 1, 1},
-		"carried out, answer lost":       {func(s *bench) { s.Set(rf.ResetDoneAnswerLost) }, fencing.NoFailure, fencing.Off, 1, 1},
-		"perhaps carried out":            {func(s *bench) { s.Set(rf.CutAtOnce.At(rf.AreaAction)) }, fencing.Failed, fencing.On, 1, 1},
-		"another machine has taken over": {func(s *bench) { s.Set(rf.WrongMachine()) }, fencing.WrongMachine, fencing.On, 0, 1},
+		"valid session":                        {func(*bench) {}, fencing.NoFailure, fencing.Off, 1, 1},
+		"session lost":                         {func(s *bench) { s.ForgetSessions() }, fencing.NoFailure, fencing.Off, 1, 2},
+		"session lost just before the command": {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction).Times(1)) }, fencing.NoFailure, fencing.Off, 2, 2},
+		"401 to each command":                  {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction)) }, fencing.Unauthorized, fencing.On, 2, 2},
+		"403":                                  {func(s *bench) { s.Set(rf.Forbidden.At(rf.AreaAction)) }, fencing.Forbidden, fencing.On, 1, 1},
+		"executed, response lost":              {func(s *bench) { s.Set(rf.ResetDoneAnswerLost) }, fencing.NoFailure, fencing.Off, 1, 1},
+		"possibly executed":                    {func(s *bench) { s.Set(rf.CutAtOnce.At(rf.AreaAction)) }, fencing.Failed, fencing.On, 1, 1},
+		"machine replaced":                     {func(s *bench) { s.Set(rf.WrongMachine()) }, fencing.WrongMachine, fencing.On, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newBench(t, "")
 			wantPower(t, s.read(), fencing.On)
 			c.spoil(s)
 			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
-				t.Errorf("%v is expected: %v", c.kind, err)
+				t.Errorf("got %v, want failure %q", err, c.kind)
 			}
 			if s.commands() != c.orders || s.logIns() != c.logIns || labend.Power(s.machines[0]) != c.after {
-				t.Errorf("%d commands, %d log-ins, and the machine is %v", s.commands(), s.logIns(), labend.Power(s.machines[0]))
+				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.commands(), s.logIns(), labend.Power(s.machines[0]), c.orders, c.logIns, c.after)
 			}
-			// Each command follows upon a proof in its own session.
+			// Each command must directly follow an identity check in the same session.
 			log := s.Requests()
 			for i, r := range log {
 				if strings.Contains(r.Path, "/Actions/") && (log[i-1].Path != "/redfish/v1/Systems/1" || log[i-1].Session != r.Session && r.Session != "") {
-					t.Errorf("a command in session %s follows %+v", r.Session, log[i-1])
+					t.Errorf("a command in session %s follows %+v, want an identity check in that session", r.Session, log[i-1])
 				}
 			}
 			s.Clear()
@@ -185,7 +185,7 @@ func TestCommandInAKeptSession(t *testing.T) {
 	}
 }
 
-// TestSessionLimit: a session that is open does not need another.
+// TestSessionLimit checks that the BMC's session limit affects only a reading that needs a new session.
 func TestSessionLimit(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -193,14 +193,14 @@ func TestSessionLimit(t *testing.T) {
 	wantPower(t, s.read(), fencing.On)
 	s.ForgetSessions()
 	if r := s.read(); r.Failure.Kind != fencing.Busy || !strings.Contains(r.Failure.Message, "RAC0218") {
-		t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v (%s), want Busy with RAC0218", r.Failure.Kind, r.Failure.Message)
 	}
 	s.Clear()
 	wantPower(t, s.read(), fencing.On)
 	s.close()
 }
 
-// TestPasswordIsRotated: the new one has a session of its own, and the old session runs out.
+// TestPasswordIsRotated checks that a new password opens a new session, and that the old session expires.
 func TestPasswordIsRotated(t *testing.T) {
 	s := newBench(t, `{"keepSession":"2s"}`)
 	wantPower(t, s.read(), fencing.On)
@@ -208,19 +208,19 @@ func TestPasswordIsRotated(t *testing.T) {
 	s.m.Credentials.Password += "2"
 	wantPower(t, s.read(), fencing.On)
 	if s.logIns() != 2 || s.OpenSessions() != 2 {
-		t.Errorf("%d log-ins, %d sessions", s.logIns(), s.OpenSessions())
+		t.Errorf("got %d logins, %d sessions; want 2 of each", s.logIns(), s.OpenSessions())
 	}
 	for end := time.Now().Add(5 * time.Second); s.OpenSessions() > 1 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		wantPower(t, s.read(), fencing.On)
 	}
 	if s.logIns() != 2 || s.OpenSessions() != 1 {
-		t.Errorf("when the old session has run out: %d log-ins, %d sessions", s.logIns(), s.OpenSessions())
+		t.Errorf("after the old session expired: got %d logins and %d sessions, want 2 and 1", s.logIns(), s.OpenSessions())
 	}
 	s.close()
 }
 
-// TestFaultsInAKeptSession: each fault is Unknown or the truth, costs one log-in at most,
-// and leaves nothing behind.
+// TestFaultsInAKeptSession checks that each fault results in the correct state or the expected failure, causes at
+// most one login, and leaks no session.
 func TestFaultsInAKeptSession(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
@@ -235,23 +235,23 @@ func TestFaultsInAKeptSession(t *testing.T) {
 			}
 			before := s.logIns()
 			if r := s.read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
-				t.Errorf("%v, failure %v, not %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
+				t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
 			}
 			if n := s.logIns() - before; n > 1 {
-				t.Errorf("%d log-ins", n)
+				t.Errorf("got %d logins, want at most 1", n)
 			}
 			s.Clear()
 			s.timeout = 5 * time.Second
 			wantPower(t, s.read(), fencing.On)
 			_ = s.driver.(io.Closer).Close()
 			if opened, left := s.SessionsOpened(), s.logOuts(); opened != left {
-				t.Errorf("%d sessions were opened, and %d log-outs sent", opened, left)
+				t.Errorf("got %d sessions and %d logouts, want one logout for each session", opened, left)
 			}
 		})
 	}
 }
 
-// logOuts counts the sessions that the driver took leave of, whatever was answered.
+// logOuts counts the sessions that the driver tried to close, regardless of the response.
 func (s *bench) logOuts() int {
 	left := map[string]bool{}
 	for _, r := range s.Requests() {
@@ -262,8 +262,8 @@ func (s *bench) logOuts() int {
 	return len(left)
 }
 
-// TestCommandWaitsForNoReading: what a last look has permitted is sent at once, and not when a
-// reading that hangs has come to its end.
+// TestCommandWaitsForNoReading checks that a hanging reading does not delay a command, which must directly follow
+// the final safety check.
 func TestCommandWaitsForNoReading(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
@@ -276,17 +276,17 @@ func TestCommandWaitsForNoReading(t *testing.T) {
 	}
 	began := time.Now()
 	if err := s.powerOff(); err != nil || labend.Power(s.machines[0]) != fencing.Off {
-		t.Errorf("%v; the machine is %v", err, labend.Power(s.machines[0]))
+		t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.machines[0]))
 	}
 	if took := time.Since(began); took > s.timeout/2 {
-		t.Errorf("the command took %v, and the reading hangs for %v", took, s.timeout)
+		t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.timeout)
 	}
 	reading.Wait()
 	s.close()
 }
 
-// TestManyMachinesBehindOneAddress: they are read at once, wait for nobody, and keep no session
-// from each other.
+// TestManyMachinesBehindOneAddress checks that machines behind one BMC are read concurrently, and keep no sessions
+// that the others might need.
 func TestManyMachinesBehindOneAddress(t *testing.T) {
 	const machines = 8
 	ids := make([]fencing.Identity, machines)
@@ -308,20 +308,20 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 	}
 	all.Wait()
 	if took, inTurns := time.Since(began), machines*machines*20*time.Millisecond; took > inTurns {
-		t.Errorf("all were read after %v, as if in turns (%v)", took, inTurns)
+		t.Errorf("the readings took %v, want less than if they were serialized (%v)", took, inTurns)
 	}
 	s.noSessions()
 }
 
-// TestOneRequestForEachConnection: some BMCs never answer a second one. The first reading fails, and
-// no other.
+// TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
+// first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
 	s := newBench(t, "")
 	s.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Now: time.Now})
 	s.m.Address = providertest.OneRequestEach(t, s.URL())
 	s.timeout = 2 * time.Second // enough to get to the second request on a busy machine
 	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("%v: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 	s.timeout = 5 * time.Second
 	for range 3 {
@@ -342,7 +342,7 @@ func TestSessionsOfAFullBMC(t *testing.T) {
 		others = append(others, &other)
 	}
 	if r := s.read(); r.Failure.Kind != fencing.Busy {
-		t.Errorf("%v, %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got %v, %v (%s); want Busy", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if err := others[0].driver.(io.Closer).Close(); err != nil {
 		t.Fatal(err)

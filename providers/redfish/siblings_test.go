@@ -44,7 +44,7 @@ func TestSiblingsOfAConfiguredSystem(t *testing.T) {
 
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "On")
 	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
-		t.Errorf("power-off: %v, sent %q", err, h.actions)
+		t.Errorf("power-off: got %v, sent %q; want Ambiguous and no command", err, h.actions)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestTwinAtAnUnusualPathIsNotForgotten(t *testing.T) {
 			h.read()
 			h.pages[twin] = page
 			if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
-				t.Errorf("twin responds %q, system %q: %v, sent %q", page, configured, err, h.actions)
+				t.Errorf("twin responds %q, system %q: got %v, sent %q; want Ambiguous and no command", page, configured, err, h.actions)
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// TestLocalPath: a path is used as it was given, unless it leads elsewhere.
+// TestLocalPath checks that a path is accepted unchanged, unless it could lead to another resource.
 func TestLocalPath(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/redfish/v1/Systems/1": true, "/redfish/v1/Systems/1/": true, "/redfish/v1/Systems/Blade%201": true, "/redfish/v1/Systems/a%C3%BC": true,
@@ -16,12 +16,13 @@ func TestLocalPath(t *testing.T) {
 		"/redfish/v1/a%252e": false, "/redfish/v1/a%3fb": false, "/redfish/v1/a%2": false, "/redfish/v1/Blade 1": false, "/redfish/v1//a": false,
 	} {
 		if got, ok := redfishapi.LocalPath(path); ok != want || ok && got != path {
-			t.Errorf("%q: %q, %t", path, got, ok)
+			t.Errorf("%q: got %q, %t; want accepted=%t without a change", path, got, ok, want)
 		}
 	}
 }
 
-// TestSessionPath: wherever a log-in tells it, and however badly.
+// TestSessionPath checks that the session's path is found in a login response's header or body, even in
+// nonstandard forms.
 func TestSessionPath(t *testing.T) {
 	const all, one = "/redfish/v1/SessionService/Sessions", "/redfish/v1/SessionService/Sessions/7"
 	for _, c := range []struct{ location, body, want string }{
@@ -31,13 +32,13 @@ func TestSessionPath(t *testing.T) {
 	} {
 		for _, path := range []string{all, all + "/"} {
 			if got := redfishapi.SessionPath(path, http.Header{"Location": {c.location}}, []byte(c.body)); got != c.want {
-				t.Errorf("%q %s: %q", c.location, c.body, got)
+				t.Errorf("%q %s: got %q, want %q", c.location, c.body, got, c.want)
 			}
 		}
 	}
 }
 
-// TestSlash: the same path with a slash or without, at the same endpoint, and nothing else.
+// TestSlash checks that Slash accepts only a redirect that changes the trailing slash on the same endpoint.
 func TestSlash(t *testing.T) {
 	const base, path = "https://bmc-1", "/redfish/v1/Sessions"
 	for location, want := range map[string]string{
@@ -45,10 +46,10 @@ func TestSlash(t *testing.T) {
 		path: "", "": "", path + "/x": "", "http://bmc-1" + path + "/": "", "https://bmc-2" + path + "/": "", "https://bmc-1:8443" + path + "/": "",
 	} {
 		if got := redfishapi.Slash(base, path, http.StatusPermanentRedirect, location); got != want {
-			t.Errorf("%q: %q", location, got)
+			t.Errorf("%q: got %q, want %q", location, got, want)
 		}
 	}
 	if got := redfishapi.Slash(base, path, http.StatusSeeOther, path+"/"); got != "" {
-		t.Errorf("303: %q", got)
+		t.Errorf("303: got %q, want no path", got)
 	}
 }

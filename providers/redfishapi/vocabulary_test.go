@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// TestPowerState: the whole mapping; anything else is Unknown.
+// TestPowerState checks the mapping of every Redfish power state, and that other values are Unknown.
 func TestPowerState(t *testing.T) {
 	for word, want := range map[string]fencing.PowerState{
 		"On": fencing.On, "Off": fencing.Off, "PoweringOn": fencing.PoweringOn, "PoweringOff": fencing.PoweringOff, "Paused": fencing.Suspended,
@@ -18,12 +18,13 @@ func TestPowerState(t *testing.T) {
 		"Chassis Power is off": 0,
 	} {
 		if got := redfishapi.PowerState(word); got != want {
-			t.Errorf("%q is %v", word, got)
+			t.Errorf("PowerState(%q) = %v, want %v", word, got, want)
 		}
 	}
 }
 
-// TestRefusal: a message says more than the status, and a full table is no wrong password.
+// TestRefusal checks that the message ID takes precedence over the status, so that a full session table is not
+// reported as a wrong password.
 func TestRefusal(t *testing.T) {
 	for _, c := range []struct {
 		status int
@@ -35,13 +36,13 @@ func TestRefusal(t *testing.T) {
 		{410, "", fencing.NotFound}, {200, "", fencing.Failed},
 	} {
 		if got := redfishapi.Refusal(c.status, []string{c.id}); got != c.want {
-			t.Errorf("%d %s: %v", c.status, c.id, got)
+			t.Errorf("%d %s: got %v, want %v", c.status, c.id, got, c.want)
 		}
 	}
 }
 
-// FuzzReadable: a document that parsers take is left as it is, and one that is mended keeps its length
-// but for the mark before it.
+// FuzzReadable checks that valid JSON is unchanged, and that a repaired document keeps its length except for a
+// byte order mark.
 func FuzzReadable(f *testing.F) {
 	for _, s := range []string{"{\"a\":\"b\\\\\tc\"}", "{\n\"a\": \"\\\"\t\"\n}", "\ufeff{}", "{\"a\":\"\\\t\"}", "\""} {
 		f.Add([]byte(s))
@@ -50,10 +51,10 @@ func FuzzReadable(f *testing.F) {
 		before := string(document)
 		got := redfishapi.Readable(document)
 		if string(document) != before || json.Valid(document) && string(got) != before || len(got) != len(strings.TrimPrefix(before, "\ufeff")) {
-			t.Errorf("%q became %q", before, got)
+			t.Errorf("Readable(%q) = %q, want the same length, and no change to valid JSON or to the input", before, got)
 		}
 	})
 	if got := redfishapi.Readable([]byte("{\"rack\":\"7\t\x00\"}")); !json.Valid(got) {
-		f.Errorf("%q", got)
+		f.Errorf("got %q, want valid JSON", got)
 	}
 }

@@ -25,27 +25,27 @@ func utf(order binary.AppendByteOrder, s string) string {
 func TestDecode(t *testing.T) {
 	for name, x := range map[string]struct{ in, want string }{
 		"UTF-8":                 {text, text},
-		"UTF-8 with a mark":     {"\ufeff" + text, text},
+		"UTF-8 with a BOM":      {"\ufeff" + text, text},
 		"UTF-16 LE":             {utf(binary.LittleEndian, "\ufeff"+text), text},
 		"UTF-16 BE":             {utf(binary.BigEndian, "\ufeff"+text), text},
-		"an old Mac's lines":    {"a\rb\r", "a\nb\n"},
-		"nothing":               {"", ""},
-		"only a mark":           {"\ufeff", ""},
+		"CR line endings":       {"a\rb\r", "a\nb\n"},
+		"empty":                 {"", ""},
+		"only a BOM":            {"\ufeff", ""},
 		"a password in Latin-1": {"gr\xf6\xdfe", "gr\xf6\xdfe"},
 	} {
 		if got, err := textfile.Decode([]byte(x.in)); err != nil || string(got) != x.want {
-			t.Errorf("%s: %q, %v", name, got, err)
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, x.want)
 		}
 	}
 	for name, in := range map[string]string{
-		"UTF-16 LE without a mark": utf(binary.LittleEndian, text),
-		"UTF-16 BE without a mark": utf(binary.BigEndian, text),
-		"UTF-16, cut":              utf(binary.LittleEndian, "\ufeff"+text)[:9],
-		"UTF-16, half a letter":    utf(binary.LittleEndian, "\ufeffa") + "\x3d\xd8b\x00",
-		"UTF-32":                   "\xff\xfe\x00\x00a\x00\x00\x00",
+		"UTF-16 LE without a BOM":    utf(binary.LittleEndian, text),
+		"UTF-16 BE without a BOM":    utf(binary.BigEndian, text),
+		"UTF-16, truncated":          utf(binary.LittleEndian, "\ufeff"+text)[:9],
+		"UTF-16, unpaired surrogate": utf(binary.LittleEndian, "\ufeffa") + "\x3d\xd8b\x00",
+		"UTF-32":                     "\xff\xfe\x00\x00a\x00\x00\x00",
 	} {
 		if got, err := textfile.Decode([]byte(in)); !errors.Is(err, textfile.ErrEncoding) {
-			t.Errorf("%s: %q, %v", name, got, err)
+			t.Errorf("%s: got %q, %v; want ErrEncoding", name, got, err)
 		}
 	}
 }
@@ -56,12 +56,12 @@ func TestRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := textfile.Read(path, 100); err != nil || len(got) != 100 {
-		t.Errorf("%d, %v", len(got), err)
+		t.Errorf("got %d bytes, %v; want 100 bytes", len(got), err)
 	}
 	if _, err := textfile.Read(path, 99); err == nil || err.Error() != path+" has more than 99 bytes" {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want an error with the path and the limit", err)
 	}
 	if _, err := textfile.Read("/dev/zero", 1<<20); err == nil {
-		t.Error("a file without an end is read")
+		t.Error("Read accepted an endless file")
 	}
 }

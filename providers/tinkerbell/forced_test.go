@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// TestForced: what was forced off is off for as long as it is watched.
+// TestForced checks that a forced power-off is remembered only while the machine is read regularly.
 func TestForced(t *testing.T) {
 	var f forced
 	bmc, now := kubeapi.Name{Object: "a"}, time.Unix(1000, 0)
@@ -20,14 +20,14 @@ func TestForced(t *testing.T) {
 	}
 	now = now.Add(maxUnobserved + time.Second)
 	if f.stayedOff(bmc, now) {
-		t.Error("nobody has seen it for minutes, in which it may have been started")
+		t.Error("stayedOff is true after a gap in which the machine could have started")
 	}
 	if f.stayedOff(bmc, now) {
-		t.Error("it was forgotten, and is back")
+		t.Error("stayedOff is true again after the record expired")
 	}
 	f.note(bmc, now)
 	f.forget(bmc)
 	if f.stayedOff(bmc, now) {
-		t.Error("it was on in between")
+		t.Error("stayedOff is true after forget")
 	}
 }

@@ -14,7 +14,7 @@ func TestPage(t *testing.T) { providertest.Page(t, name, options{}) }
 
 func TestStatesAreOnThePage(t *testing.T) { providertest.States(t, name, "on", "off", "unknown") }
 
-// TestPower has every word of the definition's enum, and others.
+// TestPower covers every value of the CRD's enum, and some invalid values.
 func TestPower(t *testing.T) {
 	for _, c := range []struct {
 		state, contactable string
@@ -31,15 +31,15 @@ func TestPower(t *testing.T) {
 	} {
 		s := status{PowerState: c.state, Conditions: []condition{{Type: "Contactable", Status: c.contactable}}}
 		if got, doubt := s.power(); got != c.want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%+v: %s, %v", c, got, doubt)
+			t.Errorf("%+v: got %s, %v; want %s", c, got, doubt, c.want)
 		}
 	}
 	if got, _ := (status{PowerState: "off"}).power(); got != fencing.Unknown {
-		t.Errorf("without a condition: %s", got)
+		t.Errorf("without a condition: got %s, want Unknown", got)
 	}
 }
 
-// TestAnswers: only what was written after the question is an answer to it.
+// TestAnswers checks that a status counts as fresh only if Rufio wrote it after the driver's marker.
 func TestAnswers(t *testing.T) {
 	at := func(s int) string { return time.Date(2026, 1, 2, 3, 4, s, 0, time.UTC).Format(stampForm) }
 	for name, c := range map[string]struct {
@@ -47,14 +47,14 @@ func TestAnswers(t *testing.T) {
 		stamp               string
 		answered, pending   bool
 	}{
-		"as Rufio left it long ago":              {false, true, "", false, false},
-		"our question":                           {true, false, at(5), false, true},
-		"answered":                               {true, true, at(5), true, true},
-		"a later question":                       {true, false, at(6), false, true},
-		"a later question, answered":             {true, true, at(6), true, true},
-		"an earlier question, answered":          {true, true, at(4), false, false},
-		"an earlier question in place of ours":   {true, false, at(4), false, false},
-		"everything taken away by somebody else": {false, false, "", false, false},
+		"old status without a marker": {false, true, "", false, false},
+		"own marker":                  {true, false, at(5), false, true},
+		"own marker, refreshed":       {true, true, at(5), true, true},
+		"later marker":                {true, false, at(6), false, true},
+		"later marker, refreshed":     {true, true, at(6), true, true},
+		"earlier marker, refreshed":   {true, true, at(4), false, false},
+		"earlier marker":              {true, false, at(4), false, false},
+		"all conditions removed":      {false, false, "", false, false},
 	} {
 		s := status{PowerState: "off"}
 		if c.marked {
@@ -64,7 +64,7 @@ func TestAnswers(t *testing.T) {
 			s.Conditions = append(s.Conditions, condition{Type: "Contactable", Status: "True"})
 		}
 		if answered, pending := s.refreshedSince(at(5)); answered != c.answered || pending != c.pending {
-			t.Errorf("%s: answered %t, pending %t", name, answered, pending)
+			t.Errorf("%s: got answered %t, pending %t; want %t, %t", name, answered, pending, c.answered, c.pending)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestInstanceID(t *testing.T) {
 		"tinkerbell://tink/server-1": "tink/server-1", "tinkerbell://tink/server-1/x": "", "tink/server-1": "", "metal3://a/b/c": "", "": "",
 	} {
 		if got := d.(providers.Namer).InstanceID(id); got != want {
-			t.Errorf("%s: %q, want %q", id, got, want)
+			t.Errorf("%s: got %q, want %q", id, got, want)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestOptions(t *testing.T) {
 	for text, want := range map[string]string{`{"tellsShutdown": true}`: "", `{"tellsShutdown": "yes"}`: "options", `{"tells": true}`: "tells"} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
 }

@@ -33,17 +33,17 @@ type handler = func(http.ResponseWriter, *http.Request, webhookapi.Call) bool
 
 func hang(_ http.ResponseWriter, r *http.Request, _ webhookapi.Call) bool {
 	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
+	panic(http.ErrAbortHandler) // an empty response could still be read
 }
 
-// halfway sends the head of an answer, and then nothing.
+// halfway sends the start of a response and then hangs.
 func halfway(w http.ResponseWriter, r *http.Request, c webhookapi.Call) bool {
 	_, _ = io.WriteString(w, `{"version": 1, "power": "Off"`)
 	_ = http.NewResponseController(w).Flush()
 	return hang(w, r, c)
 }
 
-// endpoints holds the one of each test: it answers for all machines.
+// endpoints holds each test's endpoint, which serves all of that test's machines.
 var endpoints = map[*testing.T]*webhookapi.Server{}
 
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
@@ -61,7 +61,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	}
 	machine := "rack-1/" + spec.Serial
 	s.Put(webhookapi.Machine{Name: machine, Power: "On", UUID: spec.UUID, Serial: spec.Serial})
-	// says has the endpoint sign a body, with %s for the nonce.
+	// says returns a handler that signs and sends body, with %s replaced by the nonce.
 	says := func(body string) handler {
 		return func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) bool {
 			s.Sign(w, c, strings.ReplaceAll(body, "%s", c.Nonce), time.Now())

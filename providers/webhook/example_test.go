@@ -26,7 +26,7 @@ import (
 
 const samples = "../../config/samples/webhook/"
 
-// program switches machines that are files with their state.
+// program is a power script that stores each machine's state in a file.
 const program = `#!/bin/sh
 file=${0%/*}/$2
 [ -f "$file" ] || exit 4
@@ -37,8 +37,8 @@ on) echo On >"$file" ;;
 esac
 `
 
-// startExample runs the endpoint of config/samples, with the settings of its example but for names
-// and keys. The answer is its URL, and what to trust it by.
+// startExample runs the sample endpoint with its sample settings, except for the address, paths and keys. It
+// returns the state directory, the URL and the CA certificate.
 func startExample(t *testing.T) (dir, url string, ca []byte) {
 	t.Helper()
 	python := peers.RequirePython(t, "http.server")
@@ -95,7 +95,7 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 			return dir, "https://" + address + "/", ca
 		}
 		if time.Now().After(end) {
-			t.Fatal("the endpoint does not start")
+			t.Fatal("the endpoint did not start")
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestExampleEndpoint(t *testing.T) {
 		}
 		truth, _ := os.ReadFile(filepath.Join(dir, "node-1"))
 		if r := read(t, d, m); r.Power != step.then || strings.TrimSpace(string(truth)) != step.then.String() {
-			t.Errorf("%v, and the machine is %s: %s", r.Power, truth, r.Failure.Message)
+			t.Errorf("got reading %v, real state %q (%s); want %v", r.Power, truth, r.Failure.Message, step.then)
 		} else if match, why := m.Expected.Match(r.Identity); match != fencing.IdentityProved {
 			t.Error(why)
 		}
@@ -128,22 +128,23 @@ func TestExampleEndpoint(t *testing.T) {
 	stranger.Credentials.Password = "guessed"
 	nowhere.Address = "node-2"
 	if r, a := providers.Survey(ctx, d, reader, true); r.Power != fencing.On || a.PowerOff != fencing.Denied {
-		t.Errorf("a reader: %v, %v: %s", r.Power, a.PowerOff, r.Failure.Message)
+		t.Errorf("a reader: got %v, %v (%s); want On, Denied", r.Power, a.PowerOff, r.Failure.Message)
 	}
 	for who, kind := range map[*providers.Machine]fencing.FailureKind{&reader: fencing.Forbidden, &stranger: fencing.Unauthorized, &nowhere: fencing.NotFound} {
 		if err := d.PowerOff(ctx, *who); providertest.KindOf(err) != kind {
-			t.Errorf("%v, want %v", err, kind)
+			t.Errorf("got %v, want %v", err, kind)
 		}
 	}
 }
 
-// TestExampleTakesAQuestionOnce: whoever records a power-off cannot repeat it.
+// TestExampleTakesAQuestionOnce checks that the sample endpoint rejects a replayed request, such as a recorded
+// power-off.
 func TestExampleTakesAQuestionOnce(t *testing.T) {
 	dir, url, _ := startExample(t)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	var recorded []*http.Request
 	var bodies [][]byte
-	// It stands between both, and notes what passes.
+	// This proxy records the driver's requests.
 	between := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		recorded, bodies = append(recorded, r), append(bodies, body)
@@ -167,16 +168,16 @@ func TestExampleTakesAQuestionOnce(t *testing.T) {
 	}
 	for i, r := range recorded {
 		if status, _, _ := send(t, client, url, r.Header, bodies[i]); status != http.StatusUnauthorized {
-			t.Errorf("question %d is taken twice: %d", i, status)
+			t.Errorf("replay of request %d: got HTTP %d, want 401", i, status)
 		}
 		later := r.Header.Clone()
 		later.Set("Nodefence-Nonce", "new")
 		if status, _, _ := send(t, client, url, later, bodies[i]); status != http.StatusUnauthorized {
-			t.Errorf("question %d is taken with another nonce: %d", i, status)
+			t.Errorf("replay of request %d with another nonce: got HTTP %d, want 401", i, status)
 		}
 	}
 	if truth, _ := os.ReadFile(filepath.Join(dir, "node-1")); string(truth) != "On\n" {
-		t.Errorf("the machine is %s", truth)
+		t.Errorf("the machine is %q, want On", truth)
 	}
 }
 

@@ -21,7 +21,7 @@ var (
 	other = webhookapi.Machine{Name: "other", Power: "On", UUID: "7c9e6679-7425-40de-944b-e07fc1f90002", Serial: "SN2"}
 )
 
-// endpoint is one with two machines, and the first of them as the driver sees it.
+// endpoint starts an endpoint with two machines, and returns it with a driver and the first machine.
 func endpoint(t *testing.T) (*webhookapi.Server, providers.Driver, providers.Machine) {
 	t.Helper()
 	s := webhookapi.Start(webhookapi.Key{Name: "nodefence", Secret: "the key"})
@@ -41,17 +41,18 @@ func read(t *testing.T, d providers.Driver, m providers.Machine) fencing.Reading
 	return d.Read(ctx, m)
 }
 
-// TestForgedAnswers: Off counts only from the endpoint, for this machine and this question.
+// TestForgedAnswers checks that Off counts only in a valid response that the endpoint signed for this machine and
+// this request.
 func TestForgedAnswers(t *testing.T) {
 	s, d, m := endpoint(t)
-	// The answer to an earlier question, whole and well signed.
+	// Record a complete, correctly signed response to an earlier request.
 	recorded := httptest.NewRecorder()
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c webhookapi.Call) bool {
 		s.Answer(recorded, c, one, time.Now())
 		return false
 	})
 	if r := read(t, d, m); r.Power != fencing.Off {
-		t.Fatalf("%v: %s", r.Power, r.Failure.Message)
+		t.Fatalf("got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	replay := func(w http.ResponseWriter, body string) {
 		for k, v := range recorded.Header() {
@@ -66,14 +67,14 @@ func TestForgedAnswers(t *testing.T) {
 		answer func(http.ResponseWriter, *http.Request, webhookapi.Call)
 		kind   fencing.FailureKind
 	}{
-		"an old answer": {func(w http.ResponseWriter, _ *http.Request, _ webhookapi.Call) { replay(w, recorded.Body.String()) }, fencing.Untrusted},
+		"a replayed response": {func(w http.ResponseWriter, _ *http.Request, _ webhookapi.Call) { replay(w, recorded.Body.String()) }, fencing.Untrusted},
 		"an old signature": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			replay(w, body(c, `"power": "Off", "ageSeconds": 0`))
 		}, fencing.Untrusted},
 		"no signature": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			_, _ = io.WriteString(w, body(c, `"power": "Off", "ageSeconds": 0`))
 		}, fencing.Untrusted},
-		"the question's signature": {func(w http.ResponseWriter, r *http.Request, c webhookapi.Call) {
+		"the request's signature": {func(w http.ResponseWriter, r *http.Request, c webhookapi.Call) {
 			for _, k := range []string{"Nodefence-Time", "Nodefence-Signature"} {
 				w.Header().Set(k, r.Header.Get(k))
 			}
@@ -85,10 +86,10 @@ func TestForgedAnswers(t *testing.T) {
 		"a clock that is behind": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Answer(w, c, one, time.Now().Add(-2*time.Minute))
 		}, fencing.Untrusted},
-		"another nonce in it": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"another nonce in the body": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, `{"version": 1, "nonce": "x", "machine": "one", "power": "Off", "ageSeconds": 0}`, time.Now())
 		}, fencing.Malformed},
-		"another machine's": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"another machine": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			c.Machine = other.Name
 			s.Answer(w, c, one, time.Now())
 		}, fencing.Malformed},
@@ -98,19 +99,19 @@ func TestForgedAnswers(t *testing.T) {
 		"no age": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, body(c, `"power": "Off"`), time.Now())
 		}, fencing.Malformed},
-		"a state from ahead": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"a negative age": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, body(c, `"power": "Off", "ageSeconds": -9`), time.Now())
 		}, fencing.Malformed},
-		"off": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"off in lower case": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, body(c, `"power": "off", "ageSeconds": 0`), time.Now())
 		}, fencing.Malformed},
-		"two answers": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"two documents": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, strings.Repeat(body(c, `"power": "Off", "ageSeconds": 0`), 2), time.Now())
 		}, fencing.Malformed},
 		"Unknown": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, body(c, `"power": "Unknown", "ageSeconds": 0`), time.Now())
 		}, fencing.Failed},
-		"too much": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
+		"body too long": {func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) {
 			s.Sign(w, c, body(c, `"power": "Off", "ageSeconds": 0`)+strings.Repeat(" ", 1<<17), time.Now())
 		}, fencing.Malformed},
 		"a redirect": {func(w http.ResponseWriter, r *http.Request, _ webhookapi.Call) {
@@ -128,12 +129,12 @@ func TestForgedAnswers(t *testing.T) {
 		s.Intercept(func(w http.ResponseWriter, r *http.Request, c webhookapi.Call) bool { v.answer(w, r, c); return true })
 		r := read(t, d, m)
 		if r.Power != fencing.Unknown || r.Failure.Kind != v.kind || strings.Contains(r.Failure.Message, "the key in") || strings.Contains(r.Failure.Message, "it is the key") {
-			t.Errorf("%s: %v, failure %v: %s", name, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v, failure %v (%s); want Unknown, failure %v without the key", name, r.Power, r.Failure.Kind, r.Failure.Message, v.kind)
 		}
 	}
 }
 
-// TestKeptStates: what the endpoint remembers is as old as it was then.
+// TestKeptStates checks that a reading is backdated by the age of the endpoint's cached state.
 func TestKeptStates(t *testing.T) {
 	s, d, m := endpoint(t)
 	old := one
@@ -141,12 +142,12 @@ func TestKeptStates(t *testing.T) {
 	s.Put(old)
 	r := read(t, d, m)
 	if age := time.Since(r.AskedAt); r.Power != fencing.Off || age < old.Age || age > old.Age+10*time.Second {
-		t.Errorf("%v, asked %v ago: %s", r.Power, age, r.Failure.Message)
+		t.Errorf("got %v with age %v (%s), want Off with an age of about 40s", r.Power, age, r.Failure.Message)
 	}
 }
 
-// TestMovedMachine: a command holds for the machine that was asked, also when another takes its
-// place in between.
+// TestMovedMachine checks that a command does not affect a machine that replaces the original after the identity
+// check.
 func TestMovedMachine(t *testing.T) {
 	s, d, m := endpoint(t)
 	on := one
@@ -161,10 +162,10 @@ func TestMovedMachine(t *testing.T) {
 		return true
 	})
 	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.WrongMachine {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want WrongMachine", err)
 	}
 	if got := s.Get(one.Name); got.Power != "On" {
-		t.Errorf("the other machine is %s", got.Power)
+		t.Errorf("the other machine is %s, want On", got.Power)
 	}
 }
 
@@ -180,12 +181,12 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := webhook.New(providers.Settings{Name: "own", Options: []byte(options), Now: time.Now})
 		if (err == nil) != ok || err != nil && strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", options, err)
+			t.Errorf("%s: got %v, want valid=%t and no password in the error", options, err, ok)
 		}
 	}
 }
 
-// TestMisconfigured: nothing is sent for a machine that cannot be named or asked.
+// TestMisconfigured checks that no request is sent for a machine with invalid settings.
 func TestMisconfigured(t *testing.T) {
 	s, d, m := endpoint(t)
 	for name, change := range map[string]func(*providers.Machine){
@@ -197,13 +198,13 @@ func TestMisconfigured(t *testing.T) {
 		wrong := m
 		change(&wrong)
 		if r := read(t, d, wrong); r.Failure.Kind != fencing.Misconfigured {
-			t.Errorf("%s: %v: %s", name, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v (%s), want Misconfigured", name, r.Failure.Kind, r.Failure.Message)
 		}
 		if err := d.PowerOff(t.Context(), wrong); providertest.KindOf(err) != fencing.Misconfigured {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: power-off returned %v, want Misconfigured", name, err)
 		}
 	}
 	if n := len(s.Calls()); n != 0 {
-		t.Errorf("%d questions were sent", n)
+		t.Errorf("got %d requests, want none", n)
 	}
 }

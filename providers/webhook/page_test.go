@@ -11,7 +11,8 @@ import (
 
 func TestPage(t *testing.T) { providertest.Page(t, "webhook", options{}) }
 
-// TestDocumentedSignature: who writes an endpoint checks it by the page's example.
+// TestDocumentedSignature checks the example signature on the driver's page, which authors of endpoints use as a
+// test vector.
 func TestDocumentedSignature(t *testing.T) {
 	page, err := os.ReadFile("../../docs/providers/webhook.md")
 	if err != nil {

@@ -39,11 +39,11 @@ func TestLongPause(t *testing.T) {
 			return c.Machine == one.Name
 		})
 		if f := read(t, d, m).Failure; f.Kind != fencing.Busy || f.Throttled != (status == http.StatusTooManyRequests) || len(s.Calls()) != 1 {
-			t.Errorf("%d: %+v after %d requests", status, f, len(s.Calls()))
+			t.Errorf("%d: got %+v after %d requests, want Busy after 1 request (throttled only for 429)", status, f, len(s.Calls()))
 		}
 		m.Address = other.Name
 		if r := read(t, d, m); r.Power != fencing.On {
-			t.Errorf("%d: the other machine: %+v", status, r.Failure)
+			t.Errorf("%d: the other machine has failure %+v, want On", status, r.Failure)
 		}
 	}
 }

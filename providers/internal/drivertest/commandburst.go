@@ -49,7 +49,7 @@ func switchTo(t *testing.T, d providers.Driver, m providers.Machine, want fencin
 			break
 		}
 		if problem := providers.ProblemOf(err); !problem.Throttled || attempt == p.PowerOffAttempts {
-			t.Errorf("%s, %s, attempt %d: %v", m.Node, want, attempt, err)
+			t.Errorf("switching %s %s failed at attempt %d: %v", m.Node, want, attempt, err)
 			return
 		}
 		time.Sleep(p.PowerOffRetry)

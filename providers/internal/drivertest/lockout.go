@@ -49,7 +49,7 @@ func (l Lockout) Run(t *testing.T) {
 	reject := func(d providers.Driver, m providers.Machine) {
 		t.Helper()
 		if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Unauthorized || strings.Contains(r.Failure.Message, "cAnArY") {
-			t.Fatalf("want Unauthorized, got %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Fatalf("got %v, failure %v (%s); want Unauthorized without the password", r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 		if l.Settle != nil {
 			l.Settle()
@@ -62,7 +62,7 @@ func (l Lockout) Run(t *testing.T) {
 		clock.Advance(interval)
 	}
 	if r := d.Read(t.Context(), l.Machine); r.Failed() || l.API.Lockouts() > 0 {
-		t.Fatalf("the corrected password, after %d lockouts: %s", l.API.Lockouts(), r.Failure.Message)
+		t.Fatalf("corrected password: got %d lockouts and failure %q, want neither", l.API.Lockouts(), r.Failure.Message)
 	}
 
 	for range 10 {
@@ -76,7 +76,7 @@ func (l Lockout) Run(t *testing.T) {
 		}
 	}
 	if n := l.API.Lockouts(); n != 1 {
-		t.Errorf("%d lockouts, want only the one that the other clients caused", n)
+		t.Errorf("got %d lockouts, want only the one that the other clients caused", n)
 	}
 }
 

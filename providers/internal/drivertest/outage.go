@@ -102,7 +102,7 @@ func prove(t *testing.T, d providers.Driver, m providers.Machine, p fencing.Poli
 		cancel()
 		switch gap := r.AskedAt.Sub(previous.AnsweredAt); {
 		case !r.SaysOff():
-			t.Errorf("%s: %v, failure %v: %s", m.Node, r.Power, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("%s: got %v, failure %v (%s); want Off", m.Node, r.Power, r.Failure.Kind, r.Failure.Message)
 			return time.Now()
 		case first.AskedAt.IsZero():
 			first = r

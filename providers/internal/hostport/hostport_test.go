@@ -22,7 +22,7 @@ func TestErrorsDoNotQuoteTheAddress(t *testing.T) {
 		"ipmi://user:s3cret@bmc-1", "bmc-1/s3cret", "s3cret bmc", "[s3cret]", "[::1", "[a:s3cret]:1", "fe80::1%s3cret/x",
 	} {
 		if _, _, err := Split(address); err == nil || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%q: %v", address, err)
+			t.Errorf("%q: got %v, want an error that does not quote the address", address, err)
 		}
 	}
 }

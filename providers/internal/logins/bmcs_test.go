@@ -106,7 +106,7 @@ func TestRotatedPassword(t *testing.T) {
 			b.SetPassword(operator.Username, operator.Password)
 			clock.Advance(time.Minute)
 			if r := d.Read(t.Context(), m); r.Failed() || b.Lockouts() > 0 {
-				t.Errorf("%d lockouts: %s", b.Lockouts(), r.Failure.Message)
+				t.Errorf("got %d lockouts and failure %q, want neither", b.Lockouts(), r.Failure.Message)
 			}
 		})
 	}

@@ -52,14 +52,14 @@ func TestOnlyRejectedCredentialsArePaused(t *testing.T) {
 	try(g, "a", old, rejected)
 	p := providers.ProblemOf(g.Do("a", old, func() error { return errors.New("sent") }))
 	if p.Kind != fencing.Unauthorized || !p.Refused || p.RetryAfter != time.Minute || !strings.Contains(p.Text, "HTTP 401") {
-		t.Errorf("during the pause: %+v", *p)
+		t.Errorf("during the pause: got %+v, want the cached rejection with a RetryAfter of 1 minute", *p)
 	}
 	if !try(g, "b", old, nil) || !try(g, "a", providers.Credentials{Username: "fencer", Password: "new"}, nil) {
 		t.Error("another endpoint or password is paused")
 	}
 }
 
-// TestOnlySuccessResetsTheCount covers a BMC that fails in another way between two rejections.
+// TestOnlySuccessResetsTheCount covers a BMC that returns a different failure between two rejections.
 func TestOnlySuccessResetsTheCount(t *testing.T) {
 	for between, paused := range map[error]bool{nil: false, providers.Problemf(fencing.TimedOut, "slow"): true, providers.Problemf(fencing.Busy, "busy"): true} {
 		g := logins.ForBMCs(new(drivertest.Clock).Now)
@@ -69,7 +69,7 @@ func TestOnlySuccessResetsTheCount(t *testing.T) {
 			}
 		}
 		if try(g, "a", old, nil) == paused {
-			t.Errorf("%v: want paused=%t", between, paused)
+			t.Errorf("%v: got paused=%t, want %t", between, !paused, paused)
 		}
 	}
 }

@@ -114,11 +114,11 @@ func TestSharedIdentityProvesNothing(t *testing.T) {
 			for _, path := range []string{"", ours} {
 				p, sent := replay(t, "redfish", path, c.expected, changes)
 				if (p.Match == fencing.IdentityProved) != c.proved || (len(sent) == 1) != c.proved || p.Match == fencing.IdentityMismatch {
-					t.Errorf("system %q: %s; sent %q", path, describe(p), sent)
+					t.Errorf("system %q: got %s; sent %q; want proved=%t, and a command only if proved", path, describe(p), sent, c.proved)
 				}
 			}
 			if p, sent := replay(t, "bmc", "", c.expected, changes); p.Reading.Power != fencing.Unknown || len(sent) > 0 {
-				t.Errorf("bmc: %s; sent %q", describe(p), sent)
+				t.Errorf("bmc: got %s; sent %q; want Unknown and no command", describe(p), sent)
 			}
 		})
 	}
@@ -138,7 +138,7 @@ func TestConfiguredSystemWithoutCollection(t *testing.T) {
 		{503, capture.Expected{Serial: "OTHER", UUID: uuid}, fencing.IdentityMismatch},
 	} {
 		if p, _ := replay(t, "redfish", ours, c.expected, answers{"GET " + systems: {Status: c.status}}); p.Match != c.want || p.Reading.Power != fencing.Off {
-			t.Errorf("%+v: %s", c, describe(p))
+			t.Errorf("%+v: got %s, want Off with identity %v", c, describe(p), c.want)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func TestMembersThatAreNotSystems(t *testing.T) {
 				t.Parallel()
 				p, _ := replay(t, driver, "", capture.Expected{Serial: "NF0001"}, answers{"GET " + systems: members(c.path, ours), "GET " + c.path: c.answer})
 				if p.Reading.Power != fencing.Off || p.Match != fencing.IdentityProved {
-					t.Error(describe(p))
+					t.Errorf("got %s, want Off with a proved identity", describe(p))
 				}
 			})
 		}
@@ -189,7 +189,7 @@ func TestUnclearIsNeverOff(t *testing.T) {
 	} {
 		for _, driver := range []string{"redfish", "bmc"} {
 			if p, _ := replay(t, driver, "", capture.Expected{Serial: "NF0001"}, changes); p.Reading.Power == fencing.Off {
-				t.Errorf("%s, %s: %s", name, driver, describe(p))
+				t.Errorf("%s, %s: got %s, want anything but Off", name, driver, describe(p))
 			}
 		}
 	}
@@ -218,7 +218,7 @@ func TestOlderSpellingsOfReset(t *testing.T) {
 		for _, driver := range []string{"redfish", "bmc"} {
 			p, sent := replay(t, driver, "", capture.Expected{Serial: "S1"}, changes)
 			if p.Reading.Power != fencing.On || (p.PowerOff == nil) != c.sent || (len(sent) > 0) != c.sent {
-				t.Errorf("%s, %s: %s; sent %q", name, driver, describe(p), sent)
+				t.Errorf("%s, %s: got %s; sent %q; want On and sent=%t", name, driver, describe(p), sent, c.sent)
 			}
 		}
 	}
@@ -242,17 +242,17 @@ func TestAdviceWithoutSessions(t *testing.T) {
 		for _, driver := range []string{"redfish", "bmc"} {
 			p, _ := replay(t, driver, "", capture.Expected{}, c.changes)
 			if !p.Reading.Failed() || strings.Contains(p.Reading.Failure.Message, "set basicAuth") != c.advised {
-				t.Errorf("%s, %s: %s", name, driver, describe(p))
+				t.Errorf("%s, %s: got %s, want a failure (advising basicAuth: %t)", name, driver, describe(p), c.advised)
 			}
 		}
 	}
 	if p, _ := replay(t, "redfish", "", capture.Expected{}, answers{"GET /redfish/v1": {Status: 401}}); !strings.Contains(p.Reading.Failure.Message, "set basicAuth") {
-		t.Errorf("a protected service root: %s", describe(p))
+		t.Errorf("a protected service root: got %s, want the advice to set basicAuth", describe(p))
 	}
 }
 
-// TestMalformedSchemaVersion checks that a type counts whatever stands between its two names. A
-// chassis that was not recognized could not contradict a false Off.
+// TestMalformedSchemaVersion checks that a type is recognized regardless of the version between its two names. An
+// unrecognized chassis could not contradict a false Off.
 func TestMalformedSchemaVersion(t *testing.T) {
 	const chassis = "/redfish/v1/Chassis/1"
 	for _, version := range []string{"V1_0_0", "v1_4_0a", "v1-5-0", "vX_Y_Z", ""} {
@@ -263,7 +263,7 @@ func TestMalformedSchemaVersion(t *testing.T) {
 			"GET " + chassis:  body(props{"@odata.id": chassis, "@odata.type": typeOf("Chassis"), "PowerState": "On", "Links": props{"ComputerSystems": []string{ours}}}),
 		})
 		if p.Reading.Failed() || p.Reading.Hints.Conflict == "" {
-			t.Errorf("%q: %s", version, describe(p))
+			t.Errorf("%q: got %s, want a conflict with the chassis", version, describe(p))
 		}
 	}
 }
@@ -284,7 +284,7 @@ func TestEchoedPasswordIsNotTruncated(t *testing.T) {
 				}
 				r := d.Read(t.Context(), providers.Machine{Address: srv.URL, Credentials: providers.Credentials{Username: "fencer", Password: password}})
 				if !strings.Contains(r.Failure.Message, "HTTP 400") || strings.Contains(r.Failure.Message, "cAnArY") {
-					t.Errorf("%s: %s", r.Driver, r.Failure.Message)
+					t.Errorf("%s: got %s, want HTTP 400 without the password", r.Driver, r.Failure.Message)
 				}
 			}
 			srv.Close()
@@ -292,7 +292,7 @@ func TestEchoedPasswordIsNotTruncated(t *testing.T) {
 	}
 }
 
-// iLO 4 spells MessageId as MessageID, and rejects a password with status 400.
+// TestILOMessageID covers iLO 4, which spells MessageId as MessageID and rejects a password with status 400.
 func TestILOMessageID(t *testing.T) {
 	rejection := body(props{"error": props{"code": "iLO.0.10.ExtendedInfo", "@Message.ExtendedInfo": []props{{"MessageID": "iLO.0.10.UnauthorizedLoginAttempt"}}}})
 	rejection.Status = http.StatusBadRequest
@@ -304,7 +304,7 @@ func TestILOMessageID(t *testing.T) {
 	}
 }
 
-// sushy-tools redirects a system's name to the path with its UUID.
+// TestSystemAlias covers sushy-tools, which redirects a system's name to the path with its UUID.
 func TestSystemAlias(t *testing.T) {
 	const alias = systems + "/node-1"
 	p, _ := replay(t, "redfish", alias, capture.Expected{}, answers{"GET " + alias: {Status: http.StatusFound, Header: map[string]string{"Location": ours}}})

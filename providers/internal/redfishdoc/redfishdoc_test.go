@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestParsePower: the whole mapping. Only the exact words count.
+// TestParsePower checks that only the exact Redfish values map to a power state.
 func TestParsePower(t *testing.T) {
 	for raw, want := range map[string]fencing.PowerState{
 		`"On"`: fencing.On, `"Off"`: fencing.Off, `"PoweringOn"`: fencing.PoweringOn,
@@ -25,20 +25,21 @@ func TestParsePower(t *testing.T) {
 	} {
 		got, why := parsePower(json.RawMessage(raw))
 		if got != want {
-			t.Errorf("%s: %v, wanted %v", raw, got, want)
+			t.Errorf("%s: got %v, want %v", raw, got, want)
 		}
 		if (got == fencing.Unknown) == (why == "") {
-			t.Errorf("%s: %v because %q", raw, got, why)
+			t.Errorf("%s: got %v with reason %q, want a reason exactly if the state is Unknown", raw, got, why)
 		}
 	}
 	if got, why := parsePower(nil); got != fencing.Unknown || !strings.Contains(why, "PowerState is missing") {
-		t.Errorf("missing: %v, %q", got, why)
+		t.Errorf("missing: got %v, %q; want Unknown because PowerState is missing", got, why)
 	}
 }
 
 const testPath = "/redfish/v1/Systems/1"
 
-// document is a good answer, with properties put in or, with "-", left out.
+// document returns a valid ComputerSystem. changes are pairs of a property and its value; the value "-" removes
+// the property.
 func document(changes ...string) []byte {
 	doc := map[string]string{
 		"@odata.id": `"/redfish/v1/Systems/1"`, "@odata.type": `"#ComputerSystem.v1_20_0.ComputerSystem"`,
@@ -56,7 +57,7 @@ func document(changes ...string) []byte {
 	return []byte("{" + strings.Join(parts, ",") + "}")
 }
 
-// TestParseSystem goes through the inputs that real endpoints gave.
+// TestParseSystem covers responses of real BMCs, and malformed ones.
 func TestParseSystem(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -74,27 +75,27 @@ func TestParseSystem(t *testing.T) {
 		{"a name in another case", document("PowerState", "-", "powerState", `"Off"`), fencing.Unknown, false},
 		{"N/A for a number", document("MemorySummary", `{"TotalSystemMemoryGiB":"N/A"}`), fencing.Off, false},
 		{"wrong types everywhere", document("Status", `7`, "Boot", `[]`, "BootProgress", `"x"`, "Links", `null`, "Actions", `[1]`, "LastResetTime", `12`, "PowerRestorePolicy", `{}`, "Name", `{}`, "ProcessorSummary", `"2"`), fencing.Off, false},
-		{"given twice", []byte(`{"@odata.id":"/redfish/v1/Systems/1","@odata.type":"#ComputerSystem.ComputerSystem","PowerState":"On","PowerState":"Off"}`), 0, true},
+		{"duplicate property", []byte(`{"@odata.id":"/redfish/v1/Systems/1","@odata.type":"#ComputerSystem.ComputerSystem","PowerState":"On","PowerState":"Off"}`), 0, true},
 		{"null", []byte("null"), 0, true},
 		{"{}", []byte("{}"), 0, true},
 		{"[]", []byte("[]"), 0, true},
-		{"nothing", nil, 0, true},
+		{"empty body", nil, 0, true},
 		{"text", []byte(`"Off"`), 0, true},
-		{"half", document()[:60], 0, true},
+		{"truncated", document()[:60], 0, true},
 		{"two documents", append(document(), document()...), 0, true},
 		{"the service root", []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_5_0.ServiceRoot","UUID":"4c4c4544-0035-3410-8050-c6c04f314733","PowerState":"Off"}`), 0, true},
 		{"the manager", document("@odata.type", `"#Manager.v1_0_0.Manager"`), 0, true},
 		{"a chassis", document("@odata.type", `"#Chassis.v1_0_0.Chassis"`), 0, true},
 		{"the collection", document("@odata.type", `"#ComputerSystemCollection.ComputerSystemCollection"`), 0, true},
 		{"another member", document("@odata.id", `"/redfish/v1/Systems/2"`), 0, true},
-		{"a member whose path begins alike", document("@odata.id", `"/redfish/v1/Systems/10"`), 0, true},
+		{"a member whose path has the same prefix", document("@odata.id", `"/redfish/v1/Systems/10"`), 0, true},
 		{"no id", document("@odata.id", "-"), 0, true},
 		{"no type", document("@odata.type", "-"), 0, true},
 		{"web page", []byte("<html>PowerState: Off</html>"), 0, true},
 	} {
 		s, err := ParseSystem(testPath, c.body)
 		if (err != nil) != c.refuse || s.Power != c.power {
-			t.Errorf("%s: %v, %v", c.name, s.Power, err)
+			t.Errorf("%s: got %v, %v; want %v, rejected=%t", c.name, s.Power, err, c.power, c.refuse)
 		}
 	}
 }
@@ -105,11 +106,11 @@ func TestParseIdentity(t *testing.T) {
 		body []byte
 		want fencing.IdentityMatch
 	}{
-		{"as it is", document(), fencing.IdentityProved},
+		{"unchanged", document(), fencing.IdentityProved},
 		{"upper case", document("UUID", `"4C4C4544-0035-3410-8050-C6C04F314733"`), fencing.IdentityProved},
 		{"raw", document("UUID", `"44454c4c-3500-1034-8050-c6c04f314733"`), fencing.IdentityProved},
 		{"reversed", document("UUID", `"3347314f-c0c6-5080-3410-00354c4c4544"`), fencing.IdentityProved},
-		{"one differs", document("SerialNumber", `"another"`), fencing.IdentityMismatch},
+		{"serial number differs", document("SerialNumber", `"another"`), fencing.IdentityMismatch},
 		{"another machine", document("UUID", `"9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"`, "SerialNumber", "-"), fencing.IdentityMismatch},
 		{"zeros", document("UUID", `"00000000-0000-0000-0000-000000000000"`, "SerialNumber", `""`), fencing.IdentityUnproved},
 		{"all F", document("UUID", `"ffffffff-ffff-ffff-ffff-ffffffffffff"`, "SerialNumber", `" "`), fencing.IdentityUnproved},
@@ -125,7 +126,7 @@ func TestParseIdentity(t *testing.T) {
 		}
 		e := fencing.Expectation{Identity: fencing.Identity{UUID: "4c4c4544-0035-3410-8050-c6c04f314733", Serial: "5A41GS3"}}
 		if got, why := e.Match(s.Identity); got != c.want {
-			t.Errorf("%s: %v: %s", c.name, got, why)
+			t.Errorf("%s: got %v (%s), want %v", c.name, got, why, c.want)
 		}
 	}
 }
@@ -142,7 +143,7 @@ func TestParseHints(t *testing.T) {
 			got = s.Hints.LastReset.Format(time.RFC3339)
 		}
 		if err != nil || got != want {
-			t.Errorf("%s: %q, %v", raw, got, err)
+			t.Errorf("%s: got %q, %v; want %q", raw, got, err, want)
 		}
 	}
 	for raw, want := range map[string]fencing.RestorePolicy{
@@ -151,12 +152,12 @@ func TestParseHints(t *testing.T) {
 	} {
 		s, _ := ParseSystem(testPath, document("PowerRestorePolicy", raw, "BootProgress", `{"LastState":"OSRunning"}`))
 		if s.Hints.RestorePolicy != want || s.Hints.BootProgress != "OSRunning" {
-			t.Errorf("%s: %v, boot %q", raw, s.Hints.RestorePolicy, s.Hints.BootProgress)
+			t.Errorf("%s: got %v, boot %q; want %v, boot OSRunning", raw, s.Hints.RestorePolicy, s.Hints.BootProgress, want)
 		}
 	}
 }
 
-// TestChassisVetoes: which words of which chassis contradict which state.
+// TestChassisVetoes checks when a chassis's power state contradicts the system's.
 func TestChassisVetoes(t *testing.T) {
 	const here = `{"ComputerSystems":[{"@odata.id":"/redfish/v1/Systems/1/"}]}`
 	for _, c := range []struct {
@@ -166,7 +167,7 @@ func TestChassisVetoes(t *testing.T) {
 	}{
 		{fencing.Off, `"Off"`, here, false},
 		{fencing.Off, `"On"`, here, true},
-		{fencing.Off, `"On"`, `{}`, false}, // whose it is, it does not say
+		{fencing.Off, `"On"`, `{}`, false}, // the chassis does not name its system
 		{fencing.Off, `"On"`, `{"ComputerSystems":[{"@odata.id":"/redfish/v1/Systems/1"},{}]}`, false},
 		{fencing.Off, `"PoweringOff"`, here, true},
 		{fencing.Off, `"PoweringOn"`, here, true},
@@ -188,14 +189,14 @@ func TestChassisVetoes(t *testing.T) {
 		}
 		text := ch.Conflict(System{Path: testPath, Power: c.system})
 		if (text != "") != c.veto {
-			t.Errorf("%v against %s in %s: %q", c.system, c.chassis, c.links, text)
+			t.Errorf("system %v, chassis %s, links %s: got conflict %q, want conflict=%t", c.system, c.chassis, c.links, text, c.veto)
 		}
 		if c.veto && (!strings.Contains(text, path) || !strings.Contains(text, testPath)) {
-			t.Errorf("it does not say which two disagree: %q", text)
+			t.Errorf("got conflict %q, want both paths in it", text)
 		}
 	}
 	if _, err := ParseChassis("/redfish/v1/Chassis/1", document()); !errors.Is(err, ErrWrongResource) {
-		t.Errorf("a system in the chassis' place: %v", err)
+		t.Errorf("a system instead of a chassis: got %v, want ErrWrongResource", err)
 	}
 }
 
@@ -217,14 +218,13 @@ func TestParseCollection(t *testing.T) {
 			got = "refused"
 		}
 		if got != want {
-			t.Errorf("%s: %s, wanted %s", body, got, want)
+			t.Errorf("%s: got %s, want %s", body, got, want)
 		}
 	}
 }
 
-// FuzzParseSystem: whatever is answered, nothing panics; Off comes of the exact
-// word in a document of the right type and place alone; and where the library
-// decodes the document at all, both agree.
+// FuzzParseSystem checks that no response causes a panic, and that Off requires that exact value in a valid
+// document. If gofish can decode the document, it must also report Off.
 func FuzzParseSystem(f *testing.F) {
 	for _, seed := range [][]byte{
 		document(), document("PowerState", `null`), document("PowerState", `"PoweringOff"`), document("Links", `{"Chassis":[{"@odata.id":"/redfish/v1/Chassis/1"}]}`),
@@ -241,29 +241,29 @@ func FuzzParseSystem(f *testing.F) {
 		s, err := ParseSystem(testPath, body)
 		if err != nil {
 			if s.Power != fencing.Unknown {
-				t.Errorf("%v with %v", s.Power, err)
+				t.Errorf("got %v with error %v, want Unknown", s.Power, err)
 			}
 			return
 		}
 		var doc map[string]any
 		if json.Unmarshal(body, &doc) != nil {
-			t.Fatal("it is no JSON")
+			t.Fatal("ParseSystem accepted invalid JSON")
 		}
 		if s.Power == fencing.Off && doc["PowerState"] != "Off" {
-			t.Errorf("Off of %v", doc["PowerState"])
+			t.Errorf("got Off for PowerState %v", doc["PowerState"])
 		}
 		var other redfish.ComputerSystem
 		if json.Unmarshal(body, &other) != nil {
 			return
 		}
-		// The library takes names in any case, so it may know more.
+		// gofish matches names case-insensitively, so it may read a different property.
 		if s.Power == fencing.Off && other.PowerState != redfish.OffPowerState && !caseVariants(doc) {
-			t.Errorf("Off, and the library has %q", other.PowerState)
+			t.Errorf("got Off, but gofish reports %q", other.PowerState)
 		}
 	})
 }
 
-// caseVariants tells whether a document has a name twice but for its case.
+// caseVariants reports whether a document has two names that differ only in case.
 func caseVariants(doc map[string]any) bool {
 	seen := map[string]bool{}
 	for k := range doc {
@@ -276,7 +276,7 @@ func caseVariants(doc map[string]any) bool {
 	return false
 }
 
-// TestParseUptime: only what one clock says of itself counts.
+// TestParseUptime checks that the uptime is derived only from two plausible times on the BMC's own clock.
 func TestParseUptime(t *testing.T) {
 	const path = "/redfish/v1/Managers/bmc"
 	for _, c := range []struct {
@@ -285,22 +285,22 @@ func TestParseUptime(t *testing.T) {
 	}{
 		{`"2026-01-01T12:00:00Z"`, `"2026-01-01T12:01:30Z"`, 90 * time.Second},
 		{`"2026-01-01T12:00:00+00:00"`, `"2026-01-01T14:00:30+02:00"`, 30 * time.Second},
-		{`"1970-01-01T00:00:10Z"`, `"2026-01-01T12:01:30Z"`, 0}, // its clock was set since
+		{`"1970-01-01T00:00:10Z"`, `"2026-01-01T12:01:30Z"`, 0}, // the clock was set after the reset
 		{`"2026-01-01T12:00:00Z"`, `"2026-01-01T11:00:00Z"`, 0},
 		{`null`, `"2026-01-01T11:00:00Z"`, 0},
 		{`7`, `{}`, 0},
 	} {
 		body := fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Manager.v1_15_0.Manager","LastResetTime":%s,"DateTime":%s}`, path, c.reset, c.now)
 		if uptime, err := ParseUptime(path, []byte(body)); err != nil || uptime != c.uptime {
-			t.Errorf("%s, %s: %s, %v", c.reset, c.now, uptime, err)
+			t.Errorf("%s, %s: got %s, %v; want %s", c.reset, c.now, uptime, err, c.uptime)
 		}
 	}
 	if _, err := ParseUptime(path, []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot"}`)); err == nil {
-		t.Error("a service root is taken for a manager")
+		t.Error("ParseUptime accepted a service root as a manager")
 	}
 }
 
-// FuzzParsePower: Off comes of one word alone.
+// FuzzParsePower checks that only the JSON string "Off" is parsed as Off.
 func FuzzParsePower(f *testing.F) {
 	for _, s := range []string{`"Off"`, `"PoweringOff"`, `"off"`, `null`, `""`, `0`, `"Off" `, `"\u004fff"`, `["Off"]`, `"Off`} {
 		f.Add([]byte(s))
@@ -308,10 +308,10 @@ func FuzzParsePower(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		got, why := parsePower(raw)
 		if (got == fencing.Unknown) != (why != "") {
-			t.Errorf("%s: %v because %q", raw, got, why)
+			t.Errorf("%s: got %v with reason %q, want a reason exactly if the state is Unknown", raw, got, why)
 		}
 		if got == fencing.Off && strings.TrimSpace(string(raw)) != `"Off"` && !strings.Contains(string(raw), `\u`) {
-			t.Errorf("%s is Off", raw)
+			t.Errorf("%s was parsed as Off", raw)
 		}
 	})
 }
@@ -326,7 +326,7 @@ func TestIsType(t *testing.T) {
 		"#Chassis.v1_0_0.ComputerSystem": false, "#computersystem.v1_0_0.computersystem": false,
 	} {
 		if IsType(odataType, "ComputerSystem") != want {
-			t.Errorf("%q: want %t", odataType, want)
+			t.Errorf("IsType(%q) = %t, want %t", odataType, !want, want)
 		}
 	}
 }
@@ -353,7 +353,7 @@ func TestIdentityFor(t *testing.T) {
 		s, err := ParseSystem(testPath, document(append(c.vendor, "SerialNumber", `"`+board+`"`, "SKU", `"`+tag+`"`)...))
 		e := fencing.Expectation{Identity: fencing.Identity{Serial: c.configured}, Learned: fencing.Identity{Serial: c.learned}}
 		if got := s.IdentityFor(e).Serial; err != nil || got != c.want {
-			t.Errorf("%+v: got %q, %v", c, got, err)
+			t.Errorf("%+v: got %q, %v; want %q", c, got, err, c.want)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func TestDo(t *testing.T) {
 					t.Errorf("sent at %v and returned after %s, want %v", sentAt, time.Since(began), x.sentAt)
 				}
 				if (err == nil) != (x.want == "") || err != nil && (err.Error() != x.want || providers.ProblemOf(err).Throttled != (x.want == "slow down")) {
-					t.Errorf("%#v, want %q", err, x.want)
+					t.Errorf("got %#v, want %q", err, x.want)
 				}
 			})
 		})
@@ -72,7 +72,7 @@ func TestWaitingIsNoTimeout(t *testing.T) {
 				ctx := within(t, timeout)
 				err := throttle.Wait(ctx, &b, "a")
 				if ctx.Err() != nil || err != nil && (!providers.ProblemOf(err).Throttled || pause < timeout-time.Second) {
-					t.Errorf("timeout %s, pause %s: %v", timeout, pause, err)
+					t.Errorf("timeout %s, pause %s: got %v, want success, or throttling if the pause is too long, before the deadline", timeout, pause, err)
 				}
 			}
 		}
@@ -97,7 +97,7 @@ func TestPauseHoldsWaitingRequests(t *testing.T) {
 		}
 		wg.Wait()
 		if slices.Sort(sentAt); !slices.Equal(sentAt, []time.Duration{0, 4000 * ms, 5000 * ms}) {
-			t.Errorf("sent at %v", sentAt)
+			t.Errorf("sent at %v, want 0s, 4s and 5s", sentAt)
 		}
 	})
 }
@@ -123,7 +123,7 @@ func TestBatchesGrowUnderALimit(t *testing.T) {
 				began := time.Now()
 				sentAt, err := b.Get(within(t, 8*time.Second), "a", i)
 				if err != nil || sentAt.Before(began) || time.Since(began) > 3*time.Second {
-					t.Errorf("lookup %d was sent after %s: %v", i, sentAt.Sub(began), err)
+					t.Errorf("lookup %d was sent after %s with error %v, want a new result within 3s", i, sentAt.Sub(began), err)
 				}
 			})
 		}
@@ -147,7 +147,7 @@ func TestHangingCallDoesNotBlockTheNextBatch(t *testing.T) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			if _, err := b.Get(within(t, time.Minute), "a", "hangs"); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("the hanging call: %v", err)
+				t.Errorf("the hanging call: got %v, want DeadlineExceeded", err)
 			}
 		})
 		time.Sleep(500 * ms)
@@ -224,7 +224,7 @@ func TestCancelledWhileWaiting(t *testing.T) {
 				return throttled(0)
 			})
 			if err == nil || sent.Load() != 1 || time.Since(began) != 100*ms {
-				t.Errorf("%s: sent %d times in %s: %v", name, sent.Load(), time.Since(began), err)
+				t.Errorf("%s: sent %d times in %s with error %v; want 1 time, and an error after 100ms", name, sent.Load(), time.Since(began), err)
 			}
 		})
 	}
@@ -251,7 +251,7 @@ func TestCommandIsNotSentLate(t *testing.T) {
 						return providers.Target{Identity: m.Expected.Identity, Send: func(context.Context) error { return respond("command") }}, err
 					})
 					if sent != wantSent || (err == nil) != wantSent || err != nil && !providers.ProblemOf(err).Throttled {
-						t.Errorf("%s rejected for %s, Retry-After %s: sent %t after %s: %v", rejected, limitEnds, retryAfter, sent, time.Since(began), err)
+						t.Errorf("%s rejected for %s, Retry-After %s: got sent=%t after %s, error %v; want sent=%t", rejected, limitEnds, retryAfter, sent, time.Since(began), err, wantSent)
 					}
 				})
 			}
