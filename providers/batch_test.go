@@ -14,20 +14,20 @@ import (
 
 var errBad = errors.New("one of them does not exist")
 
-// asked is an API that returns each key in upper case. The whole call fails if one key is "bad".
-type asked struct {
-	mu    sync.Mutex
-	calls []string
-	takes time.Duration
+// fakeAPI is an API that returns each key in upper case. The whole call fails if one key is "bad".
+type fakeAPI struct {
+	mu      sync.Mutex
+	calls   []string
+	latency time.Duration
 }
 
-func (a *asked) ask(ctx context.Context, group string, keys []string) (map[string]string, error) {
+func (a *fakeAPI) ask(ctx context.Context, group string, keys []string) (map[string]string, error) {
 	sorted := slices.Sorted(slices.Values(keys))
 	a.mu.Lock()
 	a.calls = append(a.calls, group+":"+strings.Join(sorted, ","))
 	a.mu.Unlock()
 	select {
-	case <-time.After(a.takes):
+	case <-time.After(a.latency):
 	case <-ctx.Done():
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -46,14 +46,14 @@ func (a *asked) ask(ctx context.Context, group string, keys []string) (map[strin
 	return out, nil
 }
 
-func (a *asked) made() string {
+func (a *fakeAPI) sortedCalls() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	slices.Sort(a.calls)
 	return strings.Join(a.calls, " ")
 }
 
-func newBatch(a *asked) *Batch[string, string, string] {
+func newBatch(a *fakeAPI) *Batch[string, string, string] {
 	return &Batch[string, string, string]{Ask: a.ask, Divides: func(err error) bool { return errors.Is(err, errBad) }, Most: 4}
 }
 
@@ -88,11 +88,11 @@ func TestBatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a := &asked{}
+				a := &fakeAPI{}
 				if got := getAll(t, newBatch(a), "g", x.keys...); got != x.want {
 					t.Errorf("got  %s\nwant %s", got, x.want)
 				}
-				if got := a.made(); got != x.calls {
+				if got := a.sortedCalls(); got != x.calls {
 					t.Errorf("got calls %q, want %q", got, x.calls)
 				}
 			})
@@ -103,14 +103,14 @@ func TestBatch(t *testing.T) {
 // TestBatchHasALimit checks that a full batch is sent immediately, and that further keys go into the next call.
 func TestBatchHasALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, began := &asked{}, time.Now()
+		a, began := &fakeAPI{}, time.Now()
 		b := newBatch(a)
 		if got := getAll(t, b, "g", "a", "b", "c", "d"); got != "a=A; b=B; c=C; d=D" || time.Since(began) != 0 {
 			t.Errorf("got %s after %v, want all 4 values without a delay", got, time.Since(began))
 		}
 		getAll(t, b, "g", "a", "b", "c", "d", "e", "f")
 		if n := len(a.calls); n != 3 {
-			t.Errorf("got %d calls (%s), want 3", n, a.made())
+			t.Errorf("got %d calls (%s), want 3", n, a.sortedCalls())
 		}
 	})
 }
@@ -119,30 +119,30 @@ func TestBatchHasALimit(t *testing.T) {
 // another.
 func TestBatchKeepsGroupsApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &asked{}
+		a := &fakeAPI{}
 		b := newBatch(a)
 		var wg sync.WaitGroup
 		wg.Go(func() { getAll(t, b, "g", "a") })
 		wg.Go(func() { getAll(t, b, "h", "b") })
 		wg.Wait()
-		if got := a.made(); got != "g:a h:b" {
+		if got := a.sortedCalls(); got != "g:a h:b" {
 			t.Errorf("got calls %q, want one for each group", got)
 		}
 	})
 }
 
-// TestBatchJoinsNoCallOnItsWay checks that a lookup does not join a call in flight, whose response could predate
+// TestBatchDoesNotJoinACallInFlight checks that a lookup does not join a call in flight, whose response could predate
 // the lookup.
-func TestBatchJoinsNoCallOnItsWay(t *testing.T) {
+func TestBatchDoesNotJoinACallInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &asked{takes: time.Second}
+		a := &fakeAPI{latency: time.Second}
 		b := newBatch(a)
 		var wg sync.WaitGroup
 		wg.Go(func() { getAll(t, b, "g", "a") })
 		time.Sleep(DefaultGather + time.Millisecond)
 		getAll(t, b, "g", "a")
 		wg.Wait()
-		if got := a.made(); got != "g:a g:a" {
+		if got := a.sortedCalls(); got != "g:a g:a" {
 			t.Errorf("got calls %q, want two separate calls", got)
 		}
 	})
@@ -152,7 +152,7 @@ func TestBatchJoinsNoCallOnItsWay(t *testing.T) {
 // is cancelled when its last caller gives up.
 func TestBatchHonoursEachContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &asked{takes: time.Minute}
+		a := &fakeAPI{latency: time.Minute}
 		b, began := newBatch(a), time.Now()
 		leave := func(after time.Duration, key string) {
 			ctx, cancel := context.WithTimeout(t.Context(), after)
@@ -174,13 +174,13 @@ func TestBatchHonoursEachContext(t *testing.T) {
 		began = time.Now()
 		leave(time.Second, "d")
 		synctest.Wait()
-		if got := a.made(); got != "g:a,b,c g:d given up" {
+		if got := a.sortedCalls(); got != "g:a,b,c g:d given up" {
 			t.Errorf("got calls %q, want one that completes and one that is cancelled", got)
 		}
 		began = time.Now()
 		leave(time.Millisecond, "e") // before anything is sent
 		time.Sleep(time.Second)
-		if got := a.made(); strings.Contains(got, "g:e") {
+		if got := a.sortedCalls(); strings.Contains(got, "g:e") {
 			t.Errorf("got calls %q, want none for the abandoned key e", got)
 		}
 		ctx, cancel := context.WithCancel(t.Context())

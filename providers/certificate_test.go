@@ -14,9 +14,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// afterHandshake starts a TLS server and returns its address. It passes whatever the client sends after the
+// serveHandshake starts a TLS server and returns its address. It passes whatever the client sends after the
 // handshake to sent.
-func afterHandshake(t *testing.T, cfg *tls.Config, sent chan<- []byte) string {
+func serveHandshake(t *testing.T, cfg *tls.Config, sent chan<- []byte) string {
 	return accept(t, func(c net.Conn) {
 		conn := tls.Server(c, cfg)
 		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
@@ -42,7 +42,7 @@ func TestShownCertificates(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			sent := make(chan []byte, 1)
-			got, err := providers.ShownCertificates(t.Context(), afterHandshake(t, c.cfg, sent))
+			got, err := providers.ShownCertificates(t.Context(), serveHandshake(t, c.cfg, sent))
 			if err != nil || len(got) != c.want {
 				t.Fatalf("got %d certificates, want %d; %v", len(got), c.want, err)
 			}
@@ -66,8 +66,8 @@ func TestNoCertificate(t *testing.T) {
 	}{
 		"hangs":       {accept(t, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }), "in time"},
 		"plain HTTP":  {accept(t, func(c net.Conn) { _, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") }), "plain HTTP"},
-		"none":        {afterHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without presenting a certificate"},
-		"TLS 1.1":     {afterHandshake(t, &tls.Config{Certificates: []tls.Certificate{old}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, make(chan []byte, 1)), "TLS 1.1"},
+		"none":        {serveHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without presenting a certificate"},
+		"TLS 1.1":     {serveHandshake(t, &tls.Config{Certificates: []tls.Certificate{old}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, make(chan []byte, 1)), "TLS 1.1"},
 		"hangs up":    {gone, ""}, // the message depends on timing
 		"port closed": {"127.0.0.1:1", "refused"},
 	} {

@@ -93,8 +93,8 @@ func TestBodiesAreBounded(t *testing.T) {
 func TestHeadersAreBounded(t *testing.T) {
 	srv := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Long", strings.Repeat("x", 100<<10)) })
 	_, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, time.Second)
-	if kind, words := providers.ExplainHTTP(err); kind != fencing.Malformed || !strings.Contains(words, "header") {
-		t.Errorf("got %v (%s), want Malformed with a message about the header", kind, words)
+	if kind, message := providers.ExplainHTTP(err); kind != fencing.Malformed || !strings.Contains(message, "header") {
+		t.Errorf("got %v (%s), want Malformed with a message about the header", kind, message)
 	}
 }
 
@@ -147,8 +147,8 @@ func TestRetries(t *testing.T) {
 		if err == nil || n.Load() != attempts {
 			t.Errorf("%s: got %d attempts, error %v; want %d attempts and an error", method, n.Load(), err, attempts)
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(words, "closed the connection") {
-			t.Errorf("%s: got %v (%s), want Failed because of a closed connection", method, kind, words)
+		if kind, message := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(message, "closed the connection") {
+			t.Errorf("%s: got %v (%s), want Failed because of a closed connection", method, kind, message)
 		}
 		var sent *providers.SendError
 		if errors.As(err, &sent) && !sent.Sent {
@@ -176,9 +176,9 @@ func TestRetries(t *testing.T) {
 	}
 }
 
-// TestAskedAgain covers a server that drops a reused connection when a request arrives. AskedAt must be the time
+// TestRetryOnDroppedConnection covers a server that drops a reused connection when a request arrives. AskedAt must be the time
 // of the repeated request.
-func TestAskedAgain(t *testing.T) {
+func TestRetryOnDroppedConnection(t *testing.T) {
 	var n atomic.Int32
 	var dropped, answered atomic.Pointer[time.Time]
 	dropped.Store(new(time.Now()))
@@ -204,7 +204,7 @@ func TestAskedAgain(t *testing.T) {
 
 // TestDeadlines checks that the context bounds the whole request, from the dial to the last byte.
 func TestDeadlines(t *testing.T) {
-	silent := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	hanging := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	dribbling := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		for r.Context().Err() == nil {
 			_, _ = io.WriteString(w, " ")
@@ -212,34 +212,34 @@ func TestDeadlines(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
-	for name, url := range map[string]string{"hanging": silent.URL, "dribbling": dribbling.URL} {
+	for name, url := range map[string]string{"hanging": hanging.URL, "dribbling": dribbling.URL} {
 		began := time.Now()
 		_, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 100*time.Millisecond)
 		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
 			t.Errorf("%s: the request took %v, want about 100ms", name, took)
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.TimedOut || words != "no complete response within the deadline" {
-			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, words)
+		if kind, message := providers.ExplainHTTP(err); kind != fencing.TimedOut || message != "no complete response within the deadline" {
+			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, message)
 		}
 	}
 	h := providers.NewHTTP(nil, 0, time.Now)
 	defer h.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: silent.URL})
+	_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: hanging.URL})
 	var sent *providers.SendError
 	if !errors.As(err, &sent) || sent.Sent || !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled context: got %v, want context.Canceled with nothing sent", err)
 	}
 }
 
-// raw starts a server that writes the given bytes to every connection, and returns its address.
-func raw(t *testing.T, answer string) (addr string) {
+// serveRaw starts a server that writes the given bytes to every connection, and returns its address.
+func serveRaw(t *testing.T, response string) (addr string) {
 	t.Helper()
 	return accept(t, func(c net.Conn) {
 		_ = c.SetDeadline(time.Now().Add(2 * time.Second))
 		_, _ = bufio.NewReader(c).ReadByte()
-		_, _ = io.WriteString(c, answer)
+		_, _ = io.WriteString(c, response)
 	})
 }
 
@@ -267,37 +267,37 @@ func accept(t *testing.T, handle func(net.Conn)) (addr string) {
 	return l.Addr().String()
 }
 
-// TestNoHTTP checks that a response that is not valid HTTP causes a failure with an explanation.
-func TestNoHTTP(t *testing.T) {
+// TestInvalidHTTP checks that a response that is not valid HTTP causes a failure with an explanation.
+func TestInvalidHTTP(t *testing.T) {
 	plain := serve(t, func(http.ResponseWriter, *http.Request) {})
-	for name, c := range map[string]struct{ url, says string }{
+	for name, c := range map[string]struct{ url, wantText string }{
 		"HTTP instead of TLS": {"https://" + plain.Listener.Addr().String(), "does not use TLS"},
-		"SSH instead of TLS":  {"https://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not use TLS"},
-		"SSH":                 {"http://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "invalid HTTP response"},
-		"a bad status":        {"http://" + raw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "invalid HTTP response"},
-		"a bad header":        {"http://" + raw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "invalid HTTP response"},
-		"a bad chunk":         {"http://" + raw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
-		"truncated body":      {"http://" + raw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
+		"SSH instead of TLS":  {"https://" + serveRaw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not use TLS"},
+		"SSH":                 {"http://" + serveRaw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "invalid HTTP response"},
+		"a bad status":        {"http://" + serveRaw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "invalid HTTP response"},
+		"a bad header":        {"http://" + serveRaw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "invalid HTTP response"},
+		"a bad chunk":         {"http://" + serveRaw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
+		"truncated body":      {"http://" + serveRaw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
 	} {
 		_, err := do(t, providers.Request{Method: http.MethodPost, URL: c.url}, 0, 3*time.Second)
-		kind, words := providers.ExplainHTTP(err)
-		if err == nil || kind != fencing.Malformed && kind != fencing.Failed || !strings.Contains(words, c.says) {
-			t.Errorf("%s: got %v: %s (%v), want Malformed or Failed with %q", name, kind, words, err, c.says)
+		kind, message := providers.ExplainHTTP(err)
+		if err == nil || kind != fencing.Malformed && kind != fencing.Failed || !strings.Contains(message, c.wantText) {
+			t.Errorf("%s: got %v: %s (%v), want Malformed or Failed with %q", name, kind, message, err, c.wantText)
 		}
-		if strings.Contains(c.says, "speak") && kind != fencing.Malformed {
+		if strings.Contains(c.wantText, "speak") && kind != fencing.Malformed {
 			t.Errorf("%s: got %v, want Malformed", name, kind)
 		}
 	}
 }
 
-func TestNobodyThere(t *testing.T) {
+func TestConnectionRefused(t *testing.T) {
 	addr := peers.RequirePort(t).Address()
 	began := time.Now()
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, 3*time.Second)
 		var sent *providers.SendError
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(words, "cannot connect") || !errors.As(err, &sent) || sent.Sent {
-			t.Errorf("%s: got %v (%s), want Unreachable with nothing sent", method, kind, words)
+		if kind, message := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(message, "cannot connect") || !errors.As(err, &sent) || sent.Sent {
+			t.Errorf("%s: got %v (%s), want Unreachable with nothing sent", method, kind, message)
 		}
 	}
 	if took := time.Since(began); took > time.Second {
@@ -339,10 +339,10 @@ func FuzzRetryAfter(f *testing.F) {
 	})
 }
 
-func TestExplainIsNeverSilent(t *testing.T) {
+func TestExplainHTTPCoversEveryError(t *testing.T) {
 	for _, err := range []error{errors.New("x"), io.EOF, io.ErrUnexpectedEOF, context.Canceled, &providers.SendError{Err: errors.New("y")}, fmt.Errorf("z: %w", providers.ErrFingerprint)} {
-		if kind, words := providers.ExplainHTTP(err); kind == fencing.NoFailure || words == "" {
-			t.Errorf("%v: got %v %q, want a failure kind and a message", err, kind, words)
+		if kind, message := providers.ExplainHTTP(err); kind == fencing.NoFailure || message == "" {
+			t.Errorf("%v: got %v %q, want a failure kind and a message", err, kind, message)
 		}
 	}
 }

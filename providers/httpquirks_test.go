@@ -31,9 +31,9 @@ import (
 
 // These tests cover endpoints that violate the standards or support only some of their versions.
 
-// TestUnaskedCompression checks that a response that is compressed unexpectedly is decoded, and that the size
+// TestUnrequestedCompression checks that a response that is compressed unexpectedly is decoded, and that the size
 // limit applies to the result.
-func TestUnaskedCompression(t *testing.T) {
+func TestUnrequestedCompression(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	_, _ = w.Write(bytes.Repeat([]byte("x"), 1000))
@@ -61,8 +61,8 @@ func TestUnaskedCompression(t *testing.T) {
 // driver would keep sending a wrong password.
 func TestRefusalsWithBrokenBodies(t *testing.T) {
 	const head = "HTTP/1.1 401 Unauthorized\r\nContent-Length: 900\r\n\r\n{"
-	for name, answer := range map[string]string{"cut off": head, "too long": head + strings.Repeat("x", 899)} {
-		a, err := do(t, providers.Request{Method: http.MethodPost, URL: "http://" + raw(t, answer)}, 100, time.Second)
+	for name, response := range map[string]string{"cut off": head, "too long": head + strings.Repeat("x", 899)} {
+		a, err := do(t, providers.Request{Method: http.MethodPost, URL: "http://" + serveRaw(t, response)}, 100, time.Second)
 		if err != nil || a.Status != http.StatusUnauthorized {
 			t.Errorf("%s: got HTTP %d, %v; want HTTP 401", name, a.Status, err)
 		}
@@ -112,8 +112,8 @@ func TestOnlyHTTP2(t *testing.T) {
 	}
 }
 
-// onceEach starts a server that responds only to the first request on each connection.
-func onceEach(t *testing.T) (url string) {
+// serveOncePerConnection starts a server that responds only to the first request on each connection.
+func serveOncePerConnection(t *testing.T) (url string) {
 	t.Helper()
 	return "http://" + accept(t, func(c net.Conn) {
 		from := bufio.NewReader(c)
@@ -128,7 +128,7 @@ func onceEach(t *testing.T) (url string) {
 // the affected endpoint.
 func TestOneRequestForEachConnection(t *testing.T) {
 	var manners providers.Manners
-	talk := func(url string) (answered int) {
+	countResponses := func(url string) (answered int) {
 		h := manners.HTTP(url, nil, 0, time.Now)
 		defer h.Close()
 		for range 3 {
@@ -143,14 +143,14 @@ func TestOneRequestForEachConnection(t *testing.T) {
 		}
 		return answered
 	}
-	odd := onceEach(t)
-	if first, second := talk(odd), talk(odd); first != 1 || second != 3 {
+	odd := serveOncePerConnection(t)
+	if first, second := countResponses(odd), countResponses(odd); first != 1 || second != 3 {
 		t.Errorf("got %d responses, then %d; want 1, then 3", first, second)
 	}
 	// An endpoint that also hangs on a new connection would not benefit.
 	var connections int
 	dead := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	talk(dead.URL)
+	countResponses(dead.URL)
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	srv.Config.ConnState = func(_ net.Conn, s http.ConnState) {
 		if s == http.StateNew {
@@ -159,7 +159,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	}
 	srv.Start()
 	t.Cleanup(srv.Close)
-	if n := talk(srv.URL); n != 3 || connections != 1 {
+	if n := countResponses(srv.URL); n != 3 || connections != 1 {
 		t.Errorf("ordinary endpoint: got %d responses over %d connections, want 3 over 1", n, connections)
 	}
 }
@@ -167,7 +167,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 // TestRSAKeyExchange checks that RSA key exchange works only if it is allowed, and that the error names the
 // setting.
 func TestRSAKeyExchange(t *testing.T) {
-	url, asked := serveTLS(t, &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}, Certificates: []tls.Certificate{rsaCertificate(t)}})
+	url, requests := serveTLS(t, &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}, Certificates: []tls.Certificate{rsaCertificate(t)}})
 	for _, allowed := range []bool{false, true} {
 		cfg, err := providers.TLS{Insecure: true, AllowRSAKeyExchange: allowed}.Config(providers.Machine{})
 		if err != nil {
@@ -178,13 +178,13 @@ func TestRSAKeyExchange(t *testing.T) {
 		}
 		err = get(t, cfg, url)
 		if allowed {
-			if err != nil || asked() != 1 {
+			if err != nil || requests() != 1 {
 				t.Errorf("allowed: got %v, want one successful request", err)
 			}
 			continue
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(words, "tls.allowRSAKeyExchange") {
-			t.Errorf("not allowed: got %v (%s), want Failed with the name of the setting", kind, words)
+		if kind, message := providers.ExplainHTTP(err); kind != fencing.Failed || !strings.Contains(message, "tls.allowRSAKeyExchange") {
+			t.Errorf("not allowed: got %v (%s), want Failed with the name of the setting", kind, message)
 		}
 	}
 	if shown, err := providers.ShownCertificates(t.Context(), strings.TrimPrefix(url, "https://")); err != nil || len(shown) != 1 {
@@ -214,8 +214,8 @@ func TestNegativeSerial(t *testing.T) {
 		if err == nil && c.kind == fencing.NoFailure {
 			continue
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != c.kind || name == "its own CA" && !strings.Contains(words, "pin the fingerprint") {
-			t.Errorf("%s: got %v (%s), want failure %q (with the advice to pin, if the CA matches)", name, kind, words, c.kind)
+		if kind, message := providers.ExplainHTTP(err); kind != c.kind || name == "its own CA" && !strings.Contains(message, "pin the fingerprint") {
+			t.Errorf("%s: got %v (%s), want failure %q (with the advice to pin, if the CA matches)", name, kind, message, c.kind)
 		}
 	}
 }

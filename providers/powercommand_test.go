@@ -19,43 +19,43 @@ func TestSwitch(t *testing.T) {
 	for name, x := range map[string]struct {
 		first, after providers.Target // the lookup results before and after the command
 		unproved     bool             // whether the policy allows an unproved identity
-		answer       error
+		response     error
 		sent         bool
 		kind         fencing.FailureKind
-		words        string
+		message      string
 	}{
 		"accepted":                                 {first: providers.Target{Identity: ours}, sent: true},
 		"already in the target state":              {first: providers.Target{Identity: ours, Done: true}},
 		"target state may be transient":            {first: providers.Target{Identity: ours, Done: true, Repeat: true}, sent: true},
-		"another machine":                          {first: providers.Target{Identity: fencing.Identity{InstanceID: "i-2"}}, unproved: true, kind: fencing.WrongMachine, words: "nothing was sent"},
-		"another machine in the target state":      {first: providers.Target{Identity: fencing.Identity{InstanceID: "i-2"}, Done: true}, kind: fencing.WrongMachine, words: "nothing was sent"},
-		"unproved":                                 {first: providers.Target{Proof: "ask for papers"}, kind: fencing.Ambiguous, words: "ask for papers"},
+		"another machine":                          {first: providers.Target{Identity: fencing.Identity{InstanceID: "i-2"}}, unproved: true, kind: fencing.WrongMachine, message: "nothing was sent"},
+		"another machine in the target state":      {first: providers.Target{Identity: fencing.Identity{InstanceID: "i-2"}, Done: true}, kind: fencing.WrongMachine, message: "nothing was sent"},
+		"unproved":                                 {first: providers.Target{Proof: "ask for papers"}, kind: fencing.Ambiguous, message: "ask for papers"},
 		"unproved, but allowed":                    {unproved: true, sent: true},
-		"blocked by the driver":                    {first: providers.Target{Identity: ours, Against: providers.Problemf(fencing.Busy, "it is locked")}, kind: fencing.Busy, words: "nothing was sent: it is locked"},
-		"refused, but target state reached":        {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: refused, sent: true},
-		"refused":                                  {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, answer: refused, sent: true, kind: fencing.Failed, words: "no"},
-		"response lost, but target state reached":  {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: lost, sent: true},
-		"response lost":                            {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, answer: lost, sent: true, kind: fencing.Failed, words: "only later readings can confirm it"},
-		"response lost, and machine replaced":      {first: providers.Target{Identity: ours}, after: providers.Target{Identity: fencing.Identity{InstanceID: "i-1", Serial: "2"}, Done: true}, answer: lost, sent: true, kind: fencing.Failed, words: "only later readings can confirm it"},
-		"forbidden, although target state reached": {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: providers.Problemf(fencing.Forbidden, "you may not"), sent: true, kind: fencing.Forbidden, words: "you may not"},
-		"timeout": {first: providers.Target{Identity: ours}, answer: context.DeadlineExceeded, sent: true, kind: fencing.TimedOut, words: "only later readings can confirm it"},
+		"blocked by the driver":                    {first: providers.Target{Identity: ours, Against: providers.Problemf(fencing.Busy, "it is locked")}, kind: fencing.Busy, message: "nothing was sent: it is locked"},
+		"refused, but target state reached":        {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, response: refused, sent: true},
+		"refused":                                  {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, response: refused, sent: true, kind: fencing.Failed, message: "no"},
+		"response lost, but target state reached":  {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, response: lost, sent: true},
+		"response lost":                            {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, response: lost, sent: true, kind: fencing.Failed, message: "only later readings can confirm it"},
+		"response lost, and machine replaced":      {first: providers.Target{Identity: ours}, after: providers.Target{Identity: fencing.Identity{InstanceID: "i-1", Serial: "2"}, Done: true}, response: lost, sent: true, kind: fencing.Failed, message: "only later readings can confirm it"},
+		"forbidden, although target state reached": {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, response: providers.Problemf(fencing.Forbidden, "you may not"), sent: true, kind: fencing.Forbidden, message: "you may not"},
+		"timeout": {first: providers.Target{Identity: ours}, response: context.DeadlineExceeded, sent: true, kind: fencing.TimedOut, message: "only later readings can confirm it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := providers.Machine{Node: "n", Expected: fencing.Expectation{Identity: ours}, AllowUnproved: x.unproved}
 			sent := 0
 			err := providers.Switch(t.Context(), m, func(context.Context) (providers.Target, error) {
-				told := x.first
+				target := x.first
 				if sent > 0 {
-					told = x.after
+					target = x.after
 				}
-				told.Send = func(context.Context) error { sent++; return x.answer }
-				return told, nil
+				target.Send = func(context.Context) error { sent++; return x.response }
+				return target, nil
 			})
 			if (sent == 1) != x.sent || sent > 1 {
 				t.Errorf("sent %d times, want sent=%t and no repetition", sent, x.sent)
 			}
-			if providers.KindOf(err) != x.kind || err != nil && !strings.Contains(err.Error(), x.words) {
-				t.Errorf("got %v (%s); want %s with %q", err, providers.KindOf(err), x.kind, x.words)
+			if providers.KindOf(err) != x.kind || err != nil && !strings.Contains(err.Error(), x.message) {
+				t.Errorf("got %v (%s); want %s with %q", err, providers.KindOf(err), x.kind, x.message)
 			}
 		})
 	}

@@ -38,9 +38,9 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// TestBudgetSpent checks that a call fails immediately if it would have to wait long, and that it then consumes no
+// TestBudgetExhausted checks that a call fails immediately if it would have to wait long, and that it then consumes no
 // token.
-func TestBudgetSpent(t *testing.T) {
+func TestBudgetExhausted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := providers.Budget{PerSecond: 0.5, Burst: 1}
 		if err := b.Take(t.Context(), "a"); err != nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// room opens numbered sessions, and records when each one ends.
-type room struct {
+// cacheFixture opens numbered sessions, and records when each one ends.
+type cacheFixture struct {
 	kept   Kept[string, int]
 	mu     sync.Mutex
 	opened int
 	ended  map[int]time.Duration
 }
 
-func newRoom(keep time.Duration) *room {
-	r, began := &room{ended: map[int]time.Duration{}}, time.Now()
+func newCacheFixture(keep time.Duration) *cacheFixture {
+	r, began := &cacheFixture{ended: map[int]time.Duration{}}, time.Now()
 	r.kept.For = keep
 	r.kept.End = func(_ context.Context, n int) {
 		r.mu.Lock()
@@ -35,7 +35,7 @@ func newRoom(keep time.Duration) *room {
 }
 
 // state returns the ended sessions and the number of cached keys.
-func (r *room) state() (ended map[int]time.Duration, places int) {
+func (r *cacheFixture) state() (ended map[int]time.Duration, keys int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.kept.mu.Lock()
@@ -44,7 +44,7 @@ func (r *room) state() (ended map[int]time.Duration, places int) {
 }
 
 // use occupies the key's session for the given time, and opens one if none is cached.
-func (r *room) use(ctx context.Context, key string, takes time.Duration) (n int, err error) {
+func (r *cacheFixture) use(ctx context.Context, key string, duration time.Duration) (n int, err error) {
 	err = r.kept.Use(ctx, key, func(open int) int {
 		if n = open; n == 0 {
 			r.mu.Lock()
@@ -52,7 +52,7 @@ func (r *room) use(ctx context.Context, key string, takes time.Duration) (n int,
 			n = r.opened
 			r.mu.Unlock()
 		}
-		time.Sleep(takes)
+		time.Sleep(duration)
 		return n
 	})
 	return n, err
@@ -61,7 +61,7 @@ func (r *room) use(ctx context.Context, key string, takes time.Duration) (n int,
 // TestKept checks that each key has one session, which ends after the idle time.
 func TestKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRoom(10 * time.Second)
+		r := newCacheFixture(10 * time.Second)
 		for range 5 {
 			if n, err := r.use(t.Context(), "a", time.Second); n != 1 || err != nil {
 				t.Errorf("got session %d, %v; want session 1", n, err)
@@ -72,14 +72,14 @@ func TestKept(t *testing.T) {
 			t.Errorf("another key: got session %d, want 2", n)
 		}
 		time.Sleep(time.Minute)
-		if ended, places := r.state(); len(ended) != 2 || ended[1] != 51*time.Second || ended[2] != 60*time.Second || places != 0 {
-			t.Errorf("got ended sessions %v and %d cached keys; want 1 at 51s, 2 at 1m and no keys", ended, places)
+		if ended, keys := r.state(); len(ended) != 2 || ended[1] != 51*time.Second || ended[2] != 60*time.Second || keys != 0 {
+			t.Errorf("got ended sessions %v and %d cached keys; want 1 at 51s, 2 at 1m and no keys", ended, keys)
 		}
 		if n, _ := r.use(t.Context(), "a", 0); n != 3 {
 			t.Errorf("after the idle time: got session %d, want 3", n)
 		}
 		r.kept.Close()
-		if ended, places := r.state(); len(ended) != 3 || places != 0 {
+		if ended, keys := r.state(); len(ended) != 3 || keys != 0 {
 			t.Errorf("after Close: got ended sessions %v, want 3 sessions and no cached keys", ended)
 		}
 		n, _ := r.use(t.Context(), "a", 0)
@@ -93,7 +93,7 @@ func TestKept(t *testing.T) {
 // deadlines.
 func TestKeptWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRoom(0)
+		r := newCacheFixture(0)
 		var wg sync.WaitGroup
 		wg.Go(func() { _, _ = r.use(t.Context(), "a", 10*time.Second) })
 		synctest.Wait()
@@ -111,8 +111,8 @@ func TestKeptWaits(t *testing.T) {
 			}
 		})
 		wg.Wait()
-		if ended, places := r.state(); len(ended) != 2 || ended[1] != 10*time.Second || places != 0 {
-			t.Errorf("got ended sessions %v and %d cached keys; want 2 sessions, the first at 10s, and no keys", ended, places)
+		if ended, keys := r.state(); len(ended) != 2 || ended[1] != 10*time.Second || keys != 0 {
+			t.Errorf("got ended sessions %v and %d cached keys; want 2 sessions, the first at 10s, and no keys", ended, keys)
 		}
 	})
 }
@@ -120,7 +120,7 @@ func TestKeptWaits(t *testing.T) {
 // TestKeptCloses checks that Close waits only briefly for a session in use, and that the session still ends later.
 func TestKeptCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, began := newRoom(time.Hour), time.Now()
+		r, began := newCacheFixture(time.Hour), time.Now()
 		var wg sync.WaitGroup
 		wg.Go(func() { _, _ = r.use(t.Context(), "quick", time.Second) })
 		wg.Go(func() { _, _ = r.use(t.Context(), "slow", time.Minute) })
@@ -130,8 +130,8 @@ func TestKeptCloses(t *testing.T) {
 			t.Errorf("Close took %v and ended sessions %v, want %v and 1 session", time.Since(began), ended, closeTimeout)
 		}
 		wg.Wait()
-		if ended, places := r.state(); len(ended) != 2 || places != 0 {
-			t.Errorf("got ended sessions %v and %d cached keys, want 2 sessions and no keys", ended, places)
+		if ended, keys := r.state(); len(ended) != 2 || keys != 0 {
+			t.Errorf("got ended sessions %v and %d cached keys, want 2 sessions and no keys", ended, keys)
 		}
 	})
 }

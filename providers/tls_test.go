@@ -54,7 +54,7 @@ func certificate(t *testing.T, change func(*x509.Certificate)) (tls.Certificate,
 }
 
 // serveTLS starts an HTTPS server that responds with status 200. It returns the URL and a request counter.
-func serveTLS(t *testing.T, cfg *tls.Config) (url string, asked func() int) {
+func serveTLS(t *testing.T, cfg *tls.Config) (url string, requests func() int) {
 	t.Helper()
 	n := make(chan struct{}, 100)
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -85,11 +85,11 @@ func TestTrust(t *testing.T) {
 	old, oldPEM, oldPin := certificate(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
 	other, otherPEM, _ := certificate(t, func(c *x509.Certificate) { c.IPAddresses, c.DNSNames = nil, []string{"other.invalid"} })
 	for _, c := range []struct {
-		name    string
-		cert    tls.Certificate
-		tls     providers.TLS
-		machine string // the machine's own pin
-		says    string // empty if the certificate is trusted
+		name     string
+		cert     tls.Certificate
+		tls      providers.TLS
+		machine  string // the machine's own pin
+		wantText string // empty if the certificate is trusted
 	}{
 		{"CA bundle", good, providers.TLS{CA: goodPEM}, "", ""},
 		{"CA bundle of several", good, providers.TLS{CA: append(append([]byte("# rack 1\n"), otherPEM...), goodPEM...)}, "", ""},
@@ -106,21 +106,21 @@ func TestTrust(t *testing.T) {
 		{"insecure", old, providers.TLS{Insecure: true}, "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			url, asked := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{c.cert}})
+			url, requests := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{c.cert}})
 			cfg, err := c.tls.Config(providers.Machine{Fingerprint: c.machine})
 			if err != nil {
 				t.Fatal(err)
 			}
 			err = get(t, cfg, url)
-			if c.says == "" {
+			if c.wantText == "" {
 				if err != nil {
 					t.Error(err)
 				}
 				return
 			}
-			kind, words := providers.ExplainHTTP(err)
-			if kind != fencing.Untrusted || !strings.Contains(words, c.says) || asked() != 0 {
-				t.Errorf("got %v, %d requests: %s (%v); want Untrusted with %q and no request", kind, asked(), words, err, c.says)
+			kind, message := providers.ExplainHTTP(err)
+			if kind != fencing.Untrusted || !strings.Contains(message, c.wantText) || requests() != 0 {
+				t.Errorf("got %v, %d requests: %s (%v); want Untrusted with %q and no request", kind, requests(), message, err, c.wantText)
 			}
 		})
 	}
@@ -146,20 +146,20 @@ func TestPinSurvivesResumption(t *testing.T) {
 
 func TestOldTLSIsRefused(t *testing.T) {
 	good, goodPEM, _ := certificate(t, nil)
-	url, asked := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{good}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
+	url, requests := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{good}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
 	for _, s := range []providers.TLS{{CA: goodPEM}, {Insecure: true}} {
 		cfg, err := s.Config(providers.Machine{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		kind, words := providers.ExplainHTTP(get(t, cfg, url))
-		if kind != fencing.Untrusted || !strings.Contains(words, "TLS 1.2") || asked() != 0 {
-			t.Errorf("got %v (%s), want Untrusted with a mention of TLS 1.2, and no request", kind, words)
+		kind, message := providers.ExplainHTTP(get(t, cfg, url))
+		if kind != fencing.Untrusted || !strings.Contains(message, "TLS 1.2") || requests() != 0 {
+			t.Errorf("got %v (%s), want Untrusted with a mention of TLS 1.2, and no request", kind, message)
 		}
 	}
 }
 
-func TestTLSSettingsThatAreWrong(t *testing.T) {
+func TestInvalidTLSSettings(t *testing.T) {
 	for _, s := range []providers.TLS{{CA: []byte("no PEM")}, {Fingerprint: "00"}, {Fingerprint: strings.Repeat("zz", 32)}} {
 		if _, err := s.Config(providers.Machine{}); err == nil {
 			t.Errorf("Config accepted %+v", s)

@@ -20,7 +20,7 @@ func TestLeastHold(t *testing.T) {
 		"openstack":  `{"authURL": "https://keystone.example.com/v3"}`,
 		"webhook":    `{"url": "https://power.example.com/nodefence"}`,
 	}
-	said := regexp.MustCompile(`(?i)the\s+driver\s+requires\s+a\s+proof\s+window\s+of\s+at\s+least\s+([0-9]+\s(?:seconds|minutes?))\*\*`)
+	documentedWindow := regexp.MustCompile(`(?i)the\s+driver\s+requires\s+a\s+proof\s+window\s+of\s+at\s+least\s+([0-9]+\s(?:seconds|minutes?))\*\*`)
 	for name, factory := range all.Registry() {
 		d, err := factory(providers.Settings{Name: name, Options: []byte(options[name]), Now: time.Now})
 		if err != nil {
@@ -31,18 +31,18 @@ func TestLeastHold(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var asks time.Duration
+		var required time.Duration
 		if h, ok := d.(providers.Holder); ok {
-			asks = h.LeastHold()
+			required = h.LeastHold()
 		}
-		var told time.Duration
-		if m := said.FindSubmatch(page); m != nil {
-			if told, err = time.ParseDuration(strings.NewReplacer(" ", "", "\n", "", "seconds", "s", "minutes", "m", "minute", "m").Replace(string(m[1]))); err != nil {
+		var documented time.Duration
+		if m := documentedWindow.FindSubmatch(page); m != nil {
+			if documented, err = time.ParseDuration(strings.NewReplacer(" ", "", "\n", "", "seconds", "s", "minutes", "m", "minute", "m").Replace(string(m[1]))); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if asks != told {
-			t.Errorf("%s requires a proof window of %s, but its page says %s", name, asks, told)
+		if required != documented {
+			t.Errorf("%s requires a proof window of %s, but its page says %s", name, required, documented)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // BenchmarkRead measures a complete reading of the in-process Redfish service.
 func BenchmarkRead(b *testing.B) {
-	s := newBench(b, gofish)
+	s := newFixture(b, gofish)
 	for b.Loop() {
 		if r := s.read(); r.Power != fencing.On {
 			b.Fatalf("got failure %+v, want On", r.Failure)

@@ -13,7 +13,7 @@ import (
 )
 
 // beyond are the captures with several systems, which this driver must reject (docs/providers/bmc.md).
-var beyond = []string{"second-system-silent.json", "second-system-silent-configured.json", "member-is-a-log.json", "twins-with-one-serial.json"}
+var multiSystemCaptures = []string{"second-system-silent.json", "second-system-silent-configured.json", "member-is-a-log.json", "twins-with-one-serial.json"}
 
 // TestCaptures replays the responses of real BMCs. It expects the redfish driver's results, except for conflicts
 // with the chassis, which this driver does not read. If a capture has a command, the test also powers the machine
@@ -24,7 +24,7 @@ func TestCaptures(t *testing.T) {
 		t.Fatalf("no captures: %v", err)
 	}
 	for _, name := range files {
-		if slices.Contains(beyond, filepath.Base(name)) {
+		if slices.Contains(multiSystemCaptures, filepath.Base(name)) {
 			t.Run(filepath.Base(name), func(t *testing.T) {
 				c, err := capture.Load(name)
 				if err != nil {
@@ -34,7 +34,7 @@ func TestCaptures(t *testing.T) {
 				if c.System != "" {
 					c.Right.Failure = fencing.Misconfigured
 				}
-				play(t, c)
+				replay(t, c)
 			})
 			continue
 		}
@@ -47,7 +47,7 @@ func TestCaptures(t *testing.T) {
 			right, command := *c.Right, c.Right.Command
 			right.Conflict, right.Says, right.Command = false, "", ""
 			c.Right = &right
-			p := play(t, c)
+			p := replay(t, c)
 			// The requests are for the service root, the login (possibly redirected), the collection, the system and the
 			// logout.
 			if n := len(p.Asked); n > 6 {
@@ -61,12 +61,12 @@ func TestCaptures(t *testing.T) {
 			on.Body = bytes.ReplaceAll(on.Body, []byte(`"Off"`), []byte(`"On"`))
 			c.Answers[system] = on
 			right.Power, right.Command = fencing.On, command
-			play(t, c)
+			replay(t, c)
 		})
 	}
 }
 
-func play(t *testing.T, c *capture.Capture) capture.Played {
+func replay(t *testing.T, c *capture.Capture) capture.Played {
 	t.Helper()
 	p, err := capture.Play(t.Context(), c, providers.Registry{"bmc": bmc.New})
 	if err != nil {

@@ -27,8 +27,8 @@ func FuzzParseRefusal(f *testing.F) {
 	})
 }
 
-// TestScrub checks that the password is redacted in every encoding in which a BMC could echo it.
-func TestScrub(t *testing.T) {
+// TestRedact checks that the password is redacted in every encoding in which a BMC could echo it.
+func TestRedact(t *testing.T) {
 	const pass = `s3cret/&+"x`
 	s := &session{creds: providers.Credentials{Username: "fencer", Password: pass}}
 	quoted, _ := json.Marshal(pass)

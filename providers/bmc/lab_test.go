@@ -23,8 +23,8 @@ var testSpec = providertest.Spec{
 	Reader:   providers.Credentials{Username: "watcher", Password: "cAnArY-reader"},
 }
 
-// bench is a machine, its BMC and a driver for that BMC.
-type bench struct {
+// fixture is a machine, its BMC and a driver for that BMC.
+type fixture struct {
 	*rf.BMC
 	t       testing.TB
 	end     *providertest.Endpoint
@@ -33,10 +33,10 @@ type bench struct {
 	timeout time.Duration
 }
 
-func newBench(t testing.TB, options string) *bench {
+func newFixture(t testing.TB, options string) *fixture {
 	t.Helper()
 	b, end := labend.Redfish(t, testSpec, false)
-	return &bench{
+	return &fixture{
 		BMC: b, t: t, end: end, driver: newDriver(t, options), timeout: 5 * time.Second,
 		m: providers.Machine{
 			Node: "node-1", Address: b.Addr(), Fingerprint: b.Fingerprint(), Credentials: testSpec.Operator,
@@ -45,22 +45,22 @@ func newBench(t testing.TB, options string) *bench {
 	}
 }
 
-func (s *bench) read() fencing.Reading {
+func (s *fixture) read() fencing.Reading {
 	s.t.Helper()
 	return labend.Call(s.t, s.timeout, s.m, s.driver.Read)
 }
 
-func (s *bench) powerOff() error {
+func (s *fixture) powerOff() error {
 	s.t.Helper()
 	return labend.Call(s.t, s.timeout, s.m, s.driver.PowerOff)
 }
 
 // faults lists the BMC faults that make a reading fail.
 var faults = []struct {
-	name  string
-	quirk rf.Quirk
-	kind  fencing.FailureKind
-	says  string // a part of the message
+	name     string
+	quirk    rf.Quirk
+	kind     fencing.FailureKind
+	wantText string // a part of the message
 }{
 	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
 	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Unauthorized, "not authenticated"},
@@ -109,14 +109,14 @@ func TestFaults(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newBench(t, gofish)
+			s := newFixture(t, gofish)
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 				s.end.Set(truth)
 				s.Set(f.quirk)
 				s.timeout = providertest.Patient(time.Second)
 				r := s.read()
-				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.says) {
-					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.says)
+				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
+					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
 				}
 				s.Clear()
 				s.timeout = 5 * time.Second
@@ -128,25 +128,25 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestTheAnsweringDriverIsNamed checks that unsuitable bmclib drivers are skipped, and that the reading names the
+// TestReadingNamesTheDriver checks that unsuitable bmclib drivers are skipped, and that the reading names the
 // one that succeeded.
-func TestTheAnsweringDriverIsNamed(t *testing.T) {
+func TestReadingNamesTheDriver(t *testing.T) {
 	for drivers, want := range map[string]string{`["gofish"]`: "bmc/gofish", `["dell","gofish"]`: "bmc/gofish", `["openbmc","dell","gofish"]`: "bmc/gofish"} {
-		s := newBench(t, `{"drivers":`+drivers+`}`)
+		s := newFixture(t, `{"drivers":`+drivers+`}`)
 		if r := s.read(); r.Failed() || r.Driver != want || r.Identity.Serial != testSpec.Serial {
 			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, testSpec.Serial)
 		}
 	}
-	s := newBench(t, `{"drivers":["openbmc","dell"]}`)
+	s := newFixture(t, `{"drivers":["openbmc","dell"]}`)
 	if r := s.read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the configured drivers supports") {
 		t.Errorf("got %v (%s), want Unknown because no driver supports the BMC", r.Power, r.Failure.Message)
 	}
 }
 
-// TestAWrongPasswordEndsTheList checks that no further bmclib driver is tried after a rejected password, because
+// TestNoFallbackAfterAWrongPassword checks that no further bmclib driver is tried after a rejected password, because
 // each attempt brings the account closer to a lockout.
-func TestAWrongPasswordEndsTheList(t *testing.T) {
-	s := newBench(t, `{"drivers":["dell","gofish"]}`)
+func TestNoFallbackAfterAWrongPassword(t *testing.T) {
+	s := newFixture(t, `{"drivers":["dell","gofish"]}`)
 	s.m.Credentials.Password = "cAnArY-wrong"
 	if r := s.read(); r.Failure.Kind != fencing.Unauthorized {
 		t.Errorf("got %v (%s), want Unauthorized", r.Failure.Kind, r.Failure.Message)
@@ -159,7 +159,7 @@ func TestAWrongPasswordEndsTheList(t *testing.T) {
 // TestOnlyThePinnedDriverLogsIn checks that only the configured driver logs in. By default, bmclib tries all of
 // its drivers concurrently.
 func TestOnlyThePinnedDriverLogsIn(t *testing.T) {
-	s := newBench(t, gofish)
+	s := newFixture(t, gofish)
 	s.read()
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
 		t.Errorf("got %d POSTs, want 1: %+v", n, s.Requests())
@@ -186,7 +186,7 @@ func TestTrust(t *testing.T) {
 		"explicitly insecure":       {func(*rf.BMC) providers.TLS { return providers.TLS{Insecure: true} }, rf.CertSelfSigned, fencing.NoFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBench(t, gofish)
+			s := newFixture(t, gofish)
 			d, err := bmc.New(providers.Settings{Name: "x", TLS: c.tls(s.BMC), Options: []byte(gofish), Now: time.Now})
 			if err != nil {
 				t.Fatal(err)
@@ -220,7 +220,7 @@ func TestSeveralSystems(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = b.Close() })
-	s := newBench(t, gofish)
+	s := newFixture(t, gofish)
 	s.BMC, s.m.Address, s.m.Fingerprint = b, b.Addr(), b.Fingerprint()
 	for system, kind := range map[string]fencing.FailureKind{"": fencing.Failed, "System": fencing.Misconfigured} {
 		s.m.System, s.m.AllowUnproved = system, true
@@ -251,7 +251,7 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 		"ForceOff is not offered": {rf.WithoutForceOff, fencing.Failed, fencing.On},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBench(t, gofish)
+			s := newFixture(t, gofish)
 			if name == "412 with If-Match" {
 				s.driver = newDriver(t, `{"drivers":["gofish"],"disableEtagMatch":true}`)
 			}
@@ -273,7 +273,7 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 // TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
 // first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
-	s := newBench(t, gofish)
+	s := newFixture(t, gofish)
 	d, err := bmc.New(providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(gofish), Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
@@ -293,15 +293,15 @@ func TestOneRequestForEachConnection(t *testing.T) {
 
 // TestOptions checks that New rejects invalid settings with an explanation.
 func TestOptions(t *testing.T) {
-	for options, says := range map[string]string{
+	for options, wantText := range map[string]string{
 		``: "list at least one", `{}`: "list at least one", `{"drivers":[]}`: "list at least one", `{"drivers":["Gofish"]}`: "is not one of",
 		`{"drivers":["gofish","gofish"]}`: "twice", `{"drivers":["ipmitool"]}`: "use the ipmi driver", `{"drivers":["IntelAMT"]}`: "hibernation",
 		`{"drivers":["asrockrack"]}`: "without a power state", `{"drivers":["supermicro"]}`: "without verifying the certificate",
 		`{"drivers":["gofish"],"port":0}`: "not a valid port", `{"drivers":["gofish"],"inventory":"sometimes"}`: "inventory",
 		`{"drivers":["gofish"],"password":"x"}`: "password", `{"drivers":["gofish"]} {}`: "more than one", `{"drivers":"gofish"}`: "options",
 	} {
-		if _, err := bmc.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: got %v, want an error with %q", options, err, says)
+		if _, err := bmc.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%s: got %v, want an error with %q", options, err, wantText)
 		}
 	}
 	if _, err := bmc.New(providers.Settings{Options: []byte(gofish), TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {
@@ -314,8 +314,8 @@ func TestOptions(t *testing.T) {
 }
 
 func TestMisconfiguredMachines(t *testing.T) {
-	s := newBench(t, gofish)
-	for name, spoil := range map[string]func(*providers.Machine){
+	s := newFixture(t, gofish)
+	for name, misconfigure := range map[string]func(*providers.Machine){
 		"no address":  func(m *providers.Machine) { m.Address = "" },
 		"a path":      func(m *providers.Machine) { m.Address += "/redfish/v1" },
 		"http":        func(m *providers.Machine) { m.Address = "http://" + m.Address },
@@ -327,7 +327,7 @@ func TestMisconfiguredMachines(t *testing.T) {
 		"bad pin":     func(m *providers.Machine) { m.Fingerprint = "00:11" },
 	} {
 		good := s.m
-		spoil(&s.m)
+		misconfigure(&s.m)
 		if r := s.read(); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Misconfigured {
 			t.Errorf("%s: got %v, failure %v (%s); want Unknown, failure Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}

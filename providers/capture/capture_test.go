@@ -63,9 +63,9 @@ func TestTake(t *testing.T) {
 		if err != nil || read.Power != fencing.Off {
 			t.Fatalf("%s: got %v, %v (%s); want Off", driver, err, read.Power, read.Failure.Message)
 		}
-		for _, own := range []string{uuid, serial, password, "fencer", "rack7", "127.0.0.1", "c6 c0 4f"} {
-			if strings.Contains(strings.ToLower(string(text)), strings.ToLower(own)) {
-				t.Errorf("%s: the capture reveals %s: %s", driver, own, text)
+		for _, private := range []string{uuid, serial, password, "fencer", "rack7", "127.0.0.1", "c6 c0 4f"} {
+			if strings.Contains(strings.ToLower(string(text)), strings.ToLower(private)) {
+				t.Errorf("%s: the capture reveals %s: %s", driver, private, text)
 			}
 		}
 		file := filepath.Join(t.TempDir(), "capture.json")
@@ -123,9 +123,9 @@ func (r *recorder) Read(ctx context.Context, m providers.Machine) (reading fenci
 
 func (r *recorder) Close() error { return r.Driver.(io.Closer).Close() }
 
-// TestProtocolWords checks that anonymization does not corrupt a capture if the username or node name also occurs
+// TestAnonymizationKeepsRedfishPaths checks that anonymization does not corrupt a capture if the username or node name also occurs
 // in Redfish paths.
-func TestProtocolWords(t *testing.T) {
+func TestAnonymizationKeepsRedfishPaths(t *testing.T) {
 	bmc, err := rf.Start(rf.Config{Systems: []rf.System{{Machine: machine(t)}}, Accounts: []rf.Account{{Name: "redfish", Password: password, Role: rf.ReadOnly}}})
 	if err != nil {
 		t.Fatal(err)
@@ -145,15 +145,15 @@ func TestProtocolWords(t *testing.T) {
 
 // TestLoad checks that Load rejects an invalid capture and names the file.
 func TestLoad(t *testing.T) {
-	for text, says := range map[string]string{
+	for text, wantText := range map[string]string{
 		"": "not a capture", "null {}": "unexpected data", `{"replies":{}}`: "replies", `{"over":"../x.json"}`: "same directory", `{"over":"capture.json"}`: "references has more than",
 	} {
 		file := filepath.Join(t.TempDir(), "capture.json")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := capture.Load(file); err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), file) {
-			t.Errorf("%s: got %v, want an error with the file name and %q", text, err, says)
+		if _, err := capture.Load(file); err == nil || !strings.Contains(err.Error(), wantText) || !strings.Contains(err.Error(), file) {
+			t.Errorf("%s: got %v, want an error with the file name and %q", text, err, wantText)
 		}
 	}
 }

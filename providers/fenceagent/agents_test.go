@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// sound lists the ClusterLabs agents that report off only for a machine that is off.
-var sound = strings.Fields(`
+// strictOffAgents lists the ClusterLabs agents that report off only for a machine that is off.
+var strictOffAgents = strings.Fields(`
 	fence_alom fence_amt_ws fence_apc fence_apc_snmp fence_bladecenter fence_cdu fence_cyberpower_ssh fence_docker
 	fence_drac fence_drac5 fence_eaton_snmp fence_eaton_ssh fence_emerson fence_eps fence_gce fence_hds_cb
 	fence_hetzner_cloud fence_hpblade fence_ibm_powervs fence_ibm_vpc fence_ibmblade fence_idrac fence_ilo fence_ilo2
@@ -18,12 +18,12 @@ var sound = strings.Fields(`
 	fence_ipmilanplus fence_ironic fence_ldom fence_lindypdu fence_netio fence_powerman fence_raritan
 	fence_raritan_px3 fence_redfish fence_rsa fence_rsb fence_shelly_gen2 fence_tripplite_snmp fence_wti fence_xenapi`)
 
-// TestEveryAgentIsJudged checks that each installed agent is in exactly one list. If a package adds an agent, read
+// TestEveryAgentIsClassified checks that each installed agent is in exactly one list. If a package adds an agent, read
 // its source before classifying it.
-func TestEveryAgentIsJudged(t *testing.T) {
-	places := func(agent string) (n int) {
-		for _, there := range []bool{rejectedAgents[agent] != "", looseOffAgents[agent] != "", slices.Contains(sound, agent)} {
-			if there {
+func TestEveryAgentIsClassified(t *testing.T) {
+	countLists := func(agent string) (n int) {
+		for _, inList := range []bool{rejectedAgents[agent] != "", looseOffAgents[agent] != "", slices.Contains(strictOffAgents, agent)} {
+			if inList {
 				n++
 			}
 		}
@@ -34,14 +34,14 @@ func TestEveryAgentIsJudged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range installed {
-		if agent := filepath.Base(path); places(agent) != 1 {
-			t.Errorf("%s is in %d lists, want 1", agent, places(agent))
+		if agent := filepath.Base(path); countLists(agent) != 1 {
+			t.Errorf("%s is in %d lists, want 1", agent, countLists(agent))
 		}
 	}
 }
 
-// TestAgentsOff checks which agents are accepted, which need acceptLooseOff, and which are always rejected.
-func TestAgentsOff(t *testing.T) {
+// TestAgentClassification checks which agents are accepted, which need acceptLooseOff, and which are always rejected.
+func TestAgentClassification(t *testing.T) {
 	for agent, want := range map[string]string{
 		"fence_aws_vpc_net": "cannot prove", "fence_ovh": "cannot prove",
 		"fence_virt": "acceptLooseOff", "fence_xvm": "acceptLooseOff", "fence_pve": "acceptLooseOff", "fence_nutanix_ahv": "acceptLooseOff",
@@ -58,9 +58,9 @@ func TestAgentsOff(t *testing.T) {
 	}
 }
 
-// TestAgentsThatNobodyKnows checks that an unknown agent is rejected if its metadata shows that it does not
+// TestUnknownAgents checks that an unknown agent is rejected if its metadata shows that it does not
 // control power.
-func TestAgentsThatNobodyKnows(t *testing.T) {
+func TestUnknownAgents(t *testing.T) {
 	for actions, want := range map[string]string{
 		`<action name="off"/><action name="reboot"/>`:                                                         "lacks the status or off action",
 		`<action name="on" automatic="0"/><action name="off"/><action name="status"/>`:                        "leaves it running",

@@ -212,12 +212,12 @@ func startDevice(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 }
 
 func TestConformance(t *testing.T) {
-	const words, log = "a fence agent reports only on and off", "a fence agent manages its own logins, and does not distinguish a rejected password from an unreachable device"
+	const onlyOnOff, log = "a fence agent reports only on and off", "a fence agent manages its own logins, and does not distinguish a rejected password from an unreachable device"
 	providertest.Run(t, providertest.Harness{
 		Start: startDevice,
 		Lacks: map[providertest.Capability]string{
 			providertest.Identity: "a fence agent reports no machine identity", providertest.UUID: "a fence agent reports no UUID",
-			providertest.NoIdentity: "a fence agent never reports an identity", providertest.Suspended: words,
+			providertest.NoIdentity: "a fence agent never reports an identity", providertest.Suspended: onlyOnOff,
 			providertest.Accounts: log, providertest.Privileges: log, providertest.CountsLogIns: log, providertest.CountsSessions: log,
 			providertest.TellsPermission: log,
 		},

@@ -63,13 +63,13 @@ func startPDU(t *testing.T) *pdu {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()
 	})
-	for end := time.Now().Add(patient); ; time.Sleep(50 * time.Millisecond) {
-		said, _ := os.ReadFile(log)
-		if strings.Contains(string(said), "NET-SNMP version") {
+	for end := time.Now().Add(agentTimeout); ; time.Sleep(50 * time.Millisecond) {
+		output, _ := os.ReadFile(log)
+		if strings.Contains(string(output), "NET-SNMP version") {
 			return p
 		}
 		if time.Now().After(end) {
-			t.Fatalf("snmpd did not start: %s", said)
+			t.Fatalf("snmpd did not start: %s", output)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func TestXCPng(t *testing.T) {
 	for word, name := range map[string]string{"Suspended": "node-1", "Paused": "node-1", "Halted": "nobody"} {
 		state.Store(word)
 		m.Address = name
-		if read(t, d, m, patient).SaysOff() {
+		if read(t, d, m, agentTimeout).SaysOff() {
 			t.Errorf("%s reads Off while node-1 is %s, want any other result", name, word)
 		}
 	}

@@ -35,7 +35,7 @@ func script(t *testing.T, body string) providers.Driver {
 	return d
 }
 
-func scripted() providers.Machine {
+func testMachine() providers.Machine {
 	return providers.Machine{Node: "node-1", Address: "127.0.0.1:1", AllowUnproved: true, Credentials: providers.Credentials{Username: "fencer", Password: password}}
 }
 
@@ -46,8 +46,8 @@ func read(t *testing.T, d providers.Driver, m providers.Machine, timeout time.Du
 	return d.Read(ctx, m)
 }
 
-// TestLyingAgents checks that a reading is Off only if the agent both exits with code 2 and prints "Status: OFF".
-func TestLyingAgents(t *testing.T) {
+// TestExitCodeAndStatusMustAgree checks that a reading is Off only if the agent both exits with code 2 and prints "Status: OFF".
+func TestExitCodeAndStatusMustAgree(t *testing.T) {
 	for name, c := range map[string]struct {
 		body  string
 		power fencing.PowerState
@@ -70,7 +70,7 @@ func TestLyingAgents(t *testing.T) {
 		"a missing privilege":    {"echo 'ERROR: Failed: The user does not have the correct privileges to do the requested action.' >&2; exit 1", fencing.Unknown, fencing.Forbidden},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := read(t, script(t, c.body), scripted(), 10*time.Second)
+			r := read(t, script(t, c.body), testMachine(), 10*time.Second)
 			if r.Power != c.power || r.Failure.Kind != c.kind {
 				t.Errorf("got %v, failure %v (%s); want %v, failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.power, c.kind)
 			}
@@ -78,9 +78,9 @@ func TestLyingAgents(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeft checks that an agent's child processes neither outlive nor delay the call, even if they start
+// TestNoProcessIsLeaked checks that an agent's child processes neither outlive nor delay the call, even if they start
 // another session.
-func TestNothingIsLeft(t *testing.T) {
+func TestNoProcessIsLeaked(t *testing.T) {
 	const child = `sh -c 'echo $$ >> "$0/pids"; exec sleep 60' "$dir"`
 	for name, c := range map[string]struct {
 		body string
@@ -100,7 +100,7 @@ func TestNothingIsLeft(t *testing.T) {
 			d := script(t, c.body)
 			began := time.Now()
 			enough := providertest.Patient(time.Second)
-			r := read(t, d, scripted(), enough)
+			r := read(t, d, testMachine(), enough)
 			if took := time.Since(began); took > 3*enough {
 				t.Errorf("the reading took %v, want at most %v", took, 3*enough)
 			}
@@ -112,7 +112,7 @@ func TestNothingIsLeft(t *testing.T) {
 				t.Fatalf("the script started nothing: %v", err)
 			}
 			for _, text := range strings.Fields(string(pids)) {
-				if pid, _ := strconv.Atoi(text); runs(pid) {
+				if pid, _ := strconv.Atoi(text); processExists(pid) {
 					t.Errorf("process %d still exists", pid)
 				}
 			}
@@ -120,9 +120,9 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// runs reports whether a process still exists after a short wait. A zombie counts only if this process must reap
+// processExists reports whether a process still exists after a short wait. A zombie counts only if this process must reap
 // it, as it must when it is a container's init process.
-func runs(pid int) bool {
+func processExists(pid int) bool {
 	for range 50 {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		ours := strings.Contains(string(stat), fmt.Sprintf(") Z %d ", os.Getpid()))
@@ -134,15 +134,15 @@ func runs(pid int) bool {
 	return true
 }
 
-// TestSecretsStay checks that the password is passed only on standard input. It must not appear in the arguments,
+// TestPasswordIsNotLeaked checks that the password is passed only on standard input. It must not appear in the arguments,
 // the environment or a reading, even if the agent prints it.
-func TestSecretsStay(t *testing.T) {
+func TestPasswordIsNotLeaked(t *testing.T) {
 	t.Setenv("NODEFENCE_TEST_SECRET", password)
 	d := script(t, `in=$(cat)
 case $in in *"17"*) ;; *) echo "no password came" >&2; exit 1;; esac
 if cat /proc/$$/environ /proc/$$/cmdline /proc/$PPID/cmdline | tr '\0' '\n' | grep -qF "w\"ord%"; then echo "it shows" >&2; exit 1; fi
 echo Status: OFF; exit 2`)
-	if r := read(t, d, scripted(), 10*time.Second); r.Power != fencing.Off {
+	if r := read(t, d, testMachine(), 10*time.Second); r.Power != fencing.Off {
 		t.Errorf("got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	for name, shown := range map[string]string{
@@ -154,7 +154,7 @@ echo Status: OFF; exit 2`)
 		"in a traceback": `printf 'Traceback:\n  File "x"\nKeyError: "pa$s \\'"'"'w\\"ord%% 1' >&2`,
 	} {
 		d := script(t, shown+"\nexit 1")
-		r := read(t, d, scripted(), 10*time.Second)
+		r := read(t, d, testMachine(), 10*time.Second)
 		if r.Power != fencing.Unknown {
 			t.Errorf("%s: got %v, want Unknown", name, r.Power)
 		}
@@ -171,7 +171,7 @@ echo Status: OFF; exit 2`)
 func TestCommandsThatFail(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	m := scripted()
+	m := testMachine()
 	d := script(t, `echo "$action" >> "$dir/pids"; echo 'ERROR: Failed: Timed out waiting to power OFF' >&2; exit 1`)
 	err := d.PowerOff(ctx, m)
 	if err == nil || !strings.Contains(err.Error(), "may still have been executed") {

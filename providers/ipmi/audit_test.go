@@ -63,12 +63,12 @@ func TestAudit(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = b.Close() })
-			bench := newBench(t, m, b.Addr(), "")
-			got, err := audit(t, bench.end.Driver, bench.relay.addr(), 5*time.Second)
+			fixture := newFixture(t, m, b.Addr(), "")
+			got, err := audit(t, fixture.end.Driver, fixture.relay.addr(), 5*time.Second)
 			if err != nil || !slices.Equal(got, c.want) {
 				t.Errorf("found %v, want %v; %v", got, c.want, err)
 			}
-			if n := bench.relay.logIns(); n != 0 {
+			if n := fixture.relay.logIns(); n != 0 {
 				t.Errorf("got %d login attempts, want none", n)
 			}
 			// The packet that aborts the session setup may still be in flight.
@@ -103,9 +103,9 @@ func TestAuditOfTheSimulator(t *testing.T) {
 	}
 }
 
-// TestAuditWithoutAnswer checks that missing or invalid responses cause an error by the deadline, and are not
+// TestAuditWithoutResponse checks that missing or invalid responses cause an error by the deadline, and are not
 // reported as weaknesses.
-func TestAuditWithoutAnswer(t *testing.T) {
+func TestAuditWithoutResponse(t *testing.T) {
 	for name, f := range map[string]ipmibmc.Faults{"dead": {Dead: true}, "garbage": {Garbage: true}, "truncated": {Truncated: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -73,9 +73,9 @@ func TestReadingIsQuick(t *testing.T) {
 	}
 }
 
-// TestAgainstPeers times several IPMI clients alternately against one simulator, and logs the ratios. It fails
+// TestSpeedAgainstOtherClients times several IPMI clients alternately against one simulator, and logs the ratios. It fails
 // only if the driver is slower than a client that starts a process.
-func TestAgainstPeers(t *testing.T) {
+func TestSpeedAgainstOtherClients(t *testing.T) {
 	tool := peers.Require(t, "ipmitool")
 	m := simMachine(t)
 	host, port, _ := splitHostPort(m.Address)

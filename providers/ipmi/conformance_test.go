@@ -31,17 +31,17 @@ func newDriver(t testing.TB, options string) providers.Driver {
 	return d
 }
 
-// bench is a machine and a driver that reaches the machine's BMC through a relay.
-type bench struct {
+// fixture is a machine and a driver that reaches the machine's BMC through a relay.
+type fixture struct {
 	machine *lab.Machine
 	relay   *relay
 	end     *providertest.Endpoint
 }
 
-// newBench puts a relay in front of the BMC at addr.
-func newBench(t testing.TB, m *lab.Machine, addr, options string) *bench {
+// newFixture puts a relay in front of the BMC at addr.
+func newFixture(t testing.TB, m *lab.Machine, addr, options string) *fixture {
 	t.Helper()
-	b := &bench{machine: m, relay: newRelay(t, addr)}
+	b := &fixture{machine: m, relay: newRelay(t, addr)}
 	b.end = &providertest.Endpoint{
 		Driver:  newDriver(t, options),
 		Machine: providers.Machine{Address: b.relay.addr()},
@@ -61,19 +61,19 @@ func newBench(t testing.TB, m *lab.Machine, addr, options string) *bench {
 	return b
 }
 
-// play injects a network fault, and reports whether the relay can simulate it.
-func (b *bench) play(c providertest.Capability) bool {
+// injectFault injects a network fault, and reports whether the relay can simulate it.
+func (b *fixture) injectFault(c providertest.Capability) bool {
 	switch c {
 	case providertest.Healthy:
 		b.relay.set(false, nil)
 	case providertest.Hangs:
 		b.relay.set(true, nil)
 	case providertest.HangsLater:
-		b.relay.set(false, loseSession)
+		b.relay.set(false, dropSessionPackets)
 	case providertest.Garbage:
 		b.relay.set(false, noise)
 	case providertest.Truncated:
-		b.relay.set(false, half)
+		b.relay.set(false, truncate)
 	case providertest.Closed:
 		b.relay.close()
 	default:
@@ -107,14 +107,14 @@ func startBMC(options string, suites ...uint8) func(*testing.T, providertest.Spe
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Close() })
-		b := newBench(t, m, c.Addr(), options)
+		b := newFixture(t, m, c.Addr(), options)
 		b.end.Sessions = c.Sessions
 		b.end.Play = func(f providertest.Capability) {
 			c.SetFaults(ipmibmc.Faults{
 				EmptyReply: f == providertest.NoState, Busy: f == providertest.Busy,
 				ZeroGUID: f == providertest.NoIdentity, RefusesControl: f == providertest.RefusesWhenOff,
 			})
-			b.play(f)
+			b.injectFault(f)
 		}
 		return b.end
 	}
@@ -141,10 +141,10 @@ func TestConformanceSimulator(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(sim.Close)
-			b := newBench(t, m, sim.Addr(), "")
+			b := newFixture(t, m, sim.Addr(), "")
 			b.end.Play = func(f providertest.Capability) {
 				sim.SetScriptFails(f == providertest.Busy)
-				b.play(f)
+				b.injectFault(f)
 			}
 			return b.end
 		},

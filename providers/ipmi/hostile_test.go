@@ -48,9 +48,9 @@ func forgedOff(pkt []byte, encrypted bool) [][]byte {
 	return out
 }
 
-// TestForgedRepliesAreNotTaken checks that the driver ignores replies that were altered, or that lack the
+// TestForgedRepliesAreIgnored checks that the driver ignores replies that were altered, or that lack the
 // session's encryption and signature.
-func TestForgedRepliesAreNotTaken(t *testing.T) {
+func TestForgedRepliesAreIgnored(t *testing.T) {
 	r := newRig(t, "")
 	r.relay.set(false, func(pkt []byte) []byte {
 		if !inSession(pkt) {
@@ -84,9 +84,9 @@ func TestForgedRepliesAreNotTaken(t *testing.T) {
 	wantPower(t, r.read(t, providertest.Patient(400*time.Millisecond)), fencing.Unknown, fencing.Malformed)
 }
 
-// TestReplayedRepliesAreNotTaken checks that the driver ignores replayed packets from a time when the machine was
+// TestReplayedRepliesAreIgnored checks that the driver ignores replayed packets from a time when the machine was
 // off.
-func TestReplayedRepliesAreNotTaken(t *testing.T) {
+func TestReplayedRepliesAreIgnored(t *testing.T) {
 	r := newRig(t, "")
 	var mu sync.Mutex
 	var old [][]byte
@@ -115,9 +115,9 @@ func TestReplayedRepliesAreNotTaken(t *testing.T) {
 	}
 }
 
-// TestWeakerAlgorithmsAreNotTaken checks that the driver rejects a downgrade of the requested algorithms, which
+// TestWeakerAlgorithmsAreRejected checks that the driver rejects a downgrade of the requested algorithms, which
 // would allow later packets to be forged.
-func TestWeakerAlgorithmsAreNotTaken(t *testing.T) {
+func TestWeakerAlgorithmsAreRejected(t *testing.T) {
 	r := newRig(t, "")
 	for _, at := range []int{16 + 16, 16 + 24, 16 + 32} {
 		r.relay.set(false, func(pkt []byte) []byte {
@@ -130,9 +130,9 @@ func TestWeakerAlgorithmsAreNotTaken(t *testing.T) {
 	}
 }
 
-// TestCutAtEveryLength checks that a reading is Unknown by the deadline if datagrams are truncated, or if the BMC
+// TestTruncatedAndMissingResponses checks that a reading is Unknown by the deadline if datagrams are truncated, or if the BMC
 // stops responding after any packet.
-func TestCutAtEveryLength(t *testing.T) {
+func TestTruncatedAndMissingResponses(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	for _, n := range []int{0, 1, 4, 5, 6, 15, 16, 17, 31, 32, 47, 48, 60, 70} {
@@ -219,9 +219,9 @@ func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionC
 	return providers.Machine{Address: conn.LocalAddr().String(), Credentials: providers.Credentials{Username: "u", Password: "p"}}
 }
 
-// TestForeseen checks that the periodic check of a running machine warns about an ACPI state that would prevent a
+// TestSurveyWarnsAboutACPIState checks that the periodic check of a running machine warns about an ACPI state that would prevent a
 // proof later.
-func TestForeseen(t *testing.T) {
+func TestSurveyWarnsAboutACPIState(t *testing.T) {
 	for state, want := range map[byte]string{0x00: "", 0x2a: "", 0x04: "set ignoreACPIPowerState", 0x33: "set ignoreACPIPowerState"} {
 		m := startWithACPI(t, 1, []byte{state, 0x7f}, 0)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)

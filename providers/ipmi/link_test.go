@@ -11,19 +11,19 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// patience is the deadline of a call that should succeed.
-const patience = 20 * time.Second
+// callTimeout is the deadline of a call that should succeed.
+const callTimeout = 20 * time.Second
 
 func TestKeptSession(t *testing.T) {
 	r := newRig(t, "")
 	for range 100 {
-		wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	}
 	if logins, open := r.relay.logIns(), r.bmc.Sessions(); logins != 1 || open != 1 {
 		t.Errorf("got %d logins and %d sessions, want 1 of each", logins, open)
 	}
 	_ = r.end.Driver.(io.Closer).Close()
-	for end := time.Now().Add(patience); r.bmc.Sessions() > 0; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(callTimeout); r.bmc.Sessions() > 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("the session is still open after Close")
 		}
@@ -32,7 +32,7 @@ func TestKeptSession(t *testing.T) {
 
 func TestSurveyNoticesAChangedPassword(t *testing.T) {
 	r := newRig(t, "")
-	wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	r.bmc.SetFaults(ipmibmc.Faults{WrongPassword: true})
 	got, _ := providers.Survey(t.Context(), r.end.Driver, r.m, false)
 	wantPower(t, got, fencing.Unknown, fencing.Unauthorized)
@@ -45,10 +45,10 @@ func TestLostSessionIsASignOfARestart(t *testing.T) {
 	for _, failedReading := range []bool{false, true} {
 		r := newRig(t, "")
 		r.m.Address = r.bmc.Addr()
-		wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 		_ = r.bmc.Close()
 		if failedReading {
-			wantPower(t, r.read(t, patience), fencing.Unknown, fencing.Unreachable)
+			wantPower(t, r.read(t, callTimeout), fencing.Unknown, fencing.Unreachable)
 		}
 		restarted, err := ipmibmc.Start(r.machine, ipmibmc.Config{Users: users(testSpec), Port: r.bmc.Port()})
 		if err != nil {
@@ -57,7 +57,7 @@ func TestLostSessionIsASignOfARestart(t *testing.T) {
 		t.Cleanup(func() { _ = restarted.Close() })
 		for i, step := range []struct{ off, marked bool }{{true, true}, {true, true}, {false, false}, {true, false}} {
 			restarted.SetFaults(ipmibmc.Faults{ReadsOff: step.off})
-			if got := r.read(t, patience); got.Failed() || got.SaysOff() != step.off || got.TroubleAt().IsZero() == step.marked {
+			if got := r.read(t, callTimeout); got.Failed() || got.SaysOff() != step.off || got.TroubleAt().IsZero() == step.marked {
 				t.Errorf("reading %d: got %+v, want %+v", i, got, step)
 			}
 		}
@@ -68,16 +68,16 @@ func TestLinkLossIsNoSignOfARestart(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
-	wantPower(t, r.read(t, patience), fencing.Off, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
 	r.relay.set(true, nil)
 	wantPower(t, r.read(t, 100*time.Millisecond), fencing.Unknown, fencing.TimedOut)
 	r.relay.set(false, func(pkt []byte) []byte {
 		if r.relay.logIns() < 2 { // the link returns only after the driver has given up on its session
-			return loseSession(pkt)
+			return dropSessionPackets(pkt)
 		}
 		return pkt
 	})
-	if got := r.read(t, patience); !got.SaysOff() || got.Hints.Awake != 0 {
+	if got := r.read(t, callTimeout); !got.SaysOff() || got.Hints.Awake != 0 {
 		t.Errorf("got %+v, want Off without a sign of a restart", got)
 	}
 }
@@ -92,26 +92,26 @@ func TestOldResponseInAKeptSession(t *testing.T) {
 		return pkt
 	})
 	_ = r.machine.ForceOff("test")
-	wantPower(t, r.read(t, patience), fencing.Off, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
 	_ = r.machine.PowerOn("test")
 	r.relay.set(false, func(pkt []byte) []byte {
 		r.relay.toDriver(*off.Load())
 		return pkt
 	})
 	for range 70 {
-		wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	}
 }
 
 func TestPowerOffTakesTheKeptSessionsSlot(t *testing.T) {
 	r := newRig(t, "")
-	wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	for others := 0; !newDriver(t, "").Read(t.Context(), r.m).Failed(); others++ {
 		if others > 64 {
 			t.Fatal("the BMC has no session limit")
 		}
 	}
-	if err := r.powerOff(t, patience); err != nil {
+	if err := r.powerOff(t, callTimeout); err != nil {
 		t.Error(err)
 	}
 }

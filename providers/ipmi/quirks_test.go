@@ -26,9 +26,9 @@ var testSpec = providertest.Spec{
 	Reader:   providers.Credentials{Username: "watcher", Password: "rd-password"},
 }
 
-// rig is a bench with an in-process BMC.
+// rig is a fixture with an in-process BMC.
 type rig struct {
-	*bench
+	*fixture
 	bmc *ipmibmc.BMC
 	m   providers.Machine
 }
@@ -42,8 +42,8 @@ func newRig(t testing.TB, options string, suites ...uint8) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	b := newBench(t, m, c.Addr(), options)
-	r := &rig{bench: b, bmc: c, m: b.end.Machine}
+	b := newFixture(t, m, c.Addr(), options)
+	r := &rig{fixture: b, bmc: c, m: b.end.Machine}
 	r.m.Node, r.m.Credentials = "node-1", testSpec.Operator
 	r.m.Expected.UUID = testSpec.UUID
 	return r
@@ -70,9 +70,9 @@ func wantPower(t testing.TB, r fencing.Reading, power fencing.PowerState, kind f
 	}
 }
 
-// TestUnspecifiedErrorWhileTheControllerBoots covers a booting BMC that reports "unspecified error" and then
+// TestUnspecifiedErrorWhileTheBMCBoots covers a booting BMC that reports "unspecified error" and then
 // "off". The error must be Unknown, so that the proof restarts.
-func TestUnspecifiedErrorWhileTheControllerBoots(t *testing.T) {
+func TestUnspecifiedErrorWhileTheBMCBoots(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{Booting: true})
 	got := r.read(t, 2*time.Second)
@@ -84,9 +84,9 @@ func TestUnspecifiedErrorWhileTheControllerBoots(t *testing.T) {
 	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
 }
 
-// TestPowerOffIsNoCycle checks that PowerOff sends a hard power-down, because a BMC can report a power cycle as
+// TestPowerOffIsNotAPowerCycle checks that PowerOff sends a hard power-down, because a BMC can report a power cycle as
 // complete before the machine is off. An accepted command must not affect the reading.
-func TestPowerOffIsNoCycle(t *testing.T) {
+func TestPowerOffIsNotAPowerCycle(t *testing.T) {
 	r := newRig(t, "")
 	if err := r.powerOff(t, 2*time.Second); err != nil {
 		t.Fatal(err)
@@ -133,8 +133,8 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(sim.Close)
-	b := newBench(t, m, sim.Addr(), "")
-	r := &rig{bench: b, m: b.end.Machine}
+	b := newFixture(t, m, sim.Addr(), "")
+	r := &rig{fixture: b, m: b.end.Machine}
 	r.m.Credentials = testSpec.Reader
 	wantPower(t, r.read(t, 3*time.Second), fencing.On, fencing.NoFailure)
 	r.m.Credentials.Password = "wrong"
@@ -150,8 +150,8 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 	wantPower(t, r.read(t, time.Second), fencing.Unknown, fencing.Unreachable)
 }
 
-// TestNoiseBeforeTheAnswer checks that invalid datagrams before a response are ignored.
-func TestNoiseBeforeTheAnswer(t *testing.T) {
+// TestNoiseBeforeTheResponse checks that invalid datagrams before a response are ignored.
+func TestNoiseBeforeTheResponse(t *testing.T) {
 	r := newRig(t, "")
 	r.relay.set(false, func(pkt []byte) []byte {
 		r.relay.toDriver(noise(append([]byte(nil), pkt...)))
@@ -171,7 +171,7 @@ func TestPasswords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &rig{bench: newBench(t, m, c.Addr(), "")}
+		r := &rig{fixture: newFixture(t, m, c.Addr(), "")}
 		r.m = providers.Machine{Address: c.Addr(), Credentials: providers.Credentials{Username: "u", Password: password}}
 		wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 		_ = c.Close()
@@ -213,7 +213,7 @@ func TestRackWithoutPower(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	r := &rig{bench: newBench(t, m, c.Addr(), "")}
+	r := &rig{fixture: newFixture(t, m, c.Addr(), "")}
 	r.m = providers.Machine{Address: c.Addr(), Credentials: testSpec.Reader}
 	_ = m.PowerLoss("test")
 	wantPower(t, r.read(t, 300*time.Millisecond), fencing.Unknown, fencing.TimedOut)
@@ -222,9 +222,9 @@ func TestRackWithoutPower(t *testing.T) {
 	}
 }
 
-// TestAnotherMachineAnswers covers an address that leads to another machine, which is off. The reading must be an
+// TestAnotherMachineResponds covers an address that leads to another machine, which is off. The reading must be an
 // identity mismatch, and PowerOff must refuse.
-func TestAnotherMachineAnswers(t *testing.T) {
+func TestAnotherMachineResponds(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{OtherMachine: true})
 	got := r.read(t, 2*time.Second)
@@ -238,17 +238,17 @@ func TestAnotherMachineAnswers(t *testing.T) {
 	}
 }
 
-// TestLies checks that the driver reports a false On unchanged. Detecting false readings is the job of the safety
+// TestFalseOnIsReportedUnchanged checks that the driver reports a false On unchanged. Detecting false readings is the job of the safety
 // rules.
-func TestLies(t *testing.T) {
+func TestFalseOnIsReportedUnchanged(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	r.bmc.SetFaults(ipmibmc.Faults{ReadsOn: true})
 	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
 }
 
-// TestFaultBitsAreTold checks that a power fault appears in the raw text, and that the reading remains Off.
-func TestFaultBitsAreTold(t *testing.T) {
+// TestFaultBitsAreReported checks that a power fault appears in the raw text, and that the reading remains Off.
+func TestFaultBitsAreReported(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	r.bmc.SetFaults(ipmibmc.Faults{PowerFault: true})
@@ -277,9 +277,9 @@ func TestLostPackets(t *testing.T) {
 	}
 }
 
-// TestSlowController checks that the driver does not repeat RAKP 1 to a BMC that needs over a second per response.
+// TestSlowBMC checks that the driver does not repeat RAKP 1 to a BMC that needs over a second per response.
 // A login can use only the response to the last copy.
-func TestSlowController(t *testing.T) {
+func TestSlowBMC(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{Delay: 1100 * time.Millisecond})
 	wantPower(t, r.read(t, 15*time.Second), fencing.On, fencing.NoFailure)
@@ -305,28 +305,28 @@ func TestIPv6(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	for options, word := range map[string]string{
+	for options, wantText := range map[string]string{
 		`{"cipherSuite":[3]}`: "cipherSuite", `{"cipherSuites":[0]}`: "cipherSuites[0]", `{"cipherSuites":[]}`: "at least one",
 		`{"cipherSuites":[3,3]}`: "twice", `{"port":0}`: "port", `{"privilege":"root"}`: "privilege",
 		`{"keepSession":"2m"}`: "keepSession", `{"keepSession":"soon"}`: "keepSession",
 		`{"powerOffPrivilege":"User"}`: "powerOffPrivilege", `[]`: "options", `{} {}`: "more than one",
 	} {
-		if _, err := ipmi.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), word) {
-			t.Errorf("%s: got %v, want an error with %q", options, err, word)
+		if _, err := ipmi.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%s: got %v, want an error with %q", options, err, wantText)
 		}
 	}
 	if _, err := ipmi.New(providers.Settings{Now: time.Now, TLS: providers.TLS{Insecure: true}}); err == nil {
 		t.Error("New accepted TLS settings")
 	}
 	r := newRig(t, "")
-	for _, spoil := range []func(*providers.Machine){
+	for _, modify := range []func(*providers.Machine){
 		func(m *providers.Machine) { m.Address = "" }, func(m *providers.Machine) { m.Address = "https://host" },
 		func(m *providers.Machine) { m.Address = "host:0" }, func(m *providers.Machine) { m.Address = "host:99999" },
 		func(m *providers.Machine) { m.Address = "[::1" }, func(m *providers.Machine) { m.Address = "user@host" },
 		func(m *providers.Machine) { m.System = "1" }, func(m *providers.Machine) { m.Fingerprint = "00" },
 	} {
 		m := r.m
-		spoil(&m)
+		modify(&m)
 		got := r.end.Driver.Read(t.Context(), m)
 		wantPower(t, got, fencing.Unknown, fencing.Misconfigured)
 		var e *providers.Error

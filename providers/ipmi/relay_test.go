@@ -17,7 +17,7 @@ type relay struct {
 
 	mu     sync.Mutex
 	dead   bool
-	spoil  func(pkt []byte) []byte // returns nil to drop the packet
+	modify func(pkt []byte) []byte // returns nil to drop the packet
 	delay  time.Duration
 	logins int
 	last   *net.UDPAddr
@@ -87,7 +87,7 @@ func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
 			return
 		}
 		r.mu.Lock()
-		spoil, delay := r.spoil, r.delay
+		modify, delay := r.modify, r.delay
 		r.mu.Unlock()
 		if delay > 0 {
 			timer := time.NewTimer(delay)
@@ -99,8 +99,8 @@ func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
 			}
 		}
 		pkt := buf[:n]
-		if spoil != nil {
-			pkt = spoil(append([]byte(nil), pkt...))
+		if modify != nil {
+			pkt = modify(append([]byte(nil), pkt...))
 		}
 		if pkt != nil {
 			_, _ = r.front.WriteToUDP(pkt, to)
@@ -108,10 +108,10 @@ func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
 	}
 }
 
-func (r *relay) set(dead bool, spoil func([]byte) []byte) {
+func (r *relay) set(dead bool, modify func([]byte) []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.dead, r.spoil = dead, spoil
+	r.dead, r.modify = dead, modify
 }
 
 func (r *relay) setDelay(d time.Duration) {
@@ -147,14 +147,14 @@ func inSession(pkt []byte) bool {
 	return len(pkt) >= 10 && (pkt[6]|pkt[7]|pkt[8]|pkt[9]) != 0
 }
 
-func loseSession(pkt []byte) []byte {
+func dropSessionPackets(pkt []byte) []byte {
 	if inSession(pkt) {
 		return nil
 	}
 	return pkt
 }
 
-func half(pkt []byte) []byte { return pkt[:len(pkt)/2] }
+func truncate(pkt []byte) []byte { return pkt[:len(pkt)/2] }
 
 func noise(pkt []byte) []byte {
 	x := uint32(2463534242)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// slowLink returns a socket to a BMC that never responds. The socket retransmits only after a minute.
-func slowLink(t *testing.T) *socket {
+// unresponsiveSocket returns a socket to a BMC that never responds. The socket retransmits only after a minute.
+func unresponsiveSocket(t *testing.T) *socket {
 	t.Helper()
 	mute, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
 	if err != nil {
@@ -27,7 +27,7 @@ func slowLink(t *testing.T) *socket {
 // TestExchangeEndsWithItsOwnContext checks that an exchange watches its own context. Derived contexts are
 // cancelled in any order, so the call's context does not show whether a step has ended.
 func TestExchangeEndsWithItsOwnContext(t *testing.T) {
-	l := slowLink(t)
+	l := unresponsiveSocket(t)
 	step, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	contextErr := make(chan error, 1)
@@ -47,10 +47,10 @@ func TestExchangeEndsWithItsOwnContext(t *testing.T) {
 	}
 }
 
-// TestEndOfAnEarlierStepSendsNoCopy checks that an interrupted read causes no retransmission. A login can use only
+// TestInterruptedReadDoesNotRetransmit checks that an interrupted read causes no retransmission. A login can use only
 // the response to the last copy, so an extra copy would invalidate a slow BMC's response.
-func TestEndOfAnEarlierStepSendsNoCopy(t *testing.T) {
-	l := slowLink(t)
+func TestInterruptedReadDoesNotRetransmit(t *testing.T) {
+	l := unresponsiveSocket(t)
 	step, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	sent := 0

@@ -77,7 +77,7 @@ func TestNextSuiteAfterAnyStatus(t *testing.T) {
 			}
 			return pkt
 		})
-		wantPower(t, r.read(t, patience), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestIgnoreLoginGUIDKeepsOtherMismatches(t *testing.T) {
 	r := newRig(t, `{"ignoreLoginGUID": true}`)
 	r.m.AllowUnproved = true
 	r.bmc.SetFaults(ipmibmc.Faults{OtherMachine: true})
-	if err := r.powerOff(t, patience); providertest.KindOf(err) != fencing.WrongMachine {
+	if err := r.powerOff(t, callTimeout); providertest.KindOf(err) != fencing.WrongMachine {
 		t.Errorf("got %v, want WrongMachine", err)
 	}
 }
@@ -107,7 +107,7 @@ func TestPyghmi(t *testing.T) {
 		if err := d.PowerOn(t.Context(), m); providertest.KindOf(err) != fencing.WrongMachine {
 			t.Errorf("with the default options: got %v, want WrongMachine", err)
 		}
-		got, err := audit(t, d, m.Address, patience)
+		got, err := audit(t, d, m.Address, callTimeout)
 		if want := []string{"OnlyWeakCipherSuites", "PasswordHash"}; err != nil || !slices.Equal(got, want) {
 			t.Errorf("audit: got %v, %v; want %v", got, err, want)
 		}

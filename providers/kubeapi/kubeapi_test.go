@@ -60,8 +60,8 @@ func TestKubeconfig(t *testing.T) {
 	}
 }
 
-// TestNowhere checks the error outside a pod when there is no kubeconfig.
-func TestNowhere(t *testing.T) {
+// TestNoKubeconfig checks the error outside a pod when there is no kubeconfig.
+func TestNoKubeconfig(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	cl := Clients{now: time.Now}
@@ -117,9 +117,9 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestTLSIsTheKubeconfigs checks that TLS settings are rejected. They would have no effect, because the kubeconfig
+// TestTLSSettingsAreRejected checks that TLS settings are rejected. They would have no effect, because the kubeconfig
 // configures TLS.
-func TestTLSIsTheKubeconfigs(t *testing.T) {
+func TestTLSSettingsAreRejected(t *testing.T) {
 	for _, s := range []providers.TLS{{Insecure: true}, {Fingerprint: "00"}, {CA: []byte("x")}} {
 		if _, err := New("metal3", providers.Settings{TLS: s, Now: time.Now}, nil); err == nil || !strings.Contains(err.Error(), "tls: ") {
 			t.Errorf("%+v: got %v, want an error about tls", s, err)

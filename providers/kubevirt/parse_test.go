@@ -56,8 +56,8 @@ func TestPower(t *testing.T) {
 		`{"status": {"phase": "Hibernating"}}`:                                                                                                                   fencing.Unknown,
 	} {
 		i := decoded[vmi](t, text)
-		if got, doubt := power(halted, &i); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: got %s, %v; want %s", text, got, doubt, want)
+		if got, problem := power(halted, &i); got != want || (got == fencing.Unknown) != (problem != nil) {
+			t.Errorf("%s: got %s, %v; want %s", text, got, problem, want)
 		}
 	}
 }
@@ -69,8 +69,8 @@ func TestRunOnce(t *testing.T) {
 		for deleted, want := range map[string]fencing.PowerState{"": fencing.Off, "2026-01-01T00:00:00Z": fencing.PoweringOn} {
 			var i vmi
 			i.Status.Phase, i.Metadata.DeletionTimestamp = phase, deleted
-			if got, doubt := power(once, &i); got != want {
-				t.Errorf("%s, deleted at %q: got %s, %v; want %s", phase, deleted, got, doubt, want)
+			if got, problem := power(once, &i); got != want {
+				t.Errorf("%s, deleted at %q: got %s, %v; want %s", phase, deleted, got, problem, want)
 			}
 		}
 	}
@@ -106,8 +106,8 @@ func TestStopped(t *testing.T) {
 		`"runStrategy": "WaitAsReceiver"`: fencing.Unknown, `"runStrategy": ""`: fencing.Unknown, `"runStrategy": "Sometimes"`: fencing.Unknown,
 	} {
 		v := decoded[vm](t, `{"spec": {`+strategy+`}, "status": {"printableStatus": "Stopped"}}`)
-		if got, doubt := power(v, nil); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: got %s, %v; want %s", strategy, got, doubt, want)
+		if got, problem := power(v, nil); got != want || (got == fencing.Unknown) != (problem != nil) {
+			t.Errorf("%s: got %s, %v; want %s", strategy, got, problem, want)
 		}
 	}
 	for status, want := range map[string]fencing.PowerState{
@@ -119,8 +119,8 @@ func TestStopped(t *testing.T) {
 		"Unknown": fencing.Unknown, "": fencing.Unknown, "stopped": fencing.Unknown, "Hibernated": fencing.Unknown,
 	} {
 		v := decoded[vm](t, `{"spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "`+status+`"}}`)
-		if got, doubt := power(v, nil); got != want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%s: got %s, %v; want %s", status, got, doubt, want)
+		if got, problem := power(v, nil); got != want || (got == fencing.Unknown) != (problem != nil) {
+			t.Errorf("%s: got %s, %v; want %s", status, got, problem, want)
 		}
 	}
 	failed := decoded[vmi](t, `{"status": {"phase": "Failed"}}`)
@@ -152,7 +152,7 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-func TestSilent(t *testing.T) {
+func TestUnresponsiveNode(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for text, want := range map[string]string{
 		`{"status": {"conditions": [{"type": "Ready", "status": "True"}]}}`:    "",

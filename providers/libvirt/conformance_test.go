@@ -37,8 +37,8 @@ func newDriver(t testing.TB, options string, tls providers.TLS) providers.Driver
 	return d
 }
 
-// byFiles returns the option that trusts the SSH servers in front of a daemon.
-func byFiles(d *libvirthost.Daemon) string {
+// knownHostsOption returns the option that trusts the SSH servers in front of a daemon.
+func knownHostsOption(d *libvirthost.Daemon) string {
 	return fmt.Sprintf(`"knownHostsFile": %q`, d.KnownHosts())
 }
 
@@ -49,8 +49,8 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// played maps the suite's faults to functions that rewrite the daemon's replies. A nil reply is never sent.
-var played = map[providertest.Capability]func(procedure uint32, packet []byte) []byte{
+// faultReplies maps the suite's faults to functions that rewrite the daemon's replies. A nil reply is never sent.
+var faultReplies = map[providertest.Capability]func(procedure uint32, packet []byte) []byte{
 	providertest.HangsLater: func(procedure uint32, packet []byte) []byte {
 		if procedure == libvirthost.ProcGetState {
 			return nil
@@ -94,7 +94,7 @@ func start(t *testing.T, d *libvirthost.Daemon, spec providertest.Spec) *provide
 	}
 	shuttingDown := false
 	return &providertest.Endpoint{
-		Driver:   newDriver(t, "{"+byFiles(d)+"}", providers.TLS{}),
+		Driver:   newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{}),
 		Machine:  providers.Machine{Address: "test+ssh://" + s.Addr() + "/default", System: spec.Serial},
 		Identity: fencing.Identity{UUID: spec.UUID},
 		Set: func(p fencing.PowerState) {
@@ -119,7 +119,7 @@ func start(t *testing.T, d *libvirthost.Daemon, spec providertest.Spec) *provide
 				s.Close()
 			}
 			s.Silence(c == providertest.Hangs)
-			s.Change(played[c])
+			s.Change(faultReplies[c])
 		},
 		Delay:    s.Delay,
 		LogIns:   s.LogIns,

@@ -48,10 +48,10 @@ func host(t *testing.T) (*libvirthost.Daemon, *libvirthost.SSH) {
 	return d, s
 }
 
-func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, words string) {
+func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
 	t.Helper()
-	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, words) {
-		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, words)
+	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
+		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
 	}
 }
 
@@ -87,11 +87,11 @@ func TestTLS(t *testing.T) {
 	check(t, err)
 	pin := providers.FingerprintOf(shown[0])
 	for name, c := range map[string]struct {
-		options string
-		tls     providers.TLS
-		change  func(*providers.Machine)
-		kind    fencing.FailureKind
-		words   string
+		options  string
+		tls      providers.TLS
+		change   func(*providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"good":                  {certificate, providers.TLS{CA: ca}, nil, 0, "running"},
 		"pinned":                {certificate, providers.TLS{}, func(m *providers.Machine) { m.Fingerprint = pin }, 0, "running"},
@@ -112,7 +112,7 @@ func TestTLS(t *testing.T) {
 				power = fencing.On
 			}
 			r, a := newDriver(t, c.options, c.tls).(providers.Surveyor).Survey(t.Context(), m, false)
-			want(t, name, r, power, c.kind, c.words)
+			want(t, name, r, power, c.kind, c.wantText)
 			if name == "good" == a.TrustedUntil.IsZero() {
 				t.Errorf("got TrustedUntil %s, want a time only for a certificate verified by a CA", a.TrustedUntil)
 			}
@@ -146,27 +146,27 @@ func TestSSH(t *testing.T) {
 	first, _, _ := strings.Cut(string(known), "\n") // the key of s
 	check(t, os.WriteFile(wrong, []byte(strings.ReplaceAll(first, portOf(s), portOf(keyed))+"\n"), 0o600))
 
-	nobody := func(m *providers.Machine) { m.Credentials = providers.Credentials{} }
+	noCredentials := func(m *providers.Machine) { m.Credentials = providers.Credentials{} }
 	for name, c := range map[string]struct {
-		server  *libvirthost.SSH
-		options string
-		change  func(*providers.Machine)
-		kind    fencing.FailureKind
-		words   string
+		server   *libvirthost.SSH
+		options  string
+		change   func(*providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
-		"password":                           {s, byFiles(d), nil, 0, "running"},
-		"key":                                {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody, 0, "running"},
-		"encrypted key":                      {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, locked), nil, 0, "running"},
-		"encrypted key without a passphrase": {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, locked), nobody, fencing.Misconfigured, "encrypted"},
-		"without a user":                     {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, plain), nobody, fencing.Misconfigured, "options.user"},
-		"unauthorized key": {s, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody,
+		"password":                           {s, knownHostsOption(d), nil, 0, "running"},
+		"key":                                {keyed, knownHostsOption(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), noCredentials, 0, "running"},
+		"encrypted key":                      {keyed, knownHostsOption(d) + fmt.Sprintf(`, "keyFile": %q`, locked), nil, 0, "running"},
+		"encrypted key without a passphrase": {keyed, knownHostsOption(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, locked), noCredentials, fencing.Misconfigured, "encrypted"},
+		"without a user":                     {keyed, knownHostsOption(d) + fmt.Sprintf(`, "keyFile": %q`, plain), noCredentials, fencing.Misconfigured, "options.user"},
+		"unauthorized key": {s, knownHostsOption(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), noCredentials,
 			fencing.Unauthorized, "rejected the SSH login"},
-		"no credentials":     {s, byFiles(d), nobody, fencing.Misconfigured, "credentials"},
+		"no credentials":     {s, knownHostsOption(d), noCredentials, fencing.Misconfigured, "credentials"},
 		"no known hosts":     {s, `"socket": "/x"`, nil, fencing.Misconfigured, "knownHostsFile"},
 		"an unknown host":    {s, `"knownHostsFile": "/dev/null"`, nil, fencing.Untrusted, "ssh-keyscan"},
 		"another host's key": {keyed, fmt.Sprintf(`"knownHostsFile": %q`, wrong), nil, fencing.Untrusted, "may be intercepted"},
-		"no daemon":          {s, byFiles(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "check that libvirtd is running"},
-		"a pinned machine":   {s, byFiles(d), func(m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "fingerprint"},
+		"no daemon":          {s, knownHostsOption(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "check that libvirtd is running"},
+		"a pinned machine":   {s, knownHostsOption(d), func(m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "fingerprint"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := machine(c.server)
@@ -177,7 +177,7 @@ func TestSSH(t *testing.T) {
 			if c.kind == 0 {
 				power = fencing.On
 			}
-			want(t, name, newDriver(t, "{"+c.options+"}", providers.TLS{}).Read(t.Context(), m), power, c.kind, c.words)
+			want(t, name, newDriver(t, "{"+c.options+"}", providers.TLS{}).Read(t.Context(), m), power, c.kind, c.wantText)
 		})
 	}
 }
@@ -188,8 +188,8 @@ func portOf(s *libvirthost.SSH) string { return s.Addr()[strings.LastIndex(s.Add
 // migrated.
 func TestShutOffIsNotAlwaysOff(t *testing.T) {
 	d, s := host(t)
-	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
-	fixed := newDriver(t, "{"+byFiles(d)+`, "fixedHost": true}`, providers.TLS{})
+	driver := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{})
+	fixed := newDriver(t, "{"+knownHostsOption(d)+`, "fixedHost": true}`, providers.TLS{})
 	m := machine(s)
 
 	check(t, d.Do("node-1", libvirthost.ManagedSave))
@@ -255,7 +255,7 @@ func TestTransient(t *testing.T) {
 	d, s := host(t)
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
 	check(t, d.DefineTransient("node-2", other))
-	driver, m := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{}), machine(s)
+	driver, m := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{}), machine(s)
 	m.Expected.UUID = other
 	r, a := driver.(providers.Surveyor).Survey(t.Context(), m, true)
 	want(t, "transient", r, fencing.On, 0, "transient")
@@ -269,10 +269,10 @@ func TestTransient(t *testing.T) {
 	want(t, "gone", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found does not mean powered off")
 }
 
-// TestWhichDomain checks that a domain is found by its name, or by the Node's UUID in any byte order.
-func TestWhichDomain(t *testing.T) {
+// TestDomainLookup checks that a domain is found by its name, or by the Node's UUID in any byte order.
+func TestDomainLookup(t *testing.T) {
 	d, s := host(t)
-	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
+	driver := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{})
 	for name, c := range map[string]struct {
 		system, uuid string
 		kind         fencing.FailureKind
@@ -297,7 +297,7 @@ func TestWhichDomain(t *testing.T) {
 // TestOneConnection checks that concurrent readings of one host's machines share a connection.
 func TestOneConnection(t *testing.T) {
 	d, s := host(t)
-	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
+	driver := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{})
 	libvirt.GatherLong(driver)
 	var wg sync.WaitGroup
 	var all []providers.Machine
@@ -326,7 +326,7 @@ func TestOneConnection(t *testing.T) {
 // TestRefusals checks that the domain's state decides the result of a command that the daemon rejects.
 func TestRefusals(t *testing.T) {
 	d, s := host(t)
-	driver, m := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{}), machine(s)
+	driver, m := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{}), machine(s)
 	refuse := func(code uint32) func(uint32, []byte) []byte {
 		return func(procedure uint32, packet []byte) []byte {
 			if procedure == libvirthost.ProcDomainDestroy {

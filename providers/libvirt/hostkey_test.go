@@ -17,8 +17,8 @@ import (
 func TestHostKeys(t *testing.T) {
 	_, s := host(t)
 	m := machine(s)
-	looks := newDriver(t, "", providers.TLS{}).(providers.HostKeyed)
-	_, key, err := looks.ShownHostKey(t.Context(), m.Address)
+	scanner := newDriver(t, "", providers.TLS{}).(providers.HostKeyed)
+	_, key, err := scanner.ShownHostKey(t.Context(), m.Address)
 	check(t, err)
 	read := func(address, key string) fencing.Reading {
 		return newDriver(t, fmt.Sprintf(`{"hostKeys": {%q: %q}}`, address, key), providers.TLS{Insecure: true}).Read(t.Context(), m)
@@ -33,7 +33,7 @@ func TestHostKeys(t *testing.T) {
 	s.Silence(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	_, _, err = looks.ShownHostKey(ctx, m.Address)
+	_, _, err = scanner.ShownHostKey(ctx, m.Address)
 	if providers.KindOf(err) != fencing.TimedOut {
 		t.Errorf("a host that hangs: got %v, want TimedOut", err)
 	}

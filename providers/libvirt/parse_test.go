@@ -68,8 +68,8 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestNumbers checks that the driver's error codes match libvirt's headers.
-func TestNumbers(t *testing.T) {
+// TestErrorCodes checks that the driver's error codes match libvirt's headers.
+func TestErrorCodes(t *testing.T) {
 	for ours, theirs := range map[uint32]client.ErrorNumber{
 		codeOperationDenied: client.ErrOperationDenied, codeNoDomain: client.ErrNoDomain,
 		codeAuthFailed: client.ErrAuthFailed, codeOperationTimeout: client.ErrOperationTimeout, codeAuthCancelled: client.ErrAuthCancelled,
@@ -86,20 +86,20 @@ func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, shutoffNames...)
 }
 
-// TestJoin checks that one host's report that a domain is shut off counts only if all other hosts agree.
-func TestJoin(t *testing.T) {
+// TestMerge checks that one host's report that a domain is shut off counts only if all other hosts agree.
+func TestMerge(t *testing.T) {
 	now := time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
-	says := func(state, reason uint32) domain {
+	report := func(state, reason uint32) domain {
 		now = now.Add(time.Second)
 		return domain{state: state, reason: reason, askedAt: now, answeredAt: now.Add(time.Millisecond)}
 	}
 	fails := func(kind fencing.FailureKind) domain { return domain{err: providers.Problemf(kind, "x")} }
-	off, on, absent, silent := says(shutoff, shutoffDestroyed), says(running, 1), fails(fencing.NotFound), fails(fencing.TimedOut)
-	migrated, saved, arriving := says(shutoff, shutoffMigrated), says(shutoff, shutoffSaved), says(paused, 2)
+	off, on, absent, timedOut := report(shutoff, shutoffDestroyed), report(running, 1), fails(fencing.NotFound), fails(fencing.TimedOut)
+	migrated, saved, arriving := report(shutoff, shutoffMigrated), report(shutoff, shutoffSaved), report(paused, 2)
 	for name, c := range map[string]struct {
-		said []domain
-		want fencing.PowerState
-		kind fencing.FailureKind
+		reports []domain
+		want    fencing.PowerState
+		kind    fencing.FailureKind
 	}{
 		"off":                            {[]domain{off}, fencing.Off, 0},
 		"absent":                         {[]domain{absent}, fencing.Unknown, fencing.NotFound},
@@ -112,14 +112,14 @@ func TestJoin(t *testing.T) {
 		"migrated, and absent elsewhere": {[]domain{migrated, absent}, fencing.Unknown, fencing.NotFound},
 		"migrated away from all":         {[]domain{migrated, migrated}, fencing.Unknown, fencing.NotFound},
 		"off, and saved elsewhere":       {[]domain{off, saved}, fencing.Suspended, 0},
-		"off, and a host times out":      {[]domain{off, silent}, fencing.Unknown, fencing.TimedOut},
-		"absent, and a host times out":   {[]domain{absent, silent}, fencing.Unknown, fencing.TimedOut},
-		"on, and a host times out":       {[]domain{silent, on}, fencing.On, 0},
+		"off, and a host times out":      {[]domain{off, timedOut}, fencing.Unknown, fencing.TimedOut},
+		"absent, and a host times out":   {[]domain{absent, timedOut}, fencing.Unknown, fencing.TimedOut},
+		"on, and a host times out":       {[]domain{timedOut, on}, fencing.On, 0},
 		"migration in progress":          {[]domain{on, arriving}, fencing.On, 0},
 		"on twice":                       {[]domain{on, on}, fencing.Unknown, fencing.Ambiguous},
 		"off, absent and a host refuses": {[]domain{off, absent, fails(fencing.Forbidden)}, fencing.Unknown, fencing.Forbidden},
 	} {
-		one, err := merge(c.said)
+		one, err := merge(c.reports)
 		got := fencing.Unknown
 		if err == nil {
 			got, err = one.power(true)
@@ -134,8 +134,8 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestMovedMeanwhile covers a domain that migrates to a host that has just reported it as absent.
-func TestMovedMeanwhile(t *testing.T) {
+// TestMigrationDuringLookup covers a domain that migrates to a host that has just reported it as absent.
+func TestMigrationDuringLookup(t *testing.T) {
 	hosts := []access{{endpoint: endpoint{host: "slow"}}, {endpoint: endpoint{host: "quick"}}}
 	var moved atomic.Bool
 	answered := make(chan struct{})

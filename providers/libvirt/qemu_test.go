@@ -19,7 +19,7 @@ func TestQEMU(t *testing.T) {
 	s, err := d.ServeSSH(account)
 	check(t, err)
 	t.Cleanup(s.Close)
-	driver, m := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{}), machine(s)
+	driver, m := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{}), machine(s)
 	m.Address = "qemu+ssh://" + s.Addr() + "/session"
 
 	want(t, "running", driver.Read(t.Context(), m), fencing.On, 0, "running")

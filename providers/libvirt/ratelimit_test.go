@@ -33,7 +33,7 @@ func TestOutage(t *testing.T) {
 			s, err := d.ServeSSH(account)
 			check(t, err)
 			t.Cleanup(s.Close)
-			options := byFiles(d)
+			options := knownHostsOption(d)
 			if x.twoHosts {
 				second, err := d.ServeSSH(account)
 				check(t, err)
@@ -58,7 +58,7 @@ func TestOutage(t *testing.T) {
 func TestBurstsDoNotStarveReadings(t *testing.T) {
 	d, s := host(t)
 	synctest.Test(t, func(t *testing.T) {
-		driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
+		driver := newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{})
 		for _, commands := range []int{0, 50} {
 			ctx, cancel := context.WithTimeout(t.Context(), fencing.DefaultPolicy().ReadTimeout)
 			var wg sync.WaitGroup

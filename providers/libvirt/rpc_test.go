@@ -22,7 +22,7 @@ func packet(procedure, kind, serial, status uint32, rest body) []byte {
 	return append(b, rest...)
 }
 
-func answering(answer []byte) *session {
+func cannedSession(answer []byte) *session {
 	return &session{link: newLink(canned{bytes.NewReader(answer), io.Discard})}
 }
 
@@ -53,7 +53,7 @@ func TestReplies(t *testing.T) {
 		"truncated":                  {good[:len(good)-1], fencing.Failed},
 		"empty":                      {nil, fencing.Failed},
 	} {
-		all, err := answering(c.answer).list()
+		all, err := cannedSession(c.answer).list()
 		if (err == nil) != (c.kind == 0) || err != nil && providers.KindOf(err) != c.kind || err == nil && (len(all) != 1 || all[0].name != "a") {
 			t.Errorf("%s: got %v, %v; want failure %q, or else domain a", name, all, err, c.kind)
 		}
@@ -66,7 +66,7 @@ func FuzzReplies(f *testing.F) {
 	f.Add(packet(procGetState, typeReply, 1, statusError, body(nil).uint(42).uint(0).uint(1).text("x")))
 	f.Add([]byte("SSH-2.0-OpenSSH_9.2\r\n"))
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		r, err := answering(answer).call(procGetState, nil)
+		r, err := cannedSession(answer).call(procGetState, nil)
 		if err != nil {
 			var p *providers.Problem
 			if !errors.As(err, &p) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {

@@ -64,15 +64,15 @@ func TestPower(t *testing.T) {
 		// The annotation keeps only provisioned hosts off.
 		`{"metadata": {"annotations": {"reboot.metal3.io/x": ""}}, "status": {"poweredOn": false, "provisioning": {"state": "available"}}}`: fencing.PoweringOn,
 	} {
-		if got, doubt := parsed(t, change).power(); got != want || doubt != nil {
-			t.Errorf("%s: got %s, %v; want %s", change, got, doubt, want)
+		if got, problem := parsed(t, change).power(); got != want || problem != nil {
+			t.Errorf("%s: got %s, %v; want %s", change, got, problem, want)
 		}
 	}
 }
 
-// TestDoubt checks that a host whose recorded and desired states are off reads Unknown if its status may be stale.
-func TestDoubt(t *testing.T) {
-	for change, words := range map[string]string{
+// TestStaleStatusIsUnknown checks that a host whose recorded and desired states are off reads Unknown if its status may be stale.
+func TestStaleStatusIsUnknown(t *testing.T) {
+	for change, wantText := range map[string]string{
 		`{"metadata": {"annotations": {"baremetalhost.metal3.io/paused": ""}}}`:                                         "paused",
 		`{"metadata": {"annotations": {"baremetalhost.metal3.io/detached": ""}}}`:                                       "detached",
 		`{"status": {"operationalStatus": "detached"}}`:                                                                 "detached",
@@ -95,8 +95,8 @@ func TestDoubt(t *testing.T) {
 		if err := json.Unmarshal([]byte(change), &h); err != nil {
 			t.Fatal(err)
 		}
-		if got, doubt := h.power(); got != fencing.Unknown || doubt == nil || !strings.Contains(doubt.Text, words) {
-			t.Errorf("%s: got %s, %v; want %q", change, got, doubt, words)
+		if got, problem := h.power(); got != fencing.Unknown || problem == nil || !strings.Contains(problem.Text, wantText) {
+			t.Errorf("%s: got %s, %v; want %q", change, got, problem, wantText)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-func TestChange(t *testing.T) {
+func TestPowerPatch(t *testing.T) {
 	m := kubeapi.Machine{Name: kubeapi.Name{Namespace: "metal", Object: "host-1"}, Identity: fencing.Identity{InstanceID: "metal/host-1"}}
 	for _, c := range []struct {
 		host, want string
@@ -158,7 +158,7 @@ func TestChange(t *testing.T) {
 	}
 }
 
-func TestStale(t *testing.T) {
+func TestStaleLease(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for _, c := range []struct{ holder, renewed, want string }{
 		{"a", "2026-01-02T03:04:00.123456Z", ""},

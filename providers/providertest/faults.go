@@ -78,9 +78,9 @@ func testSlow(t *testing.T, h Harness) {
 	s.end.Delay(0)
 }
 
-// testOldAnswers starts the machine while a response is in flight. An Off reading must not be dated
+// testStaleResponses starts the machine while a response is in flight. An Off reading must not be dated
 // after the start.
-func testOldAnswers(t *testing.T, h Harness) {
+func testStaleResponses(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Set(fencing.Off)
 	s.end.Delay(60 * time.Millisecond)

@@ -10,15 +10,15 @@ import (
 // Patient scales the time limit d by the system's load per CPU, so that an overloaded machine does
 // not fail a driver. On an idle machine it returns d.
 func Patient(d time.Duration) time.Duration {
-	var lately, unused float64
+	var lastMinute, unused float64
 	var running int
 	text, err := os.ReadFile("/proc/loadavg") // proc(5): three averages, then the runnable tasks
 	if err != nil {
 		return d
 	}
-	if _, err := fmt.Sscanf(string(text), "%f %f %f %d/", &lately, &unused, &unused, &running); err != nil {
+	if _, err := fmt.Sscanf(string(text), "%f %f %f %d/", &lastMinute, &unused, &unused, &running); err != nil {
 		return d
 	}
 	const maxFactor = 4 // bounds the tests that wait for a timeout
-	return time.Duration(float64(d) * min(maxFactor, max(1, max(lately, float64(running))/float64(runtime.NumCPU()))))
+	return time.Duration(float64(d) * min(maxFactor, max(1, max(lastMinute, float64(running))/float64(runtime.NumCPU()))))
 }

@@ -40,7 +40,7 @@ func Run(t *testing.T, h Harness) {
 		{"power on under faults", testPowerOnFaults, nil},
 		{"faults", testFaults, nil},
 		{"slow", testSlow, []Capability{Slow}},
-		{"stale responses", testOldAnswers, []Capability{Slow}},
+		{"stale responses", testStaleResponses, []Capability{Slow}},
 		{"cancelled", testCancelled, nil},
 		{"concurrent", testConcurrent, nil},
 	} {

@@ -12,13 +12,13 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-func (s *bench) survey(powerOff bool) (fencing.Reading, fencing.Access) {
+func (s *fixture) survey(powerOff bool) (fencing.Reading, fencing.Access) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.timeout)
 	defer cancel()
 	began := time.Now()
 	r, a := providers.Survey(ctx, s.driver, s.m, powerOff)
-	s.inTime(began)
+	s.checkDeadline(began)
 	if r.Failed() || r.Power != fencing.On {
 		s.t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
@@ -33,9 +33,9 @@ func TestAccount(t *testing.T) {
 		name, user string
 		quirks     []rf.Quirk
 		want       fencing.Permission
-		says       string
-		// asks is the number of account requests in two calls of Survey.
-		asks int
+		wantText   string
+		// wantRequests is the number of account requests in two calls of Survey.
+		wantRequests int
 	}{
 		{"an operator", "fencer", nil, fencing.Permitted, "Operator has Login, ConfigureSelf, ConfigureComponents", 2},
 		{"a reader", "watcher", nil, fencing.Denied, "ReadOnly has Login, ConfigureSelf; ConfigureComponents is required", 3},
@@ -48,13 +48,13 @@ func TestAccount(t *testing.T) {
 		{"null", "watcher", []rf.Quirk{rf.NullBody.At(rf.AreaOther)}, fencing.PermissionUnknown, "", 0},
 	} {
 		t.Run(k.name, func(t *testing.T) {
-			s := newBench(t, "")
+			s := newFixture(t, "")
 			s.Set(k.quirks...)
 			s.m.Credentials.Username = k.user
 			for range 2 {
 				_, a := s.survey(true)
-				if a.PowerOff != k.want || !strings.Contains(a.Account, k.says) {
-					t.Errorf("got %q, %q; want %q, %q", a.PowerOff, a.Account, k.want, k.says)
+				if a.PowerOff != k.want || !strings.Contains(a.Account, k.wantText) {
+					t.Errorf("got %q, %q; want %q, %q", a.PowerOff, a.Account, k.want, k.wantText)
 				}
 			}
 			asked := 0
@@ -63,8 +63,8 @@ func TestAccount(t *testing.T) {
 					asked++
 				}
 			}
-			if asked != k.asks {
-				t.Errorf("two calls of Survey made %d account requests, want %d", asked, k.asks)
+			if asked != k.wantRequests {
+				t.Errorf("two calls of Survey made %d account requests, want %d", asked, k.wantRequests)
 			}
 		})
 	}
@@ -72,7 +72,7 @@ func TestAccount(t *testing.T) {
 
 // TestAccountHangs checks that the reading still succeeds if the permission lookup times out.
 func TestAccountHangs(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.Set(rf.HangForever.At(rf.AreaOther))
 	s.timeout = providertest.Patient(600 * time.Millisecond)
 	if _, a := s.survey(true); a.PowerOff != fencing.PermissionUnknown {
@@ -83,7 +83,7 @@ func TestAccountHangs(t *testing.T) {
 // TestTrustedUntil checks that Survey reports the expiry of a verified certificate. The expiry of a pinned
 // certificate does not matter.
 func TestTrustedUntil(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	_, a := s.survey(false)
 	if left := time.Until(a.TrustedUntil); left < 170*24*time.Hour || left > 190*24*time.Hour {
 		t.Errorf("got TrustedUntil %s, want about 180 days from now", a.TrustedUntil)

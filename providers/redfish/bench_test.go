@@ -28,7 +28,7 @@ func BenchmarkReadConfigured(b *testing.B) {
 }
 
 func benchmarkRead(b *testing.B, options string) {
-	s := newBench(b, options)
+	s := newFixture(b, options)
 	for b.Loop() {
 		if r := s.read(); r.Power != fencing.On {
 			b.Fatalf("got failure %+v, want On", r.Failure)
@@ -46,7 +46,7 @@ func TestReadingCostsFewRequests(t *testing.T) {
 		loggingOut:               {"POST Sessions", "GET Systems", "GET 1", "GET 1", "DELETE 2"},
 		`{"basicAuth":true,"ignoreChassis":true,"system":"/redfish/v1/Systems/1"}`: {"GET 1"},
 	} {
-		s := newBench(t, options)
+		s := newFixture(t, options)
 		wantPower(t, s.read(), fencing.On) // caches the service root and logs in
 		before := len(s.Requests())
 		wantPower(t, s.read(), fencing.On)
@@ -63,7 +63,7 @@ func TestReadingCostsFewRequests(t *testing.T) {
 // TestAnOffCostsFewRequests checks that an Off reading queries either the chassis or the manager, so that it needs
 // no more requests than an On reading.
 func TestAnOffCostsFewRequests(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
 	for i, want := range [][]string{
 		{"GET /redfish/v1/", "POST /redfish/v1/SessionService/Sessions", "GET /redfish/v1/Systems", "GET /redfish/v1/Systems/1", "GET /redfish/v1/Chassis/1"},
@@ -86,7 +86,7 @@ func TestAnOffCostsFewRequests(t *testing.T) {
 // TestReadingIsQuick checks that a reading adds little to the BMC's response time.
 func TestReadingIsQuick(t *testing.T) {
 	const delay, requests, allowance = 20 * time.Millisecond, 5, 60 * time.Millisecond
-	s := newBench(t, loggingOut)
+	s := newFixture(t, loggingOut)
 	s.read()
 	s.Set(rf.Slow(delay))
 	var took []time.Duration

@@ -19,8 +19,8 @@ import (
 func TestCaptures(t *testing.T) {
 	providertest.Captures(t, "redfish", redfish.New, func(t *testing.T, p capture.Played) {
 		opened, closed := 0, 0 // a redirected login opens no session
-		for _, question := range p.Asked {
-			switch strings.TrimSuffix(question, "/") {
+		for _, request := range p.Asked {
+			switch strings.TrimSuffix(request, "/") {
 			case "POST /redfish/v1/SessionService/Sessions":
 				opened++
 			case "DELETE /redfish/v1/SessionService/Sessions/1":

@@ -25,8 +25,8 @@ const (
 // loggingOut makes the driver log out after each call.
 const loggingOut = `{"keepSession":"0s"}`
 
-// bench is a BMC with its machines, and a driver for that BMC.
-type bench struct {
+// fixture is a BMC with its machines, and a driver for that BMC.
+type fixture struct {
 	*rf.BMC
 	t        testing.TB
 	machines []*lab.Machine
@@ -35,14 +35,14 @@ type bench struct {
 	timeout  time.Duration
 }
 
-// newBench starts one machine for each identity; the first is the Node's. All systems have the same name, as on
+// newFixture starts one machine for each identity; the first is the Node's. All systems have the same name, as on
 // real BMCs.
-func newBench(t testing.TB, options string, ids ...fencing.Identity) *bench {
+func newFixture(t testing.TB, options string, ids ...fencing.Identity) *fixture {
 	t.Helper()
 	if len(ids) == 0 {
 		ids = []fencing.Identity{{UUID: uuid, Serial: serial}}
 	}
-	s := &bench{t: t, timeout: 5 * time.Second}
+	s := &fixture{t: t, timeout: 5 * time.Second}
 	var systems []rf.System
 	for _, id := range ids {
 		m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(id.UUID), Serial: id.Serial, Running: true, ShutdownTime: time.Hour})
@@ -68,7 +68,7 @@ func newBench(t testing.TB, options string, ids ...fencing.Identity) *bench {
 	return s
 }
 
-func (s *bench) read() fencing.Reading {
+func (s *fixture) read() fencing.Reading {
 	s.t.Helper()
 	r := labend.Call(s.t, s.timeout, s.m, s.driver.Read)
 	if r.Failed() && (r.Power != fencing.Unknown || len(r.Failure.Message) < 20) {
@@ -77,12 +77,12 @@ func (s *bench) read() fencing.Reading {
 	return r
 }
 
-func (s *bench) powerOff() error {
+func (s *fixture) powerOff() error {
 	s.t.Helper()
 	return labend.Call(s.t, s.timeout, s.m, s.driver.PowerOff)
 }
 
-func (s *bench) inTime(began time.Time) {
+func (s *fixture) checkDeadline(began time.Time) {
 	s.t.Helper()
 	if took := time.Since(began); took > s.timeout+providertest.Patient(200*time.Millisecond) {
 		s.t.Errorf("the call took %v, want at most %v", took, s.timeout)
@@ -90,7 +90,7 @@ func (s *bench) inTime(began time.Time) {
 }
 
 // commands counts the requests that would change power.
-func (s *bench) commands() (n int) {
+func (s *fixture) commands() (n int) {
 	for _, r := range s.Requests() {
 		if strings.Contains(r.Path, "/Actions/") {
 			n++
@@ -100,12 +100,12 @@ func (s *bench) commands() (n int) {
 }
 
 // logIns counts the attempts to open a session.
-func (s *bench) logIns() int {
+func (s *fixture) logIns() int {
 	return labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
 }
 
 // close closes the driver and checks that no session is left open.
-func (s *bench) close() {
+func (s *fixture) close() {
 	s.t.Helper()
 	began := time.Now()
 	if err := s.driver.(io.Closer).Close(); err != nil || time.Since(began) > 5*time.Second {
@@ -115,15 +115,15 @@ func (s *bench) close() {
 }
 
 // noSessions checks that all sessions are closed within a few seconds.
-func (s *bench) noSessions() {
+func (s *fixture) noSessions() {
 	s.t.Helper()
-	if !soon(func() bool { return s.OpenSessions() == 0 }) {
+	if !eventually(func() bool { return s.OpenSessions() == 0 }) {
 		s.t.Errorf("%d sessions are left open", s.OpenSessions())
 	}
 }
 
-// soon reports whether the condition becomes true within a few seconds.
-func soon(condition func() bool) bool {
+// eventually reports whether the condition becomes true within a few seconds.
+func eventually(condition func() bool) bool {
 	for end := time.Now().Add(providertest.Patient(4 * time.Second)); !condition(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			return false
@@ -134,10 +134,10 @@ func soon(condition func() bool) bool {
 
 // faults lists the BMC faults that make a reading fail.
 var faults = []struct {
-	name  string
-	quirk rf.Quirk
-	kind  fencing.FailureKind
-	says  string // a part of the message
+	name     string
+	quirk    rf.Quirk
+	kind     fencing.FailureKind
+	wantText string // a part of the message
 }{
 	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
 	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Malformed, "X-Auth-Token"},
@@ -194,7 +194,7 @@ func TestFaults(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newBench(t, loggingOut)
+			s := newFixture(t, loggingOut)
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 				s.driver = newDriver(t, s.BMC, loggingOut) // a new driver has no cached service root
 				labend.SetPower(s.machines[0], truth)
@@ -204,8 +204,8 @@ func TestFaults(t *testing.T) {
 					s.timeout = providertest.Patient(600 * time.Millisecond)
 				}
 				r := s.read()
-				if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.says) {
-					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.says)
+				if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
+					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
 				}
 				if r.SaysOff() {
 					t.Error("the failed reading counts as Off")
@@ -221,9 +221,9 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestBusyAsksToWait checks that the BMC's Retry-After is reported, up to a limit of 5 minutes.
-func TestBusyAsksToWait(t *testing.T) {
-	s := newBench(t, "")
+// TestRetryAfterIsReported checks that the BMC's Retry-After is reported, up to a limit of 5 minutes.
+func TestRetryAfterIsReported(t *testing.T) {
+	s := newFixture(t, "")
 	for asked, want := range map[time.Duration]time.Duration{30 * time.Second: 30 * time.Second, 24 * time.Hour: 5 * time.Minute} {
 		s.Set(rf.Unavailable(asked))
 		if r := s.read(); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != want {
@@ -232,9 +232,9 @@ func TestBusyAsksToWait(t *testing.T) {
 	}
 }
 
-// TestEndlessTakesLittleMemory checks that an endless response is read only up to the size limit.
-func TestEndlessTakesLittleMemory(t *testing.T) {
-	s := newBench(t, "")
+// TestEndlessBodyUsesLittleMemory checks that an endless response is read only up to the size limit.
+func TestEndlessBodyUsesLittleMemory(t *testing.T) {
+	s := newFixture(t, "")
 	s.Set(rf.EndlessBody)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -245,10 +245,10 @@ func TestEndlessTakesLittleMemory(t *testing.T) {
 	}
 }
 
-// TestForgottenSession covers a BMC that restarts between the login and the next request. The driver must not log
+// TestNoSecondLoginForANewSession covers a BMC that restarts between the login and the next request. The driver must not log
 // in again, because a locked account would look the same.
-func TestForgottenSession(t *testing.T) {
-	s := newBench(t, loggingOut)
+func TestNoSecondLoginForANewSession(t *testing.T) {
+	s := newFixture(t, loggingOut)
 	s.read()
 	opened := s.SessionsOpened()
 	s.Set(rf.UnauthorizedNowAndThen(2))
@@ -260,20 +260,20 @@ func TestForgottenSession(t *testing.T) {
 // TestSlowLogInIsClosed checks that a session is closed even if it opens after the call has timed out. Otherwise a
 // slow BMC would run out of sessions.
 func TestSlowLogInIsClosed(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.timeout = providertest.Patient(300 * time.Millisecond)
 	s.Set(rf.Slow(s.timeout + 200*time.Millisecond).At(rf.AreaSessions))
 	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
-	if !soon(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
+	if !eventually(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
 		t.Errorf("got %d sessions opened, %d left; want 1 opened, none left", s.SessionsOpened(), s.OpenSessions())
 	}
 }
 
 // TestSessionDeleteFails checks that a BMC that responds to logouts with status 500 can still be read.
 func TestSessionDeleteFails(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.Set(rf.SessionDeleteFails)
 	if r := s.read(); r.Failed() || r.Power != fencing.On {
 		t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)

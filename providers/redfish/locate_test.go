@@ -37,8 +37,8 @@ func TestRememberedSystem(t *testing.T) {
 		"no system has an identity":     {both, document(first, "", "Off"), document(second, "", "Off"), fencing.Unknown, fencing.IdentityUnproved, "1 Systems 1 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHandmade(t)
-			h.driver = keeping(t, "1m", time.Now)
+			h := newStaticBMC(t)
+			h.driver = newStaticDriver(t, "1m", time.Now)
 			wantPower(t, h.read(), fencing.On)
 			h.gets, h.pages = nil, map[string]string{"/redfish/v1/": h.pages["/redfish/v1/"], "/redfish/v1/Systems": c.members, first: c.first, second: c.second}
 			for path, page := range h.pages {
@@ -48,7 +48,7 @@ func TestRememberedSystem(t *testing.T) {
 			}
 			r := h.read()
 			wantPower(t, r, c.power)
-			if got := match(h.bench, r); got != c.match {
+			if got := match(h.fixture, r); got != c.match {
 				t.Errorf("got identity %v, want %v", got, c.match)
 			}
 			if got := strings.Join(h.gets, " "); got != c.gets {
@@ -61,8 +61,8 @@ func TestRememberedSystem(t *testing.T) {
 // TestUnprovedSystemIsNotRemembered checks that the path of an unproved system is not cached, because a second
 // system may appear.
 func TestUnprovedSystemIsNotRemembered(t *testing.T) {
-	h := newHandmade(t)
-	h.driver = keeping(t, "1m", time.Now)
+	h := newStaticBMC(t)
+	h.driver = newStaticDriver(t, "1m", time.Now)
 	h.pages[first] = document(first, "", "Off")
 	wantPower(t, h.read(), fencing.Off)
 	h.gets = nil
@@ -79,8 +79,8 @@ func TestUnprovedSystemIsNotRemembered(t *testing.T) {
 // TestSecondSystemOfTheSameIdentity checks that a second system with the same identity blocks commands
 // immediately, and that readings detect it within one proof window.
 func TestSecondSystemOfTheSameIdentity(t *testing.T) {
-	h, later := newHandmade(t), time.Duration(0)
-	h.driver = keeping(t, "1m", func() time.Time { return time.Now().Add(later) })
+	h, later := newStaticBMC(t), time.Duration(0)
+	h.driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(later) })
 	wantPower(t, h.read(), fencing.On)
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "Off")
 	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
@@ -97,7 +97,7 @@ func TestSecondSystemOfTheSameIdentity(t *testing.T) {
 
 // TestBusyIsLeftAlone checks that a reading sends no further request to a busy BMC, and keeps its session.
 func TestBusyIsLeftAlone(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.Unavailable(time.Second))
 	before := len(s.Requests())
@@ -109,10 +109,10 @@ func TestBusyIsLeftAlone(t *testing.T) {
 	}
 }
 
-// TestDoubtfulSystemIsLookedForAnew checks that the driver searches for the system again after an inconclusive
+// TestSearchAfterInconclusiveReading checks that the driver searches for the system again after an inconclusive
 // reading, in the same session.
-func TestDoubtfulSystemIsLookedForAnew(t *testing.T) {
-	s := newBench(t, "")
+func TestSearchAfterInconclusiveReading(t *testing.T) {
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.PowerStateNull)
 	wantPower(t, s.read(), fencing.Unknown)

@@ -22,7 +22,7 @@ func wantPower(t *testing.T, r fencing.Reading, power fencing.PowerState) {
 	}
 }
 
-func match(s *bench, r fencing.Reading) fencing.IdentityMatch {
+func match(s *fixture, r fencing.Reading) fencing.IdentityMatch {
 	m, _ := s.m.Expected.Match(r.Identity)
 	return m
 }
@@ -30,7 +30,7 @@ func match(s *bench, r fencing.Reading) fencing.IdentityMatch {
 // TestSystemAndChassisDisagree checks that different power states of a system and its chassis are reported as a
 // conflict that names both.
 func TestSystemAndChassisDisagree(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	for _, c := range []struct {
 		truth    fencing.PowerState
 		chassis  any
@@ -57,7 +57,7 @@ func TestSystemAndChassisDisagree(t *testing.T) {
 
 // TestChassisThatCannotBeRead checks that an unreadable chassis causes neither a conflict nor a failed reading.
 func TestChassisThatCannotBeRead(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.read()
 	s.read() // the second Off reading queries the manager instead of the chassis
@@ -71,10 +71,10 @@ func TestChassisThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// TestControllerRestarts checks that readings are Unknown while the BMC restarts, so that the proof restarts too.
+// TestBMCRestarts checks that readings are Unknown while the BMC restarts, so that the proof restarts too.
 // The chassis must contradict the state that the BMC reports before it has polled the host.
-func TestControllerRestarts(t *testing.T) {
-	s := newBench(t, "")
+func TestBMCRestarts(t *testing.T) {
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.RestartBMC(time.Minute, 0)
 	s.timeout = 100 * time.Millisecond
@@ -86,10 +86,10 @@ func TestControllerRestarts(t *testing.T) {
 	}
 }
 
-// TestAwake checks that the second consecutive Off reading includes the BMC's uptime. A BMC that has just
+// TestBMCUptime checks that the second consecutive Off reading includes the BMC's uptime. A BMC that has just
 // restarted may wrongly report Off.
-func TestAwake(t *testing.T) {
-	s := newBench(t, "")
+func TestBMCUptime(t *testing.T) {
+	s := newFixture(t, "")
 	if r := s.read(); r.Hints.Awake != 0 {
 		t.Errorf("got uptime %s, want none for a running machine", r.Hints.Awake)
 	}
@@ -105,10 +105,10 @@ func TestAwake(t *testing.T) {
 	}
 }
 
-// TestControllerReappliesTheLastState covers a BMC that powers the machine on again when it restarts. The Off
+// TestBMCReappliesTheLastState covers a BMC that powers the machine on again when it restarts. The Off
 // reading must include the restore policy, and the next reading must be On with the time of the reset.
-func TestControllerReappliesTheLastState(t *testing.T) {
-	s := newBench(t, "")
+func TestBMCReappliesTheLastState(t *testing.T) {
+	s := newFixture(t, "")
 	s.Set(rf.RestartReapplies)
 	if err := s.powerOff(); err != nil {
 		t.Fatal(err)
@@ -119,7 +119,7 @@ func TestControllerReappliesTheLastState(t *testing.T) {
 		t.Error("the reading has no restore policy")
 	}
 	s.RestartBMC(10*time.Millisecond, 0)
-	if !soon(func() bool { return s.machines[0].Power() == lab.On }) {
+	if !eventually(func() bool { return s.machines[0].Power() == lab.On }) {
 		t.Fatal("the restart did not power the machine on")
 	}
 	r = s.read()
@@ -131,7 +131,7 @@ func TestControllerReappliesTheLastState(t *testing.T) {
 
 // TestHints checks that invalid or missing hints are ignored.
 func TestHints(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	for _, q := range []rf.Quirk{rf.LastReset1970, rf.LastResetZero, rf.LastResetMissing, rf.SystemProperty("LastResetTime", 7)} {
 		s.Set(q)
 		r := s.read()
@@ -156,10 +156,10 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// TestManagerAndRootAreNoWitnesses checks that neither the manager's UUID nor the service root's identifies the
+// TestManagerAndRootDoNotIdentifyTheSystem checks that neither the manager's UUID nor the service root's identifies the
 // system. The manager of a running machine is not even queried.
-func TestManagerAndRootAreNoWitnesses(t *testing.T) {
-	s := newBench(t, "")
+func TestManagerAndRootDoNotIdentifyTheSystem(t *testing.T) {
+	s := newFixture(t, "")
 	s.Set(rf.RootUUIDIsSystems, rf.UUIDMissing, rf.SystemProperty("SerialNumber", nil), rf.ManagerWithoutPowerState)
 	r := s.read()
 	wantPower(t, r, fencing.On)
@@ -179,7 +179,7 @@ func TestManagerAndRootAreNoWitnesses(t *testing.T) {
 // TestIdentityOnTheWire passes UUIDs in each byte order, in upper case and with placeholder values through the
 // whole driver.
 func TestIdentityOnTheWire(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	for _, c := range []struct {
 		quirks []rf.Quirk
 		want   fencing.IdentityMatch
@@ -202,10 +202,10 @@ func TestIdentityOnTheWire(t *testing.T) {
 	}
 }
 
-// TestLies checks that the driver reports false states unchanged, because detecting them is the job of the safety
+// TestFalseStatesAreReportedUnchanged checks that the driver reports false states unchanged, because detecting them is the job of the safety
 // rules. The chassis must contradict a premature Off.
-func TestLies(t *testing.T) {
-	s := newBench(t, "")
+func TestFalseStatesAreReportedUnchanged(t *testing.T) {
+	s := newFixture(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.Set(rf.ReadsOn)
 	wantPower(t, s.read(), fencing.On)
@@ -221,7 +221,7 @@ func TestLies(t *testing.T) {
 
 // TestWrongTypesElsewhere checks that a wrong type or "N/A" in an unrelated property does not fail a reading.
 func TestWrongTypesElsewhere(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	labend.SetPower(s.machines[0], fencing.Off)
 	s.Set(rf.NotANumber, rf.SystemProperty("ProcessorSummary", "two"), rf.SystemProperty("Boot", 3), rf.SystemProperty("Status", []any{}))
 	wantPower(t, s.read(), fencing.Off)
@@ -230,7 +230,7 @@ func TestWrongTypesElsewhere(t *testing.T) {
 // TestQueuedForceOff checks that a queued ForceOff succeeds, and that no reading is an uncontradicted Off until
 // the BMC has executed it.
 func TestQueuedForceOff(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.Set(rf.QueuedForceOff(200 * time.Millisecond))
 	if err := s.powerOff(); err != nil {
 		t.Fatal(err)
@@ -254,7 +254,7 @@ func TestQueuedForceOff(t *testing.T) {
 }
 
 func TestStaleOnAfterForceOff(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.Set(rf.StaleAfterForceOff(time.Hour))
 	if err := s.powerOff(); err != nil {
 		t.Fatal(err)
@@ -270,8 +270,8 @@ func TestStaleOnAfterForceOff(t *testing.T) {
 	wantPower(t, s.read(), fencing.Off)
 }
 
-// TestAnswersToForceOff checks the result of PowerOff for each response to ForceOff.
-func TestAnswersToForceOff(t *testing.T) {
+// TestResponsesToForceOff checks the result of PowerOff for each response to ForceOff.
+func TestResponsesToForceOff(t *testing.T) {
 	for name, c := range map[string]struct {
 		quirk rf.Quirk
 		off   bool // whether the machine is off before the command
@@ -291,7 +291,7 @@ func TestAnswersToForceOff(t *testing.T) {
 		"another machine, and it is off": {rf.WrongMachine(), true, fencing.WrongMachine, fencing.Off},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBench(t, "")
+			s := newFixture(t, "")
 			if c.off {
 				labend.SetPower(s.machines[0], fencing.Off)
 			}
@@ -314,7 +314,7 @@ func TestSeveralSystems(t *testing.T) {
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
 	ours, board := fencing.Identity{UUID: uuid, Serial: serial}, fencing.Identity{UUID: other, Serial: "BOARD-1"}
 	t.Run("by identity, order changes", func(t *testing.T) {
-		s := newBench(t, "", ours, board)
+		s := newFixture(t, "", ours, board)
 		labend.SetPower(s.machines[1], fencing.Off)
 		s.Set(rf.MembersRotate())
 		for range 4 {
@@ -328,23 +328,23 @@ func TestSeveralSystems(t *testing.T) {
 		}
 	})
 	t.Run("no system matches", func(t *testing.T) {
-		s := newBench(t, "", ours, board)
+		s := newFixture(t, "", ours, board)
 		s.m.Expected.UUID, s.m.Expected.Serial = "11111111-2222-4333-8444-555555555555", "X1"
 		s.m.AllowUnproved = true
 		wantKind(t, s, fencing.Ambiguous)
 	})
 	t.Run("two systems match", func(t *testing.T) {
-		s := newBench(t, "", ours, ours)
+		s := newFixture(t, "", ours, ours)
 		wantKind(t, s, fencing.Ambiguous)
 	})
 	t.Run("no system has an identity", func(t *testing.T) {
-		s := newBench(t, "", ours, board)
+		s := newFixture(t, "", ours, board)
 		s.Set(rf.UUIDZero, rf.SerialDefault)
 		s.m.AllowUnproved = true
 		wantKind(t, s, fencing.Ambiguous)
 	})
 	t.Run("configured", func(t *testing.T) {
-		s := newBench(t, "", ours, board)
+		s := newFixture(t, "", ours, board)
 		labend.SetPower(s.machines[0], fencing.Off)
 		s.m.System = "/redfish/v1/Systems/2"
 		r := s.read()
@@ -360,7 +360,7 @@ func TestSeveralSystems(t *testing.T) {
 	})
 	t.Run("a member is not a link", func(t *testing.T) {
 		for _, q := range []rf.Quirk{rf.MemberNull, rf.MemberEmpty, rf.MemberEmptyID, rf.MemberIsRoot} {
-			s := newBench(t, "", board, ours)
+			s := newFixture(t, "", board, ours)
 			s.m.Expected.Identity = ours
 			s.Set(q)
 			if r := s.read(); r.Power == fencing.Off || r.Failed() && r.Power != fencing.Unknown {
@@ -371,7 +371,7 @@ func TestSeveralSystems(t *testing.T) {
 }
 
 // wantKind checks that both a reading and a power-off fail with kind, and that no command is sent.
-func wantKind(t *testing.T, s *bench, kind fencing.FailureKind) {
+func wantKind(t *testing.T, s *fixture, kind fencing.FailureKind) {
 	t.Helper()
 	r := s.read()
 	wantPower(t, r, fencing.Unknown)

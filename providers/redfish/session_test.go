@@ -19,7 +19,7 @@ import (
 )
 
 // since returns the requests after the first n, each as its method and last path segment.
-func (s *bench) since(n int) (got []string) {
+func (s *fixture) since(n int) (got []string) {
 	for _, r := range s.Requests()[n:] {
 		got = append(got, r.Method+" "+r.Path[strings.LastIndexByte(r.Path, '/')+1:])
 	}
@@ -29,7 +29,7 @@ func (s *bench) since(n int) (got []string) {
 // TestKeptSession checks that readings share one session, which ends when it is idle or the driver is closed.
 func TestKeptSession(t *testing.T) {
 	for options, gets := range map[string]int{"": 2, `{"ignoreChassis":true}`: 1} {
-		s := newBench(t, options)
+		s := newFixture(t, options)
 		wantPower(t, s.read(), fencing.On)
 		before := len(s.Requests())
 		for range 10 {
@@ -45,7 +45,7 @@ func TestKeptSession(t *testing.T) {
 		wantPower(t, s.read(), fencing.On)
 		s.noSessions()
 	}
-	s := newBench(t, `{"keepSession":"100ms"}`)
+	s := newFixture(t, `{"keepSession":"100ms"}`)
 	wantPower(t, s.read(), fencing.On)
 	s.noSessions()
 	if got := s.since(len(s.Requests()) - 1); got[0] != "DELETE 1" {
@@ -53,9 +53,9 @@ func TestKeptSession(t *testing.T) {
 	}
 }
 
-// TestOneRequestAtOnce checks that concurrent readings are serialized in one session.
-func TestOneRequestAtOnce(t *testing.T) {
-	s := newBench(t, "")
+// TestRequestsAreSerialized checks that concurrent readings are serialized in one session.
+func TestRequestsAreSerialized(t *testing.T) {
+	s := newFixture(t, "")
 	s.Set(rf.Slow(5 * time.Millisecond))
 	var wg sync.WaitGroup
 	for range 8 {
@@ -70,17 +70,17 @@ func TestOneRequestAtOnce(t *testing.T) {
 // TestHangsWhileOthersWait checks that a caller that is queued behind a hanging request returns by its own
 // deadline, with an explanation.
 func TestHangsWhileOthersWait(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.HangForever.At(rf.AreaSystem))
 	var wg sync.WaitGroup
-	ask := func(timeout time.Duration, says string) {
+	ask := func(timeout time.Duration, wantText string) {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		began := time.Now()
 		r := s.driver.Read(ctx, s.m)
-		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, says) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
-			t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, says)
+		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, wantText) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
+			t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, wantText)
 		}
 	}
 	before := len(s.Requests())
@@ -100,10 +100,10 @@ func TestHangsWhileOthersWait(t *testing.T) {
 	s.close()
 }
 
-// TestSessionIsForgotten checks that a reading logs in again, once, if the BMC has lost its session. AskedAt must
+// TestLoginAfterSessionLoss checks that a reading logs in again, once, if the BMC has lost its session. AskedAt must
 // be the time of the repeated request.
-func TestSessionIsForgotten(t *testing.T) {
-	s := newBench(t, "")
+func TestLoginAfterSessionLoss(t *testing.T) {
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.ForgetSessions()
 	before := len(s.Requests())
@@ -134,7 +134,7 @@ func TestSessionIsForgotten(t *testing.T) {
 			t.Errorf("got %v after %d logins, want Unauthorized after 1", kind, s.logIns()-before)
 		}
 	}
-	s = newBench(t, `{"basicAuth":true}`)
+	s = newFixture(t, `{"basicAuth":true}`)
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.Unauthorized)
 	before = len(s.Requests())
@@ -147,30 +147,30 @@ func TestSessionIsForgotten(t *testing.T) {
 // identity check. A command that may have been executed is not repeated.
 func TestCommandInAKeptSession(t *testing.T) {
 	for name, c := range map[string]struct {
-		spoil  func(*bench)
-		kind   fencing.FailureKind
-		after  fencing.PowerState
-		orders int
-		logIns int
+		modify   func(*fixture)
+		kind     fencing.FailureKind
+		after    fencing.PowerState
+		commands int
+		logIns   int
 	}{
-		"valid session":                        {func(*bench) {}, fencing.NoFailure, fencing.Off, 1, 1},
-		"session lost":                         {func(s *bench) { s.ForgetSessions() }, fencing.NoFailure, fencing.Off, 1, 2},
-		"session lost just before the command": {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction).Times(1)) }, fencing.NoFailure, fencing.Off, 2, 2},
-		"401 to each command":                  {func(s *bench) { s.Set(rf.Unauthorized.At(rf.AreaAction)) }, fencing.Unauthorized, fencing.On, 2, 2},
-		"403":                                  {func(s *bench) { s.Set(rf.Forbidden.At(rf.AreaAction)) }, fencing.Forbidden, fencing.On, 1, 1},
-		"executed, response lost":              {func(s *bench) { s.Set(rf.ResetDoneAnswerLost) }, fencing.NoFailure, fencing.Off, 1, 1},
-		"possibly executed":                    {func(s *bench) { s.Set(rf.CutAtOnce.At(rf.AreaAction)) }, fencing.Failed, fencing.On, 1, 1},
-		"machine replaced":                     {func(s *bench) { s.Set(rf.WrongMachine()) }, fencing.WrongMachine, fencing.On, 0, 1},
+		"valid session":                        {func(*fixture) {}, fencing.NoFailure, fencing.Off, 1, 1},
+		"session lost":                         {func(s *fixture) { s.ForgetSessions() }, fencing.NoFailure, fencing.Off, 1, 2},
+		"session lost just before the command": {func(s *fixture) { s.Set(rf.Unauthorized.At(rf.AreaAction).Times(1)) }, fencing.NoFailure, fencing.Off, 2, 2},
+		"401 to each command":                  {func(s *fixture) { s.Set(rf.Unauthorized.At(rf.AreaAction)) }, fencing.Unauthorized, fencing.On, 2, 2},
+		"403":                                  {func(s *fixture) { s.Set(rf.Forbidden.At(rf.AreaAction)) }, fencing.Forbidden, fencing.On, 1, 1},
+		"executed, response lost":              {func(s *fixture) { s.Set(rf.ResetDoneAnswerLost) }, fencing.NoFailure, fencing.Off, 1, 1},
+		"possibly executed":                    {func(s *fixture) { s.Set(rf.CutAtOnce.At(rf.AreaAction)) }, fencing.Failed, fencing.On, 1, 1},
+		"machine replaced":                     {func(s *fixture) { s.Set(rf.WrongMachine()) }, fencing.WrongMachine, fencing.On, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBench(t, "")
+			s := newFixture(t, "")
 			wantPower(t, s.read(), fencing.On)
-			c.spoil(s)
+			c.modify(s)
 			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got %v, want failure %q", err, c.kind)
 			}
-			if s.commands() != c.orders || s.logIns() != c.logIns || labend.Power(s.machines[0]) != c.after {
-				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.commands(), s.logIns(), labend.Power(s.machines[0]), c.orders, c.logIns, c.after)
+			if s.commands() != c.commands || s.logIns() != c.logIns || labend.Power(s.machines[0]) != c.after {
+				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.commands(), s.logIns(), labend.Power(s.machines[0]), c.commands, c.logIns, c.after)
 			}
 			// Each command must directly follow an identity check in the same session.
 			log := s.Requests()
@@ -187,7 +187,7 @@ func TestCommandInAKeptSession(t *testing.T) {
 
 // TestSessionLimit checks that the BMC's session limit affects only a reading that needs a new session.
 func TestSessionLimit(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	s.Set(rf.SessionLimit)
 	wantPower(t, s.read(), fencing.On)
@@ -202,7 +202,7 @@ func TestSessionLimit(t *testing.T) {
 
 // TestPasswordIsRotated checks that a new password opens a new session, and that the old session expires.
 func TestPasswordIsRotated(t *testing.T) {
-	s := newBench(t, `{"keepSession":"2s"}`)
+	s := newFixture(t, `{"keepSession":"2s"}`)
 	wantPower(t, s.read(), fencing.On)
 	s.SetPassword("fencer", password+"2")
 	s.m.Credentials.Password += "2"
@@ -225,7 +225,7 @@ func TestFaultsInAKeptSession(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newBench(t, "")
+			s := newFixture(t, "")
 			labend.SetPower(s.machines[0], fencing.Off)
 			wantPower(t, s.read(), fencing.Off)
 			labend.SetPower(s.machines[0], fencing.On)
@@ -252,7 +252,7 @@ func TestFaultsInAKeptSession(t *testing.T) {
 }
 
 // logOuts counts the sessions that the driver tried to close, regardless of the response.
-func (s *bench) logOuts() int {
+func (s *fixture) logOuts() int {
 	left := map[string]bool{}
 	for _, r := range s.Requests() {
 		if r.Method == http.MethodDelete {
@@ -262,10 +262,10 @@ func (s *bench) logOuts() int {
 	return len(left)
 }
 
-// TestCommandWaitsForNoReading checks that a hanging reading does not delay a command, which must directly follow
+// TestCommandDoesNotWaitForAReading checks that a hanging reading does not delay a command, which must directly follow
 // the final safety check.
-func TestCommandWaitsForNoReading(t *testing.T) {
-	s := newBench(t, "")
+func TestCommandDoesNotWaitForAReading(t *testing.T) {
+	s := newFixture(t, "")
 	wantPower(t, s.read(), fencing.On)
 	before := len(s.Requests())
 	s.Set(rf.HangForever.At(rf.AreaSystem).Times(1))
@@ -293,7 +293,7 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 	for i := range ids {
 		ids[i] = fencing.Identity{UUID: fmt.Sprintf("4c4c4544-0035-3410-8050-c6c04f31470%d", i), Serial: fmt.Sprintf("SN%d", i)}
 	}
-	s := newBench(t, "", ids...)
+	s := newFixture(t, "", ids...)
 	s.Set(rf.Slow(20 * time.Millisecond))
 	began := time.Now()
 	var all sync.WaitGroup
@@ -307,8 +307,8 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if took, inTurns := time.Since(began), machines*machines*20*time.Millisecond; took > inTurns {
-		t.Errorf("the readings took %v, want less than if they were serialized (%v)", took, inTurns)
+	if took, serialized := time.Since(began), machines*machines*20*time.Millisecond; took > serialized {
+		t.Errorf("the readings took %v, want less than if they were serialized (%v)", took, serialized)
 	}
 	s.noSessions()
 }
@@ -316,7 +316,7 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 // TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
 // first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
-	s := newBench(t, "")
+	s := newFixture(t, "")
 	s.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Now: time.Now})
 	s.m.Address = providertest.OneRequestEach(t, s.URL())
 	s.timeout = 2 * time.Second // enough to get to the second request on a busy machine
@@ -333,8 +333,8 @@ func TestOneRequestForEachConnection(t *testing.T) {
 // TestSessionsOfAFullBMC checks that a reading fails as Busy while other clients use all 8 sessions,
 // and succeeds once one is free.
 func TestSessionsOfAFullBMC(t *testing.T) {
-	s := newBench(t, "")
-	var others []*bench
+	s := newFixture(t, "")
+	var others []*fixture
 	for range 8 {
 		other := *s
 		other.driver = newDriver(t, s.BMC, "")

@@ -12,16 +12,16 @@ import (
 // TestSiblingsOfAConfiguredSystem checks that the siblings are read once per 10 seconds and before
 // every command, and that a twin is not forgotten while it is unreadable.
 func TestSiblingsOfAConfiguredSystem(t *testing.T) {
-	h, elapsed := newHandmade(t), time.Duration(0)
-	h.driver = keeping(t, "1m", func() time.Time { return time.Now().Add(elapsed) })
+	h, elapsed := newStaticBMC(t), time.Duration(0)
+	h.driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(elapsed) })
 	h.m.System, h.pages["/redfish/v1/Systems"], h.pages[second] = first, both, document(second, another, "On")
 	read := func(want fencing.IdentityMatch, requests string) {
 		t.Helper()
 		h.gets = nil
 		r := h.read()
 		wantPower(t, r, fencing.On)
-		if got := strings.Join(h.gets, " "); match(h.bench, r) != want || got != requests {
-			t.Errorf("got %v after %q, want %v after %q", match(h.bench, r), got, want, requests)
+		if got := strings.Join(h.gets, " "); match(h.fixture, r) != want || got != requests {
+			t.Errorf("got %v after %q, want %v after %q", match(h.fixture, r), got, want, requests)
 		}
 		if strings.Contains(r.Raw, second+" shares") != (want == fencing.IdentityUnproved) {
 			t.Errorf("the record does not explain the identity: %s", r.Raw)
@@ -54,7 +54,7 @@ func TestTwinAtAnUnusualPathIsNotForgotten(t *testing.T) {
 	const twin = "/redfish/v1/Systems/Rack/Blade2"
 	for _, page := range []string{"", "<html>", "{}", `{"error":{"code":"Base.1.8.ServiceTemporarilyUnavailable"}}`} {
 		for _, configured := range []string{"", first} {
-			h := newHandmade(t)
+			h := newStaticBMC(t)
 			h.m.System, h.pages["/redfish/v1/Systems"], h.pages[twin] = configured, strings.Replace(both, second, twin, 1), document(twin, uuid, "On")
 			h.read()
 			h.pages[twin] = page

@@ -30,8 +30,8 @@ func TestPower(t *testing.T) {
 		{"off", "", fencing.Unknown},
 	} {
 		s := status{PowerState: c.state, Conditions: []condition{{Type: "Contactable", Status: c.contactable}}}
-		if got, doubt := s.power(); got != c.want || (got == fencing.Unknown) != (doubt != nil) {
-			t.Errorf("%+v: got %s, %v; want %s", c, got, doubt, c.want)
+		if got, problem := s.power(); got != c.want || (got == fencing.Unknown) != (problem != nil) {
+			t.Errorf("%+v: got %s, %v; want %s", c, got, problem, c.want)
 		}
 	}
 	if got, _ := (status{PowerState: "off"}).power(); got != fencing.Unknown {
@@ -39,8 +39,8 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestAnswers checks that a status counts as fresh only if Rufio wrote it after the driver's marker.
-func TestAnswers(t *testing.T) {
+// TestRefreshedSince checks that a status counts as fresh only if Rufio wrote it after the driver's marker.
+func TestRefreshedSince(t *testing.T) {
 	at := func(s int) string { return time.Date(2026, 1, 2, 3, 4, s, 0, time.UTC).Format(stampForm) }
 	for name, c := range map[string]struct {
 		marked, contactable bool

@@ -36,8 +36,8 @@ func hang(_ http.ResponseWriter, r *http.Request, _ webhookapi.Call) bool {
 	panic(http.ErrAbortHandler) // an empty response could still be read
 }
 
-// halfway sends the start of a response and then hangs.
-func halfway(w http.ResponseWriter, r *http.Request, c webhookapi.Call) bool {
+// hangHalfway sends the start of a response and then hangs.
+func hangHalfway(w http.ResponseWriter, r *http.Request, c webhookapi.Call) bool {
 	_, _ = io.WriteString(w, `{"version": 1, "power": "Off"`)
 	_ = http.NewResponseController(w).Flush()
 	return hang(w, r, c)
@@ -61,8 +61,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	}
 	machine := "rack-1/" + spec.Serial
 	s.Put(webhookapi.Machine{Name: machine, Power: "On", UUID: spec.UUID, Serial: spec.Serial})
-	// says returns a handler that signs and sends body, with %s replaced by the nonce.
-	says := func(body string) handler {
+	// signed returns a handler that signs and sends body, with %s replaced by the nonce.
+	signed := func(body string) handler {
 		return func(w http.ResponseWriter, _ *http.Request, c webhookapi.Call) bool {
 			s.Sign(w, c, strings.ReplaceAll(body, "%s", c.Nonce), time.Now())
 			return true
@@ -70,10 +70,10 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	}
 	faults := map[providertest.Capability]handler{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: halfway,
-		providertest.Garbage:    says("\x00\xff{]"),
-		providertest.Truncated:  says(`{"version": 1, "nonce": "%s", "machine": "` + machine + `", "power": "Off"`),
-		providertest.NoState:    says(`{"version": 1, "nonce": "%s", "machine": "` + machine + `", "identity": {"uuid": "` + spec.UUID + `"}, "ageSeconds": 0}`),
+		providertest.HangsLater: hangHalfway,
+		providertest.Garbage:    signed("\x00\xff{]"),
+		providertest.Truncated:  signed(`{"version": 1, "nonce": "%s", "machine": "` + machine + `", "power": "Off"`),
+		providertest.NoState:    signed(`{"version": 1, "nonce": "%s", "machine": "` + machine + `", "identity": {"uuid": "` + spec.UUID + `"}, "ageSeconds": 0}`),
 		providertest.Busy: func(w http.ResponseWriter, _ *http.Request, _ webhookapi.Call) bool {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return true

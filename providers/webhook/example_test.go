@@ -76,8 +76,8 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 		}
 	}
 	cmd := exec.Command(python, samples+"endpoint.py", filepath.Join(dir, "settings"))
-	var said bytes.Buffer
-	cmd.Stderr = &said
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Log(said.String())
+			t.Log(stderr.String())
 		}
 	})
 	address := port.Address()
@@ -123,29 +123,29 @@ func TestExampleEndpoint(t *testing.T) {
 			t.Error(why)
 		}
 	}
-	reader, stranger, nowhere := m, m, m
+	reader, wrongKey, missing := m, m, m
 	reader.Credentials = providers.Credentials{Username: "nodefence-reader", Password: "key of nodefence-reader"}
-	stranger.Credentials.Password = "guessed"
-	nowhere.Address = "node-2"
+	wrongKey.Credentials.Password = "guessed"
+	missing.Address = "node-2"
 	if r, a := providers.Survey(ctx, d, reader, true); r.Power != fencing.On || a.PowerOff != fencing.Denied {
 		t.Errorf("a reader: got %v, %v (%s); want On, Denied", r.Power, a.PowerOff, r.Failure.Message)
 	}
-	for who, kind := range map[*providers.Machine]fencing.FailureKind{&reader: fencing.Forbidden, &stranger: fencing.Unauthorized, &nowhere: fencing.NotFound} {
+	for who, kind := range map[*providers.Machine]fencing.FailureKind{&reader: fencing.Forbidden, &wrongKey: fencing.Unauthorized, &missing: fencing.NotFound} {
 		if err := d.PowerOff(ctx, *who); providertest.KindOf(err) != kind {
 			t.Errorf("got %v, want %v", err, kind)
 		}
 	}
 }
 
-// TestExampleTakesAQuestionOnce checks that the sample endpoint rejects a replayed request, such as a recorded
+// TestExampleRejectsReplays checks that the sample endpoint rejects a replayed request, such as a recorded
 // power-off.
-func TestExampleTakesAQuestionOnce(t *testing.T) {
+func TestExampleRejectsReplays(t *testing.T) {
 	dir, url, _ := startExample(t)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	var recorded []*http.Request
 	var bodies [][]byte
 	// This proxy records the driver's requests.
-	between := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		recorded, bodies = append(recorded, r), append(bodies, body)
 		status, header, answer := send(t, client, url, r.Header, body)
@@ -155,8 +155,8 @@ func TestExampleTakesAQuestionOnce(t *testing.T) {
 		w.WriteHeader(status)
 		_, _ = w.Write(answer)
 	}))
-	defer between.Close()
-	d := newDriver(t, between.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: between.Certificate().Raw}))
+	defer proxy.Close()
+	d := newDriver(t, proxy.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}))
 	m := providers.Machine{Node: "node-1", Address: "node-1", AllowUnproved: true, Credentials: providers.Credentials{Username: "nodefence", Password: "key of nodefence"}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -157,13 +157,13 @@ func TestParseHints(t *testing.T) {
 	}
 }
 
-// TestChassisVetoes checks when a chassis's power state contradicts the system's.
-func TestChassisVetoes(t *testing.T) {
+// TestChassisConflicts checks when a chassis's power state contradicts the system's.
+func TestChassisConflicts(t *testing.T) {
 	const here = `{"ComputerSystems":[{"@odata.id":"/redfish/v1/Systems/1/"}]}`
 	for _, c := range []struct {
 		system         fencing.PowerState
 		chassis, links string
-		veto           bool
+		conflict       bool
 	}{
 		{fencing.Off, `"Off"`, here, false},
 		{fencing.Off, `"On"`, here, true},
@@ -188,10 +188,10 @@ func TestChassisVetoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := ch.Conflict(System{Path: testPath, Power: c.system})
-		if (text != "") != c.veto {
-			t.Errorf("system %v, chassis %s, links %s: got conflict %q, want conflict=%t", c.system, c.chassis, c.links, text, c.veto)
+		if (text != "") != c.conflict {
+			t.Errorf("system %v, chassis %s, links %s: got conflict %q, want conflict=%t", c.system, c.chassis, c.links, text, c.conflict)
 		}
-		if c.veto && (!strings.Contains(text, path) || !strings.Contains(text, testPath)) {
+		if c.conflict && (!strings.Contains(text, path) || !strings.Contains(text, testPath)) {
 			t.Errorf("got conflict %q, want both paths in it", text)
 		}
 	}

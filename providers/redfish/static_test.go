@@ -15,10 +15,10 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// handmade is a Redfish service made of a few static documents. It covers what the lab's service cannot simulate:
+// staticBMC is a Redfish service made of a few static documents. It covers what the lab's service cannot simulate:
 // a different response for each member, and required ETags.
-type handmade struct {
-	*bench
+type staticBMC struct {
+	*fixture
 	mu      sync.Mutex
 	pages   map[string]string // by path; other paths return 404
 	action  func(*http.Request) int
@@ -31,31 +31,31 @@ func document(path, uuid, power string) string {
 		"Actions":{"#ComputerSystem.Reset":{"target":"%s/Actions/ComputerSystem.Reset"}}}`, path, uuid, power, path)
 }
 
-func newHandmade(t *testing.T) *handmade {
+func newStaticBMC(t *testing.T) *staticBMC {
 	t.Helper()
-	h := &handmade{pages: map[string]string{
+	h := &staticBMC{pages: map[string]string{
 		"/redfish/v1/":          `{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot","Systems":{"@odata.id":"/redfish/v1/Systems"}}`,
 		"/redfish/v1/Systems":   `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"}]}`,
 		"/redfish/v1/Systems/1": document("/redfish/v1/Systems/1", uuid, "On"),
 	}, action: func(*http.Request) int { return http.StatusNoContent }}
 	srv := httptest.NewTLSServer(http.HandlerFunc(h.serve))
 	t.Cleanup(srv.Close)
-	h.bench = &bench{t: t, driver: keeping(t, "0s", time.Now), timeout: 3 * time.Second, m: providers.Machine{
+	h.fixture = &fixture{t: t, driver: newStaticDriver(t, "0s", time.Now), timeout: 3 * time.Second, m: providers.Machine{
 		Node: "node-1", Address: srv.URL, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}},
 		Credentials: providers.Credentials{Username: "fencer", Password: password},
 	}}
 	return h
 }
 
-// keeping returns a driver for the static service, with keepSession set to keep.
-func keeping(t *testing.T, keep string, now func() time.Time) providers.Driver {
+// newStaticDriver returns a driver for the static service, with keepSession set to keep.
+func newStaticDriver(t *testing.T, keep string, now func() time.Time) providers.Driver {
 	t.Helper()
 	return newFrom(t, providers.Settings{
 		Name: "x", TLS: providers.TLS{Insecure: true}, Options: fmt.Appendf(nil, `{"basicAuth":true,"keepSession":%q}`, keep), Now: now,
 	})
 }
 
-func (h *handmade) serve(w http.ResponseWriter, r *http.Request) {
+func (h *staticBMC) serve(w http.ResponseWriter, r *http.Request) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.Method == http.MethodPost {
@@ -78,9 +78,9 @@ func (h *handmade) serve(w http.ResponseWriter, r *http.Request) {
 // because that system could have the same identity.
 func TestASystemThatCannotBeRead(t *testing.T) {
 	two := `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"},{"@odata.id":"/redfish/v1/Systems/2"}]}`
-	var h *handmade
+	var h *staticBMC
 	for name, second := range map[string]string{"missing": "", "web page": "<html>", "null": "null", "without identity": document("/redfish/v1/Systems/2", "", "Off")} {
-		h = newHandmade(t)
+		h = newStaticBMC(t)
 		h.pages["/redfish/v1/Systems"], h.pages["/redfish/v1/Systems/2"] = two, second
 		if second == "" {
 			delete(h.pages, "/redfish/v1/Systems/2")
@@ -98,16 +98,16 @@ func TestASystemThatCannotBeRead(t *testing.T) {
 		}
 	}
 	// A member that is not a ComputerSystem causes no ambiguity.
-	h = newHandmade(t)
+	h = newStaticBMC(t)
 	h.pages["/redfish/v1/Systems"] = two
 	h.pages["/redfish/v1/Systems/2"] = `{"@odata.id":"/redfish/v1/Systems/2","@odata.type":"#Chassis.v1_0_0.Chassis","PowerState":"Off"}`
 	wantPower(t, h.read(), fencing.On)
 }
 
-// TestASystemThatFallsSilent covers a second system that becomes unreadable when the host is off. It is ignored
+// TestKnownSystemBecomesUnreadable covers a second system that becomes unreadable when the host is off. It is ignored
 // only if an earlier reading identified it as another machine.
-func TestASystemThatFallsSilent(t *testing.T) {
-	h := newHandmade(t)
+func TestKnownSystemBecomesUnreadable(t *testing.T) {
+	h := newStaticBMC(t)
 	const ours, board = "/redfish/v1/Systems/1", "/redfish/v1/Systems/Board_0"
 	h.pages["/redfish/v1/Systems"] = fmt.Sprintf(`{"Members":[{"@odata.id":%q},{"@odata.id":%q}]}`, ours, board)
 	h.pages[board] = document(board, "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", "On")
@@ -121,7 +121,7 @@ func TestASystemThatFallsSilent(t *testing.T) {
 	if err := h.powerOff(); err != nil || len(h.actions) != 1 {
 		t.Errorf("power off: got %v, %q; want success with 1 command", err, h.actions)
 	}
-	h.driver = keeping(t, "0s", time.Now)
+	h.driver = newStaticDriver(t, "0s", time.Now)
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "set `system`") {
 		t.Errorf("never read before: got %v (%s), want Ambiguous with the advice to set `system`", r.Failure.Kind, r.Failure.Message)
 	}
@@ -133,7 +133,7 @@ func TestASystemThatFallsSilent(t *testing.T) {
 		}
 	}
 	h.m.Strangers = "/redfish/v1/Systems/Board_1"
-	h.driver = keeping(t, "0s", time.Now)
+	h.driver = newStaticDriver(t, "0s", time.Now)
 	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
 		t.Errorf("a different system was known: got %v (%s), want Ambiguous", r.Power, r.Failure.Message)
 	}
@@ -143,7 +143,7 @@ func TestASystemThatFallsSilent(t *testing.T) {
 // host name may be known only to the BMC.
 func TestTargetIsAURL(t *testing.T) {
 	const path = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
-	h := newHandmade(t)
+	h := newStaticBMC(t)
 	h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], path, "https://bmc.invalid"+path, 1)
 	if err := h.powerOff(); err != nil || len(h.actions) != 1 || !strings.HasPrefix(h.actions[0], path+" ") {
 		t.Errorf("got %v, %q; want 1 successful command to %s", err, h.actions, path)
@@ -154,7 +154,7 @@ func TestTargetIsAURL(t *testing.T) {
 // attempt omits the ETag, because other BMCs reject it.
 func TestETagIsSentWhenAskedFor(t *testing.T) {
 	for _, status := range []int{http.StatusPreconditionFailed, http.StatusPreconditionRequired} {
-		h := newHandmade(t)
+		h := newStaticBMC(t)
 		h.action = func(r *http.Request) int {
 			if r.Header.Get("If-Match") == "" {
 				return status
@@ -179,7 +179,7 @@ func TestTargetOfAnotherSystem(t *testing.T) {
 		"https://other.invalid/redfish/v1/Systems/2/Actions/ComputerSystem.Reset", "http://other.invalid/redfish/v1/Systems/1/Actions/ComputerSystem.Reset",
 		"/redfish/v1/Systems/1/%2e%2e/2/Actions/ComputerSystem.Reset", "/redfish/v1/Systems/1%2f..%2f2/Actions/ComputerSystem.Reset", "/redfish/v1/Systems/10/Actions/ComputerSystem.Reset", "",
 	} {
-		h := newHandmade(t)
+		h := newStaticBMC(t)
 		h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", target, 1)
 		if err := h.powerOff(); err == nil || len(h.actions) != 0 {
 			t.Errorf("%q: got %v, %q; want an error and no command", target, err, h.actions)
@@ -191,7 +191,7 @@ func TestTargetOfAnotherSystem(t *testing.T) {
 // on.
 func TestRefusalsAreNotRepeated(t *testing.T) {
 	for status, kind := range map[int]fencing.FailureKind{400: fencing.Failed, 401: fencing.Unauthorized, 403: fencing.Forbidden, 404: fencing.NotFound, 409: fencing.Failed, 500: fencing.Failed, 503: fencing.Busy} {
-		h := newHandmade(t)
+		h := newStaticBMC(t)
 		h.action = func(*http.Request) int { return status }
 		if err := h.powerOff(); providertest.KindOf(err) != kind || len(h.actions) != 1 {
 			t.Errorf("%d: got %v, sent %d times; want %v, sent once", status, err, len(h.actions), kind)
@@ -199,9 +199,9 @@ func TestRefusalsAreNotRepeated(t *testing.T) {
 	}
 }
 
-// TestForeseen checks that the periodic check of a running machine warns about a chassis that would report On
+// TestSurveyWarnsAboutChassis checks that the periodic check of a running machine warns about a chassis that would report On
 // after a power-off. It recognizes such a chassis by its vendor and version.
-func TestForeseen(t *testing.T) {
+func TestSurveyWarnsAboutChassis(t *testing.T) {
 	const ours, chassis, bmc = "/redfish/v1/Systems/1", "/redfish/v1/Chassis/1", "/redfish/v1/Managers/bmc"
 	for _, c := range []struct {
 		maker, manager, version string
@@ -213,13 +213,13 @@ func TestForeseen(t *testing.T) {
 		{"Some Maker", bmc, "v1_14_0", false},
 		{"Some Maker", "/redfish/v1/Managers/1", "v1_4_0", false},
 	} {
-		h := newHandmade(t)
+		h := newStaticBMC(t)
 		h.pages[ours] = strings.Replace(h.pages[ours], "{", fmt.Sprintf(`{"Manufacturer":%q,"Links":{"Chassis":[{"@odata.id":%q}]},`, c.maker, chassis), 1)
 		h.pages[chassis] = fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Chassis.%s.Chassis","PowerState":"On","Links":{"ComputerSystems":[{"@odata.id":%q}],"ManagedBy":[{"@odata.id":%q}]}}`,
 			chassis, c.version, ours, c.manager)
 		r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false)
 		wantPower(t, r, fencing.On)
-		if told := strings.Contains(a.Foreseen, "set ignoreChassis to true"); told != c.foreseen || a.OfChassis != c.foreseen || (a.Foreseen != "") != c.foreseen {
+		if warned := strings.Contains(a.Foreseen, "set ignoreChassis to true"); warned != c.foreseen || a.OfChassis != c.foreseen || (a.Foreseen != "") != c.foreseen {
 			t.Errorf("%+v: got %q, want warning=%t", c, a.Foreseen, c.foreseen)
 		}
 		h.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(`{"basicAuth":true,"ignoreChassis":false}`), Now: time.Now})

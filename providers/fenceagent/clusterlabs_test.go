@@ -22,8 +22,8 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// patient is long enough to run a Python agent on a busy host.
-const patient = time.Minute
+// agentTimeout is long enough to run a Python agent on a busy host.
+const agentTimeout = time.Minute
 
 // clusterLabs returns a driver for an installed ClusterLabs agent.
 func clusterLabs(t *testing.T, agent, more string) providers.Driver {
@@ -37,7 +37,7 @@ func cycle(t *testing.T, d providers.Driver, m providers.Machine, truth func() f
 	t.Helper()
 	want := func(p fencing.PowerState) {
 		t.Helper()
-		if r := read(t, d, m, patient); r.Power != p || truth() != p {
+		if r := read(t, d, m, agentTimeout); r.Power != p || truth() != p {
 			t.Errorf("got reading %v and real state %v, want %v; failure %v: %s", r.Power, truth(), p, r.Failure.Kind, r.Failure.Message)
 		}
 	}
@@ -47,7 +47,7 @@ func cycle(t *testing.T, d providers.Driver, m providers.Machine, truth func() f
 		do   func(context.Context, providers.Machine) error
 		then fencing.PowerState
 	}{{"off", d.PowerOff, fencing.Off}, {"off again", d.PowerOff, fencing.Off}, {"on", d.PowerOn, fencing.On}} {
-		ctx, cancel := context.WithTimeout(t.Context(), patient)
+		ctx, cancel := context.WithTimeout(t.Context(), agentTimeout)
 		if err := step.do(ctx, m); err != nil {
 			t.Errorf("power %s: %v", step.name, err)
 		}
@@ -67,11 +67,11 @@ func TestIPMILAN(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(sim.Close)
-	m := scripted()
+	m := testMachine()
 	m.Address, m.Credentials.Password = sim.Addr(), "secr$t'17"
 	cycle(t, d, m, func() fencing.PowerState { return labend.Power(machine) })
 	m.Credentials.Password = "wrong"
-	if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Failed {
+	if r := read(t, d, m, agentTimeout); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Failed {
 		t.Errorf("with a wrong password: got %v, failure %v (%s); want Unknown, failure Failed", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
@@ -83,12 +83,12 @@ func TestRedfish(t *testing.T) {
 		Operator: providers.Credentials{Username: "fencer", Password: password},
 	}
 	bmc, end := labend.Redfish(t, spec, true)
-	m := scripted()
+	m := testMachine()
 	m.Address = bmc.Addr()
 	cycle(t, d, m, end.Get)
 	end.Set(fencing.Off)
 	end.Play(providertest.NoState)
-	if r := read(t, d, m, patient); r.Power != fencing.Unknown {
+	if r := read(t, d, m, agentTimeout); r.Power != fencing.Unknown {
 		t.Errorf("without a state: got %v, want Unknown", r.Power)
 	}
 	// The agent verifies certificates unless ssl_insecure is set, which the audit reports.
@@ -97,7 +97,7 @@ func TestRedfish(t *testing.T) {
 		t.Errorf("audit: got %v, %v; want only Unverified", found, err)
 	}
 	end.Play(providertest.Healthy)
-	if r := read(t, clusterLabs(t, "fence_redfish", ""), m, patient); r.Power != fencing.Unknown {
+	if r := read(t, clusterLabs(t, "fence_redfish", ""), m, agentTimeout); r.Power != fencing.Unknown {
 		t.Errorf("untrusted certificate: got %v, want Unknown", r.Power)
 	}
 }
@@ -107,22 +107,22 @@ func TestRedfish(t *testing.T) {
 func TestPDU(t *testing.T) {
 	d := clusterLabs(t, "fence_apc_snmp", `, "parameters": {"snmp_version": "2c"}, "passwordAs": ["community"]`)
 	pdu := startPDU(t)
-	m := scripted()
+	m := testMachine()
 	m.Address, m.System, m.Credentials.Password = pdu.addr, "2", pdu.community
 	cycle(t, d, m, func() fencing.PowerState { return pdu.state(t, 2) })
 	m.System = "outlet-3"
 	pdu.set(t, 3, fencing.Off)
-	if r := read(t, d, m, patient); r.Power != fencing.Off {
+	if r := read(t, d, m, agentTimeout); r.Power != fencing.Off {
 		t.Errorf("an outlet by its name: got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	m.System = "9"
-	if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
+	if r := read(t, d, m, agentTimeout); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
 		t.Errorf("an outlet that does not exist: got %v, failure %v (%s); want Unknown, failure NotFound", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	// A machine with two power supplies is off only if both are. The agent alone would check the first one twice.
 	m.System = "1,2"
 	pdu.set(t, 1, fencing.Off)
-	if r := read(t, d, m, patient); r.Power != fencing.On {
+	if r := read(t, d, m, agentTimeout); r.Power != fencing.On {
 		t.Errorf("with one of two supplies: got %v (%s), want On", r.Power, r.Failure.Message)
 	}
 	pdu.set(t, 1, fencing.On)
@@ -140,11 +140,11 @@ func TestNoPDU(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(pdu.dir, "outlets"), []byte("exit 0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m := scripted()
+	m := testMachine()
 	m.Address, m.Credentials.Password = pdu.addr, pdu.community
 	for _, plug := range []string{"1", "2", "4"} {
 		m.System = plug
-		if r := read(t, d, m, patient); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
+		if r := read(t, d, m, agentTimeout); r.Power != fencing.Unknown || r.Failure.Kind != fencing.NotFound {
 			t.Errorf("plug %s: got %v, failure %v (%s); want Unknown, failure NotFound", plug, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
 	}
@@ -158,7 +158,7 @@ func TestWhyPlugsAreConfirmed(t *testing.T) {
 	pdu.set(t, 1, fencing.Off)
 	host, port, _ := strings.Cut(pdu.addr, ":")
 	for plug, why := range map[string]string{"9": "an outlet that does not exist", "1,2": "a machine whose second supply is on"} {
-		ctx, cancel := context.WithTimeout(t.Context(), patient)
+		ctx, cancel := context.WithTimeout(t.Context(), agentTimeout)
 		cmd := exec.CommandContext(ctx, agent)
 		cmd.Stdin = strings.NewReader(fmt.Sprintf("action=status\nip=%s\nipport=%s\nsnmp_version=2c\ncommunity=%s\nplug=%s\n", host, port, pdu.community, plug))
 		out, _ := cmd.Output()

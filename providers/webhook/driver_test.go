@@ -41,9 +41,9 @@ func read(t *testing.T, d providers.Driver, m providers.Machine) fencing.Reading
 	return d.Read(ctx, m)
 }
 
-// TestForgedAnswers checks that Off counts only in a valid response that the endpoint signed for this machine and
+// TestForgedResponses checks that Off counts only in a valid response that the endpoint signed for this machine and
 // this request.
-func TestForgedAnswers(t *testing.T) {
+func TestForgedResponses(t *testing.T) {
 	s, d, m := endpoint(t)
 	// Record a complete, correctly signed response to an earlier request.
 	recorded := httptest.NewRecorder()
@@ -134,8 +134,8 @@ func TestForgedAnswers(t *testing.T) {
 	}
 }
 
-// TestKeptStates checks that a reading is backdated by the age of the endpoint's cached state.
-func TestKeptStates(t *testing.T) {
+// TestCachedStateIsBackdated checks that a reading is backdated by the age of the endpoint's cached state.
+func TestCachedStateIsBackdated(t *testing.T) {
 	s, d, m := endpoint(t)
 	old := one
 	old.Age = 40 * time.Second

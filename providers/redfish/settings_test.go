@@ -16,7 +16,7 @@ func TestTrust(t *testing.T) {
 	for name, c := range map[string]struct {
 		cert     rf.Certificate
 		settings func(*rf.BMC) providers.TLS
-		says     string // empty if the certificate is trusted
+		wantText string // empty if the certificate is trusted
 	}{
 		"CA":              {rf.CertGood, func(b *rf.BMC) providers.TLS { return providers.TLS{CA: b.CAPEM()} }, ""},
 		"system's roots":  {rf.CertGood, func(*rf.BMC) providers.TLS { return providers.TLS{} }, "authority"},
@@ -28,19 +28,19 @@ func TestTrust(t *testing.T) {
 		"insecure":        {rf.CertSelfSigned, func(*rf.BMC) providers.TLS { return providers.TLS{Insecure: true} }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBench(t, "")
+			s := newFixture(t, "")
 			s.driver = newFrom(t, providers.Settings{Name: "rack-1", TLS: c.settings(s.BMC), Now: time.Now})
 			if err := s.SetCertificate(c.cert); err != nil {
 				t.Fatal(err)
 			}
 			r := s.read()
-			if c.says == "" {
+			if c.wantText == "" {
 				wantPower(t, r, fencing.On)
 				return
 			}
 			wantPower(t, r, fencing.Unknown)
-			if r.Failure.Kind != fencing.Untrusted || !strings.Contains(r.Failure.Message, c.says) || len(s.Requests()) != 0 {
-				t.Errorf("got failure %v, %d requests (%s); want Untrusted with %q and no request", r.Failure.Kind, len(s.Requests()), r.Failure.Message, c.says)
+			if r.Failure.Kind != fencing.Untrusted || !strings.Contains(r.Failure.Message, c.wantText) || len(s.Requests()) != 0 {
+				t.Errorf("got failure %v, %d requests (%s); want Untrusted with %q and no request", r.Failure.Kind, len(s.Requests()), r.Failure.Message, c.wantText)
 			}
 		})
 	}
@@ -48,18 +48,18 @@ func TestTrust(t *testing.T) {
 
 // TestMisconfigured checks that invalid options and machine settings are rejected, and that no command is sent.
 func TestMisconfigured(t *testing.T) {
-	for options, says := range map[string]string{
+	for options, wantText := range map[string]string{
 		`{"System":"/redfish/v1/Systems/1"}`: "options.System: no such option", `{"basicauth":true}`: "options.basicauth",
 		`{"basicAuth":"yes"}`: "options.basicAuth", `{"basicAuth":null}`: "options.basicAuth", `{"system":"Systems/1"}`: "options.system",
 		`{"keepSession":"11m"}`: "options.keepSession", `{"keepSession":"-1s"}`: "options.keepSession", `{"keepSession":"30"}`: "options.keepSession",
 		`{"keepSession":30}`: "options.keepSession", `{"maxBodyBytes":1}`: "options.maxBodyBytes", `[]`: "options", `{"basicAuth":true,"basicAuth":false}`: "duplicate key", `{} {}`: "unexpected data",
 	} {
-		if _, err := newWithOptions(options); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: got %v, want an error with %q", options, err, says)
+		if _, err := newWithOptions(options); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%s: got %v, want an error with %q", options, err, wantText)
 		}
 	}
-	s := newBench(t, "")
-	for name, spoil := range map[string]func(*providers.Machine){
+	s := newFixture(t, "")
+	for name, modify := range map[string]func(*providers.Machine){
 		"no address": func(m *providers.Machine) { m.Address = "" }, "http": func(m *providers.Machine) { m.Address = "http://" + s.Addr() },
 		"a path":      func(m *providers.Machine) { m.Address += "/redfish/v1" },
 		"credentials": func(m *providers.Machine) { m.Address = "https://fencer:" + password + "@host" },
@@ -68,7 +68,7 @@ func TestMisconfigured(t *testing.T) {
 		"pin": func(m *providers.Machine) { m.Fingerprint = "zz" },
 	} {
 		good := s.m
-		spoil(&s.m)
+		modify(&s.m)
 		if r := s.read(); r.Failure.Kind != fencing.Misconfigured {
 			t.Errorf("%s: got %v, failure %v (%s); want Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}

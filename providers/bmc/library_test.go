@@ -33,9 +33,9 @@ func TestWhyASRockRackIsRefused(t *testing.T) {
 		srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(body)) }))
 		host, port, _ := net.SplitHostPort(srv.Listener.Addr().String())
 		c := asrockrack.NewWithOptions(net.JoinHostPort(host, port), "u", "p", logr.Discard(), asrockrack.WithHTTPClient(srv.Client()))
-		word, err := c.PowerStateGet(t.Context())
-		if err != nil || word != "Off" {
-			t.Errorf("%s: got %q, %v; want Off", body, word, err)
+		state, err := c.PowerStateGet(t.Context())
+		if err != nil || state != "Off" {
+			t.Errorf("%s: got %q, %v; want Off", body, state, err)
 		}
 		srv.CloseClientConnections()
 		srv.Close()
@@ -106,8 +106,8 @@ func TestWhyIpmitoolIsRefusedOnASimulator(t *testing.T) {
 		}
 		return c.PowerStateGet(ctx)
 	}
-	if word, err := read("right"); word != "Chassis Power is on\n" || err != nil {
-		t.Errorf("got %q, %v; want the power state on", word, err)
+	if state, err := read("right"); state != "Chassis Power is on\n" || err != nil {
+		t.Errorf("got %q, %v; want the power state on", state, err)
 	}
 	_, err = read("wrong")
 	if err == nil || !strings.Contains(err.Error(), "Unable to establish IPMI v2 / RMCP+ session") || strings.Contains(err.Error(), "assword") {
