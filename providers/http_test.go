@@ -284,7 +284,7 @@ func TestInvalidHTTP(t *testing.T) {
 		if err == nil || kind != fencing.Malformed && kind != fencing.Failed || !strings.Contains(message, c.wantText) {
 			t.Errorf("%s: got %v: %s (%v), want Malformed or Failed with %q", name, kind, message, err, c.wantText)
 		}
-		if strings.Contains(c.wantText, "speak") && kind != fencing.Malformed {
+		if (c.wantText == "does not use TLS" || c.wantText == "invalid HTTP response") && kind != fencing.Malformed {
 			t.Errorf("%s: got %v, want Malformed", name, kind)
 		}
 	}
