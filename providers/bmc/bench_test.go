@@ -10,7 +10,7 @@ import (
 func BenchmarkRead(b *testing.B) {
 	s := newFixture(b, gofish)
 	for b.Loop() {
-		if r := s.read(); r.Power != fencing.On {
+		if r := s.Read(); r.Power != fencing.On {
 			b.Fatalf("got failure %+v, want On", r.Failure)
 		}
 	}

@@ -11,48 +11,19 @@ import (
 	"github.com/nodefence/nodefence/providers/bmc"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
-	"github.com/nodefence/nodefence/test/lab"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 const gofish = `{"drivers":["gofish"]}`
 
-var testSpec = providertest.Spec{
-	UUID: "4c4c4544-0035-3410-8050-c6c04f314733", Serial: "5A41GS3",
-	Operator: providers.Credentials{Username: "fencer", Password: `cAnArY-s3cret/&+"x`}, // escapes differently in URL and JSON
-	Reader:   providers.Credentials{Username: "watcher", Password: "cAnArY-reader"},
-}
-
-// fixture is a machine, its BMC and a driver for that BMC.
-type fixture struct {
-	*rf.BMC
-	t       testing.TB
-	end     *providertest.Endpoint
-	driver  providers.Driver
-	m       providers.Machine
-	timeout time.Duration
-}
-
-func newFixture(t testing.TB, options string) *fixture {
+// newFixture starts a BMC, and a driver that pins the BMC's certificate.
+func newFixture(t testing.TB, options string, ids ...fencing.Identity) *labend.Fixture {
 	t.Helper()
-	b, end := labend.Redfish(t, testSpec, false)
-	return &fixture{
-		BMC: b, t: t, end: end, driver: newDriver(t, options), timeout: 5 * time.Second,
-		m: providers.Machine{
-			Node: "node-1", Address: b.Addr(), Fingerprint: b.Fingerprint(), Credentials: testSpec.Operator,
-			Expected: fencing.Expectation{Identity: fencing.Identity{Serial: testSpec.Serial}},
-		},
-	}
-}
-
-func (s *fixture) read() fencing.Reading {
-	s.t.Helper()
-	return labend.Call(s.t, s.timeout, s.m, s.driver.Read)
-}
-
-func (s *fixture) powerOff() error {
-	s.t.Helper()
-	return labend.Call(s.t, s.timeout, s.m, s.driver.PowerOff)
+	s := labend.StartFixture(t, ids...)
+	s.Driver = newDriver(t, options)
+	s.Target.Address, s.Target.Fingerprint = s.Addr(), s.Fingerprint()
+	s.Target.Expected.UUID = "" // bmclib reports only the serial number
+	return &s
 }
 
 // faults lists the BMC faults that make a reading fail.
@@ -111,16 +82,16 @@ func TestFaults(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, gofish)
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-				s.end.Set(truth)
+				labend.SetPower(s.Machines[0], truth)
 				s.Set(f.quirk)
-				s.timeout = providertest.Patient(time.Second)
-				r := s.read()
+				s.Timeout = providertest.Patient(time.Second)
+				r := s.Read()
 				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
 					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
 				}
 				s.Clear()
-				s.timeout = 5 * time.Second
-				if r := s.read(); r.Failed() || r.Power != truth {
+				s.Timeout = 5 * time.Second
+				if r := s.Read(); r.Failed() || r.Power != truth {
 					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
 			}
@@ -133,12 +104,12 @@ func TestFaults(t *testing.T) {
 func TestReadingNamesTheDriver(t *testing.T) {
 	for drivers, want := range map[string]string{`["gofish"]`: "bmc/gofish", `["dell","gofish"]`: "bmc/gofish", `["openbmc","dell","gofish"]`: "bmc/gofish"} {
 		s := newFixture(t, `{"drivers":`+drivers+`}`)
-		if r := s.read(); r.Failed() || r.Driver != want || r.Identity.Serial != testSpec.Serial {
-			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, testSpec.Serial)
+		if r := s.Read(); r.Failed() || r.Driver != want || r.Identity.Serial != labend.FixtureSerial {
+			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, labend.FixtureSerial)
 		}
 	}
 	s := newFixture(t, `{"drivers":["openbmc","dell"]}`)
-	if r := s.read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the configured drivers supports") {
+	if r := s.Read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the configured drivers supports") {
 		t.Errorf("got %v (%s), want Unknown because no driver supports the BMC", r.Power, r.Failure.Message)
 	}
 }
@@ -147,8 +118,8 @@ func TestReadingNamesTheDriver(t *testing.T) {
 // each attempt brings the account closer to a lockout.
 func TestNoFallbackAfterAWrongPassword(t *testing.T) {
 	s := newFixture(t, `{"drivers":["dell","gofish"]}`)
-	s.m.Credentials.Password = "cAnArY-wrong"
-	if r := s.read(); r.Failure.Kind != fencing.Unauthorized {
+	s.Target.Credentials.Password = "cAnArY-wrong"
+	if r := s.Read(); r.Failure.Kind != fencing.Unauthorized {
 		t.Errorf("got %v (%s), want Unauthorized", r.Failure.Kind, r.Failure.Message)
 	}
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
@@ -160,7 +131,7 @@ func TestNoFallbackAfterAWrongPassword(t *testing.T) {
 // its drivers concurrently.
 func TestOnlyThePinnedDriverLogsIn(t *testing.T) {
 	s := newFixture(t, gofish)
-	s.read()
+	s.Read()
 	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
 		t.Errorf("got %d POSTs, want 1: %+v", n, s.Requests())
 	}
@@ -191,11 +162,11 @@ func TestTrust(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.driver, s.m.Fingerprint = d, ""
+			s.Driver, s.Target.Fingerprint = d, ""
 			if err := s.SetCertificate(c.cert); err != nil {
 				t.Fatal(err)
 			}
-			r := s.read()
+			r := s.Read()
 			if r.Failure.Kind != c.kind || (r.Power == fencing.On) != (c.kind == fencing.NoFailure) {
 				t.Errorf("got %v, failure %v (%s); want failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.kind)
 			}
@@ -209,29 +180,20 @@ func TestTrust(t *testing.T) {
 // TestSeveralSystems checks that readings fail and no command is sent if the BMC has several systems. bmclib would
 // use the serial number and power state of the first system with a matching name.
 func TestSeveralSystems(t *testing.T) {
-	var systems []rf.System
-	for _, serial := range []string{testSpec.Serial, "OTHER-1"} {
-		m := lab.New(lab.Config{Name: "m", UUID: lab.NewUUID(), Serial: serial, Running: serial == testSpec.Serial})
-		t.Cleanup(m.Close)
-		systems = append(systems, rf.System{Machine: m})
-	}
-	b, err := rf.Start(rf.Config{Systems: systems, Accounts: []rf.Account{{Name: "fencer", Password: testSpec.Operator.Password, Role: rf.Operator}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Close() })
-	s := newFixture(t, gofish)
-	s.BMC, s.m.Address, s.m.Fingerprint = b, b.Addr(), b.Fingerprint()
+	s := newFixture(t, gofish,
+		fencing.Identity{UUID: labend.FixtureUUID, Serial: labend.FixtureSerial},
+		fencing.Identity{UUID: "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", Serial: "OTHER-1"})
+	labend.SetPower(s.Machines[1], fencing.Off)
 	for system, kind := range map[string]fencing.FailureKind{"": fencing.Failed, "System": fencing.Misconfigured} {
-		s.m.System, s.m.AllowUnproved = system, true
-		if r := s.read(); r.Power != fencing.Unknown || r.Failure.Kind != kind {
+		s.Target.System, s.Target.AllowUnproved = system, true
+		if r := s.Read(); r.Power != fencing.Unknown || r.Failure.Kind != kind {
 			t.Errorf("system %q: got %v, failure %v (%s); want Unknown, failure %v", system, r.Power, r.Failure.Kind, r.Failure.Message, kind)
 		}
-		if err := s.powerOff(); providertest.KindOf(err) != kind {
+		if err := s.PowerOff(); providertest.KindOf(err) != kind {
 			t.Errorf("power-off of system %q: got %v, want %v", system, err, kind)
 		}
 	}
-	if n := labend.Count(b, labend.IsCommand); n != 0 {
+	if n := s.Commands(); n != 0 {
 		t.Errorf("got %d commands, want none", n)
 	}
 }
@@ -253,17 +215,17 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, gofish)
 			if name == "412 with If-Match" {
-				s.driver = newDriver(t, `{"drivers":["gofish"],"disableEtagMatch":true}`)
+				s.Driver = newDriver(t, `{"drivers":["gofish"],"disableEtagMatch":true}`)
 			}
 			s.Set(c.quirk)
-			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
+			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
-			if got := s.end.Get(); got != c.power {
+			if got := labend.Power(s.Machines[0]); got != c.power {
 				t.Errorf("the machine is %v, want %v", got, c.power)
 			}
 			s.Clear()
-			if r := s.read(); r.Power != c.power {
+			if r := s.Read(); r.Power != c.power {
 				t.Errorf("got reading %v, want %v", r.Power, c.power)
 			}
 		})
@@ -278,14 +240,14 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.driver, s.m.Address, s.m.Fingerprint = d, providertest.OneRequestEach(t, s.URL()), ""
-	s.timeout = 2 * time.Second // enough to get to the second request on a busy machine
-	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
+	s.Driver, s.Target.Address, s.Target.Fingerprint = d, providertest.OneRequestEach(t, s.URL()), ""
+	s.Timeout = 2 * time.Second // enough to get to the second request on a busy machine
+	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
-	s.timeout = 5 * time.Second
+	s.Timeout = 5 * time.Second
 	for range 3 {
-		if r := s.read(); r.Power != fencing.On {
+		if r := s.Read(); r.Power != fencing.On {
 			t.Errorf("later reading: got failure %v (%s), want On", r.Failure.Kind, r.Failure.Message)
 		}
 	}
@@ -326,15 +288,15 @@ func TestMisconfiguredMachines(t *testing.T) {
 		"no user":     func(m *providers.Machine) { m.Credentials.Username = "" },
 		"bad pin":     func(m *providers.Machine) { m.Fingerprint = "00:11" },
 	} {
-		good := s.m
-		misconfigure(&s.m)
-		if r := s.read(); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Misconfigured {
+		good := s.Target
+		misconfigure(&s.Target)
+		if r := s.Read(); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Misconfigured {
 			t.Errorf("%s: got %v, failure %v (%s); want Unknown, failure Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
-		if err := s.powerOff(); providertest.KindOf(err) != fencing.Misconfigured {
+		if err := s.PowerOff(); providertest.KindOf(err) != fencing.Misconfigured {
 			t.Errorf("%s: power-off returned %v, want Misconfigured", name, err)
 		}
-		s.m = good
+		s.Target = good
 	}
 	if n := len(s.Requests()); n != 0 {
 		t.Errorf("got %d requests, want none", n)

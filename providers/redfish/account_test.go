@@ -13,14 +13,14 @@ import (
 )
 
 func (s *fixture) survey(powerOff bool) (fencing.Reading, fencing.Access) {
-	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), s.timeout)
+	s.T.Helper()
+	ctx, cancel := context.WithTimeout(s.T.Context(), s.Timeout)
 	defer cancel()
 	began := time.Now()
-	r, a := providers.Survey(ctx, s.driver, s.m, powerOff)
+	r, a := providers.Survey(ctx, s.Driver, s.Target, powerOff)
 	s.checkDeadline(began)
 	if r.Failed() || r.Power != fencing.On {
-		s.t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
+		s.T.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	return r, a
 }
@@ -50,7 +50,7 @@ func TestAccount(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			s := newFixture(t, "")
 			s.Set(k.quirks...)
-			s.m.Credentials.Username = k.user
+			s.Target.Credentials.Username = k.user
 			for range 2 {
 				_, a := s.survey(true)
 				if a.PowerOff != k.want || !strings.Contains(a.Account, k.wantText) {
@@ -74,7 +74,7 @@ func TestAccount(t *testing.T) {
 func TestAccountHangs(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.HangForever.At(rf.AreaOther))
-	s.timeout = providertest.Patient(600 * time.Millisecond)
+	s.Timeout = providertest.Patient(600 * time.Millisecond)
 	if _, a := s.survey(true); a.PowerOff != fencing.PermissionUnknown {
 		t.Errorf("got %+v, want an unknown permission", a)
 	}
@@ -88,7 +88,7 @@ func TestTrustedUntil(t *testing.T) {
 	if left := time.Until(a.TrustedUntil); left < 170*24*time.Hour || left > 190*24*time.Hour {
 		t.Errorf("got TrustedUntil %s, want about 180 days from now", a.TrustedUntil)
 	}
-	s.m.Fingerprint = s.Fingerprint()
+	s.Target.Fingerprint = s.Fingerprint()
 	if _, a = s.survey(false); !a.TrustedUntil.IsZero() {
 		t.Errorf("pinned certificate: got TrustedUntil %s, want zero", a.TrustedUntil)
 	}

@@ -30,7 +30,7 @@ func BenchmarkReadConfigured(b *testing.B) {
 func benchmarkRead(b *testing.B, options string) {
 	s := newFixture(b, options)
 	for b.Loop() {
-		if r := s.read(); r.Power != fencing.On {
+		if r := s.Read(); r.Power != fencing.On {
 			b.Fatalf("got failure %+v, want On", r.Failure)
 		}
 	}
@@ -47,9 +47,9 @@ func TestReadingCostsFewRequests(t *testing.T) {
 		`{"basicAuth":true,"ignoreChassis":true,"system":"/redfish/v1/Systems/1"}`: {"GET 1"},
 	} {
 		s := newFixture(t, options)
-		wantPower(t, s.read(), fencing.On) // caches the service root and logs in
+		wantPower(t, s.Read(), fencing.On) // caches the service root and logs in
 		before := len(s.Requests())
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 		var got []string
 		for _, r := range s.Requests()[before:] {
 			got = append(got, r.Method+" "+r.Path[strings.LastIndexByte(r.Path, '/')+1:])
@@ -64,7 +64,7 @@ func TestReadingCostsFewRequests(t *testing.T) {
 // no more requests than an On reading.
 func TestAnOffCostsFewRequests(t *testing.T) {
 	s := newFixture(t, "")
-	labend.SetPower(s.machines[0], fencing.Off)
+	labend.SetPower(s.Machines[0], fencing.Off)
 	for i, want := range [][]string{
 		{"GET /redfish/v1/", "POST /redfish/v1/SessionService/Sessions", "GET /redfish/v1/Systems", "GET /redfish/v1/Systems/1", "GET /redfish/v1/Chassis/1"},
 		{"GET /redfish/v1/Systems/1", "GET /redfish/v1/Managers/1"},
@@ -72,7 +72,7 @@ func TestAnOffCostsFewRequests(t *testing.T) {
 		{"GET /redfish/v1/Systems/1", "GET /redfish/v1/Chassis/1"},
 	} {
 		before := len(s.Requests())
-		wantPower(t, s.read(), fencing.Off)
+		wantPower(t, s.Read(), fencing.Off)
 		var got []string
 		for _, r := range s.Requests()[before:] {
 			got = append(got, r.Method+" "+r.Path)
@@ -87,12 +87,12 @@ func TestAnOffCostsFewRequests(t *testing.T) {
 func TestReadingIsQuick(t *testing.T) {
 	const delay, requests, allowance = 20 * time.Millisecond, 5, 60 * time.Millisecond
 	s := newFixture(t, loggingOut)
-	s.read()
+	s.Read()
 	s.Set(rf.Slow(delay))
 	var took []time.Duration
 	for range 9 {
 		began := time.Now()
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 		took = append(took, time.Since(began))
 	}
 	slices.Sort(took)

@@ -9,94 +9,36 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
-	"github.com/nodefence/nodefence/test/lab"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 const (
-	password = "cAnArY-s3cret/&+\"x" // is escaped differently in URLs and JSON
-	uuid     = "4c4c4544-0035-3410-8050-c6c04f314733"
-	serial   = "5A41GS3"
+	password = labend.FixturePassword
+	uuid     = labend.FixtureUUID
+	serial   = labend.FixtureSerial
 )
 
 // loggingOut makes the driver log out after each call.
 const loggingOut = `{"keepSession":"0s"}`
 
-// fixture is a BMC with its machines, and a driver for that BMC.
-type fixture struct {
-	*rf.BMC
-	t        testing.TB
-	machines []*lab.Machine
-	driver   providers.Driver
-	m        providers.Machine
-	timeout  time.Duration
-}
+// fixture adds helpers for sessions and Survey to the shared fixture.
+type fixture struct{ labend.Fixture }
 
-// newFixture starts one machine for each identity; the first is the Node's. All systems have the same name, as on
-// real BMCs.
+// newFixture starts a BMC, and a driver that trusts the BMC's CA.
 func newFixture(t testing.TB, options string, ids ...fencing.Identity) *fixture {
 	t.Helper()
-	if len(ids) == 0 {
-		ids = []fencing.Identity{{UUID: uuid, Serial: serial}}
-	}
-	s := &fixture{t: t, timeout: 5 * time.Second}
-	var systems []rf.System
-	for _, id := range ids {
-		m := lab.New(lab.Config{Name: "m", UUID: lab.MustUUID(id.UUID), Serial: id.Serial, Running: true, ShutdownTime: time.Hour})
-		t.Cleanup(m.Close)
-		s.machines = append(s.machines, m)
-		systems = append(systems, rf.System{Machine: m})
-	}
-	var err error
-	s.BMC, err = rf.Start(rf.Config{
-		Systems:  systems,
-		Accounts: []rf.Account{{Name: "fencer", Password: password, Role: rf.Operator}, {Name: "watcher", Password: password, Role: rf.ReadOnly}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.BMC.Close() })
-	s.driver = newDriver(t, s.BMC, options)
-	s.m = providers.Machine{
-		Node: "node-1", Address: s.URL(),
-		Expected:    fencing.Expectation{Identity: ids[0]},
-		Credentials: providers.Credentials{Username: "fencer", Password: password},
-	}
+	s := &fixture{labend.StartFixture(t, ids...)}
+	s.Driver = newDriver(t, s.BMC, options)
 	return s
 }
 
-func (s *fixture) read() fencing.Reading {
-	s.t.Helper()
-	r := labend.Call(s.t, s.timeout, s.m, s.driver.Read)
-	if r.Failed() && (r.Power != fencing.Unknown || len(r.Failure.Message) < 20) {
-		s.t.Errorf("got %v with failure %v (%q), want Unknown with a descriptive message", r.Power, r.Failure.Kind, r.Failure.Message)
-	}
-	return r
-}
-
-func (s *fixture) powerOff() error {
-	s.t.Helper()
-	return labend.Call(s.t, s.timeout, s.m, s.driver.PowerOff)
-}
-
 func (s *fixture) checkDeadline(began time.Time) {
-	s.t.Helper()
-	if took := time.Since(began); took > s.timeout+providertest.Patient(200*time.Millisecond) {
-		s.t.Errorf("the call took %v, want at most %v", took, s.timeout)
+	s.T.Helper()
+	if took := time.Since(began); took > s.Timeout+providertest.Patient(200*time.Millisecond) {
+		s.T.Errorf("the call took %v, want at most %v", took, s.Timeout)
 	}
-}
-
-// commands counts the requests that would change power.
-func (s *fixture) commands() (n int) {
-	for _, r := range s.Requests() {
-		if strings.Contains(r.Path, "/Actions/") {
-			n++
-		}
-	}
-	return n
 }
 
 // logIns counts the attempts to open a session.
@@ -106,19 +48,19 @@ func (s *fixture) logIns() int {
 
 // close closes the driver and checks that no session is left open.
 func (s *fixture) close() {
-	s.t.Helper()
+	s.T.Helper()
 	began := time.Now()
-	if err := s.driver.(io.Closer).Close(); err != nil || time.Since(began) > 5*time.Second {
-		s.t.Errorf("Close took %v and returned %v, want success within 5s", time.Since(began), err)
+	if err := s.Driver.(io.Closer).Close(); err != nil || time.Since(began) > 5*time.Second {
+		s.T.Errorf("Close took %v and returned %v, want success within 5s", time.Since(began), err)
 	}
 	s.noSessions()
 }
 
 // noSessions checks that all sessions are closed within a few seconds.
 func (s *fixture) noSessions() {
-	s.t.Helper()
+	s.T.Helper()
 	if !eventually(func() bool { return s.OpenSessions() == 0 }) {
-		s.t.Errorf("%d sessions are left open", s.OpenSessions())
+		s.T.Errorf("%d sessions are left open", s.OpenSessions())
 	}
 }
 
@@ -196,14 +138,14 @@ func TestFaults(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, loggingOut)
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-				s.driver = newDriver(t, s.BMC, loggingOut) // a new driver has no cached service root
-				labend.SetPower(s.machines[0], truth)
+				s.Driver = newDriver(t, s.BMC, loggingOut) // a new driver has no cached service root
+				labend.SetPower(s.Machines[0], truth)
 				s.Set(f.quirk)
-				s.timeout = 5 * time.Second
+				s.Timeout = 5 * time.Second
 				if f.kind == fencing.TimedOut {
-					s.timeout = providertest.Patient(600 * time.Millisecond)
+					s.Timeout = providertest.Patient(600 * time.Millisecond)
 				}
-				r := s.read()
+				r := s.Read()
 				if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
 					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
 				}
@@ -211,9 +153,9 @@ func TestFaults(t *testing.T) {
 					t.Error("the failed reading counts as Off")
 				}
 				s.Clear()
-				s.timeout = 5 * time.Second
+				s.Timeout = 5 * time.Second
 				s.noSessions()
-				if r := s.read(); r.Failed() || r.Power != truth {
+				if r := s.Read(); r.Failed() || r.Power != truth {
 					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
 			}
@@ -226,7 +168,7 @@ func TestRetryAfterIsReported(t *testing.T) {
 	s := newFixture(t, "")
 	for asked, want := range map[time.Duration]time.Duration{30 * time.Second: 30 * time.Second, 24 * time.Hour: 5 * time.Minute} {
 		s.Set(rf.Unavailable(asked))
-		if r := s.read(); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != want {
+		if r := s.Read(); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != want {
 			t.Errorf("Retry-After %v: got %v, %v; want Busy, %v", asked, r.Failure.Kind, r.Failure.RetryAfter, want)
 		}
 	}
@@ -238,7 +180,7 @@ func TestEndlessBodyUsesLittleMemory(t *testing.T) {
 	s.Set(rf.EndlessBody)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	s.read()
+	s.Read()
 	runtime.ReadMemStats(&after)
 	if got := after.TotalAlloc - before.TotalAlloc; got > 32<<20 {
 		t.Errorf("an endless response allocated %d MiB, want at most 32", got>>20)
@@ -249,10 +191,10 @@ func TestEndlessBodyUsesLittleMemory(t *testing.T) {
 // in again, because a locked account would look the same.
 func TestNoSecondLoginForANewSession(t *testing.T) {
 	s := newFixture(t, loggingOut)
-	s.read()
+	s.Read()
 	opened := s.SessionsOpened()
 	s.Set(rf.UnauthorizedNowAndThen(2))
-	if r := s.read(); r.Failure.Kind != fencing.Unauthorized || s.SessionsOpened() != opened+1 {
+	if r := s.Read(); r.Failure.Kind != fencing.Unauthorized || s.SessionsOpened() != opened+1 {
 		t.Errorf("got %v, %d logins (%s); want Unauthorized after 1 login", r.Failure.Kind, s.SessionsOpened()-opened, r.Failure.Message)
 	}
 }
@@ -261,9 +203,9 @@ func TestNoSecondLoginForANewSession(t *testing.T) {
 // slow BMC would run out of sessions.
 func TestSlowLogInIsClosed(t *testing.T) {
 	s := newFixture(t, "")
-	s.timeout = providertest.Patient(300 * time.Millisecond)
-	s.Set(rf.Slow(s.timeout + 200*time.Millisecond).At(rf.AreaSessions))
-	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
+	s.Timeout = providertest.Patient(300 * time.Millisecond)
+	s.Set(rf.Slow(s.Timeout + 200*time.Millisecond).At(rf.AreaSessions))
+	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 	if !eventually(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
@@ -275,7 +217,7 @@ func TestSlowLogInIsClosed(t *testing.T) {
 func TestSessionDeleteFails(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.SessionDeleteFails)
-	if r := s.read(); r.Failed() || r.Power != fencing.On {
+	if r := s.Read(); r.Failed() || r.Power != fencing.On {
 		t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }

@@ -38,15 +38,15 @@ func TestRememberedSystem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newStaticBMC(t)
-			h.driver = newStaticDriver(t, "1m", time.Now)
-			wantPower(t, h.read(), fencing.On)
+			h.Driver = newStaticDriver(t, "1m", time.Now)
+			wantPower(t, h.Read(), fencing.On)
 			h.gets, h.pages = nil, map[string]string{"/redfish/v1/": h.pages["/redfish/v1/"], "/redfish/v1/Systems": c.members, first: c.first, second: c.second}
 			for path, page := range h.pages {
 				if page == "" {
 					delete(h.pages, path)
 				}
 			}
-			r := h.read()
+			r := h.Read()
 			wantPower(t, r, c.power)
 			if got := match(h.fixture, r); got != c.match {
 				t.Errorf("got identity %v, want %v", got, c.match)
@@ -62,16 +62,16 @@ func TestRememberedSystem(t *testing.T) {
 // system may appear.
 func TestUnprovedSystemIsNotRemembered(t *testing.T) {
 	h := newStaticBMC(t)
-	h.driver = newStaticDriver(t, "1m", time.Now)
+	h.Driver = newStaticDriver(t, "1m", time.Now)
 	h.pages[first] = document(first, "", "Off")
-	wantPower(t, h.read(), fencing.Off)
+	wantPower(t, h.Read(), fencing.Off)
 	h.gets = nil
-	wantPower(t, h.read(), fencing.Off)
+	wantPower(t, h.Read(), fencing.Off)
 	if got := strings.Join(h.gets, " "); got != "Systems 1" {
 		t.Errorf("got requests %q, want the collection and the system", got)
 	}
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, "", "On")
-	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
+	if r := h.Read(); r.Failure.Kind != fencing.Ambiguous {
 		t.Errorf("got %v, failure %v (%s); want Ambiguous", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
@@ -80,17 +80,17 @@ func TestUnprovedSystemIsNotRemembered(t *testing.T) {
 // immediately, and that readings detect it within one proof window.
 func TestSecondSystemOfTheSameIdentity(t *testing.T) {
 	h, later := newStaticBMC(t), time.Duration(0)
-	h.driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(later) })
-	wantPower(t, h.read(), fencing.On)
+	h.Driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(later) })
+	wantPower(t, h.Read(), fencing.On)
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "Off")
-	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+	if err := h.PowerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
 		t.Errorf("got %v, %q; want Ambiguous and no command", err, h.actions)
 	}
 	h.pages["/redfish/v1/Systems"] = onlyFirst
-	wantPower(t, h.read(), fencing.On)
+	wantPower(t, h.Read(), fencing.On)
 	h.pages["/redfish/v1/Systems"] = both
 	later = 25 * time.Second
-	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
+	if r := h.Read(); r.Failure.Kind != fencing.Ambiguous {
 		t.Errorf("got %v, failure %v (%s); want Ambiguous", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
@@ -98,10 +98,10 @@ func TestSecondSystemOfTheSameIdentity(t *testing.T) {
 // TestBusyIsLeftAlone checks that a reading sends no further request to a busy BMC, and keeps its session.
 func TestBusyIsLeftAlone(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.Unavailable(time.Second))
 	before := len(s.Requests())
-	if r := s.read(); r.Failure.Kind != fencing.Busy {
+	if r := s.Read(); r.Failure.Kind != fencing.Busy {
 		t.Errorf("got %v, failure %v (%s); want Busy", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	if got := s.since(before); len(got) != 1 || s.OpenSessions() != 1 {
@@ -113,12 +113,12 @@ func TestBusyIsLeftAlone(t *testing.T) {
 // reading, in the same session.
 func TestSearchAfterInconclusiveReading(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.PowerStateNull)
-	wantPower(t, s.read(), fencing.Unknown)
+	wantPower(t, s.Read(), fencing.Unknown)
 	s.Clear()
 	before := len(s.Requests())
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	if got := strings.Join(s.since(before), ", "); got != "GET Systems, GET 1, GET 1" {
 		t.Errorf("got requests %s, want the collection, the system and the chassis", got)
 	}

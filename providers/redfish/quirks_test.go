@@ -23,7 +23,7 @@ func wantPower(t *testing.T, r fencing.Reading, power fencing.PowerState) {
 }
 
 func match(s *fixture, r fencing.Reading) fencing.IdentityMatch {
-	m, _ := s.m.Expected.Match(r.Identity)
+	m, _ := s.Target.Expected.Match(r.Identity)
 	return m
 }
 
@@ -39,18 +39,18 @@ func TestSystemAndChassisDisagree(t *testing.T) {
 		{fencing.Off, "On", true}, {fencing.On, "Off", true}, {fencing.Off, "Off", false}, {fencing.On, "On", false},
 		{fencing.Off, nil, false}, {fencing.Off, 7, false},
 	} {
-		labend.SetPower(s.machines[0], c.truth)
+		labend.SetPower(s.Machines[0], c.truth)
 		s.Set(rf.ChassisPower(c.chassis))
-		r := s.read()
+		r := s.Read()
 		wantPower(t, r, c.truth)
 		if (r.Hints.Conflict != "") != c.conflict || c.conflict && (!strings.Contains(r.Hints.Conflict, "/Systems/1") || !strings.Contains(r.Hints.Conflict, "/Chassis/1")) {
 			t.Errorf("system %v, chassis %v: got conflict %q, want conflict=%t (with both paths)", c.truth, c.chassis, r.Hints.Conflict, c.conflict)
 		}
 	}
-	s.driver = newDriver(t, s.BMC, `{"ignoreChassis":true}`)
-	labend.SetPower(s.machines[0], fencing.Off)
+	s.Driver = newDriver(t, s.BMC, `{"ignoreChassis":true}`)
+	labend.SetPower(s.Machines[0], fencing.Off)
 	s.Set(rf.ChassisPower("On"))
-	if r := s.read(); r.Power != fencing.Off || r.Hints.Conflict != "" {
+	if r := s.Read(); r.Power != fencing.Off || r.Hints.Conflict != "" {
 		t.Errorf("with ignoreChassis: got %v, conflict %q; want Off without a conflict", r.Power, r.Hints.Conflict)
 	}
 }
@@ -58,12 +58,12 @@ func TestSystemAndChassisDisagree(t *testing.T) {
 // TestChassisThatCannotBeRead checks that an unreadable chassis causes neither a conflict nor a failed reading.
 func TestChassisThatCannotBeRead(t *testing.T) {
 	s := newFixture(t, "")
-	labend.SetPower(s.machines[0], fencing.Off)
-	s.read()
-	s.read() // the second Off reading queries the manager instead of the chassis
+	labend.SetPower(s.Machines[0], fencing.Off)
+	s.Read()
+	s.Read() // the second Off reading queries the manager instead of the chassis
 	for _, q := range []rf.Quirk{rf.HTMLBody, rf.NullBody, rf.NotFound, rf.Forbidden, rf.InternalError, rf.Redirect(302, "https://other.invalid")} {
 		s.Set(q.At(rf.AreaChassis))
-		r := s.read()
+		r := s.Read()
 		wantPower(t, r, fencing.Off)
 		if r.Hints.Conflict != "" || !strings.Contains(r.Raw, "/Chassis/1 not") {
 			t.Errorf("%s: got conflict %q, raw %q; want no conflict, and a note about the chassis", q.Name, r.Hints.Conflict, r.Raw)
@@ -75,13 +75,13 @@ func TestChassisThatCannotBeRead(t *testing.T) {
 // The chassis must contradict the state that the BMC reports before it has polled the host.
 func TestBMCRestarts(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.RestartBMC(time.Minute, 0)
-	s.timeout = 100 * time.Millisecond
-	wantPower(t, s.read(), fencing.Unknown)
+	s.Timeout = 100 * time.Millisecond
+	wantPower(t, s.Read(), fencing.Unknown)
 	s.RestartBMC(0, time.Minute)
-	s.timeout = 5 * time.Second
-	if r := s.read(); r.Hints.Conflict == "" {
+	s.Timeout = 5 * time.Second
+	if r := s.Read(); r.Hints.Conflict == "" {
 		t.Errorf("got %v for a running machine, want a conflict with the chassis", r.Power)
 	}
 }
@@ -90,17 +90,17 @@ func TestBMCRestarts(t *testing.T) {
 // restarted may wrongly report Off.
 func TestBMCUptime(t *testing.T) {
 	s := newFixture(t, "")
-	if r := s.read(); r.Hints.Awake != 0 {
+	if r := s.Read(); r.Hints.Awake != 0 {
 		t.Errorf("got uptime %s, want none for a running machine", r.Hints.Awake)
 	}
-	labend.SetPower(s.machines[0], fencing.Off)
-	s.read()
-	if r := s.read(); r.Power != fencing.Off || r.Hints.Awake < 24*time.Hour {
+	labend.SetPower(s.Machines[0], fencing.Off)
+	s.Read()
+	if r := s.Read(); r.Power != fencing.Off || r.Hints.Awake < 24*time.Hour {
 		t.Errorf("got %v, uptime %s; want Off and at least 24h", r.Power, r.Hints.Awake)
 	}
 	s.RestartBMC(-2*time.Second, time.Minute) // It restarted 2 seconds ago, because it reports its uptime in whole seconds.
-	s.read()
-	if r := s.read(); r.Power != fencing.Off || r.Hints.Awake <= 0 || r.Hints.Awake > time.Minute {
+	s.Read()
+	if r := s.Read(); r.Power != fencing.Off || r.Hints.Awake <= 0 || r.Hints.Awake > time.Minute {
 		t.Errorf("after a restart: got %v, uptime %s; want Off and a positive uptime of at most 1m", r.Power, r.Hints.Awake)
 	}
 }
@@ -110,19 +110,19 @@ func TestBMCUptime(t *testing.T) {
 func TestBMCReappliesTheLastState(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.RestartReapplies)
-	if err := s.powerOff(); err != nil {
+	if err := s.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
-	r := s.read()
+	r := s.Read()
 	wantPower(t, r, fencing.Off)
 	if r.Hints.RestorePolicy == fencing.RestoreUnknown {
 		t.Error("the reading has no restore policy")
 	}
 	s.RestartBMC(10*time.Millisecond, 0)
-	if !eventually(func() bool { return s.machines[0].Power() == lab.On }) {
+	if !eventually(func() bool { return s.Machines[0].Power() == lab.On }) {
 		t.Fatal("the restart did not power the machine on")
 	}
-	r = s.read()
+	r = s.Read()
 	wantPower(t, r, fencing.On)
 	if r.Hints.LastReset.IsZero() {
 		t.Error("the reading has no time of the last reset")
@@ -134,7 +134,7 @@ func TestHints(t *testing.T) {
 	s := newFixture(t, "")
 	for _, q := range []rf.Quirk{rf.LastReset1970, rf.LastResetZero, rf.LastResetMissing, rf.SystemProperty("LastResetTime", 7)} {
 		s.Set(q)
-		r := s.read()
+		r := s.Read()
 		wantPower(t, r, fencing.On)
 		if !r.Hints.LastReset.IsZero() {
 			t.Errorf("%s: got last reset %v, want zero", q.Name, r.Hints.LastReset)
@@ -145,9 +145,9 @@ func TestHints(t *testing.T) {
 		"Unspecified": rf.BootProgressUnspecified, "SystemHardwareInitializationComplete": rf.BootProgressStuck, "": rf.BootProgressMissing,
 	} {
 		for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-			labend.SetPower(s.machines[0], truth)
+			labend.SetPower(s.Machines[0], truth)
 			s.Set(q)
-			r := s.read()
+			r := s.Read()
 			wantPower(t, r, truth)
 			if r.Hints.BootProgress != want {
 				t.Errorf("%s: got boot progress %q, want %q", q.Name, r.Hints.BootProgress, want)
@@ -161,13 +161,13 @@ func TestHints(t *testing.T) {
 func TestManagerAndRootDoNotIdentifyTheSystem(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.RootUUIDIsSystems, rf.UUIDMissing, rf.SystemProperty("SerialNumber", nil), rf.ManagerWithoutPowerState)
-	r := s.read()
+	r := s.Read()
 	wantPower(t, r, fencing.On)
 	if got := match(s, r); got != fencing.IdentityUnproved {
 		t.Errorf("got identity %v (%+v), want unproved", got, r.Identity)
 	}
-	if err := s.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || s.commands() != 0 {
-		t.Errorf("got %v, %d commands; want Ambiguous and no command", err, s.commands())
+	if err := s.PowerOff(); providertest.KindOf(err) != fencing.Ambiguous || s.Commands() != 0 {
+		t.Errorf("got %v, %d commands; want Ambiguous and no command", err, s.Commands())
 	}
 	for _, q := range s.Requests() {
 		if strings.Contains(q.Path, "/Managers") {
@@ -194,7 +194,7 @@ func TestIdentityOnTheWire(t *testing.T) {
 		{[]rf.Quirk{rf.WrongMachine()}, fencing.IdentityMismatch},
 	} {
 		s.Set(c.quirks...)
-		r := s.read()
+		r := s.Read()
 		wantPower(t, r, fencing.On)
 		if got := match(s, r); got != c.want {
 			t.Errorf("%s: got %v (%+v), want %v", c.quirks[0].Name, got, r.Identity, c.want)
@@ -206,25 +206,25 @@ func TestIdentityOnTheWire(t *testing.T) {
 // rules. The chassis must contradict a premature Off.
 func TestFalseStatesAreReportedUnchanged(t *testing.T) {
 	s := newFixture(t, "")
-	labend.SetPower(s.machines[0], fencing.Off)
+	labend.SetPower(s.Machines[0], fencing.Off)
 	s.Set(rf.ReadsOn)
-	wantPower(t, s.read(), fencing.On)
-	labend.SetPower(s.machines[0], fencing.On)
-	labend.SetPower(s.machines[0], fencing.PoweringOff)
+	wantPower(t, s.Read(), fencing.On)
+	labend.SetPower(s.Machines[0], fencing.On)
+	labend.SetPower(s.Machines[0], fencing.PoweringOff)
 	s.Set(rf.OffWhenAccepted)
-	if r := s.read(); r.Power == fencing.Off && r.Hints.Conflict == "" {
+	if r := s.Read(); r.Power == fencing.Off && r.Hints.Conflict == "" {
 		t.Error("got Off without a conflict while the machine is still shutting down")
 	}
 	s.Set(rf.OnWhileShuttingDown)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 }
 
 // TestWrongTypesElsewhere checks that a wrong type or "N/A" in an unrelated property does not fail a reading.
 func TestWrongTypesElsewhere(t *testing.T) {
 	s := newFixture(t, "")
-	labend.SetPower(s.machines[0], fencing.Off)
+	labend.SetPower(s.Machines[0], fencing.Off)
 	s.Set(rf.NotANumber, rf.SystemProperty("ProcessorSummary", "two"), rf.SystemProperty("Boot", 3), rf.SystemProperty("Status", []any{}))
-	wantPower(t, s.read(), fencing.Off)
+	wantPower(t, s.Read(), fencing.Off)
 }
 
 // TestQueuedForceOff checks that a queued ForceOff succeeds, and that no reading is an uncontradicted Off until
@@ -232,17 +232,17 @@ func TestWrongTypesElsewhere(t *testing.T) {
 func TestQueuedForceOff(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.QueuedForceOff(200 * time.Millisecond))
-	if err := s.powerOff(); err != nil {
+	if err := s.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
 	sent := time.Now()
 	for {
-		r := s.read()
+		r := s.Read()
 		if r.AskedAt.Before(sent) {
 			t.Fatalf("got AskedAt %v, want a time after the command returned (%v)", r.AskedAt, sent)
 		}
 		if r.Power == fencing.Off && r.Hints.Conflict == "" {
-			if labend.Power(s.machines[0]) != fencing.Off {
+			if labend.Power(s.Machines[0]) != fencing.Off {
 				t.Error("got Off before the machine was off")
 			}
 			return
@@ -256,18 +256,18 @@ func TestQueuedForceOff(t *testing.T) {
 func TestStaleOnAfterForceOff(t *testing.T) {
 	s := newFixture(t, "")
 	s.Set(rf.StaleAfterForceOff(time.Hour))
-	if err := s.powerOff(); err != nil {
+	if err := s.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
-	if r := s.read(); r.SaysOff() {
+	if r := s.Read(); r.SaysOff() {
 		t.Error("got Off, although the BMC still reports a stale On")
 	}
 	s.Clear()
 	s.Set(rf.StaleAfterForceOff(0)) // The next command ends the stale state.
-	if err := s.powerOff(); err != nil {
+	if err := s.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
-	wantPower(t, s.read(), fencing.Off)
+	wantPower(t, s.Read(), fencing.Off)
 }
 
 // TestResponsesToForceOff checks the result of PowerOff for each response to ForceOff.
@@ -293,15 +293,15 @@ func TestResponsesToForceOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, "")
 			if c.off {
-				labend.SetPower(s.machines[0], fencing.Off)
+				labend.SetPower(s.Machines[0], fencing.Off)
 			}
 			s.Set(c.quirk)
-			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
+			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
 			s.Clear()
-			wantPower(t, s.read(), c.after)
-			if n := s.commands(); n > 1 {
+			wantPower(t, s.Read(), c.after)
+			if n := s.Commands(); n > 1 {
 				t.Errorf("got %d commands, want at most 1", n)
 			}
 		})
@@ -315,22 +315,22 @@ func TestSeveralSystems(t *testing.T) {
 	ours, board := fencing.Identity{UUID: uuid, Serial: serial}, fencing.Identity{UUID: other, Serial: "BOARD-1"}
 	t.Run("by identity, order changes", func(t *testing.T) {
 		s := newFixture(t, "", ours, board)
-		labend.SetPower(s.machines[1], fencing.Off)
+		labend.SetPower(s.Machines[1], fencing.Off)
 		s.Set(rf.MembersRotate())
 		for range 4 {
-			wantPower(t, s.read(), fencing.On)
+			wantPower(t, s.Read(), fencing.On)
 		}
-		if err := s.powerOff(); err != nil {
+		if err := s.PowerOff(); err != nil {
 			t.Error(err)
 		}
-		if labend.Power(s.machines[0]) != fencing.Off || len(s.Requests()) == 0 {
+		if labend.Power(s.Machines[0]) != fencing.Off || len(s.Requests()) == 0 {
 			t.Error("the machine is not off")
 		}
 	})
 	t.Run("no system matches", func(t *testing.T) {
 		s := newFixture(t, "", ours, board)
-		s.m.Expected.UUID, s.m.Expected.Serial = "11111111-2222-4333-8444-555555555555", "X1"
-		s.m.AllowUnproved = true
+		s.Target.Expected.UUID, s.Target.Expected.Serial = "11111111-2222-4333-8444-555555555555", "X1"
+		s.Target.AllowUnproved = true
 		wantKind(t, s, fencing.Ambiguous)
 	})
 	t.Run("two systems match", func(t *testing.T) {
@@ -340,30 +340,30 @@ func TestSeveralSystems(t *testing.T) {
 	t.Run("no system has an identity", func(t *testing.T) {
 		s := newFixture(t, "", ours, board)
 		s.Set(rf.UUIDZero, rf.SerialDefault)
-		s.m.AllowUnproved = true
+		s.Target.AllowUnproved = true
 		wantKind(t, s, fencing.Ambiguous)
 	})
 	t.Run("configured", func(t *testing.T) {
 		s := newFixture(t, "", ours, board)
-		labend.SetPower(s.machines[0], fencing.Off)
-		s.m.System = "/redfish/v1/Systems/2"
-		r := s.read()
+		labend.SetPower(s.Machines[0], fencing.Off)
+		s.Target.System = "/redfish/v1/Systems/2"
+		r := s.Read()
 		wantPower(t, r, fencing.On)
 		if got := match(s, r); got != fencing.IdentityMismatch {
 			t.Errorf("the configured system is another machine: got identity %v, want a mismatch", got)
 		}
-		if err := s.powerOff(); providertest.KindOf(err) != fencing.WrongMachine || s.commands() != 0 {
-			t.Errorf("got %v, %d commands; want WrongMachine and no command", err, s.commands())
+		if err := s.PowerOff(); providertest.KindOf(err) != fencing.WrongMachine || s.Commands() != 0 {
+			t.Errorf("got %v, %d commands; want WrongMachine and no command", err, s.Commands())
 		}
-		s.m.System = "/redfish/v1/Systems/1"
-		wantPower(t, s.read(), fencing.Off)
+		s.Target.System = "/redfish/v1/Systems/1"
+		wantPower(t, s.Read(), fencing.Off)
 	})
 	t.Run("a member is not a link", func(t *testing.T) {
 		for _, q := range []rf.Quirk{rf.MemberNull, rf.MemberEmpty, rf.MemberEmptyID, rf.MemberIsRoot} {
 			s := newFixture(t, "", board, ours)
-			s.m.Expected.Identity = ours
+			s.Target.Expected.Identity = ours
 			s.Set(q)
-			if r := s.read(); r.Power == fencing.Off || r.Failed() && r.Power != fencing.Unknown {
+			if r := s.Read(); r.Power == fencing.Off || r.Failed() && r.Power != fencing.Unknown {
 				t.Errorf("%s: got %v, want On or Unknown", q.Name, r.Power)
 			}
 		}
@@ -373,12 +373,12 @@ func TestSeveralSystems(t *testing.T) {
 // wantKind checks that both a reading and a power-off fail with kind, and that no command is sent.
 func wantKind(t *testing.T, s *fixture, kind fencing.FailureKind) {
 	t.Helper()
-	r := s.read()
+	r := s.Read()
 	wantPower(t, r, fencing.Unknown)
 	if r.Failure.Kind != kind {
 		t.Errorf("got failure %v, want %v: %s", r.Failure.Kind, kind, r.Failure.Message)
 	}
-	if err := s.powerOff(); providertest.KindOf(err) != kind || s.commands() != 0 {
-		t.Errorf("power off: got %v, %d commands; want %v and no command", err, s.commands(), kind)
+	if err := s.PowerOff(); providertest.KindOf(err) != kind || s.Commands() != 0 {
+		t.Errorf("power off: got %v, %d commands; want %v and no command", err, s.Commands(), kind)
 	}
 }

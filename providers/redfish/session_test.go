@@ -30,10 +30,10 @@ func (s *fixture) since(n int) (got []string) {
 func TestKeptSession(t *testing.T) {
 	for options, gets := range map[string]int{"": 2, `{"ignoreChassis":true}`: 1} {
 		s := newFixture(t, options)
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 		before := len(s.Requests())
 		for range 10 {
-			wantPower(t, s.read(), fencing.On)
+			wantPower(t, s.Read(), fencing.On)
 		}
 		if got := s.since(before); len(got) != 10*gets || slices.ContainsFunc(got, func(r string) bool { return r != "GET 1" }) {
 			t.Errorf("10 readings made the requests %q, want %d GETs of the system or chassis", got, 10*gets)
@@ -42,11 +42,11 @@ func TestKeptSession(t *testing.T) {
 			t.Errorf("got %d logins, %d sessions; want 1 of each", s.logIns(), s.OpenSessions())
 		}
 		s.close()
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 		s.noSessions()
 	}
 	s := newFixture(t, `{"keepSession":"100ms"}`)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.noSessions()
 	if got := s.since(len(s.Requests()) - 1); got[0] != "DELETE 1" {
 		t.Errorf("the last request is %q, want the logout", got)
@@ -59,7 +59,7 @@ func TestRequestsAreSerialized(t *testing.T) {
 	s.Set(rf.Slow(5 * time.Millisecond))
 	var wg sync.WaitGroup
 	for range 8 {
-		wg.Go(func() { wantPower(t, s.read(), fencing.On) })
+		wg.Go(func() { wantPower(t, s.Read(), fencing.On) })
 	}
 	wg.Wait()
 	if s.MostAtOnce() != 1 || s.logIns() != 1 {
@@ -71,14 +71,14 @@ func TestRequestsAreSerialized(t *testing.T) {
 // deadline, with an explanation.
 func TestHangsWhileOthersWait(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.HangForever.At(rf.AreaSystem))
 	var wg sync.WaitGroup
 	ask := func(timeout time.Duration, wantText string) {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		began := time.Now()
-		r := s.driver.Read(ctx, s.m)
+		r := s.Driver.Read(ctx, s.Target)
 		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, wantText) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
 			t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, wantText)
 		}
@@ -93,7 +93,7 @@ func TestHangsWhileOthersWait(t *testing.T) {
 	}
 	wg.Wait()
 	s.Clear()
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	if s.logIns() != 2 {
 		t.Errorf("got %d logins, want 2, because a session is not reused after a timeout", s.logIns())
 	}
@@ -104,10 +104,10 @@ func TestHangsWhileOthersWait(t *testing.T) {
 // be the time of the repeated request.
 func TestLoginAfterSessionLoss(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.ForgetSessions()
 	before := len(s.Requests())
-	r := s.read()
+	r := s.Read()
 	wantPower(t, r, fencing.On)
 	if got, want := s.since(before), []string{"GET 1", "DELETE 1", "POST Sessions", "GET Systems", "GET 1", "GET 1"}; !slices.Equal(got, want) {
 		t.Errorf("got requests %q, want %q", got, want)
@@ -116,9 +116,9 @@ func TestLoginAfterSessionLoss(t *testing.T) {
 		t.Errorf("got AskedAt %v, want a time after the new login (%v)", r.AskedAt, logIn)
 	}
 	s.RestartBMC(0, 0)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.CutAtOnce.At(rf.AreaSystem).Times(4)) // one more than the attempts for a request
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	if s.logIns() != 4 {
 		t.Errorf("got %d new logins, want 3: after a lost session, a restart and a closed connection", s.logIns()-1)
 	}
@@ -126,8 +126,8 @@ func TestLoginAfterSessionLoss(t *testing.T) {
 	// If the account is locked, a call must not make a second attempt.
 	s.Set(rf.Unauthorized)
 	for _, call := range []func() fencing.FailureKind{
-		func() fencing.FailureKind { return s.read().Failure.Kind },
-		func() fencing.FailureKind { return providertest.KindOf(s.powerOff()) },
+		func() fencing.FailureKind { return s.Read().Failure.Kind },
+		func() fencing.FailureKind { return providertest.KindOf(s.PowerOff()) },
 	} {
 		before := s.logIns()
 		if kind := call(); kind != fencing.Unauthorized || s.logIns() != before+1 {
@@ -135,10 +135,10 @@ func TestLoginAfterSessionLoss(t *testing.T) {
 		}
 	}
 	s = newFixture(t, `{"basicAuth":true}`)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.Unauthorized)
 	before = len(s.Requests())
-	if r := s.read(); r.Failure.Kind != fencing.Unauthorized || len(s.Requests()) != before+1 {
+	if r := s.Read(); r.Failure.Kind != fencing.Unauthorized || len(s.Requests()) != before+1 {
 		t.Errorf("got %v after sending the password %d times, want Unauthorized after 1", r.Failure.Kind, len(s.Requests())-before)
 	}
 }
@@ -164,13 +164,13 @@ func TestCommandInAKeptSession(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, "")
-			wantPower(t, s.read(), fencing.On)
+			wantPower(t, s.Read(), fencing.On)
 			c.modify(s)
-			if err := s.powerOff(); providertest.KindOf(err) != c.kind {
+			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got %v, want failure %q", err, c.kind)
 			}
-			if s.commands() != c.commands || s.logIns() != c.logIns || labend.Power(s.machines[0]) != c.after {
-				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.commands(), s.logIns(), labend.Power(s.machines[0]), c.commands, c.logIns, c.after)
+			if s.Commands() != c.commands || s.logIns() != c.logIns || labend.Power(s.Machines[0]) != c.after {
+				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.Commands(), s.logIns(), labend.Power(s.Machines[0]), c.commands, c.logIns, c.after)
 			}
 			// Each command must directly follow an identity check in the same session.
 			log := s.Requests()
@@ -188,30 +188,30 @@ func TestCommandInAKeptSession(t *testing.T) {
 // TestSessionLimit checks that the BMC's session limit affects only a reading that needs a new session.
 func TestSessionLimit(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.Set(rf.SessionLimit)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.ForgetSessions()
-	if r := s.read(); r.Failure.Kind != fencing.Busy || !strings.Contains(r.Failure.Message, "RAC0218") {
+	if r := s.Read(); r.Failure.Kind != fencing.Busy || !strings.Contains(r.Failure.Message, "RAC0218") {
 		t.Errorf("got %v (%s), want Busy with RAC0218", r.Failure.Kind, r.Failure.Message)
 	}
 	s.Clear()
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.close()
 }
 
 // TestPasswordIsRotated checks that a new password opens a new session, and that the old session expires.
 func TestPasswordIsRotated(t *testing.T) {
 	s := newFixture(t, `{"keepSession":"2s"}`)
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	s.SetPassword("fencer", password+"2")
-	s.m.Credentials.Password += "2"
-	wantPower(t, s.read(), fencing.On)
+	s.Target.Credentials.Password += "2"
+	wantPower(t, s.Read(), fencing.On)
 	if s.logIns() != 2 || s.OpenSessions() != 2 {
 		t.Errorf("got %d logins, %d sessions; want 2 of each", s.logIns(), s.OpenSessions())
 	}
 	for end := time.Now().Add(5 * time.Second); s.OpenSessions() > 1 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 	}
 	if s.logIns() != 2 || s.OpenSessions() != 1 {
 		t.Errorf("after the old session expired: got %d logins and %d sessions, want 2 and 1", s.logIns(), s.OpenSessions())
@@ -226,24 +226,24 @@ func TestFaultsInAKeptSession(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, "")
-			labend.SetPower(s.machines[0], fencing.Off)
-			wantPower(t, s.read(), fencing.Off)
-			labend.SetPower(s.machines[0], fencing.On)
+			labend.SetPower(s.Machines[0], fencing.Off)
+			wantPower(t, s.Read(), fencing.Off)
+			labend.SetPower(s.Machines[0], fencing.On)
 			s.Set(f.quirk)
 			if f.kind == fencing.TimedOut {
-				s.timeout = providertest.Patient(600 * time.Millisecond)
+				s.Timeout = providertest.Patient(600 * time.Millisecond)
 			}
 			before := s.logIns()
-			if r := s.read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
+			if r := s.Read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
 				t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
 			}
 			if n := s.logIns() - before; n > 1 {
 				t.Errorf("got %d logins, want at most 1", n)
 			}
 			s.Clear()
-			s.timeout = 5 * time.Second
-			wantPower(t, s.read(), fencing.On)
-			_ = s.driver.(io.Closer).Close()
+			s.Timeout = 5 * time.Second
+			wantPower(t, s.Read(), fencing.On)
+			_ = s.Driver.(io.Closer).Close()
 			if opened, left := s.SessionsOpened(), s.logOuts(); opened != left {
 				t.Errorf("got %d sessions and %d logouts, want one logout for each session", opened, left)
 			}
@@ -266,20 +266,20 @@ func (s *fixture) logOuts() int {
 // the final safety check.
 func TestCommandDoesNotWaitForAReading(t *testing.T) {
 	s := newFixture(t, "")
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 	before := len(s.Requests())
 	s.Set(rf.HangForever.At(rf.AreaSystem).Times(1))
 	var reading sync.WaitGroup
-	reading.Go(func() { s.read() })
+	reading.Go(func() { s.Read() })
 	for len(s.Requests()) == before {
 		time.Sleep(time.Millisecond)
 	}
 	began := time.Now()
-	if err := s.powerOff(); err != nil || labend.Power(s.machines[0]) != fencing.Off {
-		t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.machines[0]))
+	if err := s.PowerOff(); err != nil || labend.Power(s.Machines[0]) != fencing.Off {
+		t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.Machines[0]))
 	}
-	if took := time.Since(began); took > s.timeout/2 {
-		t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.timeout)
+	if took := time.Since(began); took > s.Timeout/2 {
+		t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.Timeout)
 	}
 	reading.Wait()
 	s.close()
@@ -298,12 +298,12 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 	began := time.Now()
 	var all sync.WaitGroup
 	for i, id := range ids {
-		m := s.m
+		m := s.Target
 		m.Node, m.Expected.Identity = fmt.Sprintf("node-%d", i), id
 		all.Go(func() {
-			ctx, cancel := context.WithTimeout(t.Context(), s.timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), s.Timeout)
 			defer cancel()
-			wantPower(t, s.driver.Read(ctx, m), fencing.On)
+			wantPower(t, s.Driver.Read(ctx, m), fencing.On)
 		})
 	}
 	all.Wait()
@@ -317,15 +317,15 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 // first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
 	s := newFixture(t, "")
-	s.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Now: time.Now})
-	s.m.Address = providertest.OneRequestEach(t, s.URL())
-	s.timeout = 2 * time.Second // enough to get to the second request on a busy machine
-	if r := s.read(); r.Failure.Kind != fencing.TimedOut {
+	s.Driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Now: time.Now})
+	s.Target.Address = providertest.OneRequestEach(t, s.URL())
+	s.Timeout = 2 * time.Second // enough to get to the second request on a busy machine
+	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
-	s.timeout = 5 * time.Second
+	s.Timeout = 5 * time.Second
 	for range 3 {
-		wantPower(t, s.read(), fencing.On)
+		wantPower(t, s.Read(), fencing.On)
 	}
 	s.close()
 }
@@ -337,15 +337,15 @@ func TestSessionsOfAFullBMC(t *testing.T) {
 	var others []*fixture
 	for range 8 {
 		other := *s
-		other.driver = newDriver(t, s.BMC, "")
-		wantPower(t, other.read(), fencing.On)
+		other.Driver = newDriver(t, s.BMC, "")
+		wantPower(t, other.Read(), fencing.On)
 		others = append(others, &other)
 	}
-	if r := s.read(); r.Failure.Kind != fencing.Busy {
+	if r := s.Read(); r.Failure.Kind != fencing.Busy {
 		t.Errorf("got %v, %v (%s); want Busy", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
-	if err := others[0].driver.(io.Closer).Close(); err != nil {
+	if err := others[0].Driver.(io.Closer).Close(); err != nil {
 		t.Fatal(err)
 	}
-	wantPower(t, s.read(), fencing.On)
+	wantPower(t, s.Read(), fencing.On)
 }

@@ -29,11 +29,11 @@ func TestTrust(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, "")
-			s.driver = newFrom(t, providers.Settings{Name: "rack-1", TLS: c.settings(s.BMC), Now: time.Now})
+			s.Driver = newFrom(t, providers.Settings{Name: "rack-1", TLS: c.settings(s.BMC), Now: time.Now})
 			if err := s.SetCertificate(c.cert); err != nil {
 				t.Fatal(err)
 			}
-			r := s.read()
+			r := s.Read()
 			if c.wantText == "" {
 				wantPower(t, r, fencing.On)
 				return
@@ -67,14 +67,14 @@ func TestMisconfigured(t *testing.T) {
 		"root as system": func(m *providers.Machine) { m.System = "/redfish/v1/" }, "no password": func(m *providers.Machine) { m.Credentials.Password = "" },
 		"pin": func(m *providers.Machine) { m.Fingerprint = "zz" },
 	} {
-		good := s.m
-		modify(&s.m)
-		if r := s.read(); r.Failure.Kind != fencing.Misconfigured {
+		good := s.Target
+		modify(&s.Target)
+		if r := s.Read(); r.Failure.Kind != fencing.Misconfigured {
 			t.Errorf("%s: got %v, failure %v (%s); want Misconfigured", name, r.Power, r.Failure.Kind, r.Failure.Message)
 		}
-		s.m = good
+		s.Target = good
 	}
-	if s.commands() != 0 {
+	if s.Commands() != 0 {
 		t.Error("a command was sent")
 	}
 }

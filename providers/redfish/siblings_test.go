@@ -13,12 +13,12 @@ import (
 // every command, and that a twin is not forgotten while it is unreadable.
 func TestSiblingsOfAConfiguredSystem(t *testing.T) {
 	h, elapsed := newStaticBMC(t), time.Duration(0)
-	h.driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(elapsed) })
-	h.m.System, h.pages["/redfish/v1/Systems"], h.pages[second] = first, both, document(second, another, "On")
+	h.Driver = newStaticDriver(t, "1m", func() time.Time { return time.Now().Add(elapsed) })
+	h.Target.System, h.pages["/redfish/v1/Systems"], h.pages[second] = first, both, document(second, another, "On")
 	read := func(want fencing.IdentityMatch, requests string) {
 		t.Helper()
 		h.gets = nil
-		r := h.read()
+		r := h.Read()
 		wantPower(t, r, fencing.On)
 		if got := strings.Join(h.gets, " "); match(h.fixture, r) != want || got != requests {
 			t.Errorf("got %v after %q, want %v after %q", match(h.fixture, r), got, want, requests)
@@ -43,7 +43,7 @@ func TestSiblingsOfAConfiguredSystem(t *testing.T) {
 	read(fencing.IdentityProved, "1 Systems")
 
 	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "On")
-	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+	if err := h.PowerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
 		t.Errorf("power-off: got %v, sent %q; want Ambiguous and no command", err, h.actions)
 	}
 }
@@ -55,10 +55,10 @@ func TestTwinAtAnUnusualPathIsNotForgotten(t *testing.T) {
 	for _, page := range []string{"", "<html>", "{}", `{"error":{"code":"Base.1.8.ServiceTemporarilyUnavailable"}}`} {
 		for _, configured := range []string{"", first} {
 			h := newStaticBMC(t)
-			h.m.System, h.pages["/redfish/v1/Systems"], h.pages[twin] = configured, strings.Replace(both, second, twin, 1), document(twin, uuid, "On")
-			h.read()
+			h.Target.System, h.pages["/redfish/v1/Systems"], h.pages[twin] = configured, strings.Replace(both, second, twin, 1), document(twin, uuid, "On")
+			h.Read()
 			h.pages[twin] = page
-			if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+			if err := h.PowerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
 				t.Errorf("twin responds %q, system %q: got %v, sent %q; want Ambiguous and no command", page, configured, err, h.actions)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/providers/providertest/labend"
 )
 
 // staticBMC is a Redfish service made of a few static documents. It covers what the lab's service cannot simulate:
@@ -40,10 +41,10 @@ func newStaticBMC(t *testing.T) *staticBMC {
 	}, action: func(*http.Request) int { return http.StatusNoContent }}
 	srv := httptest.NewTLSServer(http.HandlerFunc(h.serve))
 	t.Cleanup(srv.Close)
-	h.fixture = &fixture{t: t, driver: newStaticDriver(t, "0s", time.Now), timeout: 3 * time.Second, m: providers.Machine{
+	h.fixture = &fixture{labend.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 3 * time.Second, Target: providers.Machine{
 		Node: "node-1", Address: srv.URL, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}},
 		Credentials: providers.Credentials{Username: "fencer", Password: password},
-	}}
+	}}}
 	return h
 }
 
@@ -85,7 +86,7 @@ func TestASystemThatCannotBeRead(t *testing.T) {
 		if second == "" {
 			delete(h.pages, "/redfish/v1/Systems/2")
 		}
-		r := h.read()
+		r := h.Read()
 		if name == "without identity" { // readable, and does not match
 			wantPower(t, r, fencing.On)
 			continue
@@ -93,7 +94,7 @@ func TestASystemThatCannotBeRead(t *testing.T) {
 		if wantPower(t, r, fencing.Unknown); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "could not be read") {
 			t.Errorf("%s: got %v (%s), want Ambiguous because of an unreadable system", name, r.Failure.Kind, r.Failure.Message)
 		}
-		if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+		if err := h.PowerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
 			t.Errorf("%s: got %v, %q; want Ambiguous and no command", name, err, h.actions)
 		}
 	}
@@ -101,7 +102,7 @@ func TestASystemThatCannotBeRead(t *testing.T) {
 	h = newStaticBMC(t)
 	h.pages["/redfish/v1/Systems"] = two
 	h.pages["/redfish/v1/Systems/2"] = `{"@odata.id":"/redfish/v1/Systems/2","@odata.type":"#Chassis.v1_0_0.Chassis","PowerState":"Off"}`
-	wantPower(t, h.read(), fencing.On)
+	wantPower(t, h.Read(), fencing.On)
 }
 
 // TestKnownSystemBecomesUnreadable covers a second system that becomes unreadable when the host is off. It is ignored
@@ -111,30 +112,30 @@ func TestKnownSystemBecomesUnreadable(t *testing.T) {
 	const ours, board = "/redfish/v1/Systems/1", "/redfish/v1/Systems/Board_0"
 	h.pages["/redfish/v1/Systems"] = fmt.Sprintf(`{"Members":[{"@odata.id":%q},{"@odata.id":%q}]}`, ours, board)
 	h.pages[board] = document(board, "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", "On")
-	r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false)
+	r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false)
 	if wantPower(t, r, fencing.On); a.Strangers != board {
 		t.Errorf("got Strangers %q, want %q", a.Strangers, board)
 	}
 	h.pages[ours] = document(ours, uuid, "Off")
 	delete(h.pages, board)
-	wantPower(t, h.read(), fencing.Off)
-	if err := h.powerOff(); err != nil || len(h.actions) != 1 {
+	wantPower(t, h.Read(), fencing.Off)
+	if err := h.PowerOff(); err != nil || len(h.actions) != 1 {
 		t.Errorf("power off: got %v, %q; want success with 1 command", err, h.actions)
 	}
-	h.driver = newStaticDriver(t, "0s", time.Now)
-	if r := h.read(); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "set `system`") {
+	h.Driver = newStaticDriver(t, "0s", time.Now)
+	if r := h.Read(); r.Failure.Kind != fencing.Ambiguous || !strings.Contains(r.Failure.Message, "set `system`") {
 		t.Errorf("never read before: got %v (%s), want Ambiguous with the advice to set `system`", r.Failure.Kind, r.Failure.Message)
 	}
 	// A new controller receives the other systems from its predecessor, and keeps reporting them.
-	h.m.Strangers = a.Strangers
+	h.Target.Strangers = a.Strangers
 	for range 2 {
-		if r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false); r.Power != fencing.Off || a.Strangers != board {
+		if r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); r.Power != fencing.Off || a.Strangers != board {
 			t.Errorf("known system: got %v (%s), Strangers %q; want Off, %q", r.Power, r.Failure.Message, a.Strangers, board)
 		}
 	}
-	h.m.Strangers = "/redfish/v1/Systems/Board_1"
-	h.driver = newStaticDriver(t, "0s", time.Now)
-	if r := h.read(); r.Failure.Kind != fencing.Ambiguous {
+	h.Target.Strangers = "/redfish/v1/Systems/Board_1"
+	h.Driver = newStaticDriver(t, "0s", time.Now)
+	if r := h.Read(); r.Failure.Kind != fencing.Ambiguous {
 		t.Errorf("a different system was known: got %v (%s), want Ambiguous", r.Power, r.Failure.Message)
 	}
 }
@@ -145,7 +146,7 @@ func TestTargetIsAURL(t *testing.T) {
 	const path = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
 	h := newStaticBMC(t)
 	h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], path, "https://bmc.invalid"+path, 1)
-	if err := h.powerOff(); err != nil || len(h.actions) != 1 || !strings.HasPrefix(h.actions[0], path+" ") {
+	if err := h.PowerOff(); err != nil || len(h.actions) != 1 || !strings.HasPrefix(h.actions[0], path+" ") {
 		t.Errorf("got %v, %q; want 1 successful command to %s", err, h.actions, path)
 	}
 }
@@ -161,7 +162,7 @@ func TestETagIsSentWhenAskedFor(t *testing.T) {
 			}
 			return http.StatusAccepted
 		}
-		if err := h.powerOff(); err != nil {
+		if err := h.PowerOff(); err != nil {
 			t.Error(err)
 		}
 		const path, body = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", `{"ResetType":"ForceOff"}`
@@ -181,7 +182,7 @@ func TestTargetOfAnotherSystem(t *testing.T) {
 	} {
 		h := newStaticBMC(t)
 		h.pages["/redfish/v1/Systems/1"] = strings.Replace(h.pages["/redfish/v1/Systems/1"], "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", target, 1)
-		if err := h.powerOff(); err == nil || len(h.actions) != 0 {
+		if err := h.PowerOff(); err == nil || len(h.actions) != 0 {
 			t.Errorf("%q: got %v, %q; want an error and no command", target, err, h.actions)
 		}
 	}
@@ -193,7 +194,7 @@ func TestRefusalsAreNotRepeated(t *testing.T) {
 	for status, kind := range map[int]fencing.FailureKind{400: fencing.Failed, 401: fencing.Unauthorized, 403: fencing.Forbidden, 404: fencing.NotFound, 409: fencing.Failed, 500: fencing.Failed, 503: fencing.Busy} {
 		h := newStaticBMC(t)
 		h.action = func(*http.Request) int { return status }
-		if err := h.powerOff(); providertest.KindOf(err) != kind || len(h.actions) != 1 {
+		if err := h.PowerOff(); providertest.KindOf(err) != kind || len(h.actions) != 1 {
 			t.Errorf("%d: got %v, sent %d times; want %v, sent once", status, err, len(h.actions), kind)
 		}
 	}
@@ -217,13 +218,13 @@ func TestSurveyWarnsAboutChassis(t *testing.T) {
 		h.pages[ours] = strings.Replace(h.pages[ours], "{", fmt.Sprintf(`{"Manufacturer":%q,"Links":{"Chassis":[{"@odata.id":%q}]},`, c.maker, chassis), 1)
 		h.pages[chassis] = fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Chassis.%s.Chassis","PowerState":"On","Links":{"ComputerSystems":[{"@odata.id":%q}],"ManagedBy":[{"@odata.id":%q}]}}`,
 			chassis, c.version, ours, c.manager)
-		r, a := h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false)
+		r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false)
 		wantPower(t, r, fencing.On)
 		if warned := strings.Contains(a.Foreseen, "set ignoreChassis to true"); warned != c.foreseen || a.OfChassis != c.foreseen || (a.Foreseen != "") != c.foreseen {
 			t.Errorf("%+v: got %q, want warning=%t", c, a.Foreseen, c.foreseen)
 		}
-		h.driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(`{"basicAuth":true,"ignoreChassis":false}`), Now: time.Now})
-		if _, a = h.driver.(providers.Surveyor).Survey(t.Context(), h.m, false); a.Foreseen != "" {
+		h.Driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(`{"basicAuth":true,"ignoreChassis":false}`), Now: time.Now})
+		if _, a = h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); a.Foreseen != "" {
 			t.Errorf("ignoreChassis is explicitly false: got warning %q, want none", a.Foreseen)
 		}
 	}
