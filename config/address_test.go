@@ -2,7 +2,8 @@ package config
 
 import "testing"
 
-// TestSameAddress: spellings of one address are equal, and addresses of two machines are not.
+// TestSameAddress checks that different spellings of one address are equal, and that the addresses of different
+// machines are not.
 func TestSameAddress(t *testing.T) {
 	for _, same := range [][]string{
 		{"10.0.0.5", "https://10.0.0.5", "HTTPS://10.0.0.5:443/", "10.0.0.5:623", "http://10.0.0.5:80", "::ffff:10.0.0.5", " 10.0.0.5 "},
@@ -13,14 +14,14 @@ func TestSameAddress(t *testing.T) {
 	} {
 		for _, s := range same {
 			if SameAddress(s) != SameAddress(same[0]) {
-				t.Errorf("%q is %q, and %q is %q", s, SameAddress(s), same[0], SameAddress(same[0]))
+				t.Errorf("%q normalises to %q and %q to %q, want them equal", s, SameAddress(s), same[0], SameAddress(same[0]))
 			}
 		}
 	}
 	others := map[string]string{}
 	for _, s := range []string{"", "10.0.0.5", "10.0.0.6", "10.0.0.5:8443", "bmc-1", "bmc-10", "enclosure/redfish/v1/Systems/1", "enclosure/redfish/v1/Systems/2", "aws:///eu-west-1a/i-0abc", "aws:///eu-west-1a/i-0abd"} {
 		if before, is := others[SameAddress(s)]; is {
-			t.Errorf("%q and %q are the same", before, s)
+			t.Errorf("%q and %q normalise to the same address, want them distinct", before, s)
 		}
 		others[SameAddress(s)] = s
 	}

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// canary is a password that somebody put where it does not belong.
+// canary is a password that was put in the wrong place.
 const canary = "CANARY-Pa55word"
 
 // everything is a configuration with every field in it.
@@ -71,10 +71,9 @@ notifications:
   template: "{{ .Title }}"
 `
 
-// quoted are the only places whose text a message repeats, because that helps with
-// a typing mistake: names, words and numbers, which nobody takes for the place of
-// a password. All of credentials, options and TLS is missing here, but for the
-// path of the CA file.
+// quoted lists the only fields whose text an error may repeat, which helps to find a typo. They hold names, keywords
+// and numbers, so nobody would put a password there. No credentials, options or TLS fields are listed, except the path
+// of the CA file.
 var quoted = set(`
 	apiVersion  kind
 	providers[].name  providers[].driver  providers[].tls.caFile
@@ -100,8 +99,8 @@ func set(words string) map[string]bool {
 	return out
 }
 
-// TestNoSecretInProblems puts a password in every place of the file, in every
-// form: where a password may end up by mistake, no message may show it (S13).
+// TestNoSecretInProblems puts a password at every position of the file, in every YAML form. No error may reveal a
+// misplaced password (S13).
 func TestNoSecretInProblems(t *testing.T) {
 	forms := []string{"%s", "'%s'", "[%s]", "{%s}", "{password: %s}", "{%s: x}", "{%s: x, %s: y}", "*%s", "&%s", "&%s x", "!%s", "!%s x", "!!str %s", "@%s", "%%%s", "`%s",
 		`"%s`, "'%s", "{%s", "[%s", "%s: %s", "- %s", "| %s", "> %s", "? %s", "%s #", "root:%s@10.0.0.1", "https://root:%s@10.0.0.1/", "10.0.0.1/%s", "/%s", "{{ %s }}", "'{{ .%s }}'", "'{{ \"%s\" }}'", "'{{ %s'", "'%s{{'"}
@@ -117,22 +116,22 @@ func TestNoSecretInProblems(t *testing.T) {
 			if strings.Contains(err.Error(), canary) || strings.Contains(err.Error(), canary[7:]) {
 				shown[path] = true
 				if !quoted[path] {
-					t.Errorf("%s: %s\n%v", path, value, err)
+					t.Errorf("%s: the error reveals %s:\n%v", path, value, err)
 				}
 			}
 		}
 	}
 	for path := range quoted {
 		if !shown[path] {
-			t.Errorf("%s is in the list of fields that are quoted, and is not", path)
+			t.Errorf("%s is listed as quoted, but no error quotes it", path)
 		}
 	}
 }
 
 const placeholder = "PLACEHOLDER"
 
-// places gives the file with a placeholder for each value, each key, and a field
-// more in each mapping.
+// places returns variants of the file by path. Each has a placeholder in place of one value, or as the key or value of
+// an extra field.
 func places(t *testing.T) map[string]string {
 	t.Helper()
 	var root any
@@ -171,7 +170,7 @@ func places(t *testing.T) map[string]string {
 	}
 	walk("", root, func(any) {})
 	if len(out) < 80 {
-		t.Fatalf("only %d places", len(out))
+		t.Fatalf("got %d positions, want at least 80", len(out))
 	}
 	delete(out, "")
 	return out

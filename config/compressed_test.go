@@ -35,7 +35,7 @@ func TestCompressedFile(t *testing.T) {
 		"written on Windows":   compressed(t, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")),
 	} {
 		if c, err := Parse([]byte(file), stubRegistry()); err != nil || !reflect.DeepEqual(c.Groups[0].Policy(), want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want none and the policy of the uncompressed file", name, err)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestDamagedCompressedFile(t *testing.T) {
 		compressed(t, good+"  mode: Fense\n"):                "line 13: groups[0].mode",
 	} {
 		if _, err := Parse([]byte(file), stubRegistry()); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.40s: %v, want %q", file, err, want)
+			t.Errorf("%.40s: got error %v, want %q", file, err, want)
 		}
 	}
 }

@@ -30,8 +30,7 @@ func keys(pairs ...string) map[string][]byte {
 	return out
 }
 
-// TestSecretThatCannotBeUsed: the message names the Secret and the key, and shows
-// no value, whatever is wrong (S13).
+// TestSecretThatCannotBeUsed checks that every error names the Secret and the key, and shows no value (S13).
 func TestSecretThatCannotBeUsed(t *testing.T) {
 	p := Provider{Name: "bmcs", From: CredentialSource{Secret: &SecretReference{Namespace: "fence", Name: "rack-a"}}}
 	const where = "provider bmcs: the Secret fence/rack-a: "
@@ -62,8 +61,8 @@ func TestSecretThatCannotBeUsed(t *testing.T) {
 	}
 }
 
-// TestNoCredentials: a driver that finds its own is given none; least of all what lies in the
-// folder where nodefence was started.
+// TestNoCredentials checks that a driver that finds its own credentials receives none. In particular, files in the
+// working directory must not be read.
 func TestNoCredentials(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"", usernameKey, passwordKey} {
@@ -73,7 +72,7 @@ func TestNoCredentials(t *testing.T) {
 			}
 		}
 		if got, err := (&Provider{Name: "cloud"}).Credentials(t.Context(), nil); err != nil || got != (providers.Credentials{}) {
-			t.Errorf("with the file %q: %+v, %v", name, got, err)
+			t.Errorf("with the file %q: got %+v and error %v, want neither credentials nor an error", name, got, err)
 		}
 	}
 }
@@ -81,16 +80,16 @@ func TestNoCredentials(t *testing.T) {
 func TestCredentialsAreReadAnew(t *testing.T) {
 	p := Provider{Name: "bmcs", From: CredentialSource{Secret: &SecretReference{Namespace: "fence", Name: "rack-a"}}}
 	for _, password := range []string{"one", "two ", " três ", "p@ss:w0rd\"'"} {
-		// The line break that `echo` leaves behind is none of the password.
+		// The trailing newline that echo writes is not part of the password.
 		got, err := p.Credentials(t.Context(), secrets{data: keys("username", "root\n", "password", password+"\r\n", "other", "x")})
 		if want := (providers.Credentials{Username: "root", Password: password}); err != nil || got != want {
-			t.Errorf("got %q %q, %v", got.Username, got.Password, err)
+			t.Errorf("got %q %q, %v; want %q %q", got.Username, got.Password, err, want.Username, want.Password)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := p.Credentials(ctx, secrets{data: keys("username", "a", "password", "b")}); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("after cancellation: got error %v, want context.Canceled", err)
 	}
 }
 
@@ -99,7 +98,7 @@ func TestCredentialsFile(t *testing.T) {
 	p := Provider{Name: "bmcs", From: CredentialSource{File: name}}
 	where := "provider bmcs: the file " + name + ": "
 	if _, err := p.Credentials(t.Context(), nil); !errors.Is(err, os.ErrNotExist) || !strings.HasPrefix(err.Error(), where) {
-		t.Errorf("no file: %v", err)
+		t.Errorf("no file: got error %v, want ErrNotExist with the prefix %q", err, where)
 	}
 	for text, want := range map[string]providers.Credentials{
 		"username: root\npassword: " + canary + "\n":        {Username: "root", Password: canary},
@@ -109,7 +108,7 @@ func TestCredentialsFile(t *testing.T) {
 	} {
 		write(t, name, text)
 		if got, err := p.Credentials(t.Context(), nil); err != nil || got != want {
-			t.Errorf("%q: got %q %q, %v", text, got.Username, got.Password, err)
+			t.Errorf("%q: got %q %q, %v; want %q %q", text, got.Username, got.Password, err, want.Username, want.Password)
 		}
 	}
 	for text, want := range map[string]string{
@@ -142,28 +141,28 @@ func TestCredentialsDirectory(t *testing.T) {
 	where := "provider bmcs: the directory " + dir + ": "
 	write(t, filepath.Join(dir, "username"), "root\n")
 	if _, err := p.Credentials(t.Context(), nil); !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), filepath.Join(dir, "password")) {
-		t.Errorf("no password: %v", err)
+		t.Errorf("no password: got error %v, want ErrNotExist with the file's path", err)
 	}
 	write(t, filepath.Join(dir, "password"), "")
 	if _, err := p.Credentials(t.Context(), nil); err == nil || err.Error() != where+"the key password is empty" {
-		t.Errorf("empty password: %v", err)
+		t.Errorf("empty password: got error %v, want one about the empty key", err)
 	}
 	write(t, filepath.Join(dir, "password"), canary+"\n")
 	if got, err := p.Credentials(t.Context(), nil); err != nil || got != (providers.Credentials{Username: "root", Password: canary}) {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v; want the credentials from the two files", got, err)
 	}
 	write(t, filepath.Join(dir, "password"), strings.Repeat(canary, maxCredentials))
 	if _, err := p.Credentials(t.Context(), nil); err == nil || strings.Contains(err.Error(), canary) {
-		t.Errorf("huge password: %v", err)
+		t.Errorf("huge password: got error %v, want one that does not show the password", err)
 	}
 }
 
-// TestConfigurationPrintsNoOptions: options may hold what does not belong there.
+// TestConfigurationPrintsNoOptions checks that options are never printed, because they may contain a misplaced secret.
 func TestConfigurationPrintsNoOptions(t *testing.T) {
 	o := Options(`{"token":"` + canary + `"}`)
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s"} {
 		if s := fmt.Sprintf(verb, Provider{Options: o}); strings.Contains(s, canary) {
-			t.Errorf("%s prints %s", verb, s)
+			t.Errorf("%s prints %s, want the options hidden", verb, s)
 		}
 	}
 }
@@ -173,7 +172,7 @@ type keyed struct{ providers.Driver }
 
 func (keyed) CredentialsKey() string { return "kubeconfig" }
 
-// TestDocument: the credentials of some drivers are one document, which comes as it is.
+// TestDocument checks that credentials that consist of one document, such as a kubeconfig, are passed on unchanged.
 func TestDocument(t *testing.T) {
 	const document = "kind: Config\nusers: []\n"
 	dir := t.TempDir()
@@ -196,7 +195,7 @@ func TestDocument(t *testing.T) {
 	} {
 		got, err := (&Provider{Name: "p", From: c.from, driver: keyed{}}).Credentials(t.Context(), secrets{data: c.data})
 		if c.want == "" && (err != nil || got != providers.Credentials{Username: "kubeconfig", Password: document}) || c.want != "" && (err == nil || err.Error() != c.want) {
-			t.Errorf("%s: %q, %v; want %q", name, got.Username, err, c.want)
+			t.Errorf("%s: got the user name %q and error %v, want the error %q", name, got.Username, err, c.want)
 		}
 	}
 }

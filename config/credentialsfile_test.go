@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// TestPasswordsAsTyped: what somebody types after "password:" is taken as they meant it, or refused with what helps.
-// Never is a part of it taken for the whole: a BMC locks the account after a few wrong ones.
+// TestPasswordsAsTyped checks that a password is either read as intended, or rejected with advice. It must never be
+// truncated silently, because a BMC locks the account after a few failed logins.
 func TestPasswordsAsTyped(t *testing.T) {
 	const quotes = "must be in single quotes"
 	for typed, want := range map[string]string{

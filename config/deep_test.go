@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestDeepNesting: a file that is large, and as deep as YAML has it, is refused for little memory.
+// TestDeepNesting checks that a large file that is nested almost to YAML's limit is rejected with bounded memory.
 func TestDeepNesting(t *testing.T) {
 	const head = "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n- name: a\n  driver: redfish\n  options:\n"
 	for name, line := range map[string]string{
@@ -24,10 +24,10 @@ func TestDeepNesting(t *testing.T) {
 			_, err := Parse(file, stubRegistry())
 			runtime.ReadMemStats(&after)
 			if err == nil || !strings.Contains(err.Error(), "line 7") || !strings.Contains(err.Error(), "deeper than 50 levels") {
-				t.Errorf("%.300v", err)
+				t.Errorf("got error %.300v, want one about the depth at line 7", err)
 			}
 			if took := after.TotalAlloc - before.TotalAlloc; took > 300<<20 {
-				t.Errorf("%d bytes took %d of memory", len(file), took)
+				t.Errorf("parsing %d bytes allocated %d, want at most 300 MiB", len(file), took)
 			}
 		})
 	}

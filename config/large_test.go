@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestLargeFiles: as large as a file may be, and wrong throughout, it is refused in time and memory
+// TestLargeFiles checks that a file of the maximum size that is full of errors is rejected in time and memory
 // proportional to its size.
 func TestLargeFiles(t *testing.T) {
 	const (
@@ -31,14 +31,14 @@ func TestLargeFiles(t *testing.T) {
 	}
 	long := strings.Repeat("a", room/2-100)
 	for name, file := range map[string]string{
-		"options that no driver knows": head + "providers:\n" + lines(room, "- {name: a%d, driver: redfish, options: {x: 1}}\n") + groups,
-		"providers that there are not": head + "providers:\n" + lines(room/2, "- {name: a%d, driver: x}\n") + "groups:\n" + lines(room/2, "- {name: g%d, selector: {}, provider: b}\n"),
-		"names of half the size":       head + "providers:\n- {name: " + long + ", driver: redfish}\ngroups:\n- {name: g, provider: " + long + "b, selector: {}}\n",
-		"nodes that are all wrong":     head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {location: a}\n"),
-		"fields that there are not":    head + groups + lines(room, "f%d: 1\n"),
+		"unknown options":        head + "providers:\n" + lines(room, "- {name: a%d, driver: redfish, options: {x: 1}}\n") + groups,
+		"unknown providers":      head + "providers:\n" + lines(room/2, "- {name: a%d, driver: x}\n") + "groups:\n" + lines(room/2, "- {name: g%d, selector: {}, provider: b}\n"),
+		"names of half the size": head + "providers:\n- {name: " + long + ", driver: redfish}\ngroups:\n- {name: g, provider: " + long + "b, selector: {}}\n",
+		"invalid nodes":          head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {location: a}\n"),
+		"unknown fields":         head + groups + lines(room, "f%d: 1\n"),
 	} {
 		if len(file) > size || len(file) < size*9/10 {
-			t.Fatalf("%s: %d bytes", name, len(file))
+			t.Fatalf("%s: the generated file has %d bytes, want nearly %d", name, len(file), size)
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -47,7 +47,7 @@ func TestLargeFiles(t *testing.T) {
 		took := time.Since(begin)
 		runtime.ReadMemStats(&after)
 		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > time.Duration(size>>20)*20*time.Second || memory > 400*uint64(size) {
-			t.Errorf("%s: %s and %d bytes of memory: %.100v", name, took, memory, err)
+			t.Errorf("%s: took %s and %d bytes of memory, with error %.100v; want an error within 20 s per MiB and 400 times the size", name, took, memory, err)
 		}
 	}
 }

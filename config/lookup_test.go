@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// twoGroups overlap in nodes that have both labels.
+// twoGroups has two groups, which both select a node that has both labels.
 const twoGroups = good + `
 - name: databases
   selector: {matchLabels: {pool: db}}
@@ -67,11 +67,11 @@ func TestGroupsThatSelectNothing(t *testing.T) {
 		{[]NodeView{both}, nil},
 	} {
 		if got := c.SelectsNothing(x.nodes); !slices.Equal(got, x.want) {
-			t.Errorf("%v: %q, want %q", x.nodes, got, x.want)
+			t.Errorf("SelectsNothing(%v) = %q, want %q", x.nodes, got, x.want)
 		}
 	}
 	if got := mustParse(t, with(t, "{matchLabels: {role: worker}}", "{}")).SelectsNothing([]NodeView{labelled("n0")}); got != nil {
-		t.Errorf("a selector of everything selects nothing: %q", got)
+		t.Errorf("with an empty selector: SelectsNothing() = %q, want none", got)
 	}
 }
 
@@ -111,16 +111,16 @@ func TestMachineOfANode(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, x.want)
 			}
 			if strings.Contains(got, canary) {
-				t.Error("a password shows")
+				t.Error("the result reveals the password")
 			}
 		})
 	}
 	if fencing.UsableUUID(filler) {
-		t.Error("the vendor's filler is taken for an identity")
+		t.Error("the vendor's default UUID counts as an identity")
 	}
 }
 
-// closing notes that it was closed.
+// closing is a driver that records that it was closed.
 type closing struct {
 	providers.Driver
 	closed chan struct{}

@@ -38,12 +38,12 @@ groups:
     supply: true
 `
 
-// TestWays: each way has its own provider, address and rights, in the order of the
-// file; an outlet knows no identity.
+// TestWays checks that each management path has its own provider, address and permissions, in the order of the file.
+// An outlet needs no identity.
 func TestWays(t *testing.T) {
 	g := &mustParse(t, twoWays).Groups[0]
 	if g.Policy().Combine != fencing.CombineLevels {
-		t.Errorf("combine %s", g.Policy().Combine)
+		t.Errorf("got combine %s, want Levels", g.Policy().Combine)
 	}
 	node := NodeView{Name: "n1", Annotations: map[string]string{"example.com/bmc": "10.0.0.1"}, SystemUUID: "4c4c4544-0039-5910-804a-b9c04f4c3632"}
 	type way struct {
@@ -58,7 +58,7 @@ func TestWays(t *testing.T) {
 			t.Fatal(err)
 		}
 		if m.Expected.UUID != node.SystemUUID || w.Provider().Name != w.Source().Provider {
-			t.Errorf("%s: %+v", w.Source().Provider, m)
+			t.Errorf("%s: got %+v, want the Node's UUID and the path's own provider", w.Source().Provider, m)
 		}
 		got = append(got, way{m.Address, m.AllowUnproved, w.Source()})
 	}
@@ -72,12 +72,12 @@ func TestWays(t *testing.T) {
 	}
 }
 
-// patient is a driver that needs a longer hold than the configuration gives.
+// patient is a driver that requires a proof window of at least 90 s.
 type patient struct{ stubDriver }
 
 func (patient) LeastHold() time.Duration { return 90 * time.Second }
 
-// TestLeastHold: a driver may ask for a longer hold than the configuration, and never for a shorter one.
+// TestLeastHold checks that a driver can lengthen the configured proof window, but not shorten it.
 func TestLeastHold(t *testing.T) {
 	registry := stubRegistry()
 	registry["bmc"] = func(s providers.Settings) (providers.Driver, error) { return patient{stubDriver{s}}, nil }
@@ -88,14 +88,14 @@ func TestLeastHold(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := c.Groups[0].Policy().Hold; got != want {
-				t.Errorf("hold %s: %s, want %s", hold, got, want)
+				t.Errorf("hold %s: got %s, want %s", hold, got, want)
 			}
 		}
 	}
 	if got := mustParse(t, twoWays+"  proof: {hold: 10s}\n").Groups[0].Policy().Hold; got != 10*time.Second {
-		t.Errorf("without such a driver: %s", got)
+		t.Errorf("without such a driver: got %s, want 10s", got)
 	}
 	if _, err := Parse([]byte(strings.Replace(twoWays, "driver: redfish", "driver: bmc", 1)+"  proof: {hold: 0s}\n"), registry); err == nil {
-		t.Error("a hold that is no hold is hidden by the driver's")
+		t.Error("got no error for hold: 0s, want one despite the driver's minimum")
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// TestChannelForNamespaces: a team hears of its own workloads alone, and nobody else hears of these.
+// TestChannelForNamespaces checks that a team's channel receives only notices about its own workloads, and that a
+// general channel receives none of them.
 func TestChannelForNamespaces(t *testing.T) {
 	team := &Channel{Namespaces: []string{"shop"}}
 	everybody := &Channel{}
@@ -18,20 +19,20 @@ func TestChannelForNamespaces(t *testing.T) {
 		team, everyone bool
 	}{
 		"its own workload":  {message.Notice{Kind: message.Workload, Namespace: "shop", Entry: down}, true, false},
-		"the end of that":   {message.Notice{Kind: message.Workload, Namespace: "shop", Over: true}, true, false},
-		"somebody else's":   {message.Notice{Kind: message.Workload, Namespace: "bank", Entry: down}, false, false},
+		"its recovery":      {message.Notice{Kind: message.Workload, Namespace: "shop", Over: true}, true, false},
+		"another namespace": {message.Notice{Kind: message.Workload, Namespace: "bank", Entry: down}, false, false},
 		"a case":            {message.Notice{Kind: message.Held, Node: "node-3", Entry: down}, false, true},
 		"a storm":           {message.Notice{Kind: message.Storm, Entry: down}, false, true},
-		"another's channel": {message.Notice{Kind: message.Channel, Entry: down}, false, true},
+		"another channel":   {message.Notice{Kind: message.Channel, Entry: down}, false, true},
 	} {
 		if got := team.Wants(c.notice); got != c.team {
-			t.Errorf("%s: the team is told: %t", name, got)
+			t.Errorf("%s: the team's Wants() = %t, want %t", name, got, c.team)
 		}
 		if got := everybody.Wants(c.notice); got != c.everyone {
-			t.Errorf("%s: a channel without namespaces tells of it: %t", name, got)
+			t.Errorf("%s: the general channel's Wants() = %t, want %t", name, got, c.everyone)
 		}
 		if team.Began(c.notice) != c.team {
-			t.Errorf("%s: an alert may be open for the team: %t", name, !c.team)
+			t.Errorf("%s: the team's Began() = %t, want %t", name, !c.team, c.team)
 		}
 	}
 }
@@ -51,7 +52,7 @@ func TestNamespacesOfAChannel(t *testing.T) {
 			text = err.Error()
 		}
 		if want == "" && strings.Contains(text, "notifications") || !strings.Contains(text, want) {
-			t.Errorf("%s: %q, want %q", rest, text, want)
+			t.Errorf("%s: got the error %q, want %q", rest, text, want)
 		}
 	}
 }

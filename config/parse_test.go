@@ -33,7 +33,7 @@ func TestRefused(t *testing.T) {
 		title, story, _ := strings.Cut(story, "\n")
 		file, want, ok := strings.Cut("\n"+story, "\n=>")
 		if !ok {
-			t.Fatalf("%s: no =>", title)
+			t.Fatalf("%s: the case has no => line", title)
 		}
 		input := strings.TrimPrefix(file, "\n")
 		input = strings.NewReplacer("{good}", provider, "{group}", strings.TrimSuffix(group, "\n")).Replace(input)
@@ -53,41 +53,41 @@ func TestRefused(t *testing.T) {
 	golden.File(t, name, out)
 }
 
-// checkProblems holds every refusal to what an operator may expect of it.
+// checkProblems checks that err lists its problems in line order, each as one short line with a valid line number.
 func checkProblems(t *testing.T, input string, err error) {
 	t.Helper()
 	var e *Error
 	if !errors.As(err, &e) || len(e.Problems) == 0 {
-		t.Fatalf("no *Error with problems: %v", err)
+		t.Fatalf("got %v, want an *Error with problems", err)
 	}
 	lines := strings.Count(input, "\n") + 1
 	for i, p := range e.Problems {
 		switch {
 		case p.Message == "" || strings.Contains(p.String(), "\n"):
-			t.Errorf("not one line of text: %q", p)
+			t.Errorf("got %q, want one non-empty line", p)
 		case p.Line < 0 || p.Line > lines:
-			t.Errorf("line %d of %d: %s", p.Line, lines, p)
+			t.Errorf("got line %d in a file of %d lines: %s", p.Line, lines, p)
 		case i > 0 && p.Line < e.Problems[i-1].Line:
-			t.Errorf("not in the order of lines: %s", p)
+			t.Errorf("a problem is out of line order: %s", p)
 		case len(p.String()) > 2000:
-			t.Errorf("%d bytes long: %s…", len(p.String()), p.String()[:100])
+			t.Errorf("got %d bytes, want at most 2000: %s…", len(p.String()), p.String()[:100])
 		}
 	}
 }
 
 func TestRefusedEncodings(t *testing.T) {
 	for name, c := range map[string]struct{ input, want string }{
-		"latin1":     {good + "# caf\xe9\n", "line 13: the file is not UTF-8"},
-		"utf16":      {"a\x00:\x00", "is not UTF-8 text: save it as UTF-8"}, // without its mark
-		"web page":   {strings.Replace(good, ": ", ":\u00a0", 1), "line 1: invalid YAML: mapping values are not allowed in this context; this line has a non-ASCII space"},
-		"fenced":     {"```yaml\n" + good + "```\n", "line 1: invalid YAML: found character that cannot start any token; remove the ```, which is Markdown"},
-		"tab":        {strings.Replace(good, "- name", "-\tname", 1), "this line has a tab, so replace it with spaces"},
-		"nul":        {good + "a: \x00\n", "line 13: the control character U+0000 is not allowed"},
-		"separator":  {"a: b\u2028c\n", "line 1: the control character U+2028 is not allowed"},
-		"mark":       {"a: b\n\ufeffc: d\n", "line 2: the control character U+FEFF is not allowed"},
-		"huge":       {strings.Repeat("# x\n", MaxSize/4+1), fmt.Sprintf("the file has more than %d bytes", MaxSize)},
-		"deep":       {good + "proof: " + strings.Repeat("[", 100_000), "line 13: invalid YAML: exceeded max depth of 10000"},
-		"many wrong": {good + strings.Repeat("- 5\n", 200), "and 150 more"},
+		"latin1":      {good + "# caf\xe9\n", "line 13: the file is not UTF-8"},
+		"utf16":       {"a\x00:\x00", "is not UTF-8 text: save it as UTF-8"}, // without a BOM
+		"web page":    {strings.Replace(good, ": ", ":\u00a0", 1), "line 1: invalid YAML: mapping values are not allowed in this context; this line has a non-ASCII space"},
+		"fenced":      {"```yaml\n" + good + "```\n", "line 1: invalid YAML: found character that cannot start any token; remove the ```, which is Markdown"},
+		"tab":         {strings.Replace(good, "- name", "-\tname", 1), "this line has a tab, so replace it with spaces"},
+		"nul":         {good + "a: \x00\n", "line 13: the control character U+0000 is not allowed"},
+		"separator":   {"a: b\u2028c\n", "line 1: the control character U+2028 is not allowed"},
+		"inner BOM":   {"a: b\n\ufeffc: d\n", "line 2: the control character U+FEFF is not allowed"},
+		"huge":        {strings.Repeat("# x\n", MaxSize/4+1), fmt.Sprintf("the file has more than %d bytes", MaxSize)},
+		"deep":        {good + "proof: " + strings.Repeat("[", 100_000), "line 13: invalid YAML: exceeded max depth of 10000"},
+		"many errors": {good + strings.Repeat("- 5\n", 200), "and 150 more"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Parse([]byte(c.input), stubRegistry())
@@ -109,14 +109,14 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("a group that sets nothing has\n%+v\nwant\n%+v", got, want)
 	}
 	if p := c.Groups[0].Ways()[0].Provider(); p != c.Provider("bmcs") || p == nil || p.Driver() == nil {
-		t.Errorf("provider %+v", p)
+		t.Errorf("got the provider %+v, want bmcs with a driver", p)
 	}
 	if c.Provider("nobody") != nil {
-		t.Error("a provider that is not there")
+		t.Error("got a provider for an unknown name, want nil")
 	}
 	s := c.Provider("bmcs").Driver().(stubDriver).settings
 	if s.Options != nil || s.Now == nil || s.Name != "bmcs" || !reflect.DeepEqual(s.TLS, providers.TLS{}) {
-		t.Errorf("settings %+v", s)
+		t.Errorf("got the settings %+v, want a name and a clock, without options or TLS", s)
 	}
 }
 
@@ -152,14 +152,14 @@ budget: {maxConcurrent: 2, maxUnhealthy: 3, cooldown: 8m, perDomain: {label: exa
 		t.Errorf("got\n%+v\nwant\n%+v", got, want)
 	}
 	if got := string(c.Provider("bmcs").Driver().(stubDriver).settings.Options); got != `{"port":443,"retries":2,"session":true}` {
-		t.Errorf("options %s", got)
+		t.Errorf("got the options %s, want port 443, retries 2 and session true", got)
 	}
 	again, err := yaml.Marshal(c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if d := mustParse(t, string(again)); !reflect.DeepEqual(d.Groups[0].Policy(), want) {
-		t.Errorf("written out and read in again:\n%s", again)
+		t.Errorf("the policy changed in a round trip through:\n%s", again)
 	}
 }
 
@@ -187,10 +187,10 @@ func TestLoad(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "c.yaml")
 	if _, err := Load(name, stubRegistry()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("no file: %v", err)
+		t.Errorf("no file: got error %v, want ErrNotExist", err)
 	}
 	if _, err := Load(dir, stubRegistry()); err == nil || !strings.Contains(err.Error(), "not a regular file") {
-		t.Errorf("directory: %v", err)
+		t.Errorf("directory: got error %v, want \"not a regular file\"", err)
 	}
 	write(t, name, good)
 	if _, err := Load(name, stubRegistry()); err != nil {
@@ -199,13 +199,13 @@ func TestLoad(t *testing.T) {
 	write(t, name, "kind: Configuration")
 	var e *Error
 	if _, err := Load(name, stubRegistry()); !errors.As(err, &e) || !strings.Contains(err.Error(), name) {
-		t.Errorf("bad file: %v", err)
+		t.Errorf("bad file: got error %v, want an *Error that names the file", err)
 	}
 	if err := os.WriteFile(name, bytes.Repeat([]byte("#"), MaxSize+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Load(name, stubRegistry()); err == nil || !strings.Contains(err.Error(), "more than") {
-		t.Errorf("huge file: %v", err)
+		t.Errorf("huge file: got error %v, want one about the size", err)
 	}
 }
 
@@ -237,7 +237,7 @@ func FuzzParse(f *testing.F) {
 		node := NodeView{Name: "n1", Labels: map[string]string{"role": "worker"}}
 		if g, err := c.Group(node); err == nil && g != nil {
 			if m, err := g.Ways()[0].Machine(node); err == nil && m.Address == "" {
-				t.Error("a machine without an address")
+				t.Error("got a machine without an address")
 			}
 		}
 		again, err := yaml.Marshal(c)
@@ -246,18 +246,17 @@ func FuzzParse(f *testing.F) {
 		}
 		d, err := Parse(again, stubRegistry())
 		if err != nil {
-			t.Fatalf("written out and read in again: %v\n%s", err, again)
+			t.Fatalf("the marshalled configuration does not parse: %v\n%s", err, again)
 		}
 		for i := range c.Groups {
 			if !reflect.DeepEqual(c.Groups[i].Policy(), d.Groups[i].Policy()) {
-				t.Error("another policy after a round trip")
+				t.Error("the policy changed in a round trip")
 			}
 		}
 	})
 }
 
-// TestLongListsAreCut: a message that lists what there is stays readable however
-// much there is.
+// TestLongListsAreCut checks that a message that lists the valid names stays short, however many there are.
 func TestLongListsAreCut(t *testing.T) {
 	var more strings.Builder
 	for i := range 300 {

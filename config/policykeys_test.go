@@ -46,7 +46,7 @@ func TestEveryPolicyFieldHasAKey(t *testing.T) {
 	fields := leaves(reflect.ValueOf(fencing.Policy{}), "")
 	delete(fields, "Group") // The group's name.
 	if rows := policyKeys(&Group{}, &Budget{}, &fencing.Policy{}); len(rows) != len(fields) {
-		t.Errorf("%d rows for %d fields", len(rows), len(fields))
+		t.Errorf("got %d rows for %d fields, want one row for each", len(rows), len(fields))
 	}
 	for field := range fields {
 		var (
@@ -77,7 +77,7 @@ func TestEveryPolicyFieldHasAKey(t *testing.T) {
 			t.Errorf("%s does not arrive at %s", field, keys[i].path)
 		}
 		if got := makePolicy(&g, b); !reflect.DeepEqual(got, p) {
-			t.Errorf("%s comes back as %+v", field, got)
+			t.Errorf("%s comes back as %+v, want %+v", field, got, p)
 		}
 	}
 }

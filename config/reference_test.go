@@ -25,8 +25,8 @@ const (
 	referenceEnd   = "<!-- end of what is made -->\n"
 )
 
-// TestReferenceIsCurrent compares the tables of docs/configuration.md with the
-// types, their comments, and the defaults and bounds that are in force.
+// TestReferenceIsCurrent compares the tables of docs/configuration.md with the types, their comments, and the actual
+// defaults and limits.
 func TestReferenceIsCurrent(t *testing.T) {
 	r := newReference(t)
 	r.section("", reflect.TypeFor[Configuration]())
@@ -38,7 +38,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 type reference struct {
 	t    *testing.T
 	text strings.Builder
-	// comments are those of the types (Group) and of their fields (Group.Name).
+	// comments holds the doc comments of types (Group) and fields (Group.Name).
 	comments map[string]string
 	// sections holds the path under which each type is described. Later uses link to it.
 	sections map[reflect.Type]string
@@ -101,7 +101,7 @@ func (r *reference) section(path string, t reflect.Type) {
 	}
 }
 
-// descend gives the section of a field whose type has fields of its own here.
+// descend returns the path and type of a field's own section, or a nil type if the field has none.
 func descend(path string, f reflect.StructField) (string, reflect.Type) {
 	t, suffix := f.Type, ""
 	switch t.Kind() {
@@ -143,9 +143,9 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	case comment == "":
 		r.t.Errorf("%s has no comment", name)
 	case value != "" && stated != value:
-		r.t.Errorf("the comment of %s says default %q, but %q is in force", name, stated, value)
+		r.t.Errorf("the comment of %s states the default %q, but the actual default is %q", name, stated, value)
 	case stated == "" && below == "":
-		r.t.Errorf("the comment of %s says neither its default nor that it is required", name)
+		r.t.Errorf("the comment of %s states neither its default nor that it is required", name)
 	}
 	kind := kindOf(f.Type)
 	if below != "" {
@@ -157,8 +157,7 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "per field"), bounds, meaning(f.Name, comment, t))
 }
 
-// inForce gives default and range of a field that is part of the policy, or
-// nothing.
+// inForce returns the default and range of a policy field, or empty strings for any other field.
 func (r *reference) inForce(at string) (value, bounds string) {
 	g, b := defaults()
 	keys := policyKeys(&g, &b, &fencing.Policy{})
@@ -181,8 +180,7 @@ func (r *reference) inForce(at string) (value, bounds string) {
 
 var between = regexp.MustCompile(`must be (0s for never, or |0s \([a-z ]+\) or )?between (\S+) and (\S+)$`)
 
-// bound finds what fencing.Policy.Validate allows for one of its fields, by
-// asking it.
+// bound returns the allowed range of a field, which it finds by probing fencing.Policy.Validate.
 func bound(field string) string {
 	p := fencing.DefaultPolicy()
 	v := reflect.ValueOf(&p).Elem()
@@ -245,7 +243,7 @@ func bound(field string) string {
 
 func short(d time.Duration) string { return tidy(d.String()) }
 
-// tidy takes the zeros off a duration: 1h0m0s is 1h.
+// tidy removes trailing zero units from a duration, so that 1h0m0s becomes 1h.
 func tidy(s string) string {
 	if strings.HasSuffix(s, "m0s") {
 		s = strings.TrimSuffix(s, "0s")
@@ -281,8 +279,8 @@ func kindOf(t reflect.Type) string {
 	}
 }
 
-// meaning makes a sentence for operators of a Go comment: without the Go name
-// that it begins with, and with the file's names for other fields.
+// meaning turns a Go comment into a description for operators. It drops the leading Go name, and uses the YAML names
+// of other fields.
 func meaning(name, comment string, t reflect.Type) string {
 	s := comment
 	for _, verb := range []string{" is ", " are ", " "} {
@@ -293,17 +291,16 @@ func meaning(name, comment string, t reflect.Type) string {
 	}
 	for _, f := range reflect.VisibleFields(t) {
 		if fieldName(f) == "" || f.Name == "Secret" || f.Name == "UUID" || f.Name == "URL" {
-			continue // no field of the file, or the name of a thing as well
+			continue // not a YAML field, or also an ordinary noun
 		}
-		// At the beginning of a sentence it is a word like any other.
+		// At the start of a sentence, the capitalised name may be an ordinary word.
 		inside := regexp.MustCompile(`([a-z,:] )` + f.Name + `\b`)
 		s = inside.ReplaceAllString(s, "$1`"+fieldName(f)+"`")
 	}
 	return strings.ReplaceAll(s, "|", `\|`)
 }
 
-// TestReferenceCatchesDrift makes sure that a comment with another default than
-// the one in force does not go unnoticed.
+// TestReferenceCatchesDrift checks the defaults and ranges with which TestReferenceIsCurrent compares the comments.
 func TestReferenceCatchesDrift(t *testing.T) {
 	for at, want := range map[string][2]string{
 		"groups[].proof.readings":         {"3", "2 to 20"},
@@ -322,7 +319,7 @@ func TestReferenceCatchesDrift(t *testing.T) {
 	} {
 		value, bounds := newReference(t).inForce(at)
 		if got := [2]string{value, bounds}; got != want {
-			t.Errorf("%s: %q, want %q", at, got, want)
+			t.Errorf("%s: got %q, want %q", at, got, want)
 		}
 	}
 }

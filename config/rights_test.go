@@ -37,14 +37,14 @@ type rule struct {
 	Verbs         []string
 }
 
-// TestRightsAreCurrent holds the table of docs/security.md against the roles, and each rule
-// to saying what it is for.
+// TestRightsAreCurrent compares the permissions table in docs/security.md with the roles, and checks that each rule
+// has a comment with its purpose.
 func TestRightsAreCurrent(t *testing.T) {
 	want := "\n| may | what | where | for |\n|---|---|---|---|\n" + rights(t, "rbac/rbac.yaml") + rights(t, "rbac/owners.yaml") + rights(t, "rbac/retire/retire.yaml") + rights(t, "rbac/fast/fast.yaml") + rights(t, "rbac/storage/storage.yaml") + rights(t, "rbac/drain/drain.yaml") + rights(t, "rbac/medik8s/medik8s.yaml") + rights(t, "rbac/impact.yaml") + rights(t, "rbac/detectors/detectors.yaml") + "\n"
 	golden.Section(t, securityPage, rightsBegin, referenceEnd, want)
 }
 
-// rights gives the lines of a file's roles.
+// rights returns the table rows for the roles in a file.
 func rights(t *testing.T, file string) string {
 	t.Helper()
 	body, err := Manifests.ReadFile(file)
@@ -60,7 +60,7 @@ func rights(t *testing.T, file string) string {
 			t.Fatal(err)
 		}
 		if len(r.Metadata.Labels) > 0 {
-			continue // others take its rules up by the label
+			continue // its rules are aggregated into other roles
 		}
 		for _, node := range r.Rules.Content {
 			var one rule
@@ -69,7 +69,7 @@ func rights(t *testing.T, file string) string {
 			}
 			purpose, said := strings.CutPrefix(strings.Join(strings.Fields(strings.ReplaceAll(node.HeadComment, "#", "")), " "), "To ")
 			if !said {
-				t.Errorf("%s: the rule for %q does not say what it is for", file, one.Resources)
+				t.Errorf("%s: the rule for %q needs a comment that starts with \"To \" and states its purpose", file, one.Resources)
 			}
 			where := "everywhere"
 			if r.Metadata.Namespace != "" {
@@ -89,8 +89,8 @@ func rights(t *testing.T, file string) string {
 
 func code(names []string) string { return "`" + strings.Join(names, "`, `") + "`" }
 
-// TestLimitsNameTheWholeNode: a field that Kubernetes adds to a Node has to be added to
-// the policy, which compares them one by one.
+// TestLimitsNameTheWholeNode checks that the admission policy names every field of a Node. The policy compares them
+// one by one, so it must be extended when Kubernetes adds a field.
 func TestLimitsNameTheWholeNode(t *testing.T) {
 	body, err := Manifests.ReadFile("rbac/limits.yaml")
 	if err != nil {

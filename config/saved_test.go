@@ -9,10 +9,11 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// TestSavedCredentials: credentials and CA bundles give the same whatever program has saved them, from each source.
+// TestSavedCredentials checks that credentials from every source, and CA bundles, are read correctly with a BOM or in
+// UTF-16.
 func TestSavedCredentials(t *testing.T) {
 	for by, save := range map[string]func(string) string{
-		"an editor that sets a mark": func(s string) string { return "\ufeff" + s },
+		"an editor that writes a BOM": func(s string) string { return "\ufeff" + s },
 		"PowerShell": func(s string) string {
 			out, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(s, "\n", "\r\n"))
 			if err != nil {
@@ -30,7 +31,7 @@ func TestSavedCredentials(t *testing.T) {
 		for _, from := range []CredentialSource{{File: filepath.Join(dir, "both.yaml")}, {Directory: dir}, {Secret: &SecretReference{}}} {
 			got, err := (&Provider{Name: "p", From: from}).Credentials(t.Context(), secrets{data: keys(usernameKey, save("jörg\n"), passwordKey, save("geheim½\n"))})
 			if err != nil || got.Username != "jörg" || got.Password != "geheim½" {
-				t.Errorf("%s, saved by %s: %q, %v", from, by, got.Username, err)
+				t.Errorf("%s, saved by %s: got the user %q and error %v, want jörg and the original password", from, by, got.Username, err)
 			}
 		}
 		bundle := filepath.Join(dir, "ca.pem")
@@ -38,7 +39,7 @@ func TestSavedCredentials(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := readCA(bundle); err != nil {
-			t.Errorf("a CA bundle, saved by %s: %v", by, err)
+			t.Errorf("a CA bundle, saved by %s: got error %v, want none", by, err)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func stubRegistry() providers.Registry {
 	return providers.Registry{"redfish": newStub, "ipmi": newStub, "bmc": newStub}
 }
 
-// good is a configuration that sets nothing it need not set.
+// good is a minimal valid configuration.
 const good = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
@@ -64,12 +64,12 @@ func mustParse(t *testing.T, text string) *Configuration {
 	t.Helper()
 	c, err := Parse([]byte(text), stubRegistry())
 	if err != nil {
-		t.Fatalf("refused:\n%v", err)
+		t.Fatalf("the configuration is rejected:\n%v", err)
 	}
 	return c
 }
 
-// with gives good with one text in place of another.
+// with returns good with its only occurrence of old replaced.
 func with(t testing.TB, old, replacement string) string {
 	t.Helper()
 	if strings.Count(good, old) != 1 {

@@ -16,17 +16,16 @@ import (
 	"go.uber.org/goleak"
 )
 
-// never is a time that no test lasts: what is said to come by notification must
-// not come by the clock, and the other way round.
+// never is longer than any test. It disables polling, so that a change can be detected only by a file notification.
 const never = time.Hour
 
-// said is one call of a Watcher's functions.
+// said is one invocation of a Watcher's callbacks.
 type said struct {
 	config *Configuration
 	err    error
 }
 
-// watched is a Watcher at work.
+// watched is a running Watcher.
 type watched struct {
 	t      *testing.T
 	calls  chan said
@@ -34,8 +33,7 @@ type watched struct {
 	done   chan struct{}
 }
 
-// watch runs a Watcher until the test ends, and then makes sure that it has left
-// nothing behind.
+// watch runs a Watcher until the test ends, and then checks for leaked goroutines and unexpected callbacks.
 func watch(t *testing.T, w Watcher) *watched {
 	t.Helper()
 	before := goleak.IgnoreCurrent()
@@ -51,7 +49,7 @@ func watch(t *testing.T, w Watcher) *watched {
 		goleak.VerifyNone(t, before)
 		select {
 		case s := <-o.calls:
-			t.Errorf("one call too many: %+v", s)
+			t.Errorf("got an unexpected callback: %+v", s)
 		default:
 		}
 	})
@@ -63,11 +61,11 @@ func (o *watched) stop() {
 	select {
 	case <-o.done:
 	case <-time.After(10 * time.Second):
-		o.t.Fatal("Run goes on after its context has ended")
+		o.t.Fatal("Run did not return after its context was cancelled")
 	}
 }
 
-// forget drops what has been said and not been heard.
+// forget discards the pending callbacks.
 func (o *watched) forget() {
 	for len(o.calls) > 0 {
 		<-o.calls
@@ -80,12 +78,12 @@ func (o *watched) next() said {
 	case s := <-o.calls:
 		return s
 	case <-time.After(10 * time.Second):
-		o.t.Fatal("nothing was said")
+		o.t.Fatal("got no callback within 10 s")
 		return said{}
 	}
 }
 
-// change expects a new configuration whose budget tells it from others.
+// change expects a new configuration with the given budget.maxConcurrent.
 func (o *watched) change(concurrent int) *Configuration {
 	o.t.Helper()
 	s := o.next()
@@ -105,11 +103,10 @@ func (o *watched) refusal(parts ...string) {
 	}
 }
 
-// numbered is a good configuration that differs from others by a number.
+// numbered returns a valid configuration whose budget.maxConcurrent is n.
 func numbered(n int) string { return fmt.Sprintf("%sbudget: {maxConcurrent: %d}\n", good, n) }
 
-// replace puts a file in place as a whole, so that a Watcher sees the old or the
-// new one, and nothing between.
+// replace replaces a file atomically, so that a Watcher never sees it partly written.
 func replace(t *testing.T, name, text string) {
 	t.Helper()
 	next := filepath.Join(t.TempDir(), "next")
@@ -124,17 +121,17 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 	write(t, name, numbered(1))
 	first := mustParse(t, numbered(1))
 	o := watch(t, Watcher{Path: name, Current: first, Quiet: time.Millisecond, Every: never})
-	// What is in force already is no change: the first call is about the next.
+	// The current configuration is not a change, so the first callback is for the next one.
 	replace(t, name, numbered(2))
 	if c := o.change(2); c.Digest() == first.Digest() {
-		t.Error("the digest does not tell two configurations apart")
+		t.Error("two different configurations have the same digest")
 	}
 	replace(t, name, numbered(0))
 	o.refusal(name, "the previous configuration stays in effect", "line 13: budget.maxConcurrent: is 0")
-	// Another mistake is told anew.
+	// A different error is reported too.
 	replace(t, name, "kind: Configuration\n")
 	o.refusal("apiVersion: is missing")
-	// Back to what is in force: nothing is new, and nothing is wrong any more.
+	// Returning to the current configuration causes no callback.
 	replace(t, name, numbered(2))
 	replace(t, name, numbered(3))
 	o.change(3)
@@ -146,8 +143,8 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 	o.change(4)
 }
 
-// TestWatchTellsOfAMistakeOnce: a file that stays wrong is no news each minute,
-// but the same mistake made again is.
+// TestWatchTellsOfAMistakeOnce checks that a file that stays invalid is reported once, and again only if the error is
+// fixed and then recurs.
 func TestWatchTellsOfAMistakeOnce(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "nodefence.yaml")
 	write(t, name, numbered(0))
@@ -168,7 +165,7 @@ func TestWatchTellsOfAMistakeOnce(t *testing.T) {
 	expect(1, 1)
 	write(t, name, numbered(0))
 	expect(1, 2)
-	write(t, name, numbered(1)) // back to what is in force
+	write(t, name, numbered(1)) // back to the current configuration
 	expect(1, 2)
 	write(t, name, numbered(0))
 	expect(1, 3)
@@ -216,8 +213,8 @@ func TestWatchFollowsAConfigMap(t *testing.T) {
 	o.change(4)
 }
 
-// TestWatchFollowsALinkOutOfTheDirectory: notification of the directory that a
-// link leads to, also after the link was changed.
+// TestWatchFollowsALinkOutOfTheDirectory checks that the directory of a symbolic link's target is watched, even after
+// the link changes.
 func TestWatchFollowsALinkOutOfTheDirectory(t *testing.T) {
 	here, there, elsewhere := t.TempDir(), t.TempDir(), t.TempDir()
 	name := filepath.Join(here, "nodefence.yaml")
@@ -244,8 +241,8 @@ func TestWatchFollowsALinkOutOfTheDirectory(t *testing.T) {
 	o.change(4)
 }
 
-// TestWatchTakesAnotherCA: the CA files are elsewhere and have no notification;
-// they are looked at now and then.
+// TestWatchTakesAnotherCA checks that a changed CA file is reloaded. CA files are in other directories, so they are
+// polled.
 func TestWatchTakesAnotherCA(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
@@ -281,8 +278,8 @@ func testCertificate(t *testing.T) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 }
 
-// TestWatchWaitsForQuiet: a file that is written in parts is read when it is whole. How long
-// the watcher waits for more parts has to exceed how long this machine takes between two.
+// TestWatchWaitsForQuiet checks that a file that is written in parts is read only when it is complete. The quiet
+// period must exceed the time between two writes, so the test lengthens it on a slow machine.
 func TestWatchWaitsForQuiet(t *testing.T) {
 	for quiet := 300 * time.Millisecond; ; quiet *= 4 {
 		name := filepath.Join(t.TempDir(), "nodefence.yaml")
@@ -301,7 +298,7 @@ func TestWatchWaitsForQuiet(t *testing.T) {
 	}
 }
 
-// writeInParts writes the file anew, and tells how long that took.
+// writeInParts overwrites the file in small chunks, and returns how long that took.
 func writeInParts(t *testing.T, name, text string) time.Duration {
 	t.Helper()
 	begin := time.Now()
@@ -320,8 +317,8 @@ func writeInParts(t *testing.T, name, text string) time.Duration {
 	return time.Since(begin)
 }
 
-// TestWatchLooksInARestlessDirectory: other files that change all the time delay
-// a look, and do not prevent it.
+// TestWatchLooksInARestlessDirectory checks that constant changes to other files may delay a reload, but cannot
+// prevent it.
 func TestWatchLooksInARestlessDirectory(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "nodefence.yaml")
@@ -349,7 +346,7 @@ func TestWatchLooksInARestlessDirectory(t *testing.T) {
 	noise.Wait()
 }
 
-// TestWatchBeginsWithoutAFile: the file may come later, the directory too.
+// TestWatchBeginsWithoutAFile checks that the file and its directory may be created after the watch starts.
 func TestWatchBeginsWithoutAFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "later", "nodefence.yaml")
 	o := watch(t, Watcher{Path: name, Quiet: time.Millisecond, Every: time.Millisecond})
@@ -361,19 +358,19 @@ func TestWatchBeginsWithoutAFile(t *testing.T) {
 	o.change(1)
 }
 
-// TestWatchEnds: also with the defaults, and with a context that had ended
-// before.
+// TestWatchEnds checks that Watch, with its default settings, returns when its context is cancelled or was already
+// cancelled.
 func TestWatchEnds(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	name := filepath.Join(t.TempDir(), "nodefence.yaml")
 	write(t, name, numbered(1))
 	ctx, cancel := context.WithCancel(t.Context())
 	changes := 0
-	// Ending from within a call is ending, too.
+	// The first call is cancelled from within its own callback.
 	Watch(ctx, name, stubRegistry(), func(*Configuration) { changes++; cancel() }, func(err error) { t.Error(err) })
 	Watch(ctx, name, stubRegistry(), func(*Configuration) { changes++ }, func(err error) { t.Error(err) })
 	if changes == 0 {
-		t.Error("no configuration")
+		t.Error("got no configuration, want at least one")
 	}
 }
 
@@ -381,7 +378,7 @@ func TestStore(t *testing.T) {
 	one, two := mustParse(t, numbered(1)), mustParse(t, numbered(2))
 	s := NewStore(one)
 	if s.Load() != one {
-		t.Error("not the first configuration")
+		t.Error("Load did not return the initial configuration")
 	}
 	var readers sync.WaitGroup
 	for range 4 {

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/dynamic/fake"
 )
 
-// TestLacks: the cluster's object may have more than the manifest, and nothing less.
+// TestLacks checks that the cluster's object may have more fields than the manifest, but must not lack any.
 func TestLacks(t *testing.T) {
 	type m = map[string]any
 	want := m{"spec": m{
@@ -24,19 +24,19 @@ func TestLacks(t *testing.T) {
 		have m
 		at   string
 	}{
-		"the same":    {want, ""},
-		"other words": {m{"spec": m{"description": "text", "replicas": int64(2), "versions": want["spec"].(m)["versions"], "verbs": want["spec"].(m)["verbs"]}}, ""},
+		"the same":            {want, ""},
+		"another description": {m{"spec": m{"description": "text", "replicas": int64(2), "versions": want["spec"].(m)["versions"], "verbs": want["spec"].(m)["verbs"]}}, ""},
 		"more, in another order": {m{"spec": m{
 			"replicas": int64(2), "more": 1,
 			"versions": []any{m{"name": "v3"}, m{"name": "v2", "served": true, "storage": true}, m{"name": "v1", "served": true}},
 			"verbs":    []any{"watch", "list", "get"},
 		}}, ""},
-		"another number":   {m{"spec": m{"replicas": int64(1)}}, ".spec.replicas"},
-		"a verb less":      {m{"spec": m{"replicas": int64(2), "verbs": []any{"get"}}}, ".spec.verbs[1]"},
-		"not served":       {m{"spec": m{"replicas": int64(2), "verbs": []any{"get", "list"}, "versions": []any{m{"name": "v1", "served": true}, m{"name": "v2"}}}}, ".spec.versions[1](v2).served"},
-		"a version less":   {m{"spec": m{"replicas": int64(2), "verbs": []any{"get", "list"}, "versions": []any{m{"name": "v1", "served": true}}}}, ".spec.versions[1](v2)"},
-		"nothing":          {m{}, ".spec.replicas"},
-		"of another shape": {m{"spec": "x"}, ".spec.replicas"},
+		"another number":    {m{"spec": m{"replicas": int64(1)}}, ".spec.replicas"},
+		"a missing verb":    {m{"spec": m{"replicas": int64(2), "verbs": []any{"get"}}}, ".spec.verbs[1]"},
+		"not served":        {m{"spec": m{"replicas": int64(2), "verbs": []any{"get", "list"}, "versions": []any{m{"name": "v1", "served": true}, m{"name": "v2"}}}}, ".spec.versions[1](v2).served"},
+		"a missing version": {m{"spec": m{"replicas": int64(2), "verbs": []any{"get", "list"}, "versions": []any{m{"name": "v1", "served": true}}}}, ".spec.versions[1](v2)"},
+		"nothing":           {m{}, ".spec.replicas"},
+		"another type":      {m{"spec": "x"}, ".spec.replicas"},
 	} {
 		if got := firstMissing(c.have, want, ""); got != c.at {
 			t.Errorf("%s: %q is missing, want %q", name, got, c.at)
@@ -76,7 +76,7 @@ metadata:
   name: nodefence
 `
 
-// TestOtherNamespace: whoever runs nodefence elsewhere is told of objects and accounts there.
+// TestOtherNamespace checks that objects, accounts and remedies follow the namespace in which nodefence is installed.
 func TestOtherNamespace(t *testing.T) {
 	all, err := read(fstest.MapFS{"a.yaml": {Data: []byte(files)}}, "fencing", nil)
 	if err != nil {
@@ -85,26 +85,26 @@ func TestOtherNamespace(t *testing.T) {
 	scraper := all[len(all)-1]
 	scraper.Unstructured = &unstructured.Unstructured{Object: map[string]any{"kind": "ServiceAccount", "metadata": map[string]any{"name": "scraper", "annotations": map[string]any{NeededFor: "x"}}}}
 	if got := ownAccount(append([]manifest{scraper}, all...)); got != "system:serviceaccount:fencing:nodefence" {
-		t.Errorf("the controller's account is %s", got)
+		t.Errorf("the controller's account is %s, want system:serviceaccount:fencing:nodefence", got)
 	}
 	if len(all) != 4 || all[0].GetKind() != "Namespace" || all[0].GetName() != "fencing" {
-		t.Fatalf("%d manifests, and the first is %s %s", len(all), all[0].GetKind(), all[0].GetName())
+		t.Fatalf("got %d manifests, and the first is %s %s; want 4, starting with Namespace fencing", len(all), all[0].GetKind(), all[0].GetName())
 	}
 	needs, err := needsOf(all)
 	if err != nil || len(needs) != 1 {
-		t.Fatalf("%+v, %v", needs, err)
+		t.Fatalf("got %+v and error %v, want one required permission", needs, err)
 	}
 	if n := needs[0]; n.Account != "system:serviceaccount:fencing:nodefence" || n.Namespace != "fencing" || n.remedy(n.Account) != "nodefence manifests --namespace fencing a.yaml | kubectl apply -f -" {
-		t.Errorf("%+v, remedy %s", n, n.remedy(n.Account))
+		t.Errorf("got %+v with the remedy %s, want both in the namespace fencing", n, n.remedy(n.Account))
 	}
 	// The Secret in the manifests is an example, until the configuration names it.
 	c := Configured{Secrets: []types.NamespacedName{{Namespace: "nodefence", Name: "bmc"}}}
 	if c.reads(needs[0]) {
-		t.Error("a Secret of another namespace is taken for this one")
+		t.Error("a Secret in another namespace matches the configured one")
 	}
 	c.Secrets[0].Namespace = "fencing"
 	if !c.reads(needs[0]) {
-		t.Error("the configured Secret is taken for an example")
+		t.Error("the configured Secret is treated as an example")
 	}
 }
 
@@ -124,8 +124,8 @@ metadata:
 spec: {groups: []}
 `
 
-// TestForOthers: what people and their monitoring lack is told, and is no failure: nodefence
-// itself works without.
+// TestForOthers checks that missing objects for users and monitoring are reported as warnings, because nodefence
+// itself works without them.
 func TestForOthers(t *testing.T) {
 	role := func(verbs ...any) *unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: map[string]any{
@@ -154,15 +154,15 @@ func TestForOthers(t *testing.T) {
 			if strings.Contains(f.What, "viewer") || strings.Contains(f.What, "alerts") {
 				got[f.What] = f.Status
 				if f.Status != OK && f.Remedy != "nodefence manifests b.yaml | kubectl apply -f -" {
-					t.Errorf("%s: the remedy for %s is %q", name, f.What, f.Remedy)
+					t.Errorf("%s: the remedy for %s is %q, want it to apply b.yaml", name, f.What, f.Remedy)
 				}
 			}
 			if f.What == "Role nodefence in nodefence" {
-				t.Errorf("%s: nodefence's own role is looked at, and not what it may do", name)
+				t.Errorf("%s: got a finding for nodefence's own Role, want only its effective permissions checked", name)
 			}
 		}
 		if !maps.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func TestCases(t *testing.T) {
 	}
 	files, err := os.ReadDir("testdata")
 	if err != nil || len(files) != len(want) {
-		t.Fatalf("%d files for %d results: %v", len(files), len(want), err)
+		t.Fatalf("got %d files, want %d; error %v", len(files), len(want), err)
 	}
 	for _, f := range files {
 		data, err := os.ReadFile(filepath.Join("testdata", f.Name()))
@@ -79,11 +79,11 @@ func TestCases(t *testing.T) {
 			got = err.Error()
 		}
 		if got != want[f.Name()] || strings.Contains(printable(l, err), "NotARealPassword") {
-			t.Errorf("%s: %s, want %s\n%s", f.Name(), got, want[f.Name()], printable(l, err))
+			t.Errorf("%s: got %s, want %s\n%s", f.Name(), got, want[f.Name()], printable(l, err))
 		}
 		for range 20 {
 			if again, _ := inventory.Read(f.Name(), data); !reflect.DeepEqual(again, l) {
-				t.Fatalf("%s: first %+v, then %+v", f.Name(), l, again)
+				t.Fatalf("%s: got %+v and then %+v, want the same result", f.Name(), l, again)
 			}
 		}
 	}

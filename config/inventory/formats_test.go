@@ -149,14 +149,15 @@ func TestNoEntryDisappears(t *testing.T) {
 			}
 			for _, s := range l.Skipped {
 				if s.Place == "" || s.Reason == "" {
-					t.Fatalf("%s: skipped %+v", f.name, s)
+					t.Fatalf("%s: skipped %+v, want a place and a reason", f.name, s)
 				}
 			}
 		}
 	}
 }
 
-// TestNoRowOfAnUntidyTableDisappears mixes the rows of a table with what people put between them.
+// TestNoRowOfAnUntidyTableDisappears mixes a table's rows with comments, blank lines, repeated headers and stray
+// quotes.
 func TestNoRowOfAnUntidyTableDisappears(t *testing.T) {
 	const header = "No,Hostname,BMC IP,Notes\n"
 	rows := []string{
@@ -174,11 +175,11 @@ func TestNoRowOfAnUntidyTableDisappears(t *testing.T) {
 		}
 		l, err := inventory.Reader{}.Read("list", []byte(text))
 		if err != nil || len(l.Machines)+len(l.Skipped) != len(hosts) {
-			t.Fatalf("%d rows, but %s\n%s", len(hosts), printable(l, err), text)
+			t.Fatalf("want all %d rows read or skipped, got %s\n%s", len(hosts), printable(l, err), text)
 		}
 		for _, m := range l.Machines {
 			if own[m.Address] != m.Node {
-				t.Fatalf("%s is at %s\n%s", m.Node, m.Address, text)
+				t.Fatalf("%s got another row's address, %s\n%s", m.Node, m.Address, text)
 			}
 		}
 	}
@@ -193,7 +194,7 @@ func BenchmarkRead(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				if l, err := inventory.Read("list", data); err != nil || len(l.Machines) != inventory.MaxMachines {
-					b.Fatalf("%d machines: %v", len(l.Machines), err)
+					b.Fatalf("got %d machines and error %v, want %d", len(l.Machines), err, inventory.MaxMachines)
 				}
 			}
 		})

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/test/spreadsheet"
 )
 
-// show writes machines as short lines: what they have, in a fixed order.
+// show returns one line for each machine, with its non-empty fields in a fixed order.
 func show(machines []inventory.Machine) string {
 	var b strings.Builder
 	for _, m := range machines {
@@ -43,20 +43,20 @@ const german = "sep=;\r\nServer im Rechenzentrum Süd;;;\r\n;;;\r\nNr.;Hostname;
 
 const two = "node-1, at 10.0.0.11, serial CZ2D1507XK\nnode-2, at 10.0.0.12, serial CZ2D1508XK\n"
 
-// TestRead has each kind of file as a program or a person really writes it.
+// TestRead reads each kind of file as programs and users write it in practice.
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct{ in, want, notes string }{
-		"Excel, semicolons, a title above":    {in: german, want: two},
-		"the same in UTF-16":                  {in: string(wide(binary.LittleEndian, german)), want: two},
-		"the same in UTF-16, the other order": {in: string(wide(binary.BigEndian, german)), want: two},
-		"the same with a mark":                {in: "\ufeff" + german, want: two},
-		"the same in Latin-1":                 {in: strings.ReplaceAll(german, "ü", "\xfc"), want: two},
-		"tabs":                                {in: strings.ReplaceAll(strings.TrimPrefix(german, "sep=;\r\n"), ";", "\t"), want: two},
+		"Excel, semicolons, a title above": {in: german, want: two},
+		"the same in UTF-16":               {in: string(wide(binary.LittleEndian, german)), want: two},
+		"the same in UTF-16, big-endian":   {in: string(wide(binary.BigEndian, german)), want: two},
+		"the same with a BOM":              {in: "\ufeff" + german, want: two},
+		"the same in Latin-1":              {in: strings.ReplaceAll(german, "ü", "\xfc"), want: two},
+		"tabs":                             {in: strings.ReplaceAll(strings.TrimPrefix(german, "sep=;\r\n"), ";", "\t"), want: two},
 		"quoted cells with lines and commas": {
 			in:   "\"Host, short\",Name,\"BMC\nAddress\",Comment\nx,node-1,10.0.0.11,\"moved,\nsee ticket\"\nx,node-2,10.0.0.12,\n",
 			want: "node-1, at 10.0.0.11\nnode-2, at 10.0.0.12\n",
 		},
-		"all that can be said": {
+		"every field": {
 			in: "NODE,UUID,Serial No.,Vendor,Model,BMC IP,BMC hostname,IPMI enabled,Driver,BMC User,BMC Password,Account\n" +
 				"node-1,4c4c4544-0044-5a10-8031-c4c04f4d3232,0123,Dell Inc.,R6515,10.0.0.11,bmc-1.example.com,yes,,root,s3cret,bmc\n" +
 				"node-2,,,HPE,HPE ProLiant,,https://ilo-2.example.com/,no,Redfish,root,s3cret,\n",
@@ -64,7 +64,7 @@ func TestRead(t *testing.T) {
 				"node-2, at ilo-2.example.com, by redfish, user root, model HPE ProLiant\n",
 			notes: `column "BMC Password" is ignored; pass passwords with --account`,
 		},
-		"what is missing or wrong is said": {
+		"missing and invalid addresses": {
 			in:    "name,bmc\nnode-1,10.0.0.11\nnode-2,\nnode-3,10.0.0.311\nnode-4,n/a\nnode-5,ask Tim\n\nname,bmc\n# later\nTotal: 5\n",
 			want:  "node-1, at 10.0.0.11\n",
 			notes: "line 3: node-2 has no BMC address\nlist, line 4: node-3 has no usable address: 10.0.0.311 is not an IP address",
@@ -72,10 +72,10 @@ func TestRead(t *testing.T) {
 		"rounded by a spreadsheet": {
 			in: "name;oob ip;serial number\nnode-1;10.0.0.11;1,23457E+11\n", want: "node-1, at 10.0.0.11\n", notes: "was rounded by a spreadsheet",
 		},
-		"a column that says only IP": {
+		"a column titled only IP": {
 			in: "host;ip\nnode-1;10.0.0.11\n", want: "node-1, at 10.0.0.11\n", notes: `init uses column "ip"`,
 		},
-		"the host's own address beside the BMC's": {
+		"both host and BMC addresses": {
 			in: "Name,IP address,IPMI IP\nnode-1,192.168.1.1,10.0.0.11\n", want: "node-1, at 10.0.0.11, also IPMI\n",
 		},
 		"pasted from a terminal": {
@@ -137,17 +137,17 @@ func TestRead(t *testing.T) {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, show(l.Machines)); diff != "" {
-				t.Errorf("%s\nnotes: %q", diff, l.Notes)
+				t.Errorf("machines (-want +got):\n%s\nnotes: %q", diff, l.Notes)
 			}
 			notes := strings.Join(l.Notes, "\n")
 			if c.notes == "" && notes != "" || !strings.Contains(notes, c.notes) || strings.Contains(notes, "s3cret") {
-				t.Errorf("it notes:\n%s\nwant %s", notes, c.notes)
+				t.Errorf("got the notes:\n%s\nwant %s", notes, c.notes)
 			}
 		})
 	}
 }
 
-// TestWorkbook reads what a spreadsheet saves.
+// TestWorkbook reads an Excel workbook with several sheets.
 func TestWorkbook(t *testing.T) {
 	data, err := spreadsheet.Workbook(
 		spreadsheet.Sheet{Name: "Rack 1", Rows: [][]string{
@@ -171,19 +171,19 @@ func TestWorkbook(t *testing.T) {
 		t.Errorf("the place is %q, want %q", l.Machines[0].Place, want)
 	}
 	if notes := strings.Join(l.Notes, "\n"); !strings.Contains(notes, `"Old" is hidden`) || !strings.Contains(notes, `"Contacts" has no header row`) {
-		t.Errorf("notes %q", notes)
+		t.Errorf("got the notes %q, want notes about the sheets Old and Contacts", notes)
 	}
-	for at := range len(data) / 50 { // a file that was cut, or damaged on its way
+	for at := range len(data) / 50 { // truncated and corrupted copies
 		_, _ = inventory.Read("racks.xlsx", data[:at*50])
 		damaged := append([]byte{}, data...)
 		damaged[at*50] ^= 0x55
 		if l, err := inventory.Read("racks.xlsx", damaged); err == nil && len(l.Machines) != 3 {
-			t.Errorf("with byte %d changed it has %d machines, and no error", at*50, len(l.Machines))
+			t.Errorf("with byte %d changed: got %d machines, want 3 or an error", at*50, len(l.Machines))
 		}
 	}
 }
 
-// TestNoList: the error says what to do.
+// TestNoList checks that the error for an unusable file says what to do.
 func TestNoList(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                               "is empty",
@@ -205,15 +205,15 @@ func TestNoList(t *testing.T) {
 		switch {
 		case want == "" && err == nil && !strings.Contains(fmt.Sprint(l), "s3cret"):
 		case err == nil || !strings.HasPrefix(err.Error(), "list") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret"):
-			t.Errorf("%.40q: %v, want %q (%q)", in, err, want, show(l.Machines))
+			t.Errorf("%.40q: got error %v, want %q (%q)", in, err, want, show(l.Machines))
 		}
 	}
 	if _, err := inventory.Read("list", make([]byte, inventory.MaxSize+1)); err == nil {
-		t.Error("a file without an end is read")
+		t.Error("got no error for a file larger than MaxSize")
 	}
 }
 
-// FuzzRead: whatever a file holds, it is read or refused, in a moment.
+// FuzzRead checks that any input yields either valid machines or an error.
 func FuzzRead(f *testing.F) {
 	for _, in := range []string{german, "a: &a {b: *a}", "[x]\na b=c", "10.0.0.1", `{"results": [{"name": "a", "oob_ip": {"address": "10.0.0.1/24"}}]}`, "a|b\n", "- - - 1"} {
 		f.Add([]byte(in))
@@ -224,11 +224,11 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in []byte) {
 		l, err := inventory.Read("list", in)
 		if err == nil && len(l.Machines) == 0 {
-			t.Error("neither a machine nor an error")
+			t.Error("got neither a machine nor an error")
 		}
 		for _, m := range l.Machines {
 			if m.Address == "" || m.Place == "" || strings.Contains(m.Address, "@") {
-				t.Errorf("%+v", m)
+				t.Errorf("got %+v, want a place and an address without credentials", m)
 			}
 		}
 	})
@@ -258,21 +258,22 @@ func TestRange(t *testing.T) {
 		all, err := inventory.Range(in)
 		if says, refused := strings.CutPrefix(want, "!"); refused {
 			if err == nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("%q: %v, want %s", in, err, says)
+				t.Errorf("%q: got error %v, want %s", in, err, says)
 			}
 			continue
 		}
 		if err != nil || len(all) == 0 {
-			t.Errorf("%q: %v", in, err)
+			t.Errorf("%q: got no addresses or the error %v, want %s", in, err, want)
 			continue
 		}
 		if got := fmt.Sprintf("%d: %s to %s", len(all), all[0].Address, all[len(all)-1].Address); got != want {
-			t.Errorf("%q: %s, want %s", in, got, want)
+			t.Errorf("%q: got %s, want %s", in, got, want)
 		}
 	}
 }
 
-// TestLibvirtHosts: each has one spelling, and what is not QEMU by SSH is passed over aloud.
+// TestLibvirtHosts checks that libvirt addresses are normalised, and that anything but QEMU over SSH is skipped with a
+// note.
 func TestLibvirtHosts(t *testing.T) {
 	for written, want := range map[string]string{
 		"KVM-1": "qemu+ssh://kvm-1/system", "qemu+libssh2://root@kvm-1:22/system?no_verify=1": "qemu+ssh://kvm-1/system",
@@ -282,9 +283,9 @@ func TestLibvirtHosts(t *testing.T) {
 		l, err := inventory.Read("list", []byte("name,hypervisor,type\na,"+written+",KVM\nb,kvm-2,KVM\n"))
 		switch {
 		case err != nil:
-			t.Errorf("%s: %v", written, err)
+			t.Errorf("%s: got error %v, want none", written, err)
 		case want != "" && l.Machines[0].Address != want, want == "" && (len(l.Machines) != 1 || len(l.Notes) != 1 || strings.Contains(l.Notes[0], "s3cret")):
-			t.Errorf("%s: %+v", written, l)
+			t.Errorf("%s: got %+v, want the address %q, or one note without the password if that is empty", written, l, want)
 		}
 	}
 }

@@ -162,7 +162,7 @@ func TestAmbiguity(t *testing.T) {
 		for i, want := range []string{"10.0.0.1", "10.0.0.101"} {
 			l, err := inventory.Reader{Columns: []string{"address=" + strings.Trim(flags[i], "'")}}.Read("list", []byte(in))
 			if err != nil || pairs(l) != "n1="+want {
-				t.Errorf("%q with %s: %s", in, flags[i], printable(l, err))
+				t.Errorf("%q with %s: got %s, want n1=%s", in, flags[i], printable(l, err), want)
 			}
 		}
 	}
@@ -231,7 +231,7 @@ func TestAnsiblePrecedence(t *testing.T) {
 	readCase{in: hosts, want: one}.check(t, fstest.MapFS{"group_vars/all/vault.yml": {Data: []byte("$ANSIBLE_VAULT;1.1;AES256\n6162\n")}})
 	_, err := inventory.Reader{Dir: fstest.MapFS{"host_vars/n1": {Data: []byte("password: *canary\n")}}}.Read("list", []byte(hosts))
 	if err == nil || !strings.Contains(err.Error(), "host_vars/n1: invalid YAML") || strings.Contains(err.Error(), "canary") {
-		t.Errorf("an invalid variable file: %v", err)
+		t.Errorf("an invalid variable file: got error %v, want one that names the file without quoting it", err)
 	}
 }
 

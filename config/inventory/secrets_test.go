@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/config/inventory"
 )
 
-// printable returns everything of a result that init may print or resolve.
+// printable returns every part of a result that init may print or resolve.
 func printable(l inventory.List, err error) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, err, l.Format, l.Columns, l.Notes, l.Skipped)
@@ -81,13 +81,13 @@ func TestSecretsInAddresses(t *testing.T) {
 			requireNoSecret(t, f.name+" with "+address, f.write(t, hosts, "text"))
 			requireNoSecret(t, f.name+" with only "+address, f.write(t, hosts[1:], "text"))
 			if m, err := inventory.At("place", "node", address); strings.Contains(fmt.Sprint(m.Address, m.System, err), "canary") {
-				t.Errorf("At(%q) = %+v, %v", address, m, err)
+				t.Errorf("At(%q) = %+v, %v; want no secret", address, m, err)
 			}
 		}
 	}
 }
 
-// TestSecretsWhereNoTitleProtectsThem covers files that are no inventories, and cells that are under the wrong title.
+// TestSecretsWhereNoTitleProtectsThem covers files that are not inventories, and cells that are under the wrong title.
 func TestSecretsWhereNoTitleProtectsThem(t *testing.T) {
 	for _, text := range []string{
 		"§\n", "admin §\n", "username: admin\npassword: §\n", "username=admin\npassword=§\n", `{"username": "admin", "password": "§"}`, "[default]\npassword = §\n", "- §\n",

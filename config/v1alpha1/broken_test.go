@@ -15,12 +15,12 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestBrokenWords: a word that nodefence never writes is an error with its path,
-// and nothing of the object is used: somebody has edited it.
+// TestBrokenWords checks that an enum value that nodefence never writes causes an error with the field's path. No part
+// of the object is used, because someone has edited it.
 func TestBrokenWords(t *testing.T) {
 	for _, x := range []struct {
 		path  string
-		empty string // what is allowed to be empty, because its zero value is written so
+		empty string // set if the field may be empty, because that is how its zero value is stored
 	}{
 		{"status.state", "allowed"},
 		{"status.verdict.kind", ""},
@@ -41,7 +41,7 @@ func TestBrokenWords(t *testing.T) {
 			got, err := decode(t, o)
 			if word == "" && x.empty != "" {
 				if err != nil {
-					t.Errorf("%s empty: %v", x.path, err)
+					t.Errorf("%s is empty: got error %v, want none", x.path, err)
 				}
 				continue
 			}
@@ -49,14 +49,13 @@ func TestBrokenWords(t *testing.T) {
 				t.Errorf("%s is %q: error %v, want one with the path", x.path, word, err)
 			}
 			if !reflect.DeepEqual(got, fencing.Case{}) {
-				t.Errorf("%s is %q: a case comes with the error", x.path, word)
+				t.Errorf("%s is %q: got a case with the error, want the zero Case", x.path, word)
 			}
 		}
 	}
 }
 
-// TestWrongTypes: a value of another type is refused by the decoder, with the
-// field's name.
+// TestWrongTypes checks that both decoders reject a value of the wrong type.
 func TestWrongTypes(t *testing.T) {
 	for _, x := range []struct {
 		path  string
@@ -82,8 +81,8 @@ func TestWrongTypes(t *testing.T) {
 	}
 }
 
-// TestNothingBecomesOff changes every value of an object that nowhere says Off, and
-// adds fields everywhere: whatever comes of it, it is no Off (S2).
+// TestNothingBecomesOff corrupts or removes each value of an object that contains no Off. The result must never
+// contain an Off (S2).
 func TestNothingBecomesOff(t *testing.T) {
 	junk := []any{nil, "", "Bogus", "off", 0.0, -1.0, 2.0, 1e300, true, []any{}, []any{nil}, map[string]any{}, map[string]any{"kind": "bogus"}}
 	tried := 0
@@ -99,17 +98,17 @@ func TestNothingBecomesOff(t *testing.T) {
 					continue
 				}
 				if off := saysOff(got); off != "" {
-					t.Errorf("%v set to %#v: %s", key, value, off)
+					t.Errorf("%v set to %#v: %s, want no Off", key, value, off)
 				}
 			}
 		})
 	}
 	if tried < 900 {
-		t.Errorf("only %d changes tried", tried)
+		t.Errorf("tried %d changes, want at least 900", tried)
 	}
 }
 
-// TestForeignFieldsAreWithoutEffect: those of a later version, or somebody's own.
+// TestForeignFieldsAreWithoutEffect checks that unknown fields, such as those of a later version, are ignored.
 func TestForeignFieldsAreWithoutEffect(t *testing.T) {
 	want, err := decode(t, fullObject(t, 7))
 	if err != nil {
@@ -125,7 +124,7 @@ func TestForeignFieldsAreWithoutEffect(t *testing.T) {
 		m["Power"], m["powerstate"], m["foreign"] = "Off", "Off", map[string]any{"power": "Off"}
 		got, err := decodeMap(o)
 		if d := cmp.Diff(want, got); err != nil || d != "" {
-			t.Errorf("beside %v: %v, -want +got:\n%s", key, err, d)
+			t.Errorf("unknown fields next to %v: error %v, -want +got:\n%s", key, err, d)
 		}
 	})
 }
@@ -154,7 +153,7 @@ func fullObject(t *testing.T, seed uint64) map[string]any {
 	return asMap(t, c)
 }
 
-// onObject is full of everything but of Off.
+// onObject returns a fully populated object without an Off verdict, reading or streak.
 func onObject(t *testing.T, seed uint64) map[string]any {
 	t.Helper()
 	var c fencing.Case
@@ -205,7 +204,7 @@ func decodeMap(o map[string]any) (fencing.Case, error) {
 	return fc.ToCase()
 }
 
-// absent as a value takes the field away.
+// absent is a value that makes change remove the field.
 type absent struct{}
 
 func change(parent, key, value any) {
@@ -279,7 +278,7 @@ func put(t *testing.T, o map[string]any, path string, value any) {
 	}
 }
 
-// FuzzToCase: an object is refused or read, and what was read is kept.
+// FuzzToCase checks that an object is either rejected with a path, or read as a case that survives a round trip.
 func FuzzToCase(f *testing.F) {
 	for seed := range uint64(3) {
 		var c fencing.Case
@@ -299,20 +298,20 @@ func FuzzToCase(f *testing.F) {
 		read, err := fc.ToCase()
 		if err != nil {
 			if !strings.Contains(err.Error(), "status.") {
-				t.Errorf("no path: %v", err)
+				t.Errorf("got error %v, want one with the field's path", err)
 			}
 			return
 		}
 		once, err := throughJSON(t, object(read)).ToCase()
 		if err != nil {
-			t.Fatalf("%v\n%+v", err, read)
+			t.Fatalf("the round trip failed: %v\n%+v", err, read)
 		}
 		twice, err := throughJSON(t, object(once)).ToCase()
 		if d := cmp.Diff(once, twice, cmp.Comparer(time.Time.Equal)); err != nil || d != "" {
-			t.Errorf("%v %s", err, d)
+			t.Errorf("the second round trip: error %v, -want +got:\n%s", err, d)
 		}
 		if saysOff(read) == "" && saysOff(twice) != "" {
-			t.Errorf("became Off: %s", saysOff(twice))
+			t.Errorf("the round trip introduced an Off: %s", saysOff(twice))
 		}
 	})
 }

@@ -19,9 +19,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestRoundTrip: a case comes back from its object as it was, whatever is in it
-// (S9). The values are set by reflection, so a field that is added to
-// fencing.Case and forgotten in the conversion fails here.
+// TestRoundTrip checks that any case survives conversion to its object and back (S9). It fills the case by reflection,
+// so it fails if the conversion omits a new field of fencing.Case.
 func TestRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
 		f := filler{rand.New(rand.NewPCG(seed, 0))}
@@ -40,8 +39,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestRoundTripOfOneField: each field is kept although all others are empty, but
-// for those that are details of one that is empty.
+// TestRoundTripOfOneField checks that each field is kept even if all others are empty. The exceptions are details of a
+// record that is itself empty.
 func TestRoundTripOfOneField(t *testing.T) {
 	details := []string{"Hold.Message", "Hold.AlertedAt", "Hold.Shared", "Hold.AloneSince", "Streak.", "PowerOff.", "PowerOn.", "Failure.Message", "Failure.RetryAfter"}
 	f := filler{rand.New(rand.NewPCG(1, 2))}
@@ -53,7 +52,7 @@ func TestRoundTripOfOneField(t *testing.T) {
 		name := set(reflect.ValueOf(&want).Elem(), reflect.ValueOf(full), path)
 		got, err := throughJSON(t, object(want)).ToCase()
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want none", name, err)
 			continue
 		}
 		isDetail := false
@@ -66,7 +65,7 @@ func TestRoundTripOfOneField(t *testing.T) {
 		n++
 	}
 	if n < 60 {
-		t.Errorf("only %d fields", n)
+		t.Errorf("checked %d fields, want at least 60", n)
 	}
 }
 
@@ -75,7 +74,7 @@ func object(c fencing.Case) *v1alpha1.FencingCase {
 	return &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: c.Name}, Spec: spec, Status: status}
 }
 
-// forms are the ways that objects take: bytes, and client-go's maps.
+// forms lists the encodings that an object passes through: JSON, and client-go's unstructured maps.
 var forms = map[string]func(*testing.T, *v1alpha1.FencingCase) *v1alpha1.FencingCase{
 	"JSON":         throughJSON,
 	"unstructured": throughUnstructured,
@@ -107,7 +106,7 @@ func throughUnstructured(t *testing.T, o *v1alpha1.FencingCase) *v1alpha1.Fencin
 	return &out
 }
 
-// filler makes random values that a controller could have.
+// filler generates random valid values.
 type filler struct{ *rand.Rand }
 
 func (f filler) fill(t testing.TB, v reflect.Value) {
@@ -124,8 +123,7 @@ func (f filler) fill(t testing.TB, v reflect.Value) {
 		*x = all[f.IntN(len(all))]
 		return
 	case encoding.TextUnmarshaler:
-		// An enum: any of its values but the zero one, which checkFilled could not
-		// tell from a field that was forgotten.
+		// For an enum, pick any value but zero, which checkFilled would mistake for a skipped field.
 		names := enumNames(v.Type())[1:]
 		if err := x.UnmarshalText([]byte(names[f.IntN(len(names))])); err != nil {
 			t.Fatal(err)
@@ -152,7 +150,7 @@ func (f filler) fill(t testing.TB, v reflect.Value) {
 			f.fill(t, v.Field(i))
 		}
 	default:
-		t.Fatalf("%s: teach this test about %s", v.Type(), v.Kind())
+		t.Fatalf("%s: fill does not support the kind %s", v.Type(), v.Kind())
 	}
 }
 
@@ -188,8 +186,7 @@ func checkFilled(t *testing.T, path string, v reflect.Value) {
 	}
 }
 
-// leaves gives the fields without fields of their own, as indexes. Of lists it
-// gives the first item's.
+// leaves returns the index paths of all leaf fields. For a slice, it descends into the element type.
 func leaves(t reflect.Type, at []int) [][]int {
 	if t.Kind() == reflect.Slice {
 		t = t.Elem()
@@ -204,7 +201,7 @@ func leaves(t reflect.Type, at []int) [][]int {
 	return out
 }
 
-// set copies one field, and gives its name.
+// set copies one field, and returns its name.
 func set(to, from reflect.Value, path []int) string {
 	name := ""
 	for _, i := range path {
@@ -220,21 +217,20 @@ func set(to, from reflect.Value, path []int) string {
 	return name
 }
 
-// TestBoundsFitTheSchema: a case with as much in it as a controller keeps is not
-// refused by the API server.
+// TestBoundsFitTheSchema checks that the schema accepts lists as long as those that the controller keeps.
 func TestBoundsFitTheSchema(t *testing.T) {
 	for field, kept := range map[string]int{"witnesses items readings": fencing.MaxReadings + 1, "timeline": fencing.MaxTimeline + 1,
 		"disruption controllers": fencing.MaxListed, "disruption budgets": fencing.MaxListed, "disruption pods names": fencing.MaxListed} {
 		schema := schemaAt(t, append([]string{"status"}, strings.Fields(field)...)...)
 		if most, ok := schema["maxItems"].(float64); !ok || int(most) < kept {
-			t.Errorf("the schema allows %v %s, and %d are kept", schema["maxItems"], field, kept)
+			t.Errorf("the schema allows %v %s, want at least %d", schema["maxItems"], field, kept)
 		}
 	}
 }
 
 var inAnyOrder = cmpopts.SortSlices(func(a, b any) bool { return a.(string) < b.(string) })
 
-// TestEnumsMatchTheSchema: the schema allows exactly the words that are written.
+// TestEnumsMatchTheSchema checks that the schema allows exactly the values that nodefence writes.
 func TestEnumsMatchTheSchema(t *testing.T) {
 	for path, typ := range map[string]reflect.Type{
 		"status state":        reflect.TypeFor[fencing.CaseState](),
@@ -247,7 +243,7 @@ func TestEnumsMatchTheSchema(t *testing.T) {
 	} {
 		var want []any
 		for _, name := range enumNames(typ) {
-			if name != "" { // left out
+			if name != "" { // the empty value is omitted
 				want = append(want, name)
 			}
 		}

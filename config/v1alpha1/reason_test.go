@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestNewReason: a reason that the first versions do not know is stored beside one that they know, and read as itself.
-// One that only a later version knows is read as that one.
+// TestNewReason checks that a newer reason is stored with a fallback that the first versions know, and is read back
+// exactly. An unknown reason from a later version is read as its fallback.
 func TestNewReason(t *testing.T) {
 	kase := fencing.Case{
 		Hold:     fencing.Hold{Reason: fencing.ReasonVolumeKept},
@@ -18,13 +18,13 @@ func TestNewReason(t *testing.T) {
 	o.Spec, o.Status = v1alpha1.FromCase(kase)
 	hold, entry := o.Status.Hold, &o.Status.Timeline[0]
 	if hold.Reason != "WorkloadsStuck" || entry.Reason != "WorkloadsStuck" || hold.Why() != "VolumeKept" || entry.Why() != "VolumeKept" {
-		t.Errorf("stored as %+v, %+v", hold, entry)
+		t.Errorf("stored as %+v, %+v; want WorkloadsStuck with the exact reason VolumeKept", hold, entry)
 	}
 	if read, err := o.ToCase(); err != nil || read.Hold.Reason != fencing.ReasonVolumeKept || read.Timeline[0].Reason != fencing.ReasonVolumeKept {
-		t.Errorf("read as %+v, %v", read, err)
+		t.Errorf("read as %+v, %v; want VolumeKept", read, err)
 	}
 	hold.ExactReason, entry.ExactReason = "MoonIsFull", "MoonIsFull"
 	if read, err := o.ToCase(); err != nil || read.Hold.Reason != fencing.ReasonWorkloadsStuck || read.Timeline[0].Reason != fencing.ReasonWorkloadsStuck {
-		t.Errorf("a later version's is read as %+v, %v", read, err)
+		t.Errorf("a later version's reason is read as %+v, %v; want WorkloadsStuck", read, err)
 	}
 }

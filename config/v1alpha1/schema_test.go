@@ -17,7 +17,7 @@ const (
 	requestCRDFile = "../crd/nodefence.io_fencingrequests.yaml"
 )
 
-// version is the part of the custom resource that tests look at.
+// version is the part of a CRD version that the tests inspect.
 type version struct {
 	AdditionalPrinterColumns []struct{ Name, JSONPath string }
 	Schema                   struct {
@@ -47,7 +47,7 @@ func columns(t *testing.T, file string) []string {
 	return names
 }
 
-// schemaAt gives the schema of a field of the custom resource.
+// schemaAt returns the schema of a FencingCase field.
 func schemaAt(t *testing.T, path ...string) map[string]any {
 	t.Helper()
 	at := readCRD(t, crdFile).Schema.OpenAPIV3Schema
@@ -64,7 +64,7 @@ func schemaAt(t *testing.T, path ...string) map[string]any {
 	return at
 }
 
-// TestSchemaKeepsNothingForeign: the API server drops what the types do not know.
+// TestSchemaKeepsNothingForeign checks that the schemas let the API server prune unknown fields.
 func TestSchemaKeepsNothingForeign(t *testing.T) {
 	for _, file := range []string{crdFile, machineCRDFile, requestCRDFile} {
 		data, err := os.ReadFile(file)
@@ -73,14 +73,14 @@ func TestSchemaKeepsNothingForeign(t *testing.T) {
 		}
 		for _, loose := range []string{"x-kubernetes-preserve-unknown-fields", "additionalProperties", "x-kubernetes-embedded-resource"} {
 			if bytes.Contains(data, []byte(loose)) {
-				t.Errorf("the schema in %s has %s", file, loose)
+				t.Errorf("the schema in %s has %s, which preserves unknown fields", file, loose)
 			}
 		}
 	}
 }
 
-// TestGeneratedFilesAreCurrent runs what `make generate` runs, into a directory of
-// its own.
+// TestGeneratedFilesAreCurrent runs the generators of `make generate` into a temporary directory, and compares the
+// results.
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds controller-gen; skipped with -short")
@@ -107,16 +107,16 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d := cmp.Diff(string(want), string(got)); d != "" {
-			t.Errorf("%s is not what `make generate` makes now: -want +got\n%s", file, d)
+			t.Errorf("%s is out of date; run `make generate`: -want +got\n%s", file, d)
 		}
 	}
 	made, err := os.ReadDir(out)
 	if err != nil || len(made) != len(files) {
-		t.Errorf("controller-gen makes %d files, and %d are compared: %v", len(made), len(files), err)
+		t.Errorf("controller-gen wrote %d files, want %d; error %v", len(made), len(files), err)
 	}
 }
 
-// TestPageIsComplete: every word that a case shows is explained, the states in the manual.
+// TestPageIsComplete checks that docs/cases.md or the manual explains every state, verdict and column of a case.
 func TestPageIsComplete(t *testing.T) {
 	var page []byte
 	for _, name := range []string{"../../docs/cases.md", "../../docs/manual/1-overview.md"} {
@@ -141,11 +141,11 @@ func TestPageIsComplete(t *testing.T) {
 		}
 	}
 	if len(words) < 8+7+8 {
-		t.Errorf("only %d words: %q", len(words), words)
+		t.Errorf("found %d terms, want at least 23: %q", len(words), words)
 	}
 }
 
-// TestMachinesPageIsComplete: docs/machines.md explains what `kubectl get` shows.
+// TestMachinesPageIsComplete checks that docs/machines.md explains every column of `kubectl get`.
 func TestMachinesPageIsComplete(t *testing.T) {
 	page, err := os.ReadFile("../../docs/machines.md")
 	if err != nil {
@@ -158,6 +158,6 @@ func TestMachinesPageIsComplete(t *testing.T) {
 		}
 	}
 	if len(names) < 5 {
-		t.Errorf("only %d columns: %q", len(names), names)
+		t.Errorf("found %d columns, want at least 5: %q", len(names), names)
 	}
 }
