@@ -105,7 +105,7 @@ func TestNoSecretInProblems(t *testing.T) {
 	forms := []string{"%s", "'%s'", "[%s]", "{%s}", "{password: %s}", "{%s: x}", "{%s: x, %s: y}", "*%s", "&%s", "&%s x", "!%s", "!%s x", "!!str %s", "@%s", "%%%s", "`%s",
 		`"%s`, "'%s", "{%s", "[%s", "%s: %s", "- %s", "| %s", "> %s", "? %s", "%s #", "root:%s@10.0.0.1", "https://root:%s@10.0.0.1/", "10.0.0.1/%s", "/%s", "{{ %s }}", "'{{ .%s }}'", "'{{ \"%s\" }}'", "'{{ %s'", "'%s{{'"}
 	shown := map[string]bool{}
-	for path, text := range places(t) {
+	for path, text := range placeholderVariants(t) {
 		for _, form := range forms {
 			value := strings.ReplaceAll(strings.ReplaceAll(form, "%s", canary), "%%", "%")
 			_, err := Parse([]byte(strings.ReplaceAll(text, placeholder, value)), stubRegistry())
@@ -130,9 +130,9 @@ func TestNoSecretInProblems(t *testing.T) {
 
 const placeholder = "PLACEHOLDER"
 
-// places returns variants of the file by path. Each has a placeholder in place of one value, or as the key or value of
+// placeholderVariants returns variants of the file by path. Each has a placeholder in place of one value, or as the key or value of
 // an extra field.
-func places(t *testing.T) map[string]string {
+func placeholderVariants(t *testing.T) map[string]string {
 	t.Helper()
 	var root any
 	if err := yaml.Unmarshal([]byte(everything), &root); err != nil {

@@ -77,7 +77,7 @@ func TestNoCredentials(t *testing.T) {
 	}
 }
 
-func TestCredentialsAreReadAnew(t *testing.T) {
+func TestCredentialsAreReread(t *testing.T) {
 	p := Provider{Name: "bmcs", From: CredentialSource{Secret: &SecretReference{Namespace: "fence", Name: "rack-a"}}}
 	for _, password := range []string{"one", "two ", " três ", "p@ss:w0rd\"'"} {
 		// The trailing newline that echo writes is not part of the password.

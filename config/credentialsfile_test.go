@@ -66,9 +66,9 @@ func TestPasswordsAsTyped(t *testing.T) {
 			write(t, name, "username: root\npassword: "+typed+end)
 			p := Provider{Name: "bmcs", From: CredentialSource{File: name}}
 			got, err := p.Credentials(t.Context(), nil)
-			if says, refused := strings.CutPrefix(want, "!"); refused {
-				if err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), "line 2: ") || strings.Contains(err.Error(), "cret") {
-					t.Errorf("%q: got %q, %v; want %s", typed, got.Password, err, says)
+			if advice, refused := strings.CutPrefix(want, "!"); refused {
+				if err == nil || !strings.Contains(err.Error(), advice) || !strings.Contains(err.Error(), "line 2: ") || strings.Contains(err.Error(), "cret") {
+					t.Errorf("%q: got %q, %v; want %s", typed, got.Password, err, advice)
 				}
 				continue
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const twoWays = `
+const threePaths = `
 apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
@@ -38,20 +38,20 @@ groups:
     supply: true
 `
 
-// TestWays checks that each management path has its own provider, address and permissions, in the order of the file.
+// TestManagementPaths checks that each management path has its own provider, address and permissions, in the order of the file.
 // An outlet needs no identity.
-func TestWays(t *testing.T) {
-	g := &mustParse(t, twoWays).Groups[0]
+func TestManagementPaths(t *testing.T) {
+	g := &mustParse(t, threePaths).Groups[0]
 	if g.Policy().Combine != fencing.CombineLevels {
 		t.Errorf("got combine %s, want Levels", g.Policy().Combine)
 	}
 	node := NodeView{Name: "n1", Annotations: map[string]string{"example.com/bmc": "10.0.0.1"}, SystemUUID: "4c4c4544-0039-5910-804a-b9c04f4c3632"}
-	type way struct {
+	type managementPath struct {
 		Address       string
 		AllowUnproved bool
 		Source        fencing.Source
 	}
-	var got []way
+	var got []managementPath
 	for _, w := range g.Ways() {
 		m, err := w.Machine(node)
 		if err != nil {
@@ -60,9 +60,9 @@ func TestWays(t *testing.T) {
 		if m.Expected.UUID != node.SystemUUID || w.Provider().Name != w.Source().Provider {
 			t.Errorf("%s: got %+v, want the Node's UUID and the path's own provider", w.Source().Provider, m)
 		}
-		got = append(got, way{m.Address, m.AllowUnproved, w.Source()})
+		got = append(got, managementPath{m.Address, m.AllowUnproved, w.Source()})
 	}
-	want := []way{
+	want := []managementPath{
 		{"10.0.0.1", false, fencing.Source{Provider: "bmcs"}},
 		{"hv.example.com/n1", false, fencing.Source{Provider: "hypervisor", ReadOnly: true}},
 		{"10.0.0.7", true, fencing.Source{Provider: "outlets", Supply: true, AllowUnproved: true}},
@@ -72,17 +72,17 @@ func TestWays(t *testing.T) {
 	}
 }
 
-// patient is a driver that requires a proof window of at least 90 s.
-type patient struct{ stubDriver }
+// longWindowDriver is a driver that requires a proof window of at least 90 s.
+type longWindowDriver struct{ stubDriver }
 
-func (patient) LeastHold() time.Duration { return 90 * time.Second }
+func (longWindowDriver) LeastHold() time.Duration { return 90 * time.Second }
 
 // TestLeastHold checks that a driver can lengthen the configured proof window, but not shorten it.
 func TestLeastHold(t *testing.T) {
 	registry := stubRegistry()
-	registry["bmc"] = func(s providers.Settings) (providers.Driver, error) { return patient{stubDriver{s}}, nil }
+	registry["bmc"] = func(s providers.Settings) (providers.Driver, error) { return longWindowDriver{stubDriver{s}}, nil }
 	for hold, want := range map[string]time.Duration{"10s": 90 * time.Second, "2m": 2 * time.Minute} {
-		for _, text := range []string{strings.Replace(twoWays, "driver: redfish", "driver: bmc", 1), strings.Replace(twoWays, "hypervisor\n  driver: redfish", "hypervisor\n  driver: bmc", 1)} {
+		for _, text := range []string{strings.Replace(threePaths, "driver: redfish", "driver: bmc", 1), strings.Replace(threePaths, "hypervisor\n  driver: redfish", "hypervisor\n  driver: bmc", 1)} {
 			c, err := Parse([]byte(text+"  proof: {hold: "+hold+"}\n"), registry)
 			if err != nil {
 				t.Fatal(err)
@@ -92,10 +92,10 @@ func TestLeastHold(t *testing.T) {
 			}
 		}
 	}
-	if got := mustParse(t, twoWays+"  proof: {hold: 10s}\n").Groups[0].Policy().Hold; got != 10*time.Second {
+	if got := mustParse(t, threePaths+"  proof: {hold: 10s}\n").Groups[0].Policy().Hold; got != 10*time.Second {
 		t.Errorf("without such a driver: got %s, want 10s", got)
 	}
-	if _, err := Parse([]byte(strings.Replace(twoWays, "driver: redfish", "driver: bmc", 1)+"  proof: {hold: 0s}\n"), registry); err == nil {
+	if _, err := Parse([]byte(strings.Replace(threePaths, "driver: redfish", "driver: bmc", 1)+"  proof: {hold: 0s}\n"), registry); err == nil {
 		t.Error("got no error for hold: 0s, want one despite the driver's minimum")
 	}
 }

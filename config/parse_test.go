@@ -29,9 +29,9 @@ func TestRefused(t *testing.T) {
 	out := head
 	provider, group, _ := strings.Cut(good, "- name: workers")
 	group = "- name: workers" + group
-	for _, story := range strings.Split(rest, "\n== ") {
-		title, story, _ := strings.Cut(story, "\n")
-		file, want, ok := strings.Cut("\n"+story, "\n=>")
+	for _, example := range strings.Split(rest, "\n== ") {
+		title, example, _ := strings.Cut(example, "\n")
+		file, want, ok := strings.Cut("\n"+example, "\n=>")
 		if !ok {
 			t.Fatalf("%s: the case has no => line", title)
 		}
@@ -223,10 +223,10 @@ func FuzzParse(f *testing.F) {
 		f.Fatal(err)
 	}
 	provider, group, _ := strings.Cut(good, "- name: workers")
-	for _, story := range strings.Split(string(text), "\n== ")[1:] {
-		_, story, _ = strings.Cut(story, "\n")
-		story, _, _ = strings.Cut("\n"+story, "\n=>")
-		f.Add([]byte(strings.NewReplacer("{good}", provider, "{group}", "- name: workers"+group).Replace(strings.TrimPrefix(story, "\n"))))
+	for _, example := range strings.Split(string(text), "\n== ")[1:] {
+		_, example, _ = strings.Cut(example, "\n")
+		example, _, _ = strings.Cut("\n"+example, "\n=>")
+		f.Add([]byte(strings.NewReplacer("{good}", provider, "{group}", "- name: workers"+group).Replace(strings.TrimPrefix(example, "\n"))))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := Parse(data, stubRegistry())

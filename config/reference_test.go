@@ -85,7 +85,7 @@ func (r *reference) section(path string, t reflect.Type) {
 	if path == "" {
 		r.text.WriteString("### Top-level fields\n\n")
 	} else {
-		fmt.Fprintf(&r.text, "### `%s`\n\n%s\n\n", path, meaning(t.Name(), r.comments[t.Name()], t))
+		fmt.Fprintf(&r.text, "### `%s`\n\n%s\n\n", path, description(t.Name(), r.comments[t.Name()], t))
 	}
 	r.text.WriteString("| Field | Type | Default | Range | Description |\n|---|---|---|---|---|\n")
 	for _, f := range reflect.VisibleFields(t) {
@@ -135,7 +135,7 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	case n != nil:
 		stated, comment = "required"+strings.Replace(n[1], ":", ",", 1), strings.Replace(comment, n[0], "", 1)
 	}
-	value, bounds := r.inForce(at)
+	value, bounds := r.defaultAndRange(at)
 	below, inner := descend(path, f)
 	below = cmp.Or(r.sections[inner], below)
 	r.sections[inner] = below
@@ -154,11 +154,11 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	if value != "" {
 		stated = "`" + value + "`"
 	}
-	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "per field"), bounds, meaning(f.Name, comment, t))
+	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "per field"), bounds, description(f.Name, comment, t))
 }
 
-// inForce returns the default and range of a policy field, or empty strings for any other field.
-func (r *reference) inForce(at string) (value, bounds string) {
+// defaultAndRange returns the default and range of a policy field, or empty strings for any other field.
+func (r *reference) defaultAndRange(at string) (value, bounds string) {
 	g, b := defaults()
 	keys := policyKeys(&g, &b, &fencing.Policy{})
 	i := slices.IndexFunc(keys, func(k policyKey) bool { return at == "groups[]."+k.path || k.inBudget() && at == k.path })
@@ -279,9 +279,9 @@ func kindOf(t reflect.Type) string {
 	}
 }
 
-// meaning turns a Go comment into a description for operators. It drops the leading Go name, and uses the YAML names
+// description turns a Go comment into a description for operators. It drops the leading Go name, and uses the YAML names
 // of other fields.
-func meaning(name, comment string, t reflect.Type) string {
+func description(name, comment string, t reflect.Type) string {
 	s := comment
 	for _, verb := range []string{" is ", " are ", " "} {
 		if rest, ok := strings.CutPrefix(s, name+verb); ok {
@@ -317,7 +317,7 @@ func TestReferenceCatchesDrift(t *testing.T) {
 		"budget.perDomain.maxUnhealthy":   {"50%", "at least 1, or 1% to 100%"},
 		"groups[].name":                   {"", ""},
 	} {
-		value, bounds := newReference(t).inForce(at)
+		value, bounds := newReference(t).defaultAndRange(at)
 		if got := [2]string{value, bounds}; got != want {
 			t.Errorf("%s: got %q, want %q", at, got, want)
 		}

@@ -160,14 +160,14 @@ func (d definitions) define(r *reference, path string, t reflect.Type) {
 		at := strings.TrimPrefix(path+"."+name, ".")
 		comment := r.comments[t.Name()+"."+f.Name]
 		field := d.of(r, at, f.Type)
-		field.Description = markdownLink.ReplaceAllString(meaning(f.Name, comment, t), "$1")
+		field.Description = markdownLink.ReplaceAllString(description(f.Name, comment, t), "$1")
 		if strings.Contains(comment, "Required: at least one.") {
 			field.MinItems = 1
 		}
 		if field.MinItems > 0 || strings.Contains(comment, "Required.") {
 			s.Required = append(s.Required, name)
 		}
-		value, bounds := r.inForce(at)
+		value, bounds := r.defaultAndRange(at)
 		switch {
 		case f.Type == durationType:
 			field.Default = value

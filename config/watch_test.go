@@ -19,8 +19,8 @@ import (
 // never is longer than any test. It disables polling, so that a change can be detected only by a file notification.
 const never = time.Hour
 
-// said is one invocation of a Watcher's callbacks.
-type said struct {
+// callback is one invocation of a Watcher's callbacks.
+type callback struct {
 	config *Configuration
 	err    error
 }
@@ -28,7 +28,7 @@ type said struct {
 // watched is a running Watcher.
 type watched struct {
 	t      *testing.T
-	calls  chan said
+	calls  chan callback
 	cancel context.CancelFunc
 	done   chan struct{}
 }
@@ -39,10 +39,10 @@ func watch(t *testing.T, w Watcher) *watched {
 	before := goleak.IgnoreCurrent()
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Registry = stubRegistry()
-	o := &watched{t: t, calls: make(chan said, 100), cancel: cancel, done: make(chan struct{})}
+	o := &watched{t: t, calls: make(chan callback, 100), cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(o.done)
-		w.Run(ctx, func(c *Configuration) { o.calls <- said{config: c} }, func(err error) { o.calls <- said{err: err} })
+		w.Run(ctx, func(c *Configuration) { o.calls <- callback{config: c} }, func(err error) { o.calls <- callback{err: err} })
 	}()
 	t.Cleanup(func() {
 		o.stop()
@@ -65,26 +65,26 @@ func (o *watched) stop() {
 	}
 }
 
-// forget discards the pending callbacks.
-func (o *watched) forget() {
+// drain discards the pending callbacks.
+func (o *watched) drain() {
 	for len(o.calls) > 0 {
 		<-o.calls
 	}
 }
 
-func (o *watched) next() said {
+func (o *watched) next() callback {
 	o.t.Helper()
 	select {
 	case s := <-o.calls:
 		return s
 	case <-time.After(10 * time.Second):
 		o.t.Fatal("got no callback within 10 s")
-		return said{}
+		return callback{}
 	}
 }
 
-// change expects a new configuration with the given budget.maxConcurrent.
-func (o *watched) change(concurrent int) *Configuration {
+// expectChange expects a new configuration with the given budget.maxConcurrent.
+func (o *watched) expectChange(concurrent int) *Configuration {
 	o.t.Helper()
 	s := o.next()
 	if s.err != nil || s.config.Budget.MaxConcurrent != concurrent {
@@ -93,7 +93,7 @@ func (o *watched) change(concurrent int) *Configuration {
 	return s.config
 }
 
-func (o *watched) refusal(parts ...string) {
+func (o *watched) expectError(parts ...string) {
 	o.t.Helper()
 	s := o.next()
 	for _, part := range parts {
@@ -123,29 +123,29 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 	o := watch(t, Watcher{Path: name, Current: first, Quiet: time.Millisecond, Every: never})
 	// The current configuration is not a change, so the first callback is for the next one.
 	replace(t, name, numbered(2))
-	if c := o.change(2); c.Digest() == first.Digest() {
+	if c := o.expectChange(2); c.Digest() == first.Digest() {
 		t.Error("two different configurations have the same digest")
 	}
 	replace(t, name, numbered(0))
-	o.refusal(name, "the previous configuration stays in effect", "line 13: budget.maxConcurrent: is 0")
+	o.expectError(name, "the previous configuration stays in effect", "line 13: budget.maxConcurrent: is 0")
 	// A different error is reported too.
 	replace(t, name, "kind: Configuration\n")
-	o.refusal("apiVersion: is missing")
+	o.expectError("apiVersion: is missing")
 	// Returning to the current configuration causes no callback.
 	replace(t, name, numbered(2))
 	replace(t, name, numbered(3))
-	o.change(3)
+	o.expectChange(3)
 	if err := os.Remove(name); err != nil {
 		t.Fatal(err)
 	}
-	o.refusal("cannot read the configuration", "the previous one stays in effect", "no such file")
+	o.expectError("cannot read the configuration", "the previous one stays in effect", "no such file")
 	replace(t, name, numbered(4))
-	o.change(4)
+	o.expectChange(4)
 }
 
-// TestWatchTellsOfAMistakeOnce checks that a file that stays invalid is reported once, and again only if the error is
+// TestWatchReportsAnErrorOnce checks that a file that stays invalid is reported once, and again only if the error is
 // fixed and then recurs.
-func TestWatchTellsOfAMistakeOnce(t *testing.T) {
+func TestWatchReportsAnErrorOnce(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "nodefence.yaml")
 	write(t, name, numbered(0))
 	f := watchRun{Watcher: &Watcher{Path: name, Registry: stubRegistry()}}
@@ -204,13 +204,13 @@ func TestWatchFollowsAConfigMap(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := watch(t, Watcher{Path: name, Quiet: time.Millisecond, Every: never})
-	o.change(1)
+	o.expectChange(1)
 	publish("..2026_2", numbered(2))
-	o.change(2)
+	o.expectChange(2)
 	publish("..2026_3", "")
-	o.refusal("the file is empty")
+	o.expectError("the file is empty")
 	publish("..2026_4", numbered(4))
-	o.change(4)
+	o.expectChange(4)
 }
 
 // TestWatchFollowsALinkOutOfTheDirectory checks that the directory of a symbolic link's target is watched, even after
@@ -232,18 +232,18 @@ func TestWatchFollowsALinkOutOfTheDirectory(t *testing.T) {
 	write(t, filepath.Join(elsewhere, "b.yaml"), numbered(3))
 	link(filepath.Join(there, "a.yaml"))
 	o := watch(t, Watcher{Path: name, Quiet: time.Millisecond, Every: never})
-	o.change(1)
+	o.expectChange(1)
 	replace(t, filepath.Join(there, "a.yaml"), numbered(2))
-	o.change(2)
+	o.expectChange(2)
 	link(filepath.Join(elsewhere, "b.yaml"))
-	o.change(3)
+	o.expectChange(3)
 	replace(t, filepath.Join(elsewhere, "b.yaml"), numbered(4))
-	o.change(4)
+	o.expectChange(4)
 }
 
-// TestWatchTakesAnotherCA checks that a changed CA file is reloaded. CA files are in other directories, so they are
+// TestWatchReloadsCA checks that a changed CA file is reloaded. CA files are in other directories, so they are
 // polled.
-func TestWatchTakesAnotherCA(t *testing.T) {
+func TestWatchReloadsCA(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	certificate := testCertificate(t)
@@ -251,9 +251,9 @@ func TestWatchTakesAnotherCA(t *testing.T) {
 	name := filepath.Join(dir, "nodefence.yaml")
 	write(t, name, strings.Replace(numbered(1), "  driver: redfish\n", "  driver: redfish\n  tls: {caFile: "+ca+"}\n", 1))
 	o := watch(t, Watcher{Path: name, Quiet: time.Millisecond, Every: time.Millisecond})
-	first := o.change(1)
+	first := o.expectChange(1)
 	replace(t, ca, certificate+certificate)
-	second := o.change(1)
+	second := o.expectChange(1)
 	if first.Digest() == second.Digest() {
 		t.Error("the digest does not cover the CA file")
 	}
@@ -262,13 +262,13 @@ func TestWatchTakesAnotherCA(t *testing.T) {
 		t.Error("the driver still has the old CA")
 	}
 	replace(t, ca, "no certificate")
-	o.refusal("caFile", "contains no PEM certificate")
+	o.expectError("caFile", "contains no PEM certificate")
 	if err := os.Remove(ca); err != nil {
 		t.Fatal(err)
 	}
-	o.refusal("caFile", "no such file")
+	o.expectError("caFile", "no such file")
 	replace(t, ca, certificate)
-	o.change(1)
+	o.expectChange(1)
 }
 
 func testCertificate(t *testing.T) string {
@@ -285,16 +285,16 @@ func TestWatchWaitsForQuiet(t *testing.T) {
 		name := filepath.Join(t.TempDir(), "nodefence.yaml")
 		write(t, name, numbered(1))
 		o := watch(t, Watcher{Path: name, Quiet: quiet, Every: never})
-		o.change(1)
+		o.expectChange(1)
 		if writeInParts(t, name, numbered(2)) < quiet/2 {
-			o.change(2)
+			o.expectChange(2)
 			return
 		}
 		if quiet > 10*time.Second {
 			t.Fatalf("this machine takes more than %s to write a file", quiet/2)
 		}
 		o.stop()
-		o.forget()
+		o.drain()
 	}
 }
 
@@ -317,14 +317,14 @@ func writeInParts(t *testing.T, name, text string) time.Duration {
 	return time.Since(begin)
 }
 
-// TestWatchLooksInARestlessDirectory checks that constant changes to other files may delay a reload, but cannot
+// TestWatchReloadsInABusyDirectory checks that constant changes to other files may delay a reload, but cannot
 // prevent it.
-func TestWatchLooksInARestlessDirectory(t *testing.T) {
+func TestWatchReloadsInABusyDirectory(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "nodefence.yaml")
 	write(t, name, numbered(1))
 	o := watch(t, Watcher{Path: name, Quiet: 20 * time.Millisecond, Every: never})
-	o.change(1)
+	o.expectChange(1)
 	stop := make(chan struct{})
 	var noise sync.WaitGroup
 	noise.Go(func() {
@@ -341,7 +341,7 @@ func TestWatchLooksInARestlessDirectory(t *testing.T) {
 		}
 	})
 	replace(t, name, numbered(2))
-	o.change(2)
+	o.expectChange(2)
 	close(stop)
 	noise.Wait()
 }
@@ -350,12 +350,12 @@ func TestWatchLooksInARestlessDirectory(t *testing.T) {
 func TestWatchBeginsWithoutAFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "later", "nodefence.yaml")
 	o := watch(t, Watcher{Path: name, Quiet: time.Millisecond, Every: time.Millisecond})
-	o.refusal("no such file")
+	o.expectError("no such file")
 	if err := os.Mkdir(filepath.Dir(name), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	replace(t, name, numbered(1))
-	o.change(1)
+	o.expectChange(1)
 }
 
 // TestWatchEnds checks that Watch, with its default settings, returns when its context is cancelled or was already

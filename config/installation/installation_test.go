@@ -12,8 +12,8 @@ import (
 	"k8s.io/client-go/dynamic/fake"
 )
 
-// TestLacks checks that the cluster's object may have more fields than the manifest, but must not lack any.
-func TestLacks(t *testing.T) {
+// TestFirstMissing checks that the cluster's object may have more fields than the manifest, but must not lack any.
+func TestFirstMissing(t *testing.T) {
 	type m = map[string]any
 	want := m{"spec": m{
 		"description": "words", "replicas": int64(2), "paused": false, "empty": m{},
@@ -108,7 +108,7 @@ func TestOtherNamespace(t *testing.T) {
 	}
 }
 
-const forOthers = `
+const optionalObjects = `
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: viewer}
@@ -124,9 +124,9 @@ metadata:
 spec: {groups: []}
 `
 
-// TestForOthers checks that missing objects for users and monitoring are reported as warnings, because nodefence
+// TestOptionalObjects checks that missing objects for users and monitoring are reported as warnings, because nodefence
 // itself works without them.
-func TestForOthers(t *testing.T) {
+func TestOptionalObjects(t *testing.T) {
 	role := func(verbs ...any) *unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": map[string]any{"name": "viewer"},
@@ -145,7 +145,7 @@ func TestForOthers(t *testing.T) {
 	} {
 		client := fake.NewSimpleDynamicClient(runtime.NewScheme(), c.have...)
 		findings, err := Look(t.Context(), Cluster{Client: client, Namespace: DefaultNamespace},
-			fstest.MapFS{"a.yaml": {Data: []byte(files)}, "b.yaml": {Data: []byte(forOthers)}}, Configured{Features: map[string]bool{Monitoring: c.operator}})
+			fstest.MapFS{"a.yaml": {Data: []byte(files)}, "b.yaml": {Data: []byte(optionalObjects)}}, Configured{Features: map[string]bool{Monitoring: c.operator}})
 		if err != nil {
 			t.Fatal(err)
 		}

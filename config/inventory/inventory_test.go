@@ -31,7 +31,7 @@ func show(machines []inventory.Machine) string {
 	return b.String()
 }
 
-func wide(order binary.AppendByteOrder, s string) []byte {
+func encodeUTF16(order binary.AppendByteOrder, s string) []byte {
 	var b []byte
 	for _, u := range utf16.Encode([]rune("\ufeff" + s)) {
 		b = order.AppendUint16(b, u)
@@ -47,8 +47,8 @@ const two = "node-1, at 10.0.0.11, serial CZ2D1507XK\nnode-2, at 10.0.0.12, seri
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct{ in, want, notes string }{
 		"Excel, semicolons, a title above": {in: german, want: two},
-		"the same in UTF-16":               {in: string(wide(binary.LittleEndian, german)), want: two},
-		"the same in UTF-16, big-endian":   {in: string(wide(binary.BigEndian, german)), want: two},
+		"the same in UTF-16":               {in: string(encodeUTF16(binary.LittleEndian, german)), want: two},
+		"the same in UTF-16, big-endian":   {in: string(encodeUTF16(binary.BigEndian, german)), want: two},
 		"the same with a BOM":              {in: "\ufeff" + german, want: two},
 		"the same in Latin-1":              {in: strings.ReplaceAll(german, "ü", "\xfc"), want: two},
 		"tabs":                             {in: strings.ReplaceAll(strings.TrimPrefix(german, "sep=;\r\n"), ";", "\t"), want: two},
@@ -183,8 +183,8 @@ func TestWorkbook(t *testing.T) {
 	}
 }
 
-// TestNoList checks that the error for an unusable file says what to do.
-func TestNoList(t *testing.T) {
+// TestUnusableFiles checks that the error for an unusable file says what to do.
+func TestUnusableFiles(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                               "is empty",
 		"\n \r\n":                        "is empty",
@@ -256,9 +256,9 @@ func TestRange(t *testing.T) {
 		"":                          "!neither a network",
 	} {
 		all, err := inventory.Range(in)
-		if says, refused := strings.CutPrefix(want, "!"); refused {
-			if err == nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("%q: got error %v, want %s", in, err, says)
+		if message, refused := strings.CutPrefix(want, "!"); refused {
+			if err == nil || !strings.Contains(err.Error(), message) {
+				t.Errorf("%q: got error %v, want %s", in, err, message)
 			}
 			continue
 		}

@@ -222,7 +222,7 @@ func TestBoundsFitTheSchema(t *testing.T) {
 	for field, kept := range map[string]int{"witnesses items readings": fencing.MaxReadings + 1, "timeline": fencing.MaxTimeline + 1,
 		"disruption controllers": fencing.MaxListed, "disruption budgets": fencing.MaxListed, "disruption pods names": fencing.MaxListed} {
 		schema := schemaAt(t, append([]string{"status"}, strings.Fields(field)...)...)
-		if most, ok := schema["maxItems"].(float64); !ok || int(most) < kept {
+		if maxItems, ok := schema["maxItems"].(float64); !ok || int(maxItems) < kept {
 			t.Errorf("the schema allows %v %s, want at least %d", schema["maxItems"], field, kept)
 		}
 	}

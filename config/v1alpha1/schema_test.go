@@ -64,8 +64,8 @@ func schemaAt(t *testing.T, path ...string) map[string]any {
 	return at
 }
 
-// TestSchemaKeepsNothingForeign checks that the schemas let the API server prune unknown fields.
-func TestSchemaKeepsNothingForeign(t *testing.T) {
+// TestSchemaPrunesUnknownFields checks that the schemas let the API server prune unknown fields.
+func TestSchemaPrunesUnknownFields(t *testing.T) {
 	for _, file := range []string{crdFile, machineCRDFile, requestCRDFile} {
 		data, err := os.ReadFile(file)
 		if err != nil {

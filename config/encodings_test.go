@@ -9,9 +9,9 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// TestSavedCredentials checks that credentials from every source, and CA bundles, are read correctly with a BOM or in
+// TestCredentialEncodings checks that credentials from every source, and CA bundles, are read correctly with a BOM or in
 // UTF-16.
-func TestSavedCredentials(t *testing.T) {
+func TestCredentialEncodings(t *testing.T) {
 	for by, save := range map[string]func(string) string{
 		"an editor that writes a BOM": func(s string) string { return "\ufeff" + s },
 		"PowerShell": func(s string) string {

@@ -15,9 +15,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestBrokenWords checks that an enum value that nodefence never writes causes an error with the field's path. No part
+// TestInvalidEnumValues checks that an enum value that nodefence never writes causes an error with the field's path. No part
 // of the object is used, because someone has edited it.
-func TestBrokenWords(t *testing.T) {
+func TestInvalidEnumValues(t *testing.T) {
 	for _, x := range []struct {
 		path  string
 		empty string // set if the field may be empty, because that is how its zero value is stored
@@ -97,7 +97,7 @@ func TestNothingBecomesOff(t *testing.T) {
 				if err != nil {
 					continue
 				}
-				if off := saysOff(got); off != "" {
+				if off := findOff(got); off != "" {
 					t.Errorf("%v set to %#v: %s, want no Off", key, value, off)
 				}
 			}
@@ -108,8 +108,8 @@ func TestNothingBecomesOff(t *testing.T) {
 	}
 }
 
-// TestForeignFieldsAreWithoutEffect checks that unknown fields, such as those of a later version, are ignored.
-func TestForeignFieldsAreWithoutEffect(t *testing.T) {
+// TestUnknownFieldsAreIgnored checks that unknown fields, such as those of a later version, are ignored.
+func TestUnknownFieldsAreIgnored(t *testing.T) {
 	want, err := decode(t, fullObject(t, 7))
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestForeignFieldsAreWithoutEffect(t *testing.T) {
 	})
 }
 
-func saysOff(c fencing.Case) string {
+func findOff(c fencing.Case) string {
 	if c.Verdict.Kind == fencing.VerdictOff {
 		return "the verdict is Off"
 	}
@@ -310,8 +310,8 @@ func FuzzToCase(f *testing.F) {
 		if d := cmp.Diff(once, twice, cmp.Comparer(time.Time.Equal)); err != nil || d != "" {
 			t.Errorf("the second round trip: error %v, -want +got:\n%s", err, d)
 		}
-		if saysOff(read) == "" && saysOff(twice) != "" {
-			t.Errorf("the round trip introduced an Off: %s", saysOff(twice))
+		if findOff(read) == "" && findOff(twice) != "" {
+			t.Errorf("the round trip introduced an Off: %s", findOff(twice))
 		}
 	})
 }

@@ -40,12 +40,12 @@ type rule struct {
 // TestRightsAreCurrent compares the permissions table in docs/security.md with the roles, and checks that each rule
 // has a comment with its purpose.
 func TestRightsAreCurrent(t *testing.T) {
-	want := "\n| may | what | where | for |\n|---|---|---|---|\n" + rights(t, "rbac/rbac.yaml") + rights(t, "rbac/owners.yaml") + rights(t, "rbac/retire/retire.yaml") + rights(t, "rbac/fast/fast.yaml") + rights(t, "rbac/storage/storage.yaml") + rights(t, "rbac/drain/drain.yaml") + rights(t, "rbac/medik8s/medik8s.yaml") + rights(t, "rbac/impact.yaml") + rights(t, "rbac/detectors/detectors.yaml") + "\n"
+	want := "\n| may | what | where | for |\n|---|---|---|---|\n" + permissionRows(t, "rbac/rbac.yaml") + permissionRows(t, "rbac/owners.yaml") + permissionRows(t, "rbac/retire/retire.yaml") + permissionRows(t, "rbac/fast/fast.yaml") + permissionRows(t, "rbac/storage/storage.yaml") + permissionRows(t, "rbac/drain/drain.yaml") + permissionRows(t, "rbac/medik8s/medik8s.yaml") + permissionRows(t, "rbac/impact.yaml") + permissionRows(t, "rbac/detectors/detectors.yaml") + "\n"
 	golden.Section(t, securityPage, rightsBegin, referenceEnd, want)
 }
 
-// rights returns the table rows for the roles in a file.
-func rights(t *testing.T, file string) string {
+// permissionRows returns the table rows for the roles in a file.
+func permissionRows(t *testing.T, file string) string {
 	t.Helper()
 	body, err := Manifests.ReadFile(file)
 	if err != nil {
@@ -67,8 +67,8 @@ func rights(t *testing.T, file string) string {
 			if err := node.Decode(&one); err != nil {
 				t.Fatal(err)
 			}
-			purpose, said := strings.CutPrefix(strings.Join(strings.Fields(strings.ReplaceAll(node.HeadComment, "#", "")), " "), "To ")
-			if !said {
+			purpose, stated := strings.CutPrefix(strings.Join(strings.Fields(strings.ReplaceAll(node.HeadComment, "#", "")), " "), "To ")
+			if !stated {
 				t.Errorf("%s: the rule for %q needs a comment that starts with \"To \" and states its purpose", file, one.Resources)
 			}
 			where := "everywhere"
