@@ -90,7 +90,9 @@ func expectReplicasApart(ctx context.Context, t *testing.T, c *controlplane.Clus
 	if pods.Items[0].Spec.NodeName == pods.Items[1].Spec.NodeName {
 		t.Errorf("both replicas are on %s", pods.Items[0].Spec.NodeName)
 	}
-	if p := pods.Items[0].Spec.Priority; p == nil || *p < 2_000_000_000 {
-		t.Errorf("got pod priority %v, want at least 2000000000", p)
+	if p := pods.Items[0].Spec.Priority; p == nil {
+		t.Error("the pod has no priority")
+	} else if *p < 2_000_000_000 {
+		t.Errorf("got pod priority %d, want at least 2000000000", *p)
 	}
 }

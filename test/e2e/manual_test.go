@@ -228,7 +228,7 @@ func (n *newcomer) resolveHeldCase(ctx context.Context, t *testing.T) {
 // upgrade upgrades nodefence while the confirmed case is open, and checks that the case then closes.
 func (n *newcomer) upgrade(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.until(ctx, t, "kubectl -n fencing get lease nodefence -o go-template='{{if .spec.holderIdentity}}led{{end}}'", "led")
+	n.until(ctx, t, "kubectl -n fencing get lease nodefence -o go-template='{{if .spec.holderIdentity}}elected{{end}}'", "elected")
 	n.step(ctx, t, "Upgrade nodefence", 1)
 	n.until(ctx, t, n.block(t, "Uninstall", 0), "node-3")
 	n.node.BMC.Unreachable(false)

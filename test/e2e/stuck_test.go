@@ -15,4 +15,5 @@ func TestStuck(t *testing.T) {
 	must(t, w.StartAlertmanager(peers.Require(t, "prometheus-alertmanager")))
 	must(t, w.StartNodefence(ctx))
 	must(t, story.Stuck(ctx, w, w.Nodes["node-1"], w.Nodes["node-2"]))
+	must(t, w.GroundTruth())
 }

@@ -19,7 +19,7 @@ import (
 // ShutDown shuts a machine down gracefully. The kubelet terminates its pods and reports the shutdown before the power
 // goes off. The workload must fail over, including anything that the kubelet left behind.
 func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Graceful shutdown of "+n.Name, "The kubelet reports the shutdown. The workload moves to another node, and no alert fires.")
+	w.Timeline.Title("Graceful shutdown of "+n.Name, "The kubelet reports the shutdown, and the workload moves to another node.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
