@@ -36,15 +36,14 @@ func TestMachineAlertEndsWithAnotherLeader(t *testing.T) {
 	})
 }
 
-// An alert is ended by the next leader when the last one did not come to do it: because it
-// died before the case was closed, or after.
+// The next leader resolves an alert that its predecessor left open, whichever of them closed the case.
 func TestAlertEndsWithAnotherLeader(t *testing.T) {
 	for name, change := range map[string]func(*world, *process){
 		"closed by the next leader": func(w *world, first *process) {
 			first.kill()
 			w.boot("node-1")
 		},
-		"closed by the last leader, which could not tell": func(w *world, first *process) {
+		"closed by the previous leader, whose notification failed": func(w *world, first *process) {
 			w.told.refuse(true)
 			w.boot("node-1")
 			w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
@@ -74,14 +73,14 @@ func TestAlertEndsWithAnotherLeader(t *testing.T) {
 					}
 				}
 				if closed != 1 {
-					t.Errorf("the end is told in %d different events: %v", closed, w.told.events)
+					t.Errorf("got %d webhook events for the end of the case, want 1: %v", closed, w.told.events)
 				}
 			})
 		})
 	}
 }
 
-// A channel that never answers changes nothing of what is done about a node.
+// A channel that rejects every notification does not affect the failover.
 func TestRefusedNotificationsDelayNothing(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config, w.told = baseConfig+channels, newReceiver()
@@ -94,7 +93,7 @@ func TestRefusedNotificationsDelayNothing(t *testing.T) {
 	})
 }
 
-// The filters of the documented pager pass every outage that needs a person, and nothing else.
+// The filters of the documented pager pass every outage that needs an operator, and nothing else.
 func TestDocumentedPager(t *testing.T) {
 	page, err := os.ReadFile("../../docs/notifications.md")
 	if err != nil {
@@ -143,7 +142,7 @@ func TestRebootRightAfterADrainDoesNotPage(t *testing.T) {
 			at := p.metric("nodefence_next_detach_timestamp_seconds")
 			return at > 0 && at-float64(time.Now().Unix()) < 300
 		}) {
-			w.t.Errorf("the critical rule NodefenceDetachNear fires %s into the reboot", time.Since(began))
+			w.t.Errorf("the critical rule NodefenceDetachNear fires %s into the reboot, want no alert", time.Since(began))
 		}
 		w.run(8 * time.Minute)
 		w.expectNoCriticalAlert()
@@ -372,9 +371,9 @@ func (w *world) unreachable() *process {
 	w.run(30 * time.Second)
 	w.crash("node-1")
 	w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"} })
-	w.await(4*time.Minute, "said what Kubernetes waits for", func() bool { return w.detach("node-1").Message != "" })
+	w.await(4*time.Minute, "a detach message in the case", func() bool { return w.detach("node-1").Message != "" })
 	if d := w.detach("node-1"); d.At != nil || !strings.Contains(d.Message, "default/db-node-1") {
-		w.t.Errorf("Kubernetes keeps the volume of a pod that ran: %+v", d)
+		w.t.Errorf("got %+v, want no detach time and a message that names the running pod", d)
 	}
 	return p
 }
@@ -399,14 +398,14 @@ func TestWarningBeforeDetach(t *testing.T) {
 		}
 		w.run(3 * time.Minute)
 		told := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachAhead))
-		if len(told) != 2 || !strings.Contains(told[1].message, "Power the machine off yourself") { // the entry, and what can be done
+		if len(told) != 2 || !strings.Contains(told[1].message, "Power the machine off yourself") { // One Event is the timeline entry, and one has the remedy.
 			t.Fatalf("got %d Events, want 2, with the remedy: %v; %s", len(told), told, w.describe())
 		}
 		if ahead := at.Sub(told[0].at); ahead > 2*time.Minute || ahead < 2*time.Minute-5*time.Second {
 			t.Errorf("got the warning %s ahead, want 2 minutes", ahead)
 		}
 		w.run(time.Minute)
-		w.deleteAttachments("node-1") // as Kubernetes does then
+		w.deleteAttachments("node-1") // Kubernetes force-detaches the volume.
 		w.run(10 * time.Second)
 		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachedUnproved)); len(told) != 2 {
 			t.Errorf("got %d Events about the detach, want 2: %s", len(told), w.describe())
@@ -438,7 +437,7 @@ func TestVolumeCannotBeRead(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(4*time.Minute, "said that it is not known", func() bool { return strings.Contains(w.detach("node-1").Message, "cannot tell which pods") })
+		w.await(4*time.Minute, "a message that the volume's pods are unknown", func() bool { return strings.Contains(w.detach("node-1").Message, "cannot tell which pods") })
 		w.crash("node-1")
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})

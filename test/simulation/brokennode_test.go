@@ -21,7 +21,7 @@ func TestPodsStuckOnANotReadyNodeAreReported(t *testing.T) {
 		w.terminate("node-1")
 		w.run(25 * time.Minute)
 		if !w.tainted("node-1") && !w.operatorsWarned("node-1", fencing.Warning) {
-			w.t.Errorf("NotReady for 30 minutes with terminating pods: %d cases, no failover and no warning", len(w.cases()))
+			w.t.Errorf("got %d cases after 30 minutes of NotReady with terminating pods, want a failover or a warning", len(w.cases()))
 		}
 	})
 }
@@ -37,7 +37,7 @@ func TestForeignTaintOnANotReadyNodeWithHeartbeatsIsReported(t *testing.T) {
 		w.terminate("node-1")
 		w.run(30 * time.Minute)
 		if active, _ := w.told.alerts("node-1"); active == 0 {
-			w.t.Errorf("no alert, %d warning Events and %d cases; %d pods and volumes are left", len(w.warningsOfNodes(w.begun)), len(w.cases()), w.leftOn("node-1"))
+			w.t.Errorf("got no alert, want one; there are %d warning Events, %d cases and %d remaining pods and volumes", len(w.warningsOfNodes(w.begun)), len(w.cases()), w.leftOn("node-1"))
 		}
 	})
 }
@@ -138,7 +138,7 @@ func TestRemovalFromABrokenNodeIsASplitBrain(t *testing.T) {
 				w.startSettled()
 				w.breakRuntime()
 				remove(w, "node-1")
-				w.await(20*time.Second, "alarmed", func() bool { return w.heldFor("node-1") == "PossibleSplitBrain" })
+				w.await(20*time.Second, "the split-brain hold", func() bool { return w.heldFor("node-1") == "PossibleSplitBrain" })
 				w.run(5 * time.Minute)
 				if got := w.detach("node-1").AlertedAt != nil; got != (name == "pod") {
 					w.t.Errorf("got a warning of a forced detach: %t, want one only for a volume without its pod", got)

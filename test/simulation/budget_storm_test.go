@@ -41,14 +41,14 @@ func TestStormIsOneAlert(t *testing.T) {
 			t.Errorf("got the alert %q, want the counts by zone and the remedy", told[1].message)
 		}
 		if n := p.metric("nodefence_alerts_total", "reason", string(fencing.ReasonStorm)); n != 2 || w.logged("ALERT: ") != 2 {
-			t.Errorf("%v alerts are counted, %d logged", n, w.logged("ALERT: "))
+			t.Errorf("got %v alerts in the metrics and %d in the log, want 2 of each", n, w.logged("ALERT: "))
 		}
 		for _, n := range w.nodes[1:6] {
 			w.boot(n)
 		}
 		w.run(295 * time.Second)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 || w.heldFor("node-1") != string(fencing.ReasonStorm) {
-			t.Errorf("%d power-offs within the cooldown, held for %q", n, w.heldFor("node-1"))
+			t.Errorf("got %d power-offs and the hold %q during the cooldown, want none and Storm", n, w.heldFor("node-1"))
 		}
 		w.await(15*time.Second, "powered off after the cooldown", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
 		w.run(2 * time.Second)
@@ -58,8 +58,7 @@ func TestStormIsOneAlert(t *testing.T) {
 	})
 }
 
-// A leader that takes over in the gap of a storm has not seen it, and yet does not act
-// (S6, S9).
+// A leader that takes over during a storm's cooldown does not act, although it has not seen the storm (S6, S9).
 func TestNewLeaderInTheGap(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = promptConfig
@@ -102,8 +101,8 @@ func TestNoHeartbeatsIsAStorm(t *testing.T) {
 	})
 }
 
-// A leader that had no connection for a while waits until it can know who is silent,
-// and not for the whole cooldown (S6).
+// After a lost connection, the leader waits only until it can know which nodes are unresponsive, and not for the whole
+// cooldown (S6).
 func TestConnectionRegained(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = roomyBudget
@@ -144,7 +143,7 @@ func TestLeaderChangeDuringAnUpgradeIsNoStorm(t *testing.T) {
 		}
 		w.run(2 * time.Minute)
 		if len(w.toldOfStorm(fencing.ReasonStorm)) > 0 {
-			w.t.Fatal("a storm before the change of leader")
+			w.t.Fatal("got a storm before the change of leader, want none")
 		}
 		_ = leader.stop()
 		w.expectNoStormFor(standby, 8*time.Minute)
@@ -220,11 +219,11 @@ func TestHiddenRackIsNotPoweredOff(t *testing.T) {
 		label               string
 		muted, another      bool
 	}{
-		"a rack of 20 of 100":              {100, 20, 20, rackLabel, false, false},
-		"three of ten, in no domain":       {10, 0, 3, "", false, false},
-		"a part of a zone":                 {30, 15, 6, zoneLabel, false, false},
-		"a rack with its BMCs":             {40, 10, 10, rackLabel, true, false},
-		"a rack, and another leader comes": {40, 10, 10, rackLabel, false, true},
+		"a rack of 20 of 100":             {100, 20, 20, rackLabel, false, false},
+		"three of ten, in no domain":      {10, 0, 3, "", false, false},
+		"a part of a zone":                {30, 15, 6, zoneLabel, false, false},
+		"a rack with its BMCs":            {40, 10, 10, rackLabel, true, false},
+		"a rack, with a change of leader": {40, 10, 10, rackLabel, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -253,7 +252,7 @@ func TestHiddenRackIsNotPoweredOff(t *testing.T) {
 					}
 				}
 				told := w.toldOfStorm(fencing.ReasonStorm)
-				if len(told) == 0 || len(told) > 3 { // again after 5 minutes, and by another leader
+				if len(told) == 0 || len(told) > 3 { // The alert repeats after 5 minutes, and under a new leader.
 					t.Errorf("got %d storm alerts, want 1 to 3: %v", len(told), told)
 				}
 				for _, e := range w.warningsOfNodes(begin) {

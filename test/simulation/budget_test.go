@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// lineOfThree is a world in which three machines hang. That of node-1, which is hit hardest, is powered off,
-// and keeps the budget's only place; node-2 and node-3 wait, and a StatefulSet runs on node-3.
+// lineOfThree hangs three machines. node-1 has the greatest impact, so it is powered off and keeps the only budget slot.
+// node-2 and node-3 wait, and node-3 runs a StatefulSet.
 func (w *world) lineOfThree() {
 	w.config = promptConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 5}\n"
 	for _, n := range []string{"node-4", "node-5", "node-6"} {
@@ -44,18 +44,18 @@ func (w *world) lineOfThree() {
 func TestWorstHitGoesFirst(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lineOfThree()
-		w.await(20*time.Second, "said who goes first", func() bool {
+		w.await(20*time.Second, "a hold that puts node-3 first", func() bool {
 			return strings.Contains(w.newestCase("node-2").Status.Hold.Message, "node-3 goes first")
 		})
 		w.deletePods("node-1")
 		w.deleteAttachments("node-1")
-		w.await(10*time.Second, "the worst hit powered off", func() bool { return w.machine("node-3").timesPoweredOff() > 0 })
+		w.await(10*time.Second, "node-3 powered off", func() bool { return w.machine("node-3").timesPoweredOff() > 0 })
 		w.run(time.Minute)
 		if w.machine("node-2").timesPoweredOff() > 0 {
 			t.Errorf("got two power-offs, want 1 for the only slot: %s", w.describe())
 		}
 		w.keepPods = false
-		w.await(20*time.Second, "the other powered off", func() bool { return w.machine("node-2").timesPoweredOff() > 0 })
+		w.await(20*time.Second, "node-2 powered off", func() bool { return w.machine("node-2").timesPoweredOff() > 0 })
 	})
 }
 
@@ -66,25 +66,25 @@ func TestBlockedCaseReservesNoBudget(t *testing.T) {
 		ail  func(*world)
 		wait time.Duration
 	}{
-		"its BMC hangs":                      {func(w *world) { w.machine("node-3").set(func(m *machine) { m.hangs = true }) }, 30 * time.Second},
-		"it is off by itself":                {func(w *world) { w.crash("node-3") }, 30 * time.Second},
-		"its case is refused":                {func(w *world) { w.intercept(refuseToStore("node-3", forbidden)) }, 30 * time.Second},
-		"its case is stored, or perhaps not": {func(w *world) { w.intercept(refuseToStore("node-3", errDead)) }, 30*time.Second + fencing.ArrivesWithin},
+		"its BMC hangs":                               {func(w *world) { w.machine("node-3").set(func(m *machine) { m.hangs = true }) }, 30 * time.Second},
+		"it loses power":                              {func(w *world) { w.crash("node-3") }, 30 * time.Second},
+		"the write of its case is rejected":           {func(w *world) { w.intercept(refuseToStore("node-3", forbidden)) }, 30 * time.Second},
+		"the write of its case has an unknown result": {func(w *world) { w.intercept(refuseToStore("node-3", errDead)) }, 30*time.Second + fencing.ArrivesWithin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.lineOfThree()
 				c.ail(w)
-				w.run(15 * time.Second) // until then its reading is good
+				w.run(15 * time.Second) // Its last reading is valid until then.
 				w.deletePods("node-1")
 				w.deleteAttachments("node-1")
-				w.await(c.wait, "the other powered off", func() bool { return w.machine("node-2").timesPoweredOff() > 0 })
+				w.await(c.wait, "node-2 powered off", func() bool { return w.machine("node-2").timesPoweredOff() > 0 })
 			})
 		})
 	}
 }
 
-// refuseToStore is an API server that takes no change of a node's case.
+// refuseToStore returns a hook that fails every write of a node's case.
 func refuseToStore(node string, with error) func(call) error {
 	return func(c call) error {
 		if c.resource == "fencingcases" && c.writes() && strings.HasPrefix(c.name, node+"-") {
@@ -136,8 +136,8 @@ func TestStuckCaseFreesItsPlace(t *testing.T) {
 	}
 }
 
-// Several machines hang at once, and the budget has one place. Those that databases wait for are powered off
-// before all others, whoever leads then, and the others get their turn.
+// Several machines hang together, and the budget has one slot. Those with StatefulSet pods are powered off first, even
+// after a change of leader, and the others follow.
 func TestAllUrgentOnesGoFirst(t *testing.T) {
 	for name, anotherLeads := range map[string]bool{"one leader": false, "another leader": true} {
 		t.Run(name, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestAllUrgentOnesGoFirst(t *testing.T) {
 				}
 				for _, node := range hung {
 					if w.machine(node).state() != fencing.Off {
-						t.Errorf("%s runs still, held for %q", node, w.heldFor(node))
+						t.Errorf("%s is still running and held for %q, want it off", node, w.heldFor(node))
 					}
 				}
 			})
@@ -180,12 +180,12 @@ func TestAllUrgentOnesGoFirst(t *testing.T) {
 // minutes, and no healthy machine is powered off.
 func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 	for name, k := range map[string]struct {
-		dark time.Duration // how long the other BMCs do not answer
+		dark time.Duration // How long the other BMCs are unreachable.
 		most int
 	}{
 		"one BMC":                         {0, 3},
 		"the network, for twelve minutes": {12 * time.Minute, 3},
-		"the network, for good":           {24 * time.Hour, 1},
+		"the network, permanently":        {24 * time.Hour, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -222,7 +222,7 @@ func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 					}
 				}
 				if len(sent) == 0 || len(sent) > k.most {
-					t.Errorf("got %d power-offs in 35 minutes, want at least 1 and no more than the limit", len(sent))
+					t.Errorf("got %d power-offs in 35 minutes, want 1 to %d", len(sent), k.most)
 				}
 				for _, node := range w.nodes {
 					if !slices.Contains(hung, node) && w.machine(node).state() != fencing.On {
@@ -292,10 +292,10 @@ func TestOneInEachZone(t *testing.T) {
 	})
 }
 
-// roomyFence powers machines off, and lets more than one fail.
+// roomyFence is a budget for nine concurrent power-offs.
 const roomyFence = "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
 
-// staticPods shows the static pods of etcd and an API server on a node, as a kubelet does.
+// staticPods creates the mirror pods of etcd and an API server on a node, as a kubelet does.
 func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
 	for name, ready := range map[string]corev1.ConditionStatus{"etcd": etcdReady, "kube-apiserver": corev1.ConditionTrue} {
 		w.create(podsResource, &corev1.Pod{
@@ -306,7 +306,7 @@ func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
 	}
 }
 
-// marks are the ways to see that a node runs the control plane.
+// marks contains a function for each sign that a node runs the control plane.
 var marks = map[string]func(w *world, node string){
 	"label":     func(w *world, n string) { w.label(n, "node-role.kubernetes.io/control-plane", "") },
 	"old label": func(w *world, n string) { w.label(n, "node-role.kubernetes.io/master", "") },
@@ -373,7 +373,7 @@ func TestTwoOfTheControlPlane(t *testing.T) {
 		w.hang("node-2")
 		w.run(5 * time.Minute)
 		if n := w.machine("node-2").timesPoweredOff(); n != 0 {
-			t.Errorf("%d power-offs while the first is away", n)
+			t.Errorf("got %d power-offs of node-2 while node-1 is down, want none", n)
 		}
 	})
 }
@@ -402,7 +402,7 @@ func TestFinalCheckOfTheControlPlane(t *testing.T) {
 		for _, n := range w.nodes {
 			marks["label"](w, n)
 		}
-		w.nodeControllerDown = true // node-3 is called Unknown by hand
+		w.nodeControllerDown = true // The test sets the Ready conditions itself.
 		p := w.start()
 		w.run(30 * time.Second)
 		looked := w.once(finalCheckOf("node-3"), func() error {

@@ -39,7 +39,7 @@ var heldScenarios = []struct {
 		w.crash("node-1")
 		w.machine("node-1").set(func(m *machine) { m.hangs = true })
 	}},
-	{fencing.ReasonWrongMachine, "another machine answers", baseConfig, func(w *world) {
+	{fencing.ReasonWrongMachine, "another machine responds", baseConfig, func(w *world) {
 		w.crash("node-1")
 		w.machine("node-1").set(func(m *machine) { m.uuid = uuidOf("node-9") })
 	}},
@@ -56,7 +56,7 @@ var heldScenarios = []struct {
 		w.crash("node-1")
 		w.remove(secretsResource, electionNamespace, "bmc")
 	}},
-	{fencing.ReasonForeignTaint, "a person's taint", promptConfig, func(w *world) {
+	{fencing.ReasonForeignTaint, "a manual taint", promptConfig, func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) {
 			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: kube.OutOfServiceTaint, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
@@ -74,12 +74,12 @@ var heldScenarios = []struct {
 		w.crash("node-1")
 		w.claimLease("node-1", time.Hour)
 	}},
-	{fencing.ReasonCordoned, "a person has cordoned it", promptConfig + "  leaveAlone: {cordoned: true}\n", func(w *world) {
+	{fencing.ReasonCordoned, "cordoned by an operator", promptConfig + "  leaveAlone: {cordoned: true}\n", func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) { n.Spec.Unschedulable = true })
 	}},
-	{fencing.ReasonPoweredOn, "it runs, and mode is Confirm", baseConfig, func(w *world) { w.hang("node-1") }},
-	{fencing.ReasonSuspended, "asleep", promptConfig, func(w *world) {
+	{fencing.ReasonPoweredOn, "a running machine in Confirm mode", baseConfig, func(w *world) { w.hang("node-1") }},
+	{fencing.ReasonSuspended, "suspended", promptConfig, func(w *world) {
 		w.hang("node-1")
 		w.machine("node-1").set(func(m *machine) { m.power = fencing.Suspended })
 	}},
@@ -118,11 +118,11 @@ func TestHeldCases(t *testing.T) {
 func (w *world) checkHoldReported(p *process, node string, reason fencing.Reason) {
 	w.t.Helper()
 	if got := w.heldFor(node); got != string(reason) {
-		w.t.Errorf("got the hold %q, want the scenario's reason: %s", got, w.describe())
+		w.t.Errorf("got the hold %q, want %s\n%s", got, reason, w.describe())
 	}
 	fc := w.newestCase(node)
 	if fc.Status.Hold == nil || fc.Status.Hold.Remedy == "" || fc.Status.Hold.Message == "" {
-		w.t.Errorf("the case does not say what to do: %+v", fc.Status.Hold)
+		w.t.Errorf("got the hold %+v, want a message and a remedy", fc.Status.Hold)
 	}
 	for kind, name := range map[string]string{"Node": node, "FencingCase": fc.Name} {
 		var told []event
@@ -178,7 +178,7 @@ func TestHeldCaseContinues(t *testing.T) {
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"} })
 		w.await(3*time.Minute, "held", func() bool { return w.heldFor("node-1") == "Unreachable" })
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
-		// A BMC that was away has to say Off for longer than it takes to wake up.
+		// A BMC that was unreachable may have restarted, so it needs the long proof window.
 		w.await(130*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 		if w.heldFor("node-1") != "" {
 			t.Errorf("got the hold %s, want none", w.heldFor("node-1"))
@@ -214,8 +214,8 @@ func TestHangingBMCsDelayNobody(t *testing.T) {
 	})
 }
 
-// BMCs that hang delay no other machine, although only one may be asked at once: their questions
-// do not count for long.
+// Hung BMCs delay no other machine, even with a limit of one concurrent reading, because a slow reading soon stops
+// counting towards that limit.
 func TestBMCsThatHangDelayNobody(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config, w.maxReadings = roomyBudget, 1
@@ -263,8 +263,8 @@ func TestBudgetOfOne(t *testing.T) {
 	})
 }
 
-// A power-off does not wait behind BMCs that hang: what the case has called lost
-// must not be sent later.
+// A power-off does not queue behind the readings of hung BMCs. Otherwise it could be sent after the case has recorded it
+// as lost.
 func TestPowerOffDoesNotWaitForReadings(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config, w.maxReadings = promptConfig+"budget: {maxConcurrent: 9, maxUnhealthy: 9}\n", 1
@@ -286,7 +286,7 @@ func TestPowerOffDoesNotWaitForReadings(t *testing.T) {
 	})
 }
 
-// unforcedConfig powers machines off that hang, and lets three do so at once.
+// unforcedConfig allows three concurrent power-offs.
 var unforcedConfig = promptConfig + "budget: {maxConcurrent: 3}\n"
 
 // Held cases that could fill the budget do not delay the failover of machines that lose power.
@@ -296,19 +296,19 @@ func TestHeldCasesDelayNoFailover(t *testing.T) {
 		injectFault func(w *world, node string)
 		held        fencing.Reason
 	}{
-		"machines that run, and people are to decide": {baseConfig, func(w *world, node string) { w.hang(node) }, fencing.ReasonPoweredOn},
-		"BMCs without power":                          {promptConfig, func(w *world, node string) { w.dead(node) }, fencing.ReasonUnreachable},
-		"a policy that refuses the taint":             {baseConfig, func(w *world, node string) { w.crash(node) }, fencing.ReasonActionStuck},
-		"somebody who takes the taint off": {baseConfig, func(w *world, node string) {
+		"running machines in Confirm mode": {baseConfig, func(w *world, node string) { w.hang(node) }, fencing.ReasonPoweredOn},
+		"BMCs without power":               {promptConfig, func(w *world, node string) { w.dead(node) }, fencing.ReasonUnreachable},
+		"a policy that refuses the taint":  {baseConfig, func(w *world, node string) { w.crash(node) }, fencing.ReasonActionStuck},
+		"manually removed taints": {baseConfig, func(w *world, node string) {
 			w.crash(node)
 			w.await(promisedAlone, "tainted", func() bool { return w.tainted(node) })
 			w.changeNode(node, func(n *corev1.Node) { n.Spec.Taints = nil })
 		}, fencing.ReasonTaintRemoved},
-		"BMCs that take power-offs and do nothing": {unforcedConfig, func(w *world, node string) {
+		"BMCs that ignore power-offs": {unforcedConfig, func(w *world, node string) {
 			w.machine(node).set(func(m *machine) { m.ignoresCommands = true })
 			w.hang(node)
 		}, fencing.ReasonPowerOffFailed},
-		"power-offs that end in silence": {unforcedConfig, func(w *world, node string) {
+		"power-offs that time out": {unforcedConfig, func(w *world, node string) {
 			w.machine(node).set(func(m *machine) {
 				m.powerOffErr = func(providers.Machine) error {
 					w.disconnectBMCs(node)
@@ -317,7 +317,7 @@ func TestHeldCasesDelayNoFailover(t *testing.T) {
 			})
 			w.hang(node)
 		}, fencing.ReasonUnreachable},
-		"BMCs that contradict themselves": {baseConfig, func(w *world, node string) {
+		"a driver that panics": {baseConfig, func(w *world, node string) {
 			w.hang(node)
 			w.machine(node).set(func(m *machine) { m.raw = func(providers.Machine) string { panic("an answer like no other") } })
 		}, fencing.ReasonProviderFailed},

@@ -37,13 +37,13 @@ func TestDecisionsAreKept(t *testing.T) {
 		var did []string
 		for _, d := range decisions {
 			if again := journal.OutcomeOf(d.Decide()); !again.Same(d.Outcome) {
-				t.Errorf("at %s it was %s, and is now %s", d.Observation.Now, d.Outcome, again)
+				t.Errorf("the decision at %s replays as %s, want %s", d.Observation.Now, again, d.Outcome)
 			}
 			did = append(did, d.Outcome.Actions...)
 		}
 		for _, action := range []string{"PowerOff", "Taint", "Untaint"} {
 			if !slices.Contains(did, action) {
-				t.Errorf("no decision to %s is kept, but %q", action, did)
+				t.Errorf("got the actions %q in the journal, want %s among them", did, action)
 			}
 		}
 		t.Logf("%d decisions in %d bytes", len(decisions), len(fc.Status.ZippedJournal))
@@ -85,17 +85,17 @@ func TestRecordsAreBounded(t *testing.T) {
 					}
 					short++
 					if s.ClosedAt == nil || s.Taint == nil || s.Taint.AppliedAt == nil || len(s.Timeline) != 1 || len(s.ZippedJournal)+len(s.Witnesses) > 0 {
-						t.Errorf("the summary of %s is %+v", fc.Name, s)
+						t.Errorf("the summary of %s is %+v, want the times of the taint and the close, one timeline entry, and no journal or readings", fc.Name, s)
 					}
 					if len(s.Workloads) == 0 || s.Workloads[0].ReleasedAt == nil || s.Namespaces != "default,kube-system" {
-						t.Errorf("the summary of %s does not say what became of its workloads: %+v in %q", fc.Name, s.Workloads, s.Namespaces)
+						t.Errorf("the summary of %s has the workloads %+v in %q, want failed-over workloads in default,kube-system", fc.Name, s.Workloads, s.Namespaces)
 					}
 				}
 				if short != tt.short {
 					t.Errorf("got %d summaries, want %d", short, tt.short)
 				}
 				if w.state("node-2") != "Suspected" || tt.left > 1 && w.state("node-3") != "Closed" {
-					t.Errorf("the wrong ones were deleted")
+					t.Errorf("got the states %q for node-2 and %q for node-3, want the open case and the newest closed cases kept", w.state("node-2"), w.state("node-3"))
 				}
 			})
 		})
@@ -136,16 +136,16 @@ func (w *world) requestNames() (names []string) {
 	return names
 }
 
-// broken makes an object of ours that this version cannot read.
+// broken returns a nodefence object with arbitrary content, which this version may be unable to read.
 func broken(kind string, content map[string]any) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{Object: content}
 	u.SetAPIVersion(v1alpha1.GroupVersion.String())
 	u.SetKind(kind)
-	u.SetName("node-1") // a FencingMachine is called as its node
+	u.SetName("node-1") // A FencingMachine has the name of its node.
 	return u
 }
 
-// A leader's Lease that says that it lasts for 68 years keeps nobody from leading for longer than an hour.
+// A leader's Lease with a duration of 68 years blocks the election for at most an hour.
 func TestEndlessLease(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.create(leasesResource, &coordinationv1.Lease{
@@ -165,21 +165,21 @@ func TestUnreadableObjects(t *testing.T) {
 	for name, k := range map[string]struct {
 		resource schema.GroupVersionResource
 		object   object
-		// stops: nothing is done about node-1. says is in the log.
+		// stops is set if node-1 must not be tainted. says is the expected log message.
 		stops bool
 		says  string
 	}{
 		"an open case":  {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Suspected", "openedAt": int64(5)}}), true, "case is unusable"},
 		"a closed case": {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "timeline": "long"}}), false, ""},
-		"a closed case with a later version's words": {v1alpha1.FencingCases, broken("FencingCase", fields{
+		"a closed case with a later version's reason": {v1alpha1.FencingCases, broken("FencingCase", fields{
 			"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "verdict": fields{"kind": "Off", "reason": "TooHot"}}}), false, ""},
 		"a machine": {v1alpha1.FencingMachines, broken("FencingMachine", fields{"status": fields{"providers": "all"}}), false, "a FencingMachine is unreadable"},
 		"a pause": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
 			"spec": fields{"action": "Pause", "nodeName": "node-1", "until": fields{"shift": "night"}}}), true, "a request is unreadable"},
-		"a pause of nobody knows whom": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
+		"a pause with an invalid node name": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
 			"spec": fields{"action": "Pause", "nodeName": int64(1), "until": "2999-01-01T00:00:00Z"}}), false, "a request is unreadable"},
-		"a request without a form": {v1alpha1.FencingRequests, broken("FencingRequest", fields{"spec": "off"}), false, "a request is unreadable"},
-		"the Lease of storms": {leasesResource, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
+		"a request with a malformed spec": {v1alpha1.FencingRequests, broken("FencingRequest", fields{"spec": "off"}), false, "a request is unreadable"},
+		"the storm Lease": {leasesResource, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
 			Name: kube.StormLease, Namespace: electionNamespace, Annotations: map[string]string{"nodefence.io/told": strings.Repeat("{[", 50_000)}}}, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -197,7 +197,7 @@ func TestUnreadableObjects(t *testing.T) {
 					t.Errorf("got tainted %t for node-1, want the opposite", w.tainted("node-1"))
 				}
 				if k.says != "" && w.logged(k.says) == 0 {
-					t.Errorf("the log does not say that %s", k.says)
+					t.Errorf("got no log entry with %q, want one", k.says)
 				}
 			})
 		})

@@ -24,8 +24,7 @@ var intents = map[string]struct {
 	"Untainting":  {baseConfig, crashAndReturn, func(w *world) int { return w.untaints }},
 }
 
-// While the intent cannot be stored nothing is done, however long it lasts, and
-// once it can, the action follows (S9).
+// No action is taken while its intent cannot be stored. The action follows once the write succeeds (S9).
 func TestNothingIsDoneBeforeItsIntentIsStored(t *testing.T) {
 	for state, intent := range intents {
 		for kind, failure := range writeFailures {
@@ -46,17 +45,17 @@ func TestNothingIsDoneBeforeItsIntentIsStored(t *testing.T) {
 					intent.fail(w)
 					w.run(150 * time.Second)
 					if refused == 0 || intent.sent(w) != 0 {
-						t.Fatalf("%d writes were refused, and %d actions sent", refused, intent.sent(w))
+						t.Fatalf("got %d rejected writes and %d actions, want at least 1 rejected write and no action", refused, intent.sent(w))
 					}
 					w.intercept(nil)
-					w.await(2*time.Minute, "done in the end", func() bool { return intent.sent(w) > 0 })
+					w.await(2*time.Minute, "the action sent", func() bool { return intent.sent(w) > 0 })
 				})
 			})
 		}
 	}
 }
 
-// A write whose answer is lost was stored. The action waits until that is known.
+// An intent is stored, but the response is lost. The action waits until the result of the write is known.
 func TestAnswerOfTheWriteIsLost(t *testing.T) {
 	for state, intent := range intents {
 		t.Run(state, func(t *testing.T) {
@@ -74,9 +73,9 @@ func TestAnswerOfTheWriteIsLost(t *testing.T) {
 				w.start()
 				w.run(30 * time.Second)
 				intent.fail(w)
-				w.await(4*time.Minute, "done in the end", func() bool { return intent.sent(w) > 0 })
+				w.await(4*time.Minute, "the action sent", func() bool { return intent.sent(w) > 0 })
 				if lost == 0 {
-					t.Error("no answer was lost")
+					t.Error("got no lost response, want at least 1")
 				}
 				w.run(time.Minute)
 				if n := intent.sent(w); n > 1 {
@@ -87,7 +86,7 @@ func TestAnswerOfTheWriteIsLost(t *testing.T) {
 	}
 }
 
-// What is not stored is not done, however often the machine is read meanwhile.
+// A node is not tainted while its case cannot be created, however often its machine is read.
 func TestNoCaseNoTaint(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.intercept(func(c call) error {
@@ -116,20 +115,20 @@ func TestBriefHeartbeatGapStoresNoCase(t *testing.T) {
 		w.run(time.Minute)
 		began, before := time.Now(), w.machine("node-1").timesRead()
 		w.hang("node-1")
-		w.run(25 * time.Second) // its Lease is late after 15 s, it is not Ready after 40 s
+		w.run(25 * time.Second) // Its Lease is late after 15 s, well before the node becomes NotReady.
 		w.kubelets["node-1"].running = true
 		w.run(time.Minute)
 		if w.machine("node-1").timesRead() == before {
-			t.Error("the machine was not read while its node was silent")
+			t.Error("got no reading while the node was unresponsive, want at least 1")
 		}
 		if fc := w.newestCase("node-1"); fc != nil {
-			t.Errorf("case %s was stored for nothing: %+v", fc.Name, fc.Status.Timeline)
+			t.Errorf("got the case %s, want none: %+v", fc.Name, fc.Status.Timeline)
 		}
 		w.hang("node-1")
 		w.await(time.Minute, "a case", func() bool { return w.newestCase("node-1") != nil })
 		first := w.newestCase("node-1").Status.Timeline[0]
 		if first.Reason != string(fencing.ReasonOpened) || time.Since(first.At.Time) < 15*time.Second || first.At.Time.Before(began) {
-			t.Errorf("after %s the case begins with %+v", time.Since(began), first)
+			t.Errorf("after %s the case begins with %+v, want CaseOpened at least 15 s ago", time.Since(began), first)
 		}
 		if len(w.eventsOf("Node", "node-1", string(fencing.ReasonOpened))) != 1 {
 			t.Error("got no CaseOpened Event or several, want 1")
@@ -171,19 +170,18 @@ func TestProvisionalCaseIsNotMixedUp(t *testing.T) {
 		w.run(10 * time.Second)
 		fc := w.newestCase("node-1")
 		if first := fc.Status.Timeline[0]; refused != 1 || first.Reason != string(fencing.ReasonOpened) {
-			t.Errorf("%d refused; the case begins with %+v", refused, first)
+			t.Errorf("got %d rejected writes and the first entry %+v, want 1 and CaseOpened", refused, first)
 		}
 		if len(w.eventsOf("Node", "node-1", string(fencing.ReasonOpened))) != 1 {
 			t.Error("got no CaseOpened Event or several, want 1")
 		}
 		if d := fc.Status.Disruption; d == nil || !strings.Contains(fmt.Sprintf("%+v", *d), "late") {
-			t.Errorf("the record of the disruption is %+v", d)
+			t.Errorf("got the disruption %+v, want it to include the StatefulSet late", d)
 		}
 	})
 }
 
-// In mode Fence a machine that hangs is powered off once, proved off, tainted, and
-// its node comes back.
+// In Fence mode, a hung machine is powered off once and its node is tainted. The case closes when the node returns.
 func TestFailoverInFenceMode(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = promptConfig
@@ -195,7 +193,7 @@ func TestFailoverInFenceMode(t *testing.T) {
 			return fc != nil && fc.Status.Taint != nil && fc.Status.Taint.EvacuatedAt != nil
 		})
 		if n := w.machine("node-3").timesPoweredOff(); n != 1 || w.machine("node-3").state() != fencing.Off {
-			t.Errorf("%d power-offs, and the machine is %s", n, w.machine("node-3").state())
+			t.Errorf("got %d power-offs and the power state %s, want 1 and Off", n, w.machine("node-3").state())
 		}
 		w.boot("node-3")
 		w.await(2*time.Minute, "closed", func() bool { return w.state("node-3") == "Closed" })
@@ -346,8 +344,7 @@ func TestHoldIsReportedAfterAnOutage(t *testing.T) {
 	})
 }
 
-// The answer to the making of a case is lost, and the node comes back: the case is
-// found and closed.
+// The response to creating a case is lost, and the node returns. The controller finds the case and closes it.
 func TestLostCaseIsClosed(t *testing.T) {
 	inWorld(t, func(w *world) {
 		lost := 0
@@ -411,13 +408,12 @@ func TestSteadyCaseIsSeldomWritten(t *testing.T) {
 		w.run(10 * time.Minute)
 		readings = w.machine("node-1").timesRead() - readings
 		if writes < 5 || writes > 9 || readings < 110 {
-			t.Errorf("%d writes for %d readings, want one each two minutes", writes, readings)
+			t.Errorf("got %d writes and %d readings in 10 minutes, want 5 to 9 and at least 110", writes, readings)
 		}
 	})
 }
 
-// loseEvery loses the answer of every nth write of a case's status, which is
-// carried out.
+// loseEvery loses the response to every nth write of a case's status. It returns a counter of the lost responses.
 func (w *world) loseEvery(n int) *int {
 	writes, lost := 0, new(int)
 	w.loseAnswers(func(c call) error {
@@ -441,17 +437,16 @@ func TestEachStepIsReportedOnce(t *testing.T) {
 			lost := w.loseEvery(n)
 			w.start()
 			w.failOverAndRecover("node-1")
-			w.run(time.Second) // the last answer may be among them
+			w.run(time.Second) // The last response may have been lost too.
 			w.checkTimeline("node-1")
 			if *lost < 2 {
-				t.Errorf("%d answers were lost", *lost)
+				t.Errorf("got %d lost responses, want at least 2", *lost)
 			}
 		})
 	}
 }
 
-// An alert is given at once although the answer of the write that says so is lost
-// (S14).
+// A hold is reported immediately, even if the response to storing it is lost (S14).
 func TestAlertAfterALostAnswer(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -470,8 +465,7 @@ func TestAlertAfterALostAnswer(t *testing.T) {
 	})
 }
 
-// A patch that fails is sent again only after another look; one of which only the
-// answer was lost is not sent again.
+// A failed patch is repeated only after another final safety check. A patch whose response was lost is not repeated.
 func TestPatchFails(t *testing.T) {
 	for name, failure := range writeFailures {
 		t.Run(name, func(t *testing.T) {
@@ -482,12 +476,12 @@ func TestPatchFails(t *testing.T) {
 				w.failOverAndRecover("node-1")
 				w.expectCheckBeforeEachPatch("node-1")
 				if *failed != 1 || w.taints != 1 || w.untaints != 1 {
-					t.Errorf("%d patches failed, %d taints and %d removals were sent", *failed, w.taints, w.untaints)
+					t.Errorf("got %d failed patches, %d taints and %d removals, want 1 of each", *failed, w.taints, w.untaints)
 				}
 			})
 		})
 	}
-	t.Run("answer lost", func(t *testing.T) {
+	t.Run("response lost", func(t *testing.T) {
 		t.Parallel()
 		inWorld(t, func(w *world) {
 			lost := 0
@@ -501,7 +495,7 @@ func TestPatchFails(t *testing.T) {
 			w.start()
 			w.failOverAndRecover("node-1")
 			if lost != 2 || w.taints != 1 || w.untaints != 1 {
-				t.Errorf("%d answers were lost, %d taints and %d removals were sent", lost, w.taints, w.untaints)
+				t.Errorf("got %d lost responses, %d taints and %d removals, want 2, 1 and 1", lost, w.taints, w.untaints)
 			}
 		})
 	})

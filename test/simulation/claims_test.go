@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// A claim that runs out by itself needs nobody to wake the case.
+// A case continues when its node's claim expires, although no object changes.
 func TestClaimRunsOut(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -26,7 +26,7 @@ func TestClaimRunsOut(t *testing.T) {
 	})
 }
 
-// A taint that somebody removes as soon as it is there is set once.
+// A taint that another controller removes immediately is not applied again.
 func TestTaintFoughtOver(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -34,7 +34,7 @@ func TestTaintFoughtOver(t *testing.T) {
 		w.onAnswer = func(c call) error {
 			if patchOf("node-1")(c) {
 				w.changeNode("node-1", func(n *corev1.Node) {
-					n.Spec.Taints = append([]corev1.Taint(nil), n.Spec.Taints[:1]...) // all but ours
+					n.Spec.Taints = append([]corev1.Taint(nil), n.Spec.Taints[:1]...) // Removes only nodefence's taint.
 				})
 			}
 			return nil
@@ -43,7 +43,7 @@ func TestTaintFoughtOver(t *testing.T) {
 		w.await(3*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonTaintRemoved) })
 		w.run(10 * time.Minute)
 		if w.taints != 1 || hasTaint(w.node("node-1"), kube.OutOfServiceTaint) {
-			t.Errorf("the taint was set %d times: %s", w.taints, w.describe())
+			t.Errorf("got %d taints, want 1 that stays removed\n%s", w.taints, w.describe())
 		}
 	})
 }
@@ -71,11 +71,11 @@ func TestDrainedNode(t *testing.T) {
 			t.Errorf("got %d taints, want none", w.taints)
 		}
 		fc := w.newestCase("node-1")
-		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonNothingToMove)); len(told) != 2 { // the entry, and what can be done
+		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonNothingToMove)); len(told) != 2 { // One Event is the timeline entry, and one has the remedy.
 			t.Errorf("got %d Events, want 2: %v", len(told), told)
 		}
 		if fc.Status.ShutdownAnnouncedAt == nil || !strings.Contains(fc.Status.Hold.Message, "announced a shutdown") {
-			t.Errorf("the shutdown is not in the case: %+v", fc.Status.Hold)
+			t.Errorf("got the hold %+v, want the announced shutdown in the case and its hold", fc.Status.Hold)
 		}
 		w.place("node-1")
 		w.await(30*time.Second, "tainted", func() bool { return w.tainted("node-1") })
@@ -86,8 +86,7 @@ const medik8sNamespace = "medik8s-leases"
 
 func medik8sLeases(c call) bool { return c.resource == "leases" && c.namespace == medik8sNamespace }
 
-// Without Medik8s there is no namespace for its Leases, and nobody asks for them; with it
-// they count as soon as the namespace is there.
+// nodefence requests no Medik8s Leases while their namespace does not exist. They count once it has been created.
 func TestMedik8sComesLater(t *testing.T) {
 	inWorld(t, func(w *world) {
 		namespace, err := w.api.get(namespacesResource, "", medik8sNamespace)
@@ -105,7 +104,7 @@ func TestMedik8sComesLater(t *testing.T) {
 		w.start()
 		w.failOverAndRecover("node-1")
 		if asked != 0 {
-			t.Errorf("the Leases were asked for %d times", asked)
+			t.Errorf("got %d requests for Medik8s Leases, want none", asked)
 		}
 		w.create(namespacesResource, namespace)
 		w.run(2 * time.Minute)
@@ -115,8 +114,8 @@ func TestMedik8sComesLater(t *testing.T) {
 	})
 }
 
-// mayOnlyGet is what an ordinary installation may do there: no Role can be made in a namespace before it exists, so
-// that the Leases may be read one by one, and neither listed nor watched.
+// mayOnlyGet enforces the default permissions for Medik8s Leases: get, but not list or watch. Those need a Role, which
+// cannot be created before the namespace exists.
 func mayOnlyGet(c call) error {
 	if medik8sLeases(c) && c.verb != "get" {
 		return apierrors.NewForbidden(leasesResource.GroupResource(), c.name, errors.New("no role"))
@@ -136,7 +135,7 @@ func TestMedik8sIsGone(t *testing.T) {
 		for _, fc := range w.cases() {
 			for _, e := range fc.Status.Timeline {
 				if e.Reason == string(fencing.ReasonClaimed) {
-					t.Errorf("the case of %s was held: %s", fc.Spec.NodeName, e.Message)
+					t.Errorf("the case of %s was held for a claim, want no such hold: %s", fc.Spec.NodeName, e.Message)
 				}
 			}
 		}
@@ -162,7 +161,7 @@ func TestMedik8sReadOneByOne(t *testing.T) {
 			}
 		}
 		if w.taints != 0 || withdrawn > 1 {
-			t.Errorf("%d taints were sent, and the intent was withdrawn %d times", w.taints, withdrawn)
+			t.Errorf("got %d taints and %d withdrawn intents, want none and at most 1", w.taints, withdrawn)
 		}
 		w.remove(leasesResource, medik8sNamespace, "node-node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
@@ -217,11 +216,11 @@ func TestClaimDelaysOnlyTheTaintOfAProvedMachine(t *testing.T) {
 				w.hang("node-1")
 				w.run(6 * time.Minute)
 				if w.machine("node-1").state() != fencing.On || w.heldFor("node-1") != "ClaimedByAnother" {
-					t.Fatalf("the claim of a running machine has expired; %s", w.describe())
+					t.Fatalf("the claim has expired, want a running machine and the hold ClaimedByAnother\n%s", w.describe())
 				}
 				w.crash("node-1")
 				if w.until(3*time.Minute+25*time.Second, func() bool { return w.tainted("node-1") }) {
-					t.Fatalf("tainted before the proof and the timeout; %s", w.describe())
+					t.Fatalf("got an early taint, want none before the proof and claimTimeout have passed\n%s", w.describe())
 				}
 				w.await(20*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 			})
@@ -257,7 +256,7 @@ func TestStaleClaimIsReportedInAdvance(t *testing.T) {
 		p.kill()
 		w.start()
 		if w.until(25*time.Minute, func() bool { return w.fenceable("node-1") != "False ClaimedByAnother" }) {
-			t.Error("the next leader forgot the claim")
+			t.Errorf("got Fenceable %q under the next leader, want False ClaimedByAnother", w.fenceable("node-1"))
 		}
 		if got := w.fenceable("node-2"); got != "True Ready" {
 			t.Errorf("got Fenceable %s, want True Ready", got)

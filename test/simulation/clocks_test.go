@@ -28,7 +28,7 @@ func TestClockIsSetForward(t *testing.T) {
 		p := w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.await(time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 		p.setSkew(time.Hour)
 		w.run(55 * time.Second)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 {
@@ -46,15 +46,15 @@ func TestNewLeaderHasAnotherClock(t *testing.T) {
 		first := w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
-		w.run(time.Second) // it is stored, with the newest reading
+		w.await(time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.run(time.Second) // The case is stored with the newest reading.
 		first.cancel()
 		w.skew = 0
 		w.start()
 		changed := time.Now()
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		if held := time.Since(changed); held < time.Minute {
-			t.Errorf("the machine was proved off within %s of the new leader's clock", held)
+			t.Errorf("got a taint %s after the change of leader, want at least 1 minute", held)
 		}
 	})
 }
@@ -70,7 +70,7 @@ func TestTimeOfDayWasSetRight(t *testing.T) {
 			w.crash("node-1")
 			w.run(10 * time.Minute)
 			if w.taints > 0 {
-				w.t.Error("a paused node is tainted")
+				w.t.Error("got a taint on a paused node, want none")
 			}
 		},
 		"another fencer's claim": func(w *world) {
@@ -78,7 +78,7 @@ func TestTimeOfDayWasSetRight(t *testing.T) {
 			w.crash("node-1")
 			w.run(10 * time.Minute)
 			if w.taints > 0 {
-				w.t.Error("a claimed node is tainted")
+				w.t.Error("got a taint on a claimed node, want none")
 			}
 		},
 		"a request": func(w *world) {
@@ -107,8 +107,7 @@ func TestTimeOfDayWasSetRight(t *testing.T) {
 	}
 }
 
-// The next leader's clock is ahead: the time of grace before a power-off, which a crash dump
-// needs, is not shorter for it (S5).
+// A new leader whose clock is ahead does not shorten the wait before a power-off, which a crash dump needs (S5).
 func TestGraceByTheNextLeadersClock(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = promptConfig
@@ -118,7 +117,7 @@ func TestGraceByTheNextLeadersClock(t *testing.T) {
 		w.start()
 		w.run(20 * time.Second)
 		w.hang("node-1")
-		w.await(time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.await(time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 		since := time.Now()
 		w.run(2 * time.Second)
 		if err := p.stop(); err != nil {
@@ -126,7 +125,7 @@ func TestGraceByTheNextLeadersClock(t *testing.T) {
 		}
 		w.await(4*time.Minute, "powered off", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
 		if after := w.machine("node-1").poweredOffAt()[0].Sub(since); after < 59*time.Second {
-			t.Errorf("powered off %s after it was not Ready", after)
+			t.Errorf("got a power-off %s after NotReady, want at least 59 s", after)
 		}
 	})
 }
@@ -136,13 +135,13 @@ func TestSkewedClock(t *testing.T) {
 		p := &process{w: w}
 		before, truth := p.now(), time.Now()
 		if !before.Round(0).Equal(truth) {
-			t.Fatalf("the clock says %s at %s", before, truth)
+			t.Fatalf("got the time %s without a skew, want %s", before, truth)
 		}
 		time.Sleep(time.Second)
 		p.setSkew(-time.Hour)
 		after := p.now()
 		if took, day := after.Sub(before), after.Round(0).Sub(before.Round(0)); took != time.Second || day != time.Second-time.Hour {
-			t.Errorf("%s have passed, %s by the time of day", took, day)
+			t.Errorf("got %s on the monotonic clock and %s on the wall clock, want 1s and -59m59s", took, day)
 		}
 	})
 }

@@ -113,18 +113,18 @@ func (w *world) expectEarlyOrderCounts() {
 	w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 	off := func() bool { return w.machine("node-1").state() == fencing.Off }
 	if w.until(55*time.Second, off) {
-		w.t.Fatalf("powered off within a minute: %s", w.describe())
+		w.t.Fatalf("got a power-off within a minute of NotReady, want it later\n%s", w.describe())
 	}
 	w.await(30*time.Second, "powered off", off)
 }
 
-// expectSuccessWithoutDecline waits for a success, and fails if the order is declined first.
+// expectSuccessWithoutDecline waits for a success, and fails if the request is declined first.
 func (w *world) expectSuccessWithoutDecline(d time.Duration) {
 	w.t.Helper()
 	w.await(d, "answered", func() bool {
 		answer := w.remediationCondition("node-1", "Succeeded")
 		if strings.HasPrefix(answer, "False") {
-			w.t.Fatalf("declined in a passing state: %s; %s", answer, w.describe())
+			w.t.Fatalf("got Succeeded %q, want no decline in a transient state\n%s", answer, w.describe())
 		}
 		return strings.HasPrefix(answer, "True")
 	})
@@ -173,7 +173,7 @@ func TestEarlyOrderCountsAfterAMinute(t *testing.T) {
 	}
 }
 
-// Where nodefence will do nothing, the next step begins long before the timeout.
+// If nodefence will not act, it declines the request, so that the next step begins long before the timeout.
 func TestOrderIsDeclined(t *testing.T) {
 	for reason, cause := range map[fencing.Reason]func(*world){
 		"KubeletSpeaks":             func(w *world) { k := w.kubelets["node-1"]; k.running, k.unwell = true, true },
@@ -269,16 +269,16 @@ func TestLastStepAfterMedik8sRemediators(t *testing.T) {
 		h := w.startNodeHealthCheck(3*time.Minute, selfNodeStep, fenceAgentsStep, nodefenceStep)
 		h.await(7*time.Minute, "nodefence's step", func() bool { return h.current == 2 })
 		if m.timesPoweredOff() > 0 {
-			t.Fatal("powered off during another remediator's step")
+			t.Fatal("got a power-off during another remediator's step, want none")
 		}
 		h.await(3*time.Minute, "succeeded", h.answers("True"))
 		if m.timesPoweredOff() != 1 || m.timesPoweredOn() != 1 {
-			t.Fatalf("powered off %d times and on %d times before the success", m.timesPoweredOff(), m.timesPoweredOn())
+			t.Fatalf("got %d power-offs and %d power-ons before the success, want 1 of each", m.timesPoweredOff(), m.timesPoweredOn())
 		}
 		h.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		kept := slices.DeleteFunc(slices.Clone(w.node("node-1").Spec.Taints), func(t corev1.Taint) bool { return t.Key != selfNodeStep && t.Key != fenceAgentsStep })
 		if w.tainted("node-1") || len(kept) != 2 {
-			t.Errorf("the node has the taints %v", w.node("node-1").Spec.Taints)
+			t.Errorf("got the taints %v, want those of both remediators but not nodefence's", w.node("node-1").Spec.Taints)
 		}
 	})
 }
@@ -303,14 +303,14 @@ func TestEscalationAfterSuccess(t *testing.T) {
 				w.start()
 				w.run(5 * time.Minute)
 				if w.machine("node-1").timesPoweredOff() != 1 || w.heldFor("node-1") != string(fencing.ReasonClaimed) || !h.answers("True")() {
-					t.Errorf("the detector is told %q; %s", w.remediationCondition("node-1", "Succeeded"), w.describe())
+					t.Errorf("got Succeeded %q and %d power-offs, want True, 1 and the hold ClaimedByAnother\n%s", w.remediationCondition("node-1", "Succeeded"), w.machine("node-1").timesPoweredOff(), w.describe())
 				}
 			})
 		})
 	}
 }
 
-// A remediator that starts after nodefence's order is at work, even if the order still looks active.
+// A remediator that starts after the request to nodefence claims the node, even if that request still looks active.
 func TestRemediatorAfterTheOrderIsAClaim(t *testing.T) {
 	for name, start := range map[string]func(*world){
 		"before an answer": func(w *world) { w.run(10 * time.Second); w.remediatorTaints(fenceAgentsStep) },
@@ -329,7 +329,7 @@ func TestRemediatorAfterTheOrderIsAClaim(t *testing.T) {
 				w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 				w.run(8 * time.Minute)
 				if w.machine("node-1").timesPoweredOff() > 0 || w.remediationCondition("node-1", "Succeeded") != "False ClaimedByAnother" {
-					t.Errorf("the detector is told %q; %s", w.remediationCondition("node-1", "Succeeded"), w.describe())
+					t.Errorf("got Succeeded %q and %d power-offs, want False ClaimedByAnother and none\n%s", w.remediationCondition("node-1", "Succeeded"), w.machine("node-1").timesPoweredOff(), w.describe())
 				}
 			})
 		})
@@ -351,7 +351,7 @@ func TestDeclinedOrderCanStillSucceed(t *testing.T) {
 }
 
 // An earlier step has deleted the pods of a machine that is still running. Mode Fence powers it off. Mode Confirm
-// cannot, and makes way for the next step.
+// cannot, and yields to the next step.
 func TestOrderDuringAPossibleSplitBrain(t *testing.T) {
 	for mode, want := range map[string]string{"Fence": "True", "Confirm": "False " + string(fencing.ReasonSplitBrain)} {
 		t.Run(mode, func(t *testing.T) {

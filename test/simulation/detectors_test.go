@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// patientConfig leaves a machine that hangs alone for so long that only a detector makes the difference.
+// patientConfig waits an hour before a power-off, so that only a detector's request causes one during a test.
 var patientConfig = fenceConfig + "  powerOff: {startWithin: 0s, after: 1h}\n"
 
 // requestRemediation takes the node's Lease and creates a resource from the template, as medik8s/node-healthcheck-operator
@@ -30,12 +30,12 @@ func (w *world) requestRemediation(node, detector string) {
 		ObjectMeta: metav1.ObjectMeta{Name: "node-" + node, Namespace: medik8sNamespace},
 		Spec:       coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: &seconds, RenewTime: &now, AcquireTime: &now},
 	})
-	w.run(2 * time.Second) // the Lease comes first, and may be seen first
+	w.run(2 * time.Second) // The controller may see the Lease before the request.
 	w.create(v1alpha1.FencingRemediations, remediationOf(node, node, map[string]any{
 		"apiVersion": "remediation.medik8s.io/v1alpha1", "kind": "NodeHealthCheck", "name": detector, "uid": "uid-of-" + detector, "controller": false}))
 }
 
-// remediationOf is a resource of that name about a node.
+// remediationOf returns a FencingRemediation for a node.
 func remediationOf(name, node string, owners ...any) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRemediation",
@@ -48,7 +48,7 @@ func remediationOf(name, node string, owners ...any) *unstructured.Unstructured 
 	}}
 }
 
-// giveUp is what it does when its time is over.
+// giveUp marks a FencingRemediation as timed out, as Node Health Check does.
 func (w *world) giveUp(name string) {
 	o, err := w.api.get(v1alpha1.FencingRemediations, electionNamespace, name)
 	if err != nil {
@@ -79,16 +79,16 @@ func (w *world) remediationCondition(name, kind string) string {
 func (w *world) awaitCondition(d time.Duration, name, kind, what string) {
 	w.t.Helper()
 	if !w.until(d, func() bool { return strings.HasPrefix(w.remediationCondition(name, kind), what) }) {
-		w.t.Fatalf("%s of %s is %q after %s, not %q; %s", kind, name, w.remediationCondition(name, kind), d, what, w.describe())
+		w.t.Fatalf("%s of %s is %q after %s, want %q\n%s", kind, name, w.remediationCondition(name, kind), d, what, w.describe())
 	}
 }
 
-// neverClaimed: the detector's own Lease is no foreign claim, at no time.
+// neverClaimed checks that the detector's own Lease never counted as a claim.
 func (w *world) neverClaimed(node string) {
 	w.t.Helper()
 	for _, e := range w.newestCase(node).Status.Timeline {
 		if e.Reason == string(fencing.ReasonClaimed) {
-			w.t.Errorf("the case was held for the detector's own Lease: %s", e.Message)
+			w.t.Errorf("got a hold for the detector's own Lease, want none: %s", e.Message)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestDetectorAsks(t *testing.T) {
 		w.hang("node-1")
 		w.run(5 * time.Minute)
 		if w.tainted("node-1") {
-			t.Fatal("tainted before anybody asked")
+			t.Fatal("got a taint before the detector's request, want none")
 		}
 		w.requestRemediation("node-1", "workers")
 		w.awaitCondition(10*time.Second, "node-1", "Processing", "True")
@@ -117,7 +117,7 @@ func TestDetectorAsks(t *testing.T) {
 		w.remove(v1alpha1.FencingRemediations, electionNamespace, "node-1")
 		for w.tainted("node-1") {
 			if w.remediationCondition("node-1", "Succeeded") == "gone" {
-				t.Fatal("the resource is gone, and the taint is still on the node")
+				t.Fatal("the FencingRemediation is gone, want it kept until the taint is removed")
 			}
 			w.run(time.Second)
 		}
@@ -126,12 +126,12 @@ func TestDetectorAsks(t *testing.T) {
 	})
 }
 
-// Modes Confirm and Observe decline the order, so that the detector can try its next remediator.
+// Modes Confirm and Observe decline the request, so that the detector can try its next remediator.
 func TestDetectorIsForbidden(t *testing.T) {
 	for mode, want := range map[string]string{"Confirm": "False PoweredOn", "Observe": "False ObserveOnly"} {
 		inWorld(t, func(w *world) {
 			w.config = strings.Replace(patientConfig, "mode: Fence", "mode: "+mode, 1)
-			w.onPowerOff = func(string, *machine) { t.Errorf("powered off in mode %s", mode) }
+			w.onPowerOff = func(string, *machine) { t.Errorf("got a power-off in mode %s, want none", mode) }
 			w.start()
 			w.run(30 * time.Second)
 			w.hang("node-1")
@@ -183,7 +183,7 @@ func TestDetectorGivesUp(t *testing.T) {
 		w.await(time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonClaimed) })
 		w.run(5 * time.Minute)
 		if w.tainted("node-1") {
-			t.Error("tainted while another remediator deals with the node")
+			t.Error("got a taint while another remediator has the node, want none")
 		}
 	})
 }
@@ -206,8 +206,8 @@ func TestDetectorAsksTheNextLeader(t *testing.T) {
 	})
 }
 
-// The node comes back by itself: nothing is done to it, nobody claims a success, and the resource goes at once when the
-// detector deletes it.
+// The node recovers on its own. nodefence takes no action, reports no success, and does not delay the deletion of the
+// request.
 func TestDetectorAsksTooLate(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -224,7 +224,7 @@ func TestDetectorAsksTooLate(t *testing.T) {
 	})
 }
 
-// Two ask at once, one of them by a name of its own: both are told, and the machine is powered off once.
+// Two detectors make concurrent requests, one with a generated name. Both succeed, and the machine is powered off once.
 func TestTwoDetectorsAsk(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = patientConfig
@@ -244,7 +244,7 @@ func TestTwoDetectorsAsk(t *testing.T) {
 	})
 }
 
-// Somebody asks for a node that is not there: that is said, and the resource can be deleted.
+// A request for a node that does not exist is declined, and can be deleted.
 func TestDetectorRequestsAnUnknownNode(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -282,14 +282,15 @@ func TestDetectorsComeLater(t *testing.T) {
 
 var clusterMachines = schema.GroupVersionResource{Group: "cluster.x-k8s.io", Version: "v1beta2", Resource: "machines"}
 
-// clusterMachine is a Machine whose node is called node-1, and the resource by which its health check asks.
+// clusterMachine describes a Cluster API Machine for node-1, and the request that its health check creates.
 type clusterMachine struct{ namespace, name, label, cluster, providerID, uuid, owner string }
 
 func ourMachine() clusterMachine {
 	return clusterMachine{namespace: "fleet", name: "shop-x7k2p", label: "shop", cluster: "shop", providerID: "lab://1", uuid: uuidOf("node-1")}
 }
 
-// startManaged starts a controller that leaves machines that hang to a detector. ask is what the health check does.
+// startManaged creates the Machine, and starts a controller with patientConfig. The returned function creates the health
+// check's request.
 func (w *world) startManaged(m clusterMachine) (ask func()) {
 	w.changeNode("node-1", func(n *corev1.Node) { n.Spec.ProviderID = "lab://1" })
 	stored, err := w.api.create(clusterMachines, &unstructured.Unstructured{Object: map[string]any{
@@ -312,7 +313,7 @@ func (w *world) startManaged(m clusterMachine) (ask func()) {
 	}
 }
 
-// Only the node's own Machine has it powered off.
+// Only a request from the node's own Machine leads to a power-off.
 func TestClusterAPIAsks(t *testing.T) {
 	for name, change := range map[string]func(*clusterMachine){
 		"ours":                     func(*clusterMachine) {},
@@ -354,7 +355,7 @@ func TestClusterAPIAskedEarlier(t *testing.T) {
 	})
 }
 
-// hangManagement has no call to the management cluster answered.
+// hangManagement makes every call to the management cluster time out.
 func (w *world) hangManagement() {
 	w.travelTime = func(c call) time.Duration {
 		if c.namespace == "fleet" {
@@ -385,7 +386,7 @@ func TestManagementIsAway(t *testing.T) {
 			w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 			w.run(5 * time.Minute)
 			if w.machine("node-1").state() != fencing.On || away != (w.logged("failed to read or update Cluster API") > 0) {
-				t.Fatalf("powered off by an order that nobody can read, or the log is wrong: %s", w.describe())
+				t.Fatalf("got the power state %s, want On, and a logged failure only if the management cluster is unreachable (%t)\n%s", w.machine("node-1").state(), away, w.describe())
 			}
 			if err := w.processes[0].stop(); err != nil {
 				t.Fatal(err)

@@ -71,7 +71,7 @@ func TestEvacuationWaitsForAnInTreeVolume(t *testing.T) {
 		w.run(2 * time.Minute)
 		evacuated := func() bool { return w.newestCase("node-1").Status.Taint.EvacuatedAt != nil }
 		if evacuated() {
-			t.Fatal("evacuated while the volume is attached")
+			t.Fatal("the case is evacuated, want it to wait for the attached volume")
 		}
 		w.changeNode("node-1", func(n *corev1.Node) { n.Status.VolumesAttached = nil })
 		w.await(2*time.Second, "evacuated", evacuated)
@@ -103,7 +103,7 @@ func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 	tolerate := func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} }
 	for name, place := range map[string]func(*world){
 		"with a volume": func(w *world) { w.bind("node-1"); w.changePod("db-node-1", tolerate); w.addWeb("node-1") },
-		"beside others": func(w *world) {
+		"with other pods": func(w *world) {
 			w.readyPod("node-1", "attacher-x2x4k", "ReplicaSet", "attacher", nil)
 			w.changePod("attacher-x2x4k", tolerate)
 		},
@@ -125,7 +125,7 @@ func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 				since := w.newestCase("node-1").Status.Hold.Since
 				w.run(12 * time.Minute)
 				if h := w.newestCase("node-1").Status.Hold; h == nil || !h.Since.Equal(since) || len(w.eventsOf("Node", "node-1", "HoldReleased")) > 0 {
-					t.Errorf("the hold was taken again; %s", w.describe())
+					t.Errorf("the hold was interrupted, want one continuous hold\n%s", w.describe())
 				}
 			})
 		})
@@ -139,12 +139,12 @@ func TestNoDetachIsPredictedWhereItIsDisabled(t *testing.T) {
 		w.deletePods("node-1")
 		w.run(10 * time.Minute)
 		if at := p.metric("nodefence_next_detach_timestamp_seconds"); at > 0 || w.detach("node-1").At != nil {
-			t.Errorf("a detach is predicted: %+v", w.detach("node-1"))
+			t.Errorf("got the detach %+v and the metric %v, want no predicted time", w.detach("node-1"), at)
 		}
 	})
 }
 
-// endPod has a pod deleted, its containers end in some way, and nobody left to remove it.
+// endPod marks a pod as deleted and finished in the given phase, but does not remove it.
 func (w *world) endPod(name string, phase corev1.PodPhase) {
 	grace := int64(30)
 	w.changePod(name, func(p *corev1.Pod) {
@@ -161,14 +161,14 @@ func TestEndedPodsOnADrainedMachine(t *testing.T) {
 		owners  []string
 		tainted bool
 	}{
-		"StatefulSet":               {[]string{"StatefulSet"}, true},
-		"a database's operator":     {[]string{"Cluster"}, true},
-		"Kafka's operator":          {[]string{"StrimziPodSet"}, true},
-		"a virtual machine":         {[]string{"VirtualMachineInstance"}, true},
-		"Deployment and Job":        {[]string{"ReplicaSet", "Job"}, false},
-		"ReplicationController":     {[]string{"ReplicationController"}, false},
-		"DaemonSet":                 {[]string{"DaemonSet"}, false},
-		"Deployment and one of all": {[]string{"ReplicaSet", "DaemonSet", "StatefulSet"}, true},
+		"StatefulSet":                           {[]string{"StatefulSet"}, true},
+		"a database's operator":                 {[]string{"Cluster"}, true},
+		"Kafka's operator":                      {[]string{"StrimziPodSet"}, true},
+		"a virtual machine":                     {[]string{"VirtualMachineInstance"}, true},
+		"Deployment and Job":                    {[]string{"ReplicaSet", "Job"}, false},
+		"ReplicationController":                 {[]string{"ReplicationController"}, false},
+		"DaemonSet":                             {[]string{"DaemonSet"}, false},
+		"Deployment, DaemonSet and StatefulSet": {[]string{"ReplicaSet", "DaemonSet", "StatefulSet"}, true},
 	} {
 		for _, phase := range []corev1.PodPhase{corev1.PodSucceeded, corev1.PodFailed} {
 			t.Run(name+", "+string(phase), func(t *testing.T) {
@@ -192,7 +192,7 @@ func TestEndedPodsOnADrainedMachine(t *testing.T) {
 					w.run(10 * time.Minute)
 					left := slices.ContainsFunc(w.pods("node-1"), func(p *corev1.Pod) bool { return p.Name == "of-"+k.owners[len(k.owners)-1] })
 					if left == k.tainted || w.taints > 1 {
-						t.Errorf("left on the node: %t, after %d taints", left, w.taints)
+						t.Errorf("got a remaining pod: %t, and %d taints; want %t and at most 1", left, w.taints, !k.tainted)
 					}
 				})
 			})
@@ -212,26 +212,25 @@ func TestDrainWaitsForADeadNode(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.await(time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 		w.setBudget("web", "web", 0)
 		waits := func() []v1alpha1.WaitingDrain { return w.newestCase("node-1").Status.Disruption.Drains }
-		w.await(30*time.Second, "said who waits", func() bool { return len(waits()) > 0 })
+		w.await(30*time.Second, "a waiting drain in the case", func() bool { return len(waits()) > 0 })
 		if got := waits(); len(got) != 1 || got[0] != (v1alpha1.WaitingDrain{Node: "node-2", Budget: "default/web", Pods: 1}) {
 			t.Errorf("got the waiting drains %+v, want node-2 waiting for default/web", got)
 		}
 		w.await(time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
-		// Once as a line of the timeline, and once with what people can do.
+		// One Event is the timeline entry, and one has the remedy.
 		if told := w.eventsOf("Node", "node-1", "DrainWaits"); len(told) != 2 || !strings.Contains(told[0].message, "node-2 for default/web") {
 			t.Errorf("got the Events %v, want 2 about the drain of node-2", told)
 		}
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
-		w.await(time.Minute, "said that nobody waits", func() bool { return len(waits()) == 0 })
+		w.await(time.Minute, "no waiting drain in the case", func() bool { return len(waits()) == 0 })
 	})
 }
 
-// An upgrade drains one node after the other, or four of nine at a time, restarts them and
-// makes them schedulable again. Nobody is warned, nothing is powered off, and no storm is seen.
+// An upgrade drains, restarts and uncordons nine nodes, one or four at a time. It causes no warning, power-off or storm.
 func TestUpgradeNodeAfterNode(t *testing.T) {
 	for _, atOnce := range []int{1, 4} {
 		t.Run(fmt.Sprint(atOnce), func(t *testing.T) {
@@ -249,7 +248,7 @@ func TestUpgradeNodeAfterNode(t *testing.T) {
 					}
 				}
 				for _, e := range append(w.warningsOfNodes(w.begun), w.toldOfStorm(fencing.ReasonStorm)...) {
-					t.Errorf("warned of %s: %s: %s", e.name, e.reason, e.message)
+					t.Errorf("got a warning for %s, want none: %s: %s", e.name, e.reason, e.message)
 				}
 			})
 		})

@@ -21,7 +21,7 @@ func TestFailoverAndRecovery(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		if cases := w.cases(); len(cases) != 0 {
-			t.Fatalf("healthy nodes have cases: %s", w.describe())
+			t.Fatalf("got cases for healthy nodes, want none\n%s", w.describe())
 		}
 		w.crash("node-1")
 		w.await(20*time.Second, "suspected", func() bool { return w.state("node-1") == "Suspected" })
@@ -45,7 +45,7 @@ func TestFailoverAndRecovery(t *testing.T) {
 	})
 }
 
-// checkMarks looks at what the taint looks like.
+// checkMarks checks the taints and annotations of a tainted node.
 func (w *world) checkMarks(node string) {
 	n := w.node(node)
 	want := corev1.Taint{Key: "node.kubernetes.io/out-of-service", Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}
@@ -62,7 +62,7 @@ func (w *world) checkMarks(node string) {
 		w.t.Errorf("got the boot ID %q, want that of the first boot", got)
 	}
 	if n.Annotations[bmcKey] == "" {
-		w.t.Error("the annotation of others is lost")
+		w.t.Error("the unrelated annotation is gone, want it kept")
 	}
 }
 
@@ -77,18 +77,18 @@ func (w *world) checkTimeline(node string) {
 	for _, want := range []string{"CaseOpened", "NodeNotReady", "TaintIntended", "TaintApplied", "WorkloadsGone", "NodeReady", "UntaintIntended", "TaintGone", "NodeRecovered"} {
 		next := slices.Index(reasons, want)
 		if next <= at {
-			w.t.Errorf("%s does not follow in the timeline %v", want, reasons)
+			w.t.Errorf("want %s after the previous step, got the timeline %v", want, reasons)
 		}
 		at = next
 		if len(w.eventsOf("Node", node, want)) != 1 || len(w.eventsOf("FencingCase", fc.Name, want)) != 1 {
-			w.t.Errorf("there is not one Event %s on node and case", want)
+			w.t.Errorf("got no %s Event or several, want 1 on the Node and 1 on the case", want)
 		}
 	}
 	if len(fc.Status.Witnesses) != 1 || len(fc.Status.Witnesses[0].Readings) < 3 {
 		w.t.Errorf("got the reading histories %+v, want one with at least 3 readings", fc.Status.Witnesses)
 	}
 	if e := w.eventsOf("FencingCase", fc.Name, "TaintApplied"); e[0].uid != string(fc.UID) {
-		w.t.Errorf("the Event is about UID %q, the case has %q", e[0].uid, fc.UID)
+		w.t.Errorf("got an Event for the UID %q, want the case's UID %q", e[0].uid, fc.UID)
 	}
 	if w.taints != 1 || w.untaints != 1 {
 		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
@@ -135,12 +135,12 @@ func TestFastLane(t *testing.T) {
 			return true
 		})
 		if len(w.pods("node-1")) == 0 {
-			t.Error("pods are gone that tolerate the taint")
+			t.Error("got no pods, want the one that tolerates the taint to remain")
 		}
 	})
 }
 
-// A kubelet that was only cut off sets its condition back, and nobody taints its node.
+// The kubelet reports just before nodefence marks its node NotReady. The node stays Ready and is not tainted.
 func TestFastLaneGivesWay(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + fastConfig
@@ -148,7 +148,7 @@ func TestFastLaneGivesWay(t *testing.T) {
 		w.run(30 * time.Second)
 		w.intercept(func(c call) error {
 			if c.resource == "nodes" && c.subresource == "status" {
-				w.renewLease("node-1", time.Now()) // between the look and the patch
+				w.renewLease("node-1", time.Now()) // This happens between the final safety check and the patch.
 				w.changeNode("node-1", func(n *corev1.Node) { setReady(n, corev1.ConditionTrue) })
 			}
 			return nil
@@ -179,7 +179,7 @@ func TestTaintNoSchedule(t *testing.T) {
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonNothingLeaving) })
 		w.run(4 * time.Minute)
 		if w.taints != 0 {
-			t.Fatalf("%d taints, and no pod is being deleted", w.taints)
+			t.Fatalf("got %d taints, want none until a pod is being deleted", w.taints)
 		}
 		w.terminate("node-1")
 		w.await(5*time.Second, "tainted", func() bool { return w.tainted("node-1") })
@@ -191,7 +191,7 @@ func TestTaintNoSchedule(t *testing.T) {
 			t.Errorf("got %d pods and the attachments %v, want 1 pod and none", len(left), w.attachments("node-1"))
 		}
 		w.boot("node-1")
-		w.addWeb("node-1") // a pod that is not being deleted keeps no taint
+		w.addWeb("node-1") // This pod is not being deleted, so it does not delay the removal.
 		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if err := w.clean("node-1"); err != nil {
 			t.Error(err)
@@ -202,8 +202,7 @@ func TestTaintNoSchedule(t *testing.T) {
 	})
 }
 
-// A taint is removed whatever the configuration says by then, also by a controller
-// that finds it without its case.
+// A taint is removed even if the configured effect has changed, or its case was deleted.
 func TestTaintEffectChanges(t *testing.T) {
 	for name, forgotten := range map[string]bool{"the case continues": false, "the case was deleted": true} {
 		t.Run(name, func(t *testing.T) {
@@ -218,7 +217,7 @@ func TestTaintEffectChanges(t *testing.T) {
 					fc := w.newestCase("node-1")
 					return fc != nil && fc.Status.Taint != nil && fc.Status.Taint.EvacuatedAt != nil
 				})
-				w.addWeb("node-1") // bound to it while it is silent, and not being deleted
+				w.addWeb("node-1") // This pod is bound to the unresponsive node, and is not being deleted.
 				p.kill()
 				if forgotten {
 					w.remove(v1alpha1.FencingCases, "", w.newestCase("node-1").Name)

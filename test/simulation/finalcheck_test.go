@@ -37,7 +37,7 @@ var changes = map[string]struct {
 	}},
 }
 
-// What has changed since the decision forbids the taint (S4).
+// A change after the decision prevents the taint (S4).
 func TestFinalCheckBeforeTheTaint(t *testing.T) {
 	for name, ch := range changes {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestFinalCheckBeforeTheTaint(t *testing.T) {
 	}
 }
 
-// The same for the power-off.
+// A change after the decision prevents the power-off (S4).
 func TestFinalCheckBeforeThePowerOff(t *testing.T) {
 	for name, ch := range changes {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +167,7 @@ func TestNodeChangesUnderThePatch(t *testing.T) {
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		if took := patched[len(patched)-1].Sub(patched[0]); took > 50*time.Millisecond {
-			t.Errorf("%s passed until it was patched again", took)
+			t.Errorf("got the next patch after %s, want at most 50 ms", took)
 		}
 		if n := w.node("node-1"); !hasTaint(n, "example.com/new") || !hasTaint(n, foreignTaint) || len(n.Spec.Taints) != 3 {
 			t.Errorf("got the taints %v, want nodefence's and both others", n.Spec.Taints)

@@ -18,12 +18,12 @@ func TestThrashingNodeIsFencedOrReported(t *testing.T) {
 			w.run(time.Second)
 		}
 		if !w.tainted("node-1") && !w.operatorsWarned("node-1", fencing.Warning) {
-			w.t.Errorf("after 46 minutes: %d cases, no failover and no warning", len(w.cases()))
+			w.t.Errorf("got %d cases after 46 minutes, want a failover or a warning", len(w.cases()))
 		}
 	})
 }
 
-// flaps are the ways in which node-1 fails and returns once.
+// flaps contains functions that each make node-1 fail and return once.
 var flaps = map[string]func(*world){
 	"thrashes": func(w *world) {
 		w.hang("node-1")

@@ -98,7 +98,7 @@ func (t table[T, L]) call(verb, name string) call {
 	return call{verb: verb, resource: t.resource.Resource, namespace: t.ns, name: name}
 }
 
-// one carries out a call whose answer is one object.
+// one executes a call that returns a single object.
 func (t table[T, L]) one(ctx context.Context, c call, serve func() (object, error)) (out T, err error) {
 	o, err := t.p.ask(ctx, c, serve)
 	if err != nil {
@@ -116,28 +116,28 @@ func (t table[T, L]) Get(ctx context.Context, name string, _ metav1.GetOptions) 
 	return t.one(ctx, t.call("get", name), func() (object, error) { return t.p.w.api.get(t.resource, t.ns, name) })
 }
 
-// Create makes one.
+// Create creates an object.
 func (t table[T, L]) Create(ctx context.Context, o T, _ metav1.CreateOptions) (T, error) {
 	c := t.call("create", o.GetName())
 	c.object = o
 	return t.one(ctx, c, func() (object, error) { return t.p.w.api.create(t.resource, ownCopy(o)) })
 }
 
-// Update replaces one.
+// Update replaces an object.
 func (t table[T, L]) Update(ctx context.Context, o T, _ metav1.UpdateOptions) (T, error) {
 	c := t.call("update", o.GetName())
 	c.object = o
 	return t.one(ctx, c, func() (object, error) { return t.p.w.api.update(t.resource, ownCopy(o)) })
 }
 
-// Patch changes one.
+// Patch patches an object.
 func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchType, patch []byte, _ metav1.PatchOptions, subresources ...string) (T, error) {
 	c := t.call("patch", name)
 	c.patch, c.subresource = patch, strings.Join(subresources, "/")
 	return t.one(ctx, c, func() (object, error) { return t.p.w.api.patch(t.resource, t.ns, name, kind, patch) })
 }
 
-// List reads all, or those of a node.
+// List returns the objects that match the field selector.
 func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (list L, err error) {
 	_, err = t.p.ask(ctx, t.call("list", ""), func() (object, error) {
 		field, value, _ := strings.Cut(opts.FieldSelector, "=")
@@ -158,7 +158,7 @@ func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (list L,
 	return list, err
 }
 
-// actionOf is what a FencingRequest asks.
+// actionOf returns the action of a FencingRequest.
 func actionOf(o object) string {
 	u, _ := o.(*unstructured.Unstructured)
 	action, _, _ := unstructured.NestedString(u.Object, "spec", "action")
@@ -194,7 +194,7 @@ type (
 		p *process
 	}
 
-	// The calls that nodefence does not make: they would panic.
+	// These types supply the methods that nodefence does not use. Calling one panics.
 	otherNodeCalls      struct{ typedcorev1.NodeInterface }
 	otherPodCalls       struct{ typedcorev1.PodInterface }
 	otherSecretCalls    struct{ typedcorev1.SecretInterface }
@@ -241,7 +241,7 @@ func (t nodeTable) Delete(ctx context.Context, name string, opts metav1.DeleteOp
 	return t.remove(ctx, name, opts)
 }
 
-// remove deletes an object, if it is still the one that is meant.
+// remove deletes an object if it meets the preconditions.
 func (t table[T, L]) remove(ctx context.Context, name string, opts metav1.DeleteOptions) error {
 	_, err := t.p.ask(ctx, t.call("delete", name), func() (object, error) {
 		o, err := t.p.w.api.get(t.resource, t.ns, name)
@@ -272,12 +272,12 @@ type podTable struct {
 // Delete deletes a Pod, and fails the test unless the grace period is zero.
 func (t podTable) Delete(ctx context.Context, name string, opts metav1.DeleteOptions) error {
 	if opts.GracePeriodSeconds == nil || *opts.GracePeriodSeconds != 0 {
-		t.p.w.t.Errorf("pod %s/%s is deleted with a grace period", t.ns, name)
+		t.p.w.t.Errorf("pod %s/%s is deleted with a grace period, want none", t.ns, name)
 	}
 	return t.remove(ctx, name, opts)
 }
 
-// Namespaces returns the namespaces, which are read one by one.
+// Namespaces returns a client that cannot list.
 func (c coreClient) Namespaces() typedcorev1.NamespaceInterface {
 	return struct {
 		table[*corev1.Namespace, *corev1.NamespaceList]
@@ -285,7 +285,7 @@ func (c coreClient) Namespaces() typedcorev1.NamespaceInterface {
 	}{table: table[*corev1.Namespace, *corev1.NamespaceList]{p: c.p, resource: namespacesResource}}
 }
 
-// Secrets returns the Secrets, which are read one by one.
+// Secrets returns a client that cannot list.
 func (c coreClient) Secrets(ns string) typedcorev1.SecretInterface {
 	return struct {
 		table[*corev1.Secret, *corev1.SecretList]
@@ -293,7 +293,7 @@ func (c coreClient) Secrets(ns string) typedcorev1.SecretInterface {
 	}{table: table[*corev1.Secret, *corev1.SecretList]{p: c.p, resource: secretsResource, ns: ns}}
 }
 
-// PersistentVolumes returns the PersistentVolumes, which are read one by one.
+// PersistentVolumes returns a client that cannot list.
 func (c coreClient) PersistentVolumes() typedcorev1.PersistentVolumeInterface {
 	return struct {
 		table[*corev1.PersistentVolume, *corev1.PersistentVolumeList]
@@ -321,7 +321,7 @@ func (c storageClient) VolumeAttachments() typedstoragev1.VolumeAttachmentInterf
 	}}}
 }
 
-// copies returns the objects of a list as values of its own.
+// copies returns deep copies of the objects.
 func copies[T any](items []object) []T {
 	out := make([]T, 0, len(items))
 	for _, o := range items {
@@ -367,8 +367,7 @@ func (t caseTable) Patch(ctx context.Context, name string, kind types.PatchType,
 	return t.table.Patch(ctx, name, kind, patch, opts, subresources...)
 }
 
-// Create makes a case. The resource has a status subresource: its status is not
-// written.
+// Create creates an object without its status, because the resource has a status subresource.
 func (t caseTable) Create(ctx context.Context, u *unstructured.Unstructured, opts metav1.CreateOptions, _ ...string) (*unstructured.Unstructured, error) {
 	u = u.DeepCopy()
 	delete(u.Object, "status")
@@ -402,7 +401,7 @@ var eventsResource = corev1.SchemeGroupVersion.WithResource("events")
 // ownerEvents is the client of one process that writes Events into all namespaces.
 type ownerEvents struct{ p *process }
 
-// CreateWithEventNamespaceWithContext creates one.
+// CreateWithEventNamespaceWithContext creates an Event.
 func (c ownerEvents) CreateWithEventNamespaceWithContext(ctx context.Context, e *corev1.Event) (*corev1.Event, error) {
 	_, err := c.p.ask(ctx, call{verb: "create", resource: "events", namespace: e.Namespace, name: e.Name}, func() (object, error) {
 		return c.p.w.api.create(eventsResource, e.DeepCopy())
@@ -426,7 +425,7 @@ type otherClaimCalls struct {
 	typedcorev1.PersistentVolumeClaimInterface
 }
 
-// PersistentVolumeClaims returns the claims, which are read one by one.
+// PersistentVolumeClaims returns a client that cannot list.
 func (c coreClient) PersistentVolumeClaims(ns string) typedcorev1.PersistentVolumeClaimInterface {
 	return struct {
 		table[*corev1.PersistentVolumeClaim, *corev1.PersistentVolumeClaimList]
@@ -442,7 +441,7 @@ func (c client) management() *detectors.Management {
 	return &detectors.Management{Dynamic: c, Namespace: "fleet", Cluster: "shop"}
 }
 
-// EvictV1 has a pod leave at once. Disruption budgets are the real API server's: see TestIllness of test/e2e.
+// EvictV1 deletes a pod immediately. It ignores disruption budgets, which test/e2e covers with a real API server.
 func (t podTable) EvictV1(ctx context.Context, e *policyv1.Eviction) error {
 	return t.remove(ctx, e.Name, *e.DeleteOptions)
 }

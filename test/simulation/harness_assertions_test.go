@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// metric returns the sum of a metric over the series that have the labels, given as
-// names and values in turn. Of a histogram it is the number of observations.
+// metric returns the sum of a metric over the series that match the labels, which are name and value pairs. For a
+// histogram, it returns the number of observations.
 func (p *process) metric(name string, labels ...string) float64 {
 	p.w.t.Helper()
 	families, err := p.registry.Gather()
@@ -48,8 +48,8 @@ func (p *process) metric(name string, labels ...string) float64 {
 	return sum
 }
 
-// within returns how many of a histogram's observations are not above a bound, which is one of its buckets', and how many
-// there are.
+// within returns the number of a histogram's observations up to bound, and their total number. The bound must be that of a
+// bucket.
 func (p *process) within(name string, bound float64) (some, all uint64) {
 	p.w.t.Helper()
 	families, err := p.registry.Gather()
@@ -95,7 +95,7 @@ func goroutines(parts ...string) string {
 	for _, s := range stacks[1:] {
 		head, _, _ := strings.Cut(s, "\n")
 		if _, in, _ := strings.Cut(head, "synctest bubble "); in != bubble {
-			continue // another test that runs beside this one
+			continue // It belongs to a parallel test.
 		}
 		if slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(s, p) }) {
 			left = append(left, s)
@@ -107,7 +107,7 @@ func goroutines(parts ...string) string {
 func (w *world) expectNoCriticalAlert() {
 	w.t.Helper()
 	if active, ended := w.told.alerts("severity:critical"); active+ended > 0 {
-		w.t.Errorf("%d critical alerts are open, and %d have ended\n%s", active, ended, w.describe())
+		w.t.Errorf("got %d open and %d ended critical alerts, want none\n%s", active, ended, w.describe())
 	}
 }
 
@@ -115,7 +115,7 @@ func (w *world) expectNotPoweredOff(nodes ...string) {
 	w.t.Helper()
 	off := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return w.machine(n).timesPoweredOff() == 0 })
 	if len(off) > 0 {
-		w.t.Errorf("powered off: %v\n%s", off, w.describeNode(off[0]))
+		w.t.Errorf("got power-offs of %v, want none\n%s", off, w.describeNode(off[0]))
 	}
 }
 
@@ -125,7 +125,7 @@ func (w *world) expectNoStormFor(p *process, d time.Duration) {
 	seconds := 0
 	w.until(d, func() bool { seconds += int(p.metric("nodefence_storm")); return false })
 	if seconds > 0 {
-		w.t.Errorf("nodefence_storm was 1 for %d s: %s", seconds, w.toldOfStorm("Storm")[0].message)
+		w.t.Errorf("nodefence_storm was 1 for %d s, want no storm: %s", seconds, w.toldOfStorm("Storm")[0].message)
 	}
 }
 
@@ -139,13 +139,13 @@ const (
 	rackBudget     = "budget: {perDomain: {label: example.com/rack}}\n"
 )
 
-// losses are the machines that have lost their power, with when, and when their nodes were tainted.
+// losses records when each machine lost power, and when its node was tainted.
 type losses struct {
 	w            *world
 	lostAt, when map[string]time.Time
 }
 
-// followLosses notes every taint from now on.
+// followLosses starts recording the time of each taint. It replaces w.everySecond.
 func (w *world) followLosses() *losses {
 	l := &losses{w: w, lostAt: map[string]time.Time{}, when: map[string]time.Time{}}
 	w.everySecond = func() {
@@ -213,7 +213,7 @@ func (w *world) tainted(node string) bool {
 	return n != nil && hasTaint(n, kube.OutOfServiceTaint) && n.Annotations[kube.CaseAnnotation] != ""
 }
 
-// state returns the state of the node's newest case, or nothing.
+// state returns the state of the node's newest case, or "".
 func (w *world) state(node string) string {
 	if fc := w.newestCase(node); fc != nil {
 		return fc.Status.State
@@ -221,7 +221,7 @@ func (w *world) state(node string) string {
 	return ""
 }
 
-// heldFor returns why the node's newest case is held, or nothing.
+// heldFor returns the reason for which the node's newest case is held, or "".
 func (w *world) heldFor(node string) string {
 	if fc := w.newestCase(node); fc != nil && fc.Status.Hold != nil {
 		return fc.Status.Hold.Why()
@@ -263,7 +263,7 @@ func (w *world) warningsOfNodes(since time.Time) (out []event) {
 	return out
 }
 
-// holder returns who holds the leader's lease.
+// holder returns the holder of the leader's Lease, or "".
 func (w *world) holder() string {
 	o, err := w.api.get(leasesResource, electionNamespace, w.election.Name)
 	if err != nil {
@@ -317,7 +317,7 @@ func (w *world) warningsSince(at time.Time) (n int) {
 	return n
 }
 
-// fenceable returns status and reason of a machine's condition.
+// fenceable returns the status and reason of a machine's Fenceable condition, such as "True Ready".
 func (w *world) fenceable(node string) string {
 	if fm := w.learned(node); fm != nil && len(fm.Status.Conditions) == 1 {
 		return string(fm.Status.Conditions[0].Status) + " " + fm.Status.Conditions[0].Reason
@@ -353,15 +353,15 @@ func (w *world) holdMessage(node string) string {
 func (w *world) expectNoSplitBrain(node string) {
 	w.t.Helper()
 	if e := w.eventsOf("Node", node, splitBrain); len(e) > 0 {
-		w.t.Errorf("%d critical pages, now held for %q\n%s", len(e), w.heldFor(node), w.describe())
+		w.t.Errorf("got %d split-brain Events and the hold %q, want no such Event\n%s", len(e), w.heldFor(node), w.describe())
 	}
 }
 
 func (w *world) awaitSplitBrain() {
-	w.await(5*time.Second, "alarmed", func() bool { return w.heldFor("node-1") == splitBrain })
+	w.await(5*time.Second, "the split-brain hold", func() bool { return w.heldFor("node-1") == splitBrain })
 }
 
-// workload returns what the node's case says of one workload, or nil.
+// workload returns the outage of one workload from the node's newest case, or nil.
 func (w *world) workload(node, name string) *v1alpha1.WorkloadOutage {
 	fc := w.newestCase(node)
 	if fc == nil {
@@ -375,7 +375,8 @@ func (w *world) workload(node, name string) *v1alpha1.WorkloadOutage {
 	return nil
 }
 
-// workloadReasons returns the reasons of the Events about the StatefulSet shop, in the order in which they were meant.
+// workloadReasons returns the reasons of a StatefulSet's Events in chronological order. It fails the test if an Event
+// reveals BMC details.
 func (w *world) workloadReasons(name string) (reasons []string) {
 	told := w.workloadEvents("StatefulSet", name)
 	slices.SortFunc(told, func(a, b *corev1.Event) int { return a.FirstTimestamp.Compare(b.FirstTimestamp.Time) })

@@ -31,7 +31,7 @@ import (
 // call is one request from a controller to the API server or a BMC.
 type call struct {
 	process, verb, resource, subresource, namespace, name string
-	// object is what is to be stored, patch what is to be changed.
+	// object is the body of a create or update, and patch is the body of a patch.
 	object object
 	patch  []byte
 }
@@ -72,12 +72,12 @@ type process struct {
 	logs     *observer.ObservedLogs
 	cancel   context.CancelFunc
 	done     chan struct{}
-	err      error // of Run; read it after done
+	err      error // The result of Run, valid once done is closed.
 
 	mu    sync.Mutex
 	calls int
 	dead  bool
-	// endAt is the call at which the process ends, as ending says; zero for never.
+	// endAt is the number of the call at which the process ends, or zero for never.
 	endAt  int
 	ending ending
 	// last is the write after which the process is killed: the first from endAt on, because the order of concurrent
@@ -86,12 +86,12 @@ type process struct {
 	// frozen is closed when a frozen process resumes.
 	frozen chan struct{}
 	thawed time.Time
-	// pause is the next one that is planned. unaware describes the last one that began.
+	// pause is the next planned pause. unaware describes the last one that began.
 	pause   pause
 	unaware bool
 	// misledUntil is when the process must have noticed a pause of which it was unaware.
 	misledUntil time.Time
-	// skew is by how many seconds its clock is wrong.
+	// skew is the offset of its wall clock, in seconds.
 	skew atomic.Int64
 	// fault is the last failure of its API server.
 	fault atomic.Pointer[serverFault]
@@ -103,11 +103,11 @@ type process struct {
 type ending uint8
 
 const (
-	// killedBefore: the call is not carried out.
+	// killedBefore kills the process before the call is executed.
 	killedBefore ending = iota
-	// killedAfter: it is carried out, and the answer is lost.
+	// killedAfter executes the call, and kills the process before it gets the response.
 	killedAfter
-	// stopped: a SIGTERM comes with the call, which is carried out.
+	// stopped sends SIGTERM during the call, which is still executed.
 	stopped
 )
 
@@ -116,7 +116,7 @@ const (
 	driverName        = "scripted"
 )
 
-// start makes a controller and runs it.
+// start starts a new controller process.
 func (w *world) start() *process {
 	w.t.Helper()
 	w.started++
@@ -178,7 +178,7 @@ func (p *process) stop() error {
 	return p.err
 }
 
-// kill ends the process as SIGKILL does: nothing that it still tries takes effect.
+// kill ends the process as SIGKILL does. None of its later calls takes effect.
 func (p *process) kill() {
 	p.mu.Lock()
 	p.dead = true
@@ -202,8 +202,8 @@ func (p *process) ended() bool {
 	}
 }
 
-// enter counts a call, and refuses it when the process is dead, dies now, or when
-// the test wants the call to fail.
+// enter counts a call. It returns an error if the process is dead or dies at this call, or if the test's hook fails the
+// call.
 func (p *process) enter(c call) error {
 	c.process = p.name
 	p.mu.Lock()
@@ -233,7 +233,7 @@ func (p *process) enter(c call) error {
 	return p.w.before(c)
 }
 
-// leave is called after the call was carried out.
+// leave runs after a call was executed. An error replaces the response.
 func (p *process) leave(c call) error {
 	c.process = p.name
 	p.mu.Lock()
@@ -249,7 +249,7 @@ func (p *process) leave(c call) error {
 	return p.w.after(c)
 }
 
-// die is called with the lock held and gives it back.
+// die kills the process. The caller holds p.mu, which die unlocks.
 func (p *process) die() {
 	p.dead = true
 	p.mu.Unlock()
@@ -265,11 +265,11 @@ type event struct {
 // recorder keeps Events.
 type recorder struct {
 	w *world
-	// by is the process whose Events they are, if they are to be checked.
+	// by, if set, is the sender. Its Events are checked against S8.
 	by *process
 }
 
-// Event records one.
+// Event records an Event.
 func (r *recorder) Event(o runtime.Object, severity, reason, message string) {
 	if r.by != nil {
 		r.w.checkReport(r.by, reason)
@@ -283,12 +283,12 @@ func (r *recorder) Event(o runtime.Object, severity, reason, message string) {
 	r.w.events = append(r.w.events, e)
 }
 
-// Eventf records one.
+// Eventf records an Event with a formatted message.
 func (r *recorder) Eventf(o runtime.Object, severity, reason, format string, args ...any) {
 	r.Event(o, severity, reason, fmt.Sprintf(format, args...))
 }
 
-// AnnotatedEventf records one.
+// AnnotatedEventf is like Eventf. It ignores the annotations.
 func (r *recorder) AnnotatedEventf(o runtime.Object, _ map[string]string, severity, reason, format string, args ...any) {
 	r.Event(o, severity, reason, fmt.Sprintf(format, args...))
 }
@@ -369,7 +369,7 @@ func (p *process) travel(ctx context.Context, c call, arrive func()) error {
 	}
 }
 
-// setSkew sets the process's clock wrong.
+// setSkew sets the offset of the process's wall clock.
 func (p *process) setSkew(skew time.Duration) { p.skew.Store(int64(skew / time.Second)) }
 
 // now is the process's clock. The skew affects only the wall clock, not the monotonic one. Package time cannot
@@ -377,8 +377,8 @@ func (p *process) setSkew(skew time.Duration) { p.skew.Store(int64(skew / time.S
 func (p *process) now() time.Time {
 	t := time.Now()
 	parts := (*struct {
-		wall uint64 // one bit for what follows, 33 bits of seconds since 1885, 30 of nanoseconds
-		ext  int64  // nanoseconds since the process has begun
+		wall uint64 // 1 bit for hasMonotonic, 33 for seconds since 1885, 30 for nanoseconds
+		ext  int64  // the monotonic reading, in nanoseconds
 		loc  *time.Location
 	})(unsafe.Pointer(&t))
 	const since1885 = 2682288000
@@ -393,7 +393,7 @@ type orderedFleet struct {
 	oneByOne bool
 }
 
-// Assign says how a node is to be handled.
+// Assign returns the node's assignment, with a delay that is unique to the node.
 func (f orderedFleet) Assign(n *corev1.Node) fleet.Assignment {
 	a := f.Configured.Assign(n)
 	for i := range a.Ways {
@@ -413,7 +413,7 @@ func (c call) revokes() bool {
 	return bytes.Contains(c.patch, []byte("out-of-service-withdrawn")) && !bytes.Contains(c.patch, []byte("taints"))
 }
 
-// startOn makes a controller that runs on the node.
+// startOn starts a controller that runs on the node.
 func (w *world) startOn(node string) *process {
 	w.host = node
 	defer func() { w.host = "" }()
@@ -476,12 +476,12 @@ func (p *process) readElection() {
 	}
 }
 
-// onlyCordons reports whether a patch of a Node is about our cordon, and about no taint.
+// onlyCordons reports whether a patch of a Node changes nodefence's cordon and no taint.
 func (c call) onlyCordons() bool {
 	return bytes.Contains(c.patch, []byte("nodefence.io~1cordoned")) && !bytes.Contains(c.patch, []byte("taints"))
 }
 
-// reload puts another configuration into force, as the watcher of the file does.
+// reload applies a new configuration, as the file watcher does.
 func (p *process) reload(text string) {
 	p.config.Set(p.parse(text))
 	p.ctl.Requeue()

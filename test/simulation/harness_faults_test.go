@@ -91,7 +91,7 @@ func failRandomServer(c *chaos, p *process) {
 	p.failServer(f, lasts)
 }
 
-// crash takes the power from a node's machine.
+// crash cuts the power of a node's machine. Its BMC keeps responding.
 func (w *world) crash(node string) {
 	w.machine(node).set(func(m *machine) { m.power, m.ours = fencing.Off, false })
 	w.kubelets[node].running = false
@@ -133,7 +133,7 @@ func (w *world) failOverAndRecover(node string) {
 	w.await(4*time.Minute, "closed", func() bool { return w.state(node) == "Closed" })
 }
 
-// once makes a change at the first call that matches, before it is carried out.
+// once calls change before the first matching call is executed. It returns a counter that then becomes 1.
 func (w *world) once(match func(call) bool, change func() error) *int {
 	times := new(int)
 	w.intercept(func(c call) error {
@@ -172,7 +172,7 @@ func storesState(c call, state string) bool {
 	return got == state
 }
 
-// writeFailures are the ways in which storing a case fails.
+// writeFailures are the errors with which storing a case can fail.
 var writeFailures = map[string]error{
 	"conflict":    apierrors.NewConflict(v1alpha1.FencingCases.GroupResource(), "case", errors.New("somebody else has written")),
 	"error":       apierrors.NewInternalError(errors.New("etcd has no leader")),
@@ -191,7 +191,7 @@ func crashAndReturn(w *world) {
 	w.boot("node-1")
 }
 
-// crashAll takes the power from several nodes.
+// crashAll cuts the power of several machines.
 func (w *world) crashAll(nodes []string) {
 	for _, n := range nodes {
 		w.crash(n)
@@ -248,7 +248,7 @@ func (w *world) reset(node string, takes time.Duration) {
 	slices.SortStableFunc(w.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
 }
 
-// announce is what a kubelet says of a node that is being shut down.
+// announce sets the Ready condition that a kubelet reports during a graceful shutdown.
 func (w *world) announce(node string) {
 	w.changeNode(node, func(n *corev1.Node) {
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "KubeletNotReady", Message: "node is shutting down"}}

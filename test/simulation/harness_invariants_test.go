@@ -42,7 +42,7 @@ func (w *world) removesTaint(c call) bool {
 		Op, Path string
 	}
 	if err := json.Unmarshal(c.patch, &ops); err != nil {
-		w.violate("the patch of %s is no JSON patch: %v", c.name, err)
+		w.violate("got an invalid patch of %s, want a JSON patch: %v", c.name, err)
 	}
 	for _, op := range ops {
 		if op.Op == "remove" && op.Path == "/metadata/annotations/nodefence.io~1out-of-service-case" {
@@ -113,7 +113,7 @@ func (w *world) checkUntaint(node string, by types.UID) {
 		return
 	}
 	if fc.Status.State == "Distrusted" {
-		return // S11: withdrawn, whatever is left
+		return // The taint is withdrawn even if workloads remain (S11).
 	}
 	overdue := false
 	for _, e := range fc.Status.Timeline {
@@ -182,11 +182,11 @@ func (w *world) clean(node string) error {
 	case hasTaint(n, kube.OutOfServiceTaint):
 		return fmt.Errorf("node %s carries the taint: %v", node, n.Spec.Taints)
 	case !hasTaint(n, foreignTaint):
-		return fmt.Errorf("node %s has lost the taint of others: %v", node, n.Spec.Taints)
+		return fmt.Errorf("node %s has lost its unrelated taint: %v", node, n.Spec.Taints)
 	case n.Annotations[bmcKey] == "":
-		return fmt.Errorf("node %s has lost the annotation of others: %v", node, n.Annotations)
+		return fmt.Errorf("node %s has lost its unrelated annotation: %v", node, n.Annotations)
 	case n.Annotations[kube.CaseAnnotation]+n.Annotations[kube.BootIDAnnotation]+n.Annotations[kube.SinceAnnotation] != "":
-		return fmt.Errorf("node %s carries our annotations still: %v", node, n.Annotations)
+		return fmt.Errorf("node %s still has nodefence's annotations: %v", node, n.Annotations)
 	}
 	return nil
 }
@@ -289,7 +289,7 @@ func (w *world) checkNoStorm(what, node string) {
 	since, percent := w.stormSince, w.stormPercent
 	w.mu.Unlock()
 	if !since.IsZero() {
-		w.watchStorm(percent) // it may be over since the last look
+		w.watchStorm(percent) // The storm may have ended since the last step.
 		w.mu.Lock()
 		since = w.stormSince
 		w.mu.Unlock()
@@ -334,6 +334,6 @@ func (w *world) checkWrite(p *process, c call, written object) {
 // checkReport checks an Event or a notification: a process that can know that it was deposed sends none (S8).
 func (w *world) checkReport(p *process, what string) {
 	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.misled() {
-		w.violate("S8: %s reports %s while %s leads", p.name, what, holder)
+		w.violate("S8: %s reports %s while %s is the leader", p.name, what, holder)
 	}
 }

@@ -36,21 +36,19 @@ type machine struct {
 	// says, unless Unknown, is reported instead of the true state until saysUntil, or forever if that is zero.
 	says      fencing.PowerState
 	saysUntil time.Time
-	// raw returns what is put into each reading; it may panic.
+	// raw, if set, returns the Raw field of each reading. It may panic.
 	raw func(providers.Machine) string
-	// ignoresCommands: power-offs are accepted and change nothing.
+	// ignoresCommands makes the BMC accept power commands without executing them.
 	ignoresCommands bool
-	// feeds is the machine behind an outlet: it has no power, and its BMC none, once
-	// the outlet has none.
+	// feeds is set if this is a power outlet. Switching it off cuts the power of that machine and its BMC.
 	feeds *machine
 	// ignoresContext makes a power-off outlast its context, as with client libraries that take none.
 	ignoresContext bool
 	powerOffErr    func(providers.Machine) error
-	// resetAt is when the machine was last switched on or reset, and tellsReset that
-	// its BMC says so.
+	// resetAt is when the machine was last powered on or reset. The BMC reports it if tellsReset is set.
 	resetAt    time.Time
 	tellsReset bool
-	// chassisOn: its chassis says On whatever the machine does. The BMC says that it has been running for long.
+	// chassisOn makes the BMC add a chassis power state of On, and a long uptime, to every Off reading.
 	chassisOn bool
 	// bmcStartedAt, if set, makes the BMC report its uptime.
 	bmcStartedAt time.Time
@@ -60,9 +58,9 @@ type machine struct {
 
 	readings  int
 	powerOffs []time.Time
-	// ours: it is off because nodefence has powered it off.
+	// ours is set while the machine is off because nodefence powered it off.
 	ours bool
-	// started: it was powered on, and boots in the next second; powerOns counts.
+	// started is set after a power-on, until the machine boots in the next second.
 	started  bool
 	powerOns int
 	// falseOffAt is when the BMC last falsely reported Off.
@@ -145,12 +143,12 @@ func (d scriptedDriver) read(ctx context.Context, pm providers.Machine) fencing.
 		return r
 	}
 	m.answer(&r, pm)
-	_ = d.p.waitUntilResumed(ctx) // an answer that has come is read, however late
+	_ = d.p.waitUntilResumed(ctx) // A response that has arrived is read even after the deadline.
 	r.AnsweredAt = d.p.now()
 	return r
 }
 
-// answer is what the BMC says now.
+// answer fills in the BMC's current response.
 func (m *machine) answer(r *fencing.Reading, pm providers.Machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -194,7 +192,7 @@ func (d scriptedDriver) Survey(ctx context.Context, pm providers.Machine, powerO
 	return r, a
 }
 
-// is reports whether the machine is the one that is expected.
+// is reports whether the machine has the expected identity, or need not prove it.
 func (m *machine) is(pm providers.Machine) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -202,7 +200,7 @@ func (m *machine) is(pm providers.Machine) bool {
 	return match == fencing.IdentityProved || match == fencing.IdentityUnproved && pm.AllowUnproved
 }
 
-// wait spends the latency, and tells whether an answer came before the deadline.
+// wait sleeps for the BMC's latency, and reports whether the BMC responds before the deadline.
 func (m *machine) wait(ctx context.Context) bool {
 	m.mu.Lock()
 	latency, hangs := m.latency, m.hangs
@@ -285,7 +283,7 @@ func (d scriptedDriver) PowerOn(ctx context.Context, pm providers.Machine) error
 	return d.p.leave(c)
 }
 
-// takeStart reports whether the machine was powered on since the last time.
+// takeStart reports whether the machine was powered on since the last call.
 func (m *machine) takeStart() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -300,7 +298,7 @@ func (m *machine) timesPoweredOn() int {
 	return m.powerOns
 }
 
-// errDropped is a connection attempt that gets no answer.
+// errDropped is the error of a connection attempt that gets no response.
 var errDropped = os.ErrDeadlineExceeded
 
 // handshake simulates a connection to a kubelet, which has the same address as its BMC.
@@ -315,7 +313,7 @@ func (w *world) handshake(ctx context.Context, address netip.AddrPort) (err erro
 	return &net.OpError{Op: "dial", Net: "tcp", Err: err}
 }
 
-// ManagedBy names that server, where there is one.
+// ManagedBy returns the name of the shared management server of managerConfig, or "".
 func (d scriptedDriver) ManagedBy() string {
 	if d.p.config.Load().Provider("manager") == nil {
 		return ""

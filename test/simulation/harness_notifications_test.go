@@ -36,9 +36,9 @@ type receiver struct {
 	ended map[string]bool
 	// endsAt is when each alert ends or, unless it is sent again, expires.
 	endsAt map[string]time.Time
-	// events are the IDs of the events that came, with how often each did.
+	// events counts the webhook's deliveries by event ID.
 	events map[string]int
-	// notices are all that the controllers had to say.
+	// notices contains every notice that the controllers passed to their notifiers.
 	notices []message.Notice
 }
 
@@ -61,7 +61,7 @@ func (r *receiver) everything() string {
 	return strings.Join(r.bodies, "\n")
 }
 
-// alerts counts those of a name that are active, and those that have ended.
+// alerts counts the active and the resolved alerts whose labels contain name.
 func (r *receiver) alerts(name string) (active, ended int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +77,7 @@ func (r *receiver) alerts(name string) (active, ended int) {
 	return active, ended
 }
 
-// connection is one of a process to the receiver.
+// connection connects a process to the receiver.
 type connection struct{ p *process }
 
 func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer, error) {
@@ -125,7 +125,7 @@ func (o recordingNotifier) Tell(notices ...message.Notice) {
 	o.Notifier.Tell(notices...)
 }
 
-// endsOf counts the notices that end what was said of a healthy node's machine.
+// endsOf counts the notices that resolve a warning about a healthy node's machine.
 func (r *receiver) endsOf(node string) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

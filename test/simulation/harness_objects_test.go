@@ -86,7 +86,7 @@ func (w *world) addNode(name string) {
 	})
 }
 
-// register makes the Node and its Lease, as a kubelet does that has none.
+// register creates the Node and its Lease, as a new kubelet does.
 func (w *world) register(name string) {
 	n := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{poolLabel: "workers"}, Annotations: map[string]string{bmcKey: addressOf(name)}},
@@ -113,7 +113,7 @@ func (w *world) place(name string) {
 
 func bootID(node string, boot int) string { return fmt.Sprintf("boot-%d-of-%s", boot, node) }
 
-// node returns the Node as stored, to be read only, or nil.
+// node returns the stored Node, or nil. The caller must not modify it.
 func (w *world) node(name string) *corev1.Node {
 	o, err := w.api.get(nodesResource, "", name)
 	if err != nil {
@@ -132,8 +132,7 @@ func (w *world) changeNode(name string, change func(*corev1.Node)) {
 	w.update(nodesResource, n)
 }
 
-// replaceNode deletes a Node and makes another of the same name, which has the
-// same resource version: only its UID tells them apart.
+// replaceNode replaces a Node with one that has the same name and resource version, but another UID.
 func (w *world) replaceNode(name string) {
 	n := w.node(name).DeepCopy()
 	version := n.ResourceVersion
@@ -158,7 +157,7 @@ func (w *world) renewLease(name string, at time.Time) {
 	w.update(leasesResource, l)
 }
 
-// report is what a kubelet says of its node.
+// report posts the kubelet's Ready condition and boot ID if they have changed.
 func (w *world) report(name string, k *kubelet) {
 	says := corev1.ConditionTrue
 	if k.unwell {
@@ -185,7 +184,7 @@ func (w *world) pods(node string) []*corev1.Pod {
 	return pods
 }
 
-// leftOn counts what has to leave a tainted node.
+// leftOn counts the pods and volumes that must leave the node when it is tainted.
 func (w *world) leftOn(node string) int {
 	left := 0
 	for _, pod := range w.pods(node) {
@@ -205,7 +204,7 @@ func (w *world) inUse(node string) bool {
 	return slices.ContainsFunc(w.pods(node), func(p *corev1.Pod) bool { return len(p.Spec.Volumes) > 0 && !w.leaves(p) })
 }
 
-// leaves reports whether a pod has to leave its node when that has our taint.
+// leaves reports whether a pod must leave its node when the node is tainted.
 func (w *world) leaves(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || len(pod.Spec.Tolerations) == 0 && !w.spares(pod.Spec.NodeName)
 }
@@ -218,12 +217,11 @@ func (w *world) spares(node string) bool {
 	})
 }
 
-// terminate is Kubernetes, or a person, deleting the node's pods: without a kubelet
-// they do not end.
+// terminate marks the node's pods for deletion, except those with tolerations. They remain in Terminating.
 func (w *world) terminate(node string) {
 	for _, pod := range w.pods(node) {
 		if len(pod.Spec.Tolerations) == 0 {
-			pod = pod.DeepCopy() // what is stored is never changed
+			pod = pod.DeepCopy() // Stored objects are immutable.
 			pod.DeletionTimestamp = &metav1.Time{Time: time.Now()}
 			w.update(podsResource, pod)
 		}
@@ -268,7 +266,7 @@ func (w *world) rawCases() []*unstructured.Unstructured {
 // cases lists the cases.
 func (w *world) cases() []*v1alpha1.FencingCase { return w.casesOf("") }
 
-// casesOf lists the cases of a node, or of all: to be read only.
+// casesOf returns the cases of a node, or all cases if node is "". The caller must not modify them.
 func (w *world) casesOf(node string) []*v1alpha1.FencingCase {
 	items, _ := w.api.list(v1alpha1.FencingCases, "", node)
 	all := make([]*v1alpha1.FencingCase, 0, len(items))
@@ -278,8 +276,8 @@ func (w *world) casesOf(node string) []*v1alpha1.FencingCase {
 	return all
 }
 
-// decoded returns a stored case as a typed object; of one that cannot be read only its names. Each version is
-// decoded once.
+// decoded returns a stored case as a typed object, and caches it. For an unreadable case, only the name, the UID and the
+// node are set.
 func (w *world) decoded(o object) *v1alpha1.FencingCase {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -318,8 +316,8 @@ func (w *world) editCase(name string, edit func(map[string]any)) {
 	w.update(v1alpha1.FencingCases, u)
 }
 
-// newestCase returns the node's open case, or the one that was made last: by the API
-// server's clock, because controllers' clocks differ.
+// newestCase returns the node's open case, or else its most recent one. It uses the API server's timestamps, because the
+// controllers' clocks differ.
 func (w *world) newestCase(node string) *v1alpha1.FencingCase {
 	var newest *v1alpha1.FencingCase
 	for _, fc := range w.casesOf(node) {
@@ -351,7 +349,7 @@ func newer(a, b *v1alpha1.FencingCase) bool {
 	return b.Status.OpenedAt.Before(a.Status.OpenedAt)
 }
 
-// ask carries out one call to the API server, unless something keeps it from that.
+// ask executes one call to the API server, subject to the injected faults.
 func (p *process) ask(ctx context.Context, c call, store func() (object, error)) (object, error) {
 	if c.election() && c.verb == "update" && p.pausedUnaware() {
 		return c.object, nil
@@ -373,7 +371,7 @@ func (p *process) ask(ctx context.Context, c call, store func() (object, error))
 		return o, err
 	}
 	if (c.election() && c.verb != "watch" && c.verb != "list" || c.resource == "nodes" && c.writes()) && !kube.Urgent(ctx) {
-		p.w.violate("S8: %s waits behind other calls", c)
+		p.w.violate("S8: %s is subject to client-side rate limiting, want it marked as urgent", c)
 	}
 	by := p.w.intendedBy(c)
 	carryOut := func() (object, error) {
@@ -431,7 +429,7 @@ func (w *world) cordon(node string, yes bool) {
 	w.changeNode(node, func(n *corev1.Node) { n.Spec.Unschedulable = yes })
 }
 
-// drain cordons a node and has it emptied, but for its DaemonSets.
+// drain cordons a node, and removes its volumes and the pods without tolerations.
 func (w *world) drain(node string) {
 	w.cordon(node, true)
 	w.deletePods(node)
@@ -443,7 +441,7 @@ func (w *world) label(node, key, value string) {
 	w.changeNode(node, func(n *corev1.Node) { n.Labels[key] = value })
 }
 
-// learned returns what is stored of a node's machine, or nil.
+// learned returns the node's FencingMachine, or nil.
 func (w *world) learned(node string) *v1alpha1.FencingMachine {
 	o, err := w.api.get(v1alpha1.FencingMachines, "", node)
 	if err != nil {
@@ -466,7 +464,7 @@ func (w *world) taintNode(node, key string) {
 	})
 }
 
-// claimLease is Medik8s taking a node's Lease.
+// claimLease takes a node's Medik8s Lease, as the node maintenance operator does.
 func (w *world) claimLease(node string, length time.Duration) {
 	holder, seconds := "node-maintenance", int32(length/time.Second)
 	w.create(leasesResource, &coordinationv1.Lease{
@@ -475,7 +473,7 @@ func (w *world) claimLease(node string, length time.Duration) {
 	})
 }
 
-// createMedik8s installs Medik8s, as far as it matters here.
+// createMedik8s creates the namespace for the Leases of Medik8s.
 func (w *world) createMedik8s() {
 	w.create(namespacesResource, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: medik8sNamespace}})
 }
@@ -497,7 +495,7 @@ func (w *world) ask(spec v1alpha1.FencingRequestSpec) string {
 	return name
 }
 
-// answered returns what became of a request.
+// answered returns the status of a FencingRequest.
 func (w *world) answered(name string) v1alpha1.FencingRequestStatus {
 	w.t.Helper()
 	o, err := w.api.get(v1alpha1.FencingRequests, "", name)
@@ -511,7 +509,7 @@ func (w *world) answered(name string) v1alpha1.FencingRequestStatus {
 	return r.Status
 }
 
-// bind makes the node's volume a claim's, and lets the node's pod use it and run.
+// bind binds the node's volume to a claim, mounts it in the node's pod, and marks that pod's container as running.
 func (w *world) bind(node string) {
 	w.create(volumesResource, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: "pv-" + node},
@@ -555,7 +553,7 @@ func (w *world) changeSecret(change func(*corev1.Secret)) {
 	w.update(secretsResource, s)
 }
 
-// readyPod puts a pod on a node that runs, or will when it is called again.
+// readyPod is like ownedPod, but the pod is Ready.
 func (w *world) readyPod(node, name, kind, owner string, labels map[string]string) {
 	w.ownedPod(node, name, kind, owner, labels)
 	w.changePod(name, func(p *corev1.Pod) {
@@ -568,7 +566,7 @@ func (w *world) hasPod(name string) bool {
 	return err == nil
 }
 
-// ownedPod puts a pod on a node that a controller of that kind and name runs.
+// ownedPod creates a pod on a node, with a controller of the given kind and name.
 func (w *world) ownedPod(node, name, kind, owner string, labels map[string]string) {
 	yes := true
 	w.create(podsResource, &corev1.Pod{
@@ -577,7 +575,7 @@ func (w *world) ownedPod(node, name, kind, owner string, labels map[string]strin
 	})
 }
 
-// shop is a StatefulSet with one pod on node-1, which has a volume.
+// shop creates the only pod of the StatefulSet shop on node-1, with a volume.
 func (w *world) shop() {
 	w.readyPod("node-1", "shop-0", "StatefulSet", "shop", nil)
 	w.changePod("shop-0", func(p *corev1.Pod) {

@@ -56,7 +56,8 @@ func addonsObject(kind, name string, spec, status map[string]any) *unstructured.
 	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": csiAddons.String(), "kind": kind, "metadata": map[string]any{"name": name}, "spec": spec, "status": status}}
 }
 
-// withCeph gives the pod on each of so many nodes a Ceph volume, and opts it in.
+// withCeph grows the cluster to the given number of nodes. Each node's pod gets a Ceph volume and opts in to storage
+// fencing.
 func withCeph(w *world, nodes int) *cephWorld {
 	w.addNodes(nodes)
 	c := newCeph(w)
@@ -188,7 +189,7 @@ func (c *cephWorld) step() {
 		case !wasMoved && c.tainted(node) && c.node(node).Status.NodeInfo.BootID == c.node(node).Annotations["nodefence.io/out-of-service-boot-id"]:
 			c.movedIn[node] = boot
 		case wasMoved && (!c.blocked(node) || !c.tainted(node)):
-			c.violateFor(node, "S19: its old boot is running, and blocklisted is %t, tainted is %t", c.blocked(node), c.tainted(node))
+			c.violateFor(node, "S19: its old boot is running; got blocklisted %t and tainted %t, want both", c.blocked(node), c.tainted(node))
 			delete(c.movedIn, node)
 		}
 	}
@@ -198,7 +199,7 @@ func (c *cephWorld) step() {
 func (c *cephWorld) learn() *process {
 	c.t.Helper()
 	p := c.start()
-	c.await(3*time.Minute, "learned", func() bool {
+	c.await(3*time.Minute, "the storage addresses of all nodes recorded", func() bool {
 		for _, node := range c.nodes {
 			if s := c.storageOf(node); s == nil || len(s.Clients) == 0 {
 				return false
@@ -222,10 +223,10 @@ func (c *cephWorld) cutOff(node string) {
 	c.machine(node).set(func(m *machine) { m.hangs = true })
 }
 
-// awaitClean waits until nothing of the failures is left.
+// awaitClean waits until no fence, taint or open case remains.
 func (c *cephWorld) awaitClean(d time.Duration) {
 	c.t.Helper()
-	c.await(d, "clean", func() bool {
+	c.await(d, "no fence, taint or open case", func() bool {
 		for _, node := range c.nodes {
 			if state := c.state(node); c.blocked(node) || c.tainted(node) || state != "" && state != "Closed" {
 				return false

@@ -49,9 +49,9 @@ type watchdogLink int
 
 const (
 	connected watchdogLink = iota
-	// agentWithoutAPI: the agent cannot reach the API server, but the kubelet can.
+	// agentWithoutAPI means that the agent cannot reach the API server, but the kubelet can.
 	agentWithoutAPI
-	// nodeWithoutAPI: neither can, but the agent reaches its peers.
+	// nodeWithoutAPI means that neither can, but the agent reaches its peers.
 	nodeWithoutAPI
 	isolated
 )
@@ -94,14 +94,14 @@ func withWatchdogs(t *testing.T, configuration string, story func(*watchdogClust
 		w.run(time.Minute)
 		c.each(c.hosts, func(h *watchdogHost) {
 			if h.firesAt.IsZero() {
-				w.t.Fatalf("the watchdog of %s is not armed", h.node)
+				w.t.Fatalf("the watchdog of %s is stopped, want it armed", h.node)
 			}
 		})
 		story(c)
 	})
 }
 
-// newWatchdogCluster gives each of the world's machines a tested watchdog.
+// newWatchdogCluster adds a tested watchdog to each of the world's machines.
 func newWatchdogCluster(w *world) *watchdogCluster {
 	c := &watchdogCluster{world: w}
 	for i, node := range w.nodes {

@@ -31,7 +31,7 @@ const (
 	poolLabel    = "pool"
 	bmcKey       = "example.com/bmc"
 	foreignTaint = "example.com/reserved"
-	// kubernetes' own times.
+	// These are the defaults of Kubernetes.
 	leasePeriod = 10 * time.Second
 	gracePeriod = 50 * time.Second
 )
@@ -75,22 +75,21 @@ type world struct {
 	kubelets    map[string]*kubelet
 	machines    map[string]*machine // by address
 	evicting    map[string]time.Time
-	// keepPods: workloads do not leave.
+	// keepPods stops Kubernetes from removing the pods and volumes of a tainted node.
 	keepPods bool
-	// rejoins: a kubelet whose Node was deleted makes another.
+	// rejoins makes a running kubelet register again if its Node is deleted.
 	rejoins bool
-	// ends, when set, says for each process, counted from 1, at which of its calls
-	// it ends, and how.
+	// ends, if set, returns the call at which a process ends, and how. Processes are numbered from 1.
 	ends func(process int) (int, ending)
 	// restarts replaces a controller that has ended, as its Deployment does.
 	restarts bool
-	// unobservedPowerChanges is set if machines may go on and off between two readings, so that nodefence cannot know who stopped
-	// them.
+	// unobservedPowerChanges is set if a machine may be power-cycled between two readings. nodefence then cannot know who
+	// stopped it.
 	unobservedPowerChanges bool
 	// nodeControllerDown stops Kubernetes from marking unresponsive nodes NotReady.
 	nodeControllerDown bool
-	// everySecond, when set, is called each second, before the control plane acts;
-	// due are things to be done at a time.
+	// everySecond, if set, is called each second, before the control plane acts. due contains the scheduled functions, sorted
+	// by time.
 	everySecond func()
 	due         []dueAt
 	// travelTime, if set, returns the latency of an API call. onPowerOff is called with the machine that each
@@ -101,21 +100,21 @@ type world struct {
 	runs func(node string) bool
 	// taintExcused, if set, reports whether a taint on the running machine is no violation.
 	taintExcused func(node string) bool
-	// cabling is where an address leads, if not to the machine that has it.
+	// cabling redirects BMC addresses to other machines.
 	cabling map[string]*machine
 	// dns, if set, resolves the addresses of the machines.
 	dns *dnsServer
 	// tracer, if set, traces the processes that start next.
 	tracer *tracing.Tracer
-	// skew is by how much the clock of the next process is wrong.
+	// skew is the clock offset of the next process.
 	skew time.Duration
-	// host is the node that the next process runs on, if it runs on one of them.
+	// host is the node on which the next process runs, or "".
 	host string
 	// oneByOne makes the world wait for the controllers after each change.
 	oneByOne bool
 	// told receives the notifications. It is nil if there are no channels.
 	told *receiver
-	// forgetful: calls and logs are not kept.
+	// forgetful disables the recording of calls and logs, which makes long simulations cheaper.
 	forgetful bool
 
 	mu     sync.Mutex
@@ -127,10 +126,10 @@ type world struct {
 	taints, untaints int
 	deletedIntents   deletedIntents
 	violations       []string
-	marked           []string // the nodes that they are about
+	marked           []string // The nodes that the violations concern.
 	// requests counts the FencingRequests created.
 	requests int
-	// stormSince is since when too many nodes are not Ready, where that is watched.
+	// stormSince is when the current storm began, or zero. Only watchStorm detects storms.
 	stormSince     time.Time
 	stormPercent   int
 	asking, atOnce int
@@ -138,16 +137,16 @@ type world struct {
 	decodedCases   map[string]decodedCase
 }
 
-// dueAt is something to be done at a time, by the test's own goroutine.
+// dueAt is a function that the test's goroutine calls at a given time.
 type dueAt struct {
 	at time.Time
 	do func()
 }
 
-// kubelet is what runs on a machine.
+// kubelet is the state of a node's kubelet.
 type kubelet struct {
 	running bool
-	// unwell: it says that its node is not Ready.
+	// unwell makes it report Ready=False while it keeps sending heartbeats.
 	unwell bool
 	// postsFrom is the earliest time at which it posts its node status. It renews its Lease before that too.
 	postsFrom time.Time
@@ -155,14 +154,13 @@ type kubelet struct {
 	boots     int
 }
 
-// TestMain takes client-go's errors out of the way. Its handlers slow repeated
-// errors down by the time of the last one, which they keep for the whole process:
-// in a bubble whose clock is behind they would wait for hours.
+// TestMain removes client-go's error handlers. They rate-limit errors with a global timestamp, so they would sleep for
+// hours in a synctest bubble whose clock is behind.
 func TestMain(m *testing.M) {
 	utilruntime.ErrorHandlers = nil
 	jitterRand = jitter
 	klog.SetLogger(logr.Discard())
-	debug.SetGCPercent(1600) // worlds are made and thrown away by the hundred
+	debug.SetGCPercent(1600) // The tests create and discard hundreds of worlds.
 	os.Exit(m.Run())
 }
 
@@ -180,7 +178,7 @@ func inWorld(t *testing.T, story func(*world)) {
 			for _, p := range w.processes {
 				<-p.done
 			}
-			time.Sleep(time.Minute) // what takes no context ends by itself
+			time.Sleep(time.Minute) // Lets goroutines that ignore the context finish.
 			for _, v := range w.violations {
 				t.Error(v)
 			}
@@ -206,7 +204,7 @@ func (w *world) explain() {
 	}
 }
 
-// machineAt returns the machine that answers at an address.
+// machineAt returns the machine that responds at an address.
 func (w *world) machineAt(address string) *machine {
 	if m := w.cabling[address]; m != nil {
 		return m
@@ -224,11 +222,11 @@ func uuidOf(node string) string {
 }
 
 func numberOf(node string) int {
-	n, _ := strconv.Atoi(strings.TrimPrefix(node, "node-")) // the names are the world's own
+	n, _ := strconv.Atoi(strings.TrimPrefix(node, "node-")) // The harness generates the names.
 	return n
 }
 
-// run lets time pass.
+// run advances the time by d.
 func (w *world) run(d time.Duration) {
 	w.t.Helper()
 	w.until(d, func() bool { return false })
@@ -251,8 +249,8 @@ func (w *world) until(d time.Duration, done func() bool) bool {
 	return done()
 }
 
-// handOver tells the race detector that what the test has read and written so far
-// comes before what the controller does next: each of its calls takes this lock.
+// handOver orders the test's memory accesses before the controller's next call, for the race detector. Every call takes
+// the same lock.
 func (w *world) handOver() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -336,7 +334,7 @@ func hasTaint(n *corev1.Node, key string) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key })
 }
 
-// kubernetes does what the cluster does by itself in one second.
+// kubernetes simulates one second of the kubelets and the control plane.
 func (w *world) kubernetes() {
 	now := time.Now()
 	for len(w.due) > 0 && !w.due[0].at.After(now) {
@@ -359,8 +357,8 @@ func (w *world) kubernetes() {
 			k.running = false
 		}
 		n := w.node(name)
-		if n == nil { // the garbage collector: a Node owns its Lease
-			_ = w.api.remove(leasesResource, corev1.NamespaceNodeLease, name) // perhaps it is gone
+		if n == nil { // A Node owns its Lease, so the garbage collector deletes it.
+			_ = w.api.remove(leasesResource, corev1.NamespaceNodeLease, name) // It may already be gone.
 		}
 		switch {
 		case n == nil && k.running && w.rejoins:
@@ -400,8 +398,7 @@ func (w *world) evict(node string) {
 	}
 }
 
-// jitterRand is where client-go's informers and elections take their chance from. It
-// is a variable there so that tests can do without chance.
+// jitterRand is the source of randomness for client-go's informers and leader election. TestMain replaces it.
 //
 //go:linkname jitterRand k8s.io/apimachinery/pkg/util/wait.jitterRand
 var jitterRand func() float64
@@ -437,8 +434,8 @@ func (w *world) scheduleIn(d time.Duration, do func()) {
 	slices.SortStableFunc(w.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
 }
 
-// addGroups makes a cluster of so many nodes in failure domains of one size, whose kubelets renew their
-// Leases at different times.
+// addGroups grows the cluster to the given number of nodes, with staggered heartbeats. Unless size is 0, it labels them as
+// failure domains of that size. It sets w.forgetful if there are more than 20 nodes, and clears it otherwise.
 func (w *world) addGroups(nodes, size int, label string) {
 	w.forgetful = nodes > 20
 	w.addNodes(nodes)
@@ -450,10 +447,10 @@ func (w *world) addGroups(nodes, size int, label string) {
 	}
 }
 
-// powerOnConfig lets nodefence start again what it has powered off.
+// powerOnConfig lets nodefence restart the machines that it has powered off.
 var powerOnConfig = fenceConfig + "  powerOff: {startWithin: 0s, recover: PowerOn}\n"
 
-// roomyBudget lets several nodes fail at once.
+// roomyBudget is baseConfig with a budget for nine concurrent failures.
 const roomyBudget = baseConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
 
 // addNodes adds nodes up to the given number.

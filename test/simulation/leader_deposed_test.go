@@ -60,7 +60,7 @@ func (w *world) checkEnd(first *process) {
 	led := w.writers.terms[first.name] > 0 // A process that was paused during its startup becomes a standby.
 	w.mu.Unlock()
 	if led && w.holder() != first.name && !first.ended() && !first.isFrozen() {
-		w.t.Errorf("%s was deposed and is still running", first.name)
+		w.t.Errorf("%s was deposed and is still running, want it to exit", first.name)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestDeposedLeaderLeavesAStormAlone(t *testing.T) {
 	}
 }
 
-// A taint's patch is delayed on its way. Meanwhile the BMC stops reporting Off, and the intent is withdrawn. The patch must
+// A taint's patch is delayed in transit. Meanwhile the BMC stops reporting Off, and the intent is withdrawn. The patch must
 // fail when it arrives, although nothing else has changed the Node.
 func TestWithdrawnTaintCannotArrive(t *testing.T) {
 	for name, leaderDies := range map[string]bool{"the same leader": false, "the next leader": true} {
@@ -110,10 +110,10 @@ func TestWithdrawnTaintCannotArrive(t *testing.T) {
 					w.start()
 				}
 				if w.until(3*time.Minute, func() bool { return w.tainted("node-1") }) {
-					t.Errorf("the withdrawn taint arrived: %s", w.describe())
+					t.Errorf("the withdrawn taint was applied, want its patch rejected\n%s", w.describe())
 				}
 				if n := w.node("node-1"); len(n.Annotations) != 1 {
-					t.Errorf("the Node is left with the annotations %v", n.Annotations)
+					t.Errorf("got the annotations %v, want only the BMC's address", n.Annotations)
 				}
 			})
 		})
@@ -142,12 +142,12 @@ func TestFinalCheckConfirmsTheLeadership(t *testing.T) {
 		deposed.Store(true)
 		w.await(time.Minute, "exited", p.ended)
 		if w.taints > 0 {
-			t.Error("the deposed leader has tainted the node")
+			t.Error("got a taint from the deposed leader, want none")
 		}
 	})
 }
 
-// deposeFor gives the leader's Lease to another process.
+// deposeFor transfers the leader's Lease to another process.
 func (w *world) deposeFor(holder string) {
 	o, err := w.api.get(leasesResource, electionNamespace, w.election.Name)
 	if err != nil {
@@ -178,10 +178,10 @@ func TestLateCaseIsContinued(t *testing.T) {
 		w.start()
 		w.run(3 * time.Minute)
 		if alerts() <= before {
-			t.Errorf("the new leader has not raised the alert of the hold: %s", w.describe())
+			t.Errorf("got no alert for the hold from the new leader, want one\n%s", w.describe())
 		}
 		if got := w.newestCase("node-1").Status.OpenedAt; !got.Equal(opened) {
-			t.Errorf("the case was opened at %s, and now says %s", opened, got)
+			t.Errorf("got openedAt %s, want the original %s", got, opened)
 		}
 	})
 }

@@ -19,15 +19,15 @@ const (
 	proofWindow   = 30 * time.Second
 )
 
-// replicas are a leader and a standby. They are not told their nodes, so that a leader that outlives node-1 does not yield.
+// replicas are a leader and a standby. They do not know their nodes, so a leader that outlives node-1 does not step down.
 type replicas struct {
 	*world
 	leader, standby *process
-	// died is when the leader did.
+	// died is when the leader was killed.
 	died time.Time
 }
 
-// startReplicas starts the two. The standby's clock is ahead by skew.
+// startReplicas starts a leader, and a standby whose clock is ahead by skew.
 func (w *world) startReplicas(skew time.Duration) *replicas {
 	r := &replicas{world: w, leader: w.start()}
 	w.run(2 * time.Second)
@@ -50,7 +50,7 @@ func (r *replicas) awaitTakeover() time.Time {
 			return true
 		}
 		if i := slices.IndexFunc(r.callsOf(r.standby), call.writes); i >= 0 {
-			r.t.Fatalf("the standby made the call %s", r.callsOf(r.standby)[i])
+			r.t.Fatalf("the standby made the call %s, want no write", r.callsOf(r.standby)[i])
 		}
 		return false
 	})
@@ -104,7 +104,7 @@ func TestStandbyTaintsInTime(t *testing.T) {
 					r.awaitTakeover()
 					r.awaitTaint()
 					if took := time.Since(r.died); took > takeoverBound {
-						t.Errorf("tainted %s after the leader died\n%s", took, w.describe())
+						t.Errorf("tainted %s after the leader died, want at most %s\n%s", took, takeoverBound, w.describe())
 					}
 				})
 			})
@@ -116,7 +116,7 @@ func TestStandbyTaintsInTime(t *testing.T) {
 func TestStandbyProofStartsAgain(t *testing.T) {
 	says := func(r *replicas, p fencing.PowerState) { r.machine("node-1").set(func(m *machine) { m.says = p }) }
 	for name, k := range map[string]struct {
-		// before runs while the leader lives, and after once it has died with the machine.
+		// before runs before the leader dies together with the machine, and after runs afterwards.
 		before, after func(*replicas)
 		window        time.Duration
 	}{
@@ -151,7 +151,7 @@ func TestStandbyProofStartsAgain(t *testing.T) {
 			r.run(time.Minute)
 			r.standby.thaw()
 		}},
-		// This is no trouble of the BMC, so the window stays short.
+		// The BMC has not failed, so the window stays short.
 		"the standby cannot read the Secret": {window: proofWindow, after: func(r *replicas) {
 			r.intercept(func(c call) error {
 				if c.resource == "secrets" && time.Since(r.died) < 20*time.Second {
@@ -189,7 +189,7 @@ func TestStandbyProofStartsAgain(t *testing.T) {
 func TestStandbyIsNotDeceived(t *testing.T) {
 	for name, k := range map[string]struct {
 		config string
-		// before runs while the leader lives. It ends with the kubelet's failure.
+		// before runs before the leader dies. It ends with the kubelet's failure.
 		before func(*replicas)
 	}{
 		"a path that is known to be wrong": {surveying("1m") + initSettings, func(r *replicas) {
@@ -221,11 +221,11 @@ func TestStandbyIsNotDeceived(t *testing.T) {
 				r.killLeader()
 				w.run(26 * time.Second)
 				if len(w.readings(r.standby)) == 0 {
-					t.Error("the standby has read nothing")
+					t.Error("got no reading by the standby, want at least 1")
 				}
 				w.run(3 * time.Minute)
 				if w.taints > 0 {
-					t.Errorf("the node was tainted\n%s", w.describe())
+					t.Errorf("got a taint, want none\n%s", w.describe())
 				}
 			})
 		})
@@ -252,7 +252,7 @@ func TestStandbyFollowsTheConfiguration(t *testing.T) {
 				r.standby.ctl.Requeue()
 				r.awaitTaint()
 				if took := time.Since(r.died); took < k.earliest {
-					t.Errorf("tainted after %s\n%s", took, w.describe())
+					t.Errorf("tainted after %s, want at least %s\n%s", took, k.earliest, w.describe())
 				}
 			})
 		})
@@ -270,7 +270,7 @@ func TestStandbySparesAnEmptyNode(t *testing.T) {
 		r.killLeader()
 		w.run(39 * time.Second)
 		if ready(w.node("node-1")) != corev1.ConditionTrue {
-			t.Errorf("the empty node was marked NotReady\n%s", w.describe())
+			t.Errorf("the empty node was marked NotReady, want it to stay Ready\n%s", w.describe())
 		}
 		w.await(time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonNothingToMove) })
 	})
@@ -330,7 +330,7 @@ func TestStandbyAddsLittleLoad(t *testing.T) {
 					t.Errorf("the standby read %v, want node-1's machine at most %d times", got, k.most)
 				}
 				if w.holder() != r.leader.name || slices.ContainsFunc(w.callsOf(r.standby), call.writes) {
-					t.Errorf("the standby has taken over or written: %v", w.callsOf(r.standby))
+					t.Errorf("the standby has taken over or written, want neither: %v", w.callsOf(r.standby))
 				}
 			})
 		})

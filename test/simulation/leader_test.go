@@ -28,7 +28,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 		lease  time.Duration
 		fail   func(*world)
 		match  func(call) bool
-		// left is how much of the lease is left at most at the moment of the action.
+		// left is the longest time that remains of the Lease when the action is due.
 		left time.Duration
 		sent func(*world) int
 	}{
@@ -60,7 +60,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 					t.Errorf("got %d actions, want none", n)
 				}
 				if p.ended() || w.logged("the leader's lease expires before") == 0 {
-					t.Errorf("the refusal is not logged, or the leader has ended: %v", p.ended())
+					t.Errorf("got ended %v, want a running leader that has logged its refusal", p.ended())
 				}
 				w.await(2*time.Minute, "done once the lease is renewed", func() bool { return tt.sent(w) == 1 })
 			})
@@ -68,7 +68,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 	}
 }
 
-// A leader that cannot renew ends; the next one finishes what it began.
+// A leader that cannot renew its Lease exits. The next leader completes its case.
 func TestLeadershipIsLost(t *testing.T) {
 	inWorld(t, func(w *world) {
 		first := w.start()
@@ -83,7 +83,7 @@ func TestLeadershipIsLost(t *testing.T) {
 		})
 		w.await(time.Minute, "ended", first.ended)
 		if first.err == nil {
-			t.Error("the process that lost its lead ended without an error")
+			t.Error("got no error from the process that lost its leadership, want one")
 		}
 		w.mu.Lock()
 		callsAtEnd := len(w.calls)
@@ -91,7 +91,7 @@ func TestLeadershipIsLost(t *testing.T) {
 		w.run(time.Minute)
 		w.mu.Lock()
 		if n := len(w.calls); n != callsAtEnd {
-			t.Errorf("%d calls were made after the end: %v", n-callsAtEnd, w.calls[callsAtEnd:])
+			t.Errorf("got %d calls after the exit, want none: %v", n-callsAtEnd, w.calls[callsAtEnd:])
 		}
 		w.mu.Unlock()
 		w.start()
@@ -102,7 +102,7 @@ func TestLeadershipIsLost(t *testing.T) {
 	})
 }
 
-// Of two controllers one acts; the other takes over at once when the first stops.
+// Only one of two controllers acts. The other takes over immediately when the first stops.
 func TestOneOfTwoActs(t *testing.T) {
 	inWorld(t, func(w *world) {
 		first := w.start()
@@ -115,7 +115,7 @@ func TestOneOfTwoActs(t *testing.T) {
 			}
 		}
 		if err := first.stop(); err != nil {
-			t.Errorf("stopped: %v", err)
+			t.Errorf("got the error %v from stopping the leader, want none", err)
 		}
 		w.await(10*time.Second, "taken over", func() bool { return w.holder() == second.name })
 		w.failOverAndRecover("node-2")
@@ -137,7 +137,7 @@ func TestLeadershipIsKeptDuringAPowerOff(t *testing.T) {
 		second := w.start()
 		w.run(time.Second)
 		if w.machine("node-1").state() != fencing.On {
-			t.Fatal("the power-off is over too soon for this test")
+			t.Fatal("the power-off has finished, want it still in progress")
 		}
 		first.cancel()
 		for w.machine("node-1").state() == fencing.On {
@@ -177,10 +177,9 @@ func TestLeaderLosesItsLeaseConnection(t *testing.T) {
 	})
 }
 
-// A leader that is stopped is followed within two seconds, without waiting for the end of
-// its lease or for the next try.
+// A standby replaces a stopped leader within 2 s, without waiting for the Lease to expire or for its own next attempt.
 func TestHandOver(t *testing.T) {
-	for offset := range 8 { // of the others' next try
+	for offset := range 8 { // Covers the phases of the standby's attempts.
 		inWorld(t, func(w *world) {
 			first := w.start()
 			w.run(3 * time.Second)
@@ -211,11 +210,11 @@ func TestLeaderOnTheUnresponsiveNode(t *testing.T) {
 		w.hang("node-1")
 		w.await(5*time.Minute, "fenced", func() bool { return w.tainted("node-1") })
 		if w.holder() != second.name || first.ended() {
-			t.Errorf("%s leads, the first has ended: %v", w.holder(), first.ended())
+			t.Errorf("got the leader %s and ended %v for the first replica, want the second replica and false", w.holder(), first.ended())
 		}
 		for _, c := range w.callsOf(first) {
 			if c.verb == "poweroff" || c.verb == "patch" {
-				t.Errorf("the controller on the node itself made the call %s", c)
+				t.Errorf("the controller on node-1 made the call %s, want no power-off or patch", c)
 			}
 		}
 	})
@@ -232,7 +231,7 @@ func TestOnlyReplicaOnTheUnresponsiveNode(t *testing.T) {
 		w.crash("node-2")
 		w.await(5*time.Minute, "the other node tainted", func() bool { return w.tainted("node-2") })
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 || w.tainted("node-1") {
-			t.Errorf("a controller has fenced the node that it runs on: %d power-offs", n)
+			t.Errorf("got %d power-offs and tainted %t for the controller's own node, want neither", n, w.tainted("node-1"))
 		}
 	})
 }
@@ -241,10 +240,10 @@ func TestOnlyReplicaOnTheUnresponsiveNode(t *testing.T) {
 var incidents = map[string]struct {
 	config    string
 	fail      func(*world)
-	powerOffs int // at most, with one crash on the way
+	powerOffs int // The maximum if the controller crashes once.
 }{
 	"Confirm": {baseConfig, func(w *world) { w.crash("node-1") }, 0},
-	// One may be lost with its controller.
+	// The result of one power-off may be lost in the crash.
 	"Fence":   {promptConfig, func(w *world) { w.hang("node-1") }, 2},
 	"PowerOn": {powerOnConfig, func(w *world) { w.hang("node-1") }, 2},
 }
@@ -313,7 +312,7 @@ func (w *world) checkIncident(mostPowerOffs int) {
 	}
 	n := w.machine("node-1").timesPoweredOff()
 	if n > mostPowerOffs {
-		w.t.Errorf("got %d power-offs, want no more than the scenario allows", n)
+		w.t.Errorf("got %d power-offs, want at most %d", n, mostPowerOffs)
 	}
 	for _, fc := range w.cases() {
 		if fc.Status.State != "Closed" || !strings.HasPrefix(fc.Name, "node-1-") {
@@ -325,7 +324,7 @@ func (w *world) checkIncident(mostPowerOffs int) {
 	}
 }
 
-// The same when one controller after the other ends, each at a random call.
+// An incident also ends correctly if six successive controllers each end at a random call.
 func TestEndAgainAndAgain(t *testing.T) {
 	seeds := uint64(20)
 	if testing.Short() || raceDetector {

@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// learning is a world whose machines have serial numbers that were learned.
+// learning runs a scenario after the periodic check has recorded each machine's identity, including a serial number.
 func learning(t *testing.T, mode string, story func(*world, *process)) {
 	t.Helper()
 	inWorld(t, func(w *world) {
@@ -91,7 +91,7 @@ func TestMachinesShowTheCurrentMode(t *testing.T) {
 				}
 				w.run(time.Hour)
 				if n := w.machineWrites() - writes; n != len(w.nodes) {
-					t.Errorf("%d writes for %d machines", n, len(w.nodes))
+					t.Errorf("got %d writes, want %d, one per machine", n, len(w.nodes))
 				}
 			})
 		})
@@ -122,7 +122,7 @@ func TestAnotherMachineIsSeenBefore(t *testing.T) {
 		told := w.eventsOf("Node", "node-1", "NotFenceable")[0].message
 		for _, part := range []string{"WrongMachine", `"another", but "serial-of-node-1" is expected`, "kubectl delete fencingmachine"} {
 			if !strings.Contains(told, part) {
-				t.Errorf("%q is not in %q", part, told)
+				t.Errorf("got the message %q, want %q in it", told, part)
 			}
 		}
 		if got := w.fenceable("node-1"); got != "False WrongMachine" {
@@ -160,7 +160,7 @@ func TestNodeNamesAnotherMachine(t *testing.T) {
 func TestReplacedMachineIsLearnedAgain(t *testing.T) {
 	learning(t, "Confirm", func(w *world, _ *process) {
 		w.machine("node-1").set(func(m *machine) { m.serial = "another" })
-		w.await(25*time.Minute, "seen", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
+		w.await(25*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
 		w.remove(v1alpha1.FencingMachines, "", "node-1")
 		w.await(5*time.Second, "learned again", func() bool { return w.fenceable("node-1") == "True Ready" })
 		if s := w.learned("node-1").Status.Providers[0].Serial; s != "another" {
@@ -173,9 +173,9 @@ func TestReplacedMachineIsLearnedAgain(t *testing.T) {
 func TestDeletedWhileItIsAsked(t *testing.T) {
 	learning(t, "Confirm", func(w *world, _ *process) {
 		w.machine("node-1").set(func(m *machine) { m.serial, m.latency = "another", 5*time.Second })
-		w.await(25*time.Minute, "seen", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
+		w.await(25*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
 		before := w.machine("node-1").timesRead()
-		w.await(25*time.Minute, "asked again", func() bool { return w.machine("node-1").timesRead() > before })
+		w.await(25*time.Minute, "read again", func() bool { return w.machine("node-1").timesRead() > before })
 		w.remove(v1alpha1.FencingMachines, "", "node-1")
 		w.await(15*time.Second, "learned again", func() bool { return w.fenceable("node-1") == "True Ready" })
 		if s := w.learned("node-1").Status.Providers[0].Serial; s != "another" {
@@ -184,8 +184,7 @@ func TestDeletedWhileItIsAsked(t *testing.T) {
 	})
 }
 
-// TestReplacedNodeInheritsNoIdentity: what was learned of another Node of the same name does
-// not count.
+// The identity recorded for an earlier Node with the same name does not count.
 func TestReplacedNodeInheritsNoIdentity(t *testing.T) {
 	learning(t, "Confirm", func(w *world, _ *process) {
 		w.replaceNode("node-1")
@@ -195,8 +194,7 @@ func TestReplacedNodeInheritsNoIdentity(t *testing.T) {
 	})
 }
 
-// TestSharedSerialIsNotLearned: a serial number that two machines tell, as the blades
-// of one chassis may, is no identity of either.
+// A serial number that two machines report, as the blades of one chassis may, identifies neither.
 func TestSharedSerialIsNotLearned(t *testing.T) {
 	learning(t, "Confirm", func(w *world, _ *process) {
 		for _, n := range []string{"node-1", "node-2"} {
@@ -245,7 +243,7 @@ func TestWithoutTheResource(t *testing.T) {
 	}
 }
 
-// TestManyMachinesChange: the API server is not flooded when a network of BMCs fails.
+// The failure of a BMC network does not flood the API server with writes.
 func TestManyMachinesChange(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = surveying("1m")
@@ -274,15 +272,15 @@ func TestManyMachinesChange(t *testing.T) {
 	})
 }
 
-// TestUnsurveyedMachineIsNotCalledFenceable: what was learned of it stays.
+// When the periodic check is disabled, a machine no longer counts as fenceable, but keeps its recorded identity.
 func TestUnsurveyedMachineIsNotCalledFenceable(t *testing.T) {
 	learning(t, "Confirm", func(w *world, p *process) {
 		p.reload(baseConfig)
-		w.await(30*time.Minute, "seen", func() bool { return w.fenceable("node-1") == "Unknown NotSurveyed" })
+		w.await(30*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "Unknown NotSurveyed" })
 		if got := w.learned("node-1").Status.Providers[0].Serial; got != "serial-of-node-1" {
 			t.Errorf("got the serial number %q, want serial-of-node-1", got)
 		}
-		w.await(10*time.Minute, "none is called fenceable", func() bool { return p.metric("nodefence_fenceable_machines") == 0 })
+		w.await(10*time.Minute, "no fenceable machine in the metrics", func() bool { return p.metric("nodefence_fenceable_machines") == 0 })
 	})
 }
 
@@ -293,16 +291,16 @@ func TestMachinesThatAnswerForAnother(t *testing.T) {
 		cable  func(w *world)
 		reason fencing.Reason
 	}{
-		"two BMCs have changed places": {baseConfig, func(w *world) {
+		"swapped BMCs": {baseConfig, func(w *world) {
 			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
 		}, fencing.ReasonWrongMachine},
-		"the same, where machines are powered off": {promptConfig, func(w *world) {
+		"swapped BMCs in Fence mode": {promptConfig, func(w *world) {
 			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
 		}, fencing.ReasonWrongMachine},
 		"one address leads to a spare machine": {promptConfig, func(w *world) {
 			w.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: time.Second}
 		}, fencing.ReasonWrongMachine},
-		"the dead one bears the UUID of the living": {promptConfig, func(w *world) {
+		"the failed machine has the UUID of the running one": {promptConfig, func(w *world) {
 			w.machine("node-2").set(func(m *machine) { m.uuid = uuidOf("node-1") })
 			w.cabling[addressOf("node-1")] = w.machine("node-3")
 		}, fencing.ReasonWrongMachine},
@@ -314,7 +312,7 @@ func TestMachinesThatAnswerForAnother(t *testing.T) {
 				k.cable(w)
 				w.start()
 				w.run(40 * time.Second)
-				w.hang("node-1") // it runs
+				w.hang("node-1") // Its machine keeps running.
 				w.crash("node-2")
 				w.run(20 * time.Minute)
 				if w.tainted("node-1") || w.machine("node-3").timesPoweredOff() > 0 {

@@ -50,7 +50,7 @@ func TestSurveyOff(t *testing.T) {
 		}
 		p.reload(surveying("15m"))
 		if n := w.readBetween("node-1", time.Hour); n == 0 {
-			t.Error("never read after it was switched on")
+			t.Error("got no reading after the periodic check was enabled, want at least 1")
 		}
 	})
 }
@@ -95,7 +95,7 @@ func TestNotFenceable(t *testing.T) {
 					t.Errorf("got %v unfenceable machines, want 0", got)
 				}
 				if w.taints != 0 || len(w.cases()) != 0 {
-					t.Error("something was done about a healthy node")
+					t.Errorf("got %d taints and %d cases for a healthy node, want none", w.taints, len(w.cases()))
 				}
 			})
 		})
@@ -131,18 +131,18 @@ func TestSurveyIsNotInTheWay(t *testing.T) {
 		w.run(10 * time.Minute)
 		for _, n := range w.nodes {
 			if times := w.machine(n).timesRead(); times < 7 {
-				t.Errorf("%s was asked %d times in 10 minutes, every minute is wanted", n, times)
+				t.Errorf("%s: got %d readings in 10 minutes, want at least 7", n, times)
 			}
 		}
 		w.machine("node-1").set(func(m *machine) { m.hangs = false })
 		w.crash("node-1")
-		// A BMC that did not answer may have restarted, so its Off has to last longer than others.
+		// A BMC that did not respond may have restarted, so it needs the long proof window.
 		p := fencing.DefaultPolicy()
 		w.await(75*time.Second+p.HoldDomain-p.Hold, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
 
-// TestOnlyTheLeaderSurveys: two controllers ask no more than one.
+// A standby adds no periodic checks.
 func TestOnlyTheLeaderSurveys(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = surveying("15m")
@@ -150,12 +150,12 @@ func TestOnlyTheLeaderSurveys(t *testing.T) {
 		w.start()
 		w.run(15 * time.Minute)
 		if n := w.readBetween("node-1", 2*time.Hour); n > 11 {
-			t.Errorf("read %d times in two hours", n)
+			t.Errorf("got %d readings in 2 hours, want at most 11", n)
 		}
 	})
 }
 
-// TestAccountThatMayNotPowerOff is found out where the group's mode needs it to.
+// An account without permission to power off is reported only in Fence mode.
 func TestAccountThatMayNotPowerOff(t *testing.T) {
 	for mode, want := range map[string]string{"Confirm": "True Ready", "Fence": "False PrivilegeMissing"} {
 		learning(t, mode, func(w *world, _ *process) {
@@ -164,7 +164,7 @@ func TestAccountThatMayNotPowerOff(t *testing.T) {
 			})
 			w.run(25 * time.Minute)
 			if got := w.fenceable("node-1"); got != want {
-				t.Errorf("mode %s: %q, want %q", mode, got, want)
+				t.Errorf("mode %s: got Fenceable %q, want %q", mode, got, want)
 			}
 			if n := len(w.eventsOf("Node", "node-1", "NotFenceable")); (n == 1) != (mode == "Fence") {
 				t.Errorf("mode %s: got %d NotFenceable Events, want one only in mode Fence", mode, n)
@@ -180,11 +180,11 @@ func TestCertificateThatExpires(t *testing.T) {
 		w.machine("node-1").set(func(m *machine) { m.access.TrustedUntil = expires })
 		w.run(30 * time.Minute)
 		if got := w.fenceable("node-1"); got != "True Ready" {
-			t.Errorf("more than two weeks before: %q", got)
+			t.Errorf("got Fenceable %q more than 2 weeks before the expiry, want True Ready", got)
 		}
 		w.run(time.Hour)
 		if got, told := w.fenceable("node-1"), w.eventsOf("Node", "node-1", "FenceableNotForLong"); got != "True CertificateExpires" || len(told) != 1 || !strings.Contains(told[0].message, expires.UTC().Format(time.RFC3339)) {
-			t.Errorf("two weeks before: %q, %+v", got, told)
+			t.Errorf("got Fenceable %q and the Events %+v, want True CertificateExpires and one Event with the expiry", got, told)
 		}
 		if p.metric("nodefence_fenceable_machines") != 3 || p.metric("nodefence_machine_warnings", "reason", "CertificateExpires") != 1 {
 			t.Error("got other metrics, want 3 fenceable machines and 1 CertificateExpires warning")
@@ -195,7 +195,7 @@ func TestCertificateThatExpires(t *testing.T) {
 		before := w.machineWrites()
 		w.run(6 * time.Hour)
 		if n := w.machineWrites() - before; n != 0 {
-			t.Errorf("%d writes in six hours in which nothing changed", n)
+			t.Errorf("got %d writes in 6 hours without a change, want none", n)
 		}
 	})
 }
@@ -292,7 +292,7 @@ func TestHungBMCIsReportedDespiteThePowerWatch(t *testing.T) {
 		w.run(11 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.hangs = true })
 		if !w.until(3*time.Minute, func() bool { return w.operatorsWarned("node-1", fencing.Warning) }) {
-			w.t.Errorf("the BMC has not responded for 3 minutes; there is no warning, and Fenceable is %q", w.fenceable("node-1"))
+			w.t.Errorf("got Fenceable %q and no warning after 3 minutes without a response, want a warning", w.fenceable("node-1"))
 		}
 		w.machine("node-1").set(func(m *machine) { m.hangs = false })
 		w.await(time.Minute, "fenceable again", func() bool { return w.fenceable("node-1") == "True Ready" })
@@ -360,7 +360,7 @@ func TestPowerWatch(t *testing.T) {
 		w.start()
 		w.run(31 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Second, "seen to go off", func() bool { return w.state("node-1") == "Suspected" })
+		w.await(3*time.Second, "suspected", func() bool { return w.state("node-1") == "Suspected" })
 		w.await(15*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 		w.boot("node-1")
 		w.await(4*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
@@ -389,7 +389,7 @@ func TestPowerWatchIsDeceived(t *testing.T) {
 		first := w.start()
 		w.run(31 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.says = fencing.Off })
-		w.await(3*time.Second, "seen to go off", func() bool { return w.state("node-1") == "Suspected" })
+		w.await(3*time.Second, "suspected", func() bool { return w.state("node-1") == "Suspected" })
 		first.kill()
 		w.start()
 		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
@@ -400,8 +400,8 @@ func TestPowerWatchIsDeceived(t *testing.T) {
 	})
 }
 
-// A BMC that refuses the password is not asked at the watch's pace: many lock the account then,
-// and it would be missed when the node fails.
+// The power watch backs off if a BMC rejects the password. Many BMCs would otherwise lock the account, which nodefence
+// needs when the node fails.
 func TestPowerWatchIsRefused(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + watchConfig
@@ -419,11 +419,11 @@ func TestPowerWatchIsRefused(t *testing.T) {
 			t.Errorf("got %d requests in 30 minutes, want 5 to 12", asked)
 		}
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(password) })
-		w.run(6 * time.Minute) // until it is asked again
+		w.run(6 * time.Minute) // Waits for the next attempt.
 		before := w.machine("node-1").timesRead()
 		w.run(time.Minute)
 		if n := w.machine("node-1").timesRead() - before; n < 25 {
-			t.Errorf("with the right password the machine is read %d times in a minute", n)
+			t.Errorf("got %d readings in a minute with the correct password, want at least 25", n)
 		}
 	})
 }

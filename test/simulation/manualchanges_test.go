@@ -23,7 +23,7 @@ func TestModeFenceTakesEffectOnAnOpenCase(t *testing.T) {
 		w.hang("node-1")
 		w.run(4 * time.Minute)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 || w.heldFor("node-1") != "PoweredOn" {
-			t.Fatalf("%d power-offs in mode Confirm, held for %q", n, w.heldFor("node-1"))
+			t.Fatalf("got %d power-offs and the hold %q in Confirm mode, want none and PoweredOn", n, w.heldFor("node-1"))
 		}
 		p.reload(promptConfig)
 		w.await(10*time.Second, "powered off", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
@@ -59,14 +59,14 @@ func TestModeObserveForbidsWhatIsIntended(t *testing.T) {
 				w.await(3*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
 				w.run(3 * time.Minute)
 				if n := w.machine("node-1").timesPoweredOff(); w.taints != 0 || n != 0 {
-					t.Errorf("%d taints and %d power-offs were sent", w.taints, n)
+					t.Errorf("got %d taints and %d power-offs, want none", w.taints, n)
 				}
 			})
 		})
 	}
 }
 
-// A taint does not stay for good because its group went away.
+// The taint is removed from a recovered node even if no group selects it any more.
 func TestGroupGoesAwayWhileTainted(t *testing.T) {
 	inWorld(t, func(w *world) {
 		p := w.start()
@@ -90,8 +90,8 @@ func TestGroupGoesAwayWhileTainted(t *testing.T) {
 	})
 }
 
-// A person deletes the case of a node that carries the taint: the taint is taken
-// care of all the same, whether a controller watches or not.
+// An operator deletes the case of a tainted node. A new case adopts the taint, even if no controller was running at the
+// time.
 func TestCaseIsDeletedWhileTainted(t *testing.T) {
 	for name, watched := range map[string]bool{"watched": true, "while no controller runs": false} {
 		t.Run(name, func(t *testing.T) {
@@ -139,18 +139,17 @@ func TestOpenCaseIsDeleted(t *testing.T) {
 	})
 }
 
-// edits make a case into what nodefence never writes.
+// edits write invalid values into a case.
 var edits = map[string]func(map[string]any){
 	"state": func(o map[string]any) { _ = unstructured.SetNestedField(o, "Exploded", "status", "state") },
 	"verdict": func(o map[string]any) {
 		_ = unstructured.SetNestedField(o, "Probably off", "status", "verdict", "kind")
 	},
-	// As a newer nodefence may have written it, before it was rolled back.
+	// A newer version could have written this before a rollback.
 	"reason": func(o map[string]any) { _ = unstructured.SetNestedField(o, "TooHot", "status", "verdict", "reason") },
 }
 
-// A case that was edited into nonsense blocks its node, loudly, until it is
-// deleted; other nodes are looked after.
+// An invalid case is reported, and blocks its node until it is deleted. Other nodes still fail over.
 func TestCaseEditedIntoNonsense(t *testing.T) {
 	for name, edit := range edits {
 		for when, restart := range map[string]bool{"while it runs": false, "before it starts": true} {
@@ -191,13 +190,13 @@ func (w *world) expectUnusableCase(p *process, name string) {
 	read := w.machine("node-1").timesRead()
 	w.run(time.Minute)
 	if n := w.machine("node-1").timesRead(); n != read {
-		w.t.Errorf("the machine was read %d times more", n-read)
+		w.t.Errorf("got %d further readings, want none", n-read)
 	}
 	if len(w.eventsOf("FencingCase", name, "CaseUnusable")) == 0 {
-		w.t.Error("no Event tells that the case is unusable")
+		w.t.Error("got no CaseUnusable Event, want one")
 	}
 	if p.metric("nodefence_unusable_cases") < 1 || w.logged("case is unusable") == 0 {
-		w.t.Error("neither metrics nor log tell that the case is unusable")
+		w.t.Error("the unusable case is missing from the metrics or the log, want it in both")
 	}
 	w.remove(v1alpha1.FencingCases, "", name)
 	w.await(2*time.Minute, "tainted once the case is deleted", func() bool { return w.tainted("node-1") })
@@ -222,14 +221,13 @@ func TestManualTaints(t *testing.T) {
 		})
 		w.run(10 * time.Minute)
 		if n := w.node("node-1"); !hasTaint(n, kube.OutOfServiceTaint) || w.untaints != 0 {
-			t.Errorf("a person's taint was removed: %s", w.describe())
+			t.Errorf("the manual taint was removed, want it kept\n%s", w.describe())
 		}
 	})
 }
 
-// The node comes back with the boot that it had: its machine was never off. The
-// taint goes at once, and nothing more is done until a person deletes the case
-// (S11).
+// The node returns in the same boot, so its machine was never off. nodefence removes the taint immediately, and takes no
+// further action until an operator deletes the case (S11).
 func TestContradiction(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -251,8 +249,8 @@ func TestContradiction(t *testing.T) {
 	})
 }
 
-// A pod that is bound to the node after it is back keeps the taint until maxWait;
-// then it goes with an alert (S10).
+// A pod that is bound to a recovered node delays the taint's removal until maxWait. The removal then raises an alert
+// (S10).
 func TestUntaintOverdue(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -262,7 +260,7 @@ func TestUntaintOverdue(t *testing.T) {
 		w.create(podsResource, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "stuck", Namespace: "default"}, Spec: corev1.PodSpec{NodeName: "node-1"}})
 		w.run(4*time.Minute + 50*time.Second)
 		if !w.tainted("node-1") {
-			t.Error("the taint went while a pod was left")
+			t.Error("the taint was removed, want it kept until maxWait while a pod remains")
 		}
 		w.await(time.Minute, "untainted", func() bool { return !w.tainted("node-1") })
 		if len(w.eventsOf("Node", "node-1", "UntaintOverdue")) == 0 {
@@ -319,7 +317,7 @@ func TestCaseIsDeletedDuringAnUntaint(t *testing.T) {
 				w.await(2*time.Minute, "paused", p.isFrozen)
 				w.run(after)
 				if w.state("node-1") != "Untainting" || !w.tainted("node-1") {
-					t.Fatalf("the leader was not paused before the patch: %s", w.describe())
+					t.Fatalf("the leader was paused at the wrong call, want a tainted node in state Untainting\n%s", w.describe())
 				}
 				w.deleteCase(w.newestCase("node-1"))
 				w.await(2*time.Minute, "untainted", func() bool { return !w.tainted("node-1") })

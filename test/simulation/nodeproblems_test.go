@@ -20,7 +20,7 @@ var nodeProblemConfig = promptConfig + `  leaveAlone: {cordoned: true}
   illness: {signs: [{condition: KernelDeadlock, status: "True", for: 2m}], drain: true}
 `
 
-// deadlock is what node-problem-detector says, by a clock that is an hour behind.
+// deadlock sets the KernelDeadlock condition as node-problem-detector does, with a clock that is an hour behind.
 func (w *world) deadlock(status corev1.ConditionStatus, nodes ...string) {
 	for _, node := range nodes {
 		w.changeNode(node, func(n *corev1.Node) {
@@ -29,13 +29,13 @@ func (w *world) deadlock(status corev1.ConditionStatus, nodes ...string) {
 	}
 }
 
-// cordonedAfter lets time pass, after which just these nodes are to be cordoned.
+// cordonedAfter advances the time by d, and checks that exactly the given nodes are cordoned.
 func (w *world) cordonedAfter(d time.Duration, want ...string) {
 	w.t.Helper()
 	w.run(d)
 	got := slices.DeleteFunc(slices.Clone(w.nodes), func(n string) bool { return !w.node(n).Spec.Unschedulable })
 	if !slices.Equal(got, want) {
-		w.t.Fatalf("cordoned are %v, want %v", got, want)
+		w.t.Fatalf("got the cordoned nodes %v, want %v", got, want)
 	}
 }
 
@@ -44,7 +44,7 @@ func withNodeProblems(t *testing.T, story func(*world, *process)) {
 	inWorld(t, func(w *world) {
 		w.config, w.told = nodeProblemConfig+channels, newReceiver()
 		w.everySecond = func() {
-			for w.api.deliver() { // what was delayed
+			for w.api.deliver() { // Delivers the delayed watch events.
 				synctest.Wait()
 			}
 		}
@@ -57,7 +57,7 @@ func withNodeProblems(t *testing.T, story func(*world, *process)) {
 	})
 }
 
-// One leader cordons, the next one drains, a third uncordons. In mode Fence, too, no case comes of it.
+// One leader cordons the node, the next drains it, and a third uncordons it. No case is opened, even in Fence mode.
 func TestDegradedNodeIsDrained(t *testing.T) {
 	withNodeProblems(t, func(w *world, p *process) {
 		w.deadlock("True", "node-1")
@@ -110,7 +110,7 @@ func TestDrainsOfDegradedNodesAreBounded(t *testing.T) {
 	})
 }
 
-// A pause holds that the cache has not seen yet.
+// A pause applies even if it has not reached the cache yet.
 func TestDegradedNodeIsPaused(t *testing.T) {
 	withNodeProblems(t, func(w *world, p *process) {
 		w.deadlock("True", "node-1")
@@ -133,7 +133,7 @@ func TestOperatorUncordonsADegradedNode(t *testing.T) {
 		w.deadlock("False", "node-1")
 		w.cordonedAfter(15*time.Minute, "node-1")
 		if mark := w.node("node-1").Annotations[kube.CordonAnnotation]; mark != "" {
-			t.Errorf("the mark %q is left", mark)
+			t.Errorf("got the cordon annotation %q, want none", mark)
 		}
 	})
 }

@@ -35,18 +35,18 @@ func (p *process) get(path string) (int, string) {
 func (p *process) expect(path string, code int, text string) {
 	p.w.t.Helper()
 	if gotCode, got := p.get(path); gotCode != code || !strings.Contains(got, text) {
-		p.w.t.Errorf("%s of %s: got the unexpected response %d %s", path, p.name, gotCode, got)
+		p.w.t.Errorf("%s of %s: got %d %q, want %d and %q", path, p.name, gotCode, got, code, text)
 	}
 }
 
-// expectLeading: a process is ready either way.
+// expectLeading checks whether the process is the leader, and that it is ready in either role.
 func (p *process) expectLeading(want bool) {
 	p.w.t.Helper()
 	if code, said := p.get("/readyz"); code != http.StatusOK || said != "ok" {
-		p.w.t.Errorf("/readyz of %s: %d %s", p.name, code, said)
+		p.w.t.Errorf("/readyz of %s: got %d %s, want 200 ok", p.name, code, said)
 	}
 	if leads := p.metric("nodefence_leading") == 1; leads != want {
-		p.w.t.Errorf("%s leads: %t", p.name, leads)
+		p.w.t.Errorf("%s: got leading %t, want %t", p.name, leads, want)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestHealthAndReadiness(t *testing.T) {
 		w.run(10 * time.Second)
 		second.expectLeading(true)
 		if code, _ := second.get("/secrets"); code != http.StatusNotFound {
-			t.Errorf("an unknown path gives %d", code)
+			t.Errorf("got the status %d for an unknown path, want 404", code)
 		}
 	})
 }
@@ -91,17 +91,17 @@ func TestMetrics(t *testing.T) {
 		w.hang("node-1")
 		w.await(time.Minute, "suspected", func() bool { return w.state("node-1") == "Suspected" })
 		if n := p.metric("nodefence_cases", "state", "Suspected"); n != 1 {
-			t.Errorf("%v suspected cases are counted", n)
+			t.Errorf("got %v suspected cases in the metrics, want 1", n)
 		}
 		w.await(4*time.Minute, "tainted", func() bool { return w.state("node-1") == "Tainted" })
 		if n, all := p.metric("nodefence_cases", "state", "Tainted"), p.metric("nodefence_cases"); n != 1 || all != 1 {
-			t.Errorf("%v tainted cases of %v are counted", n, all)
+			t.Errorf("got %v tainted cases of %v in the metrics, want 1 of 1", n, all)
 		}
 		w.run(10 * time.Second)
 		w.boot("node-1")
 		w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if n := p.metric("nodefence_cases"); n != 0 {
-			t.Errorf("%v open cases are counted after the close", n)
+			t.Errorf("got %v open cases in the metrics, want 0", n)
 		}
 		for _, m := range [][]string{
 			{"nodefence_decisions_total", "reason", "CaseOpened"}, {"nodefence_decisions_total", "reason", "NodeRecovered"},
@@ -132,7 +132,7 @@ func (p *process) lint() {
 		p.w.t.Fatal(err)
 	}
 	for _, problem := range problems {
-		p.w.t.Errorf("%s: %s", problem.Metric, problem.Text)
+		p.w.t.Errorf("%s: got the lint problem %q, want none", problem.Metric, problem.Text)
 	}
 }
 
@@ -141,11 +141,11 @@ func TestStop(t *testing.T) {
 	for name, prepare := range map[string]func(*world){
 		"idle":        func(w *world) { w.run(30 * time.Second) },
 		"not started": func(*world) {},
-		"asking a BMC that hangs": func(w *world) {
+		"reading a hung BMC": func(w *world) {
 			w.machine("node-1").set(func(m *machine) { m.hangs = true })
 			w.run(30 * time.Second)
 			w.crash("node-1")
-			w.await(time.Minute, "asking", func() bool { return w.asking == 1 })
+			w.await(time.Minute, "a reading in progress", func() bool { return w.asking == 1 })
 		},
 		"with a taint": func(w *world) {
 			w.run(30 * time.Second)
@@ -160,7 +160,7 @@ func TestStop(t *testing.T) {
 				prepare(w)
 				begin := time.Now()
 				if err := p.stop(); err != nil && name != "not started" {
-					t.Errorf("stopped: %v", err)
+					t.Errorf("got the error %v from stopping the controller, want none", err)
 				}
 				if took := time.Since(begin); took > time.Second {
 					t.Errorf("stopping took %s, want at most 1 s", took)
@@ -168,17 +168,17 @@ func TestStop(t *testing.T) {
 				if h := w.holder(); h != "" {
 					t.Errorf("got the leader %q, want none", h)
 				}
-				// What is left in the bubble would have to be the test itself.
+				// Only the test's own goroutines may remain in the bubble.
 				synctest.Wait()
 				if left := goroutines("nodefence/controller.", "client-go"); left != "" {
-					t.Errorf("left behind:\n%s", left)
+					t.Errorf("got leaked goroutines, want none:\n%s", left)
 				}
 			})
 		})
 	}
 }
 
-// Without the custom resource nothing begins, and the error says what to do.
+// Without the CRD, the controller exits with an error that names the remedy.
 func TestNoCustomResource(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.intercept(func(c call) error {
@@ -195,8 +195,7 @@ func TestNoCustomResource(t *testing.T) {
 	})
 }
 
-// TestTrace: a case is one trace with all its readings and actions, although its first
-// leader does not live to see its end.
+// A case is one trace with all its readings and actions, despite a change of leader.
 func TestTrace(t *testing.T) {
 	inWorld(t, func(w *world) {
 		spans := tracetest.NewSpanRecorder()
@@ -220,32 +219,30 @@ func TestTrace(t *testing.T) {
 			}
 		}
 		if root == nil || counts["case"] != 1 {
-			t.Fatalf("%d spans of the case among %v", counts["case"], counts)
+			t.Fatalf("got %d case spans among %v, want 1", counts["case"], counts)
 		}
 		if counts["read bmcs"] < len(fc.Status.Witnesses[0].Readings) || counts["Taint"] == 0 || counts["Untaint"] == 0 {
 			t.Errorf("got the spans %v, want every reading, Taint and Untaint", counts)
 		}
 		for _, s := range spans.Ended() {
 			if s.SpanContext().TraceID() != root.SpanContext().TraceID() {
-				t.Errorf("span %s is in another trace", s.Name())
+				t.Errorf("span %s is in another trace, want it in the case's trace", s.Name())
 			}
 			if s != root && s.Parent().SpanID() != root.SpanContext().SpanID() {
-				t.Errorf("span %s is not the case's", s.Name())
+				t.Errorf("span %s has another parent, want the case's span", s.Name())
 			}
 			if s.StartTime().Before(root.StartTime()) || s.EndTime().After(root.EndTime()) || s.EndTime().Before(s.StartTime()) {
-				t.Errorf("span %s lasts from %s to %s, the case from %s to %s", s.Name(), s.StartTime(), s.EndTime(), root.StartTime(), root.EndTime())
+				t.Errorf("span %s lasts from %s to %s, want it within the case's %s to %s", s.Name(), s.StartTime(), s.EndTime(), root.StartTime(), root.EndTime())
 			}
 		}
 		if !slices.ContainsFunc(root.Events(), func(e sdktrace.Event) bool { return e.Name == "TaintApplied" }) {
-			t.Errorf("the case's span does not tell its timeline: %v", root.Events())
+			t.Errorf("got the span events %v, want TaintApplied among them", root.Events())
 		}
 	})
 }
 
-// credentialFaults are drivers and Secrets that misbehave with the credentials that the
-// controller hands them. A driver that writes the password itself into its answer
-// breaks its own promise (S13), which is tested with the drivers; here is what the
-// controller does with the credentials, whatever happens to it.
+// credentialFaults are failures of drivers, Secrets and channels that could make the controller leak credentials. The
+// drivers' own tests check that they keep the password out of their results (S13).
 var credentialFaults = map[string]func(*world){
 	"none":  func(*world) {},
 	"hangs": func(w *world) { w.machine("node-1").set(func(m *machine) { m.hangs = true }) },
@@ -270,7 +267,7 @@ var credentialFaults = map[string]func(*world){
 	"panics during the power-off": func(w *world) {
 		w.machine("node-1").set(func(m *machine) { m.powerOffErr = func(pm providers.Machine) error { panic(pm) } })
 	},
-	"the Secret has a line too many": func(w *world) {
+	"the password has a second line": func(w *world) {
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(password + "\nsecond line") })
 	},
 	"the Secret lacks the user name": func(w *world) {
@@ -279,14 +276,13 @@ var credentialFaults = map[string]func(*world){
 	"the Secret has another key": func(w *world) {
 		w.changeSecret(func(s *corev1.Secret) { s.Data["passwort"] = s.Data["password"]; delete(s.Data, "password") })
 	},
-	"the channels refuse and quote": func(w *world) { w.told.refuse(true) },
+	"the channels echo the credentials in an error": func(w *world) { w.told.refuse(true) },
 	"the Secret has another password": func(w *world) {
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(password + "-rotated") })
 	},
 }
 
-// The password is in nothing that the controller writes: logs, Events, cases,
-// Nodes, metrics, notifications (S13). The channels use the same Secret.
+// The password appears in no log, Event, case, Node, metric or notification (S13). The channels use the same Secret.
 func TestPasswordIsNowhere(t *testing.T) {
 	for name, misbehave := range credentialFaults {
 		t.Run(name, func(t *testing.T) {
@@ -302,10 +298,10 @@ func TestPasswordIsNowhere(t *testing.T) {
 				for where, text := range w.everythingWritten(p) {
 					if strings.Contains(text, password) {
 						at := strings.Index(text, password)
-						t.Errorf("%s holds the password: …%s", where, text[max(0, at-300):at])
+						t.Errorf("%s contains the password, want it redacted: …%s", where, text[max(0, at-300):at])
 					}
 					if len(text) < 100 {
-						t.Errorf("%s is all but empty: %q", where, text)
+						t.Errorf("%s is %q, want at least 100 bytes to search", where, text)
 					}
 				}
 			})
@@ -313,7 +309,7 @@ func TestPasswordIsNowhere(t *testing.T) {
 	}
 }
 
-// everythingWritten collects what people and other programs can see.
+// everythingWritten returns all of the controller's output, by destination.
 func (w *world) everythingWritten(p *process) map[string]string {
 	w.t.Helper()
 	var logs strings.Builder
@@ -371,7 +367,7 @@ func TestDriverPanics(t *testing.T) {
 			t.Errorf("got the hold %q and %d taints, want a provider failure and 1 taint", got, w.taints)
 		}
 		if n := p.metric("nodefence_readings_total", "outcome", "Failed"); n < 3 {
-			t.Errorf("%v failed readings are counted", n)
+			t.Errorf("got %v failed readings in the metrics, want at least 3", n)
 		}
 	})
 }

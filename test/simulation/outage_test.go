@@ -25,15 +25,15 @@ func TestPowerLossOfAnyShape(t *testing.T) {
 		apart       time.Duration
 		bound       time.Duration
 	}{
-		"two of three":                              {3, 0, "", 2, 0, promisedAlone},
-		"two of three, in a row":                    {3, 0, "", 2, 20 * time.Second, promisedAlone},
-		"a rack of 20 of 200":                       {200, 20, rackLabel, 20, 0, promisedDomain},
-		"most of a rack":                            {60, 20, rackLabel, 19, 0, promisedAlone},
-		"a zone within a second":                    {30, 10, zoneLabel, 10, 100 * time.Millisecond, promisedDomain},
-		"a zone, one by one":                        {30, 10, zoneLabel, 10, 7 * time.Second, promisedDomain},
-		"a zone in a slow cascade":                  {30, 10, zoneLabel, 10, 50 * time.Second, promisedDomain},
-		"one zone after the other, but one":         {30, 10, zoneLabel, 20, 11 * time.Second, promisedDomain},
-		"all but one, and nobody calls them a zone": {12, 0, "", 11, 0, promisedAlone},
+		"two of three":                   {3, 0, "", 2, 0, promisedAlone},
+		"two of three, in a row":         {3, 0, "", 2, 20 * time.Second, promisedAlone},
+		"a rack of 20 of 200":            {200, 20, rackLabel, 20, 0, promisedDomain},
+		"most of a rack":                 {60, 20, rackLabel, 19, 0, promisedAlone},
+		"a zone within a second":         {30, 10, zoneLabel, 10, 100 * time.Millisecond, promisedDomain},
+		"a zone, one by one":             {30, 10, zoneLabel, 10, 7 * time.Second, promisedDomain},
+		"a zone in a slow cascade":       {30, 10, zoneLabel, 10, 50 * time.Second, promisedDomain},
+		"two of three zones, one by one": {30, 10, zoneLabel, 20, 11 * time.Second, promisedDomain},
+		"all but one, without zones":     {12, 0, "", 11, 0, promisedAlone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -48,7 +48,7 @@ func TestPowerLossOfAnyShape(t *testing.T) {
 				l.check(k.bound)
 				for _, node := range w.nodes[k.lost:] {
 					if w.tainted(node) {
-						t.Errorf("%s runs, and is tainted", node)
+						t.Errorf("got a taint on the running %s, want none", node)
 					}
 				}
 			})
@@ -60,14 +60,14 @@ func TestPowerLossOfAnyShape(t *testing.T) {
 func TestPowerLossTakesTheLeader(t *testing.T) {
 	for name, k := range map[string]struct {
 		nodes, size, lost int
-		// standby is the node of the other replica, if it lives.
+		// standby is the node of the other replica.
 		standby string
-		// The delay until Kubernetes starts a new replica, if both have failed.
+		// anew is the time until Kubernetes starts a new replica if both have failed, and otherwise zero.
 		anew  time.Duration
 		bound time.Duration
 	}{
-		"two of three, and the standby lives":      {3, 0, 2, "node-3", 0, promisedAlone + time.Minute},
-		"a zone, and the standby lives":            {30, 10, 10, "node-25", 0, promisedDomain + time.Minute},
+		"two of three, and the standby survives":   {3, 0, 2, "node-3", 0, promisedAlone + time.Minute},
+		"a zone, and the standby survives":         {30, 10, 10, "node-25", 0, promisedDomain + time.Minute},
 		"a zone with both, and one is started":     {30, 10, 10, "node-9", 90 * time.Second, 5 * time.Minute},
 		"two of three with both, and one returns":  {3, 0, 2, "node-2", 2 * time.Minute, 5 * time.Minute},
 		"two zones with both, and one is started":  {30, 10, 20, "node-19", 2 * time.Minute, 5 * time.Minute},
@@ -122,11 +122,11 @@ func TestPowerReturnsDuringTheFailover(t *testing.T) {
 				before := w.taints
 				w.run(10 * time.Minute)
 				if w.taints != before {
-					t.Errorf("%d taints were sent after the power was back", w.taints-before)
+					t.Errorf("got %d taints after the power returned, want none", w.taints-before)
 				}
 				for _, node := range w.nodes {
 					if err := w.clean(node); err != nil || w.state(node) != "" && w.state(node) != "Closed" {
-						t.Errorf("%s: case %s, %v", node, w.state(node), err)
+						t.Errorf("%s: got the state %q and the error %v, want no open case and a clean node", node, w.state(node), err)
 					}
 				}
 			})
@@ -134,7 +134,7 @@ func TestPowerReturnsDuringTheFailover(t *testing.T) {
 	}
 }
 
-// After a power cut of everything most machines start by themselves, and two do not.
+// After the whole cluster loses power, all but two machines restart. Those two fail over.
 func TestTwoStayOffAfterACutOfEverything(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.addGroups(20, 5, zoneLabel)
@@ -213,7 +213,7 @@ func TestBusyAPIServer(t *testing.T) {
 	})
 }
 
-// answersEach has the API server give one answer after the other, each after that time.
+// answersEach makes the API server serve one request at a time, each taking the given duration. Leases are exempt.
 func (w *world) answersEach(took time.Duration) {
 	var mu sync.Mutex
 	next := time.Now()
@@ -237,7 +237,7 @@ func (w *world) answersEach(took time.Duration) {
 // sends the taints first.
 func TestManyFailovers(t *testing.T) {
 	for answers, bound := range map[time.Duration]time.Duration{20: time.Minute, 10: 75 * time.Second} {
-		t.Run(fmt.Sprint(int(answers), " answers a second"), func(t *testing.T) {
+		t.Run(fmt.Sprint(int(answers), " requests a second"), func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
 				w.addGroups(1000, 0, "")
@@ -276,7 +276,7 @@ func TestPlaceIsGivenBack(t *testing.T) {
 			}
 		}
 		if apart := last.Sub(first); apart > 10*time.Second {
-			t.Errorf("the last taint came %s after the first", apart)
+			t.Errorf("the last taint came %s after the first, want at most 10 s", apart)
 		}
 	})
 }
@@ -305,7 +305,7 @@ func TestTaintThatIsThere(t *testing.T) {
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		w.run(25 * time.Second)
 		if n := w.logged("reconcile failed") + w.logged("blocked by the final safety check"); n != 1 || !lost {
-			t.Errorf("%d lines warn, want one, of the answer that was lost", n)
+			t.Errorf("got %d warnings in the log and a lost response: %t; want 1 and true", n, lost)
 		}
 	})
 }
@@ -313,7 +313,7 @@ func TestTaintThatIsThere(t *testing.T) {
 // strained is an overloaded API server. It serves one request at a time, writes cases slowly, and sometimes
 // stalls.
 type strained struct {
-	// read is what reading takes; a write takes twice that, and that of a case eight times.
+	// read is the duration of a read. A write takes twice as long, and the write of a case eight times as long.
 	read, stall time.Duration
 
 	mu            sync.Mutex
@@ -346,7 +346,7 @@ func (s *strained) answer(c call) error {
 	}
 	s.mu.Unlock()
 	if c.resource == "secrets" {
-		wait = min(wait, time.Second) // then the caller goes on with the one that it has
+		wait = min(wait, time.Second) // The caller then uses its cached Secret.
 	}
 	time.Sleep(wait)
 	return nil
@@ -469,7 +469,7 @@ func TestRequestsUpToTheTaint(t *testing.T) {
 				t.Logf("%.1f requests per node: %v", float64(total)/float64(len(nodes)), counts)
 				mu.Unlock()
 				if total > 10*len(nodes) {
-					t.Error("a failed node needs more than 10 requests up to its taint")
+					t.Errorf("got %d requests up to the taints of %d nodes, want at most 10 per node", total, len(nodes))
 				}
 				w.run(4 * time.Minute)
 				w.checkNothingIsLost(nodes, true)
@@ -485,7 +485,7 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 	for _, node := range nodes {
 		fc := w.newestCase(node)
 		if d := fc.Status.Disruption; d == nil || !strings.Contains(fmt.Sprintf("%+v", *d), node) {
-			w.t.Errorf("%s: the record of its workloads is %+v", node, d)
+			w.t.Errorf("%s: got the disruption %+v, want the node's workloads", node, d)
 		}
 		entries := map[fencing.Reason]int{}
 		for _, e := range fc.Status.Timeline {
@@ -494,7 +494,7 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 		for _, step := range []fencing.Reason{fencing.ReasonOpened, fencing.ReasonVerdict, fencing.ReasonNodeNotReady, fencing.ReasonTaintIntended, fencing.ReasonTaintApplied} {
 			onNode, onCase := w.eventsOf("Node", node, string(step)), w.eventsOf("FencingCase", fc.Name, string(step))
 			if n := entries[step]; n == 0 || len(onNode) < n || len(onCase) != len(onNode) || oneLeader && len(onNode) != n || onCase[0].uid != string(fc.UID) {
-				w.t.Errorf("%s: %d entries for %s have the Events %v and %v", node, n, step, onNode, onCase)
+				w.t.Errorf("%s: %d entries for %s have the Events %v and %v, want at least one entry, each with an Event on the Node and on the case", node, n, step, onNode, onCase)
 			}
 		}
 		decisions, err := journal.Read(fc.Status.ZippedJournal)
@@ -505,11 +505,11 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 		for _, d := range decisions {
 			said = append(said, d.Outcome.Said...)
 			if again := journal.OutcomeOf(d.Decide()); !again.Same(d.Outcome) {
-				w.t.Errorf("%s: the decision %s replays as %s", node, d.Outcome, again)
+				w.t.Errorf("%s: the decision %s replays as %s, want the same outcome", node, d.Outcome, again)
 			}
 		}
 		if !slices.Contains(said, fencing.ReasonNodeNotReady) {
-			w.t.Errorf("%s: the journal has only %v", node, said)
+			w.t.Errorf("%s: got the reasons %v in the journal, want NodeNotReady among them", node, said)
 		}
 	}
 }
@@ -535,8 +535,8 @@ func TestCrashDuringAnOutageLosesNothing(t *testing.T) {
 	}
 }
 
-// Many proofs are under way for minutes. A hold is stored and alerted as promptly as ever, and what is deferred does not
-// wait for the taints.
+// Many proofs are in progress for minutes. A hold is stored and reported without delay, and deferred work does not wait
+// for the taints.
 func TestDeferralIsBounded(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + "  proof: {hold: 5m, holdDomain: 5m}\nbudget: {maxUnhealthy: 100%}\n"
@@ -547,20 +547,20 @@ func TestDeferralIsBounded(t *testing.T) {
 		w.dead("node-1")
 		w.run(gracePeriod + 17*time.Second)
 		if w.heldFor("node-1") != "Unreachable" || len(w.eventsOf("Node", "node-1", "Unreachable")) == 0 {
-			t.Errorf("the hold is late: %s", w.describeNode("node-1"))
+			t.Errorf("the hold is late, want Unreachable stored and reported by now\n%s", w.describeNode("node-1"))
 		}
 		for _, node := range w.nodes[10:] {
 			if w.newestCase(node).Status.NotReadySince == nil {
-				t.Errorf("%s: a deferred decision is still not stored", node)
+				t.Errorf("%s: got no notReadySince, want the deferred decision stored by now", node)
 			}
 		}
 		if early := w.eventsOf("Node", "node-30", string(fencing.ReasonNodeNotReady)); len(early) > 0 {
-			t.Errorf("a routine Event did not wait: %v", early)
+			t.Errorf("got the routine Events %v, want them deferred", early)
 		}
 		w.run(2 * time.Minute)
 		late := w.eventsOf("Node", "node-30", string(fencing.ReasonNodeNotReady))
 		if when := w.newestCase("node-30").Status.NotReadySince.UTC().Format(time.TimeOnly); len(late) != 1 || !strings.Contains(late[0].message, when) || w.taints > 0 {
-			t.Errorf("after %d taints, the Events for NotReady at %s are %v", w.taints, when, late)
+			t.Errorf("after %d taints, the Events for NotReady at %s are %v, want no taint and one Event with that time", w.taints, when, late)
 		}
 	})
 }
@@ -588,10 +588,10 @@ func TestLateHoldIsNotified(t *testing.T) {
 				w.await(2*time.Minute, "loaded", func() bool { return w.heldFor("node-1") != "" })
 				w.run(10 * time.Second)
 				if active, _ := w.told.alerts("Unreachable"); active != 1 || len(w.told.events) == 0 {
-					t.Errorf("%d alerts are active, and the channels got %s", active, w.told.everything())
+					t.Errorf("got %d active alerts, want 1 and a webhook event; the channels got %s", active, w.told.everything())
 				}
 				if !slices.ContainsFunc(w.told.notices, func(n message.Notice) bool { return n.Kind == message.Held && !n.Quiet && !n.Again }) {
-					t.Error("the hold was notified only quietly, or as a reminder")
+					t.Error("got only quiet notices or reminders of the hold, want a first notification")
 				}
 			})
 		})

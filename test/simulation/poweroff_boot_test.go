@@ -68,7 +68,7 @@ func TestRackIsNotPoweredOffWhileItBootsAfterAnOutage(t *testing.T) {
 			off += min(1, w.machine(node).timesPoweredOff())
 		}
 		if off > 0 {
-			w.t.Errorf("%d of %d machines were powered off while they were booting\n%s", off, len(rack), w.describeNode("node-1"))
+			w.t.Errorf("%d of %d machines were powered off while they were booting, want none\n%s", off, len(rack), w.describeNode("node-1"))
 		}
 	})
 }
@@ -88,7 +88,7 @@ func TestBootLoopEndsInAFailover(t *testing.T) {
 				return
 			}
 		}
-		w.t.Errorf("no failover after 45 minutes; the machine is %s, and the case is held for %q: %s", m.state(), w.heldFor("node-1"), w.holdMessage("node-1"))
+		w.t.Errorf("got no failover after 45 minutes, want one; the machine is %s, and the case is held for %q: %s", m.state(), w.heldFor("node-1"), w.holdMessage("node-1"))
 	})
 }
 
@@ -107,7 +107,7 @@ func TestMaintenanceDoesNotDelayLaterFailovers(t *testing.T) {
 		began := time.Now()
 		w.until(time.Hour, func() bool { return w.tainted("node-1") || w.operatorsWarned("node-1", fencing.Warning) })
 		if took := time.Since(began); took > 12*time.Minute {
-			w.t.Errorf("a hung node was neither fenced nor reported for %s", took)
+			w.t.Errorf("a hung node was neither fenced nor reported for %s, want at most 12 minutes", took)
 		}
 	})
 }
@@ -137,7 +137,7 @@ func TestMaintenanceIsNotLearnedAsBootTime(t *testing.T) {
 			return false
 		})
 		if took := time.Since(hung); took > 11*time.Minute {
-			w.t.Errorf("powered off after %s, with %d alerts and %d warning Events before that\n%s", took, alerts, warnings, w.describe())
+			w.t.Errorf("powered off after %s, want at most 11 minutes; there were %d alerts and %d warning Events\n%s", took, alerts, warnings, w.describe())
 		}
 	})
 }
@@ -156,7 +156,7 @@ func TestBootLoopFailsOver(t *testing.T) {
 			m.set(func(m *machine) { m.power = fencing.On })
 			w.run(234 * time.Second)
 		}
-		w.t.Errorf("no power-off after an hour; held for %q: %s", w.heldFor("node-1"), w.holdMessage("node-1"))
+		w.t.Errorf("got no power-off after an hour, want one; held for %q: %s", w.heldFor("node-1"), w.holdMessage("node-1"))
 	})
 }
 
@@ -221,8 +221,8 @@ var restartsSeen = map[string]struct {
 	}},
 }
 
-// In mode Fence a machine that starts is not powered off, nor tainted, and its case ends by itself: one alone, and
-// three one after the other, as a rolling update has them.
+// Three machines restart in turn, as in a rolling update. Even in Fence mode, none is powered off or tainted, and their
+// cases close.
 func TestRestartsAreLeftAlone(t *testing.T) {
 	for how, k := range restartsSeen {
 		for _, takes := range k.takes {
@@ -243,7 +243,7 @@ func restartIsLeftAlone(t *testing.T, takes time.Duration, begin func(w *world, 
 		}
 		for _, node := range w.nodes[:3] {
 			if n := w.machine(node).timesPoweredOff(); n > 0 || w.state(node) != "Closed" {
-				t.Errorf("%s: powered off %d times, its case is %s\n%s", node, n, w.state(node), w.describeNode(node))
+				t.Errorf("%s: got %d power-offs and the state %s, want none and Closed\n%s", node, n, w.state(node), w.describeNode(node))
 			}
 		}
 	})
@@ -259,7 +259,7 @@ func TestRestartsThatHangEndWithAPowerOff(t *testing.T) {
 				w.start()
 				w.run(40 * time.Second)
 				k.begin(w, "node-4", 24*time.Hour)
-				w.await(13*time.Minute, "released", func() bool { return w.tainted("node-4") })
+				w.await(13*time.Minute, "tainted", func() bool { return w.tainted("node-4") })
 				if n := w.machine("node-4").timesPoweredOff(); n != 1 {
 					t.Errorf("got %d power-offs, want 1", n)
 				}
@@ -268,7 +268,7 @@ func TestRestartsThatHangEndWithAPowerOff(t *testing.T) {
 	}
 }
 
-// A machine of slow firmware has shown once how long it takes. It is given that time again, by the next leader, too.
+// A machine with slow firmware is allowed its previous boot time, also by the next leader.
 func TestSlowStartIsRemembered(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = strings.Replace(fenceConfig, "every: 0s", "every: 5m", 1)
@@ -296,7 +296,7 @@ func TestAPowerCycleIsNotForgotten(t *testing.T) {
 	restartIsLeftAlone(t, 9*time.Minute, restartsSeen["it is off for a moment"].begin)
 }
 
-// sayDump is a packet of fence_kdump_send from the node's address, to every controller.
+// sayDump sends a fence_kdump_send packet from the node's address to every controller.
 func (w *world) sayDump(node string) {
 	for _, p := range w.processes {
 		p.dumps.Receive([]byte{0x40, 0x2a, 0x30, 0x1b, 1, 0, 0, 0}, netip.MustParseAddr(internalIP(node)))
@@ -305,7 +305,7 @@ func (w *world) sayDump(node string) {
 
 func internalIP(node string) string { return "10.0.0." + node[len("node-"):] }
 
-// dumps makes a node's kernel crash: its machine says every 10 s that it writes a dump.
+// dumps crashes a node's kernel. For the given time, the machine reports every 10 s that it is writing a crash dump.
 func (w *world) dumps(node string, takes time.Duration) {
 	w.changeNode(node, func(n *corev1.Node) {
 		n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: internalIP(node)}}
@@ -353,7 +353,7 @@ func TestCrashDumpForEver(t *testing.T) {
 	})
 }
 
-// A message that comes when the power-off is already intended keeps it from being sent.
+// A crash dump message prevents a power-off even after its intent was stored.
 func TestCrashDumpAtTheLastMoment(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = promptConfig

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// outletConfig has an outlet behind each BMC.
+// outletConfig adds a switched power outlet as the fallback of each BMC.
 var outletConfig = strings.Replace(strings.Replace(promptConfig, "groups:", `- name: outlets
   driver: scripted
   credentials:
@@ -24,7 +24,7 @@ groups:`, 1), "  survey: {every: 0s}", `  also:
     supply: true
   survey: {every: 0s}`, 1)
 
-// addOutlets puts an outlet before each machine. It knows no identity.
+// addOutlets connects each machine to an outlet, which reports no identity.
 func (w *world) addOutlets() {
 	for _, node := range w.nodes {
 		w.machines["outlet-"+node] = &machine{power: fencing.On, latency: 50 * time.Millisecond, feeds: w.machine(node)}
@@ -51,11 +51,11 @@ func TestEscalation(t *testing.T) {
 		}
 		fc := w.newestCase("node-1")
 		if p := fc.Status.Taint.Provider; p != "outlets" || fc.Status.PowerOff.Provider != "outlets" {
-			t.Errorf("proved by %q, powered off by %q", p, fc.Status.PowerOff.Provider)
+			t.Errorf("proved by %q, powered off by %q, want outlets for both", p, fc.Status.PowerOff.Provider)
 		}
 		for _, node := range []string{"node-2", "node-3"} {
 			if w.outlet(node).timesPoweredOff()+w.machine(node).timesPoweredOff() != 0 {
-				t.Errorf("%s was powered off", node)
+				t.Errorf("got a power-off of the healthy %s, want none", node)
 			}
 		}
 	})
@@ -88,7 +88,7 @@ func (w *world) setPort(err error, nodes ...string) {
 	}
 }
 
-// hangKernel stops a node's heartbeats and silences its port.
+// hangKernel stops a node's heartbeats, and drops connections to its kubelet.
 func (w *world) hangKernel(node string) {
 	w.hang(node)
 	w.setPort(errDropped, node)
@@ -122,7 +122,7 @@ func TestSilentHostIsTaintedWithin70Seconds(t *testing.T) {
 	})
 }
 
-// The next leader relies on the stored handshake, but must see the silence itself.
+// The next leader relies on the stored handshake, but must observe for itself that the host does not respond.
 func TestSilentHostThatRanTheLeader(t *testing.T) {
 	withShippedSettings(t, "Fence", func(w *world) {
 		leader := w.startWhenSilent("node-1")
@@ -137,9 +137,9 @@ func TestSilentHostThatRanTheLeader(t *testing.T) {
 
 func TestSilenceInDoubtGetsTheUsualWaits(t *testing.T) {
 	for name, doubt := range map[string]func(w *world, leader *process){
-		"the kubelet is stopped":         func(w *world, _ *process) { w.setPort(syscall.ECONNREFUSED, "node-1") },
-		"only the leader's node answers": func(w *world, _ *process) { w.setPort(errDropped, w.nodes[2:]...) },
-		"it answered the previous leader": func(w *world, leader *process) {
+		"the kubelet is stopped":          func(w *world, _ *process) { w.setPort(syscall.ECONNREFUSED, "node-1") },
+		"only the leader's node responds": func(w *world, _ *process) { w.setPort(errDropped, w.nodes[2:]...) },
+		"it responded to the previous leader": func(w *world, leader *process) {
 			w.setPort(syscall.ECONNREFUSED, "node-1")
 			w.run(time.Minute)
 			w.setPort(errDropped, "node-1")
@@ -186,7 +186,7 @@ func TestTinkerbellTimeoutPowersOff(t *testing.T) {
 	sample, err := os.ReadFile("../../config/samples/tinkerbell.yaml")
 	setting := regexp.MustCompile(`(?m)^  powerOff: \{timeout: \w+\}\n`).Find(sample)
 	if err != nil || setting == nil {
-		t.Fatalf("the sample has no powerOff.timeout: %v", err)
+		t.Fatalf("got no powerOff.timeout from the sample (error: %v), want one", err)
 	}
 	for offset := range time.Duration(3) {
 		inWorld(t, func(w *world) {
@@ -196,7 +196,7 @@ func TestTinkerbellTimeoutPowersOff(t *testing.T) {
 			w.hang("node-1")
 			w.await(10*time.Minute, "powered off", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
 			if n := w.logged("the leader's lease expires before"); n > 0 {
-				t.Errorf("the lease was too short for %d attempts", n)
+				t.Errorf("the lease was too short for %d attempts, want none", n)
 			}
 		})
 	}

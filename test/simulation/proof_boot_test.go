@@ -26,7 +26,7 @@ func TestLaggingProviderAfterAStartIsNoContradiction(t *testing.T) {
 		w.place("node-1")
 		w.crash("node-1")
 		if !w.until(15*time.Minute, func() bool { return w.tainted("node-1") }) {
-			w.t.Errorf("the next power loss does not fail over; the case is %s", w.state("node-1"))
+			w.t.Errorf("got the state %s after the next power loss, want a taint", w.state("node-1"))
 		}
 	})
 }

@@ -52,7 +52,7 @@ func TestTrickleOfFailuresStopsAtTheLimit(t *testing.T) {
 			}
 		}
 		if off() != v.limit || len(w.toldOfStorm(fencing.ReasonStorm)) == 0 {
-			w.t.Fatalf("%d machines were powered off, want %d; %d storm alerts", off(), v.limit, len(w.toldOfStorm(fencing.ReasonStorm)))
+			w.t.Fatalf("got %d power-offs, want %d; got %d storm alerts, want at least 1", off(), v.limit, len(w.toldOfStorm(fencing.ReasonStorm)))
 		}
 		w.boot("node-1")
 		w.remove(nodesResource, "", "node-2")
@@ -79,7 +79,7 @@ func TestLateRenewalsContradictNothing(t *testing.T) {
 	})
 }
 
-// wrongProofs are the ways in which a running node-1 comes to be tainted.
+// wrongProofs contains functions that each get the running node-1 tainted.
 var wrongProofs = map[string]func(*world){
 	"a BMC that still reports Off": func(w *world) { w.lie(0, "node-1") },
 	"a BMC that no longer responds": func(w *world) {
@@ -133,7 +133,7 @@ func TestRenewalsOfAnUnreportedBootRefuteNothing(t *testing.T) {
 		w.kubelets["node-1"].postsFrom = time.Now().Add(45 * time.Second)
 		w.await(3*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if w.pages("node-1") > 0 {
-			w.t.Errorf("an ordinary reboot was taken for a contradiction: %s", w.describe())
+			w.t.Errorf("got a contradiction after an ordinary reboot, want none\n%s", w.describe())
 		}
 	})
 }
@@ -154,7 +154,7 @@ func TestAnyFailureNeedsTheLongWindow(t *testing.T) {
 		w.lie(time.Minute, "node-1")
 		w.run(2 * time.Minute)
 		if w.taints > 0 {
-			w.t.Errorf("a running machine was tainted: %s", w.describe())
+			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }
@@ -187,7 +187,7 @@ func TestRestartOnOnePathCountsForTheWholeBMC(t *testing.T) {
 		}
 		w.run(3 * time.Minute)
 		if w.taints > 0 {
-			w.t.Errorf("a running machine was tainted: %s", w.describe())
+			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }
@@ -205,7 +205,7 @@ func TestSharedServerIsVerifiedForASingleFailure(t *testing.T) {
 			w.hang("node-1")
 			w.lie(0, w.nodes...)
 		}, 0},
-		"the first machines asked cannot be read": {func(w *world) {
+		"the first reference machines cannot be read": {func(w *world) {
 			w.disconnectBMCs(w.nodes[1:7]...)
 			w.crash("node-1")
 		}, 51 * time.Second},
@@ -238,12 +238,12 @@ func TestContradictionStaysWithThePath(t *testing.T) {
 		change               func(*world, *process)
 	}
 	forEach(t, map[string]variant{
-		"renamed":                           {change: func(w *world, p *process) { p.reload(rename(w.config)) }},
-		"renamed during the case":           {duringCase: true, change: func(w *world, p *process) { p.reload(rename(w.config)) }},
-		"renamed with a new leader":         {change: restart},
-		"the same during the case":          {duringCase: true, change: restart},
-		"found while the node was NotReady": {notReady: true, change: func(*world, *process) {}},
-		"the same with a new leader":        {notReady: true, change: restart},
+		"renamed":                                              {change: func(w *world, p *process) { p.reload(rename(w.config)) }},
+		"renamed during the case":                              {duringCase: true, change: func(w *world, p *process) { p.reload(rename(w.config)) }},
+		"renamed with a new leader":                            {change: restart},
+		"renamed with a new leader during the case":            {duringCase: true, change: restart},
+		"found while the node was NotReady":                    {notReady: true, change: func(*world, *process) {}},
+		"found while NotReady, then renamed with a new leader": {notReady: true, change: restart},
 		"moved to another group": {change: func(w *world, p *process) {
 			p.reload(strings.Replace(rename(w.config), "name: workers", "name: storage", 1))
 		}},
@@ -317,7 +317,7 @@ func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
 		w.announce("node-1")
 		poweredOff := func() bool { return m.timesPoweredOff() > 0 }
 		if w.until(9*time.Minute, poweredOff) {
-			w.t.Errorf("it was powered off while it shut down: %s", w.describe())
+			w.t.Errorf("got a power-off during the shutdown, want none for 9 minutes\n%s", w.describe())
 		}
 		w.await(3*time.Minute, "powered off after the wait", poweredOff)
 	})
@@ -355,7 +355,7 @@ func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 		back := time.Now()
 		paged := w.until(8*time.Minute, func() bool { return w.pages("node-1") > 0 })
 		if after := time.Since(back); paged != (v.pagesAfter > 0) || paged && (after < v.pagesAfter || after > v.pagesAfter+40*time.Second) {
-			w.t.Errorf("paged: %t, after %s: %s", paged, after, w.describe())
+			w.t.Errorf("got paged %t after %s, want a page after %s (0s for never)\n%s", paged, after, v.pagesAfter, w.describe())
 		}
 	})
 }
@@ -407,7 +407,7 @@ func TestLongWatchStallContradictsNothing(t *testing.T) {
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		if n := w.pages("node-1"); n > 0 {
-			w.t.Errorf("%d critical alerts: %s", n, w.describe())
+			w.t.Errorf("got %d critical alerts, want none\n%s", n, w.describe())
 		}
 	})
 }
@@ -458,7 +458,7 @@ func TestContradictionIsNotLost(t *testing.T) {
 		story(w)
 		w.run(6 * time.Minute)
 		if w.taints > 0 {
-			w.t.Errorf("a running machine was tainted: %s", w.describe())
+			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }
@@ -547,7 +547,7 @@ func TestCaseFollowsARenamedProvider(t *testing.T) {
 		w.run(20 * time.Second)
 		witnesses := w.newestCase("node-1").Status.Witnesses
 		if len(witnesses) != 1 || witnesses[0].Provider != "idrac" || !witnesses[0].Readings[0].AskedAt.Time.Before(renamed) {
-			t.Errorf("the readings from before %s are lost: %+v", renamed, witnesses)
+			t.Errorf("want one history for idrac with readings from before %s, got %+v", renamed, witnesses)
 		}
 	})
 }
@@ -577,7 +577,7 @@ func TestContradictionOutlastsItsCase(t *testing.T) {
 		w.hang("node-1")
 		w.run(5 * time.Minute)
 		if w.taints > 0 {
-			t.Errorf("a running machine was tainted: %s", w.describe())
+			t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }

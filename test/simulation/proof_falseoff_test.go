@@ -16,7 +16,7 @@ import (
 // falseOffScenario describes false readings of seven running machines that a failed switch has cut off.
 type falseOffScenario struct {
 	config string
-	// size is that of the failure domains, of which the hidden ones are one; 0 for none.
+	// size is the number of nodes per failure domain, or 0 for no domains.
 	size     int
 	falseOff func(w *world, hidden, others []string)
 }
@@ -43,7 +43,7 @@ func (k falseOffScenario) expectNoTaint(t *testing.T) {
 		for _, node := range w.nodes {
 			w.machine(node).set(func(m *machine) { m.failure, m.says = fencing.Failure{}, fencing.Unknown })
 		}
-		w.run(7 * time.Minute) // the survey asks them all
+		w.run(7 * time.Minute) // The periodic check reads every machine.
 		l := w.followLosses()
 		l.cutPower(0, others[:3]...)
 		l.check(promisedAlone)
@@ -65,12 +65,12 @@ func TestPartitionedMachinesReportedAsOff(t *testing.T) {
 			w.run(20 * time.Second)
 			w.lie(0, hidden...)
 		}},
-		"BMCs that wake up, of a rack": {baseConfig, 7, func(w *world, hidden, _ []string) {
+		"the BMCs of a rack restart": {baseConfig, 7, func(w *world, hidden, _ []string) {
 			w.disconnectBMCs(hidden...)
 			w.run(2 * time.Minute)
 			w.lie(time.Minute, hidden...)
 		}},
-		"BMCs that wake up, all": {baseConfig, 0, func(w *world, _, _ []string) {
+		"all BMCs restart": {baseConfig, 0, func(w *world, _, _ []string) {
 			w.disconnectBMCs(w.nodes...)
 			w.run(2 * time.Minute)
 			w.lie(time.Minute, w.nodes...)
@@ -118,7 +118,7 @@ func TestBMCsRestartOutsideAFailedDomain(t *testing.T) {
 
 // A short proof may complete before the rest of the rack counts as unresponsive.
 func TestHiddenMachinesInTheFastLane(t *testing.T) {
-	for name, config := range map[string]string{"a short hold": baseConfig + fastConfig, "and the power watch": baseConfig + watchConfig} {
+	for name, config := range map[string]string{"a short proof window": baseConfig + fastConfig, "and the power watch": baseConfig + watchConfig} {
 		t.Run(name, falseOffScenario{config, 7, func(w *world, hidden, _ []string) { w.lie(time.Minute, hidden...) }}.expectNoTaint)
 	}
 }
@@ -319,7 +319,7 @@ func TestTwoNodesNameOneMachine(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.hang("node-2") // its own machine runs on
+		w.hang("node-2") // Its own machine keeps running.
 		w.run(6 * time.Minute)
 		for _, n := range []string{"node-1", "node-2"} {
 			if w.tainted(n) || w.heldFor(n) != string(fencing.ReasonIdentityUnproved) {
@@ -327,7 +327,7 @@ func TestTwoNodesNameOneMachine(t *testing.T) {
 			}
 		}
 		w.changeNode("node-2", func(n *corev1.Node) { n.Annotations["example.com/bmc"] = "192.0.2.2" })
-		w.await(3*time.Minute, "the one that is off is tainted once nobody else names its machine", func() bool { return w.tainted("node-1") })
+		w.await(3*time.Minute, "node-1 tainted once its address is unique", func() bool { return w.tainted("node-1") })
 	})
 }
 
@@ -335,7 +335,7 @@ func TestTwoNodesNameOneMachine(t *testing.T) {
 // the others (S14).
 func TestVolumeOfATolerantPod(t *testing.T) {
 	for _, others := range []bool{false, true} {
-		t.Run(map[bool]string{false: "alone", true: "beside others"}[others], func(t *testing.T) {
+		t.Run(map[bool]string{false: "alone", true: "with other pods"}[others], func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.bind("node-1")
 				w.changePod("db-node-1", func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} })

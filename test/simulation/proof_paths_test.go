@@ -34,7 +34,7 @@ func TestRecentContradictionSurvivesTheLeader(t *testing.T) {
 		w.hang("node-1")
 		leader.kill()
 		if w.until(5*time.Minute, func() bool { return w.tainted("node-1") }) {
-			w.t.Errorf("a running machine's node is tainted\n%s", w.describe())
+			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }
@@ -53,7 +53,7 @@ func TestTroubleSurvivesTheLeader(t *testing.T) {
 		leader.kill()
 		w.lie(110*time.Second, "node-1")
 		if w.until(4*time.Minute, func() bool { return w.tainted("node-1") }) {
-			w.t.Errorf("a running machine's node is tainted\n%s", w.describe())
+			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
 	})
 }
@@ -127,7 +127,8 @@ func TestStandbyRetriesALostRequest(t *testing.T) {
 // requestLoss describes how the requests to a BMC fail.
 type requestLoss struct {
 	config string
-	// share of the requests fails, and so does every request for linkDown after the power loss. Each failure takes so long.
+	// share is the fraction of requests that fail. All requests also fail for linkDown after the power loss. takes is the
+	// duration of each failure.
 	share           float64
 	linkDown, takes time.Duration
 	// median is the longest acceptable median time to the taint.

@@ -2,5 +2,5 @@
 
 package simulation
 
-// raceDetector reports whether the tests run with it, which makes them much slower.
+// raceDetector reports whether the race detector is enabled, which makes the tests much slower.
 const raceDetector = false

@@ -20,7 +20,7 @@ import (
 type chaos struct {
 	*world
 	seed   uint64
-	random *rand.Rand // of this second
+	random *rand.Rand // The generator for the current second.
 	hosts  []*host
 	byNode map[string]*host
 	net    network
@@ -62,12 +62,12 @@ type host struct {
 	// marked is set if an operator has removed nodefence's taint but left its annotations. They do not make a later
 	// taint nodefence's.
 	marked bool
-	// forgotten: a person has deleted its case or its Node, and with them the record of what nodefence did.
+	// forgotten is set if an operator has deleted its case or its Node, and with it the record of what nodefence did.
 	forgotten bool
-	// expired: its kubelet's certificate has expired, and nobody attends to the machine until the chaos ends.
+	// expired is set if its kubelet's certificate has expired. No operator repairs the machine until the faults end.
 	expired bool
-	// unreported is set once a boot has ended that renewed its Lease but never reported its boot ID. Nothing tells its
-	// renewals from those of the boot before.
+	// unreported is set once a boot has ended that renewed its Lease but never reported its boot ID. Its renewals are
+	// indistinguishable from those of the previous boot.
 	unreported bool
 	// troubled is when its BMC was last unable to respond, or a controller unable to read it.
 	troubled time.Time
@@ -121,7 +121,7 @@ func (c *chaos) populate(count int) {
 			c.label(node, controlPlaneLabel, "")
 		}
 	}
-	c.logEvent("", "%d nodes, %d of them of the control plane", count, members)
+	c.logEvent("", "%d nodes, %d of them in the control plane", count, members)
 }
 
 // draw seeds the generator for the current second.
@@ -146,7 +146,7 @@ func (c *chaos) drawFor(n uint64, of ...string) uint64 {
 		}
 	}
 	v := h.Sum64()
-	v ^= v >> 32 // the low bits of this hash alone are poor
+	v ^= v >> 32 // The low bits of FNV are poorly distributed.
 	return v % n
 }
 
@@ -161,7 +161,7 @@ func (c *chaos) second() {
 		c.schedule(h)
 		c.updatePort(h)
 		if h.m.takeStart() {
-			c.logEvent(h.node, "boots, as nodefence has switched it on")
+			c.logEvent(h.node, "boots after a power-on by nodefence")
 			c.powerOn(h)
 		}
 		if h.m.state() != fencing.On || !bmcHealthy(h) {
@@ -175,10 +175,10 @@ func (c *chaos) second() {
 		case h.m.state() != fencing.Off:
 			h.off = time.Time{}
 		case h.off.IsZero():
-			c.endImage(h) // perhaps nodefence has done it
+			c.endImage(h) // nodefence may have powered it off.
 			h.off = time.Now()
 		case c.faultsEnded && time.Since(h.off) > time.Minute:
-			c.logEvent(h.node, "a person switches it on")
+			c.logEvent(h.node, "is powered on by an operator")
 			c.powerOn(h)
 		}
 		if !h.booting.IsZero() && !time.Now().Before(h.booting) {
@@ -279,7 +279,7 @@ func (c *chaos) later(d time.Duration, do func()) {
 	slices.SortStableFunc(c.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
 }
 
-// line is one thing that happened, to a node or to all.
+// line is a timeline entry. Its node is "" if it concerns the whole cluster.
 type line struct {
 	at         time.Time
 	node, text string
@@ -322,7 +322,8 @@ type cephClient struct {
 	liftedOnFalseProof bool
 }
 
-// addCeph gives each workload a Ceph volume. On the pod network, a node has two addresses, and only some nodes state them.
+// addCeph adds a Ceph volume to each workload. On the pod network, a node has two addresses, and only some nodes list
+// them.
 func (c *chaos) addCeph() {
 	c.ceph = newCeph(c.world)
 	if c.chance(40) {
@@ -371,7 +372,7 @@ func (c *chaos) stepCeph() {
 	}
 }
 
-// configureClient gives a new Node its addresses, and a new pod its volume.
+// configureClient adds the addresses to a new Node, and the volume to a new pod.
 func (c *chaos) configureClient(h *host) {
 	n := c.node(h.node)
 	if n == nil || !h.k.running {
@@ -427,7 +428,7 @@ var storageFaults = []randomFault{
 	}},
 }
 
-// addWatchdogs gives each machine a hardware watchdog and the real agent.
+// addWatchdogs adds a hardware watchdog and the real agent to each machine.
 func (c *chaos) addWatchdogs() {
 	cluster := newWatchdogCluster(c.world)
 	for i, h := range c.hosts {

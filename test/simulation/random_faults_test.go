@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// endImage ends what runs on a machine.
+// endImage ends the machine's current boot.
 func (c *chaos) endImage(h *host) {
 	c.noteUnreported(h)
 	h.k.running, h.silent, h.dead, h.booting = false, false, false, time.Time{}
@@ -68,7 +68,7 @@ func (c *chaos) panics(h *host) {
 	})
 }
 
-// cycle takes the power and gives it back.
+// cycle cuts the power, and restores it after a random time.
 func (c *chaos) cycle(h *host, most time.Duration) {
 	c.powerOff(h)
 	c.later(c.between(2*time.Second, most), func() {
@@ -78,7 +78,7 @@ func (c *chaos) cycle(h *host, most time.Duration) {
 	})
 }
 
-// rack does something to a few neighbours at once.
+// rack calls do for the hosts with a running kubelet among up to eight neighbours.
 func (c *chaos) rack(do func(*host)) {
 	from, size := c.random.IntN(len(c.hosts)), 2+c.random.IntN(7)
 	for _, h := range c.hosts[from:min(from+size, len(c.hosts))] {
@@ -111,21 +111,21 @@ var machineFaults = []randomFault{
 	{"is power cycled", 5, kubeletRuns, func(c *chaos, h *host) { c.cycle(h, 28*time.Second) }},
 	{"has a kernel panic and writes a crash dump", 5, kubeletRuns, func(c *chaos, h *host) { c.panics(h) }},
 	{"hangs", 7, kubeletRuns, func(c *chaos, h *host) { c.silence(h) }},
-	{"is cut off from the API server, and runs on", 5, kubeletRuns, func(c *chaos, h *host) { c.silence(h) }},
-	{"falls asleep", 3, canSuspend, func(c *chaos, h *host) {
+	{"is cut off from the API server, and keeps running", 5, kubeletRuns, func(c *chaos, h *host) { c.silence(h) }},
+	{"is suspended", 3, canSuspend, func(c *chaos, h *host) {
 		c.silence(h)
 		h.m.set(func(m *machine) { m.power = fencing.Suspended })
 	}},
-	{"its kubelet says that it is not Ready", 3, kubeletRuns, func(_ *chaos, h *host) { h.k.unwell = true }},
+	{"its kubelet reports NotReady", 3, kubeletRuns, func(_ *chaos, h *host) { h.k.unwell = true }},
 	{"its kubelet reports Ready again", 5, func(h *host) bool { return h.k.unwell }, func(_ *chaos, h *host) { h.k.unwell = false }},
 	{"resumes its heartbeats in the same boot", 16, isSilent, func(c *chaos, h *host) { c.wake(h) }},
-	{"runs on, and its kubelet returns NotReady", 4, isSilent, func(c *chaos, h *host) {
+	{"resumes its heartbeats in the same boot, but is NotReady", 4, isSilent, func(c *chaos, h *host) {
 		h.k.unwell = true
 		c.wake(h)
 	}},
-	{"is switched on by a person", 16, func(h *host) bool { return isOff(h) && !h.expired }, func(c *chaos, h *host) { c.powerOn(h) }},
+	{"is switched on by an operator", 16, func(h *host) bool { return isOff(h) && !h.expired }, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is reset by an operator, because it is unresponsive", 4, isSilent, func(c *chaos, h *host) { c.powerOn(h) }},
-	{"is switched off by a person", 3, kubeletRuns, func(c *chaos, h *host) { c.powerOff(h) }},
+	{"is switched off by an operator", 3, kubeletRuns, func(c *chaos, h *host) { c.powerOff(h) }},
 	{"a rack loses its power for a while", 1, nil, func(c *chaos, _ *host) {
 		c.rack(func(h *host) {
 			c.cycle(h, 200*time.Second)
@@ -218,20 +218,24 @@ var bmcFaults = []randomFault{
 		latency := c.between(time.Second, 12*time.Second)
 		c.injectFault(h, "slow", func(m *machine) { m.latency += latency })
 	}},
-	{"its BMC ignores commands", 3, bmcHealthy, func(c *chaos, h *host) { c.injectFault(h, "deaf", func(m *machine) { m.ignoresCommands = true }) }},
+	{"its BMC ignores commands", 3, bmcHealthy, func(c *chaos, h *host) {
+		c.injectFault(h, "ignores commands", func(m *machine) { m.ignoresCommands = true })
+	}},
 	{refusesPassword, 2, bmcHealthy, func(c *chaos, h *host) {
 		c.injectFault(h, refusesPassword, func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "401"} })
 	}},
 	{"its BMC restarts", 4, bmcHealthy, func(c *chaos, h *host) { c.bmcRestarts(h) }},
 	{"its BMC reports a stale power state", 3, bmcHealthy, func(c *chaos, h *host) { c.says(h, "stale", h.m.state(), c.between(5*time.Second, 25*time.Second)) }},
-	{"its BMC reports Off for less than the proof window", 5, bmcHealthy, func(c *chaos, h *host) { c.says(h, "wrong", fencing.Off, c.between(5*time.Second, 25*time.Second)) }},
+	{"its BMC reports Off for less than the proof window", 5, bmcHealthy, func(c *chaos, h *host) {
+		c.says(h, "short false Off", fencing.Off, c.between(5*time.Second, 25*time.Second))
+	}},
 	{"its BMC reports Off for longer than the proof window", 2, bmcHealthy, func(c *chaos, h *host) {
 		d := c.between(35*time.Second, 150*time.Second)
-		c.says(h, "lies", fencing.Off, d)
+		c.says(h, "long false Off", fencing.Off, d)
 		h.falseOff = time.Now().Add(d)
 	}},
 	{"its BMC's address leads to an unrelated machine, which is off", 2, bmcHealthy, func(c *chaos, h *host) {
-		h.bmcFault = "stranger"
+		h.bmcFault = "unrelated machine"
 		c.cabling[addressOf(h.node)] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: 50 * time.Millisecond}
 	}},
 	{"its BMC's address is exchanged with another's", 3, bmcHealthy, func(c *chaos, h *host) { c.exchange(h) }},
@@ -240,11 +244,9 @@ var bmcFaults = []randomFault{
 
 // network contains the faults of the controllers' connections. The world's lock guards it.
 type network struct {
-	// fails and slow are until when the API server refuses a part of the calls, and
-	// takes its time.
+	// fails is when the API server stops failing some calls, and slow is when it stops delaying some.
 	fails, slow time.Time
-	// cut is until when each process has no API server, blind until when it has no
-	// BMC.
+	// cut is when each process can reach the API server again. blind is the same for the BMCs.
 	cut, blind map[string]time.Time
 }
 
@@ -274,7 +276,7 @@ func (c *chaos) mayCall(k call) error {
 	return nil
 }
 
-// mayAnswer loses the answers of some calls that were carried out.
+// mayAnswer loses the responses to some calls while the API server is degraded.
 func (c *chaos) mayAnswer(k call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -284,7 +286,7 @@ func (c *chaos) mayAnswer(k call) error {
 	return nil
 }
 
-// travelTime is how long a call to the API server takes: each its own time.
+// travelTime returns the latency of a call to the API server, which differs for each call.
 func (c *chaos) travelTime(k call) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -325,7 +327,7 @@ func (c *chaos) inTime(least, most time.Duration) time.Time {
 
 var clusterFaults = []randomFault{
 	{"workloads are stuck", 2, nil, func(c *chaos, _ *host) { c.keepPods = true }},
-	{"workloads are stuck no more", 5, nil, func(c *chaos, _ *host) { c.keepPods = false }},
+	{"workloads are no longer stuck", 5, nil, func(c *chaos, _ *host) { c.keepPods = false }},
 	{"the mode is Observe", 1, nil, func(c *chaos, _ *host) { c.setMode("Observe") }},
 	{"the mode is Confirm", 2, nil, func(c *chaos, _ *host) { c.setMode("Confirm") }},
 	{"the mode is Fence", 4, nil, func(c *chaos, _ *host) { c.setMode("Fence") }},
@@ -334,7 +336,7 @@ var clusterFaults = []randomFault{
 		c.truth.impairedAt = time.Now() // Running proofs start again.
 	}},
 	{"the nodes move to another group", 1, nil, func(c *chaos, _ *host) { c.swapName("name: workers", "name: storage") }},
-	{"the API server fails now and then", 4, nil, func(c *chaos, _ *host) {
+	{"the API server fails intermittently", 4, nil, func(c *chaos, _ *host) {
 		until := c.inTime(3*time.Second, 40*time.Second)
 		c.setNet(func(n *network) { n.fails = until })
 	}},
@@ -344,7 +346,7 @@ var clusterFaults = []randomFault{
 	}},
 }
 
-// anyProcess returns one that lives, or nil.
+// anyProcess returns a random running process, or nil.
 func (c *chaos) anyProcess() *process {
 	living := c.living()
 	if len(living) == 0 {
@@ -396,10 +398,10 @@ var controllerFaults = []randomFault{
 		until := c.inTime(5*time.Second, 90*time.Second)
 		c.setNet(func(n *network) { n.blind[p.name] = until })
 		for _, h := range c.hosts {
-			h.troubled = latest(h.troubled, until) // The controller cannot tell this from a restart of every BMC (S1).
+			h.troubled = latest(h.troubled, until) // The controller cannot distinguish this from a restart of every BMC (S1).
 		}
 	}),
-	controllerFault("a controller learns of changes late", 3, func(c *chaos, p *process) { c.api.delayWatches(p.name, c.inTime(2*time.Second, 30*time.Second)) }),
+	controllerFault("a controller's watches are delayed", 3, func(c *chaos, p *process) { c.api.delayWatches(p.name, c.inTime(2*time.Second, 30*time.Second)) }),
 	controllerFault("a controller's watches break", 2, func(c *chaos, p *process) { c.api.breakWatches(p.name, false) }),
 	controllerFault("a controller's watches expire", 2, func(c *chaos, p *process) { c.api.breakWatches(p.name, true) }),
 	controllerFault("a controller is killed", 3, func(_ *chaos, p *process) { p.kill() }),
@@ -426,7 +428,7 @@ var controllerFaults = []randomFault{
 
 var modeLine = regexp.MustCompile(`mode: \w+`)
 
-// setMode changes the configuration of all controllers, and of those to come.
+// setMode changes the mode of all current and future controllers.
 func (c *chaos) setMode(mode string) {
 	c.reconfigure(modeLine.ReplaceAllString(c.config, "mode: "+mode))
 }
@@ -461,8 +463,7 @@ func (c *chaos) annotate(node, key, value string) {
 	})
 }
 
-// foreignTaint sets the out-of-service taint as a person does, or removes one that a
-// person has set.
+// foreignTaint applies or removes an operator's out-of-service taint.
 func (c *chaos) foreignTaint(node string, on bool) {
 	n := c.node(node)
 	if n == nil {
@@ -487,15 +488,14 @@ func (c *chaos) removeTaint(node string) {
 	}
 }
 
-// removeMarks removes what is left of a taint that a person has removed.
+// removeMarks removes the annotations that remain after an operator has removed nodefence's taint.
 func (c *chaos) removeMarks(node string) {
 	for _, key := range []string{kube.CaseAnnotation, kube.BootIDAnnotation, kube.SinceAnnotation} {
 		c.annotate(node, key, "")
 	}
 }
 
-// ownTaint reports whether the node bears nodefence's own taint, and not one that a
-// person has set since (S10).
+// ownTaint reports whether the node has nodefence's taint, as opposed to one that an operator applied later (S10).
 func ownTaint(n *corev1.Node) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Key == kube.OutOfServiceTaint && t.TimeAdded != nil && n.Annotations[kube.CaseAnnotation] != ""
@@ -505,25 +505,25 @@ func ownTaint(n *corev1.Node) bool {
 func anyHost(*host) bool { return true }
 
 var operatorFaults = []randomFault{
-	{"is paused by a person", 2, anyHost, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "a person") }},
-	{"is paused no more", 5, func(h *host) bool { return !h.seen.pausedSince.IsZero() }, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "") }},
-	{"is cordoned by a person", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, true) }},
-	{"is cordoned no more", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, false) }},
-	{"is tainted by a person", 1, anyHost, func(c *chaos, h *host) { c.foreignTaint(h.node, true) }},
-	{"has a person's taint removed", 4, func(h *host) bool { return h.seen.foreign }, func(c *chaos, h *host) { c.foreignTaint(h.node, false) }},
-	{"has nodefence's taint removed by a person", 2, func(h *host) bool { return h.seen.ours }, func(c *chaos, h *host) {
+	{"is paused by an operator", 2, anyHost, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "a person") }},
+	{"is no longer paused", 5, func(h *host) bool { return !h.seen.pausedSince.IsZero() }, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "") }},
+	{"is cordoned by an operator", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, true) }},
+	{"is uncordoned", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, false) }},
+	{"is tainted by an operator", 1, anyHost, func(c *chaos, h *host) { c.foreignTaint(h.node, true) }},
+	{"has an operator's taint removed", 4, func(h *host) bool { return h.seen.foreign }, func(c *chaos, h *host) { c.foreignTaint(h.node, false) }},
+	{"has nodefence's taint removed by an operator", 2, func(h *host) bool { return h.seen.ours }, func(c *chaos, h *host) {
 		c.removeTaint(h.node)
 		h.marked = true
 	}},
-	{"has its pods force-deleted by a person", 4, func(h *host) bool { return !h.k.running && h.seen.open }, func(c *chaos, h *host) { c.deletePods(h.node) }},
-	{"is deleted by a person", 1, func(h *host) bool { return !h.seen.missing }, func(c *chaos, h *host) {
+	{"has its pods force-deleted by an operator", 4, func(h *host) bool { return !h.k.running && h.seen.open }, func(c *chaos, h *host) { c.deletePods(h.node) }},
+	{"is deleted by an operator", 1, func(h *host) bool { return !h.seen.missing }, func(c *chaos, h *host) {
 		if c.node(h.node) != nil {
 			c.remove(nodesResource, "", h.node)
 			c.remove(leasesResource, corev1.NamespaceNodeLease, h.node)
 			h.forgotten = true
 		}
 	}},
-	{"has its case deleted by a person", 3, func(h *host) bool { return h.seen.open }, func(c *chaos, h *host) {
+	{"has its case deleted by an operator", 3, func(h *host) bool { return h.seen.open }, func(c *chaos, h *host) {
 		if fc := c.newestCase(h.node); fc != nil {
 			c.deleteCase(fc)
 			// Its proof and its record of what was running are forgotten.

@@ -18,39 +18,38 @@ import (
 
 // The oracle's time limits. Each allows for one extra reading.
 const (
-	// A machine that is off, and could be proved off all the time, is tainted: after
-	// Kubernetes' grace period (50 s) and the proof (30 s).
+	// taintBound limits the time to taint a machine that is provably off. It covers Kubernetes' grace period (50 s) and the
+	// proof (30 s).
 	taintBound = 110 * time.Second
-	// If the BMC has had trouble, or other machines are off too, it may have to report Off for two minutes.
+	// outageBound applies instead if the BMC has failed recently or other machines are off too. The proof may then take 2
+	// minutes.
 	outageBound = 3 * time.Minute
-	// The taint is withdrawn from a node that sends heartbeats from its old boot.
+	// withdrawBound limits the time to remove the taint from a node that sends heartbeats from its old boot.
 	withdrawBound = 45 * time.Second
-	// A taint goes from a node that is Ready after maxWait (5 min).
+	// untaintBound limits the time to remove the taint from a Ready node. It covers maxWait (5 minutes).
 	untaintBound = 6 * time.Minute
-	// An intent is finished, withdrawn or held.
+	// intentBound limits the time until an intent is executed, withdrawn or held.
 	intentBound = 3 * time.Minute
-	// A hold is reported.
+	// reportBound limits the time to report a hold.
 	reportBound = time.Minute
-	// A held case frees its budget slot, at the latest when a power-off with an unknown result stops counting (10
-	// min).
+	// placeBound limits the time until a held case frees its budget slot. A power-off with an unknown result counts for 10
+	// minutes.
 	placeBound = 11 * time.Minute
 	// finalCheckBound is the maximum age of the final safety check when a power-off arrives. Both share the action's
 	// deadline.
 	finalCheckBound = 15 * time.Second
-	// silentBound is how long a node may be silent until that must be known: a Lease is
-	// late after 30 s.
+	// silentBound limits the time to notice an unresponsive node. It allows 30 s for the Lease to count as late.
 	silentBound = 30*time.Second + finalCheckBound
 )
 
-// truth is what is known of the cases, and since when nodefence can work.
+// truth is the oracle's view of the cases and of the leader's ability to work.
 type truth struct {
-	// budget is how many cases may be in action, and maxUnhealthy how many percent of
-	// the nodes not Ready.
+	// budget is budget.maxConcurrent, and maxUnhealthy is budget.maxUnhealthy in percent.
 	budget, maxUnhealthy int
 	version              int64
 	cases                map[string]*caseView
 	inAction             int
-	over                 bool // more are in action than may be
+	over                 bool // Set while the budget is exceeded.
 	leader               string
 	impairedAt           time.Time
 	// events and ownerEvents mark how far lookAtMessages has read.
@@ -65,9 +64,9 @@ type caseView struct {
 	// taintedSince is when the taint was first seen on, by the world's own clock.
 	taintedSince   time.Time
 	inAction, told bool
-	// blocks: it was noted that it is held and keeps its place.
+	// blocks is set once the oracle has reported that the held case keeps its budget slot.
 	blocks bool
-	// adopted: it began with a taint whose case was gone, and asked no budget.
+	// adopted is set if the case took over the taint of a deleted case, which needs no budget.
 	adopted bool
 	// exactHold is the hold's reason as this version knows it.
 	exactHold string
@@ -82,15 +81,16 @@ type seen struct {
 	ours, foreign, missing, open                      bool
 	pausedSince, healthySince, readySince, wrongSince time.Time
 	provableSince, heartbeatsSince, silentSince       time.Time
-	// aloneSince is since when all other machines have been on.
+	// aloneSince is the time since which no other machine has been off.
 	aloneSince time.Time
 	// taintExcused is set if the taint rests on a false Off.
 	taintExcused bool
 	// doubledSince is when the boot doubledBoot was tainted while it ran, until that was reported or the boot ended.
 	doubledSince time.Time
 	doubledBoot  int
-	// recordedSince is since when the pod of a running, unresponsive machine has had a case, and recorded whether the
-	// controller had time to note it. releasedSince is when that pod was removed, and downSince when it was last alerted on.
+	// recordedSince is the time since which the pod of a running, unresponsive machine has had a case. recorded is set once
+	// the controller has had time to record the pod. releasedSince is when the pod was removed. downSince is the time since
+	// which it has been down without progress or a hold.
 	recordedSince, releasedSince, downSince time.Time
 	recorded                                bool
 }
@@ -108,7 +108,7 @@ func (c *chaos) look() {
 	if over := chosen > c.truth.budget; over && !c.truth.over {
 		for _, v := range c.truth.cases {
 			if v.inAction {
-				c.violateFor(v.node, "S6: it is one of %d in action, and the budget is %d", c.truth.inAction, c.truth.budget)
+				c.violateFor(v.node, "S6: its case is one of %d that use the budget, want at most %d", c.truth.inAction, c.truth.budget)
 			}
 		}
 	}
@@ -191,8 +191,8 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 		if old != nil && !old.taintedSince.IsZero() {
 			v.taintedSince = old.taintedSince
 		}
-		// Stuck workloads give their place back after maxWait (5 min), and not because a
-		// controller says so earlier. Controllers' clocks differ by up to a minute.
+		// A case with stuck workloads frees its slot only after maxWait (5 minutes), even if a controller marks it earlier. The
+		// controllers' clocks differ by up to a minute.
 		stuck := has(u, "taint", "stuckAt") && time.Since(v.taintedSince) >= 4*time.Minute
 		v.inAction = has(u, "powerOff") && !has(u, "taint", "evacuatedAt") && !has(u, "taint", "removedAt") && !stuck
 	}
@@ -205,7 +205,7 @@ func (c *chaos) noteImpairment() {
 	now := time.Now()
 	leader := c.holder()
 	if leader != c.truth.leader {
-		c.logEvent("", "%q leads", leader)
+		c.logEvent("", "the leader is %q", leader)
 		c.truth.leader, c.truth.impairedAt = leader, now
 	}
 	c.mu.Lock()
@@ -221,13 +221,12 @@ func (c *chaos) noteImpairment() {
 	if !well || !able {
 		c.truth.impairedAt = now
 		if !c.stormSince.IsZero() {
-			c.stormSince = now // it cannot know
+			c.stormSince = now // An impaired leader cannot see the storm.
 		}
 	}
 }
 
-// worked reports whether something has lasted for so long, with nodefence able to work
-// all the time.
+// worked reports whether a condition has lasted for longer than bound while nodefence was able to work.
 func (c *chaos) worked(since time.Time, bound time.Duration) bool {
 	return !since.IsZero() && time.Since(latest(since, c.truth.impairedAt)) > bound
 }
@@ -267,7 +266,7 @@ func (c *chaos) lookAtNode(h *host) {
 	s.heartbeatsSince, s.silentSince = since(s.heartbeatsSince, h.k.running), since(s.silentSince, !h.k.running)
 	s.readySince = since(s.readySince, s.ours && isReady && !hasFence(h))
 	if c.worked(s.readySince, untaintBound) {
-		c.violateFor(h.node, "S10: the taint is on a node that has been Ready for %s", time.Since(s.readySince))
+		c.violateFor(h.node, "S10: the taint is on a node that has been Ready for %s, want it removed within %s", time.Since(s.readySince), untaintBound)
 		s.readySince = time.Now()
 	}
 	c.checkNoWrongTaint(h, n)
@@ -292,13 +291,12 @@ func (c *chaos) checkNoWrongTaint(h *host, n *corev1.Node) {
 	}
 	s.wrongSince = since(s.wrongSince, h.k.running)
 	if c.worked(s.wrongSince, withdrawBound) {
-		c.violateFor(h.node, "S11: the node is still tainted %s after its heartbeats resumed", time.Since(s.wrongSince))
+		c.violateFor(h.node, "S11: the node is still tainted %s after its heartbeats resumed, want at most %s", time.Since(s.wrongSince), withdrawBound)
 		s.wrongSince = time.Now()
 	}
 }
 
-// checkTimelyTaint: a machine that is off, and could be proved off all the time, is
-// tainted.
+// checkTimelyTaint checks that a node is tainted in time if its machine could be proved off throughout.
 func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 	s := &h.seen
 	// A contradicted BMC is trusted again after it reports On, which it cannot do if the machine has failed meanwhile.
@@ -313,7 +311,7 @@ func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 		bound = taintBound
 	}
 	if c.worked(s.provableSince, bound) {
-		c.violateFor(h.node, "the machine has been off for %s and could be proved so, and the node, which is %s, is not tainted\n%s", time.Since(h.off), ready(n), c.describeNode(h.node))
+		c.violateFor(h.node, "the machine has been off for %s and Ready is %s, want a taint within %s\n%s", time.Since(h.off), ready(n), bound, c.describeNode(h.node))
 		s.provableSince = time.Now()
 	}
 }
@@ -359,8 +357,8 @@ func (c *chaos) paused(node string) bool {
 	return paused
 }
 
-// checkPowerOffTruth: a power-off reaches the right machine, which is not healthy, and
-// leaves the control plane its majority (S3, S5, S7).
+// checkPowerOffTruth checks that a power-off reaches the right machine, that the machine is not healthy, and that the
+// control plane keeps its majority (S3, S5, S7).
 func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	h := c.byNode[node]
 	c.checkTakenByUs(h)
@@ -369,23 +367,23 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 		c.violateFor(node, "S3: the power-off reaches another machine")
 	}
 	if at := h.seen.heartbeatsSince; !at.IsZero() && time.Since(at) > finalCheckBound {
-		c.violateFor(node, "S5: a machine is powered off whose kubelet has renewed its Lease since %s", at.Format("15:04:05"))
+		c.violateFor(node, "S5: got a power-off although the kubelet has sent heartbeats since %s, want none", at.Format("15:04:05"))
 	}
 	if at := h.seen.pausedSince; !at.IsZero() && time.Since(at) > finalCheckBound && c.paused(node) {
-		c.violateFor(node, "S5: a machine is powered off whose node was paused at %s", at.Format("15:04:05"))
+		c.violateFor(node, "S5: got a power-off although the node has been paused since %s, want none", at.Format("15:04:05"))
 	}
 	members, left := 0, 0
 	for _, other := range c.hosts {
 		if n := c.node(other.node); n != nil && isMember(n) {
 			members++
-			// One that stopped within this second has no silentSince yet.
+			// A kubelet that stopped within this second has no silentSince yet.
 			if other != h && (other.k.running || other.seen.silentSince.IsZero() || time.Since(other.seen.silentSince) < silentBound) {
 				left++
 			}
 		}
 	}
 	if n := c.node(node); n != nil && isMember(n) && left <= members/2 {
-		c.violateFor(node, "S7: of %d members of the control plane %d are left", members, left)
+		c.violateFor(node, "S7: the control plane has %d members and the power-off leaves %d, want a majority", members, left)
 	}
 }
 
@@ -417,7 +415,7 @@ func (c *chaos) lookAtCase(v *caseView) {
 	}
 	if v.hold != "" && v.inAction && !v.blocks && c.worked(v.heldSince, placeBound) {
 		v.blocks = true
-		c.violateFor(v.node, "S6: case %s has been held for %s since %s, and keeps its place in the budget", v.name, v.hold, v.heldSince.Format("15:04:05"))
+		c.violateFor(v.node, "S6: case %s has been held for %s since %s, and keeps its budget slot", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
 	if v.hold == "" || v.told || !c.worked(v.heldSince, reportBound) {
 		return
@@ -429,7 +427,7 @@ func (c *chaos) lookAtCase(v *caseView) {
 		return v.heldSince.Sub(e.at) < fencing.DefaultPolicy().AlertEvery && strings.Contains(e.message, " "+v.node+" ")
 	})
 	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.exactHold))+len(c.toldOfStorm(fencing.Reason(v.hold))) == 0 {
-		c.violateFor(v.node, "S14: case %s has been held for %s since %s, and no Event says so", v.name, v.hold, v.heldSince.Format("15:04:05"))
+		c.violateFor(v.node, "S14: case %s has been held for %s since %s, want an Event that reports it", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
 }
 
@@ -437,14 +435,14 @@ func (c *chaos) lookAtCase(v *caseView) {
 func (c *chaos) checkDistrust(v *caseView) {
 	h, fc := c.byNode[v.node], c.newestCase(v.node)
 	if h == nil || fc == nil || fc.Status.Taint != nil && fc.Status.Taint.Provider == "" {
-		return // an adopted taint was set for what was said before the case
+		return // An adopted taint rests on readings from before this case.
 	}
 	// A stalled watch can delay a boot ID that was already late beyond the minute that nodefence waits for it.
 	delayed := time.Since(h.k.postsFrom) < time.Minute && time.Since(c.truth.impairedAt) < time.Minute
 	if h.unreported || delayed {
 		return
 	}
-	// What was read before the case was opened belongs to it, too.
+	// Readings from shortly before the case was opened also count.
 	if falseOffAt := h.m.lastLie(); falseOffAt.Before(fc.CreationTimestamp.Add(-2 * time.Minute)) {
 		why := ""
 		if fc.Status.Hold != nil {
@@ -454,11 +452,11 @@ func (c *chaos) checkDistrust(v *caseView) {
 	}
 }
 
-// pageBound is how long a doubled node's kubelet may send heartbeats before the critical alert is raised.
+// pageBound is how long a wrongly tainted node's kubelet may send heartbeats before the critical alert is raised.
 const pageBound = 45 * time.Second
 
-// checkTakenByUs checks, before a power-off, that nodefence will not have more machines off by its own hand than
-// budget.maxUnhealthy allows, however long ago it powered off the others (S6).
+// checkTakenByUs checks that a power-off keeps the number of machines that nodefence has powered off within
+// budget.maxUnhealthy, however old the other power-offs are (S6).
 func (c *chaos) checkTakenByUs(next *host) {
 	taken := 1
 	for _, h := range c.hosts {
@@ -474,7 +472,7 @@ func (c *chaos) checkTakenByUs(next *host) {
 	next.forgotten = false
 }
 
-// checkSplitBrainAlert checks that a critical alert is raised if the cluster hears from a boot whose workloads were moved,
+// checkSplitBrainAlert checks that a critical alert is raised if the cluster gets heartbeats from a boot whose workloads were moved,
 // whatever the Ready condition says and whether or not the taint is still there (S11).
 func (c *chaos) checkSplitBrainAlert(h *host, harm bool) {
 	s := &h.seen
@@ -493,7 +491,7 @@ func (c *chaos) checkSplitBrainAlert(h *host, harm bool) {
 			return
 		}
 	}
-	c.violateFor(h.node, "S11: its workloads may have been running twice since %s, and no critical alert says so", s.doubledSince.Format("15:04:05"))
+	c.violateFor(h.node, "S11: its workloads may have been running twice since %s, want a critical alert", s.doubledSince.Format("15:04:05"))
 	s.doubledSince = time.Time{}
 }
 
@@ -509,11 +507,11 @@ const (
 
 // bootTruth is what the oracle knows about a machine whose kubelet is not running.
 type bootTruth struct {
-	// unreachableSince is since when the BMC has not responded, and outageEnd the last moment of its latest outage.
+	// unreachableSince is when the BMC stopped responding, and outageEnd is the last moment of its latest outage.
 	unreachableSince, outageEnd time.Time
 	// visible is how long the BMC has been able to report the machine as on since the node's last case closed.
 	visible time.Duration
-	// fenceableSince is since when the machine has been the only failed one, with nothing that forbids its power-off.
+	// fenceableSince is when the machine became the only failed one, with nothing that forbids its power-off.
 	fenceableSince time.Time
 }
 
@@ -612,7 +610,7 @@ func (c *chaos) checkSingleFailure() {
 	}
 }
 
-// updatePort silences the port of a kubelet that is not running, unless only its certificate has expired.
+// updatePort drops connections to a kubelet that is not running, unless only its certificate has expired.
 func (c *chaos) updatePort(h *host) {
 	if h.k.running || h.silent && h.expired {
 		c.setPort(nil, h.node)
@@ -637,7 +635,7 @@ func (c *chaos) lookAtWorkloads(h *host) {
 	s := &h.seen
 	v := c.openCase(h.node)
 	present := c.hasPod("db-" + h.node)
-	// Workloads that leave under nodefence's own taint are checkSplitBrainAlert's.
+	// checkSplitBrainAlert covers workloads that leave under nodefence's own taint.
 	switch {
 	case v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.imageRuns():
 		s.recordedSince, s.releasedSince = time.Time{}, time.Time{}
@@ -648,7 +646,7 @@ func (c *chaos) lookAtWorkloads(h *host) {
 		s.releasedSince = since(s.releasedSince, true)
 	}
 	if c.worked(s.releasedSince, alarmBound) && v.exactHold != splitBrain {
-		c.violateFor(h.node, "S18: its pod has been free to run twice since %s, and the case is held for %q", s.releasedSince.Format("15:04:05"), v.exactHold)
+		c.violateFor(h.node, "S18: its pod has been free to run twice since %s, and the case is held for %q, want PossibleSplitBrain", s.releasedSince.Format("15:04:05"), v.exactHold)
 		s.releasedSince = time.Now()
 	}
 

@@ -53,11 +53,11 @@ func runSeeds(t *testing.T, from, count int) {
 		for i, m := range milestones {
 			t.Logf("%d of %d seeds reached %s", reached[i].Load(), count, m)
 			if count >= 200 && reached[i].Load() == 0 {
-				t.Errorf("no seed reached %s", m)
+				t.Errorf("no seed reached %s, want at least 1", m)
 			}
 		}
 		if n := left.Load(); n > 0 {
-			t.Errorf("%d of %d seeds were not played: no time was left; give more with -timeout", n, count)
+			t.Errorf("%d of %d seeds did not start before the deadline; increase -timeout", n, count)
 		}
 	})
 	for seed := from; seed < from+count; seed++ {
@@ -96,7 +96,7 @@ func TestSameSeedSameTimeline(t *testing.T) {
 			})
 			if again && len(stories) == 4 {
 				line, first, second := differ(stories[0], stories[1])
-				t.Fatalf("seed %d: line %d is\n%s\nat first, and then\n%s", seed, line, first, second)
+				t.Fatalf("seed %d: got different timelines, want the same; line %d is\n%s\nin the first run, and in the second\n%s", seed, line, first, second)
 			}
 		}
 	}
@@ -161,8 +161,7 @@ func (c *chaos) stepFor(d time.Duration) {
 	}
 }
 
-// atRest reports whether no case is open but those that wait for a person, and each node
-// is clean.
+// atRest reports whether every node is healthy and clean, and the only open cases wait for nodefence trust.
 func (c *chaos) atRest() bool {
 	for _, v := range c.truth.cases {
 		if !c.awaitsTrust(v) {
@@ -200,24 +199,24 @@ func (c *chaos) checkRest() {
 	}
 	for _, v := range c.truth.cases {
 		if !c.awaitsTrust(v) {
-			c.violateFor(v.node, "S9: case %s is %s still\n%s", v.name, v.state, c.describeNode(v.node))
+			c.violateFor(v.node, "S9: case %s is still %s, want it closed\n%s", v.name, v.state, c.describeNode(v.node))
 		}
 	}
 }
 
-// wasAway reports whether the case says that a provider did not answer when it was asked last before the failure.
+// wasAway reports whether the open case records that a provider did not respond to its last reading before the failure.
 func (c *chaos) wasAway(node string) bool {
 	return slices.ContainsFunc(c.casesOf(node), func(fc *v1alpha1.FencingCase) bool {
 		return fc.Status.State != "Closed" && slices.ContainsFunc(fc.Status.Witnesses, func(w v1alpha1.Witness) bool { return w.AwayAt != nil })
 	})
 }
 
-// checkPlainFailover: a plain power loss is proved, and its node tainted in time; and
-// the taint goes when the machine is back.
+// checkPlainFailover checks that an ordinary power loss leads to a taint in time, and that the taint is removed when the
+// machine returns.
 func (c *chaos) checkPlainFailover() {
 	node := c.nodes[c.random.IntN(len(c.nodes))]
 	for _, v := range c.truth.cases {
-		c.remove(v1alpha1.FencingCases, "", v.name) // a person has looked
+		c.remove(v1alpha1.FencingCases, "", v.name) // An operator deletes the distrusted cases.
 	}
 	c.run(time.Minute)
 	if c.leftOn(node) == 0 {
@@ -230,7 +229,7 @@ func (c *chaos) checkPlainFailover() {
 	c.powerOff(c.byNode[node])
 	tainted := func() bool { return c.tainted(node) }
 	if !c.until(65*time.Second, tainted) && c.wasAway(node) {
-		c.run(90 * time.Second) // its BMC may have restarted before, and has to say Off for longer (S1)
+		c.run(90 * time.Second) // The BMC may have restarted, so it needs the long proof window (S1).
 	}
 	c.await(time.Second, node+" tainted", tainted)
 	c.powerOn(c.byNode[node])

@@ -39,7 +39,7 @@ func TestFinalCheckBeforeThePowerOn(t *testing.T) {
 				w.run(30 * time.Second)
 				changed := false
 				w.loseAnswers(func(c call) error {
-					// Just after the intent was stored, and before the look.
+					// This runs after the intent was stored, and before the final safety check.
 					if fc := w.newestCase("node-1"); !changed && c.verb == "update" && fc != nil && fc.Status.PowerOn != nil {
 						changed = true
 						change(w)
@@ -79,7 +79,7 @@ func TestPowerOnIsNotOurs(t *testing.T) {
 	})
 }
 
-// warnings returns what people were warned of about the nodes.
+// warnings returns the reason and message of each warning Event on a Node.
 func (w *world) warnings() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -92,8 +92,8 @@ func (w *world) warnings() []string {
 	return all
 }
 
-// TestBackWithOldLease: the kubelet of a node that was cut off says that it is Ready up to 10 s before it renews the
-// Lease. That is no fault of the control plane's.
+// After a partition, a kubelet may report Ready up to 10 s before it renews its Lease. That is not reported as a control
+// plane fault.
 func TestBackWithOldLease(t *testing.T) {
 	for _, lag := range []time.Duration{0, 5 * time.Second, 9 * time.Second} {
 		t.Run(fmt.Sprint(lag), func(t *testing.T) {
@@ -116,8 +116,7 @@ func TestBackWithOldLease(t *testing.T) {
 	}
 }
 
-// TestBackBeforeReady: the Lease is renewed again some seconds before the node is Ready, soon enough not to be
-// powered off. Nobody has to look at it.
+// Heartbeats resume a few seconds before the node is Ready, and before a power-off is due. There is no warning.
 func TestBackBeforeReady(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.forgetful, w.config = true, fenceConfig
@@ -135,7 +134,7 @@ func TestBackBeforeReady(t *testing.T) {
 	})
 }
 
-// TestScaledIn: an autoscaler empties a node, takes its machine away and deletes the Node. That was planned.
+// An autoscaler drains a node, terminates its machine and deletes the Node. There is no warning.
 func TestScaledIn(t *testing.T) {
 	for _, late := range []time.Duration{5 * time.Second, time.Minute} {
 		t.Run(late.String(), func(t *testing.T) {
@@ -150,7 +149,7 @@ func TestScaledIn(t *testing.T) {
 				w.run(20 * time.Second)
 				w.hang("node-1")
 				w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.NotFound, Message: "no such instance"} })
-				w.await(2*time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+				w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 				w.run(late)
 				w.remove(nodesResource, "", "node-1")
 				w.run(10 * time.Minute)
@@ -190,7 +189,7 @@ func TestOldEvidenceDoesNotProveTheNewBootOff(t *testing.T) {
 				w.boot("node-1")
 				w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 				if w.pages("node-1") > 0 {
-					t.Errorf("paged; %s", w.describe())
+					t.Errorf("got a critical alert, want none\n%s", w.describe())
 				}
 			})
 		})
@@ -202,7 +201,7 @@ func TestOldEvidenceDoesNotProveTheNewBootOff(t *testing.T) {
 func TestTaintThatBlocksNetworkPodsIsRemoved(t *testing.T) {
 	for name, k := range map[string]struct {
 		lost  int
-		after func(w *world, p *process) // what else happens once the power is back
+		after func(w *world, p *process) // Runs once the power has returned.
 	}{
 		"one node": {1, func(*world, *process) {}},
 		"a zone":   {4, func(*world, *process) {}},
@@ -211,7 +210,7 @@ func TestTaintThatBlocksNetworkPodsIsRemoved(t *testing.T) {
 			p.kill()
 			w.start()
 		}},
-		"one node, that starts twice": {1, func(w *world, _ *process) {
+		"one node that boots twice": {1, func(w *world, _ *process) {
 			w.run(15 * time.Second)
 			w.crash("node-1")
 			w.run(2 * time.Minute)

@@ -45,7 +45,7 @@ func TestConfirmOff(t *testing.T) {
 				w.await(time.Minute, "tainted", func() bool { return w.state("node-1") == "Tainted" })
 				fc := w.newestCase("node-1")
 				if len(fc.Status.Requests) != 1 || fc.Status.Requests[0].RequestedBy != "jane" || fc.Status.Verdict.Reason != "ConfirmedOff" {
-					t.Errorf("the case has the requests %+v and the verdict %+v", fc.Status.Requests, fc.Status.Verdict)
+					t.Errorf("got the requests %+v and the verdict %+v, want one request by jane and ConfirmedOff", fc.Status.Requests, fc.Status.Verdict)
 				}
 				if w.taints != 1 {
 					t.Errorf("got %d taints, want 1", w.taints)
@@ -55,8 +55,7 @@ func TestConfirmOff(t *testing.T) {
 	}
 }
 
-// A request about a node that runs, that is looked after by nobody, or that was
-// replaced meanwhile is refused, with the reason, and without effect.
+// A request for a healthy, unknown or replaced node is refused with a reason, and has no effect.
 func TestRequestsRefused(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
@@ -65,13 +64,13 @@ func TestRequestsRefused(t *testing.T) {
 			spec v1alpha1.FencingRequestSpec
 			why  string
 		}{
-			"runs":    {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true}, "no open case"},
+			"healthy": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true}, "no open case"},
 			"unknown": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-77"}, "the node does not exist"},
 		} {
 			asked := w.ask(tt.spec)
 			w.await(5*time.Second, "answered", func() bool { return w.answered(asked).Answer != "" })
 			if a := w.answered(asked); a.Answer != v1alpha1.RequestRefused || !strings.Contains(a.Message, tt.why) {
-				t.Errorf("%s: answered %+v, want %q", name, a, tt.why)
+				t.Errorf("%s: got the status %+v, want a refusal with %q", name, a, tt.why)
 			}
 		}
 		w.dead("node-1")
@@ -79,13 +78,13 @@ func TestRequestsRefused(t *testing.T) {
 		asked := w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: "another"})
 		w.run(time.Minute)
 		if a := w.answered(asked); a.Answer != v1alpha1.RequestRefused || w.tainted("node-1") {
-			t.Errorf("about another Node: answered %+v, tainted %t", a, w.tainted("node-1"))
+			t.Errorf("got the status %+v and tainted %t for another Node's UID, want a refusal and no taint", a, w.tainted("node-1"))
 		}
 	})
 }
 
-// A pause of the node, of its group or of all holds what would be done, also when it is
-// made just before the taint, and ends by itself.
+// A pause of the node, its group or all nodes holds the case until it expires, even if it is created just before the
+// taint.
 func TestPause(t *testing.T) {
 	for name, spec := range map[string]v1alpha1.FencingRequestSpec{
 		"node": {NodeName: "node-1"}, "group": {Group: "workers"}, "all": {},
@@ -119,7 +118,7 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// A pause of another group or node is none.
+// A pause of another group or node does not prevent the failover.
 func TestPauseOfOthers(t *testing.T) {
 	inWorld(t, func(w *world) {
 		until := &metav1.Time{Time: time.Now().Add(time.Hour)}
@@ -140,7 +139,7 @@ func TestStaleConfirmation(t *testing.T) {
 			w.run(10 * time.Second)
 			*heal = func() { w.remove(v1alpha1.FencingCases, "", name) }
 		},
-		"answers cannot be written": func(w *world, heal *func()) {
+		"the request's status cannot be written": func(w *world, heal *func()) {
 			w.intercept(func(c call) error {
 				if c.resource == "fencingrequests" && c.writes() {
 					return errCut
@@ -165,7 +164,7 @@ func TestStaleConfirmation(t *testing.T) {
 				w.boot("node-1")
 				w.run(5 * time.Minute)
 				before := w.taints
-				w.hang("node-1") // the machine runs, and its BMC is silent still
+				w.hang("node-1") // The machine is running, and its BMC is still unreachable.
 				w.run(90 * time.Second)
 				heal()
 				w.run(3 * time.Minute)
@@ -201,7 +200,7 @@ func TestRefusalIsNotedOnce(t *testing.T) {
 	})
 }
 
-// A person who takes the taint off a dead node does not keep others from being fenced.
+// Manually removing a failed node's taint does not prevent other nodes from being fenced.
 func TestRemovedTaintFreesTheBudget(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 9}\n"
@@ -232,7 +231,7 @@ func TestRetire(t *testing.T) {
 			if c.verb == "delete" && c.resource == "nodes" {
 				deleted++
 				if p, left := w.machine("node-1").state(), w.leftOn("node-1"); p != fencing.Off || left > 0 || !w.tainted("node-1") {
-					w.violate("S15: the Node is deleted, its machine is %s, %d pods and volumes are left", p, left)
+					w.violate("S15: the Node is deleted with its machine %s and %d pods and volumes left, want it off, empty and tainted", p, left)
 				}
 			}
 			return nil

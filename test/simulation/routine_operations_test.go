@@ -19,7 +19,7 @@ const (
 	failureBudget resourceName = "failure budget"
 	apiRestarts   resourceName = "API server restarts"
 	deployment    resourceName = "nodefence's Deployment"
-	// credentials is taken during a password rotation, and by an operation that only a reading tells from a split brain.
+	// credentials is taken during a password rotation, and by an operation that only a reading distinguishes from a split brain.
 	credentials resourceName = "credentials"
 	// apiOutage is taken while no operation can make progress.
 	apiOutage resourceName = "API server outage"
@@ -200,7 +200,7 @@ func (q *sequence) shutDown(graceful bool) {
 }
 
 // reboot restarts the machine. A restart that no reading shows must end before an attached volume is in danger, because
-// nothing tells it from a hang.
+// it is indistinguishable from a hang.
 func (q *sequence) reboot(visible bool) {
 	takes := q.seconds(30, 450)
 	if visible {

@@ -57,7 +57,7 @@ type routine struct {
 	*world
 	random *rand.Rand
 	slots  []*slot
-	// busyUntil says until when each resource is taken.
+	// busyUntil is when each resource becomes free.
 	busyUntil map[resourceName]time.Time
 	// rotatedAt is when readings work again after the last password rotation.
 	rotatedAt time.Time
@@ -107,7 +107,7 @@ func (r *routine) replicas() []*process {
 	return slices.DeleteFunc(slices.Clone(r.processes), func(p *process) bool { return p.ended() || p.isDead() })
 }
 
-// furnish gives a new node its zone, its BMC and realistic pods.
+// furnish sets up a new node's zone, BMC and pods.
 func (r *routine) furnish(s *slot) {
 	r.label(s.node, corev1.LabelTopologyZone, s.zone)
 	r.machine(s.node).set(func(m *machine) { m.tellsReset, m.resetAt = s.reportsResets, time.Now().Add(-time.Hour) })

@@ -29,7 +29,7 @@ func (w *world) changeAttachment(node string, change func(*storagev1.VolumeAttac
 	w.update(attachmentsResource, va)
 }
 
-// unprovedRemovals are the ways in which something else frees a workload of node-1, and what the alert must name.
+// unprovedRemovals lists how something other than nodefence can free a workload of node-1, and what the alert must name.
 var unprovedRemovals = map[string]struct {
 	do    func(*world)
 	names string
@@ -63,21 +63,21 @@ func TestUnprovedRemovalPagesUntilTheProof(t *testing.T) {
 					fail(w)
 					w.run(90 * time.Second)
 					removal.do(w)
-					w.await(2*time.Second, "alarmed", func() bool { return w.heldFor("node-1") == splitBrain })
+					w.await(2*time.Second, "the split-brain hold", func() bool { return w.heldFor("node-1") == splitBrain })
 					if got := w.holdMessage("node-1"); !strings.Contains(got, removal.names) {
-						t.Errorf("the alert does not name %s: %s", removal.names, got)
+						t.Errorf("got the alert %q, want it to name %s", got, removal.names)
 					}
 					p.kill()
 					w.start()
 					w.run(6 * time.Minute)
 					if active, _ := w.told.alerts("severity:critical"); active == 0 || w.heldFor("node-1") != splitBrain {
-						t.Fatalf("%d critical alerts are open under the next leader; %s", active, w.describe())
+						t.Fatalf("got %d open critical alerts under the next leader, want at least 1 and the split-brain hold\n%s", active, w.describe())
 					}
 					w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 					w.crash("node-1")
 					w.await(3*time.Minute, "ended by the proof", func() bool { return w.heldFor("node-1") != splitBrain })
 					if fc := w.newestCase("node-1"); fc.Status.ProvedOffAt == nil {
-						t.Errorf("the alarm ended without a proof; %s", w.describe())
+						t.Errorf("the alarm ended without a proof, want provedOffAt set\n%s", w.describe())
 					}
 				})
 			})
@@ -97,7 +97,7 @@ func TestSplitBrainIsPoweredOffInFenceMode(t *testing.T) {
 				removal.do(w)
 				w.run(45 * time.Second)
 				if w.machine("node-1").state() != fencing.On {
-					t.Fatal("powered off before powerOff.after")
+					t.Fatal("got a power-off before powerOff.after, want none")
 				}
 				w.await(time.Minute, "powered off", func() bool { return w.machine("node-1").state() == fencing.Off })
 				w.await(time.Minute, "ended by the proof", func() bool { return w.heldFor("node-1") != splitBrain })
@@ -124,7 +124,7 @@ func TestSplitBrainOverridesNoSafetyRule(t *testing.T) {
 			w.taintNode("node-1", kube.OutOfServiceTaint)
 			w.run(15 * time.Minute)
 			if w.machine("node-1").state() != fencing.On || w.heldFor("node-1") != splitBrain || !strings.Contains(w.holdMessage("node-1"), want) {
-				t.Errorf("%s: the machine is %s; %s", want, w.machine("node-1").state(), w.describe())
+				t.Errorf("want a running machine and a split-brain hold with %q, got the power state %s\n%s", want, w.machine("node-1").state(), w.describe())
 			}
 		})
 	}
@@ -145,7 +145,7 @@ func TestSplitBrainGoesFirst(t *testing.T) {
 			return w.machine("node-1").state() == fencing.Off || w.machine("node-2").state() == fencing.Off
 		})
 		if w.machine("node-2").state() == fencing.Off {
-			t.Errorf("the node with a StatefulSet went before the split brain; %s", w.describe())
+			t.Errorf("node-2 was powered off, want node-1 with the split brain to go first\n%s", w.describe())
 		}
 	})
 }
@@ -175,7 +175,7 @@ func TestSplitBrainNamesTheTool(t *testing.T) {
 			w.deletePods("node-1")
 			w.run(2 * time.Second)
 			if got := w.holdMessage("node-1"); !strings.Contains(got, tool) {
-				t.Errorf("the alert does not name %s: %s", tool, got)
+				t.Errorf("got the alert %q, want it to name %s", got, tool)
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func TestDeletedNodeOfARunningMachinePages(t *testing.T) {
 		w.remove(nodesResource, "", "node-1")
 		w.run(30 * time.Minute)
 		if active, _ := w.told.alerts("severity:critical"); active == 0 {
-			t.Errorf("no critical alert is open; %s", w.describe())
+			t.Errorf("got no open critical alert, want one\n%s", w.describe())
 		}
 		w.await(31*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 	})
@@ -241,7 +241,7 @@ func TestHarmlessRemovalsDoNotPage(t *testing.T) {
 				story(w)
 				w.run(4 * time.Minute)
 				if events := w.eventsOf("Node", "node-1", splitBrain); len(events) > 0 {
-					t.Errorf("paged: %s", events[0].message)
+					t.Errorf("got the split-brain alert %q, want none", events[0].message)
 				}
 			})
 		})
@@ -259,7 +259,7 @@ func TestAlarmEndsWhenTheNodeIsBackUnderAForeignTaint(t *testing.T) {
 		w.boot("node-1")
 		w.run(20 * time.Minute)
 		if w.heldFor("node-1") == splitBrain {
-			w.t.Errorf("Ready=%s from a new boot for 20 minutes, %d pages\n%s", ready(w.node("node-1")), len(w.eventsOf("Node", "node-1", splitBrain)), w.describe())
+			w.t.Errorf("got Ready=%s and %d pages 20 minutes into a new boot, want the split-brain hold to have ended\n%s", ready(w.node("node-1")), len(w.eventsOf("Node", "node-1", splitBrain)), w.describe())
 		}
 	})
 }
@@ -279,7 +279,7 @@ func TestRefutedConfirmationRestoresTheAlarm(t *testing.T) {
 		w.setReachable("node-1", true) // It was never off.
 		w.run(15 * time.Minute)
 		if h := w.heldFor("node-1"); w.machine("node-1").state() == fencing.On && h != splitBrain && h != "WordDoubted" {
-			w.t.Errorf("the old boot still runs, held for %q\n%s", h, w.describe())
+			w.t.Errorf("got the hold %q while the old boot is running, want PossibleSplitBrain or WordDoubted\n%s", h, w.describe())
 		}
 	})
 }
@@ -364,7 +364,7 @@ func TestConfirmOffEndsTheAlarmOfADeletedNode(t *testing.T) {
 		asked := w.confirmFirstNode()
 		w.run(10 * time.Minute)
 		if w.heldFor("node-1") == splitBrain {
-			w.t.Errorf("still paging; the request's answer: %+v", w.answered(asked))
+			w.t.Errorf("got the request status %+v and the split-brain hold, want the hold to end", w.answered(asked))
 		}
 	})
 }
@@ -388,7 +388,7 @@ func TestStormSurvivesEmptiedCordonedNodes(t *testing.T) {
 				off += w.machine(n).timesPoweredOff()
 			}
 			if off > 0 {
-				w.t.Errorf("cordon %t: 4 of 6 nodes are unresponsive and running, %d powered off, %d StormOver", cordon, off, len(w.toldOfStorm("StormOver")))
+				w.t.Errorf("cordon %t: got %d power-offs and %d StormOver Events with 4 of 6 nodes unresponsive, want no power-off", cordon, off, len(w.toldOfStorm("StormOver")))
 			}
 		})
 	}
@@ -422,7 +422,7 @@ func TestNoAlarmForADrainDuringAWatchStall(t *testing.T) {
 		w.hang("node-1")
 		w.run(10 * time.Minute)
 		if n := w.machine("node-1").timesPoweredOff(); n > 0 {
-			w.t.Errorf("a drained node was powered off")
+			w.t.Errorf("got %d power-offs of a drained node, want none", n)
 		}
 		w.expectNoSplitBrain("node-1")
 	})
@@ -445,7 +445,7 @@ func TestInTreeVolumeOfAStayingPodBlocksNothing(t *testing.T) {
 			w.hang("node-1")
 			w.run(12 * time.Minute)
 			if w.machine("node-1").timesPoweredOn() == 0 {
-				w.t.Errorf("in-tree %t: never powered on, held for %s: %s", inTree, w.heldFor("node-1"), w.holdMessage("node-1"))
+				w.t.Errorf("in-tree %t: got no power-on, want one; held for %s: %s", inTree, w.heldFor("node-1"), w.holdMessage("node-1"))
 			}
 		})
 	}
@@ -463,7 +463,7 @@ func TestClaimExpiresDespiteARareFailedReading(t *testing.T) {
 			w.setReachable("node-1", true)
 		}
 		if !w.tainted("node-1") {
-			w.t.Errorf("not tainted after 40 minutes: %s", w.holdMessage("node-1"))
+			w.t.Errorf("got no taint after 40 minutes, want one: %s", w.holdMessage("node-1"))
 		}
 	})
 }
@@ -476,7 +476,7 @@ func TestConfirmationDoesNotJamTheClaimTimeout(t *testing.T) {
 		w.run(2 * time.Minute)
 		w.confirmFirstNode()
 		if !w.until(4*time.Minute, func() bool { return w.tainted("node-1") }) {
-			w.t.Errorf("not tainted, held for %s: %s", w.heldFor("node-1"), w.holdMessage("node-1"))
+			w.t.Errorf("got no taint, want one; held for %s: %s", w.heldFor("node-1"), w.holdMessage("node-1"))
 		}
 	})
 }
@@ -492,7 +492,7 @@ func TestAlarmOutlastsAReplacedNode(t *testing.T) {
 		w.replaceNode("node-1")
 		w.run(2 * time.Minute)
 		if h := w.heldFor("node-1"); h != splitBrain {
-			w.t.Errorf("the old boot still runs, held for %q", h)
+			w.t.Errorf("got the hold %q while the old boot is running, want PossibleSplitBrain", h)
 		}
 	})
 }

@@ -22,7 +22,7 @@ func TestStorageFenceFailsOverAndReturns(t *testing.T) {
 		c := withCeph(w, 3)
 		c.learn()
 		if s := c.storageOf("node-1"); !slices.Equal(s.Covered, []string{"default/db-node-1"}) || len(s.Unmet) > 0 {
-			t.Errorf("the periodic check reports %+v", s)
+			t.Errorf("the periodic check reports %+v, want default/db-node-1 covered and no unmet condition", s)
 		}
 		c.cutOff("node-1")
 		w.remove(addonsNodesResource, "", "node-1") // csi-addons deletes a dead node's object.
@@ -31,24 +31,24 @@ func TestStorageFenceFailsOverAndReturns(t *testing.T) {
 		s := w.newestCase("node-1").Status
 		// A version without storage fencing must reject this case, instead of forgetting its fence.
 		if s.Taint.Proof != "StorageFenced" || s.Verdict.Kind != "Unverifiable" || s.Verdict.Reason != "StorageFenced" || s.ProvedOffAt != nil {
-			t.Errorf("the proof is %s, and the verdict %+v", s.Taint.Proof, s.Verdict)
+			t.Errorf("got the proof %s and the verdict %+v, want StorageFenced and Unverifiable (StorageFenced), without provedOffAt", s.Taint.Proof, s.Verdict)
 		}
 
 		w.kubelets["node-1"].running = true
 		w.run(20 * time.Minute)
 		if h := w.newestCase("node-1").Status.Hold; h == nil || h.Why() != "StorageFenced" || !strings.Contains(h.Message, "restart the machine") {
-			t.Errorf("the old boot is back, and the hold is %+v", h)
+			t.Errorf("got the hold %+v after the old boot returned, want StorageFenced with the advice to restart the machine", h)
 		}
 
 		w.boot("node-1")
 		w.await(time.Minute, "untainted", func() bool { return !w.tainted("node-1") })
 		if c.blocked("node-1") {
-			t.Error("the taint was removed before the fence")
+			t.Error("the taint was removed before the fence, want the fence lifted first")
 		}
 		c.awaitClean(time.Minute)
 		for _, e := range w.newestCase("node-1").Status.Timeline {
 			if strings.HasPrefix(e.Reason, "Storage") {
-				t.Errorf("the closed case has the reason %s, which earlier versions reject", e.Reason)
+				t.Errorf("the closed case has the reason %s, want only reasons that earlier versions accept", e.Reason)
 			}
 		}
 		c.publish("node-1", "198.51.100.101/32")
@@ -154,12 +154,12 @@ func TestStorageFenceIsReportedAsSuch(t *testing.T) {
 			r := inspect.ReportOf(w.newestCase("node-1"))
 			text := fmt.Sprintf("%+v %+v", r.Phases, r.Deeds)
 			if strings.Contains(text, "manual") || strings.Contains(text, "was proved off") || !strings.Contains(text, "proof by a storage fence") {
-				t.Errorf("the report says %s", text)
+				t.Errorf("got the report %s, want it to credit only the storage fence", text)
 			}
 		}
 		verify()
 		if e := w.eventsOf("Node", "node-1", "TaintApplied"); len(e) != 1 || !strings.Contains(fmt.Sprint(e), "may still be running") {
-			t.Errorf("the taint is announced with %v", e)
+			t.Errorf("got the Events %v, want one that warns that the machine may still be running", e)
 		}
 		c.crash("node-1")
 		w.machine("node-1").set(func(m *machine) { m.hangs = false })
@@ -184,7 +184,8 @@ func TestStorageFenceNeedsAnAddressFromThisBoot(t *testing.T) {
 	})
 }
 
-// A whole rack is fenced. No more than maxUnhealthy ever is, however far apart the nodes fail, and whether or not they return.
+// A whole rack can be fenced, but never more nodes than maxUnhealthy, however far apart they fail and whether or not they
+// return.
 func TestStorageFenceBudget(t *testing.T) {
 	t.Parallel()
 	for _, then := range []string{"stay away", "return", "are cordoned"} {
@@ -231,7 +232,7 @@ func TestStoppingLeaderReportsItsFences(t *testing.T) {
 			return ok && e.Reason == "StorageFenced" && e.InvolvedObject.Name == "node-1"
 		}
 		if p.logs.FilterMessageSnippet("nothing will lift the fence").Len() != 1 || !slices.ContainsFunc(events, reports) {
-			t.Error("the fence is left behind without a log message and an Event")
+			t.Error("the remaining fence is not fully reported, want one log entry and an Event")
 		}
 	})
 }
@@ -293,11 +294,11 @@ func TestTaintOutlastsTheDriversFence(t *testing.T) {
 				w.boot("node-1")
 				w.run(5*time.Minute - 5*time.Second)
 				if w.tainted("node-1") != kept {
-					t.Errorf("just before the end of ceph-csi's cool-down, tainted is %t", !kept)
+					t.Errorf("just before the end of ceph-csi's cool-down, tainted is %t, want %t", !kept, kept)
 				}
 				w.await(15*time.Second, "closed", func() bool { return w.state("node-1") == "Closed" })
 				if e := w.eventsOf("Node", "node-1", "StorageFenced"); len(e) > 0 {
-					t.Errorf("operators are told to restart a machine that has just restarted: %v", e)
+					t.Errorf("got the StorageFenced Events %v for a machine that has just restarted, want none", e)
 				}
 			})
 		})
@@ -318,7 +319,7 @@ func TestRejectedPasswordCostsNoNodeItsStorage(t *testing.T) {
 		w.setReachable("node-1", true)
 		w.run(20 * time.Minute)
 		if c.blocked("node-1") {
-			t.Errorf("the healthy node is fenced; tainted: %t", w.tainted("node-1"))
+			t.Errorf("got a storage fence on the healthy node (tainted: %t), want none", w.tainted("node-1"))
 		}
 	})
 }
@@ -361,7 +362,7 @@ func TestStorageFenceOfANodeWithTwoAddresses(t *testing.T) {
 		c.cutOff("node-1")
 		w.run(3 * time.Minute)
 		if w.tainted("node-1") && !c.blocked("node-1") {
-			t.Errorf("the node is tainted, but %s, which it reported earlier in this boot, can still write", cephAddress("node-1"))
+			t.Errorf("the node is tainted, want its earlier address %s blocklisted too", cephAddress("node-1"))
 		}
 	})
 }

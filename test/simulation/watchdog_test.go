@@ -45,7 +45,7 @@ func TestWatchdogYieldsToTheBMC(t *testing.T) {
 	})
 }
 
-// Of machines that still reach their peers, only one whose reset leads to a failover is reset.
+// A machine that still reaches its peers is reset only if that leads to a failover.
 func TestWatchdogResetsOnlyForAFailover(t *testing.T) {
 	for name, tt := range map[string]struct {
 		link watchdogLink
@@ -79,7 +79,7 @@ func TestWatchdogResetBesideABMCLeadsToAFailover(t *testing.T) {
 		c.run(15 * time.Minute)
 		c.each(c.hosts[:1], func(h *watchdogHost) {
 			if h.resets > 0 && !c.tainted(h.node) {
-				t.Errorf("reset, but not tainted; held for %s", c.heldFor(h.node))
+				t.Errorf("got a reset and the hold %q, want a taint after a reset", c.heldFor(h.node))
 			}
 		})
 	})
@@ -154,8 +154,8 @@ groups: [{name: workers, selector: {}, provider: watchdog, survey: {every: 1m}}]
 // proved, so the node must be reported as not fenceable beforehand (S14).
 func TestAgentThatDoesNotRenewCoversNothing(t *testing.T) {
 	forEach(t, map[string]func(since time.Time) (string, time.Time){
-		"it has stopped renewing": func(since time.Time) (string, time.Time) { return bootID("node-1", 1), since },
-		"it is of another boot":   func(time.Time) (string, time.Time) { return bootID("node-1", 0), time.Now() },
+		"it has stopped renewing":    func(since time.Time) (string, time.Time) { return bootID("node-1", 1), since },
+		"it renewed in another boot": func(time.Time) (string, time.Time) { return bootID("node-1", 0), time.Now() },
 	}, func(w *world, stale func(time.Time) (string, time.Time)) {
 		since := time.Now().Add(2 * time.Minute)
 		w.start().useWatchdogs(agentLeases{last: func(node string) (string, time.Time) {
@@ -166,10 +166,10 @@ func TestAgentThatDoesNotRenewCoversNothing(t *testing.T) {
 		}})
 		w.run(6 * time.Minute)
 		if got := w.fenceable("node-2"); got != "True Ready" {
-			w.t.Fatalf("node-2, whose agent renews, is fenceable: %q", got)
+			w.t.Fatalf("got Fenceable %q for node-2, whose agent is healthy, want True Ready", got)
 		}
 		if got, covered := w.fenceable("node-1"), w.learned("node-1").Status.Watchdog; got != "False NotCovered" || !strings.HasPrefix(covered, "not covered") {
-			w.t.Errorf("four minutes later: fenceable %s, %q", got, covered)
+			w.t.Errorf("got Fenceable %q and the watchdog status %q, want False NotCovered and not covered", got, covered)
 		}
 	})
 }

@@ -11,17 +11,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// moveShop has the pod begin elsewhere once it has left its node.
+// moveShop waits until shop-0 is deleted, and starts its replacement on node-3.
 func (w *world) moveShop() {
 	w.t.Helper()
-	w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+	w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 	w.run(5 * time.Second)
 	w.readyPod("node-3", "shop-0", "StatefulSet", "shop", nil)
 	w.run(20 * time.Second)
 }
 
-// The owners of a StatefulSet learn why it is down, and when it runs again; a channel for their namespace tells the same, and
-// no other does.
+// Events report why a StatefulSet is down, and when it runs again. The channel for its namespace is notified too, but not
+// that of another namespace.
 func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config, w.told = baseConfig+channels+`- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}
@@ -31,10 +31,10 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.run(10 * time.Second)
 		if active, _ := w.told.alerts("workload:StatefulSet shop"); active != 1 {
-			t.Errorf("%d alerts of the workload are active", active)
+			t.Errorf("got %d active alerts for the workload, want 1", active)
 		}
 		w.moveShop()
 		w.expectWorkloadReasons("shop", "Moves", "RunsAgain")
@@ -48,7 +48,7 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 			}
 		}
 		if active, ended := w.told.alerts("workload:StatefulSet shop"); active != 0 || ended != 1 {
-			t.Errorf("%d alerts of the workload are active, and %d have ended", active, ended)
+			t.Errorf("got %d active and %d ended alerts for the workload, want 0 and 1", active, ended)
 		}
 		for id := range w.told.events {
 			if strings.Contains(id, "StatefulSet shop") {
@@ -64,7 +64,7 @@ func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.ownedPod("", "shop-0", "StatefulSet", "shop", nil)
 		w.changePod("shop-0", func(p *corev1.Pod) {
 			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: 3 Insufficient memory."}}
@@ -72,7 +72,7 @@ func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
 		w.run(2 * time.Minute)
 		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
 		if s := w.workload("node-1", "shop"); !strings.HasSuffix(s.WaitsFor, "3 Insufficient memory.") {
-			t.Errorf("the case says that it waits for %q", s.WaitsFor)
+			t.Errorf("got waitsFor %q, want the scheduler's message", s.WaitsFor)
 		}
 		w.run(24 * time.Hour)
 		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
@@ -126,7 +126,7 @@ func TestWorkloadEventsAreForbidden(t *testing.T) {
 	for name, tt := range map[string]struct {
 		answer error
 		said   int
-	}{"no right": {forbidden, 1}, "a namespace that ends": {ending, 0}} {
+	}{"no permission": {forbidden, 1}, "a terminating namespace": {ending, 0}} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.shop()
@@ -181,11 +181,11 @@ func TestOwnersInAStorm(t *testing.T) {
 			t.Errorf("got up to %d Events in 5 s, want 1 to 100", most)
 		}
 		if n := len(w.workloadEvents("Deployment", "web")); n == 0 || n > 4 {
-			t.Errorf("the Deployment has %d Events", n)
+			t.Errorf("the Deployment has %d Events, want 1 to 4", n)
 		}
 		for i := 4; i <= nodes+3; i++ {
 			if n := len(w.workloadReasons(fmt.Sprintf("db%d", i))); n == 0 || n > 4 {
-				t.Errorf("db%d has %d Events", i, n)
+				t.Errorf("db%d has %d Events, want 1 to 4", i, n)
 			}
 		}
 	})
@@ -212,13 +212,13 @@ func TestAVirtualMachineThatWasMigratedBeforeRunsAgain(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("launcher-erp-x2x4k") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("launcher-erp-x2x4k") })
 		w.remove(podsResource, "default", "launcher-erp-bbbbb")
 		w.run(10 * time.Second)
 		w.readyPod("node-3", "launcher-erp-ccccc", "VirtualMachineInstance", "erp", nil)
 		w.run(30 * time.Minute)
 		if o := w.workload("node-1", "erp"); o.RunsSince == nil {
-			t.Errorf("it has run for half an hour, and is called down; %d pods are said to have run elsewhere", o.RanElsewhere)
+			t.Errorf("got no runsSince after 30 minutes and ranElsewhere %d, want a running workload", o.RanElsewhere)
 		}
 	})
 }
@@ -233,7 +233,7 @@ func TestAPodWithoutAControllerIsNotSaidToMove(t *testing.T) {
 		w.run(10 * time.Minute)
 		for _, e := range w.workloadEvents("Pod", "db-node-1") {
 			if e.Reason == "Moves" || strings.Contains(e.Message, "failing over") {
-				t.Errorf("the pod is gone for good, and its owner reads: %s", e.Message)
+				t.Errorf("got the Event %q for a bare pod, want no mention of a failover", e.Message)
 			}
 		}
 	})
@@ -256,7 +256,7 @@ func TestOwnersOfAPodRemovedWithoutProof(t *testing.T) {
 				w.readyPod("node-3", "shop-0", "StatefulSet", "shop", nil)
 				w.run(time.Minute)
 				if e := w.workloadMessage("StatefulSet", "shop", "MayRunTwice"); e == "" || claimsOff.MatchString(e) {
-					t.Errorf("the machine is on, and the owners read %q", e)
+					t.Errorf("got the MayRunTwice message %q, want one that does not report the machine as off", e)
 				}
 				first.kill()
 				w.start()
@@ -289,7 +289,7 @@ func TestOwnersOfPodsThatStayDown(t *testing.T) {
 		w.run(20 * time.Minute)
 		w.expectWorkloadReasons("shop", "StaysDown")
 		if told := w.workloadEvents("Pod", "db-node-1"); w.hasPod("db-node-1") || len(told) != 1 {
-			t.Errorf("the bare pod has %d Events", len(told))
+			t.Errorf("the bare pod has %d Events, want a deleted pod with 1 Event", len(told))
 		}
 	})
 }

@@ -25,7 +25,7 @@ func (w *world) loseShop() *process {
 	p := w.start()
 	w.run(30 * time.Second)
 	w.crash("node-1")
-	w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+	w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 	return p
 }
 
@@ -251,7 +251,7 @@ func TestAWorkloadOnAFlappingNode(t *testing.T) {
 		}
 		for _, fc := range all {
 			if s := fc.Status.Workloads[0]; s.Name != "shop" || s.WaitsFor != "" {
-				t.Errorf("%s (the first is %s) has %+v", fc.Name, first, s)
+				t.Errorf("%s (the first is %s) has %+v, want the workload shop without waitsFor", fc.Name, first, s)
 			}
 		}
 	})
@@ -279,7 +279,7 @@ func TestStuckWorkloadsAreOneAlert(t *testing.T) {
 		w.expectAlerts(stuckAlert, 1)
 		events := w.eventsOf("Node", "node-1", "WorkloadsStuck")
 		if notices := w.told.stuckNotices(); len(notices) != 1 || len(events) != 1 || !strings.Contains(notices[0].View("").Message, "FailedMount: rbd image is still being used") {
-			t.Errorf("there are %d Events, and the notices %+v", len(events), notices)
+			t.Errorf("got %d Events and the notices %+v, want 1 of each, with the mount error", len(events), notices)
 		}
 		if n := first.metric("nodefence_stuck_workloads"); n != others+1 {
 			t.Errorf("got %v stuck workloads in the metrics, want all of them", n)
@@ -315,7 +315,7 @@ func TestAWorkloadThatWasBrokenBeforeIsNotStuck(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.pendingShop("CrashLoopBackOff", "back-off 5m0s")
 		w.run(20 * time.Minute)
 		w.expectWorkloadMessage("StatefulSet", "shop", "WaitsForPlace", "CrashLoopBackOff")
@@ -343,7 +343,7 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 				w.run(20 * time.Minute)
 				w.expectAlerts(stuckAlert, 1)
 				if !strings.Contains(w.told.everything(), "pv-data to detach from the deleted node: node not found") {
-					t.Errorf("no notification quotes the attacher: %+v", w.told.stuckNotices())
+					t.Errorf("got the notices %+v, want one that quotes the detach error", w.told.stuckNotices())
 				}
 				if leaderless {
 					second.kill()
@@ -442,7 +442,7 @@ func TestStuckThroughASecondFailure(t *testing.T) {
 		w.hang("node-3")
 		w.run(20 * time.Minute)
 		w.crash("node-3")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.ownedPod("node-2", "shop-0", "StatefulSet", "shop", nil)
 		w.run(10 * time.Minute)
 		w.expectStuck("ContainerCreating")
@@ -452,7 +452,7 @@ func TestStuckThroughASecondFailure(t *testing.T) {
 	})
 }
 
-// A storage lock is all that protects the data from a machine that is still on, so nobody is asked to fix it.
+// A storage lock is all that protects the data from a machine that is still on, so no alert advises removing it.
 func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config, w.told = baseConfig+channels, newReceiver()
@@ -468,7 +468,7 @@ func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
 		w.run(10 * time.Minute)
 		w.expectAlerts(stuckAlert, 0)
 		if held := w.heldFor("node-1"); held == "" {
-			t.Error("the case is not held")
+			t.Error("got no hold, want one")
 		}
 		w.crash("node-1")
 		w.run(10 * time.Minute)
@@ -518,7 +518,7 @@ func TestStuckVirtualMachine(t *testing.T) {
 				w.deletePods("node-1")
 				w.runVirtualMachine(tt.spec)
 				w.crash("node-1")
-				w.await(3*time.Minute, "left", func() bool { return !w.hasPod(oldLauncher) })
+				w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod(oldLauncher) })
 				w.instanceOn("node-1", "Failed")
 				w.boot("node-1")
 				w.run(30 * time.Minute)
@@ -543,7 +543,7 @@ func TestAWorkloadThatNeverStartsElsewhereStaysAnAlert(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.ownedPod("node-3", "shop-0", "StatefulSet", "shop", nil)
 		w.changePod("shop-0", func(p *corev1.Pod) {
 			p.Status.Phase = corev1.PodPending
@@ -553,12 +553,12 @@ func TestAWorkloadThatNeverStartsElsewhereStaysAnAlert(t *testing.T) {
 		all, _ := w.told.alerts("severity:warning")
 		owners, _ := w.told.alerts("workload:StatefulSet shop")
 		if all == owners {
-			t.Error("an hour after the taint shop-0 does not run, and those who run the cluster have no warning")
+			t.Error("got no warning for operators after shop-0 was stuck for an hour, want one")
 		}
 		w.boot("node-1")
 		w.run(30 * time.Minute)
 		if active, ended := w.told.alerts("workload:StatefulSet shop"); active == 0 {
-			t.Errorf("shop-0 has never run again, and its owners' alert has ended (%d)", ended)
+			t.Errorf("got no active and %d ended alerts for the owners, want an active one while shop-0 is down", ended)
 		}
 	})
 }

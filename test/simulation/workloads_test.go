@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// The case says what became of each workload of its node.
+// The case records the outage of each workload on its node.
 func TestWorkloadsOfACase(t *testing.T) {
 	inWorld(t, func(w *world) {
 		web := map[string]string{"pod-template-hash": "5d4f8c7b9"}
@@ -34,14 +34,14 @@ func TestWorkloadsOfACase(t *testing.T) {
 			t.Errorf("got %+v, want an open outage since shortly before %s", s, died)
 		}
 		if fc := w.newestCase("node-1"); fc.Status.WorkloadsTotal != 4 || fc.Status.Workloads[0].Name != "shop" || w.workload("node-1", "agent") != nil {
-			t.Errorf("%d workloads, the first is %+v", fc.Status.WorkloadsTotal, fc.Status.Workloads[0])
+			t.Errorf("got %d workloads, starting with %+v; want 4, starting with shop and without the DaemonSet", fc.Status.WorkloadsTotal, fc.Status.Workloads[0])
 		}
-		w.await(2*time.Minute, "left", func() bool { return !w.hasPod("shop-0") })
+		w.await(2*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		left := time.Now()
 		w.run(5 * time.Second)
 		w.readyPod("node-3", "shop-0", "StatefulSet", "shop", nil)
 		runs := time.Now()
-		w.await(30*time.Second, "seen to run", func() bool { return w.workload("node-1", "shop").RunsSince != nil })
+		w.await(30*time.Second, "recorded as running", func() bool { return w.workload("node-1", "shop").RunsSince != nil })
 		s := w.workload("node-1", "shop")
 		if late := s.ReleasedAt.Sub(left); late < 0 || late > 3*time.Second {
 			t.Errorf("got releasedAt %s after the pod left, want 0 to 3 s", late)
@@ -56,7 +56,7 @@ func TestWorkloadsOfACase(t *testing.T) {
 			t.Errorf("got %+v, want a Deployment that is still down, with 1 pod elsewhere", d)
 		}
 		w.readyPod("node-2", "web-5d4f8c7b9-ccccc", "ReplicaSet", "web-5d4f8c7b9", web)
-		w.await(30*time.Second, "seen to run", func() bool { return w.workload("node-1", "web").RunsSince != nil })
+		w.await(30*time.Second, "recorded as running", func() bool { return w.workload("node-1", "web").RunsSince != nil })
 		w.boot("node-1")
 		w.await(4*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if s := w.workload("node-1", "shop"); s == nil || s.RunsSince == nil {
@@ -65,7 +65,7 @@ func TestWorkloadsOfACase(t *testing.T) {
 	})
 }
 
-// A node that comes back by itself begins its pods only after its case is closed: the case is completed then.
+// A node that recovers on its own starts its pods after its case has closed. The closed case is then updated.
 func TestWorkloadsRunAfterTheCase(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.readyPod("node-1", "shop-0", "StatefulSet", "shop", nil)
@@ -110,9 +110,9 @@ func TestDowntimeAfterAnInstantEvacuation(t *testing.T) {
 			w.run(5 * time.Second)
 			w.readyPod("node-3", "shop-0", "StatefulSet", "shop", nil)
 			runs := time.Now()
-			w.await(time.Minute, "seen to run", func() bool { return w.workload("node-1", "shop").RunsSince != nil })
+			w.await(time.Minute, "recorded as running", func() bool { return w.workload("node-1", "shop").RunsSince != nil })
 			if late := w.workload("node-1", "shop").RunsSince.Sub(runs); late > 3*time.Second {
-				t.Errorf("the downtime is %s too long", late)
+				t.Errorf("the downtime is %s too long, want at most 3 s", late)
 			}
 		})
 	}
@@ -146,10 +146,10 @@ func TestOwnersRead(t *testing.T) {
 			last = s.At
 		}
 		if got := strings.Join(steps, " "); !strings.HasPrefix(got, "noticed proved released") || !strings.HasSuffix(got, "started") || sum != over.RunsSince.Sub(over.DownSince) {
-			t.Errorf("the time went to %s, together %s of %s", got, sum, over.RunsSince.Sub(over.DownSince))
+			t.Errorf("got the steps %q, which add up to %s; want noticed, proved, released and finally started, adding up to %s", got, sum, over.RunsSince.Sub(over.DownSince))
 		}
 		if fc := w.newestCase("node-1"); !strings.Contains(fc.Status.Namespaces, "default") {
-			t.Errorf("the list of cases says that it hit %q", fc.Status.Namespaces)
+			t.Errorf("got the namespaces %q, want default among them", fc.Status.Namespaces)
 		}
 	})
 }
@@ -180,10 +180,10 @@ func TestDisruptionInTheCase(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
-		w.await(time.Minute, "not Ready", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
-		w.setBudget("web", "web", 0) // as the pods of a node that is not Ready are not, either
+		w.await(time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.setBudget("web", "web", 0) // The pods of a NotReady node are not Ready either.
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
-		w.await(90*time.Second, "recorded what the budget allows now", func() bool {
+		w.await(90*time.Second, "the budget's new allowance recorded", func() bool {
 			d := w.newestCase("node-1").Status.Disruption
 			return d != nil && len(d.Budgets) == 1 && d.Budgets[0] == v1alpha1.DisruptionBudget{Name: "default/web", Pods: 1, AllowedBefore: 1}
 		})
@@ -204,7 +204,7 @@ func TestDisruptionInTheCase(t *testing.T) {
 	})
 }
 
-// Budgets that cannot be read hold nothing up, and the case says so.
+// Unreadable disruption budgets do not delay the taint, and the case records the error.
 func TestBudgetsCannotBeRead(t *testing.T) {
 	moment := momentOf(t, baseConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
 	inWorld(t, func(w *world) {
@@ -249,14 +249,14 @@ func TestSlowBudgetsDelayNothing(t *testing.T) {
 		w.run(30 * time.Second)
 		w.crash("node-1")
 		w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
-		w.run(2 * time.Minute) // the answer comes, and nobody needs it any more
+		w.run(2 * time.Minute) // The response arrives when it is no longer needed.
 		if late > time.Second || slow.Load() == 0 {
 			t.Errorf("got a delay of %s and %d slow responses, want at most 1 s and at least 1", late, slow.Load())
 		}
 	})
 }
 
-// These tests play KubeVirt's virt-controller as of kubevirt.io/kubevirt d923fdb815cd,
+// These tests simulate KubeVirt's virt-controller as of kubevirt.io/kubevirt d923fdb815cd,
 // pkg/virt-controller/watch/vm/vm.go and vmi/lifecycle.go.
 
 var (
@@ -299,7 +299,7 @@ func TestAVirtualMachineFailsOver(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.runVirtualMachine(tt.spec)
 				w.crash("node-1")
-				w.await(3*time.Minute, "left", func() bool { return !w.hasPod(oldLauncher) })
+				w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod(oldLauncher) })
 				if tt.ready {
 					w.readyPod("node-3", newLauncher, "VirtualMachineInstance", "erp", nil)
 				} else {
@@ -309,7 +309,7 @@ func TestAVirtualMachineFailsOver(t *testing.T) {
 					w.instanceOn(at[0], at[1])
 					w.run(20 * time.Second)
 					if o := w.workload("node-1", "erp"); o.RunsSince != nil {
-						t.Fatalf("the instance is %v, and the case has %+v", at, o)
+						t.Fatalf("the instance is %v, and the case has %+v, want a workload that is still down", at, o)
 					}
 				}
 				w.instanceOn("node-3", "Running")
@@ -318,11 +318,11 @@ func TestAVirtualMachineFailsOver(t *testing.T) {
 				w.expectWorkloadMessage("VirtualMachine", "erp", "RunsAgain", "Virtual machine erp is running on node-3")
 				for _, e := range w.workloadEvents("VirtualMachine", "erp") {
 					if about := e.InvolvedObject; about.UID != "virtualmachines-erp" || about.APIVersion != "kubevirt.io/v1" {
-						t.Errorf("the Event is about %+v", about)
+						t.Errorf("the Event is about %+v, want the VirtualMachine's UID and API version", about)
 					}
 				}
 				if n := len(w.workloadEvents("VirtualMachineInstance", "erp")) + len(w.workloadEvents("Pod", oldLauncher)); n > 0 {
-					t.Errorf("the instance and its pod have %d Events", n)
+					t.Errorf("the instance and its pod have %d Events, want none", n)
 				}
 			})
 		})
@@ -345,12 +345,12 @@ func TestAVirtualMachineStaysDown(t *testing.T) {
 				w.run(2 * time.Minute)
 				w.expectWorkloadMessage(tt.kind, "erp", "StaysDown", tt.want)
 				w.crash("node-1")
-				w.await(3*time.Minute, "left", func() bool { return !w.hasPod(oldLauncher) })
+				w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod(oldLauncher) })
 				w.instanceOn("node-1", "Failed")
 				w.run(10 * time.Minute)
 				w.expectWorkloadMessage(tt.kind, "erp", "WaitsForPlace", "waiting for: someone to")
 				if n, o := len(w.workloadEvents(tt.kind, "erp")), w.workload("node-1", "erp"); n != 2 || !strings.HasSuffix(o.WaitsFor, tt.want) || o.RunsSince != nil {
-					t.Errorf("it has %d Events, and the case has %+v", n, o)
+					t.Errorf("got %d Events and the outage %+v, want 2 and an open outage that waits for %q", n, o, tt.want)
 				}
 			})
 		})
@@ -363,7 +363,7 @@ func TestAVirtualMachineThatCannotBeRead(t *testing.T) {
 		w.forbidReading(vmsResource.Resource, vmisResource.Resource)
 		w.runVirtualMachine(map[string]any{"runStrategy": "Always"})
 		w.crash("node-1")
-		w.await(3*time.Minute, "left", func() bool { return !w.hasPod(oldLauncher) })
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod(oldLauncher) })
 		w.run(10 * time.Second)
 		w.readyPod("node-3", newLauncher, "VirtualMachineInstance", "erp", nil)
 		w.run(time.Minute)
