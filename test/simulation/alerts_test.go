@@ -20,18 +20,18 @@ func (connection) Close() {}
 // The next leader resolves the alert of a machine that has recovered, and sends nothing about the others.
 func TestMachineAlertEndsWithAnotherLeader(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = surveying("15m")+channels, newReceiver()
+		w.config, w.receiver = surveying("15m")+channels, newReceiver()
 		first := w.start()
 		w.run(time.Minute)
 		w.machine("node-2").set(unreachable)
-		w.await(25*time.Minute, "reported", func() bool { active, _ := w.told.alerts("MachineNotFenceable"); return active == 1 })
+		w.await(25*time.Minute, "reported", func() bool { active, _ := w.receiver.alerts("MachineNotFenceable"); return active == 1 })
 		w.run(time.Minute)
 		first.kill()
 		w.machine("node-2").set(func(m *machine) { m.failure = fencing.Failure{} })
 		w.start()
 		w.run(40 * time.Minute)
-		if w.told.endsOf("node-2") != 1 || w.told.endsOf("node-1") != 0 {
-			t.Errorf("got %d resolutions for node-2 and %d for node-1, want 1 and 0", w.told.endsOf("node-2"), w.told.endsOf("node-1"))
+		if w.receiver.resolutionsOf("node-2") != 1 || w.receiver.resolutionsOf("node-1") != 0 {
+			t.Errorf("got %d resolutions for node-2 and %d for node-1, want 1 and 0", w.receiver.resolutionsOf("node-2"), w.receiver.resolutionsOf("node-1"))
 		}
 	})
 }
@@ -44,36 +44,36 @@ func TestAlertEndsWithAnotherLeader(t *testing.T) {
 			w.boot("node-1")
 		},
 		"closed by the previous leader, whose notification failed": func(w *world, first *process) {
-			w.told.refuse(true)
+			w.receiver.refuse(true)
 			w.boot("node-1")
 			w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 			first.kill()
-			w.told.refuse(false)
+			w.receiver.refuse(false)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				w.config, w.told = baseConfig+channels, newReceiver()
+				w.config, w.receiver = baseConfig+channels, newReceiver()
 				first := w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
-				w.await(2*time.Minute, "reported", func() bool { active, _ := w.told.alerts("FencingHeld"); return active == 1 })
+				w.await(2*time.Minute, "reported", func() bool { active, _ := w.receiver.alerts("FencingHeld"); return active == 1 })
 				change(w, first)
-				if active, _ := w.told.alerts("FencingHeld"); active != 1 {
+				if active, _ := w.receiver.alerts("FencingHeld"); active != 1 {
 					t.Fatalf("got %d active alerts, want 1", active)
 				}
 				w.start()
-				w.await(3*time.Minute, "ended", func() bool { active, ended := w.told.alerts("FencingHeld"); return active == 0 && ended == 1 })
+				w.await(3*time.Minute, "ended", func() bool { active, ended := w.receiver.alerts("FencingHeld"); return active == 0 && ended == 1 })
 				w.run(time.Minute)
 				closed := 0
-				for id := range w.told.events {
+				for id := range w.receiver.events {
 					if strings.Contains(id, "/NodeRe") {
 						closed++
 					}
 				}
 				if closed != 1 {
-					t.Errorf("got %d webhook events for the end of the case, want 1: %v", closed, w.told.events)
+					t.Errorf("got %d webhook events for the end of the case, want 1: %v", closed, w.receiver.events)
 				}
 			})
 		})
@@ -83,8 +83,8 @@ func TestAlertEndsWithAnotherLeader(t *testing.T) {
 // A channel that rejects every notification does not affect the failover.
 func TestRefusedNotificationsDelayNothing(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels, newReceiver()
-		w.told.refuse(true)
+		w.config, w.receiver = baseConfig+channels, newReceiver()
+		w.receiver.refuse(true)
 		w.start()
 		w.failOverAndRecover("node-1")
 		if len(w.eventsOf("", "", "NotificationsFail")) == 0 {
@@ -109,17 +109,17 @@ func TestDocumentedPager(t *testing.T) {
 	}
 	forEach(t, map[string]scenario{
 		"hung machine":       {func(w *world) { w.hang("node-1") }, "Machine: powered on"},
-		"dead BMC":           {func(w *world) { w.dead("node-1") }, "node-1 is down"},
+		"dead BMC":           {func(w *world) { w.crashWithBMC("node-1") }, "node-1 is down"},
 		"storm":              {func(w *world) { w.hangAll(w.nodes[:2]) }, "down: node-1 (powered on"},
 		"automatic failover": {func(w *world) { w.crash("node-1") }, ""},
 		"BMC maintenance":    {func(w *world) { w.setReachable("node-1", false) }, ""},
 	}, func(w *world, s scenario) {
-		w.told = newReceiver()
+		w.receiver = newReceiver()
 		w.config = surveying("1m") + "notifications:\n- name: oncall\n  kind: Webhook\n  url: http://hook.example.com/\n" + string(filters[1])
 		w.startSettled()
 		s.fail(w)
 		w.run(3 * time.Minute)
-		if got := w.told.everything(); !strings.Contains(got, s.want) || s.want == "" && got != "" {
+		if got := w.receiver.allBodies(); !strings.Contains(got, s.want) || s.want == "" && got != "" {
 			w.t.Errorf("got %q, want %q", got, s.want)
 		}
 	})
@@ -129,8 +129,8 @@ func TestDocumentedPager(t *testing.T) {
 // attachment stays for 6 minutes. No pod uses the volume, and the BMC reports the reset.
 func TestRebootRightAfterADrainDoesNotPage(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
-		w.machine("node-1").set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
-		w.bind("node-1")
+		w.machine("node-1").set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		w.bindVolume("node-1")
 		p := w.startSettled()
 		w.cordon("node-1", true)
 		w.deletePods("node-1")
@@ -210,8 +210,8 @@ func TestLingeringVolumePagesWithoutADrainAndARestart(t *testing.T) {
 			w.deletePods("node-1")
 		},
 	}, func(w *world, fail func(*world)) {
-		w.machine("node-1").set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
-		w.bind("node-1")
+		w.machine("node-1").set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		w.bindVolume("node-1")
 		p := w.startSettled()
 		w.cordon("node-1", true)
 		fail(w)
@@ -232,7 +232,7 @@ func TestAlarmOfADeletedNodeEndsWithItsMachine(t *testing.T) {
 		w.run(2 * time.Minute)
 		w.remove(nodesResource, "", "node-1")
 		w.awaitSplitBrain()
-		w.lie(10*time.Second, "node-1")
+		w.reportFalseOff(10*time.Second, "node-1")
 		w.run(time.Minute)
 		w.awaitSplitBrain()
 		w.crash("node-1")
@@ -309,12 +309,12 @@ func TestWarningBeforeAnInTreeVolumeIsDetached(t *testing.T) {
 			})
 		},
 		"next to a pod on NFS": func(w *world) {
-			w.bind("node-2")
+			w.bindVolume("node-2")
 			w.changePod("db-node-2", func(p *corev1.Pod) { p.Spec.NodeName = "node-1" })
 		},
 	}, func(w *world, prepare func(*world)) {
 		const volume = "kubernetes.io/fc/[50060e801049cfd1]:0"
-		w.bind("node-1")
+		w.bindVolume("node-1")
 		w.deleteAttachments("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) {
 			n.Status.VolumesInUse, n.Status.VolumesAttached = []corev1.UniqueVolumeName{volume}, []corev1.AttachedVolume{{Name: volume}}
@@ -336,7 +336,7 @@ func TestWarningBeforeAnInTreeVolumeIsDetached(t *testing.T) {
 
 func TestMachineWarningEndsAlthoughItsRecordWasDeleted(t *testing.T) {
 	forEach(t, map[string]time.Duration{"without a leader": 0, "under the next leader": 3 * time.Second}, func(w *world, after time.Duration) {
-		w.config, w.told = surveying("15m")+channels, newReceiver()
+		w.config, w.receiver = surveying("15m")+channels, newReceiver()
 		w.setReachable("node-2", false)
 		first := w.start()
 		w.run(3 * time.Minute)
@@ -346,10 +346,10 @@ func TestMachineWarningEndsAlthoughItsRecordWasDeleted(t *testing.T) {
 		w.run(time.Second)
 		w.start()
 		w.run(20 * time.Minute)
-		if got := w.told.endsOf("node-2"); got != 1 {
+		if got := w.receiver.resolutionsOf("node-2"); got != 1 {
 			w.t.Errorf("got %d ends of the warning, want 1", got)
 		}
-		if open, _ := w.told.alerts("MachineNotFenceable"); open > 0 {
+		if open, _ := w.receiver.alerts("MachineNotFenceable"); open > 0 {
 			w.t.Errorf("got %d open alerts in Alertmanager, want none", open)
 		}
 	})
@@ -357,22 +357,22 @@ func TestMachineWarningEndsAlthoughItsRecordWasDeleted(t *testing.T) {
 
 var volumesResource = corev1.SchemeGroupVersion.WithResource("persistentvolumes")
 
-func (w *world) detach(node string) v1alpha1.Detach {
+func (w *world) detachStatus(node string) v1alpha1.Detach {
 	if fc := w.newestCase(node); fc != nil && fc.Status.Detach != nil {
 		return *fc.Status.Detach
 	}
 	return v1alpha1.Detach{}
 }
 
-// unreachable starts a controller, fails node-1 and its BMC, and waits until the case reports its attached volume.
-func (w *world) unreachable() *process {
-	w.bind("node-1")
+// startWithUnreachableNode starts a controller, fails node-1 and its BMC, and waits until the case reports its attached volume.
+func (w *world) startWithUnreachableNode() *process {
+	w.bindVolume("node-1")
 	p := w.start()
 	w.run(30 * time.Second)
 	w.crash("node-1")
 	w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"} })
-	w.await(4*time.Minute, "a detach message in the case", func() bool { return w.detach("node-1").Message != "" })
-	if d := w.detach("node-1"); d.At != nil || !strings.Contains(d.Message, "default/db-node-1") {
+	w.await(4*time.Minute, "a detach message in the case", func() bool { return w.detachStatus("node-1").Message != "" })
+	if d := w.detachStatus("node-1"); d.At != nil || !strings.Contains(d.Message, "default/db-node-1") {
 		w.t.Errorf("got %+v, want no detach time and a message that names the running pod", d)
 	}
 	return p
@@ -382,33 +382,33 @@ func (w *world) unreachable() *process {
 // (S16).
 func TestWarningBeforeDetach(t *testing.T) {
 	inWorld(t, func(w *world) {
-		p := w.unreachable()
+		p := w.startWithUnreachableNode()
 		w.deletePods("node-1")
 		removed := time.Now()
 		w.run(time.Minute)
 		p.kill()
 		p = w.start()
 		w.run(90 * time.Second)
-		at := w.detach("node-1").At
+		at := w.detachStatus("node-1").At
 		if at == nil || at.Sub(removed) < 6*time.Minute || at.Sub(removed) > 6*time.Minute+2*time.Second {
-			t.Fatalf("pod removed at %s: got %+v, want a detach 6 minutes later", removed, w.detach("node-1"))
+			t.Fatalf("pod removed at %s: got %+v, want a detach 6 minutes later", removed, w.detachStatus("node-1"))
 		}
-		if told := time.Unix(int64(p.metric("nodefence_next_detach_timestamp_seconds")), 0); at.Sub(told).Abs() > time.Second {
-			t.Errorf("got %s in the metric, want the time of the detach", told)
+		if got := time.Unix(int64(p.metric("nodefence_next_detach_timestamp_seconds")), 0); at.Sub(got).Abs() > time.Second {
+			t.Errorf("got %s in the metric, want the time of the detach", got)
 		}
 		w.run(3 * time.Minute)
-		told := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachAhead))
-		if len(told) != 2 || !strings.Contains(told[1].message, "Power the machine off yourself") { // One Event is the timeline entry, and one has the remedy.
-			t.Fatalf("got %d Events, want 2, with the remedy: %v; %s", len(told), told, w.describe())
+		got := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachAhead))
+		if len(got) != 2 || !strings.Contains(got[1].message, "Power the machine off yourself") { // One Event is the timeline entry, and one has the remedy.
+			t.Fatalf("got %d Events, want 2, with the remedy: %v; %s", len(got), got, w.describe())
 		}
-		if ahead := at.Sub(told[0].at); ahead > 2*time.Minute || ahead < 2*time.Minute-5*time.Second {
+		if ahead := at.Sub(got[0].at); ahead > 2*time.Minute || ahead < 2*time.Minute-5*time.Second {
 			t.Errorf("got the warning %s ahead, want 2 minutes", ahead)
 		}
 		w.run(time.Minute)
 		w.deleteAttachments("node-1") // Kubernetes force-detaches the volume.
 		w.run(10 * time.Second)
-		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachedUnproved)); len(told) != 2 {
-			t.Errorf("got %d Events about the detach, want 2: %s", len(told), w.describe())
+		if got := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachedUnproved)); len(got) != 2 {
+			t.Errorf("got %d Events about the detach, want 2: %s", len(got), w.describe())
 		}
 	})
 }
@@ -417,16 +417,16 @@ func TestWarningBeforeDetach(t *testing.T) {
 // deletion timestamp.
 func TestDetachAfterDeletion(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.unreachable()
-		asked, grace := time.Now().Truncate(time.Second), int64(30)
+		w.startWithUnreachableNode()
+		requestedAt, grace := time.Now().Truncate(time.Second), int64(30)
 		w.changePod("db-node-1", func(pod *corev1.Pod) {
-			pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = &metav1.Time{Time: asked.Add(30 * time.Second)}, &grace
+			pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = &metav1.Time{Time: requestedAt.Add(30 * time.Second)}, &grace
 			pod.Finalizers = []string{"example.com/keeps-it-here"}
 			pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
 		})
 		w.run(10 * time.Second)
-		if at := w.detach("node-1").At; at == nil || !at.Time.Equal(asked.Add(6*time.Minute)) {
-			t.Errorf("deletion requested at %s: got %+v, want a detach 6 minutes later", asked, w.detach("node-1"))
+		if at := w.detachStatus("node-1").At; at == nil || !at.Time.Equal(requestedAt.Add(6*time.Minute)) {
+			t.Errorf("deletion requested at %s: got %+v, want a detach 6 minutes later", requestedAt, w.detachStatus("node-1"))
 		}
 	})
 }
@@ -437,7 +437,7 @@ func TestVolumeCannotBeRead(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(4*time.Minute, "a message that the volume's pods are unknown", func() bool { return strings.Contains(w.detach("node-1").Message, "cannot tell which pods") })
+		w.await(4*time.Minute, "a message that the volume's pods are unknown", func() bool { return strings.Contains(w.detachStatus("node-1").Message, "cannot tell which pods") })
 		w.crash("node-1")
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})

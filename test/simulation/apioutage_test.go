@@ -17,7 +17,7 @@ import (
 
 func (w *world) expectNoStormAlert() {
 	w.t.Helper()
-	if got := w.toldOfStorm(fencing.ReasonStorm); len(got) > 0 {
+	if got := w.stormEvents(fencing.ReasonStorm); len(got) > 0 {
 		w.t.Errorf("got the alert %q, want no storm", got[0].message)
 	}
 }
@@ -38,16 +38,16 @@ func (w *world) leaderProblems() (text string) {
 func (w *world) awaitProblem(reason fencing.Reason, text string) {
 	w.t.Helper()
 	w.await(2*time.Minute, "reported: "+text, func() bool {
-		active, _ := w.told.alerts(string(reason))
-		return active == 1 && strings.Contains(w.leaderProblems(), text) && strings.Contains(w.told.everything(), `"kind":"Controller"`)
+		active, _ := w.receiver.alerts(string(reason))
+		return active == 1 && strings.Contains(w.leaderProblems(), text) && strings.Contains(w.receiver.allBodies(), `"kind":"Controller"`)
 	})
 }
 
 func (w *world) awaitNoProblem() {
 	w.t.Helper()
 	w.await(3*time.Minute, "resolved", func() bool {
-		active, _ := w.told.alerts("FencingImpaired")
-		return active == 0 && w.leaderProblems() == "" && strings.Contains(w.told.everything(), `"kind":"Controller","severity":"Info"`)
+		active, _ := w.receiver.alerts("FencingImpaired")
+		return active == 0 && w.leaderProblems() == "" && strings.Contains(w.receiver.allBodies(), `"kind":"Controller","severity":"Info"`)
 	})
 }
 
@@ -154,20 +154,20 @@ func TestUnrecordedStormGetsItsEnd(t *testing.T) {
 			return nil
 		})
 		w.hangAll(w.nodes)
-		w.await(35*time.Second, "a storm", func() bool { return len(w.toldOfStorm(fencing.ReasonStorm)) == 1 })
+		w.await(35*time.Second, "a storm", func() bool { return len(w.stormEvents(fencing.ReasonStorm)) == 1 })
 		w.run(5 * time.Second)
 		leader.kill()
 		for _, node := range w.nodes {
 			w.kubelets[node].running = true
 		}
-		w.await(time.Minute, "over", func() bool { return len(w.toldOfStorm(fencing.ReasonStormOver)) == 1 })
+		w.await(time.Minute, "over", func() bool { return len(w.stormEvents(fencing.ReasonStormOver)) == 1 })
 	})
 }
 
 func TestImpairedLeaderStepsAside(t *testing.T) {
 	for name, c := range map[string]struct {
-		fail func(*world, *process)
-		says string
+		fail     func(*world, *process)
+		wantText string
 	}{
 		"no etcd":       {func(_ *world, p *process) { p.failServer(serverFaults["no etcd, main connection"], time.Hour) }, "etcdserver"},
 		"no response":   {func(_ *world, p *process) { p.failServer(serverFaults["power loss, main connection"], time.Hour) }, "deadline exceeded"},
@@ -184,7 +184,7 @@ func TestImpairedLeaderStepsAside(t *testing.T) {
 				leader, standby := w.startLeaderAndStandby()
 				c.fail(w, leader)
 				w.crash("node-1")
-				w.awaitProblem(fencing.ReasonImpaired, c.says)
+				w.awaitProblem(fencing.ReasonImpaired, c.wantText)
 				if got := leader.metric("nodefence_impaired"); got != 1 {
 					w.t.Errorf("got nodefence_impaired %v, want 1", got)
 				}
@@ -201,8 +201,8 @@ func TestImpairedLeaderStepsAside(t *testing.T) {
 
 func TestLeadersStepAsideOnceInTenMinutes(t *testing.T) {
 	forEach(t, map[string]int{"one replica": 1, "two replicas": 2}, func(w *world, replicas int) {
-		w.config, w.told, w.everySecond = baseConfig+channels, newReceiver(), w.deliverWatches
-		w.forgetful = false
+		w.config, w.receiver, w.everySecond = baseConfig+channels, newReceiver(), w.deliverWatches
+		w.discardCalls = false
 		for range replicas {
 			w.start()
 			w.run(30 * time.Second)
@@ -211,7 +211,7 @@ func TestLeadersStepAsideOnceInTenMinutes(t *testing.T) {
 			p.failServer(serverFaults["no etcd, main connection"], 25*time.Minute)
 		}
 		w.awaitProblem(fencing.ReasonImpaired, "etcdserver")
-		if w.until(23*time.Minute, func() bool { _, ended := w.told.alerts("FencingImpaired"); return ended > 0 }) {
+		if w.until(23*time.Minute, func() bool { _, ended := w.receiver.alerts("FencingImpaired"); return ended > 0 }) {
 			w.t.Error("got the end of the alert during the fault, want it to stay open")
 		}
 		if got := w.logged("giving up leadership because"); got != 3 || w.leaderProblems() == "" {
@@ -225,9 +225,9 @@ func TestLeadersStepAsideOnceInTenMinutes(t *testing.T) {
 func TestRejectedRequestsOnlyAlert(t *testing.T) {
 	forbidden := apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no role allows it"))
 	for name, c := range map[string]struct {
-		fails func(call) bool
-		err   error
-		says  string
+		fails    func(call) bool
+		err      error
+		wantText string
 	}{
 		"no permission for cases": {func(c call) bool { return c.resource == "fencingcases" }, forbidden, "no role allows it"},
 		"no cluster role":         {func(c call) bool { return c.namespace != electionNamespace && c.resource != "machine" }, forbidden, "no role allows it"},
@@ -237,7 +237,7 @@ func TestRejectedRequestsOnlyAlert(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withShippedSettings(t, "Confirm", func(w *world) {
-				w.forgetful = false
+				w.discardCalls = false
 				leader, _ := w.startLeaderAndStandby()
 				w.intercept(func(k call) error {
 					if c.fails(k) {
@@ -247,7 +247,7 @@ func TestRejectedRequestsOnlyAlert(t *testing.T) {
 				})
 				w.api.breakWatches(leader.name, false)
 				w.crash("node-1")
-				w.awaitProblem(fencing.ReasonImpaired, c.says)
+				w.awaitProblem(fencing.ReasonImpaired, c.wantText)
 				if w.until(4*time.Minute, func() bool { return w.holder() != leader.name || w.leaderProblems() == "" }) {
 					w.t.Errorf("got the leader %q with the status %q, want the same leader and its problem", w.holder(), w.leaderProblems())
 				}
@@ -284,7 +284,7 @@ func TestRejectedConfigurationIsReported(t *testing.T) {
 		"corrected":           func(p *process) { p.rejection.Store(nil) },
 		"the pod is replaced": (*process).kill,
 	}, func(w *world, repair func(*process)) {
-		w.config, w.told = baseConfig+channels, newReceiver()
+		w.config, w.receiver = baseConfig+channels, newReceiver()
 		leader, _ := w.startLeaderAndStandby()
 		leader.rejection.Store(new("groups[0].mode: is not a valid mode"))
 		w.awaitProblem(fencing.ReasonConfigurationRefused, "groups[0].mode")

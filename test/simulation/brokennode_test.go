@@ -16,7 +16,7 @@ import (
 // 5 minutes, but they cannot terminate, so the StatefulSet stays down.
 func TestPodsStuckOnANotReadyNodeAreReported(t *testing.T) {
 	withInitSettings(t, "Fence", 6, func(w *world) {
-		w.kubelets["node-1"].unwell = true
+		w.kubelets["node-1"].notReady = true
 		w.run(5 * time.Minute)
 		w.terminate("node-1")
 		w.run(25 * time.Minute)
@@ -31,12 +31,12 @@ func TestPodsStuckOnANotReadyNodeAreReported(t *testing.T) {
 func TestForeignTaintOnANotReadyNodeWithHeartbeatsIsReported(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
 		w.startSettled()
-		w.kubelets["node-1"].unwell = true
+		w.kubelets["node-1"].notReady = true
 		w.run(5 * time.Minute)
 		w.taintNode("node-1", kube.OutOfServiceTaint)
 		w.terminate("node-1")
 		w.run(30 * time.Minute)
-		if active, _ := w.told.alerts("node-1"); active == 0 {
+		if active, _ := w.receiver.alerts("node-1"); active == 0 {
 			w.t.Errorf("got no alert, want one; there are %d warning Events, %d cases and %d remaining pods and volumes", len(w.warningsOfNodes(w.begun)), len(w.cases()), w.leftOn("node-1"))
 		}
 	})
@@ -44,20 +44,20 @@ func TestForeignTaintOnANotReadyNodeWithHeartbeatsIsReported(t *testing.T) {
 
 // breakRuntime makes node-1 NotReady with heartbeats, and runs until Kubernetes has evicted its running pod.
 func (w *world) breakRuntime() {
-	w.bind("node-1")
-	w.kubelets["node-1"].unwell = true
+	w.bindVolume("node-1")
+	w.kubelets["node-1"].notReady = true
 	w.run(5 * time.Minute)
 	w.terminate("node-1")
 }
 
 // fenceDespiteHeartbeats submits the request of nodefence fence --despite-heartbeats.
 func (w *world) fenceDespiteHeartbeats(node string) string {
-	return w.ask(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: node, LiveBootID: w.node(node).Status.NodeInfo.BootID})
+	return w.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: node, LiveBootID: w.node(node).Status.NodeInfo.BootID})
 }
 
 func (w *world) expectOpenWarnings(want int) {
 	w.t.Helper()
-	if got, _ := w.told.alerts("FencingHeld"); got != want {
+	if got, _ := w.receiver.alerts("FencingHeld"); got != want {
 		w.t.Errorf("got %d open alerts for held cases, want %d\n%s", got, want, w.describe())
 	}
 }
@@ -69,17 +69,17 @@ func TestBrokenNodeIsOneIncidentUntilItIsRepaired(t *testing.T) {
 		w.await(90*time.Second, "reported", func() bool { return w.heldFor("node-1") == "NodeBroken" })
 		leader.kill()
 		w.start()
-		forced := w.ask(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1", Force: true})
+		forced := w.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1", Force: true})
 		w.run(20 * time.Minute)
 		w.expectNotPoweredOff("node-1")
 		w.expectOpenWarnings(1)
-		if got := w.answered(forced).Message; !strings.Contains(got, "--despite-heartbeats") {
+		if got := w.requestStatus(forced).Message; !strings.Contains(got, "--despite-heartbeats") {
 			w.t.Errorf("got the answer %q, want a refusal that names the flag", got)
 		}
 		if got := w.holdMessage("node-1"); !strings.Contains(got, "default/db-node-1") || len(w.cases()) != 1 {
 			w.t.Errorf("got %d cases and the hold %q, want one that names the pod", len(w.cases()), got)
 		}
-		w.kubelets["node-1"].unwell = false
+		w.kubelets["node-1"].notReady = false
 		w.run(time.Minute)
 		w.expectOpenWarnings(0)
 		w.expectNoCriticalAlert()
@@ -92,7 +92,7 @@ func TestFenceDespiteHeartbeats(t *testing.T) {
 		"Ready":    func(w *world) { w.startSettled() },
 		"the leader's control plane node": func(w *world) {
 			for _, w.host = range w.nodes {
-				marks["both"](w, w.host)
+				controlPlaneMarkers["both"](w, w.host)
 				w.startSettled()
 			}
 		},
@@ -103,7 +103,7 @@ func TestFenceDespiteHeartbeats(t *testing.T) {
 				w.fenceDespiteHeartbeats("node-1")
 				w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 				w.run(time.Minute)
-				w.kubelets["node-1"].unwell = false
+				w.kubelets["node-1"].notReady = false
 				w.boot("node-1")
 				w.run(3 * time.Minute)
 				if got := w.machine("node-1").timesPoweredOff(); got != 1 || len(w.cases()) != 1 || w.state("node-1") != "Closed" {
@@ -140,7 +140,7 @@ func TestRemovalFromABrokenNodeIsASplitBrain(t *testing.T) {
 				remove(w, "node-1")
 				w.await(20*time.Second, "the split-brain hold", func() bool { return w.heldFor("node-1") == "PossibleSplitBrain" })
 				w.run(5 * time.Minute)
-				if got := w.detach("node-1").AlertedAt != nil; got != (name == "pod") {
+				if got := w.detachStatus("node-1").AlertedAt != nil; got != (name == "pod") {
 					w.t.Errorf("got a warning of a forced detach: %t, want one only for a volume without its pod", got)
 				}
 				w.expectNotPoweredOff("node-1")
@@ -155,7 +155,7 @@ func TestRemovalFromABrokenNodeIsASplitBrain(t *testing.T) {
 func TestNotReadyNodeWithNothingStuckIsNoIncident(t *testing.T) {
 	withShippedSettings(t, "Fence", func(w *world) {
 		w.deleteAttachments("node-2")
-		w.kubelets["node-2"].unwell = true
+		w.kubelets["node-2"].notReady = true
 		w.startSettled()
 		w.breakRuntime()
 		w.run(30 * time.Second)

@@ -14,7 +14,7 @@ import (
 // is powered off (S6, S14).
 func TestStormIsOneAlert(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.addNodes(10)
 		for _, n := range w.nodes[:5] {
 			w.label(n, "topology.kubernetes.io/zone", "a")
@@ -33,12 +33,12 @@ func TestStormIsOneAlert(t *testing.T) {
 				}
 			}
 		}
-		told := w.toldOfStorm(fencing.ReasonStorm)
-		if len(told) != 2 || told[1].at.Sub(told[0].at) < 5*time.Minute {
-			t.Fatalf("got %d storm alerts, want 2, 5 minutes apart: %+v", len(told), told)
+		events := w.stormEvents(fencing.ReasonStorm)
+		if len(events) != 2 || events[1].at.Sub(events[0].at) < 5*time.Minute {
+			t.Fatalf("got %d storm alerts, want 2, 5 minutes apart: %+v", len(events), events)
 		}
-		if !strings.Contains(told[1].message, "6 of 10 nodes are unresponsive, by topology.kubernetes.io/zone: a 5 of 5") || !strings.Contains(told[1].message, fencing.ReasonStorm.Remedy("")) {
-			t.Errorf("got the alert %q, want the counts by zone and the remedy", told[1].message)
+		if !strings.Contains(events[1].message, "6 of 10 nodes are unresponsive, by topology.kubernetes.io/zone: a 5 of 5") || !strings.Contains(events[1].message, fencing.ReasonStorm.Remedy("")) {
+			t.Errorf("got the alert %q, want the counts by zone and the remedy", events[1].message)
 		}
 		if n := p.metric("nodefence_alerts_total", "reason", string(fencing.ReasonStorm)); n != 2 || w.logged("ALERT: ") != 2 {
 			t.Errorf("got %v alerts in the metrics and %d in the log, want 2 of each", n, w.logged("ALERT: "))
@@ -52,16 +52,16 @@ func TestStormIsOneAlert(t *testing.T) {
 		}
 		w.await(15*time.Second, "powered off after the cooldown", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
 		w.run(2 * time.Second)
-		if n := len(w.toldOfStorm(fencing.ReasonStormOver)); n != 1 {
+		if n := len(w.stormEvents(fencing.ReasonStormOver)); n != 1 {
 			t.Errorf("got %d StormOver Events, want 1", n)
 		}
 	})
 }
 
 // A leader that takes over during a storm's cooldown does not act, although it has not seen the storm (S6, S9).
-func TestNewLeaderInTheGap(t *testing.T) {
+func TestNewLeaderDuringAStormCooldown(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		first := w.start()
 		w.run(30 * time.Second)
 		w.hangAll(w.nodes)
@@ -77,7 +77,7 @@ func TestNewLeaderInTheGap(t *testing.T) {
 		}
 		w.await(time.Minute, "tainted after the cooldown", func() bool { return w.tainted("node-1") })
 		w.start()
-		if n := len(w.toldOfStorm(fencing.ReasonStormOver)); n != 1 {
+		if n := len(w.stormEvents(fencing.ReasonStormOver)); n != 1 {
 			t.Errorf("got %d StormOver Events, want 1", n)
 		}
 	})
@@ -105,7 +105,7 @@ func TestNoHeartbeatsIsAStorm(t *testing.T) {
 // cooldown (S6).
 func TestConnectionRegained(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = roomyBudget
+		w.config = largeBudgetConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -114,7 +114,7 @@ func TestConnectionRegained(t *testing.T) {
 			if c.resource == "machine" {
 				return nil
 			}
-			return errCut
+			return errNoNetwork
 		})
 		w.run(14 * time.Second)
 		w.intercept(nil)
@@ -124,7 +124,7 @@ func TestConnectionRegained(t *testing.T) {
 		}
 		w.await(15*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 		w.run(5 * time.Second)
-		if a, b := len(w.toldOfStorm(fencing.ReasonStorm)), len(w.toldOfStorm(fencing.ReasonStormOver)); a+b != 0 {
+		if a, b := len(w.stormEvents(fencing.ReasonStorm)), len(w.stormEvents(fencing.ReasonStormOver)); a+b != 0 {
 			t.Errorf("got %d Storm and %d StormOver alerts, want none", a, b)
 		}
 	})
@@ -133,8 +133,8 @@ func TestConnectionRegained(t *testing.T) {
 // An upgrade reboots two drained nodes of a zone of three, and then evicts the leader's pod. Drained nodes do not count (S6).
 func TestLeaderChangeDuringAnUpgradeIsNoStorm(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
-		w.addGroups(9, 3, corev1.LabelTopologyZone)
-		w.forgetful = true
+		w.addDomains(9, 3, corev1.LabelTopologyZone)
+		w.discardCalls = true
 		leader := w.startSettled()
 		standby := w.startSettled()
 		for _, n := range w.nodes[:2] {
@@ -142,7 +142,7 @@ func TestLeaderChangeDuringAnUpgradeIsNoStorm(t *testing.T) {
 			w.reset(n, 4*time.Minute)
 		}
 		w.run(2 * time.Minute)
-		if len(w.toldOfStorm(fencing.ReasonStorm)) > 0 {
+		if len(w.stormEvents(fencing.ReasonStorm)) > 0 {
 			w.t.Fatal("got a storm before the change of leader, want none")
 		}
 		_ = leader.stop()
@@ -154,8 +154,8 @@ func TestLeaderChangeDuringAnUpgradeIsNoStorm(t *testing.T) {
 // minute to terminate.
 func TestScaleDownIsNoStorm(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
-		w.addGroups(12, 3, corev1.LabelTopologyZone)
-		w.forgetful = true
+		w.addDomains(12, 3, corev1.LabelTopologyZone)
+		w.discardCalls = true
 		p := w.startSettled()
 		for _, n := range w.nodes[:2] {
 			w.taintNode(n, "karpenter.sh/disrupted")
@@ -173,7 +173,7 @@ func TestScaleDownIsNoStorm(t *testing.T) {
 func TestLeaderChangeAfterPowerLossesIsNoStorm(t *testing.T) {
 	for _, mode := range []string{"Observe", "Confirm"} {
 		withShippedSettings(t, mode, func(w *world) {
-			w.addGroups(6, 3, corev1.LabelTopologyZone)
+			w.addDomains(6, 3, corev1.LabelTopologyZone)
 			leader := w.startSettled()
 			standby := w.startSettled()
 			for _, n := range w.nodes[:2] {
@@ -213,11 +213,11 @@ func TestUnfinishedDrainsAreAStorm(t *testing.T) {
 
 // A failed switch cuts off a running rack, with or without its BMCs. No machine is powered off within 10 minutes,
 // and one alert covers all nodes.
-func TestHiddenRackIsNotPoweredOff(t *testing.T) {
+func TestPartitionedRackIsNotPoweredOff(t *testing.T) {
 	for name, k := range map[string]struct {
-		nodes, size, hidden int
-		label               string
-		muted, another      bool
+		nodes, size, partitioned int
+		label                    string
+		bmcsDown, leaderChanges  bool
 	}{
 		"a rack of 20 of 100":             {100, 20, 20, rackLabel, false, false},
 		"three of ten, in no domain":      {10, 0, 3, "", false, false},
@@ -231,39 +231,39 @@ func TestHiddenRackIsNotPoweredOff(t *testing.T) {
 				if k.label == rackLabel {
 					w.config += rackBudget
 				}
-				w.addGroups(k.nodes, k.size, k.label)
-				w.forgetful = true
+				w.addDomains(k.nodes, k.size, k.label)
+				w.discardCalls = true
 				p := w.start()
 				w.run(40 * time.Second)
-				begin, hidden := time.Now(), w.nodes[:k.hidden]
-				w.hangAll(hidden)
-				if k.muted {
-					w.disconnectBMCs(hidden...)
+				begin, partitioned := time.Now(), w.nodes[:k.partitioned]
+				w.hangAll(partitioned)
+				if k.bmcsDown {
+					w.disconnectBMCs(partitioned...)
 				}
 				w.run(4 * time.Minute)
-				if k.another {
+				if k.leaderChanges {
 					p.kill()
 					w.start()
 				}
 				w.run(330 * time.Second)
-				for _, node := range hidden {
+				for _, node := range partitioned {
 					if n := w.machine(node).timesPoweredOff(); n > 0 || w.tainted(node) {
 						t.Errorf("%s: got %d power-offs and tainted %t, want neither", node, n, w.tainted(node))
 					}
 				}
-				told := w.toldOfStorm(fencing.ReasonStorm)
-				if len(told) == 0 || len(told) > 3 { // The alert repeats after 5 minutes, and under a new leader.
-					t.Errorf("got %d storm alerts, want 1 to 3: %v", len(told), told)
+				events := w.stormEvents(fencing.ReasonStorm)
+				if len(events) == 0 || len(events) > 3 { // The alert repeats after 5 minutes, and under a new leader.
+					t.Errorf("got %d storm alerts, want 1 to 3: %v", len(events), events)
 				}
 				for _, e := range w.warningsOfNodes(begin) {
 					t.Errorf("got a warning for %s, want only the storm alert: %s: %s", e.name, e.reason, e.message)
 				}
-				for _, node := range hidden {
+				for _, node := range partitioned {
 					w.kubelets[node].running = true
 					w.machine(node).set(func(m *machine) { m.failure = fencing.Failure{} })
 				}
 				w.run(7 * time.Minute)
-				if n := len(w.toldOfStorm(fencing.ReasonStormOver)); n != 1 {
+				if n := len(w.stormEvents(fencing.ReasonStormOver)); n != 1 {
 					t.Errorf("got %d StormOver Events, want 1", n)
 				}
 			})

@@ -18,10 +18,10 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// lineOfThree hangs three machines. node-1 has the greatest impact, so it is powered off and keeps the only budget slot.
+// queueThreePowerOffs hangs three machines. node-1 has the greatest impact, so it is powered off and keeps the only budget slot.
 // node-2 and node-3 wait, and node-3 runs a StatefulSet.
-func (w *world) lineOfThree() {
-	w.config = promptConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 5}\n"
+func (w *world) queueThreePowerOffs() {
+	w.config = noBootWaitConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 5}\n"
 	for _, n := range []string{"node-4", "node-5", "node-6"} {
 		w.addNode(n)
 	}
@@ -41,9 +41,9 @@ func (w *world) lineOfThree() {
 }
 
 // A free budget slot goes immediately to the node with the greatest impact (S6).
-func TestWorstHitGoesFirst(t *testing.T) {
+func TestGreatestImpactGoesFirst(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.lineOfThree()
+		w.queueThreePowerOffs()
 		w.await(20*time.Second, "a hold that puts node-3 first", func() bool {
 			return strings.Contains(w.newestCase("node-2").Status.Hold.Message, "node-3 goes first")
 		})
@@ -63,8 +63,8 @@ func TestWorstHitGoesFirst(t *testing.T) {
 func TestBlockedCaseReservesNoBudget(t *testing.T) {
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Resource: "fencingcases"}, "", errors.New("a policy denies it"))
 	for name, c := range map[string]struct {
-		ail  func(*world)
-		wait time.Duration
+		injectFault func(*world)
+		wait        time.Duration
 	}{
 		"its BMC hangs":                               {func(w *world) { w.machine("node-3").set(func(m *machine) { m.hangs = true }) }, 30 * time.Second},
 		"it loses power":                              {func(w *world) { w.crash("node-3") }, 30 * time.Second},
@@ -73,8 +73,8 @@ func TestBlockedCaseReservesNoBudget(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.lineOfThree()
-				c.ail(w)
+				w.queueThreePowerOffs()
+				c.injectFault(w)
 				w.run(15 * time.Second) // Its last reading is valid until then.
 				w.deletePods("node-1")
 				w.deleteAttachments("node-1")
@@ -95,12 +95,12 @@ func refuseToStore(node string, with error) func(call) error {
 }
 
 // A blocked case frees its budget slot (S6).
-func TestStuckCaseFreesItsPlace(t *testing.T) {
+func TestStuckCaseFreesItsBudgetSlot(t *testing.T) {
 	for name, stuck := range map[string]struct {
 		config string
 		begin  func(w *world)
 	}{
-		"a power-off is refused": {promptConfig, func(w *world) {
+		"a power-off is refused": {noBootWaitConfig, func(w *world) {
 			w.machine("node-1").set(func(m *machine) {
 				m.powerOffErr = func(providers.Machine) error {
 					return &providers.Error{Kind: fencing.Forbidden, Op: "power off", Err: errors.New("no privilege")}
@@ -114,7 +114,7 @@ func TestStuckCaseFreesItsPlace(t *testing.T) {
 			w.crash("node-1")
 			w.await(10*time.Minute, "held", func() bool { return w.heldFor("node-1") == "WorkloadsStuck" })
 		}},
-		"the node is paused during its power-off": {promptConfig, func(w *world) {
+		"the node is paused during its power-off": {noBootWaitConfig, func(w *world) {
 			w.machine("node-1").set(func(m *machine) { m.ignoresCommands = true })
 			w.hang("node-1")
 			w.await(10*time.Minute, "powering off", func() bool { return w.state("node-1") == "PoweringOff" })
@@ -138,12 +138,12 @@ func TestStuckCaseFreesItsPlace(t *testing.T) {
 
 // Several machines hang together, and the budget has one slot. Those with StatefulSet pods are powered off first, even
 // after a change of leader, and the others follow.
-func TestAllUrgentOnesGoFirst(t *testing.T) {
-	for name, anotherLeads := range map[string]bool{"one leader": false, "another leader": true} {
+func TestStatefulSetNodesGoFirst(t *testing.T) {
+	for name, leaderChanges := range map[string]bool{"one leader": false, "another leader": true} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = fenceConfig
-				w.addGroups(20, 0, "")
+				w.addDomains(20, 0, "")
 				hung := w.nodes[:6]
 				urgent := []string{"node-3", "node-4", "node-6"}
 				for _, node := range urgent {
@@ -154,7 +154,7 @@ func TestAllUrgentOnesGoFirst(t *testing.T) {
 				p := w.start()
 				w.run(40 * time.Second)
 				w.hangAll(hung)
-				if anotherLeads {
+				if leaderChanges {
 					w.run(5 * time.Minute)
 					p.kill()
 					w.start()
@@ -180,8 +180,8 @@ func TestAllUrgentOnesGoFirst(t *testing.T) {
 // minutes, and no healthy machine is powered off.
 func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 	for name, k := range map[string]struct {
-		dark time.Duration // How long the other BMCs are unreachable.
-		most int
+		bmcOutage time.Duration // How long the other BMCs are unreachable.
+		limit     int
 	}{
 		"one BMC":                         {0, 3},
 		"the network, for twelve minutes": {12 * time.Minute, 3},
@@ -190,12 +190,12 @@ func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = fenceConfig
-				w.addGroups(12, 0, "")
+				w.addDomains(12, 0, "")
 				var sent []time.Time
 				var back time.Time
 				w.onPowerOff = func(node string, _ *machine) {
 					sent = append(sent, time.Now())
-					back = time.Now().Add(k.dark)
+					back = time.Now().Add(k.bmcOutage)
 					w.disconnectBMCs(node)
 				}
 				w.everySecond = func() {
@@ -221,8 +221,8 @@ func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 						t.Errorf("got power-off %d only %s after the previous one, want at least 10 minutes", i+1, at.Sub(sent[i-1]))
 					}
 				}
-				if len(sent) == 0 || len(sent) > k.most {
-					t.Errorf("got %d power-offs in 35 minutes, want 1 to %d", len(sent), k.most)
+				if len(sent) == 0 || len(sent) > k.limit {
+					t.Errorf("got %d power-offs in 35 minutes, want 1 to %d", len(sent), k.limit)
 				}
 				for _, node := range w.nodes {
 					if !slices.Contains(hung, node) && w.machine(node).state() != fencing.On {
@@ -238,7 +238,7 @@ func TestUnverifiablePowerOffsAreRateLimited(t *testing.T) {
 // Changing the domain label ends the hold.
 func TestUnresponsiveZone(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxConcurrent: 9}\n"
+		w.config = noBootWaitConfig + "budget: {maxConcurrent: 9}\n"
 		w.addNodes(10)
 		for i, n := range w.nodes {
 			w.label(n, "topology.kubernetes.io/zone", []string{"a", "b"}[min(i/3, 1)])
@@ -256,7 +256,7 @@ func TestUnresponsiveZone(t *testing.T) {
 				t.Errorf("%s: got tainted %t and the hold %q, want no taint and Storm", n, w.tainted(n), w.heldFor(n))
 			}
 		}
-		p.reload(promptConfig + "budget: {maxConcurrent: 9, perDomain: {label: example.com/rack}}\n")
+		p.reload(noBootWaitConfig + "budget: {maxConcurrent: 9, perDomain: {label: example.com/rack}}\n")
 		w.await(30*time.Second, "all tainted", func() bool { return w.tainted("node-1") && w.tainted("node-2") && w.tainted("node-3") })
 	})
 }
@@ -264,7 +264,7 @@ func TestUnresponsiveZone(t *testing.T) {
 // One power-off at a time in each zone (S6).
 func TestOneInEachZone(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9, perDomain: {maxConcurrent: 1, maxUnhealthy: 100%}}\n"
+		w.config = noBootWaitConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9, perDomain: {maxConcurrent: 1, maxUnhealthy: 100%}}\n"
 		w.addNodes(6)
 		w.keepPods = true
 		for i, n := range w.nodes {
@@ -292,8 +292,8 @@ func TestOneInEachZone(t *testing.T) {
 	})
 }
 
-// roomyFence is a budget for nine concurrent power-offs.
-const roomyFence = "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
+// largeBudget is a budget for nine concurrent power-offs.
+const largeBudget = "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
 
 // staticPods creates the mirror pods of etcd and an API server on a node, as a kubelet does.
 func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
@@ -306,8 +306,8 @@ func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
 	}
 }
 
-// marks contains a function for each sign that a node runs the control plane.
-var marks = map[string]func(w *world, node string){
+// controlPlaneMarkers contains a function for each sign that a node runs the control plane.
+var controlPlaneMarkers = map[string]func(w *world, node string){
 	"label":     func(w *world, n string) { w.label(n, "node-role.kubernetes.io/control-plane", "") },
 	"old label": func(w *world, n string) { w.label(n, "node-role.kubernetes.io/master", "") },
 	"labels of K3s": func(w *world, n string) {
@@ -323,12 +323,12 @@ var marks = map[string]func(w *world, node string){
 
 // A hung control-plane machine is powered off only if etcd keeps its quorum without it (S7).
 func TestControlPlanePowerOff(t *testing.T) {
-	for how, mark := range marks {
+	for how, mark := range controlPlaneMarkers {
 		for members, allowed := range map[int]bool{1: false, 2: false, 3: true, 5: true} {
 			t.Run(how+" "+string(rune('0'+members)), func(t *testing.T) {
 				t.Parallel()
 				inWorld(t, func(w *world) {
-					w.config = promptConfig + roomyFence
+					w.config = noBootWaitConfig + largeBudget
 					w.addNodes(7)
 					for _, n := range w.nodes[:members] {
 						mark(w, n)
@@ -352,10 +352,10 @@ func TestControlPlanePowerOff(t *testing.T) {
 // If two of five control-plane machines hang, neither is powered off until the other returns (S7).
 func TestTwoOfTheControlPlane(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + roomyFence
+		w.config = noBootWaitConfig + largeBudget
 		w.addNodes(7)
 		for _, n := range w.nodes[:5] {
-			marks["both"](w, n)
+			controlPlaneMarkers["both"](w, n)
 		}
 		w.start()
 		w.run(30 * time.Second)
@@ -381,7 +381,7 @@ func TestTwoOfTheControlPlane(t *testing.T) {
 // An unhealthy etcd member on a Ready node does not count towards the quorum (S7).
 func TestUnhealthyEtcdMember(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + roomyFence
+		w.config = noBootWaitConfig + largeBudget
 		for i, n := range w.nodes {
 			w.staticPods(n, []corev1.ConditionStatus{corev1.ConditionTrue, corev1.ConditionTrue, corev1.ConditionFalse}[i])
 		}
@@ -398,21 +398,21 @@ func TestUnhealthyEtcdMember(t *testing.T) {
 // The final safety check reads the other control-plane nodes from the API server (S4, S7).
 func TestFinalCheckOfTheControlPlane(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + roomyFence
+		w.config = noBootWaitConfig + largeBudget
 		for _, n := range w.nodes {
-			marks["label"](w, n)
+			controlPlaneMarkers["label"](w, n)
 		}
 		w.nodeControllerDown = true // The test sets the Ready conditions itself.
 		p := w.start()
 		w.run(30 * time.Second)
-		looked := w.once(finalCheckOf("node-3"), func() error {
+		checked := w.once(finalCheckOf("node-3"), func() error {
 			w.hang("node-3")
 			w.changeNode("node-3", func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
 			return nil
 		})
 		w.hang("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
-		w.await(3*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+		w.await(3*time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 		w.run(time.Minute)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 {
 			t.Errorf("got %d power-offs, want none", n)
@@ -430,7 +430,7 @@ func TestNodesOfTheControlPlaneAreNotDeleted(t *testing.T) {
 		w.config = baseConfig + "  untaint: {deleteNodeAfter: 5m}\n"
 		w.addNodes(12)
 		for _, n := range w.nodes[:5] {
-			marks["label"](w, n)
+			controlPlaneMarkers["label"](w, n)
 		}
 		w.start()
 		w.run(30 * time.Second)

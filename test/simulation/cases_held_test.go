@@ -43,48 +43,48 @@ var heldScenarios = []struct {
 		w.crash("node-1")
 		w.machine("node-1").set(func(m *machine) { m.uuid = uuidOf("node-9") })
 	}},
-	{fencing.ReasonIdentityUnproved, "the machine has no identity", promptConfig, func(w *world) {
+	{fencing.ReasonIdentityUnproved, "the machine has no identity", noBootWaitConfig, func(w *world) {
 		w.crash("node-1")
 		w.machine("node-1").set(func(m *machine) { m.uuid = "" })
 	}},
-	{fencing.ReasonUnaddressed, "no address", promptConfig, func(w *world) {
+	{fencing.ReasonUnaddressed, "no address", noBootWaitConfig, func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) { n.Annotations[bmcKey] = "" })
 	}},
 	{fencing.ReasonUnaddressed, "two groups", twoGroups, func(w *world) { w.crash("node-1") }},
-	{fencing.ReasonMisconfigured, "no Secret", promptConfig, func(w *world) {
+	{fencing.ReasonMisconfigured, "no Secret", noBootWaitConfig, func(w *world) {
 		w.crash("node-1")
 		w.remove(secretsResource, electionNamespace, "bmc")
 	}},
-	{fencing.ReasonForeignTaint, "a manual taint", promptConfig, func(w *world) {
+	{fencing.ReasonForeignTaint, "a manual taint", noBootWaitConfig, func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) {
 			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: kube.OutOfServiceTaint, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
 		})
 	}},
-	{fencing.ReasonPaused, "paused", promptConfig, func(w *world) {
+	{fencing.ReasonPaused, "paused", noBootWaitConfig, func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) { n.Annotations[kube.PausedAnnotation] = "Ada: firmware" })
 	}},
-	{fencing.ReasonClaimed, "an autoscaler deletes the node", promptConfig, func(w *world) {
+	{fencing.ReasonClaimed, "an autoscaler deletes the node", noBootWaitConfig, func(w *world) {
 		w.hang("node-1")
 		w.taintNode("node-1", "ToBeDeletedByClusterAutoscaler")
 	}},
-	{fencing.ReasonClaimed, "Medik8s holds its Lease", promptConfig + "  leaveAlone: {claimTimeout: 30m}\n", func(w *world) {
+	{fencing.ReasonClaimed, "Medik8s holds its Lease", noBootWaitConfig + "  leaveAlone: {claimTimeout: 30m}\n", func(w *world) {
 		w.crash("node-1")
 		w.claimLease("node-1", time.Hour)
 	}},
-	{fencing.ReasonCordoned, "cordoned by an operator", promptConfig + "  leaveAlone: {cordoned: true}\n", func(w *world) {
+	{fencing.ReasonCordoned, "cordoned by an operator", noBootWaitConfig + "  leaveAlone: {cordoned: true}\n", func(w *world) {
 		w.crash("node-1")
 		w.changeNode("node-1", func(n *corev1.Node) { n.Spec.Unschedulable = true })
 	}},
 	{fencing.ReasonPoweredOn, "a running machine in Confirm mode", baseConfig, func(w *world) { w.hang("node-1") }},
-	{fencing.ReasonSuspended, "suspended", promptConfig, func(w *world) {
+	{fencing.ReasonSuspended, "suspended", noBootWaitConfig, func(w *world) {
 		w.hang("node-1")
 		w.machine("node-1").set(func(m *machine) { m.power = fencing.Suspended })
 	}},
 	{fencing.ReasonObserveOnly, "mode Observe", strings.Replace(baseConfig, "Confirm", "Observe", 1), func(w *world) { w.crash("node-1") }},
-	{fencing.ReasonPowerOffFailed, "the power-off changes nothing", promptConfig, func(w *world) {
+	{fencing.ReasonPowerOffFailed, "the power-off changes nothing", noBootWaitConfig, func(w *world) {
 		w.hang("node-1")
 		w.machine("node-1").set(func(m *machine) { m.ignoresCommands = true })
 	}},
@@ -92,23 +92,23 @@ var heldScenarios = []struct {
 
 // A held case changes nothing, and is reported immediately and repeatedly (S14).
 func TestHeldCases(t *testing.T) {
-	for _, story := range heldScenarios {
-		t.Run(story.name, func(t *testing.T) {
+	for _, scenario := range heldScenarios {
+		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				w.config = story.config
+				w.config = scenario.config
 				p := w.start()
 				w.run(30 * time.Second)
-				story.fail(w)
-				w.await(6*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(story.reason) })
+				scenario.fail(w)
+				w.await(6*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(scenario.reason) })
 				w.run(11 * time.Minute)
 				if w.taints+w.untaints != 0 || w.tainted("node-1") {
 					t.Errorf("got %d taints and %d removals, want none", w.taints, w.untaints)
 				}
-				if n := w.machine("node-1").timesPoweredOff(); n != 0 && story.reason != fencing.ReasonPowerOffFailed || n > 3 {
+				if n := w.machine("node-1").timesPoweredOff(); n != 0 && scenario.reason != fencing.ReasonPowerOffFailed || n > 3 {
 					t.Errorf("got %d power-offs, want no more than the scenario allows", n)
 				}
-				w.checkHoldReported(p, "node-1", story.reason)
+				w.checkHoldReported(p, "node-1", scenario.reason)
 			})
 		})
 	}
@@ -125,18 +125,18 @@ func (w *world) checkHoldReported(p *process, node string, reason fencing.Reason
 		w.t.Errorf("got the hold %+v, want a message and a remedy", fc.Status.Hold)
 	}
 	for kind, name := range map[string]string{"Node": node, "FencingCase": fc.Name} {
-		var told []event
+		var events []event
 		for _, e := range w.eventsOf(kind, name, string(reason)) {
 			if strings.Contains(e.message, reason.Remedy(node)) {
-				told = append(told, e)
+				events = append(events, e)
 			}
 		}
-		if len(told) < 3 || len(told) > 4 {
-			w.t.Errorf("got %d Events with the remedy on %s %s, want 3 or 4", len(told), kind, name)
+		if len(events) < 3 || len(events) > 4 {
+			w.t.Errorf("got %d Events with the remedy on %s %s, want 3 or 4", len(events), kind, name)
 			continue
 		}
-		for i := range told[1:] {
-			if apart := told[i+1].at.Sub(told[i].at); apart < 5*time.Minute || apart > 5*time.Minute+10*time.Second {
+		for i := range events[1:] {
+			if apart := events[i+1].at.Sub(events[i].at); apart < 5*time.Minute || apart > 5*time.Minute+10*time.Second {
 				w.t.Errorf("got a reminder after %s, want 5 minutes", apart)
 			}
 		}
@@ -155,7 +155,7 @@ func (w *world) checkHoldReported(p *process, node string, reason fencing.Reason
 // A node that no group selects is left alone altogether.
 func TestNodeOfNoGroup(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.changeNode("node-1", func(n *corev1.Node) { n.Labels[poolLabel] = "laptops" })
 		w.start()
 		w.run(30 * time.Second)
@@ -187,10 +187,10 @@ func TestHeldCaseContinues(t *testing.T) {
 }
 
 // BMCs that hang do not delay the proof of another machine.
-func TestHangingBMCsDelayNobody(t *testing.T) {
-	moment := momentOf(t, roomyBudget, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
+func TestHungBMCsDelayNoProof(t *testing.T) {
+	moment := timeOfFirstCall(t, largeBudgetConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
 	inWorld(t, func(w *world) {
-		w.config = roomyBudget
+		w.config = largeBudgetConfig
 		for i := 4; i <= 8; i++ {
 			w.addNode(fmt.Sprintf("node-%d", i))
 		}
@@ -216,9 +216,9 @@ func TestHangingBMCsDelayNobody(t *testing.T) {
 
 // Hung BMCs delay no other machine, even with a limit of one concurrent reading, because a slow reading soon stops
 // counting towards that limit.
-func TestBMCsThatHangDelayNobody(t *testing.T) {
+func TestHungBMCsDoNotExhaustTheReadingLimit(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.maxReadings = roomyBudget, 1
+		w.config, w.maxReadings = largeBudgetConfig, 1
 		for i := 4; i <= 9; i++ {
 			w.addNode(fmt.Sprintf("node-%d", i))
 		}
@@ -241,7 +241,7 @@ func TestBMCsThatHangDelayNobody(t *testing.T) {
 // One power-off at a time: the second machine that hangs waits for the first one's workloads (S6).
 func TestBudgetOfOne(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 3}\n"
+		w.config = noBootWaitConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 3}\n"
 		w.keepPods = true
 		w.start()
 		w.run(30 * time.Second)
@@ -267,7 +267,7 @@ func TestBudgetOfOne(t *testing.T) {
 // as lost.
 func TestPowerOffDoesNotWaitForReadings(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.maxReadings = promptConfig+"budget: {maxConcurrent: 9, maxUnhealthy: 9}\n", 1
+		w.config, w.maxReadings = noBootWaitConfig+"budget: {maxConcurrent: 9, maxUnhealthy: 9}\n", 1
 		for i := 4; i <= 6; i++ {
 			w.addNode(fmt.Sprintf("node-%d", i))
 		}
@@ -286,8 +286,8 @@ func TestPowerOffDoesNotWaitForReadings(t *testing.T) {
 	})
 }
 
-// unforcedConfig allows three concurrent power-offs.
-var unforcedConfig = promptConfig + "budget: {maxConcurrent: 3}\n"
+// threePowerOffsConfig allows three concurrent power-offs.
+var threePowerOffsConfig = noBootWaitConfig + "budget: {maxConcurrent: 3}\n"
 
 // Held cases that could fill the budget do not delay the failover of machines that lose power.
 func TestHeldCasesDelayNoFailover(t *testing.T) {
@@ -297,18 +297,18 @@ func TestHeldCasesDelayNoFailover(t *testing.T) {
 		held        fencing.Reason
 	}{
 		"running machines in Confirm mode": {baseConfig, func(w *world, node string) { w.hang(node) }, fencing.ReasonPoweredOn},
-		"BMCs without power":               {promptConfig, func(w *world, node string) { w.dead(node) }, fencing.ReasonUnreachable},
+		"BMCs without power":               {noBootWaitConfig, func(w *world, node string) { w.crashWithBMC(node) }, fencing.ReasonUnreachable},
 		"a policy that refuses the taint":  {baseConfig, func(w *world, node string) { w.crash(node) }, fencing.ReasonActionStuck},
 		"manually removed taints": {baseConfig, func(w *world, node string) {
 			w.crash(node)
-			w.await(promisedAlone, "tainted", func() bool { return w.tainted(node) })
+			w.await(singleFailoverBound, "tainted", func() bool { return w.tainted(node) })
 			w.changeNode(node, func(n *corev1.Node) { n.Spec.Taints = nil })
 		}, fencing.ReasonTaintRemoved},
-		"BMCs that ignore power-offs": {unforcedConfig, func(w *world, node string) {
+		"BMCs that ignore power-offs": {threePowerOffsConfig, func(w *world, node string) {
 			w.machine(node).set(func(m *machine) { m.ignoresCommands = true })
 			w.hang(node)
 		}, fencing.ReasonPowerOffFailed},
-		"power-offs that time out": {unforcedConfig, func(w *world, node string) {
+		"power-offs that time out": {threePowerOffsConfig, func(w *world, node string) {
 			w.machine(node).set(func(m *machine) {
 				m.powerOffErr = func(providers.Machine) error {
 					w.disconnectBMCs(node)
@@ -325,7 +325,7 @@ func TestHeldCasesDelayNoFailover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = k.config
-				w.addGroups(12, 0, zoneLabel)
+				w.addDomains(12, 0, zoneLabel)
 				w.start()
 				w.run(40 * time.Second)
 				stuck := w.nodes[:3]
@@ -347,7 +347,7 @@ func TestHeldCasesDelayNoFailover(t *testing.T) {
 					w.run(after)
 					l := w.followLosses()
 					l.cutPower(0, w.nodes[4+2*i:6+2*i]...)
-					l.check(promisedAlone)
+					l.check(singleFailoverBound)
 				}
 			})
 		})

@@ -21,7 +21,7 @@ import (
 // Every decision of an incident can be replayed from the stored case.
 func TestDecisionsAreKept(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -108,15 +108,15 @@ func TestRequestsAreBounded(t *testing.T) {
 		w.config = baseConfig + "records: {keep: 2}\n"
 		w.start()
 		w.run(30 * time.Second)
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "Unreachable" })
 		kept := []string{
-			w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"}),
-			w.ask(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-2", Until: &metav1.Time{Time: time.Now().Add(time.Hour)}}),
+			w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"}),
+			w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-2", Until: &metav1.Time{Time: time.Now().Add(time.Hour)}}),
 		}
 		w.await(time.Minute, "tainted", func() bool { return w.state("node-1") == "Tainted" })
 		for range 5 {
-			kept = append(kept, w.ask(v1alpha1.FencingRequestSpec{Action: "Release", NodeName: "node-3"}))
+			kept = append(kept, w.createRequest(v1alpha1.FencingRequestSpec{Action: "Release", NodeName: "node-3"}))
 			w.run(5 * time.Second)
 		}
 		kept = slices.Delete(kept, 2, 5)
@@ -136,8 +136,8 @@ func (w *world) requestNames() (names []string) {
 	return names
 }
 
-// broken returns a nodefence object with arbitrary content, which this version may be unable to read.
-func broken(kind string, content map[string]any) *unstructured.Unstructured {
+// rawObject returns a nodefence object with arbitrary content, which this version may be unable to read.
+func rawObject(kind string, content map[string]any) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{Object: content}
 	u.SetAPIVersion(v1alpha1.GroupVersion.String())
 	u.SetKind(kind)
@@ -165,27 +165,27 @@ func TestUnreadableObjects(t *testing.T) {
 	for name, k := range map[string]struct {
 		resource schema.GroupVersionResource
 		object   object
-		// stops is set if node-1 must not be tainted. says is the expected log message.
-		stops bool
-		says  string
+		// stops is set if node-1 must not be tainted. wantText is the expected log message.
+		stops    bool
+		wantText string
 	}{
-		"an open case":  {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Suspected", "openedAt": int64(5)}}), true, "case is unusable"},
-		"a closed case": {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "timeline": "long"}}), false, ""},
-		"a closed case with a later version's reason": {v1alpha1.FencingCases, broken("FencingCase", fields{
+		"an open case":  {v1alpha1.FencingCases, rawObject("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Suspected", "openedAt": int64(5)}}), true, "case is unusable"},
+		"a closed case": {v1alpha1.FencingCases, rawObject("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "timeline": "long"}}), false, ""},
+		"a closed case with a later version's reason": {v1alpha1.FencingCases, rawObject("FencingCase", fields{
 			"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "verdict": fields{"kind": "Off", "reason": "TooHot"}}}), false, ""},
-		"a machine": {v1alpha1.FencingMachines, broken("FencingMachine", fields{"status": fields{"providers": "all"}}), false, "a FencingMachine is unreadable"},
-		"a pause": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
+		"a machine": {v1alpha1.FencingMachines, rawObject("FencingMachine", fields{"status": fields{"providers": "all"}}), false, "a FencingMachine is unreadable"},
+		"a pause": {v1alpha1.FencingRequests, rawObject("FencingRequest", fields{
 			"spec": fields{"action": "Pause", "nodeName": "node-1", "until": fields{"shift": "night"}}}), true, "a request is unreadable"},
-		"a pause with an invalid node name": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
+		"a pause with an invalid node name": {v1alpha1.FencingRequests, rawObject("FencingRequest", fields{
 			"spec": fields{"action": "Pause", "nodeName": int64(1), "until": "2999-01-01T00:00:00Z"}}), false, "a request is unreadable"},
-		"a request with a malformed spec": {v1alpha1.FencingRequests, broken("FencingRequest", fields{"spec": "off"}), false, "a request is unreadable"},
+		"a request with a malformed spec": {v1alpha1.FencingRequests, rawObject("FencingRequest", fields{"spec": "off"}), false, "a request is unreadable"},
 		"the storm Lease": {leasesResource, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
 			Name: kube.StormLease, Namespace: electionNamespace, Annotations: map[string]string{"nodefence.io/told": strings.Repeat("{[", 50_000)}}}, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				w.config = roomyBudget
+				w.config = largeBudgetConfig
 				w.create(k.resource, k.object.DeepCopyObject().(object))
 				w.start()
 				w.run(30 * time.Second)
@@ -196,8 +196,8 @@ func TestUnreadableObjects(t *testing.T) {
 				if w.tainted("node-1") == k.stops {
 					t.Errorf("got tainted %t for node-1, want the opposite", w.tainted("node-1"))
 				}
-				if k.says != "" && w.logged(k.says) == 0 {
-					t.Errorf("got no log entry with %q, want one", k.says)
+				if k.wantText != "" && w.logged(k.wantText) == 0 {
+					t.Errorf("got no log entry with %q, want one", k.wantText)
 				}
 			})
 		})

@@ -20,7 +20,7 @@ var intents = map[string]struct {
 	sent   func(*world) int
 }{
 	"Tainting":    {baseConfig, func(w *world) { w.crash("node-1") }, func(w *world) int { return w.taints }},
-	"PoweringOff": {promptConfig, func(w *world) { w.hang("node-1") }, func(w *world) int { return w.machine("node-1").timesPoweredOff() }},
+	"PoweringOff": {noBootWaitConfig, func(w *world) { w.hang("node-1") }, func(w *world) int { return w.machine("node-1").timesPoweredOff() }},
 	"Untainting":  {baseConfig, crashAndReturn, func(w *world) int { return w.untaints }},
 }
 
@@ -56,14 +56,14 @@ func TestNothingIsDoneBeforeItsIntentIsStored(t *testing.T) {
 }
 
 // An intent is stored, but the response is lost. The action waits until the result of the write is known.
-func TestAnswerOfTheWriteIsLost(t *testing.T) {
+func TestResponseToTheIntentIsLost(t *testing.T) {
 	for state, intent := range intents {
 		t.Run(state, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
 				w.config = intent.config
 				lost := 0
-				w.loseAnswers(func(c call) error {
+				w.interceptResponses(func(c call) error {
 					if storesState(c, state) && lost < 3 {
 						lost++
 						return errors.New("connection reset by peer")
@@ -184,7 +184,7 @@ func TestProvisionalCaseIsNotMixedUp(t *testing.T) {
 // In Fence mode, a hung machine is powered off once and its node is tainted. The case closes when the node returns.
 func TestFailoverInFenceMode(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-3")
@@ -204,7 +204,7 @@ func TestFailoverInFenceMode(t *testing.T) {
 }
 
 // A case whose status could never be written is closed when the node returns, by the same leader or the next.
-func TestBegunCaseIsClosed(t *testing.T) {
+func TestCaseWithoutAStatusIsClosed(t *testing.T) {
 	for name, ends := range map[string]func(*world){
 		"the same controller": func(*world) {},
 		"the next controller": func(w *world) { w.processes[0].kill() },
@@ -240,7 +240,7 @@ func TestBegunCaseIsClosed(t *testing.T) {
 // A case whose state was removed is unusable, not new.
 func TestEmptiedStateBlocks(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(5 * time.Second)
 		w.hang("node-1")
@@ -267,7 +267,7 @@ func TestHoldIsReportedAfterACrash(t *testing.T) {
 		w.start()
 		w.run(5 * time.Second)
 		killed := false
-		w.loseAnswers(func(c call) error {
+		w.interceptResponses(func(c call) error {
 			if c.resource == "fencingcases" && c.subresource == "status" && !killed && w.heldFor("node-1") != "" {
 				killed = true
 				w.processes[0].kill()
@@ -285,22 +285,22 @@ func TestHoldIsReportedAfterACrash(t *testing.T) {
 }
 
 // An intent whose response was lost keeps its budget slot until the result of the write is known (S6).
-func TestLostAnswerKeepsItsPlaceInTheBudget(t *testing.T) {
+func TestLostResponseKeepsItsBudgetSlot(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 100%}\n"
-		inAction, most, lost := map[string]bool{}, 0, false
-		w.loseAnswers(func(c call) error {
+		w.config = noBootWaitConfig + "budget: {maxConcurrent: 1, maxUnhealthy: 100%}\n"
+		usesBudget, peak, lost := map[string]bool{}, 0, false
+		w.interceptResponses(func(c call) error {
 			if c.resource != "fencingcases" || c.subresource != "status" {
 				return nil
 			}
-			inAction[c.name] = storesState(c, "PoweringOff") || storesState(c, "Tainting")
+			usesBudget[c.name] = storesState(c, "PoweringOff") || storesState(c, "Tainting")
 			busy := 0
-			for _, is := range inAction {
+			for _, is := range usesBudget {
 				if is {
 					busy++
 				}
 			}
-			most = max(most, busy)
+			peak = max(peak, busy)
 			if !lost && storesState(c, "PoweringOff") {
 				lost = true
 				return errors.New("connection reset by peer")
@@ -312,8 +312,8 @@ func TestLostAnswerKeepsItsPlaceInTheBudget(t *testing.T) {
 		w.hang("node-1")
 		w.hang("node-2")
 		w.await(15*time.Minute, "both tainted", func() bool { return w.tainted("node-1") && w.tainted("node-2") })
-		if most != 1 || !lost {
-			t.Errorf("got %d concurrent actions and a lost response: %v; want 1 and true", most, lost)
+		if peak != 1 || !lost {
+			t.Errorf("got %d concurrent actions and a lost response: %v; want 1 and true", peak, lost)
 		}
 	})
 }
@@ -329,7 +329,7 @@ func TestHoldIsReportedAfterAnOutage(t *testing.T) {
 			}
 			return nil
 		})
-		w.loseAnswers(func(c call) error {
+		w.interceptResponses(func(c call) error {
 			if lost.IsZero() && c.subresource == "status" && w.heldFor("node-1") != "" {
 				lost = time.Now()
 				return errTooBusy
@@ -348,7 +348,7 @@ func TestHoldIsReportedAfterAnOutage(t *testing.T) {
 func TestLostCaseIsClosed(t *testing.T) {
 	inWorld(t, func(w *world) {
 		lost := 0
-		w.loseAnswers(func(c call) error {
+		w.interceptResponses(func(c call) error {
 			if c.resource == "fencingcases" && c.verb == "create" {
 				lost++
 				w.boot("node-1")
@@ -370,11 +370,11 @@ func TestLostCaseIsClosed(t *testing.T) {
 // A node that returns during a slow final safety check is not powered off (S5).
 func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
-		looks := 0
-		w.travelTime = func(c call) time.Duration {
+		w.config = noBootWaitConfig
+		checks := 0
+		w.callLatency = func(c call) time.Duration {
 			if c.verb == "get" && c.namespace == "medik8s-leases" {
-				looks++
+				checks++
 				return 8 * time.Second
 			}
 			return 0
@@ -382,11 +382,11 @@ func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(3*time.Minute, "at the final safety check", func() bool { return looks > 0 })
+		w.await(3*time.Minute, "at the final safety check", func() bool { return checks > 0 })
 		w.kubelets["node-1"].running = true
 		w.run(time.Minute)
-		if n := w.machine("node-1").timesPoweredOff(); n != 0 || looks != 1 {
-			t.Errorf("got %d power-offs and %d final safety checks, want 0 and 1", n, looks)
+		if n := w.machine("node-1").timesPoweredOff(); n != 0 || checks != 1 {
+			t.Errorf("got %d power-offs and %d final safety checks, want 0 and 1", n, checks)
 		}
 	})
 }
@@ -416,7 +416,7 @@ func TestSteadyCaseIsSeldomWritten(t *testing.T) {
 // loseEvery loses the response to every nth write of a case's status. It returns a counter of the lost responses.
 func (w *world) loseEvery(n int) *int {
 	writes, lost := 0, new(int)
-	w.loseAnswers(func(c call) error {
+	w.interceptResponses(func(c call) error {
 		if c.resource != "fencingcases" || c.subresource != "status" {
 			return nil
 		}
@@ -447,7 +447,7 @@ func TestEachStepIsReportedOnce(t *testing.T) {
 }
 
 // A hold is reported immediately, even if the response to storing it is lost (S14).
-func TestAlertAfterALostAnswer(t *testing.T) {
+func TestAlertAfterALostResponse(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
 		w.run(30 * time.Second)
@@ -485,7 +485,7 @@ func TestPatchFails(t *testing.T) {
 		t.Parallel()
 		inWorld(t, func(w *world) {
 			lost := 0
-			w.loseAnswers(func(c call) error {
+			w.interceptResponses(func(c call) error {
 				if !patchOf("node-1")(c) {
 					return nil
 				}
@@ -506,7 +506,7 @@ func TestPatchFails(t *testing.T) {
 func TestFirstWriteToAReusedCaseFails(t *testing.T) {
 	for name, inject := range map[string]func(*world, func(call) error){
 		"the request is lost":  (*world).intercept,
-		"the response is lost": (*world).loseAnswers,
+		"the response is lost": (*world).interceptResponses,
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {

@@ -27,11 +27,11 @@ func TestClaimRunsOut(t *testing.T) {
 }
 
 // A taint that another controller removes immediately is not applied again.
-func TestTaintFoughtOver(t *testing.T) {
+func TestRemovedTaintIsNotReapplied(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
 		w.run(30 * time.Second)
-		w.onAnswer = func(c call) error {
+		w.onResponse = func(c call) error {
 			if patchOf("node-1")(c) {
 				w.changeNode("node-1", func(n *corev1.Node) {
 					n.Spec.Taints = append([]corev1.Taint(nil), n.Spec.Taints[:1]...) // Removes only nodefence's taint.
@@ -71,13 +71,13 @@ func TestDrainedNode(t *testing.T) {
 			t.Errorf("got %d taints, want none", w.taints)
 		}
 		fc := w.newestCase("node-1")
-		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonNothingToMove)); len(told) != 2 { // One Event is the timeline entry, and one has the remedy.
-			t.Errorf("got %d Events, want 2: %v", len(told), told)
+		if events := w.eventsOf("Node", "node-1", string(fencing.ReasonNothingToMove)); len(events) != 2 { // One Event is the timeline entry, and one has the remedy.
+			t.Errorf("got %d Events, want 2: %v", len(events), events)
 		}
 		if fc.Status.ShutdownAnnouncedAt == nil || !strings.Contains(fc.Status.Hold.Message, "announced a shutdown") {
 			t.Errorf("got the hold %+v, want the announced shutdown in the case and its hold", fc.Status.Hold)
 		}
-		w.place("node-1")
+		w.addWorkload("node-1")
 		w.await(30*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
@@ -94,17 +94,17 @@ func TestMedik8sComesLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.remove(namespacesResource, "", medik8sNamespace)
-		asked := 0
+		requests := 0
 		w.intercept(func(c call) error {
 			if medik8sLeases(c) {
-				asked++
+				requests++
 			}
 			return nil
 		})
 		w.start()
 		w.failOverAndRecover("node-1")
-		if asked != 0 {
-			t.Errorf("got %d requests for Medik8s Leases, want none", asked)
+		if requests != 0 {
+			t.Errorf("got %d requests for Medik8s Leases, want none", requests)
 		}
 		w.create(namespacesResource, namespace)
 		w.run(2 * time.Minute)
@@ -209,7 +209,7 @@ func TestClaimDelaysOnlyTheTaintOfAProvedMachine(t *testing.T) {
 	for name, claim := range lastingClaims {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.forgetful, w.config = true, promptConfig+"  leaveAlone: {claimTimeout: 3m}\n"
+				w.discardCalls, w.config = true, noBootWaitConfig+"  leaveAlone: {claimTimeout: 3m}\n"
 				claim(w)
 				w.start()
 				w.run(30 * time.Second)
@@ -230,7 +230,7 @@ func TestClaimDelaysOnlyTheTaintOfAProvedMachine(t *testing.T) {
 
 func TestClaimNeverExpiresWithoutATimeout(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, baseConfig+"  leaveAlone: {claimTimeout: 0s}\n"
+		w.discardCalls, w.config = true, baseConfig+"  leaveAlone: {claimTimeout: 0s}\n"
 		lastingClaims["taint"](w)
 		w.start()
 		w.run(30 * time.Second)
@@ -243,7 +243,7 @@ func TestClaimNeverExpiresWithoutATimeout(t *testing.T) {
 
 func TestStaleClaimIsReportedInAdvance(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, surveying("15m")
+		w.discardCalls, w.config = true, surveying("15m")
 		lastingClaims["taint"](w)
 		w.taintNode("node-2", "medik8s.io/drain")
 		w.changeNode("node-2", func(n *corev1.Node) { n.Spec.Unschedulable = true })

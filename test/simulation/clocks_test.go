@@ -24,7 +24,7 @@ func TestClockIsSetBack(t *testing.T) {
 // Setting the wall clock forward does not shorten the grace period that a crash dump needs.
 func TestClockIsSetForward(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -61,11 +61,11 @@ func TestNewLeaderHasAnotherClock(t *testing.T) {
 
 // The controller's wall clock is corrected after its start. The times in pauses, claims and requests must be read
 // correctly.
-func TestTimeOfDayWasSetRight(t *testing.T) {
+func TestWallClockIsCorrected(t *testing.T) {
 	for name, do := range map[string]func(w *world){
 		"a pause": func(w *world) {
 			until := metav1.NewTime(time.Now().Add(2 * time.Hour).Truncate(time.Second))
-			w.ask(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-1", Until: &until})
+			w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-1", Until: &until})
 			w.run(5 * time.Second)
 			w.crash("node-1")
 			w.run(10 * time.Minute)
@@ -82,11 +82,11 @@ func TestTimeOfDayWasSetRight(t *testing.T) {
 			}
 		},
 		"a request": func(w *world) {
-			w.dead("node-1")
+			w.crashWithBMC("node-1")
 			w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "Unreachable" })
-			asked := w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
-			w.await(10*time.Second, "answered", func() bool { return w.answered(asked).Answer != "" })
-			if a := w.answered(asked); a.Answer != v1alpha1.RequestGranted {
+			request := w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+			w.await(10*time.Second, "answered", func() bool { return w.requestStatus(request).Answer != "" })
+			if a := w.requestStatus(request); a.Answer != v1alpha1.RequestGranted {
 				w.t.Errorf("got the status %+v, want Granted", a)
 			}
 		},
@@ -110,7 +110,7 @@ func TestTimeOfDayWasSetRight(t *testing.T) {
 // A new leader whose clock is ahead does not shorten the wait before a power-off, which a crash dump needs (S5).
 func TestGraceByTheNextLeadersClock(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(10 * time.Second)
 		w.skew = 2 * time.Minute

@@ -76,12 +76,12 @@ func (h *nodeHealthCheck) reconcile() {
 	if h.current == len(h.steps) || ready(h.w.node("node-1")) == corev1.ConditionTrue {
 		return
 	}
-	ours, answer := h.steps[h.current] == nodefenceStep, h.w.remediationCondition("node-1", "Succeeded")
-	if failed := ours && strings.HasPrefix(answer, "False"); !failed && time.Since(h.started) <= h.timeout {
+	ours, response := h.steps[h.current] == nodefenceStep, h.w.remediationCondition("node-1", "Succeeded")
+	if failed := ours && strings.HasPrefix(response, "False"); !failed && time.Since(h.started) <= h.timeout {
 		return
 	}
-	if ours && !strings.HasPrefix(answer, "True") {
-		h.w.giveUp("node-1")
+	if ours && !strings.HasPrefix(response, "True") {
+		h.w.timeOutRemediation("node-1")
 	}
 	if h.current++; h.current < len(h.steps) {
 		h.startStep()
@@ -93,7 +93,7 @@ func (h *nodeHealthCheck) await(d time.Duration, what string, done func() bool) 
 	h.w.await(d, what, func() bool { h.reconcile(); return done() })
 }
 
-func (h *nodeHealthCheck) answers(prefix string) func() bool {
+func (h *nodeHealthCheck) succeededIs(prefix string) func() bool {
 	return func() bool { return strings.HasPrefix(h.w.remediationCondition("node-1", "Succeeded"), prefix) }
 }
 
@@ -107,8 +107,8 @@ func (w *world) hangUnderDetector(config string) *process {
 	return p
 }
 
-// expectEarlyOrderCounts expects the hung node-1 to be powered off after a minute of NotReady, and not before.
-func (w *world) expectEarlyOrderCounts() {
+// expectPowerOffAfterAMinute expects the hung node-1 to be powered off after a minute of NotReady, and not before.
+func (w *world) expectPowerOffAfterAMinute() {
 	w.t.Helper()
 	w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 	off := func() bool { return w.machine("node-1").state() == fencing.Off }
@@ -122,15 +122,15 @@ func (w *world) expectEarlyOrderCounts() {
 func (w *world) expectSuccessWithoutDecline(d time.Duration) {
 	w.t.Helper()
 	w.await(d, "answered", func() bool {
-		answer := w.remediationCondition("node-1", "Succeeded")
-		if strings.HasPrefix(answer, "False") {
-			w.t.Fatalf("got Succeeded %q, want no decline in a transient state\n%s", answer, w.describe())
+		response := w.remediationCondition("node-1", "Succeeded")
+		if strings.HasPrefix(response, "False") {
+			w.t.Fatalf("got Succeeded %q, want no decline in a transient state\n%s", response, w.describe())
 		}
-		return strings.HasPrefix(answer, "True")
+		return strings.HasPrefix(response, "True")
 	})
 }
 
-func TestEarlyOrderCountsAfterAMinute(t *testing.T) {
+func TestEarlyRemediationCountsAfterAMinute(t *testing.T) {
 	for name, before := range map[string]func(*world){
 		"for a node that sends heartbeats": func(w *world) {
 			w.start()
@@ -140,17 +140,17 @@ func TestEarlyOrderCountsAfterAMinute(t *testing.T) {
 			w.hang("node-1")
 		},
 		"left from a finished outage": func(w *world) {
-			w.hangUnderDetector(patientConfig)
+			w.hangUnderDetector(detectorOnlyConfig)
 			w.create(v1alpha1.FencingRemediations, remediationOf("node-1", "node-1"))
 			w.expectSuccessWithoutDecline(2 * time.Minute)
 			w.boot("node-1")
 			w.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 			w.run(time.Minute)
-			w.place("node-1")
+			w.addWorkload("node-1")
 			w.hang("node-1")
 		},
 		"while no controller runs": func(w *world) {
-			w.forgetful = true
+			w.discardCalls = true
 			p := w.start()
 			w.run(30 * time.Second)
 			p.kill()
@@ -164,9 +164,9 @@ func TestEarlyOrderCountsAfterAMinute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config = patientConfig
+				w.config = detectorOnlyConfig
 				before(w)
-				w.expectEarlyOrderCounts()
+				w.expectPowerOffAfterAMinute()
 				w.awaitCondition(2*time.Minute, "node-1", "Succeeded", "True")
 			})
 		})
@@ -174,9 +174,9 @@ func TestEarlyOrderCountsAfterAMinute(t *testing.T) {
 }
 
 // If nodefence will not act, it declines the request, so that the next step begins long before the timeout.
-func TestOrderIsDeclined(t *testing.T) {
+func TestRemediationIsDeclined(t *testing.T) {
 	for reason, cause := range map[fencing.Reason]func(*world){
-		"KubeletSpeaks":             func(w *world) { k := w.kubelets["node-1"]; k.running, k.unwell = true, true },
+		"KubeletSpeaks":             func(w *world) { k := w.kubelets["node-1"]; k.running, k.notReady = true, true },
 		fencing.ReasonNothingToMove: nil,
 		fencing.ReasonUnreachable:   func(w *world) { w.machine("node-1").set(unreachable) },
 		fencing.ReasonClaimed:       func(w *world) { w.taintNode("node-1", "medik8s.io/drain") },
@@ -193,7 +193,7 @@ func TestOrderIsDeclined(t *testing.T) {
 					w.deletePods("node-1")
 					w.deleteAttachments("node-1")
 				}
-				w.hangUnderDetector(patientConfig)
+				w.hangUnderDetector(detectorOnlyConfig)
 				if cause != nil {
 					cause(w)
 				}
@@ -206,10 +206,10 @@ func TestOrderIsDeclined(t *testing.T) {
 	}
 }
 
-func TestOrderIsNotDeclinedInAPassingState(t *testing.T) {
+func TestRemediationIsNotDeclinedInATransientState(t *testing.T) {
 	slow := fenceConfig + "  powerOff: {startWithin: 10m, after: 1h}\n"
 	repair := func(m *machine) { m.failure = fencing.Failure{} }
-	for name, story := range map[string]func(*world){
+	for name, scenario := range map[string]func(*world){
 		"a hold whose claim is gone": func(w *world) {
 			w.hangUnderDetector(slow)
 			w.taintNode("node-1", selfNodeStep)
@@ -227,7 +227,7 @@ func TestOrderIsNotDeclinedInAPassingState(t *testing.T) {
 			}
 		},
 		"a new leader and an old hold": func(w *world) {
-			p := w.hangUnderDetector(patientConfig)
+			p := w.hangUnderDetector(detectorOnlyConfig)
 			w.machine("node-1").set(unreachable)
 			w.run(5 * time.Minute)
 			p.kill()
@@ -245,7 +245,7 @@ func TestOrderIsNotDeclinedInAPassingState(t *testing.T) {
 			w.requestRemediation("node-1", "workers")
 		},
 		"a claim that will time out": func(w *world) {
-			w.hangUnderDetector(patientConfig)
+			w.hangUnderDetector(detectorOnlyConfig)
 			w.taintNode("node-1", "medik8s.io/drain")
 			w.crash("node-1")
 			w.run(2 * time.Minute)
@@ -254,7 +254,7 @@ func TestOrderIsNotDeclinedInAPassingState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				story(w)
+				scenario(w)
 				w.expectSuccessWithoutDecline(15 * time.Minute) // An earlier False would still be there.
 			})
 		})
@@ -271,7 +271,7 @@ func TestLastStepAfterMedik8sRemediators(t *testing.T) {
 		if m.timesPoweredOff() > 0 {
 			t.Fatal("got a power-off during another remediator's step, want none")
 		}
-		h.await(3*time.Minute, "succeeded", h.answers("True"))
+		h.await(3*time.Minute, "succeeded", h.succeededIs("True"))
 		if m.timesPoweredOff() != 1 || m.timesPoweredOn() != 1 {
 			t.Fatalf("got %d power-offs and %d power-ons before the success, want 1 of each", m.timesPoweredOff(), m.timesPoweredOn())
 		}
@@ -289,20 +289,20 @@ func TestEscalationAfterSuccess(t *testing.T) {
 	for name, next := range map[string]string{"with a taint": fenceAgentsStep, "without a taint": taintlessStep} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				p := w.hangUnderDetector(patientConfig)
+				p := w.hangUnderDetector(detectorOnlyConfig)
 				h := w.startNodeHealthCheck(20*time.Minute, nodefenceStep, next)
 				h.await(21*time.Minute, "escalated", func() bool { return h.current == 1 })
-				w.kubelets["node-1"].unwell = true
+				w.kubelets["node-1"].notReady = true
 				w.boot("node-1")
 				h.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 				w.run(time.Minute)
-				w.place("node-1")
+				w.addWorkload("node-1")
 				w.hang("node-1")
 				w.run(4 * time.Minute)
 				p.kill()
 				w.start()
 				w.run(5 * time.Minute)
-				if w.machine("node-1").timesPoweredOff() != 1 || w.heldFor("node-1") != string(fencing.ReasonClaimed) || !h.answers("True")() {
+				if w.machine("node-1").timesPoweredOff() != 1 || w.heldFor("node-1") != string(fencing.ReasonClaimed) || !h.succeededIs("True")() {
 					t.Errorf("got Succeeded %q and %d power-offs, want True, 1 and the hold ClaimedByAnother\n%s", w.remediationCondition("node-1", "Succeeded"), w.machine("node-1").timesPoweredOff(), w.describe())
 				}
 			})
@@ -311,7 +311,7 @@ func TestEscalationAfterSuccess(t *testing.T) {
 }
 
 // A remediator that starts after the request to nodefence claims the node, even if that request still looks active.
-func TestRemediatorAfterTheOrderIsAClaim(t *testing.T) {
+func TestLaterRemediatorIsAClaim(t *testing.T) {
 	for name, start := range map[string]func(*world){
 		"before an answer": func(w *world) { w.run(10 * time.Second); w.remediatorTaints(fenceAgentsStep) },
 		"after a decline": func(w *world) {
@@ -321,7 +321,7 @@ func TestRemediatorAfterTheOrderIsAClaim(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.hangUnderDetector(patientConfig)
+				w.hangUnderDetector(detectorOnlyConfig)
 				w.machine("node-1").set(unreachable)
 				w.run(30 * time.Second)
 				w.requestRemediation("node-1", "workers")
@@ -337,26 +337,26 @@ func TestRemediatorAfterTheOrderIsAClaim(t *testing.T) {
 }
 
 // Without escalatingRemediations nothing follows a decline, so nodefence continues when the cause is gone.
-func TestDeclinedOrderCanStillSucceed(t *testing.T) {
+func TestDeclinedRemediationCanStillSucceed(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.hangUnderDetector(patientConfig)
+		w.hangUnderDetector(detectorOnlyConfig)
 		w.machine("node-1").set(unreachable)
 		w.run(30 * time.Second)
 		w.requestRemediation("node-1", "workers")
 		w.awaitCondition(2*time.Minute, "node-1", "Succeeded", "False Unreachable")
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 		w.awaitCondition(3*time.Minute, "node-1", "Succeeded", "True")
-		w.neverClaimed("node-1")
+		w.expectNeverClaimed("node-1")
 	})
 }
 
 // An earlier step has deleted the pods of a machine that is still running. Mode Fence powers it off. Mode Confirm
 // cannot, and yields to the next step.
-func TestOrderDuringAPossibleSplitBrain(t *testing.T) {
+func TestRemediationDuringAPossibleSplitBrain(t *testing.T) {
 	for mode, want := range map[string]string{"Fence": "True", "Confirm": "False " + string(fencing.ReasonSplitBrain)} {
 		t.Run(mode, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.hangUnderDetector(strings.Replace(patientConfig, "mode: Fence", "mode: "+mode, 1))
+				w.hangUnderDetector(strings.Replace(detectorOnlyConfig, "mode: Fence", "mode: "+mode, 1))
 				h := w.startNodeHealthCheck(5*time.Minute, selfNodeStep, nodefenceStep)
 				w.deletePods("node-1")
 				h.await(6*time.Minute, "nodefence's step", func() bool { return h.current == 1 })

@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// patientConfig waits an hour before a power-off, so that only a detector's request causes one during a test.
-var patientConfig = fenceConfig + "  powerOff: {startWithin: 0s, after: 1h}\n"
+// detectorOnlyConfig waits an hour before a power-off, so that only a detector's request causes one during a test.
+var detectorOnlyConfig = fenceConfig + "  powerOff: {startWithin: 0s, after: 1h}\n"
 
 // requestRemediation takes the node's Lease and creates a resource from the template, as medik8s/node-healthcheck-operator
 // dd444329 does for an unhealthy node (internal/controller/resources/manager.go).
@@ -48,8 +48,8 @@ func remediationOf(name, node string, owners ...any) *unstructured.Unstructured 
 	}}
 }
 
-// giveUp marks a FencingRemediation as timed out, as Node Health Check does.
-func (w *world) giveUp(name string) {
+// timeOutRemediation marks a FencingRemediation as timed out, as Node Health Check does.
+func (w *world) timeOutRemediation(name string) {
 	o, err := w.api.get(v1alpha1.FencingRemediations, electionNamespace, name)
 	if err != nil {
 		w.t.Fatal(err)
@@ -83,8 +83,8 @@ func (w *world) awaitCondition(d time.Duration, name, kind, what string) {
 	}
 }
 
-// neverClaimed checks that the detector's own Lease never counted as a claim.
-func (w *world) neverClaimed(node string) {
+// expectNeverClaimed checks that the detector's own Lease never counted as a claim.
+func (w *world) expectNeverClaimed(node string) {
 	w.t.Helper()
 	for _, e := range w.newestCase(node).Status.Timeline {
 		if e.Reason == string(fencing.ReasonClaimed) {
@@ -97,7 +97,7 @@ func (w *world) neverClaimed(node string) {
 // until the taint is removed.
 func TestDetectorAsks(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = patientConfig
+		w.config = detectorOnlyConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -108,7 +108,7 @@ func TestDetectorAsks(t *testing.T) {
 		w.requestRemediation("node-1", "workers")
 		w.awaitCondition(10*time.Second, "node-1", "Processing", "True")
 		w.awaitCondition(2*time.Minute, "node-1", "Succeeded", "True WorkloadsGone")
-		w.neverClaimed("node-1")
+		w.expectNeverClaimed("node-1")
 		if got := w.remediationCondition("node-1", "PermanentNodeDeletionExpected"); got != "False NotExpected" {
 			t.Errorf("got PermanentNodeDeletionExpected %s, want False NotExpected", got)
 		}
@@ -130,7 +130,7 @@ func TestDetectorAsks(t *testing.T) {
 func TestDetectorIsForbidden(t *testing.T) {
 	for mode, want := range map[string]string{"Confirm": "False PoweredOn", "Observe": "False ObserveOnly"} {
 		inWorld(t, func(w *world) {
-			w.config = strings.Replace(patientConfig, "mode: Fence", "mode: "+mode, 1)
+			w.config = strings.Replace(detectorOnlyConfig, "mode: Fence", "mode: "+mode, 1)
 			w.onPowerOff = func(string, *machine) { t.Errorf("got a power-off in mode %s, want none", mode) }
 			w.start()
 			w.run(30 * time.Second)
@@ -139,7 +139,7 @@ func TestDetectorIsForbidden(t *testing.T) {
 			w.requestRemediation("node-1", "workers")
 			w.awaitCondition(2*time.Minute, "node-1", "Succeeded", want)
 			w.run(10 * time.Minute)
-			w.neverClaimed("node-1")
+			w.expectNeverClaimed("node-1")
 		})
 	}
 }
@@ -147,7 +147,7 @@ func TestDetectorIsForbidden(t *testing.T) {
 // A request that is deleted before any action has no effect.
 func TestDetectorWithdrawsItsRequest(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = patientConfig
+		w.config = detectorOnlyConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.TimedOut} })
@@ -169,7 +169,7 @@ func TestDetectorWithdrawsItsRequest(t *testing.T) {
 // The detector gives up, and keeps its Lease for the next remediator: nodefence leaves the node to that one.
 func TestDetectorGivesUp(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = patientConfig
+		w.config = detectorOnlyConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.TimedOut} })
@@ -177,7 +177,7 @@ func TestDetectorGivesUp(t *testing.T) {
 		w.run(time.Minute)
 		w.requestRemediation("node-1", "workers")
 		w.run(time.Minute)
-		w.giveUp("node-1")
+		w.timeOutRemediation("node-1")
 		w.awaitCondition(10*time.Second, "node-1", "Succeeded", "False TimedOut")
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 		w.await(time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonClaimed) })
@@ -191,7 +191,7 @@ func TestDetectorGivesUp(t *testing.T) {
 // A new leader continues a request that its predecessor received.
 func TestDetectorAsksTheNextLeader(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = patientConfig
+		w.config = detectorOnlyConfig
 		p := w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -202,7 +202,7 @@ func TestDetectorAsksTheNextLeader(t *testing.T) {
 		w.onPowerOff = nil
 		w.start()
 		w.awaitCondition(5*time.Minute, "node-1", "Succeeded", "True WorkloadsGone")
-		w.neverClaimed("node-1")
+		w.expectNeverClaimed("node-1")
 	})
 }
 
@@ -227,7 +227,7 @@ func TestDetectorAsksTooLate(t *testing.T) {
 // Two detectors make concurrent requests, one with a generated name. Both succeed, and the machine is powered off once.
 func TestTwoDetectorsAsk(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = patientConfig
+		w.config = detectorOnlyConfig
 		offs := 0
 		w.onPowerOff = func(string, *machine) { offs++ }
 		w.start()
@@ -260,10 +260,10 @@ func TestDetectorRequestsAnUnknownNode(t *testing.T) {
 // once it can.
 func TestDetectorsComeLater(t *testing.T) {
 	inWorld(t, func(w *world) {
-		looks := 0
+		lookups := 0
 		w.intercept(func(c call) error {
 			if c.resource == v1alpha1.FencingRemediations.Resource {
-				looks++
+				lookups++
 				return apierrors.NewForbidden(v1alpha1.FencingRemediations.GroupResource(), "", errors.New("no role"))
 			}
 			return nil
@@ -271,8 +271,8 @@ func TestDetectorsComeLater(t *testing.T) {
 		w.start()
 		w.failOverAndRecover("node-1")
 		w.run(time.Hour)
-		if looks > 15 {
-			t.Errorf("got %d lookups in an hour, want at most 15", looks)
+		if lookups > 15 {
+			t.Errorf("got %d lookups in an hour, want at most 15", lookups)
 		}
 		w.intercept(nil)
 		w.create(v1alpha1.FencingRemediations, remediationOf("node-2", "node-2"))
@@ -289,9 +289,9 @@ func ourMachine() clusterMachine {
 	return clusterMachine{namespace: "fleet", name: "shop-x7k2p", label: "shop", cluster: "shop", providerID: "lab://1", uuid: uuidOf("node-1")}
 }
 
-// startManaged creates the Machine, and starts a controller with patientConfig. The returned function creates the health
+// startManaged creates the Machine, and starts a controller with detectorOnlyConfig. The returned function creates the health
 // check's request.
-func (w *world) startManaged(m clusterMachine) (ask func()) {
+func (w *world) startManaged(m clusterMachine) (requestRemediation func()) {
 	w.changeNode("node-1", func(n *corev1.Node) { n.Spec.ProviderID = "lab://1" })
 	stored, err := w.api.create(clusterMachines, &unstructured.Unstructured{Object: map[string]any{
 		"metadata": map[string]any{"name": m.name, "namespace": m.namespace},
@@ -301,7 +301,7 @@ func (w *world) startManaged(m clusterMachine) (ask func()) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.config = patientConfig
+	w.config = detectorOnlyConfig
 	w.start()
 	w.run(30 * time.Second)
 	return func() {
@@ -330,10 +330,10 @@ func TestClusterAPIAsks(t *testing.T) {
 			inWorld(t, func(w *world) {
 				m := ourMachine()
 				change(&m)
-				ask := w.startManaged(m)
+				requestRemediation := w.startManaged(m)
 				w.hang("node-1")
 				w.run(2 * time.Minute)
-				ask()
+				requestRemediation()
 				w.run(2 * time.Minute)
 				if off := w.machine("node-1").state() == fencing.Off; off != strings.HasPrefix(name, "ours") || off != w.tainted("node-1") {
 					t.Errorf("got off %t, want a power-off and a taint only for the node's own Machine; %s", off, w.describe())
@@ -347,17 +347,17 @@ func TestClusterAPIAsks(t *testing.T) {
 func TestClusterAPIAskedEarlier(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.skew = -time.Hour
-		ask := w.startManaged(ourMachine())
-		ask()
+		requestRemediation := w.startManaged(ourMachine())
+		requestRemediation()
 		w.run(time.Minute)
 		w.hang("node-1")
-		w.expectEarlyOrderCounts()
+		w.expectPowerOffAfterAMinute()
 	})
 }
 
 // hangManagement makes every call to the management cluster time out.
 func (w *world) hangManagement() {
-	w.travelTime = func(c call) time.Duration {
+	w.callLatency = func(c call) time.Duration {
 		if c.namespace == "fleet" {
 			return 50 * time.Second // far beyond its deadline
 		}
@@ -367,16 +367,16 @@ func (w *world) hangManagement() {
 
 // Requests from an unreachable management cluster stop counting. A power loss fails over without delay, also under
 // a new leader.
-func TestManagementIsAway(t *testing.T) {
+func TestManagementClusterIsUnreachable(t *testing.T) {
 	var took []time.Duration
 	for _, away := range []bool{false, true} {
 		inWorld(t, func(w *world) {
-			ask := w.startManaged(ourMachine())
+			requestRemediation := w.startManaged(ourMachine())
 			w.machine("node-1").set(unreachable)
 			w.hang("node-1")
 			w.run(2 * time.Minute)
 			if away {
-				ask()
+				requestRemediation()
 				w.run(20 * time.Second)
 				w.hangManagement()
 			} else {

@@ -29,7 +29,7 @@ func TestFailoverWithoutDNS(t *testing.T) {
 		"settings from init":  {config: baseConfig + initSettings, within: 37 * time.Second},
 		"default settings":    {config: baseConfig, within: gracePeriod + 2*time.Second},
 		"the leader dies too": {config: baseConfig + initSettings, leaderDies: true, within: takeoverBound},
-		"power-off":           {config: promptConfig, hangs: true, within: 4 * time.Minute},
+		"power-off":           {config: noBootWaitConfig, hangs: true, within: 4 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {

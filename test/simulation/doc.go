@@ -7,7 +7,7 @@
 //
 //	harness_world_test.go          the cluster, its configurations and its clock: run, until, await
 //	harness_controller_test.go     controller processes: start, stop, kill, freeze, reload
-//	harness_faults_test.go         faults: crash, hang, reset, lie, disconnectBMCs, intercept
+//	harness_faults_test.go         faults: crash, hang, reset, reportFalseOff, disconnectBMCs, intercept
 //	harness_machines_test.go       machines, their BMCs and the driver that reads them
 //	harness_objects_test.go        Nodes, pods, volumes, cases and requests
 //	harness_assertions_test.go     results: tainted, state, heldFor, eventsOf, metric

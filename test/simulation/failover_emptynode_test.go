@@ -81,7 +81,7 @@ func TestEvacuationWaitsForAnInTreeVolume(t *testing.T) {
 func TestFinishedPodWithAFinalizerBlocksNothing(t *testing.T) {
 	for kind, grace := range map[string]int64{"Job": 30, "StatefulSet": 0, "Workflow": 0} {
 		inWorld(t, func(w *world) {
-			w.forgetful, w.keepPods, w.config = true, true, fenceConfig+"  powerOff: {startWithin: 0s, recover: PowerOn}\n"
+			w.discardCalls, w.keepPods, w.config = true, true, fenceConfig+"  powerOff: {startWithin: 0s, recover: PowerOn}\n"
 			w.ownedPod("node-1", "report-x2x4k", kind, "report", nil)
 			w.changePod("report-x2x4k", func(p *corev1.Pod) {
 				p.DeletionTimestamp, p.DeletionGracePeriodSeconds = new(metav1.Now()), &grace
@@ -102,7 +102,7 @@ func TestFinishedPodWithAFinalizerBlocksNothing(t *testing.T) {
 func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 	tolerate := func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} }
 	for name, place := range map[string]func(*world){
-		"with a volume": func(w *world) { w.bind("node-1"); w.changePod("db-node-1", tolerate); w.addWeb("node-1") },
+		"with a volume": func(w *world) { w.bindVolume("node-1"); w.changePod("db-node-1", tolerate); w.addWeb("node-1") },
 		"with other pods": func(w *world) {
 			w.readyPod("node-1", "attacher-x2x4k", "ReplicaSet", "attacher", nil)
 			w.changePod("attacher-x2x4k", tolerate)
@@ -116,7 +116,7 @@ func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.forgetful = true
+				w.discardCalls = true
 				place(w)
 				w.start()
 				w.run(30 * time.Second)
@@ -134,12 +134,12 @@ func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 
 func TestNoDetachIsPredictedWhereItIsDisabled(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, baseConfig+"  alerts: {beforeDetach: 0s}\n"
-		p := w.unreachable()
+		w.discardCalls, w.config = true, baseConfig+"  alerts: {beforeDetach: 0s}\n"
+		p := w.startWithUnreachableNode()
 		w.deletePods("node-1")
 		w.run(10 * time.Minute)
-		if at := p.metric("nodefence_next_detach_timestamp_seconds"); at > 0 || w.detach("node-1").At != nil {
-			t.Errorf("got the detach %+v and the metric %v, want no predicted time", w.detach("node-1"), at)
+		if at := p.metric("nodefence_next_detach_timestamp_seconds"); at > 0 || w.detachStatus("node-1").At != nil {
+			t.Errorf("got the detach %+v and the metric %v, want no predicted time", w.detachStatus("node-1"), at)
 		}
 	})
 }
@@ -185,7 +185,7 @@ func TestEndedPodsOnADrainedMachine(t *testing.T) {
 						w.endPod("of-"+owner, phase)
 					}
 					w.crash("node-1")
-					w.until(promisedAlone, func() bool { return w.tainted("node-1") })
+					w.until(singleFailoverBound, func() bool { return w.tainted("node-1") })
 					if w.tainted("node-1") != k.tainted {
 						t.Errorf("got tainted %t, want the opposite; held for %q", w.tainted("node-1"), w.heldFor("node-1"))
 					}
@@ -221,8 +221,8 @@ func TestDrainWaitsForADeadNode(t *testing.T) {
 		}
 		w.await(time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
 		// One Event is the timeline entry, and one has the remedy.
-		if told := w.eventsOf("Node", "node-1", "DrainWaits"); len(told) != 2 || !strings.Contains(told[0].message, "node-2 for default/web") {
-			t.Errorf("got the Events %v, want 2 about the drain of node-2", told)
+		if events := w.eventsOf("Node", "node-1", "DrainWaits"); len(events) != 2 || !strings.Contains(events[0].message, "node-2 for default/web") {
+			t.Errorf("got the Events %v, want 2 about the drain of node-2", events)
 		}
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
@@ -232,14 +232,14 @@ func TestDrainWaitsForADeadNode(t *testing.T) {
 
 // An upgrade drains, restarts and uncordons nine nodes, one or four at a time. It causes no warning, power-off or storm.
 func TestUpgradeNodeAfterNode(t *testing.T) {
-	for _, atOnce := range []int{1, 4} {
-		t.Run(fmt.Sprint(atOnce), func(t *testing.T) {
+	for _, batchSize := range []int{1, 4} {
+		t.Run(fmt.Sprint(batchSize), func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = fenceConfig
-				w.addGroups(9, 0, "")
+				w.addDomains(9, 0, "")
 				w.start()
 				w.run(40 * time.Second)
-				for batch := range slices.Chunk(w.nodes, atOnce) {
+				for batch := range slices.Chunk(w.nodes, batchSize) {
 					w.upgrade(batch)
 				}
 				for _, node := range w.nodes {
@@ -247,7 +247,7 @@ func TestUpgradeNodeAfterNode(t *testing.T) {
 						t.Errorf("%s: got %d power-offs, want none and a closed case; %s", node, n, w.describeNode(node))
 					}
 				}
-				for _, e := range append(w.warningsOfNodes(w.begun), w.toldOfStorm(fencing.ReasonStorm)...) {
+				for _, e := range append(w.warningsOfNodes(w.begun), w.stormEvents(fencing.ReasonStorm)...) {
 					t.Errorf("got a warning for %s, want none: %s: %s", e.name, e.reason, e.message)
 				}
 			})
@@ -263,7 +263,7 @@ func (w *world) upgrade(nodes []string) {
 	w.run(9 * time.Minute)
 	for _, node := range nodes {
 		w.cordon(node, false)
-		w.place(node)
+		w.addWorkload(node)
 	}
 	w.run(time.Minute)
 }

@@ -26,7 +26,7 @@ func TestFailoverAndRecovery(t *testing.T) {
 		w.crash("node-1")
 		w.await(20*time.Second, "suspected", func() bool { return w.state("node-1") == "Suspected" })
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
-		w.checkMarks("node-1")
+		w.checkTaintedNode("node-1")
 		w.await(10*time.Second, "evacuated", func() bool { return w.newestCase("node-1").Status.Taint.EvacuatedAt != nil })
 		w.run(time.Minute)
 		if !w.tainted("node-1") {
@@ -45,8 +45,8 @@ func TestFailoverAndRecovery(t *testing.T) {
 	})
 }
 
-// checkMarks checks the taints and annotations of a tainted node.
-func (w *world) checkMarks(node string) {
+// checkTaintedNode checks the taints and annotations of a tainted node.
+func (w *world) checkTaintedNode(node string) {
 	n := w.node(node)
 	want := corev1.Taint{Key: "node.kubernetes.io/out-of-service", Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}
 	same := func(t corev1.Taint) bool {
@@ -103,7 +103,7 @@ func TestTwoIncidentsAreTwoCases(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
 		w.failOverAndRecover("node-2")
-		w.place("node-2") // an empty node would not be tainted
+		w.addWorkload("node-2") // an empty node would not be tainted
 		w.failOverAndRecover("node-2")
 		if n := len(w.cases()); n != 2 {
 			t.Errorf("got %d cases, want 2: %s", n, w.describe())
@@ -141,7 +141,7 @@ func TestFastLane(t *testing.T) {
 }
 
 // The kubelet reports just before nodefence marks its node NotReady. The node stays Ready and is not tainted.
-func TestFastLaneGivesWay(t *testing.T) {
+func TestFastTaintYieldsToTheKubelet(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + fastConfig
 		w.start()
@@ -172,7 +172,7 @@ func (w *world) outOfService(node string) []corev1.Taint {
 func TestTaintNoSchedule(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = noScheduleConfig
-		w.bind("node-1")
+		w.bindVolume("node-1")
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -204,11 +204,11 @@ func TestTaintNoSchedule(t *testing.T) {
 
 // A taint is removed even if the configured effect has changed, or its case was deleted.
 func TestTaintEffectChanges(t *testing.T) {
-	for name, forgotten := range map[string]bool{"the case continues": false, "the case was deleted": true} {
+	for name, deleted := range map[string]bool{"the case continues": false, "the case was deleted": true} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = noScheduleConfig
-				w.bind("node-1")
+				w.bindVolume("node-1")
 				p := w.start()
 				w.run(30 * time.Second)
 				w.crash("node-1")
@@ -219,7 +219,7 @@ func TestTaintEffectChanges(t *testing.T) {
 				})
 				w.addWeb("node-1") // This pod is bound to the unresponsive node, and is not being deleted.
 				p.kill()
-				if forgotten {
+				if deleted {
 					w.remove(v1alpha1.FencingCases, "", w.newestCase("node-1").Name)
 				}
 				w.config = strings.Replace(noScheduleConfig, "NoSchedule", "NoExecute", 1)

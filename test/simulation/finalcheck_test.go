@@ -43,11 +43,11 @@ func TestFinalCheckBeforeTheTaint(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				looked := w.once(intent("Tainting"), func() error { ch.change(w); return nil })
+				checked := w.once(intent("Tainting"), func() error { ch.change(w); return nil })
 				p := w.start()
 				w.run(30 * time.Second)
 				w.crash("node-1")
-				w.await(2*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+				w.await(2*time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 				w.run(5 * time.Second)
 				if w.taints != 0 || w.tainted("node-1") {
 					t.Errorf("got %d taints, want none", w.taints)
@@ -66,12 +66,12 @@ func TestFinalCheckBeforeThePowerOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				w.config = promptConfig
-				looked := w.once(intent("PoweringOff"), func() error { ch.change(w); return nil })
+				w.config = noBootWaitConfig
+				checked := w.once(intent("PoweringOff"), func() error { ch.change(w); return nil })
 				p := w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
-				w.await(3*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+				w.await(3*time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 				w.run(5 * time.Second)
 				// A foreign taint blocks the power-off only until the split-brain alarm is raised (S18).
 				alarmed := ch.rule == "S10" && len(w.eventsOf("Node", "node-1", "PossibleSplitBrain")) > 0
@@ -136,8 +136,8 @@ func TestFinalCheckBeforeTheUntaint(t *testing.T) {
 				w.run(30 * time.Second)
 				crashAndReturn(w)
 				w.keepPods = true
-				looked := w.once(intent("Untainting"), func() error { change(w); return nil })
-				w.await(2*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+				checked := w.once(intent("Untainting"), func() error { change(w); return nil })
+				w.await(2*time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 				if w.untaints != 0 || !w.tainted("node-1") {
 					t.Errorf("got %d removals, want the taint to stay", w.untaints)
 				}
@@ -183,16 +183,16 @@ func (w *world) expectCheckBeforeEachPatch(node string) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	looked := false
+	checked := false
 	for _, c := range w.calls {
 		switch {
 		case finalCheckOf(node)(c):
-			looked = true
+			checked = true
 		case patchOf(node)(c):
-			if !looked {
+			if !checked {
 				w.t.Error("got a patch without a new final safety check, want one before each")
 			}
-			looked = false
+			checked = false
 		}
 	}
 }
@@ -223,8 +223,8 @@ func TestPatchIsRefusedByWhatChanged(t *testing.T) {
 	}
 }
 
-// forgedOrder returns a forced power-off request, as someone with nodefence's token could write it into a case.
-func forgedOrder(w *world, name string) map[string]any {
+// forgedRequest returns a forced power-off request, as someone with nodefence's token could write it into a case.
+func forgedRequest(w *world, name string) map[string]any {
 	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
 	status := w.newestCase("node-1").Status
 	return map[string]any{
@@ -235,8 +235,8 @@ func forgedOrder(w *world, name string) map[string]any {
 
 // A request that exists only in the case has no effect, even under a new leader or with the name of a real request
 // (S4).
-func TestForgedOrder(t *testing.T) {
-	for name, asked := range map[string]bool{"no request": false, "a request of another kind": true} {
+func TestForgedRequest(t *testing.T) {
+	for name, requestExists := range map[string]bool{"no request": false, "a request of another kind": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
@@ -245,16 +245,16 @@ func TestForgedOrder(t *testing.T) {
 				w.hang("node-1")
 				w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
 				request := "poweroff-77"
-				if asked {
-					request = w.ask(v1alpha1.FencingRequestSpec{Action: "Release", NodeName: "node-1"})
+				if requestExists {
+					request = w.createRequest(v1alpha1.FencingRequestSpec{Action: "Release", NodeName: "node-1"})
 					w.run(5 * time.Second)
 				}
 				if err := p.stop(); err != nil {
 					t.Fatal(err)
 				}
-				order := forgedOrder(w, request)
+				forged := forgedRequest(w, request)
 				w.editCase(w.newestCase("node-1").Name, func(fc map[string]any) {
-					fc["status"].(map[string]any)["requests"] = []any{order}
+					fc["status"].(map[string]any)["requests"] = []any{forged}
 				})
 				w.start()
 				w.run(5 * time.Minute)
@@ -277,12 +277,12 @@ func TestRequestIsWithdrawnBeforeTheFinalCheck(t *testing.T) {
 		w.hang("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
 		request := make(chan string, 1)
-		looked := w.once(intent("PoweringOff"), func() error {
+		checked := w.once(intent("PoweringOff"), func() error {
 			w.remove(v1alpha1.FencingRequests, "", <-request)
 			return nil
 		})
-		request <- w.ask(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1"})
-		w.await(time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+		request <- w.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1"})
+		w.await(time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 		w.run(time.Minute)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 {
 			t.Errorf("got %d power-offs, want none", n)

@@ -32,11 +32,11 @@ var flaps = map[string]func(*world){
 		w.run(time.Second)
 	},
 	"panics after each boot": func(w *world) {
-		w.machine("node-1").set(func(m *machine) { m.tellsReset = true })
+		w.machine("node-1").set(func(m *machine) { m.reportsReset = true })
 		w.reset("node-1", 3*time.Minute)
-		w.kubelets["node-1"].unwell = true // A real kubelet first reports NotReady.
+		w.kubelets["node-1"].notReady = true // A real kubelet first reports NotReady.
 		w.run(185 * time.Second)
-		w.kubelets["node-1"].unwell = false
+		w.kubelets["node-1"].notReady = false
 		w.run(time.Minute)
 	},
 }
@@ -58,7 +58,7 @@ func TestFlappingNodeRaisesOneLastingWarning(t *testing.T) {
 					if got := w.heldFor("node-1"); got != "NodeFlapping" || len(w.cases()) != 3 {
 						w.t.Errorf("got %d cases and the hold %q, want 3 and NodeFlapping\n%s", len(w.cases()), got, w.describe())
 					}
-					if active, ended := w.told.alerts("FencingHeld"); active != 1 || ended > 2 {
+					if active, ended := w.receiver.alerts("FencingHeld"); active != 1 || ended > 2 {
 						w.t.Errorf("got %d open and %d ended alerts, want 1 and at most 2\n%s", active, ended, w.describe())
 					}
 					w.expectNotPoweredOff("node-1")

@@ -100,7 +100,7 @@ func (t table[T, L]) call(verb, name string) call {
 
 // one executes a call that returns a single object.
 func (t table[T, L]) one(ctx context.Context, c call, serve func() (object, error)) (out T, err error) {
-	o, err := t.p.ask(ctx, c, serve)
+	o, err := t.p.callAPI(ctx, c, serve)
 	if err != nil {
 		return out, err
 	}
@@ -139,7 +139,7 @@ func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchTyp
 
 // List returns the objects that match the field selector.
 func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (list L, err error) {
-	_, err = t.p.ask(ctx, t.call("list", ""), func() (object, error) {
+	_, err = t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
 		field, value, _ := strings.Cut(opts.FieldSelector, "=")
 		node := ""
 		if field == "spec.nodeName" {
@@ -167,7 +167,7 @@ func actionOf(o object) string {
 
 // Watch streams changes.
 func (t table[T, L]) Watch(ctx context.Context, opts metav1.ListOptions) (w watch.Interface, err error) {
-	_, err = t.p.ask(ctx, t.call("watch", ""), func() (object, error) {
+	_, err = t.p.callAPI(ctx, t.call("watch", ""), func() (object, error) {
 		w, err = t.p.w.api.watchFrom(t.p.name, t.resource, t.ns, opts.ResourceVersion)
 		return nil, err
 	})
@@ -243,7 +243,7 @@ func (t nodeTable) Delete(ctx context.Context, name string, opts metav1.DeleteOp
 
 // remove deletes an object if it meets the preconditions.
 func (t table[T, L]) remove(ctx context.Context, name string, opts metav1.DeleteOptions) error {
-	_, err := t.p.ask(ctx, t.call("delete", name), func() (object, error) {
+	_, err := t.p.callAPI(ctx, t.call("delete", name), func() (object, error) {
 		o, err := t.p.w.api.get(t.resource, t.ns, name)
 		if err != nil {
 			return nil, err
@@ -403,7 +403,7 @@ type ownerEvents struct{ p *process }
 
 // CreateWithEventNamespaceWithContext creates an Event.
 func (c ownerEvents) CreateWithEventNamespaceWithContext(ctx context.Context, e *corev1.Event) (*corev1.Event, error) {
-	_, err := c.p.ask(ctx, call{verb: "create", resource: "events", namespace: e.Namespace, name: e.Name}, func() (object, error) {
+	_, err := c.p.callAPI(ctx, call{verb: "create", resource: "events", namespace: e.Namespace, name: e.Name}, func() (object, error) {
 		return c.p.w.api.create(eventsResource, e.DeepCopy())
 	})
 	return e, err

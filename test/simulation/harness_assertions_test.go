@@ -48,9 +48,9 @@ func (p *process) metric(name string, labels ...string) float64 {
 	return sum
 }
 
-// within returns the number of a histogram's observations up to bound, and their total number. The bound must be that of a
+// observationsWithin returns the number of a histogram's observations up to bound, and their total number. The bound must be that of a
 // bucket.
-func (p *process) within(name string, bound float64) (some, all uint64) {
+func (p *process) observationsWithin(name string, bound float64) (some, all uint64) {
 	p.w.t.Helper()
 	families, err := p.registry.Gather()
 	if err != nil {
@@ -106,7 +106,7 @@ func goroutines(parts ...string) string {
 
 func (w *world) expectNoCriticalAlert() {
 	w.t.Helper()
-	if active, ended := w.told.alerts("severity:critical"); active+ended > 0 {
+	if active, ended := w.receiver.alerts("severity:critical"); active+ended > 0 {
 		w.t.Errorf("got %d open and %d ended critical alerts, want none\n%s", active, ended, w.describe())
 	}
 }
@@ -125,33 +125,33 @@ func (w *world) expectNoStormFor(p *process, d time.Duration) {
 	seconds := 0
 	w.until(d, func() bool { seconds += int(p.metric("nodefence_storm")); return false })
 	if seconds > 0 {
-		w.t.Errorf("nodefence_storm was 1 for %d s, want no storm: %s", seconds, w.toldOfStorm("Storm")[0].message)
+		w.t.Errorf("nodefence_storm was 1 for %d s, want no storm: %s", seconds, w.stormEvents("Storm")[0].message)
 	}
 }
 
 // The bounds on the failover time. A machine that fails alone or has a healthy neighbour is proved off after 41 s.
 // The loss of a whole failure domain needs a longer proof.
 const (
-	promisedAlone  = 75 * time.Second
-	promisedDomain = 3 * time.Minute
-	zoneLabel      = "topology.kubernetes.io/zone"
-	rackLabel      = "example.com/rack"
-	rackBudget     = "budget: {perDomain: {label: example.com/rack}}\n"
+	singleFailoverBound = 75 * time.Second
+	domainFailoverBound = 3 * time.Minute
+	zoneLabel           = "topology.kubernetes.io/zone"
+	rackLabel           = "example.com/rack"
+	rackBudget          = "budget: {perDomain: {label: example.com/rack}}\n"
 )
 
 // losses records when each machine lost power, and when its node was tainted.
 type losses struct {
-	w            *world
-	lostAt, when map[string]time.Time
+	w                 *world
+	lostAt, taintedAt map[string]time.Time
 }
 
 // followLosses starts recording the time of each taint. It replaces w.everySecond.
 func (w *world) followLosses() *losses {
-	l := &losses{w: w, lostAt: map[string]time.Time{}, when: map[string]time.Time{}}
+	l := &losses{w: w, lostAt: map[string]time.Time{}, taintedAt: map[string]time.Time{}}
 	w.everySecond = func() {
 		for node := range l.lostAt {
-			if l.when[node].IsZero() && w.tainted(node) {
-				l.when[node] = time.Now()
+			if l.taintedAt[node].IsZero() && w.tainted(node) {
+				l.taintedAt[node] = time.Now()
 			}
 		}
 	}
@@ -172,13 +172,13 @@ func (l *losses) cutPower(apart time.Duration, nodes ...string) {
 // check fails the test unless every node is tainted within bound of its power loss.
 func (l *losses) check(bound time.Duration) {
 	l.w.t.Helper()
-	l.w.until(bound, func() bool { return len(l.when) == len(l.lostAt) })
+	l.w.until(bound, func() bool { return len(l.taintedAt) == len(l.lostAt) })
 	late, slowest := 0, ""
 	var longest time.Duration
 	for node, at := range l.lostAt {
 		took := bound + time.Second
-		if !l.when[node].IsZero() {
-			took = l.when[node].Sub(at)
+		if !l.taintedAt[node].IsZero() {
+			took = l.taintedAt[node].Sub(at)
 		}
 		if took > bound {
 			late++
@@ -191,7 +191,7 @@ func (l *losses) check(bound time.Duration) {
 		l.w.t.Errorf("got %d of %d nodes not tainted within %s of their power loss, want none; %s is held for %q\n%s",
 			late, len(l.lostAt), bound, slowest, l.w.heldFor(slowest), l.w.describeNode(slowest))
 	}
-	l.w.t.Logf("%d tainted, the slowest after %s", len(l.when), longest)
+	l.w.t.Logf("%d tainted, the slowest after %s", len(l.taintedAt), longest)
 }
 
 // eventsOf lists the Events about an object with a reason.
@@ -230,14 +230,14 @@ func (w *world) heldFor(node string) string {
 }
 
 // workloadEvents returns the Events about workloads of a kind and name, the oldest first.
-func (w *world) workloadEvents(kind, name string) (told []*corev1.Event) {
+func (w *world) workloadEvents(kind, name string) (events []*corev1.Event) {
 	items, _ := w.api.list(eventsResource, "default", "")
 	for _, o := range items {
 		if e, ok := o.(*corev1.Event); ok && e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name {
-			told = append(told, e)
+			events = append(events, e)
 		}
 	}
-	return told
+	return events
 }
 
 func (m *machine) state() fencing.PowerState {
@@ -246,8 +246,8 @@ func (m *machine) state() fencing.PowerState {
 	return m.power
 }
 
-// toldOfStorm returns the storm Events with the given reason.
-func (w *world) toldOfStorm(reason fencing.Reason) []event {
+// stormEvents returns the storm Events with the given reason.
+func (w *world) stormEvents(reason fencing.Reason) []event {
 	return w.eventsOf("Namespace", electionNamespace, string(reason))
 }
 
@@ -289,11 +289,11 @@ func (w *world) callsOf(p *process) []call {
 }
 
 // operatorsWarned reports whether the cluster's operators were notified about a node, with at least this severity.
-func (w *world) operatorsWarned(node string, least fencing.Severity) bool {
-	w.told.mu.Lock()
-	defer w.told.mu.Unlock()
-	for _, n := range w.told.notices {
-		if n.Node == node && n.Namespace == "" && n.Kind != message.Detail && !n.Quiet && !n.Over && n.Entry.Severity >= least {
+func (w *world) operatorsWarned(node string, minimum fencing.Severity) bool {
+	w.receiver.mu.Lock()
+	defer w.receiver.mu.Unlock()
+	for _, n := range w.receiver.notices {
+		if n.Node == node && n.Namespace == "" && n.Kind != message.Detail && !n.Quiet && !n.Over && n.Entry.Severity >= minimum {
 			return true
 		}
 	}
@@ -319,7 +319,7 @@ func (w *world) warningsSince(at time.Time) (n int) {
 
 // fenceable returns the status and reason of a machine's Fenceable condition, such as "True Ready".
 func (w *world) fenceable(node string) string {
-	if fm := w.learned(node); fm != nil && len(fm.Status.Conditions) == 1 {
+	if fm := w.fencingMachine(node); fm != nil && len(fm.Status.Conditions) == 1 {
 		return string(fm.Status.Conditions[0].Status) + " " + fm.Status.Conditions[0].Reason
 	}
 	return ""
@@ -378,9 +378,9 @@ func (w *world) workload(node, name string) *v1alpha1.WorkloadOutage {
 // workloadReasons returns the reasons of a StatefulSet's Events in chronological order. It fails the test if an Event
 // reveals BMC details.
 func (w *world) workloadReasons(name string) (reasons []string) {
-	told := w.workloadEvents("StatefulSet", name)
-	slices.SortFunc(told, func(a, b *corev1.Event) int { return a.FirstTimestamp.Compare(b.FirstTimestamp.Time) })
-	for _, e := range told {
+	events := w.workloadEvents("StatefulSet", name)
+	slices.SortFunc(events, func(a, b *corev1.Event) int { return a.FirstTimestamp.Compare(b.FirstTimestamp.Time) })
+	for _, e := range events {
 		reasons = append(reasons, e.Reason)
 		if strings.Contains(e.Message, "192.0.2.") || strings.Contains(e.Message, "scripted") || e.InvolvedObject.Namespace != e.Namespace || e.Source.Component != "nodefence" {
 			w.t.Errorf("got the Event %s: %s; want one from nodefence in the workload's namespace, without BMC details", e.Reason, e.Message)
@@ -415,7 +415,7 @@ func (w *world) expectWorkloadMessage(kind, name, reason, want string) {
 
 func (w *world) expectAlerts(label string, want int) {
 	w.t.Helper()
-	if active, _ := w.told.alerts(label); active != want {
+	if active, _ := w.receiver.alerts(label); active != want {
 		w.t.Errorf("%d alerts with %s are active, want %d", active, label, want)
 	}
 }

@@ -89,8 +89,8 @@ type process struct {
 	// pause is the next planned pause. unaware describes the last one that began.
 	pause   pause
 	unaware bool
-	// misledUntil is when the process must have noticed a pause of which it was unaware.
-	misledUntil time.Time
+	// unawareUntil is when the process must have noticed a pause of which it was unaware.
+	unawareUntil time.Time
 	// skew is the offset of its wall clock, in seconds.
 	skew atomic.Int64
 	// fault is the last failure of its API server.
@@ -131,7 +131,7 @@ func (w *world) start() *process {
 		w.t.Fatal(err)
 	}
 	level := zapcore.DebugLevel
-	if w.forgetful {
+	if w.discardCalls {
 		level = zapcore.FatalLevel
 	}
 	core, logs := observer.New(level)
@@ -144,7 +144,7 @@ func (w *world) start() *process {
 	p.ctl, err = controller.NewRunner(controller.Settings{
 		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), Illness: fleet.Configured{Store: p.config}.Illness,
 		Client: client, Dynamic: client, Events: &recorder{w: w, by: p}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
-		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w.oneByOne},
+		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w.deterministic},
 		Workers: w.workers, MaxReadings: w.maxReadings, MaxPerNetwork: w.maxReadings, Election: election, Dumps: p.dumps, Hosts: p.hosts, Now: p.now, Node: w.host, Tracer: w.tracer,
 		KubeletHandshake: w.handshake,
 		Rejection:        func() string { return ptr.Deref(p.rejection.Load(), "") },
@@ -336,8 +336,8 @@ func (p *process) waitUntilResumed(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// spare cancels the process's planned end or pause.
-func (p *process) spare() {
+// cancelPlannedFaults cancels the process's planned end or pause.
+func (p *process) cancelPlannedFaults() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endAt, p.ending, p.last, p.pause = 0, killedBefore, "", pause{}
@@ -350,13 +350,13 @@ func (p *process) endSoon(calls int, how ending) {
 	p.endAt, p.ending = p.calls+calls, how
 }
 
-// travel delays a call by its latency. A cancelled call still arrives.
-func (p *process) travel(ctx context.Context, c call, arrive func()) error {
-	if p.w.travelTime == nil {
+// delayCall delays a call by its latency. A cancelled call still arrives.
+func (p *process) delayCall(ctx context.Context, c call, arrive func()) error {
+	if p.w.callLatency == nil {
 		return nil
 	}
 	c.process = p.name
-	arrives := time.NewTimer(p.w.travelTime(c))
+	arrives := time.NewTimer(p.w.callLatency(c))
 	select {
 	case <-arrives.C:
 		return nil
@@ -446,7 +446,7 @@ func (p *process) beginPause() {
 	resumes := time.Now().Add(p.pause.lasts)
 	p.frozen, p.unaware = make(chan struct{}), p.pause.unaware
 	if p.unaware {
-		p.misledUntil = resumes.Add(leaseDuration)
+		p.unawareUntil = resumes.Add(leaseDuration)
 	}
 	p.w.api.delayWatches(p.name, resumes)
 	p.w.deletedIntents.notePause(resumes)
@@ -460,19 +460,19 @@ func (p *process) pausedUnaware() bool {
 	return p.unaware && p.frozen != nil
 }
 
-// misled reports whether the process cannot know yet that it was paused.
-func (p *process) misled() bool {
+// unawareOfPause reports whether the process cannot know yet that it was paused.
+func (p *process) unawareOfPause() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Now().Before(p.misledUntil)
+	return time.Now().Before(p.unawareUntil)
 }
 
 // readElection records that the process has received the leader's Lease.
 func (p *process) readElection() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if soon := time.Now().Add(noticeBound); p.frozen == nil && soon.Before(p.misledUntil) {
-		p.misledUntil = soon
+	if soon := time.Now().Add(noticeBound); p.frozen == nil && soon.Before(p.unawareUntil) {
+		p.unawareUntil = soon
 	}
 }
 

@@ -67,7 +67,7 @@ func (p *process) reachServer(ctx context.Context, c call) error {
 	if f == nil || !f.affects(c.election() && !streams || c.namespace == corev1.NamespaceNodeLease && streams) {
 		return nil
 	}
-	wait, err := time.Until(f.until), errCut
+	wait, err := time.Until(f.until), errNoNetwork
 	if f.noEtcd && wait > etcdTimeout {
 		wait, err = etcdTimeout, errTooBusy
 	}
@@ -115,11 +115,11 @@ func (w *world) intercept(f func(call) error) {
 	w.onCall = f
 }
 
-// loseAnswers sets the hook that runs after each call. An error replaces the response.
-func (w *world) loseAnswers(f func(call) error) {
+// interceptResponses sets the hook that runs after each call. An error replaces the response.
+func (w *world) interceptResponses(f func(call) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.onAnswer = f
+	w.onResponse = f
 }
 
 // failOverAndRecover cuts a machine's power, awaits the failover, starts the machine and awaits the end of the case.
@@ -205,8 +205,8 @@ func (w *world) hangAll(nodes []string) {
 	}
 }
 
-// momentOf returns the time from the start of a simulation to its first matching call.
-func momentOf(t *testing.T, config string, fail func(*world), match func(call) bool) time.Duration {
+// timeOfFirstCall returns the time from the start of a simulation to its first matching call.
+func timeOfFirstCall(t *testing.T, config string, fail func(*world), match func(call) bool) time.Duration {
 	t.Helper()
 	var moment time.Duration
 	inWorld(t, func(w *world) {
@@ -244,25 +244,25 @@ func (w *world) runIncident(fail func(*world)) {
 func (w *world) reset(node string, takes time.Duration) {
 	w.hang(node)
 	w.machine(node).set(func(m *machine) { m.resetAt = time.Now() })
-	w.due = append(w.due, dueAt{time.Now().Add(takes), func() { w.boot(node) }})
-	slices.SortStableFunc(w.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
+	w.due = append(w.due, scheduledFunc{time.Now().Add(takes), func() { w.boot(node) }})
+	slices.SortStableFunc(w.due, func(a, b scheduledFunc) int { return a.at.Compare(b.at) })
 }
 
-// announce sets the Ready condition that a kubelet reports during a graceful shutdown.
-func (w *world) announce(node string) {
+// postShutdownCondition sets the Ready condition that a kubelet reports during a graceful shutdown.
+func (w *world) postShutdownCondition(node string) {
 	w.changeNode(node, func(n *corev1.Node) {
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "KubeletNotReady", Message: "node is shutting down"}}
 	})
 }
 
-// lie makes the nodes' BMCs report Off for the given time, or forever if that is zero.
-func (w *world) lie(lasts time.Duration, nodes ...string) {
+// reportFalseOff makes the nodes' BMCs report Off for the given time, or forever if that is zero.
+func (w *world) reportFalseOff(lasts time.Duration, nodes ...string) {
 	until := time.Time{}
 	if lasts > 0 {
 		until = time.Now().Add(lasts)
 	}
 	for _, node := range nodes {
-		w.machine(node).set(func(m *machine) { m.failure, m.says, m.saysUntil = fencing.Failure{}, fencing.Off, until })
+		w.machine(node).set(func(m *machine) { m.failure, m.reportedPower, m.reportedUntil = fencing.Failure{}, fencing.Off, until })
 	}
 }
 
@@ -273,8 +273,8 @@ func (w *world) disconnectBMCs(nodes ...string) {
 	}
 }
 
-// dead cuts the power of a machine and of its BMC.
-func (w *world) dead(node string) {
+// crashWithBMC cuts the power of a machine and of its BMC.
+func (w *world) crashWithBMC(node string) {
 	w.crash(node)
 	w.machine(node).set(func(m *machine) {
 		m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"}

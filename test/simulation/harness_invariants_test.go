@@ -263,20 +263,20 @@ func (w *world) checkPowerOn(pm providers.Machine) {
 // watchStorm records when too many running machines became unresponsive. From 2 s later, no power-off is allowed
 // (S6). A kubelet that reports Ready=False is responsive.
 func (w *world) watchStorm(percent int) {
-	total, silent := 0, 0
+	total, unresponsive := 0, 0
 	for _, name := range w.nodes {
 		if n := w.node(name); n != nil {
 			total++
 			drained := n.Spec.Unschedulable && w.leftOn(name) == 0
-			if ready(n) == corev1.ConditionUnknown && w.runs(name) && !drained {
-				silent++
+			if ready(n) == corev1.ConditionUnknown && w.visiblyRunning(name) && !drained {
+				unresponsive++
 			}
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stormPercent = percent
-	switch storm := silent > max(1, total*percent/100); {
+	switch storm := unresponsive > max(1, total*percent/100); {
 	case !storm:
 		w.stormSince = time.Time{}
 	case w.stormSince.IsZero():
@@ -333,7 +333,7 @@ func (w *world) checkWrite(p *process, c call, written object) {
 
 // checkReport checks an Event or a notification: a process that can know that it was deposed sends none (S8).
 func (w *world) checkReport(p *process, what string) {
-	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.misled() {
+	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.unawareOfPause() {
 		w.violate("S8: %s reports %s while %s is the leader", p.name, what, holder)
 	}
 }

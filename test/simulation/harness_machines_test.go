@@ -33,9 +33,9 @@ type machine struct {
 	hangs bool
 	// failure, if set, is the result of every reading.
 	failure fencing.Failure
-	// says, unless Unknown, is reported instead of the true state until saysUntil, or forever if that is zero.
-	says      fencing.PowerState
-	saysUntil time.Time
+	// reportedPower, unless Unknown, is reported instead of the true state until reportedUntil, or forever if that is zero.
+	reportedPower fencing.PowerState
+	reportedUntil time.Time
 	// raw, if set, returns the Raw field of each reading. It may panic.
 	raw func(providers.Machine) string
 	// ignoresCommands makes the BMC accept power commands without executing them.
@@ -45,9 +45,9 @@ type machine struct {
 	// ignoresContext makes a power-off outlast its context, as with client libraries that take none.
 	ignoresContext bool
 	powerOffErr    func(providers.Machine) error
-	// resetAt is when the machine was last powered on or reset. The BMC reports it if tellsReset is set.
-	resetAt    time.Time
-	tellsReset bool
+	// resetAt is when the machine was last powered on or reset. The BMC reports it if reportsReset is set.
+	resetAt      time.Time
+	reportsReset bool
 	// chassisOn makes the BMC add a chassis power state of On, and a long uptime, to every Off reading.
 	chassisOn bool
 	// bmcStartedAt, if set, makes the BMC report its uptime.
@@ -69,8 +69,8 @@ type machine struct {
 	stalled time.Time
 }
 
-// lastLie returns when the BMC last falsely reported Off.
-func (m *machine) lastLie() time.Time {
+// lastFalseOff returns when the BMC last falsely reported Off.
+func (m *machine) lastFalseOff() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.falseOffAt
@@ -135,21 +135,21 @@ func (d scriptedDriver) read(ctx context.Context, pm providers.Machine) fencing.
 		r.Failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "the password is refused"}
 		return r
 	}
-	w.beginAsking()
-	defer w.endAsking()
+	w.beginReading()
+	defer w.endReading()
 	m.set(func(m *machine) { m.readings++ })
 	if !m.wait(ctx) {
 		r.Failure, r.AnsweredAt = fencing.Failure{Kind: fencing.TimedOut, Message: "no answer from " + pm.Address}, d.p.now()
 		return r
 	}
-	m.answer(&r, pm)
+	m.respond(&r, pm)
 	_ = d.p.waitUntilResumed(ctx) // A response that has arrived is read even after the deadline.
 	r.AnsweredAt = d.p.now()
 	return r
 }
 
-// answer fills in the BMC's current response.
-func (m *machine) answer(r *fencing.Reading, pm providers.Machine) {
+// respond fills in the BMC's current response.
+func (m *machine) respond(r *fencing.Reading, pm providers.Machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r.Failure = m.failure
@@ -158,8 +158,8 @@ func (m *machine) answer(r *fencing.Reading, pm providers.Machine) {
 	}
 	if !r.Failed() {
 		r.Power, r.Identity = m.power, fencing.Identity{UUID: m.uuid, Serial: m.serial}
-		if m.says != fencing.Unknown && (m.saysUntil.IsZero() || time.Now().Before(m.saysUntil)) {
-			r.Power = m.says
+		if m.reportedPower != fencing.Unknown && (m.reportedUntil.IsZero() || time.Now().Before(m.reportedUntil)) {
+			r.Power = m.reportedPower
 		}
 		if r.Power == fencing.Off && m.power != fencing.Off {
 			m.falseOffAt = time.Now()
@@ -170,7 +170,7 @@ func (m *machine) answer(r *fencing.Reading, pm providers.Machine) {
 		if !m.bmcStartedAt.IsZero() {
 			r.Hints.Awake = time.Since(m.bmcStartedAt)
 		}
-		if m.tellsReset {
+		if m.reportsReset {
 			r.Hints.LastReset = m.resetAt
 		}
 	}
@@ -192,8 +192,8 @@ func (d scriptedDriver) Survey(ctx context.Context, pm providers.Machine, powerO
 	return r, a
 }
 
-// is reports whether the machine has the expected identity, or need not prove it.
-func (m *machine) is(pm providers.Machine) bool {
+// matches reports whether the machine has the expected identity, or need not prove it.
+func (m *machine) matches(pm providers.Machine) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	match, _ := pm.Expected.Match(fencing.Identity{UUID: m.uuid, Serial: m.serial})
@@ -231,7 +231,7 @@ func (d scriptedDriver) PowerOff(ctx context.Context, pm providers.Machine) erro
 	}
 	w := d.p.w
 	m := w.machineAt(pm.Address)
-	if m == nil || !m.is(pm) {
+	if m == nil || !m.matches(pm) {
 		return &providers.Error{Kind: fencing.WrongMachine, Op: "power off", Node: pm.Node, Address: pm.Address, Err: fmt.Errorf("another machine answers")}
 	}
 	w.checkPowerOff(pm)

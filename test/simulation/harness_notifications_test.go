@@ -52,7 +52,7 @@ func (r *receiver) refuse(on bool) {
 	r.refusing = on
 }
 
-func (r *receiver) everything() string {
+func (r *receiver) allBodies() string {
 	if r == nil {
 		return ""
 	}
@@ -81,7 +81,7 @@ func (r *receiver) alerts(name string) (active, ended int) {
 type connection struct{ p *process }
 
 func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer, error) {
-	r := c.p.w.told
+	r := c.p.w.receiver
 	if c.p.isDead() {
 		return providers.Answer{}, errDead
 	}
@@ -125,8 +125,8 @@ func (o recordingNotifier) Tell(notices ...message.Notice) {
 	o.Notifier.Tell(notices...)
 }
 
-// endsOf counts the notices that resolve a warning about a healthy node's machine.
-func (r *receiver) endsOf(node string) (n int) {
+// resolutionsOf counts the notices that resolve a warning about a healthy node's machine.
+func (r *receiver) resolutionsOf(node string) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, notice := range r.notices {
@@ -139,7 +139,7 @@ func (r *receiver) endsOf(node string) (n int) {
 
 // notifier returns the process's notifier, or nil if the world has no receiver.
 func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
-	if p.w.told == nil {
+	if p.w.receiver == nil {
 		return nil
 	}
 	m, err := notify.NewMetrics(p.registry)
@@ -147,7 +147,7 @@ func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
 		p.w.t.Fatal(err)
 	}
 	events := &recorder{w: p.w}
-	return recordingNotifier{r: p.w.told, Notifier: notify.New(notify.Settings{
+	return recordingNotifier{r: p.w.receiver, Notifier: notify.New(notify.Settings{
 		Channels: func() []config.Channel { return p.config.Load().Notifications }, Secrets: kube.SecretReader{Client: api},
 		Metrics: m, Log: log, Now: p.now, Connect: func(*tls.Config) notify.Connection { return connection{p} },
 		Trouble: func(_ bool, text string) { events.Event(nil, "Warning", "NotificationsFail", text) },

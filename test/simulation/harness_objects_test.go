@@ -34,10 +34,10 @@ var (
 
 // settle lets the controllers process the last change before the next is made, if the run must be reproducible.
 func (w *world) settle() {
-	if w.oneByOne {
+	if w.deterministic {
 		time.Sleep(time.Microsecond)
 		synctest.Wait()
-		w.handOver()
+		w.syncMemory()
 	}
 }
 
@@ -79,7 +79,7 @@ func (w *world) addNode(name string) {
 	w.machines[addressOf(name)] = &machine{power: fencing.On, uuid: uuidOf(name), latency: 50 * time.Millisecond}
 	w.kubelets[name] = &kubelet{running: true, boots: 1, renewed: time.Now()}
 	w.register(name)
-	w.place(name)
+	w.addWorkload(name)
 	w.create(podsResource, &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "agent-" + name, Namespace: "kube-system"},
 		Spec:       corev1.PodSpec{NodeName: name, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}},
@@ -101,8 +101,8 @@ func (w *world) register(name string) {
 	})
 }
 
-// place puts a pod with a volume on the node.
-func (w *world) place(name string) {
+// addWorkload puts a pod with a volume on the node.
+func (w *world) addWorkload(name string) {
 	w.create(podsResource, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "db-" + name, Namespace: "default"}, Spec: corev1.PodSpec{NodeName: name}})
 	volume := "pv-" + name
 	w.create(attachmentsResource, &storagev1.VolumeAttachment{
@@ -157,18 +157,18 @@ func (w *world) renewLease(name string, at time.Time) {
 	w.update(leasesResource, l)
 }
 
-// report posts the kubelet's Ready condition and boot ID if they have changed.
-func (w *world) report(name string, k *kubelet) {
-	says := corev1.ConditionTrue
-	if k.unwell {
-		says = corev1.ConditionFalse
+// postNodeStatus posts the kubelet's Ready condition and boot ID if they have changed.
+func (w *world) postNodeStatus(name string, k *kubelet) {
+	status := corev1.ConditionTrue
+	if k.notReady {
+		status = corev1.ConditionFalse
 	}
 	n := w.node(name)
-	if time.Now().Before(k.postsFrom) || ready(n) == says && n.Status.NodeInfo.BootID == bootID(name, k.boots) {
+	if time.Now().Before(k.postsFrom) || ready(n) == status && n.Status.NodeInfo.BootID == bootID(name, k.boots) {
 		return
 	}
 	w.changeNode(name, func(n *corev1.Node) {
-		setReady(n, says)
+		setReady(n, status)
 		n.Status.NodeInfo.BootID = bootID(name, k.boots)
 	})
 }
@@ -189,7 +189,7 @@ func (w *world) leftOn(node string) int {
 	left := 0
 	for _, pod := range w.pods(node) {
 		spent := pod.DeletionTimestamp != nil && (pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed)
-		if w.leaves(pod) && !spent {
+		if w.mustLeave(pod) && !spent {
 			left++
 		}
 	}
@@ -201,16 +201,16 @@ func (w *world) leftOn(node string) int {
 
 // inUse reports whether the node's volume is that of a pod that stays.
 func (w *world) inUse(node string) bool {
-	return slices.ContainsFunc(w.pods(node), func(p *corev1.Pod) bool { return len(p.Spec.Volumes) > 0 && !w.leaves(p) })
+	return slices.ContainsFunc(w.pods(node), func(p *corev1.Pod) bool { return len(p.Spec.Volumes) > 0 && !w.mustLeave(p) })
 }
 
-// leaves reports whether a pod must leave its node when the node is tainted.
-func (w *world) leaves(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || len(pod.Spec.Tolerations) == 0 && !w.spares(pod.Spec.NodeName)
+// mustLeave reports whether a pod must leave its node when the node is tainted.
+func (w *world) mustLeave(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp != nil || len(pod.Spec.Tolerations) == 0 && !w.taintKeepsPods(pod.Spec.NodeName)
 }
 
-// spares reports whether the node's out-of-service taint deletes no pods.
-func (w *world) spares(node string) bool {
+// taintKeepsPods reports whether the node's out-of-service taint deletes no pods.
+func (w *world) taintKeepsPods(node string) bool {
 	n := w.node(node)
 	return n != nil && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Key == kube.OutOfServiceTaint && t.Effect == corev1.TaintEffectNoSchedule
@@ -230,7 +230,7 @@ func (w *world) terminate(node string) {
 
 func (w *world) deletePods(node string) {
 	for _, pod := range w.pods(node) {
-		if w.leaves(pod) {
+		if w.mustLeave(pod) {
 			w.remove(podsResource, pod.Namespace, pod.Name)
 		}
 	}
@@ -349,8 +349,8 @@ func newer(a, b *v1alpha1.FencingCase) bool {
 	return b.Status.OpenedAt.Before(a.Status.OpenedAt)
 }
 
-// ask executes one call to the API server, subject to the injected faults.
-func (p *process) ask(ctx context.Context, c call, store func() (object, error)) (object, error) {
+// callAPI executes one call to the API server, subject to the injected faults.
+func (p *process) callAPI(ctx context.Context, c call, store func() (object, error)) (object, error) {
 	if c.election() && c.verb == "update" && p.pausedUnaware() {
 		return c.object, nil
 	}
@@ -374,7 +374,7 @@ func (p *process) ask(ctx context.Context, c call, store func() (object, error))
 		p.w.violate("S8: %s is subject to client-side rate limiting, want it marked as urgent", c)
 	}
 	by := p.w.intendedBy(c)
-	carryOut := func() (object, error) {
+	execute := func() (object, error) {
 		p.w.checkCall(c, by)
 		return serve()
 	}
@@ -389,11 +389,11 @@ func (p *process) ask(ctx context.Context, c call, store func() (object, error))
 		_ = p.waitUntilResumed(ctx)
 		return late()
 	}
-	if err := p.travel(ctx, c, func() { _, _ = late() }); err != nil {
+	if err := p.delayCall(ctx, c, func() { _, _ = late() }); err != nil {
 		return nil, err
 	}
-	o, err := carryOut()
-	if p.w.travelTime != nil {
+	o, err := execute()
+	if p.w.callLatency != nil {
 		time.Sleep(time.Microsecond) // The response follows the watch events.
 	}
 	if err != nil {
@@ -441,8 +441,8 @@ func (w *world) label(node, key, value string) {
 	w.changeNode(node, func(n *corev1.Node) { n.Labels[key] = value })
 }
 
-// learned returns the node's FencingMachine, or nil.
-func (w *world) learned(node string) *v1alpha1.FencingMachine {
+// fencingMachine returns the node's FencingMachine, or nil.
+func (w *world) fencingMachine(node string) *v1alpha1.FencingMachine {
 	o, err := w.api.get(v1alpha1.FencingMachines, "", node)
 	if err != nil {
 		return nil
@@ -478,8 +478,8 @@ func (w *world) createMedik8s() {
 	w.create(namespacesResource, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: medik8sNamespace}})
 }
 
-// ask creates a FencingRequest and returns its name.
-func (w *world) ask(spec v1alpha1.FencingRequestSpec) string {
+// createRequest creates a FencingRequest and returns its name.
+func (w *world) createRequest(spec v1alpha1.FencingRequestSpec) string {
 	w.t.Helper()
 	w.requests++
 	name := fmt.Sprintf("%s-%d", strings.ToLower(spec.Action), w.requests)
@@ -495,8 +495,8 @@ func (w *world) ask(spec v1alpha1.FencingRequestSpec) string {
 	return name
 }
 
-// answered returns the status of a FencingRequest.
-func (w *world) answered(name string) v1alpha1.FencingRequestStatus {
+// requestStatus returns the status of a FencingRequest.
+func (w *world) requestStatus(name string) v1alpha1.FencingRequestStatus {
 	w.t.Helper()
 	o, err := w.api.get(v1alpha1.FencingRequests, "", name)
 	if err != nil {
@@ -509,8 +509,8 @@ func (w *world) answered(name string) v1alpha1.FencingRequestStatus {
 	return r.Status
 }
 
-// bind binds the node's volume to a claim, mounts it in the node's pod, and marks that pod's container as running.
-func (w *world) bind(node string) {
+// bindVolume binds the node's volume to a claim, mounts it in the node's pod, and marks that pod's container as running.
+func (w *world) bindVolume(node string) {
 	w.create(volumesResource, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: "pv-" + node},
 		Spec:       corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{Namespace: "default", Name: "data-" + node}},
@@ -537,7 +537,7 @@ func (w *world) changePod(name string, change func(*corev1.Pod)) {
 }
 
 func (w *world) confirmFirstNode() string {
-	return w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+	return w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 }
 
 func (w *world) changeSecret(change func(*corev1.Secret)) {
@@ -575,8 +575,8 @@ func (w *world) ownedPod(node, name, kind, owner string, labels map[string]strin
 	})
 }
 
-// shop creates the only pod of the StatefulSet shop on node-1, with a volume.
-func (w *world) shop() {
+// addShop creates the only pod of the StatefulSet shop on node-1, with a volume.
+func (w *world) addShop() {
 	w.readyPod("node-1", "shop-0", "StatefulSet", "shop", nil)
 	w.changePod("shop-0", func(p *corev1.Pod) {
 		claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-shop-0"}

@@ -195,8 +195,8 @@ func (c *cephWorld) step() {
 	}
 }
 
-// learn starts a controller and waits until it has recorded every node's address.
-func (c *cephWorld) learn() *process {
+// startAndAwaitAddresses starts a controller and waits until it has recorded every node's address.
+func (c *cephWorld) startAndAwaitAddresses() *process {
 	c.t.Helper()
 	p := c.start()
 	c.await(3*time.Minute, "the storage addresses of all nodes recorded", func() bool {
@@ -211,7 +211,7 @@ func (c *cephWorld) learn() *process {
 }
 
 func (c *cephWorld) storageOf(node string) *v1alpha1.MachineStorage {
-	if fm := c.learned(node); fm != nil {
+	if fm := c.fencingMachine(node); fm != nil {
 		return fm.Status.Storage
 	}
 	return nil

@@ -78,10 +78,10 @@ type watchdogHost struct {
 // rebootTakes is longer than a proof, so that a machine that was reset can be tainted before it returns.
 const rebootTakes = 3 * time.Minute
 
-func withWatchdogs(t *testing.T, configuration string, story func(*watchdogCluster)) {
+func withWatchdogs(t *testing.T, configuration string, scenario func(*watchdogCluster)) {
 	inWorld(t, func(w *world) {
 		w.config = withWatchdogProvider(configuration)
-		w.forgetful = true
+		w.discardCalls = true
 		w.addNodes(6)
 		for i, node := range w.nodes {
 			w.label(node, corev1.LabelTopologyZone, fmt.Sprint("rack-", i/2))
@@ -97,7 +97,7 @@ func withWatchdogs(t *testing.T, configuration string, story func(*watchdogClust
 				w.t.Fatalf("the watchdog of %s is stopped, want it armed", h.node)
 			}
 		})
-		story(c)
+		scenario(c)
 	})
 }
 
@@ -182,7 +182,7 @@ func withWatchdogProvider(config string) string {
 func (p *process) newWatchdogDriver(s providers.Settings) (providers.Driver, error) {
 	s.Now = p.now
 	d, err := watchdog.NewWithReader(s, func(ctx context.Context, _ providers.Credentials, node string) (*coordinationv1.Lease, error) {
-		o, err := p.ask(ctx, call{verb: "get", resource: "leases", namespace: protocol.Namespace, name: node}, func() (object, error) {
+		o, err := p.callAPI(ctx, call{verb: "get", resource: "leases", namespace: protocol.Namespace, name: node}, func() (object, error) {
 			return p.w.api.get(leasesResource, protocol.Namespace, node)
 		})
 		l, _ := o.(*coordinationv1.Lease)
@@ -345,7 +345,7 @@ func (p *agentProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, r.Context().Err()
 	}
 	status := http.StatusOK
-	answer, err := serveAgent(p.h.c.api, r)
+	response, err := serveAgent(p.h.c.api, r)
 	var refusal apierrors.APIStatus
 	if errors.As(err, &refusal) {
 		status = int(refusal.Status().Code)
@@ -353,7 +353,7 @@ func (p *agentProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.h.c.violateFor(p.h.node, "%s %s: %v", r.Method, r.URL, err)
 		return nil, err
 	}
-	body, err := json.Marshal(answer)
+	body, err := json.Marshal(response)
 	return &http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))}, err
 }
 

@@ -55,8 +55,8 @@ groups:
 // fenceConfig lets nodefence power machines off.
 var fenceConfig = strings.Replace(baseConfig, "mode: Confirm", "mode: Fence", 1)
 
-// promptConfig is fenceConfig without time to boot: a hung machine is powered off after powerOff.after.
-var promptConfig = fenceConfig + "  powerOff: {startWithin: 0s}\n"
+// noBootWaitConfig is fenceConfig without time to boot: a hung machine is powered off after powerOff.after.
+var noBootWaitConfig = fenceConfig + "  powerOff: {startWithin: 0s}\n"
 
 // world is a cluster in virtual time: an API server, three nodes with their machines, kubelets, the node lifecycle
 // controller, eviction and volume detachment. Only the test's goroutine advances it, one second at a time.
@@ -91,13 +91,13 @@ type world struct {
 	// everySecond, if set, is called each second, before the control plane acts. due contains the scheduled functions, sorted
 	// by time.
 	everySecond func()
-	due         []dueAt
-	// travelTime, if set, returns the latency of an API call. onPowerOff is called with the machine that each
+	due         []scheduledFunc
+	// callLatency, if set, returns the latency of an API call. onPowerOff is called with the machine that each
 	// power-off reaches.
-	travelTime func(call) time.Duration
-	onPowerOff func(node string, reached *machine)
-	// runs reports whether an unresponsive node's machine is visibly running.
-	runs func(node string) bool
+	callLatency func(call) time.Duration
+	onPowerOff  func(node string, reached *machine)
+	// visiblyRunning reports whether an unresponsive node's machine is visibly running.
+	visiblyRunning func(node string) bool
 	// taintExcused, if set, reports whether a taint on the running machine is no violation.
 	taintExcused func(node string) bool
 	// cabling redirects BMC addresses to other machines.
@@ -110,35 +110,35 @@ type world struct {
 	skew time.Duration
 	// host is the node on which the next process runs, or "".
 	host string
-	// oneByOne makes the world wait for the controllers after each change.
-	oneByOne bool
-	// told receives the notifications. It is nil if there are no channels.
-	told *receiver
-	// forgetful disables the recording of calls and logs, which makes long simulations cheaper.
-	forgetful bool
+	// deterministic makes the world wait for the controllers after each change.
+	deterministic bool
+	// receiver receives the notifications. It is nil if there are no channels.
+	receiver *receiver
+	// discardCalls disables the recording of calls and logs, which makes long simulations cheaper.
+	discardCalls bool
 
 	mu     sync.Mutex
 	events []event
-	// onCall, if set, runs before each call, and an error fails the call. onAnswer runs afterwards, and an error
+	// onCall, if set, runs before each call, and an error fails the call. onResponse runs afterwards, and an error
 	// simulates a lost response.
-	onCall, onAnswer func(call) error
-	calls            []call
-	taints, untaints int
-	deletedIntents   deletedIntents
-	violations       []string
-	marked           []string // The nodes that the violations concern.
+	onCall, onResponse func(call) error
+	calls              []call
+	taints, untaints   int
+	deletedIntents     deletedIntents
+	violations         []string
+	marked             []string // The nodes that the violations concern.
 	// requests counts the FencingRequests created.
 	requests int
 	// stormSince is when the current storm began, or zero. Only watchStorm detects storms.
-	stormSince     time.Time
-	stormPercent   int
-	asking, atOnce int
-	writers        writers
-	decodedCases   map[string]decodedCase
+	stormSince                   time.Time
+	stormPercent                 int
+	activeReadings, peakReadings int
+	writers                      writers
+	decodedCases                 map[string]decodedCase
 }
 
-// dueAt is a function that the test's goroutine calls at a given time.
-type dueAt struct {
+// scheduledFunc is a function that the test's goroutine calls at a given time.
+type scheduledFunc struct {
 	at time.Time
 	do func()
 }
@@ -146,8 +146,8 @@ type dueAt struct {
 // kubelet is the state of a node's kubelet.
 type kubelet struct {
 	running bool
-	// unwell makes it report Ready=False while it keeps sending heartbeats.
-	unwell bool
+	// notReady makes it report Ready=False while it keeps sending heartbeats.
+	notReady bool
 	// postsFrom is the earliest time at which it posts its node status. It renews its Lease before that too.
 	postsFrom time.Time
 	renewed   time.Time
@@ -165,7 +165,7 @@ func TestMain(m *testing.M) {
 }
 
 // inWorld runs a scenario in virtual time, and then reports any violations of the safety rules.
-func inWorld(t *testing.T, story func(*world)) {
+func inWorld(t *testing.T, scenario func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		// Bubbles begin in 2000; some dates are plausible only later.
@@ -182,8 +182,8 @@ func inWorld(t *testing.T, story func(*world)) {
 			for _, v := range w.violations {
 				t.Error(v)
 			}
-			if t.Failed() && !w.forgetful {
-				w.explain()
+			if t.Failed() && !w.discardCalls {
+				w.printLogs()
 			}
 		}()
 		w.createSecret()
@@ -191,12 +191,12 @@ func inWorld(t *testing.T, story func(*world)) {
 		for i := 1; i <= 3; i++ {
 			w.addNode(fmt.Sprintf("node-%d", i))
 		}
-		story(w)
+		scenario(w)
 	})
 }
 
-// explain prints the controllers' logs.
-func (w *world) explain() {
+// printLogs prints the controllers' logs.
+func (w *world) printLogs() {
 	for _, p := range w.processes {
 		for _, e := range p.logs.All() {
 			w.t.Logf("%s %s %s %s %v", e.Time.UTC().Format("15:04:05.000"), p.name, e.Level, e.Message, e.ContextMap())
@@ -236,22 +236,22 @@ func (w *world) run(d time.Duration) {
 func (w *world) until(d time.Duration, done func() bool) bool {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		synctest.Wait()
-		w.handOver()
-		w.kubernetes()
+		w.syncMemory()
+		w.stepCluster()
 		synctest.Wait()
 		if done() {
 			return true
 		}
-		w.handOver()
+		w.syncMemory()
 		time.Sleep(time.Second)
 	}
 	synctest.Wait()
 	return done()
 }
 
-// handOver orders the test's memory accesses before the controller's next call, for the race detector. Every call takes
+// syncMemory orders the test's memory accesses before the controller's next call, for the race detector. Every call takes
 // the same lock.
-func (w *world) handOver() {
+func (w *world) syncMemory() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 }
@@ -282,7 +282,7 @@ func (w *world) describe() string {
 // before records a call, and runs the hook that may fail it.
 func (w *world) before(c call) error {
 	w.mu.Lock()
-	if !w.forgetful {
+	if !w.discardCalls {
 		w.calls = append(w.calls, c)
 	}
 	onCall := w.onCall
@@ -295,7 +295,7 @@ func (w *world) before(c call) error {
 
 func (w *world) after(c call) error {
 	w.mu.Lock()
-	onAnswer := w.onAnswer
+	onAnswer := w.onResponse
 	w.mu.Unlock()
 	if onAnswer != nil {
 		return onAnswer(c)
@@ -303,17 +303,17 @@ func (w *world) after(c call) error {
 	return nil
 }
 
-func (w *world) beginAsking() {
+func (w *world) beginReading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.asking++
-	w.atOnce = max(w.atOnce, w.asking)
+	w.activeReadings++
+	w.peakReadings = max(w.peakReadings, w.activeReadings)
 }
 
-func (w *world) endAsking() {
+func (w *world) endReading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.asking--
+	w.activeReadings--
 }
 
 func ready(n *corev1.Node) corev1.ConditionStatus {
@@ -334,8 +334,8 @@ func hasTaint(n *corev1.Node, key string) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key })
 }
 
-// kubernetes simulates one second of the kubelets and the control plane.
-func (w *world) kubernetes() {
+// stepCluster simulates one second of the kubelets and the control plane.
+func (w *world) stepCluster() {
 	now := time.Now()
 	for len(w.due) > 0 && !w.due[0].at.After(now) {
 		do := w.due[0].do
@@ -367,7 +367,7 @@ func (w *world) kubernetes() {
 		case k.running && now.Sub(k.renewed) >= leasePeriod:
 			k.renewed = now
 			w.renewLease(name, now)
-			w.report(name, k)
+			w.postNodeStatus(name, k)
 		case !k.running && !w.nodeControllerDown && now.Sub(k.renewed) >= gracePeriod && ready(n) != corev1.ConditionUnknown:
 			w.changeNode(name, func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
 		}
@@ -416,10 +416,10 @@ func jitter() float64 {
 
 // withShippedSettings runs a scenario with the default settings, and with those that nodefence init writes for
 // Redfish.
-func withShippedSettings(t *testing.T, mode string, story func(*world)) {
+func withShippedSettings(t *testing.T, mode string, scenario func(*world)) {
 	forEach(t, shippedSettings(mode), func(w *world, config string) {
-		w.config, w.told = config+channels, newReceiver()
-		story(w)
+		w.config, w.receiver = config+channels, newReceiver()
+		scenario(w)
 	})
 }
 
@@ -430,14 +430,14 @@ func shippedSettings(mode string) map[string]string {
 
 // scheduleIn calls do after d.
 func (w *world) scheduleIn(d time.Duration, do func()) {
-	w.due = append(w.due, dueAt{time.Now().Add(d), do})
-	slices.SortStableFunc(w.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
+	w.due = append(w.due, scheduledFunc{time.Now().Add(d), do})
+	slices.SortStableFunc(w.due, func(a, b scheduledFunc) int { return a.at.Compare(b.at) })
 }
 
-// addGroups grows the cluster to the given number of nodes, with staggered heartbeats. Unless size is 0, it labels them as
-// failure domains of that size. It sets w.forgetful if there are more than 20 nodes, and clears it otherwise.
-func (w *world) addGroups(nodes, size int, label string) {
-	w.forgetful = nodes > 20
+// addDomains grows the cluster to the given number of nodes, with staggered heartbeats. Unless size is 0, it labels them as
+// failure domains of that size. It sets w.discardCalls if there are more than 20 nodes, and clears it otherwise.
+func (w *world) addDomains(nodes, size int, label string) {
+	w.discardCalls = nodes > 20
 	w.addNodes(nodes)
 	for i, node := range w.nodes {
 		w.kubelets[node].renewed = time.Now().Add(-time.Duration(i%10) * time.Second)
@@ -450,8 +450,8 @@ func (w *world) addGroups(nodes, size int, label string) {
 // powerOnConfig lets nodefence restart the machines that it has powered off.
 var powerOnConfig = fenceConfig + "  powerOff: {startWithin: 0s, recover: PowerOn}\n"
 
-// roomyBudget is baseConfig with a budget for nine concurrent failures.
-const roomyBudget = baseConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
+// largeBudgetConfig is baseConfig with a budget for nine concurrent failures.
+const largeBudgetConfig = baseConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
 
 // addNodes adds nodes up to the given number.
 func (w *world) addNodes(upTo int) {
@@ -464,17 +464,17 @@ func (w *world) addNodes(upTo int) {
 const initSettings = "  proof: {watch: 5s}\n  taint: {fast: true}\n"
 
 // withInitSettings runs a simulation with the settings that nodefence init writes for Redfish.
-func withInitSettings(t *testing.T, mode string, nodes int, story func(*world)) {
+func withInitSettings(t *testing.T, mode string, nodes int, scenario func(*world)) {
 	t.Helper()
 	inWorld(t, func(w *world) {
 		w.config = strings.Replace(surveying("15m"), "Confirm", mode, 1) + "  proof: {watch: 5s}\n  taint: {fast: true}\n" + channels
-		w.told = newReceiver()
-		w.addGroups(nodes, 0, "")
-		w.forgetful = true
-		w.shop()
+		w.receiver = newReceiver()
+		w.addDomains(nodes, 0, "")
+		w.discardCalls = true
+		w.addShop()
 		w.start()
 		w.run(2 * time.Minute)
-		story(w)
+		scenario(w)
 	})
 }
 
@@ -494,7 +494,7 @@ func forEach[V any](t *testing.T, variants map[string]V, run func(*world, V)) {
 	for name, v := range variants {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.forgetful = true
+				w.discardCalls = true
 				run(w, v)
 			})
 		})
@@ -509,9 +509,9 @@ func surveying(every string) string {
 	return strings.Replace(baseConfig, "survey: {every: 0s}", "survey: {every: "+every+"}", 1)
 }
 
-func withConfig(t *testing.T, config string, story func(*world)) {
+func withConfig(t *testing.T, config string, scenario func(*world)) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, config
-		story(w)
+		w.discardCalls, w.config = true, config
+		scenario(w)
 	})
 }

@@ -29,7 +29,7 @@ func TestPauseAtEveryCall(t *testing.T) {
 				for _, unaware := range []bool{false, true} {
 					t.Run(fmt.Sprintf("call %d, %s %s, unaware %t", i+1, c.verb, c.resource, unaware), func(t *testing.T) {
 						inWorld(t, func(w *world) {
-							w.config, w.told, w.everySecond = config, newReceiver(), w.deliverWatches
+							w.config, w.receiver, w.everySecond = config, newReceiver(), w.deliverWatches
 							first := w.start()
 							first.pauseSoon(pause{at: i + 1, lasts: 80 * time.Second, unaware: unaware})
 							w.run(time.Second)
@@ -69,7 +69,7 @@ func TestDeposedLeaderLeavesAStormAlone(t *testing.T) {
 	for _, unaware := range []bool{false, true} {
 		t.Run(fmt.Sprintf("unaware %t", unaware), func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told, w.everySecond = surveyed(fenceConfig)+channels, newReceiver(), w.deliverWatches
+				w.config, w.receiver, w.everySecond = surveyed(fenceConfig)+channels, newReceiver(), w.deliverWatches
 				w.addNodes(6)
 				first := w.start()
 				w.run(time.Second)
@@ -92,7 +92,7 @@ func TestWithdrawnTaintCannotArrive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				sent := make(chan struct{}, 100)
-				w.travelTime = func(c call) time.Duration {
+				w.callLatency = func(c call) time.Duration {
 					if c.verb != "patch" || c.revokes() {
 						return time.Millisecond
 					}
@@ -102,9 +102,9 @@ func TestWithdrawnTaintCannotArrive(t *testing.T) {
 				p := w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
-				w.lie(0, "node-1")
+				w.reportFalseOff(0, "node-1")
 				w.await(2*time.Minute, "sent", func() bool { return len(sent) > 0 })
-				w.lie(time.Second, "node-1")
+				w.reportFalseOff(time.Second, "node-1")
 				if leaderDies {
 					p.kill()
 					w.start()
@@ -163,7 +163,7 @@ func TestLateCaseIsContinued(t *testing.T) {
 	inWorld(t, func(w *world) {
 		first := w.start()
 		w.run(30 * time.Second)
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") != "" })
 		first.kill()
 		stored := w.rawCases()[0]

@@ -114,7 +114,9 @@ func TestStandbyTaintsInTime(t *testing.T) {
 
 // In each of these, the new leader must measure a whole window after the takeover.
 func TestStandbyProofStartsAgain(t *testing.T) {
-	says := func(r *replicas, p fencing.PowerState) { r.machine("node-1").set(func(m *machine) { m.says = p }) }
+	reportPower := func(r *replicas, p fencing.PowerState) {
+		r.machine("node-1").set(func(m *machine) { m.reportedPower = p })
+	}
 	for name, k := range map[string]struct {
 		// before runs before the leader dies together with the machine, and after runs afterwards.
 		before, after func(*replicas)
@@ -129,9 +131,9 @@ func TestStandbyProofStartsAgain(t *testing.T) {
 		}},
 		"the standby reads On": {window: proofWindow, after: func(r *replicas) {
 			r.run(15 * time.Second)
-			says(r, fencing.On)
+			reportPower(r, fencing.On)
 			r.run(6 * time.Second)
-			says(r, fencing.Unknown)
+			reportPower(r, fencing.Unknown)
 		}},
 		"the standby's reading fails": {window: 2 * time.Minute, after: func(r *replicas) {
 			r.setReachable("node-1", false)
@@ -186,14 +188,14 @@ func TestStandbyProofStartsAgain(t *testing.T) {
 }
 
 // The machine keeps running in each of these, and the standby reads Off.
-func TestStandbyIsNotDeceived(t *testing.T) {
+func TestStandbyRejectsAFalseOff(t *testing.T) {
 	for name, k := range map[string]struct {
 		config string
 		// before runs before the leader dies. It ends with the kubelet's failure.
 		before func(*replicas)
 	}{
 		"a path that is known to be wrong": {surveying("1m") + initSettings, func(r *replicas) {
-			r.lie(0, "node-1")
+			r.reportFalseOff(0, "node-1")
 			r.run(5 * time.Minute)
 			r.hang("node-1")
 		}},
@@ -209,8 +211,8 @@ func TestStandbyIsNotDeceived(t *testing.T) {
 		}},
 		// The proof is complete at the takeover, before the node counts as unresponsive.
 		"a shared server that reports everything as off": {managerConfig + "  proof: {hold: 2s, interval: 1s}\n  taint: {fast: true}\n", func(r *replicas) {
-			r.lie(0, r.nodes...)
-			r.due = append(r.due, dueAt{time.Now().Add(9 * time.Second), func() { r.hang("node-1") }})
+			r.reportFalseOff(0, r.nodes...)
+			r.due = append(r.due, scheduledFunc{time.Now().Add(9 * time.Second), func() { r.hang("node-1") }})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -280,8 +282,8 @@ func TestStandbySparesAnEmptyNode(t *testing.T) {
 func TestStandbyAddsLittleLoad(t *testing.T) {
 	for name, k := range map[string]struct {
 		fail func(*replicas)
-		// most is how many readings the standby may take, all of node-1's machine.
-		most int
+		// limit is how many readings the standby may take, all of node-1's machine.
+		limit int
 	}{
 		"a healthy leader":        {func(r *replicas) { r.crash("node-1"); r.run(2 * time.Minute) }, 0},
 		"no node fails":           {func(r *replicas) { r.killLeader(); r.run(26 * time.Second) }, 0},
@@ -326,8 +328,8 @@ func TestStandbyAddsLittleLoad(t *testing.T) {
 				r := w.startReplicas(0)
 				k.fail(r)
 				got := w.readings(r.standby)
-				if len(got) > k.most || k.most > 0 && len(got) == 0 || slices.ContainsFunc(got, func(a string) bool { return a != addressOf("node-1") }) {
-					t.Errorf("the standby read %v, want node-1's machine at most %d times", got, k.most)
+				if len(got) > k.limit || k.limit > 0 && len(got) == 0 || slices.ContainsFunc(got, func(a string) bool { return a != addressOf("node-1") }) {
+					t.Errorf("the standby read %v, want node-1's machine at most %d times", got, k.limit)
 				}
 				if w.holder() != r.leader.name || slices.ContainsFunc(w.callsOf(r.standby), call.writes) {
 					t.Errorf("the standby has taken over or written, want neither: %v", w.callsOf(r.standby))

@@ -38,7 +38,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			moment := momentOf(t, tt.config, tt.fail, tt.match)
+			moment := timeOfFirstCall(t, tt.config, tt.fail, tt.match)
 			inWorld(t, func(w *world) {
 				w.config = tt.config
 				// The leader tries to renew until just before the lease ends.
@@ -128,7 +128,7 @@ func TestOneOfTwoActs(t *testing.T) {
 // A stopping leader keeps its Lease while a power-off that ignores cancellation is in progress (S8).
 func TestLeadershipIsKeptDuringAPowerOff(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.machine("node-1").set(func(m *machine) { m.latency, m.ignoresContext = 6*time.Second, true })
 		first := w.start()
 		w.run(30 * time.Second)
@@ -171,8 +171,8 @@ func TestLeaderLosesItsLeaseConnection(t *testing.T) {
 		if w.holder() != second.name || !first.ended() {
 			t.Errorf("got the leader %s, want the second replica and the first ended", w.holder())
 		}
-		if told := w.toldOfStorm(fencing.ReasonStorm); len(told) > 0 {
-			t.Errorf("got the alert %s, want no storm", told[0].message)
+		if events := w.stormEvents(fencing.ReasonStorm); len(events) > 0 {
+			t.Errorf("got the alert %s, want no storm", events[0].message)
 		}
 	})
 }
@@ -202,7 +202,7 @@ func TestHandOver(t *testing.T) {
 // A leader whose own node is unresponsive steps down, and its successor fences that node.
 func TestLeaderOnTheUnresponsiveNode(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		first := w.startOn("node-1")
 		w.run(10 * time.Second)
 		second := w.startOn("node-2")
@@ -223,7 +223,7 @@ func TestLeaderOnTheUnresponsiveNode(t *testing.T) {
 // Without a standby, the leader keeps handling other nodes and reports its own.
 func TestOnlyReplicaOnTheUnresponsiveNode(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxUnhealthy: 90%}\n"
+		w.config = noBootWaitConfig + "budget: {maxUnhealthy: 90%}\n"
 		w.startOn("node-1")
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -244,7 +244,7 @@ var incidents = map[string]struct {
 }{
 	"Confirm": {baseConfig, func(w *world) { w.crash("node-1") }, 0},
 	// The result of one power-off may be lost in the crash.
-	"Fence":   {promptConfig, func(w *world) { w.hang("node-1") }, 2},
+	"Fence":   {noBootWaitConfig, func(w *world) { w.hang("node-1") }, 2},
 	"PowerOn": {powerOnConfig, func(w *world) { w.hang("node-1") }, 2},
 }
 
@@ -302,7 +302,7 @@ func callsOfIncident(t *testing.T, config string, fail func(*world)) []call {
 	return calls
 }
 
-func (w *world) checkIncident(mostPowerOffs int) {
+func (w *world) checkIncident(maxPowerOffs int) {
 	w.t.Helper()
 	if err := w.clean("node-1"); err != nil {
 		w.t.Error(err)
@@ -311,8 +311,8 @@ func (w *world) checkIncident(mostPowerOffs int) {
 		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
 	}
 	n := w.machine("node-1").timesPoweredOff()
-	if n > mostPowerOffs {
-		w.t.Errorf("got %d power-offs, want at most %d", n, mostPowerOffs)
+	if n > maxPowerOffs {
+		w.t.Errorf("got %d power-offs, want at most %d", n, maxPowerOffs)
 	}
 	for _, fc := range w.cases() {
 		if fc.Status.State != "Closed" || !strings.HasPrefix(fc.Name, "node-1-") {
@@ -325,7 +325,7 @@ func (w *world) checkIncident(mostPowerOffs int) {
 }
 
 // An incident also ends correctly if six successive controllers each end at a random call.
-func TestEndAgainAndAgain(t *testing.T) {
+func TestRepeatedControllerCrashes(t *testing.T) {
 	seeds := uint64(20)
 	if testing.Short() || raceDetector {
 		seeds = 4

@@ -15,8 +15,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// learning runs a scenario after the periodic check has recorded each machine's identity, including a serial number.
-func learning(t *testing.T, mode string, story func(*world, *process)) {
+// withKnownMachines runs a scenario after the periodic check has recorded each machine's identity, including a serial number.
+func withKnownMachines(t *testing.T, mode string, scenario func(*world, *process)) {
 	t.Helper()
 	inWorld(t, func(w *world) {
 		w.config = strings.Replace(surveying("15m"), "mode: Confirm", "mode: "+mode, 1)
@@ -27,15 +27,15 @@ func learning(t *testing.T, mode string, story func(*world, *process)) {
 		w.await(20*time.Minute, "learned", func() bool {
 			return w.fenceable("node-1") != "" && w.fenceable("node-2") != "" && w.fenceable("node-3") != ""
 		})
-		story(w, p)
+		scenario(w, p)
 	})
 }
 
 // Each managed node owns a FencingMachine with its identity and Fenceable condition, which is not rewritten
 // needlessly.
 func TestMachinesAreLearned(t *testing.T) {
-	learning(t, "Confirm", func(w *world, _ *process) {
-		fm := w.learned("node-1")
+	withKnownMachines(t, "Confirm", func(w *world, _ *process) {
+		fm := w.fencingMachine("node-1")
 		if o := fm.OwnerReferences; len(o) != 1 || o[0].Kind != "Node" || o[0].UID != w.node("node-1").UID {
 			t.Errorf("got the owners %+v, want the Node", o)
 		}
@@ -72,7 +72,7 @@ func TestMachinesShowTheCurrentMode(t *testing.T) {
 		"no group":                {edits: []string{"pool: workers", "pool: other"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			learning(t, "Confirm", func(w *world, p *process) {
+			withKnownMachines(t, "Confirm", func(w *world, p *process) {
 				writes := w.machineWrites()
 				w.config = strings.NewReplacer(tt.edits...).Replace(w.config)
 				if tt.restart {
@@ -85,7 +85,7 @@ func TestMachinesShowTheCurrentMode(t *testing.T) {
 				}
 				w.run(20 * time.Second)
 				for _, node := range w.nodes {
-					if s := w.learned(node).Status; s.Group != tt.group || s.Mode != tt.mode {
+					if s := w.fencingMachine(node).Status; s.Group != tt.group || s.Mode != tt.mode {
 						t.Errorf("%s shows group %q and mode %q, want %q and %q", node, s.Group, s.Mode, tt.group, tt.mode)
 					}
 				}
@@ -100,7 +100,7 @@ func TestMachinesShowTheCurrentMode(t *testing.T) {
 
 // The next leader identifies a machine by its stored serial number when the BMC stops reporting a UUID (S3).
 func TestLearnedSerialProves(t *testing.T) {
-	learning(t, "Fence", func(w *world, p *process) {
+	withKnownMachines(t, "Fence", func(w *world, p *process) {
 		if err := p.stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -115,14 +115,14 @@ func TestLearnedSerialProves(t *testing.T) {
 
 // A changed serial number is reported while the node is healthy, and blocks fencing until an operator deletes the
 // FencingMachine (S3).
-func TestAnotherMachineIsSeenBefore(t *testing.T) {
-	learning(t, "Fence", func(w *world, _ *process) {
+func TestChangedSerialIsReportedInAdvance(t *testing.T) {
+	withKnownMachines(t, "Fence", func(w *world, _ *process) {
 		w.machine("node-1").set(func(m *machine) { m.serial = "another" })
 		w.await(25*time.Minute, "reported", func() bool { return len(w.eventsOf("Node", "node-1", "NotFenceable")) == 1 })
-		told := w.eventsOf("Node", "node-1", "NotFenceable")[0].message
+		got := w.eventsOf("Node", "node-1", "NotFenceable")[0].message
 		for _, part := range []string{"WrongMachine", `"another", but "serial-of-node-1" is expected`, "kubectl delete fencingmachine"} {
-			if !strings.Contains(told, part) {
-				t.Errorf("got the message %q, want %q in it", told, part)
+			if !strings.Contains(got, part) {
+				t.Errorf("got the message %q, want %q in it", got, part)
 			}
 		}
 		if got := w.fenceable("node-1"); got != "False WrongMachine" {
@@ -142,7 +142,7 @@ func TestAnotherMachineIsSeenBefore(t *testing.T) {
 // A kubelet cannot get another machine powered off by writing that machine's BMC address and UUID into its own
 // Node.
 func TestNodeNamesAnotherMachine(t *testing.T) {
-	learning(t, "Fence", func(w *world, _ *process) {
+	withKnownMachines(t, "Fence", func(w *world, _ *process) {
 		w.machines[addressOf("victim")] = &machine{power: fencing.On, uuid: uuidOf("victim"), latency: 50 * time.Millisecond}
 		w.changeNode("node-1", func(n *corev1.Node) {
 			n.Annotations[bmcKey], n.Status.NodeInfo.SystemUUID = addressOf("victim"), uuidOf("victim")
@@ -158,27 +158,27 @@ func TestNodeNamesAnotherMachine(t *testing.T) {
 
 // A replaced machine is identified again as soon as its FencingMachine is deleted.
 func TestReplacedMachineIsLearnedAgain(t *testing.T) {
-	learning(t, "Confirm", func(w *world, _ *process) {
+	withKnownMachines(t, "Confirm", func(w *world, _ *process) {
 		w.machine("node-1").set(func(m *machine) { m.serial = "another" })
 		w.await(25*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
 		w.remove(v1alpha1.FencingMachines, "", "node-1")
 		w.await(5*time.Second, "learned again", func() bool { return w.fenceable("node-1") == "True Ready" })
-		if s := w.learned("node-1").Status.Providers[0].Serial; s != "another" {
+		if s := w.fencingMachine("node-1").Status.Providers[0].Serial; s != "another" {
 			t.Errorf("got the serial number %q, want the new one", s)
 		}
 	})
 }
 
 // A reading in progress does not restore the identity of a deleted FencingMachine.
-func TestDeletedWhileItIsAsked(t *testing.T) {
-	learning(t, "Confirm", func(w *world, _ *process) {
+func TestFencingMachineIsDeletedDuringAReading(t *testing.T) {
+	withKnownMachines(t, "Confirm", func(w *world, _ *process) {
 		w.machine("node-1").set(func(m *machine) { m.serial, m.latency = "another", 5*time.Second })
 		w.await(25*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "False WrongMachine" })
 		before := w.machine("node-1").timesRead()
 		w.await(25*time.Minute, "read again", func() bool { return w.machine("node-1").timesRead() > before })
 		w.remove(v1alpha1.FencingMachines, "", "node-1")
 		w.await(15*time.Second, "learned again", func() bool { return w.fenceable("node-1") == "True Ready" })
-		if s := w.learned("node-1").Status.Providers[0].Serial; s != "another" {
+		if s := w.fencingMachine("node-1").Status.Providers[0].Serial; s != "another" {
 			t.Errorf("got the serial number %q, want the new one", s)
 		}
 	})
@@ -186,7 +186,7 @@ func TestDeletedWhileItIsAsked(t *testing.T) {
 
 // The identity recorded for an earlier Node with the same name does not count.
 func TestReplacedNodeInheritsNoIdentity(t *testing.T) {
-	learning(t, "Confirm", func(w *world, _ *process) {
+	withKnownMachines(t, "Confirm", func(w *world, _ *process) {
 		w.replaceNode("node-1")
 		w.machine("node-1").set(func(m *machine) { m.serial = "another" })
 		w.crash("node-1")
@@ -196,7 +196,7 @@ func TestReplacedNodeInheritsNoIdentity(t *testing.T) {
 
 // A serial number that two machines report, as the blades of one chassis may, identifies neither.
 func TestSharedSerialIsNotLearned(t *testing.T) {
-	learning(t, "Confirm", func(w *world, _ *process) {
+	withKnownMachines(t, "Confirm", func(w *world, _ *process) {
 		for _, n := range []string{"node-1", "node-2"} {
 			w.remove(v1alpha1.FencingMachines, "", n)
 			w.machine(n).set(func(m *machine) { m.serial = "chassis" })
@@ -255,14 +255,14 @@ func TestManyMachinesChange(t *testing.T) {
 		for _, n := range w.nodes {
 			w.machine(n).set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: time.Now().String()} })
 		}
-		before, most := w.machineWrites(), 0
+		before, peak := w.machineWrites(), 0
 		w.until(10*time.Minute, func() bool {
 			now := w.machineWrites()
-			most, before = max(most, now-before), now
+			peak, before = max(peak, now-before), now
 			return false
 		})
-		if most == 0 || most > 10 {
-			t.Errorf("got up to %d writes in a second, want 1 to 10", most)
+		if peak == 0 || peak > 10 {
+			t.Errorf("got up to %d writes in a second, want 1 to 10", peak)
 		}
 		for _, n := range w.nodes {
 			if got := w.fenceable(n); got != "False Unreachable" {
@@ -273,11 +273,11 @@ func TestManyMachinesChange(t *testing.T) {
 }
 
 // When the periodic check is disabled, a machine no longer counts as fenceable, but keeps its recorded identity.
-func TestUnsurveyedMachineIsNotCalledFenceable(t *testing.T) {
-	learning(t, "Confirm", func(w *world, p *process) {
+func TestUncheckedMachineIsNotReportedAsFenceable(t *testing.T) {
+	withKnownMachines(t, "Confirm", func(w *world, p *process) {
 		p.reload(baseConfig)
 		w.await(30*time.Minute, "the Fenceable condition updated", func() bool { return w.fenceable("node-1") == "Unknown NotSurveyed" })
-		if got := w.learned("node-1").Status.Providers[0].Serial; got != "serial-of-node-1" {
+		if got := w.fencingMachine("node-1").Status.Providers[0].Serial; got != "serial-of-node-1" {
 			t.Errorf("got the serial number %q, want serial-of-node-1", got)
 		}
 		w.await(10*time.Minute, "no fenceable machine in the metrics", func() bool { return p.metric("nodefence_fenceable_machines") == 0 })
@@ -285,7 +285,7 @@ func TestUnsurveyedMachineIsNotCalledFenceable(t *testing.T) {
 }
 
 // After swapped cables or a duplicated UUID, a reading of the wrong machine proves nothing.
-func TestMachinesThatAnswerForAnother(t *testing.T) {
+func TestWrongMachineResponds(t *testing.T) {
 	for name, k := range map[string]struct {
 		config string
 		cable  func(w *world)
@@ -294,13 +294,13 @@ func TestMachinesThatAnswerForAnother(t *testing.T) {
 		"swapped BMCs": {baseConfig, func(w *world) {
 			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
 		}, fencing.ReasonWrongMachine},
-		"swapped BMCs in Fence mode": {promptConfig, func(w *world) {
+		"swapped BMCs in Fence mode": {noBootWaitConfig, func(w *world) {
 			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
 		}, fencing.ReasonWrongMachine},
-		"one address leads to a spare machine": {promptConfig, func(w *world) {
+		"one address leads to a spare machine": {noBootWaitConfig, func(w *world) {
 			w.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: time.Second}
 		}, fencing.ReasonWrongMachine},
-		"the failed machine has the UUID of the running one": {promptConfig, func(w *world) {
+		"the failed machine has the UUID of the running one": {noBootWaitConfig, func(w *world) {
 			w.machine("node-2").set(func(m *machine) { m.uuid = uuidOf("node-1") })
 			w.cabling[addressOf("node-1")] = w.machine("node-3")
 		}, fencing.ReasonWrongMachine},
@@ -327,9 +327,9 @@ func TestMachinesThatAnswerForAnother(t *testing.T) {
 }
 
 // All addresses of a chassis lead to one machine that is off. Only its node is tainted.
-func TestOneAnswersForAChassis(t *testing.T) {
+func TestOneMachineRespondsForAChassis(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.addGroups(20, 5, zoneLabel)
+		w.addDomains(20, 5, zoneLabel)
 		for _, node := range w.nodes[1:5] {
 			w.cabling[addressOf(node)] = w.machine("node-1")
 		}
@@ -353,7 +353,7 @@ func TestSharedUUID(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config = promptConfig
+				w.config = noBootWaitConfig
 				w.start()
 				w.run(5 * time.Second)
 				w.changeNode("node-2", func(n *corev1.Node) { n.Status.NodeInfo.SystemUUID = uuid })

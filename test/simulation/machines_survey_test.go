@@ -15,8 +15,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// readBetween counts a machine's readings while time passes.
-func (w *world) readBetween(node string, d time.Duration) int {
+// readingsDuring counts a machine's readings while time passes.
+func (w *world) readingsDuring(node string, d time.Duration) int {
 	before := w.machine(node).timesRead()
 	w.run(d)
 	return w.machine(node).timesRead() - before
@@ -29,7 +29,7 @@ func TestSurvey(t *testing.T) {
 		p := w.start()
 		w.run(15 * time.Minute)
 		for _, node := range w.nodes {
-			if n := w.readBetween(node, 2*time.Hour); n < 6 || n > 11 {
+			if n := w.readingsDuring(node, 2*time.Hour); n < 6 || n > 11 {
 				t.Errorf("%s: got %d readings in 2 hours, want 6 to 11", node, n)
 			}
 		}
@@ -45,11 +45,11 @@ func TestSurvey(t *testing.T) {
 func TestSurveyOff(t *testing.T) {
 	inWorld(t, func(w *world) {
 		p := w.start()
-		if n := w.readBetween("node-1", 3*time.Hour); n != 0 {
+		if n := w.readingsDuring("node-1", 3*time.Hour); n != 0 {
 			t.Errorf("got %d readings, want none", n)
 		}
 		p.reload(surveying("15m"))
-		if n := w.readBetween("node-1", time.Hour); n == 0 {
+		if n := w.readingsDuring("node-1", time.Hour); n == 0 {
 			t.Error("got no reading after the periodic check was enabled, want at least 1")
 		}
 	})
@@ -64,7 +64,7 @@ func TestNotFenceable(t *testing.T) {
 		},
 		fencing.ReasonWrongMachine:     func(m *machine) { m.uuid = uuidOf("node-9") },
 		fencing.ReasonIdentityUnproved: func(m *machine) { m.uuid = "" },
-		fencing.ReasonOffWhileReady:    func(m *machine) { m.says = fencing.Off },
+		fencing.ReasonOffWhileReady:    func(m *machine) { m.reportedPower = fencing.Off },
 	} {
 		t.Run(string(reason), func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -85,7 +85,7 @@ func TestNotFenceable(t *testing.T) {
 					t.Errorf("got %d NotFenceable Events, want 1", n)
 				}
 				w.machine("node-2").set(func(m *machine) {
-					m.hangs, m.failure, m.uuid, m.says = false, fencing.Failure{}, uuidOf("node-2"), fencing.Unknown
+					m.hangs, m.failure, m.uuid, m.reportedPower = false, fencing.Failure{}, uuidOf("node-2"), fencing.Unknown
 				})
 				w.run(20 * time.Minute)
 				if n := len(w.eventsOf("Node", "node-2", "Fenceable")); n != 1 {
@@ -118,7 +118,7 @@ func TestOneBadReadingIsNotReported(t *testing.T) {
 }
 
 // Hung BMCs do not block the periodic check of others, and delay a case by at most one reading.
-func TestSurveyIsNotInTheWay(t *testing.T) {
+func TestHungBMCsDoNotBlockThePeriodicCheck(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = surveying("1m")
 		for n := 4; n <= 60; n++ {
@@ -149,7 +149,7 @@ func TestOnlyTheLeaderSurveys(t *testing.T) {
 		w.start()
 		w.start()
 		w.run(15 * time.Minute)
-		if n := w.readBetween("node-1", 2*time.Hour); n > 11 {
+		if n := w.readingsDuring("node-1", 2*time.Hour); n > 11 {
 			t.Errorf("got %d readings in 2 hours, want at most 11", n)
 		}
 	})
@@ -158,7 +158,7 @@ func TestOnlyTheLeaderSurveys(t *testing.T) {
 // An account without permission to power off is reported only in Fence mode.
 func TestAccountThatMayNotPowerOff(t *testing.T) {
 	for mode, want := range map[string]string{"Confirm": "True Ready", "Fence": "False PrivilegeMissing"} {
-		learning(t, mode, func(w *world, _ *process) {
+		withKnownMachines(t, mode, func(w *world, _ *process) {
 			w.machine("node-1").set(func(m *machine) {
 				m.access = fencing.Access{PowerOff: fencing.Denied, Account: "role ReadOnly"}
 			})
@@ -175,7 +175,7 @@ func TestAccountThatMayNotPowerOff(t *testing.T) {
 
 // An expiring certificate is reported while the machine can still be fenced.
 func TestCertificateThatExpires(t *testing.T) {
-	learning(t, "Confirm", func(w *world, p *process) {
+	withKnownMachines(t, "Confirm", func(w *world, p *process) {
 		expires := time.Now().Add(14*24*time.Hour + time.Hour)
 		w.machine("node-1").set(func(m *machine) { m.access.TrustedUntil = expires })
 		w.run(30 * time.Minute)
@@ -183,13 +183,13 @@ func TestCertificateThatExpires(t *testing.T) {
 			t.Errorf("got Fenceable %q more than 2 weeks before the expiry, want True Ready", got)
 		}
 		w.run(time.Hour)
-		if got, told := w.fenceable("node-1"), w.eventsOf("Node", "node-1", "FenceableNotForLong"); got != "True CertificateExpires" || len(told) != 1 || !strings.Contains(told[0].message, expires.UTC().Format(time.RFC3339)) {
-			t.Errorf("got Fenceable %q and the Events %+v, want True CertificateExpires and one Event with the expiry", got, told)
+		if got, events := w.fenceable("node-1"), w.eventsOf("Node", "node-1", "FenceableNotForLong"); got != "True CertificateExpires" || len(events) != 1 || !strings.Contains(events[0].message, expires.UTC().Format(time.RFC3339)) {
+			t.Errorf("got Fenceable %q and the Events %+v, want True CertificateExpires and one Event with the expiry", got, events)
 		}
 		if p.metric("nodefence_fenceable_machines") != 3 || p.metric("nodefence_machine_warnings", "reason", "CertificateExpires") != 1 {
 			t.Error("got other metrics, want 3 fenceable machines and 1 CertificateExpires warning")
 		}
-		if got := w.learned("node-1").Status.Providers[0].TrustedUntil; got == nil || !got.Time.Equal(expires.Truncate(time.Second)) {
+		if got := w.fencingMachine("node-1").Status.Providers[0].TrustedUntil; got == nil || !got.Time.Equal(expires.Truncate(time.Second)) {
 			t.Errorf("got trustedUntil %v, want the certificate's expiry", got)
 		}
 		before := w.machineWrites()
@@ -207,10 +207,10 @@ func TestRecoveredBMCIsTrustedAgain(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = surveying("15m")
 				w.start()
-				w.machine("node-1").set(func(m *machine) { m.says = fencing.Off })
+				w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Off })
 				w.await(20*time.Minute, "read once", func() bool { return w.machine("node-1").timesRead() == 1 })
 				w.run(wrong)
-				w.machine("node-1").set(func(m *machine) { m.says = fencing.Unknown })
+				w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Unknown })
 				w.run(70 * time.Second)
 				w.crash("node-1")
 				w.await(65*time.Second, "tainted", func() bool { return w.tainted("node-1") })
@@ -319,15 +319,15 @@ func TestOnlyRelevantChangesRecheckMachines(t *testing.T) {
 		p.reload(w.config + channels)
 		w.label("node-1", "example.com/color", "blue")
 		w.changeSecret(func(s *corev1.Secret) { s.Data["note"] = []byte("unused") })
-		if got := w.readBetween("node-1", 5*time.Minute); got != 0 {
+		if got := w.readingsDuring("node-1", 5*time.Minute); got != 0 {
 			t.Errorf("got %d readings after unrelated changes, want none", got)
 		}
 		changed := time.Now()
 		p.reload(strings.Replace(w.config, "driver: scripted", "driver: scripted\n  tls: {fingerprint: "+strings.Repeat("ab", 32)+"}", 1))
-		if got := w.readBetween("node-1", time.Minute); got != 1 {
+		if got := w.readingsDuring("node-1", time.Minute); got != 1 {
 			t.Errorf("got %d readings after a new fingerprint, want 1", got)
 		}
-		if got := w.learned("node-1").Status.CheckedAt; got == nil || got.Time.Before(changed) {
+		if got := w.fencingMachine("node-1").Status.CheckedAt; got == nil || got.Time.Before(changed) {
 			t.Errorf("got checkedAt %v, want a time after %s", got, changed)
 		}
 	})
@@ -383,12 +383,12 @@ func TestSlowPowerWatch(t *testing.T) {
 }
 
 // A BMC reports a healthy machine as off. The case closes without a taint, despite a change of leader.
-func TestPowerWatchIsDeceived(t *testing.T) {
+func TestPowerWatchReadsAFalseOff(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + watchConfig
 		first := w.start()
 		w.run(31 * time.Second)
-		w.machine("node-1").set(func(m *machine) { m.says = fencing.Off })
+		w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Off })
 		w.await(3*time.Second, "suspected", func() bool { return w.state("node-1") == "Suspected" })
 		first.kill()
 		w.start()
@@ -405,18 +405,18 @@ func TestPowerWatchIsDeceived(t *testing.T) {
 func TestPowerWatchIsRefused(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + watchConfig
-		asked := 0
+		requests := 0
 		w.intercept(func(c call) error {
 			if c.verb == "read" && c.resource == "machine" && c.name == addressOf("node-1") {
-				asked++
+				requests++
 			}
 			return nil
 		})
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte("an old one") })
 		w.start()
 		w.run(30 * time.Minute)
-		if asked < 5 || asked > 12 {
-			t.Errorf("got %d requests in 30 minutes, want 5 to 12", asked)
+		if requests < 5 || requests > 12 {
+			t.Errorf("got %d requests in 30 minutes, want 5 to 12", requests)
 		}
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(password) })
 		w.run(6 * time.Minute) // Waits for the next attempt.
@@ -440,7 +440,7 @@ func (d *batchingCloud) Read(ctx context.Context, m providers.Machine) fencing.R
 	return fencing.Reading{Driver: "scripted", Address: m.Address, Power: fencing.On, Identity: fencing.Identity{UUID: uuidOf(m.Node)}, AskedAt: at, AnsweredAt: time.Now()}
 }
 
-func (d *batchingCloud) ask(_ context.Context, _ int, nodes []string) (map[string]time.Time, error) {
+func (d *batchingCloud) fetch(_ context.Context, _ int, nodes []string) (map[string]time.Time, error) {
 	d.calls.Add(1)
 	askedAt := map[string]time.Time{}
 	for _, node := range nodes {
@@ -460,7 +460,7 @@ func TestPowerWatchStaysBatched(t *testing.T) {
 				w.addNodes(20)
 				w.maxReadings = 64 // the controller's default for one network
 				d := &batchingCloud{}
-				d.batch.Most, d.batch.Ask = 50, d.ask
+				d.batch.Most, d.batch.Ask = 50, d.fetch
 				text := strings.Replace(baseConfig, "survey: {every: 0s}", "survey: {every: "+every+"}\n  proof: {watch: 30s}", 1)
 				c, err := config.Parse([]byte(text), providers.Registry{"scripted": func(providers.Settings) (providers.Driver, error) { return d, nil }})
 				if err != nil {

@@ -25,7 +25,7 @@ func TestModeFenceTakesEffectOnAnOpenCase(t *testing.T) {
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 || w.heldFor("node-1") != "PoweredOn" {
 			t.Fatalf("got %d power-offs and the hold %q in Confirm mode, want none and PoweredOn", n, w.heldFor("node-1"))
 		}
-		p.reload(promptConfig)
+		p.reload(noBootWaitConfig)
 		w.await(10*time.Second, "powered off", func() bool { return w.machine("node-1").timesPoweredOff() == 1 })
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		if n := len(w.cases()); n != 1 {
@@ -42,21 +42,21 @@ func TestModeObserveForbidsWhatIsIntended(t *testing.T) {
 		match        func(call) bool
 	}{
 		"taint":     {baseConfig, "mode: Confirm", func(w *world) { w.crash("node-1") }, intent("Tainting")},
-		"power-off": {promptConfig, "mode: Fence", func(w *world) { w.hang("node-1") }, intent("PoweringOff")},
+		"power-off": {noBootWaitConfig, "mode: Fence", func(w *world) { w.hang("node-1") }, intent("PoweringOff")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
 				w.config = tt.config
 				var p *process
-				looked := w.once(tt.match, func() error {
+				checked := w.once(tt.match, func() error {
 					p.config.Set(p.parse(strings.Replace(tt.config, tt.mode, "mode: Observe", 1)))
 					return nil
 				})
 				p = w.start()
 				w.run(30 * time.Second)
 				tt.fail(w)
-				w.await(3*time.Minute, "at the final safety check", func() bool { return *looked > 0 })
+				w.await(3*time.Minute, "at the final safety check", func() bool { return *checked > 0 })
 				w.run(3 * time.Minute)
 				if n := w.machine("node-1").timesPoweredOff(); w.taints != 0 || n != 0 {
 					t.Errorf("got %d taints and %d power-offs, want none", w.taints, n)
@@ -139,8 +139,8 @@ func TestOpenCaseIsDeleted(t *testing.T) {
 	})
 }
 
-// edits write invalid values into a case.
-var edits = map[string]func(map[string]any){
+// invalidCaseEdits write invalid values into a case.
+var invalidCaseEdits = map[string]func(map[string]any){
 	"state": func(o map[string]any) { _ = unstructured.SetNestedField(o, "Exploded", "status", "state") },
 	"verdict": func(o map[string]any) {
 		_ = unstructured.SetNestedField(o, "Probably off", "status", "verdict", "kind")
@@ -151,12 +151,12 @@ var edits = map[string]func(map[string]any){
 
 // An invalid case is reported, and blocks its node until it is deleted. Other nodes still fail over.
 func TestCaseEditedIntoNonsense(t *testing.T) {
-	for name, edit := range edits {
+	for name, edit := range invalidCaseEdits {
 		for when, restart := range map[string]bool{"while it runs": false, "before it starts": true} {
 			t.Run(name+" "+when, func(t *testing.T) {
 				t.Parallel()
 				inWorld(t, func(w *world) {
-					w.config = roomyBudget
+					w.config = largeBudgetConfig
 					p := w.start()
 					w.run(30 * time.Second)
 					w.crash("node-1")
@@ -286,12 +286,12 @@ func TestPauseThatIsVoid(t *testing.T) {
 		end := time.Now().Add(time.Hour)
 		pause("Ada: firmware", end)
 		w.run(2 * time.Hour)
-		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonPauseVoid)); len(told) != 0 {
-			t.Fatalf("got the Events %v for a valid or just expired pause, want none", told)
+		if events := w.eventsOf("Node", "node-1", string(fencing.ReasonPauseVoid)); len(events) != 0 {
+			t.Fatalf("got the Events %v for a valid or just expired pause, want none", events)
 		}
 		pause("Ada: a new board", end)
-		if told := w.eventsOf("Node", "node-1", string(fencing.ReasonPauseVoid)); len(told) != 1 || !strings.Contains(told[0].message, "paused-until-") {
-			t.Errorf("got the Events %v, want one that names the annotation to remove", told)
+		if events := w.eventsOf("Node", "node-1", string(fencing.ReasonPauseVoid)); len(events) != 1 || !strings.Contains(events[0].message, "paused-until-") {
+			t.Errorf("got the Events %v, want one that names the annotation to remove", events)
 		}
 	})
 }

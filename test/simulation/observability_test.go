@@ -27,9 +27,9 @@ import (
 )
 
 func (p *process) get(path string) (int, string) {
-	answer := httptest.NewRecorder()
-	p.ctl.Handler(p.registry).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, path, nil))
-	return answer.Code, strings.TrimSpace(answer.Body.String())
+	response := httptest.NewRecorder()
+	p.ctl.Handler(p.registry).ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+	return response.Code, strings.TrimSpace(response.Body.String())
 }
 
 func (p *process) expect(path string, code int, text string) {
@@ -42,8 +42,8 @@ func (p *process) expect(path string, code int, text string) {
 // expectLeading checks whether the process is the leader, and that it is ready in either role.
 func (p *process) expectLeading(want bool) {
 	p.w.t.Helper()
-	if code, said := p.get("/readyz"); code != http.StatusOK || said != "ok" {
-		p.w.t.Errorf("/readyz of %s: got %d %s, want 200 ok", p.name, code, said)
+	if code, got := p.get("/readyz"); code != http.StatusOK || got != "ok" {
+		p.w.t.Errorf("/readyz of %s: got %d %s, want 200 ok", p.name, code, got)
 	}
 	if leads := p.metric("nodefence_leading") == 1; leads != want {
 		p.w.t.Errorf("%s: got leading %t, want %t", p.name, leads, want)
@@ -54,9 +54,9 @@ func (p *process) expectLeading(want bool) {
 // leader.
 func TestHealthAndReadiness(t *testing.T) {
 	inWorld(t, func(w *world) {
-		blind := true
+		listFails := true
 		w.intercept(func(c call) error {
-			if blind && c.verb == "list" && c.resource == "pods" {
+			if listFails && c.verb == "list" && c.resource == "pods" {
 				return apierrors.NewInternalError(errors.New("etcd has no leader"))
 			}
 			return nil
@@ -85,7 +85,7 @@ func TestHealthAndReadiness(t *testing.T) {
 // The metrics follow Prometheus' conventions, and count a complete incident.
 func TestMetrics(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -145,7 +145,7 @@ func TestStop(t *testing.T) {
 			w.machine("node-1").set(func(m *machine) { m.hangs = true })
 			w.run(30 * time.Second)
 			w.crash("node-1")
-			w.await(time.Minute, "a reading in progress", func() bool { return w.asking == 1 })
+			w.await(time.Minute, "a reading in progress", func() bool { return w.activeReadings == 1 })
 		},
 		"with a taint": func(w *world) {
 			w.run(30 * time.Second)
@@ -276,7 +276,7 @@ var credentialFaults = map[string]func(*world){
 	"the Secret has another key": func(w *world) {
 		w.changeSecret(func(s *corev1.Secret) { s.Data["passwort"] = s.Data["password"]; delete(s.Data, "password") })
 	},
-	"the channels echo the credentials in an error": func(w *world) { w.told.refuse(true) },
+	"the channels echo the credentials in an error": func(w *world) { w.receiver.refuse(true) },
 	"the Secret has another password": func(w *world) {
 		w.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(password + "-rotated") })
 	},
@@ -288,8 +288,8 @@ func TestPasswordIsNowhere(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
-				w.config = promptConfig + channels
-				w.told = newReceiver()
+				w.config = noBootWaitConfig + channels
+				w.receiver = newReceiver()
 				p := w.start()
 				w.run(30 * time.Second)
 				misbehave(w)
@@ -340,20 +340,20 @@ func (w *world) everythingWritten(p *process) map[string]string {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	answer := httptest.NewRecorder()
-	p.ctl.Handler(p.registry).ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
+	response := httptest.NewRecorder()
+	p.ctl.Handler(p.registry).ServeHTTP(response, httptest.NewRequest("GET", "/metrics", nil))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return map[string]string{
 		"the log": logs.String(), "a case": string(cases), "a case's journal": decided.String(), "the Node": string(node),
-		"an Event": fmt.Sprintf("%+v", w.events), "a metric": answer.Body.String(), "a notification": w.told.everything(),
+		"an Event": fmt.Sprintf("%+v", w.events), "a metric": response.Body.String(), "a notification": w.receiver.allBodies(),
 	}
 }
 
 // A driver's panic counts as a failed reading or power-off, and affects no other node.
 func TestDriverPanics(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
+		w.config = noBootWaitConfig + "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
 		p := w.start()
 		w.run(30 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.raw = func(providers.Machine) string { panic("index out of range") } })

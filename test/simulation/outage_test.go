@@ -25,22 +25,22 @@ func TestPowerLossOfAnyShape(t *testing.T) {
 		apart       time.Duration
 		bound       time.Duration
 	}{
-		"two of three":                   {3, 0, "", 2, 0, promisedAlone},
-		"two of three, in a row":         {3, 0, "", 2, 20 * time.Second, promisedAlone},
-		"a rack of 20 of 200":            {200, 20, rackLabel, 20, 0, promisedDomain},
-		"most of a rack":                 {60, 20, rackLabel, 19, 0, promisedAlone},
-		"a zone within a second":         {30, 10, zoneLabel, 10, 100 * time.Millisecond, promisedDomain},
-		"a zone, one by one":             {30, 10, zoneLabel, 10, 7 * time.Second, promisedDomain},
-		"a zone in a slow cascade":       {30, 10, zoneLabel, 10, 50 * time.Second, promisedDomain},
-		"two of three zones, one by one": {30, 10, zoneLabel, 20, 11 * time.Second, promisedDomain},
-		"all but one, without zones":     {12, 0, "", 11, 0, promisedAlone},
+		"two of three":                   {3, 0, "", 2, 0, singleFailoverBound},
+		"two of three, in a row":         {3, 0, "", 2, 20 * time.Second, singleFailoverBound},
+		"a rack of 20 of 200":            {200, 20, rackLabel, 20, 0, domainFailoverBound},
+		"most of a rack":                 {60, 20, rackLabel, 19, 0, singleFailoverBound},
+		"a zone within a second":         {30, 10, zoneLabel, 10, 100 * time.Millisecond, domainFailoverBound},
+		"a zone, one by one":             {30, 10, zoneLabel, 10, 7 * time.Second, domainFailoverBound},
+		"a zone in a slow cascade":       {30, 10, zoneLabel, 10, 50 * time.Second, domainFailoverBound},
+		"two of three zones, one by one": {30, 10, zoneLabel, 20, 11 * time.Second, domainFailoverBound},
+		"all but one, without zones":     {12, 0, "", 11, 0, singleFailoverBound},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				if k.label == rackLabel {
 					w.config += rackBudget
 				}
-				w.addGroups(k.nodes, k.size, k.label)
+				w.addDomains(k.nodes, k.size, k.label)
 				l := w.followLosses()
 				w.start()
 				w.run(40 * time.Second)
@@ -62,20 +62,20 @@ func TestPowerLossTakesTheLeader(t *testing.T) {
 		nodes, size, lost int
 		// standby is the node of the other replica.
 		standby string
-		// anew is the time until Kubernetes starts a new replica if both have failed, and otherwise zero.
-		anew  time.Duration
-		bound time.Duration
+		// restartAfter is the time until Kubernetes starts a new replica if both have failed, and otherwise zero.
+		restartAfter time.Duration
+		bound        time.Duration
 	}{
-		"two of three, and the standby survives":   {3, 0, 2, "node-3", 0, promisedAlone + time.Minute},
-		"a zone, and the standby survives":         {30, 10, 10, "node-25", 0, promisedDomain + time.Minute},
+		"two of three, and the standby survives":   {3, 0, 2, "node-3", 0, singleFailoverBound + time.Minute},
+		"a zone, and the standby survives":         {30, 10, 10, "node-25", 0, domainFailoverBound + time.Minute},
 		"a zone with both, and one is started":     {30, 10, 10, "node-9", 90 * time.Second, 5 * time.Minute},
 		"two of three with both, and one returns":  {3, 0, 2, "node-2", 2 * time.Minute, 5 * time.Minute},
 		"two zones with both, and one is started":  {30, 10, 20, "node-19", 2 * time.Minute, 5 * time.Minute},
-		"a part of a zone, and the standby is new": {30, 10, 9, "node-10", 0, promisedAlone + time.Minute},
+		"a part of a zone, and the standby is new": {30, 10, 9, "node-10", 0, singleFailoverBound + time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.addGroups(k.nodes, k.size, zoneLabel)
+				w.addDomains(k.nodes, k.size, zoneLabel)
 				l := w.followLosses()
 				replicas := []*process{w.startOn("node-1")}
 				w.run(10 * time.Second)
@@ -83,9 +83,9 @@ func TestPowerLossTakesTheLeader(t *testing.T) {
 				w.run(40 * time.Second)
 				l.cutPower(0, w.nodes[:k.lost]...)
 				replicas[0].kill()
-				if k.anew > 0 {
+				if k.restartAfter > 0 {
 					replicas[1].kill()
-					w.run(k.anew)
+					w.run(k.restartAfter)
 					w.startOn(w.nodes[k.nodes-1])
 				}
 				l.check(k.bound)
@@ -100,7 +100,7 @@ func TestPowerReturnsDuringTheFailover(t *testing.T) {
 	for name, leaderDies := range map[string]bool{"under one leader": false, "and the leader changes": true} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.addGroups(30, 10, zoneLabel)
+				w.addDomains(30, 10, zoneLabel)
 				l := w.followLosses()
 				p := w.start()
 				w.run(40 * time.Second)
@@ -108,8 +108,8 @@ func TestPowerReturnsDuringTheFailover(t *testing.T) {
 				l.cutPower(0, zone[:5]...)
 				w.run(40 * time.Second)
 				l.cutPower(0, zone[5:9]...)
-				w.await(promisedDomain, "half of the nodes tainted", func() bool { return len(l.when) >= 5 })
-				if len(l.when) == len(l.lostAt) {
+				w.await(domainFailoverBound, "half of the nodes tainted", func() bool { return len(l.taintedAt) >= 5 })
+				if len(l.taintedAt) == len(l.lostAt) {
 					t.Fatal("all nodes are already tainted, want some proofs still in progress")
 				}
 				if leaderDies {
@@ -135,9 +135,9 @@ func TestPowerReturnsDuringTheFailover(t *testing.T) {
 }
 
 // After the whole cluster loses power, all but two machines restart. Those two fail over.
-func TestTwoStayOffAfterACutOfEverything(t *testing.T) {
+func TestTwoMachinesStayOffAfterABlackout(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.addGroups(20, 5, zoneLabel)
+		w.addDomains(20, 5, zoneLabel)
 		l := w.followLosses()
 		p := w.startOn("node-1")
 		w.run(40 * time.Second)
@@ -152,21 +152,21 @@ func TestTwoStayOffAfterACutOfEverything(t *testing.T) {
 		w.run(20 * time.Second)
 		w.startOn("node-9")
 		l.cutPower(0, w.nodes[:2]...)
-		l.check(promisedAlone + time.Minute)
+		l.check(singleFailoverBound + time.Minute)
 	})
 }
 
 // A taint needs three sequential round trips: storing the intent, the concurrent reads of the final safety check,
 // and the patch.
-func TestTaintTakesThreeAnswers(t *testing.T) {
+func TestTaintTakesThreeRoundTrips(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
 		w.run(30 * time.Second)
-		const answer = 400 * time.Millisecond
+		const roundTrip = 400 * time.Millisecond
 		var patched time.Time
 		w.intercept(func(c call) error {
 			if c.resource != "machine" {
-				time.Sleep(answer)
+				time.Sleep(roundTrip)
 			}
 			if c.resource == "nodes" && c.verb == "patch" {
 				patched = time.Now()
@@ -176,14 +176,14 @@ func TestTaintTakesThreeAnswers(t *testing.T) {
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		intended := w.casesOf("node-1")[0].Status.Taint.IntendedAt
-		if took := patched.Sub(intended.Time); took <= 0 || took > 3*answer+100*time.Millisecond {
+		if took := patched.Sub(intended.Time); took <= 0 || took > 3*roundTrip+100*time.Millisecond {
 			t.Errorf("got %s from the intent to the taint, want at most three round trips", took)
 		}
 	})
 }
 
 // Readings continue while a case takes 11 s to store. Otherwise each gap would restart the proof.
-func TestReadOnWhileStoring(t *testing.T) {
+func TestReadingsContinueDuringASlowWrite(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start()
 		w.run(30 * time.Second)
@@ -202,19 +202,19 @@ func TestReadOnWhileStoring(t *testing.T) {
 // together, their readings would expire before the taint.
 func TestBusyAPIServer(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-		w.addGroups(1000, 0, "")
+		w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+		w.addDomains(1000, 0, "")
 		l := w.followLosses()
 		w.start()
 		w.run(time.Minute)
-		w.answersEach(time.Second / 8)
+		w.serializeRequests(time.Second / 8)
 		l.cutPower(300*time.Millisecond, w.nodes[:200]...)
 		l.check(10 * time.Minute)
 	})
 }
 
-// answersEach makes the API server serve one request at a time, each taking the given duration. Leases are exempt.
-func (w *world) answersEach(took time.Duration) {
+// serializeRequests makes the API server serve one request at a time, each taking the given duration. Leases are exempt.
+func (w *world) serializeRequests(took time.Duration) {
 	var mu sync.Mutex
 	next := time.Now()
 	w.intercept(func(c call) error {
@@ -236,19 +236,19 @@ func (w *world) answersEach(took time.Duration) {
 // 250 of 1,000 nodes fail within 30 s. nodefence adds little latency if the API server keeps up, and otherwise
 // sends the taints first.
 func TestManyFailovers(t *testing.T) {
-	for answers, bound := range map[time.Duration]time.Duration{20: time.Minute, 10: 75 * time.Second} {
-		t.Run(fmt.Sprint(int(answers), " requests a second"), func(t *testing.T) {
+	for perSecond, bound := range map[time.Duration]time.Duration{20: time.Minute, 10: 75 * time.Second} {
+		t.Run(fmt.Sprint(int(perSecond), " requests a second"), func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-				w.addGroups(1000, 0, "")
+				w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+				w.addDomains(1000, 0, "")
 				l := w.followLosses()
 				p := w.start()
 				w.run(time.Minute)
-				w.answersEach(time.Second / answers)
+				w.serializeRequests(time.Second / perSecond)
 				l.cutPower(120*time.Millisecond, w.nodes[:250]...)
 				l.check(bound)
-				quick, all := p.within("nodefence_taint_own_duration_seconds", .25)
-				if t.Logf("%d of %d taints took nodefence itself 250 ms at most", quick, all); answers == 20 && quick*100 < all*99 {
+				quick, all := p.observationsWithin("nodefence_taint_own_duration_seconds", .25)
+				if t.Logf("%d of %d taints took nodefence itself 250 ms at most", quick, all); perSecond == 20 && quick*100 < all*99 {
 					t.Error("got fewer than 99 in 100 taints within 250 ms, want at least 99")
 				}
 			})
@@ -257,17 +257,17 @@ func TestManyFailovers(t *testing.T) {
 }
 
 // With one worker, the next reconcile starts as soon as the previous one ends.
-func TestPlaceIsGivenBack(t *testing.T) {
+func TestWorkerIsReusedImmediately(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.workers, w.config = 1, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-		w.addGroups(100, 0, "")
+		w.workers, w.config = 1, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+		w.addDomains(100, 0, "")
 		l := w.followLosses()
 		w.start()
 		w.run(time.Minute)
 		l.cutPower(0, w.nodes[:10]...)
 		l.check(time.Minute)
 		first, last := time.Now(), time.Time{}
-		for _, at := range l.when {
+		for _, at := range l.taintedAt {
 			if at.Before(first) {
 				first = at
 			}
@@ -282,7 +282,7 @@ func TestPlaceIsGivenBack(t *testing.T) {
 }
 
 // Finding the taint already applied, after a lost response or with a stale watch, causes no warning.
-func TestTaintThatIsThere(t *testing.T) {
+func TestTaintIsAlreadyApplied(t *testing.T) {
 	inWorld(t, func(w *world) {
 		sent, lost := false, false
 		w.intercept(func(c call) error {
@@ -292,7 +292,7 @@ func TestTaintThatIsThere(t *testing.T) {
 			}
 			return nil
 		})
-		w.loseAnswers(func(c call) error {
+		w.interceptResponses(func(c call) error {
 			if c.resource == "nodes" && c.verb == "patch" && !lost {
 				lost = true
 				return errTooBusy
@@ -310,9 +310,9 @@ func TestTaintThatIsThere(t *testing.T) {
 	})
 }
 
-// strained is an overloaded API server. It serves one request at a time, writes cases slowly, and sometimes
+// overloadedServer is an overloaded API server. It serves one request at a time, writes cases slowly, and sometimes
 // stalls.
-type strained struct {
+type overloadedServer struct {
 	// read is the duration of a read. A write takes twice as long, and the write of a case eight times as long.
 	read, stall time.Duration
 
@@ -322,7 +322,7 @@ type strained struct {
 	patched       map[string]time.Time
 }
 
-func (s *strained) answer(c call) error {
+func (s *overloadedServer) serve(c call) error {
 	if c.resource == "machine" || c.election() {
 		return nil
 	}
@@ -364,13 +364,13 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 	t.Helper()
 	inWorld(t, func(w *world) {
 		const dead = 200
-		w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-		w.addGroups(250, 0, "")
+		w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+		w.addDomains(250, 0, "")
 		l := w.followLosses()
 		p := w.start()
 		w.run(35 * time.Second)
-		api := &strained{read: 2 * time.Millisecond, stall: stall, calls: map[string]int{}, patched: map[string]time.Time{}}
-		w.intercept(api.answer)
+		api := &overloadedServer{read: 2 * time.Millisecond, stall: stall, calls: map[string]int{}, patched: map[string]time.Time{}}
+		w.intercept(api.serve)
 		notReady := map[string]time.Time{}
 		follow := w.everySecond
 		w.everySecond = func() {
@@ -386,7 +386,7 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 			l.cutPower(0, some...)
 			w.run(3 * time.Second)
 		}
-		l.check(promisedAlone)
+		l.check(singleFailoverBound)
 		api.mu.Lock()
 		defer api.mu.Unlock()
 		var took []time.Duration
@@ -394,7 +394,7 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 			took = append(took, api.patched[node].Sub(at))
 		}
 		slices.Sort(took)
-		quick, all := p.within("nodefence_taint_own_duration_seconds", .25)
+		quick, all := p.observationsWithin("nodefence_taint_own_duration_seconds", .25)
 		t.Logf("%d of %d taints took nodefence itself 250 ms at most; not Ready → taint: median %s, p99 %s; calls: %v", quick, all, took[dead/2], took[dead*99/100], api.calls)
 		if quick != dead || took[dead*99/100] > within {
 			t.Error("got slow taints (see the figures above), want all within their bounds")
@@ -409,7 +409,7 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 // every 5 seconds, as it does by default.
 func (w *world) prepareOutage(failing int) (*process, *losses, []string) {
 	w.workers, w.config = 32, baseConfig+"budget: {maxUnhealthy: 100%}\n"
-	w.addGroups(failing+20, 0, "")
+	w.addDomains(failing+20, 0, "")
 	l := w.followLosses()
 	follow := w.everySecond
 	w.everySecond = func() {
@@ -435,7 +435,7 @@ func TestRequestsUpToTheTaint(t *testing.T) {
 				_, l, nodes := w.prepareOutage(200)
 				var mu sync.Mutex
 				counts, patched := map[string]int{}, map[string]time.Time{}
-				api := &strained{read: 2 * time.Millisecond, calls: map[string]int{}, patched: map[string]time.Time{}}
+				api := &overloadedServer{read: 2 * time.Millisecond, calls: map[string]int{}, patched: map[string]time.Time{}}
 				w.intercept(func(c call) error {
 					mu.Lock()
 					node := nodeInName.FindString(c.name)
@@ -447,13 +447,13 @@ func TestRequestsUpToTheTaint(t *testing.T) {
 					}
 					mu.Unlock()
 					c.namespace = "" // The leader's Lease is as slow as any other object.
-					return api.answer(c)
+					return api.serve(c)
 				})
 				for some := range slices.Chunk(nodes, 8) {
 					l.cutPower(0, some...)
 					w.run(time.Second)
 				}
-				l.check(promisedAlone)
+				l.check(singleFailoverBound)
 				mu.Lock()
 				w.mu.Lock()
 				for _, e := range w.events {
@@ -501,15 +501,15 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		var said []fencing.Reason
+		var reasons []fencing.Reason
 		for _, d := range decisions {
-			said = append(said, d.Outcome.Said...)
+			reasons = append(reasons, d.Outcome.Said...)
 			if again := journal.OutcomeOf(d.Decide()); !again.Same(d.Outcome) {
 				w.t.Errorf("%s: the decision %s replays as %s, want the same outcome", node, d.Outcome, again)
 			}
 		}
-		if !slices.Contains(said, fencing.ReasonNodeNotReady) {
-			w.t.Errorf("%s: got the reasons %v in the journal, want NodeNotReady among them", node, said)
+		if !slices.Contains(reasons, fencing.ReasonNodeNotReady) {
+			w.t.Errorf("%s: got the reasons %v in the journal, want NodeNotReady among them", node, reasons)
 		}
 	}
 }
@@ -540,11 +540,11 @@ func TestCrashDuringAnOutageLosesNothing(t *testing.T) {
 func TestDeferralIsBounded(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = baseConfig + "  proof: {hold: 5m, holdDomain: 5m}\nbudget: {maxUnhealthy: 100%}\n"
-		w.addGroups(30, 0, "")
+		w.addDomains(30, 0, "")
 		w.start()
 		w.run(35 * time.Second)
 		w.followLosses().cutPower(0, w.nodes[10:]...)
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.run(gracePeriod + 17*time.Second)
 		if w.heldFor("node-1") != "Unreachable" || len(w.eventsOf("Node", "node-1", "Unreachable")) == 0 {
 			t.Errorf("the hold is late, want Unreachable stored and reported by now\n%s", w.describeNode("node-1"))
@@ -573,7 +573,7 @@ func TestLateHoldIsNotified(t *testing.T) {
 			inWorld(t, func(w *world) {
 				first := w.start()
 				w.run(30 * time.Second)
-				w.dead("node-1")
+				w.crashWithBMC("node-1")
 				w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") != "" })
 				first.kill()
 				stored := w.rawCases()[0]
@@ -583,14 +583,14 @@ func TestLateHoldIsNotified(t *testing.T) {
 					_, err := w.api.create(v1alpha1.FencingCases, stored.DeepCopy())
 					return err
 				})
-				w.config, w.told = baseConfig+channels, newReceiver()
+				w.config, w.receiver = baseConfig+channels, newReceiver()
 				w.start()
 				w.await(2*time.Minute, "loaded", func() bool { return w.heldFor("node-1") != "" })
 				w.run(10 * time.Second)
-				if active, _ := w.told.alerts("Unreachable"); active != 1 || len(w.told.events) == 0 {
-					t.Errorf("got %d active alerts, want 1 and a webhook event; the channels got %s", active, w.told.everything())
+				if active, _ := w.receiver.alerts("Unreachable"); active != 1 || len(w.receiver.events) == 0 {
+					t.Errorf("got %d active alerts, want 1 and a webhook event; the channels got %s", active, w.receiver.allBodies())
 				}
-				if !slices.ContainsFunc(w.told.notices, func(n message.Notice) bool { return n.Kind == message.Held && !n.Quiet && !n.Again }) {
+				if !slices.ContainsFunc(w.receiver.notices, func(n message.Notice) bool { return n.Kind == message.Held && !n.Quiet && !n.Again }) {
 					t.Error("got only quiet notices or reminders of the hold, want a first notification")
 				}
 			})
@@ -599,12 +599,12 @@ func TestLateHoldIsNotified(t *testing.T) {
 }
 
 // A machine that has just failed is read as a reference machine. That reading also counts towards its own proof.
-func TestAnswerToANeighbourIsNotLost(t *testing.T) {
+func TestReferenceReadingCountsTowardsAProof(t *testing.T) {
 	for _, apart := range []time.Duration{3 * time.Second, 7 * time.Second, 10 * time.Second, 16 * time.Second} {
 		t.Run(apart.String(), func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.addGroups(12, 0, "")
-				w.forgetful = true
+				w.addDomains(12, 0, "")
+				w.discardCalls = true
 				l := w.followLosses()
 				w.start()
 				w.run(40 * time.Second)

@@ -20,7 +20,7 @@ func TestMachinesMayBootAfterAPowerOutage(t *testing.T) {
 		rack := w.nodes[:4]
 		w.startSettled()
 		for _, n := range rack {
-			w.dead(n)
+			w.crashWithBMC(n)
 		}
 		w.run(15 * time.Minute)
 		for _, n := range rack {
@@ -52,7 +52,7 @@ func TestRackIsNotPoweredOffWhileItBootsAfterAnOutage(t *testing.T) {
 	withInitSettings(t, "Fence", 24, func(w *world) {
 		rack := w.nodes[:8]
 		for _, node := range rack {
-			w.dead(node)
+			w.crashWithBMC(node)
 		}
 		w.run(15 * time.Minute)
 		for _, node := range rack {
@@ -101,7 +101,7 @@ func TestMaintenanceDoesNotDelayLaterFailovers(t *testing.T) {
 			w.run(takes + 2*time.Minute)
 		}
 		w.cordon("node-1", false)
-		w.place("node-1")
+		w.addWorkload("node-1")
 		w.run(20 * time.Minute)
 		w.hang("node-1")
 		began := time.Now()
@@ -121,7 +121,7 @@ func TestMaintenanceIsNotLearnedAsBootTime(t *testing.T) {
 		w.reset("node-1", 28*time.Minute)
 		w.run(30 * time.Minute)
 		w.cordon("node-1", false)
-		w.place("node-1")
+		w.addWorkload("node-1")
 		w.run(time.Minute)
 
 		hung, alerts, warnings := time.Now(), 0, 0
@@ -131,7 +131,7 @@ func TestMaintenanceIsNotLearnedAsBootTime(t *testing.T) {
 				return true
 			}
 			if w.state("node-1") == "Suspected" {
-				active, _ := w.told.alerts("node-1")
+				active, _ := w.receiver.alerts("node-1")
 				alerts, warnings = max(alerts, active), len(w.warningsOfNodes(hung))
 			}
 			return false
@@ -165,7 +165,7 @@ func TestBootLoopFailsOver(t *testing.T) {
 func TestWarmRebootAfterAColdStartIsNoHang(t *testing.T) {
 	withShippedSettings(t, "Fence", func(w *world) {
 		m := w.machine("node-1")
-		m.set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		m.set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
 		w.startSettled()
 		w.drain("node-1")
 		w.crash("node-1")
@@ -174,7 +174,7 @@ func TestWarmRebootAfterAColdStartIsNoHang(t *testing.T) {
 		w.run(3 * time.Minute)
 		w.boot("node-1")
 		w.cordon("node-1", false)
-		w.place("node-1")
+		w.addWorkload("node-1")
 		w.run(20 * time.Minute)
 
 		w.hang("node-1") // It reboots, which takes the same 3 minutes.
@@ -201,30 +201,30 @@ func TestSlowBootsAreReportedBeforeAFailure(t *testing.T) {
 	})
 }
 
-// restartsSeen lists the signs of a restart, and the boot times that each allows.
-var restartsSeen = map[string]struct {
+// restartSigns lists the signs of a restart, and the boot times that each allows.
+var restartSigns = map[string]struct {
 	takes []time.Duration
 	begin func(w *world, node string, takes time.Duration)
 }{
 	"no sign of it": {[]time.Duration{3 * time.Minute, 270 * time.Second}, (*world).reset},
 	"its BMC reports it": {[]time.Duration{3 * time.Minute, 6 * time.Minute, 9 * time.Minute}, func(w *world, node string, takes time.Duration) {
-		w.machine(node).set(func(m *machine) { m.tellsReset = true })
+		w.machine(node).set(func(m *machine) { m.reportsReset = true })
 		w.reset(node, takes)
 	}},
 	"its kubelet has announced it": {[]time.Duration{3 * time.Minute, 9 * time.Minute}, func(w *world, node string, takes time.Duration) {
-		w.announce(node)
+		w.postShutdownCondition(node)
 		w.reset(node, takes)
 	}},
 	"it is off for a moment": {[]time.Duration{4 * time.Minute}, func(w *world, node string, takes time.Duration) {
 		w.reset(node, takes)
-		w.lie(25*time.Second, node)
+		w.reportFalseOff(25*time.Second, node)
 	}},
 }
 
 // Three machines restart in turn, as in a rolling update. Even in Fence mode, none is powered off or tainted, and their
 // cases close.
 func TestRestartsAreLeftAlone(t *testing.T) {
-	for how, k := range restartsSeen {
+	for how, k := range restartSigns {
 		for _, takes := range k.takes {
 			t.Run(fmt.Sprintf("%s, %s", how, takes), func(t *testing.T) { restartIsLeftAlone(t, takes, k.begin) })
 		}
@@ -234,7 +234,7 @@ func TestRestartsAreLeftAlone(t *testing.T) {
 func restartIsLeftAlone(t *testing.T, takes time.Duration, begin func(w *world, node string, takes time.Duration)) {
 	inWorld(t, func(w *world) {
 		w.config = fenceConfig
-		w.addGroups(10, 0, "")
+		w.addDomains(10, 0, "")
 		w.start()
 		w.run(40 * time.Second)
 		for _, node := range w.nodes[:3] {
@@ -251,11 +251,11 @@ func restartIsLeftAlone(t *testing.T, takes time.Duration, begin func(w *world, 
 
 // A machine that never finishes its restart is eventually powered off and tainted.
 func TestRestartsThatHangEndWithAPowerOff(t *testing.T) {
-	for how, k := range restartsSeen {
+	for how, k := range restartSigns {
 		t.Run(how, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.config = fenceConfig
-				w.addGroups(10, 0, "")
+				w.addDomains(10, 0, "")
 				w.start()
 				w.run(40 * time.Second)
 				k.begin(w, "node-4", 24*time.Hour)
@@ -272,10 +272,10 @@ func TestRestartsThatHangEndWithAPowerOff(t *testing.T) {
 func TestSlowStartIsRemembered(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = strings.Replace(fenceConfig, "every: 0s", "every: 5m", 1)
-		w.addGroups(10, 0, "")
+		w.addDomains(10, 0, "")
 		p := w.start()
 		w.run(40 * time.Second)
-		w.announce("node-4")
+		w.postShutdownCondition("node-4")
 		w.reset("node-4", 9*time.Minute)
 		w.run(12 * time.Minute)
 		p.kill()
@@ -293,11 +293,11 @@ func TestSlowStartIsRemembered(t *testing.T) {
 
 // A power cycle, with 25 s of Off, is remembered after its readings have left the history.
 func TestAPowerCycleIsNotForgotten(t *testing.T) {
-	restartIsLeftAlone(t, 9*time.Minute, restartsSeen["it is off for a moment"].begin)
+	restartIsLeftAlone(t, 9*time.Minute, restartSigns["it is off for a moment"].begin)
 }
 
-// sayDump sends a fence_kdump_send packet from the node's address to every controller.
-func (w *world) sayDump(node string) {
+// sendDumpPacket sends a fence_kdump_send packet from the node's address to every controller.
+func (w *world) sendDumpPacket(node string) {
 	for _, p := range w.processes {
 		p.dumps.Receive([]byte{0x40, 0x2a, 0x30, 0x1b, 1, 0, 0, 0}, netip.MustParseAddr(internalIP(node)))
 	}
@@ -305,8 +305,8 @@ func (w *world) sayDump(node string) {
 
 func internalIP(node string) string { return "10.0.0." + node[len("node-"):] }
 
-// dumps crashes a node's kernel. For the given time, the machine reports every 10 s that it is writing a crash dump.
-func (w *world) dumps(node string, takes time.Duration) {
+// startCrashDump crashes a node's kernel. For the given time, the machine reports every 10 s that it is writing a crash dump.
+func (w *world) startCrashDump(node string, takes time.Duration) {
 	w.changeNode(node, func(n *corev1.Node) {
 		n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: internalIP(node)}}
 	})
@@ -315,7 +315,7 @@ func (w *world) dumps(node string, takes time.Duration) {
 	w.everySecond = func() {
 		if now := time.Now(); now.Before(end) && !now.Before(next) {
 			next = now.Add(10 * time.Second)
-			w.sayDump(node)
+			w.sendDumpPacket(node)
 		}
 	}
 }
@@ -323,10 +323,10 @@ func (w *world) dumps(node string, takes time.Duration) {
 // The power-off waits until the dump is written; then the machine restarts by itself.
 func TestCrashDump(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.start()
 		w.run(30 * time.Second)
-		w.dumps("node-1", 5*time.Minute)
+		w.startCrashDump("node-1", 5*time.Minute)
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonCrashDump) })
 		w.run(4 * time.Minute)
 		w.boot("node-1")
@@ -343,7 +343,7 @@ func TestCrashDumpForEver(t *testing.T) {
 		w.config = fenceConfig + "  powerOff: {startWithin: 0s, dumpWait: 3m}\n"
 		w.start()
 		w.run(30 * time.Second)
-		w.dumps("node-1", 24*time.Hour)
+		w.startCrashDump("node-1", 24*time.Hour)
 		w.run(40*time.Second + time.Minute + 2*time.Minute + 50*time.Second)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 {
 			t.Errorf("got %d power-offs, want none: %s", n, w.describe())
@@ -356,15 +356,15 @@ func TestCrashDumpForEver(t *testing.T) {
 // A crash dump message prevents a power-off even after its intent was stored.
 func TestCrashDumpAtTheLastMoment(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(30 * time.Second)
-		w.dumps("node-1", 0)
-		said := false
-		w.loseAnswers(func(c call) error {
-			if fc := w.newestCase("node-1"); !said && c.verb == "update" && fc != nil && fc.Status.PowerOff != nil {
-				said = true
-				w.sayDump("node-1")
+		w.startCrashDump("node-1", 0)
+		sent := false
+		w.interceptResponses(func(c call) error {
+			if fc := w.newestCase("node-1"); !sent && c.verb == "update" && fc != nil && fc.Status.PowerOff != nil {
+				sent = true
+				w.sendDumpPacket("node-1")
 			}
 			return nil
 		})

@@ -14,7 +14,7 @@ import (
 )
 
 // outletConfig adds a switched power outlet as the fallback of each BMC.
-var outletConfig = strings.Replace(strings.Replace(promptConfig, "groups:", `- name: outlets
+var outletConfig = strings.Replace(strings.Replace(noBootWaitConfig, "groups:", `- name: outlets
   driver: scripted
   credentials:
     secret: {namespace: nodefence, name: bmc}
@@ -135,8 +135,8 @@ func TestSilentHostThatRanTheLeader(t *testing.T) {
 	})
 }
 
-func TestSilenceInDoubtGetsTheUsualWaits(t *testing.T) {
-	for name, doubt := range map[string]func(w *world, leader *process){
+func TestInconclusiveHandshakesGetTheUsualWaits(t *testing.T) {
+	for name, interfere := range map[string]func(w *world, leader *process){
 		"the kubelet is stopped":          func(w *world, _ *process) { w.setPort(syscall.ECONNREFUSED, "node-1") },
 		"only the leader's node responds": func(w *world, _ *process) { w.setPort(errDropped, w.nodes[2:]...) },
 		"it responded to the previous leader": func(w *world, leader *process) {
@@ -160,7 +160,7 @@ func TestSilenceInDoubtGetsTheUsualWaits(t *testing.T) {
 				w.addNodes(6)
 				leader := w.startWhenSilent("node-2")
 				w.hangKernel("node-1")
-				doubt(w, leader)
+				interfere(w, leader)
 				w.run(4 * time.Minute)
 				w.expectNotPoweredOff("node-1")
 				w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })

@@ -17,13 +17,13 @@ func TestLaggingProviderAfterAStartIsNoContradiction(t *testing.T) {
 		w.startSettled()
 		w.crash("node-1")
 		w.run(5 * time.Minute)
-		w.lie(90*time.Second, "node-1")
+		w.reportFalseOff(90*time.Second, "node-1")
 		w.run(40 * time.Second)
 		w.boot("node-1")
 		w.run(20 * time.Minute)
 		w.expectNoCriticalAlert()
 
-		w.place("node-1")
+		w.addWorkload("node-1")
 		w.crash("node-1")
 		if !w.until(15*time.Minute, func() bool { return w.tainted("node-1") }) {
 			w.t.Errorf("got the state %s after the next power loss, want a taint", w.state("node-1"))
@@ -46,9 +46,9 @@ func TestAnotherMachineDoesNotLiftTheFence(t *testing.T) {
 		"case deleted":      func(w *world, _ *process) { w.deleteCase(w.newestCase("node-1")) },
 		"new machine fails": func(w *world, _ *process) { w.hang("node-1"); w.run(3 * time.Minute); w.boot("node-1") },
 	}, func(w *world, then func(*world, *process)) {
-		w.forgetful = true
+		w.discardCalls = true
 		c := withCeph(w, 3)
-		p := c.learn()
+		p := c.startAndAwaitAddresses()
 		c.cutOff("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		w.run(time.Minute)
@@ -69,7 +69,7 @@ func TestAnotherMachineDoesNotEndTheAlarm(t *testing.T) {
 	forEach(t, map[string]func(*world){
 		"same Node": func(w *world) { w.bootAnotherMachine("node-1") },
 		"new Node":  func(w *world) { w.replaceNode("node-1"); w.bootAnotherMachine("node-1") },
-		"NotReady":  func(w *world) { w.kubelets["node-1"].unwell = true; w.bootAnotherMachine("node-1") },
+		"NotReady":  func(w *world) { w.kubelets["node-1"].notReady = true; w.bootAnotherMachine("node-1") },
 		"new machine is retired": func(w *world) {
 			w.bootAnotherMachine("node-1")
 			w.run(time.Minute)
@@ -79,11 +79,11 @@ func TestAnotherMachineDoesNotEndTheAlarm(t *testing.T) {
 		"new machine hangs": func(w *world) {
 			w.bootAnotherMachine("node-1")
 			w.run(time.Minute)
-			w.place("node-1")
+			w.addWorkload("node-1")
 			w.hang("node-1")
 		},
 	}, func(w *world, takeOver func(*world)) {
-		w.forgetful = true
+		w.discardCalls = true
 		w.startSettled()
 		w.hang("node-1")
 		w.run(time.Minute)

@@ -35,7 +35,7 @@ func TestTrickleOfFailuresStopsAtTheLimit(t *testing.T) {
 		}},
 	}, func(w *world, v variant) {
 		w.config = fenceConfig
-		w.addGroups(v.nodes, v.zone, zoneLabel)
+		w.addDomains(v.nodes, v.zone, zoneLabel)
 		w.start()
 		w.run(30 * time.Second)
 		off := func() (n int) {
@@ -51,8 +51,8 @@ func TestTrickleOfFailuresStopsAtTheLimit(t *testing.T) {
 				v.between(w)
 			}
 		}
-		if off() != v.limit || len(w.toldOfStorm(fencing.ReasonStorm)) == 0 {
-			w.t.Fatalf("got %d power-offs, want %d; got %d storm alerts, want at least 1", off(), v.limit, len(w.toldOfStorm(fencing.ReasonStorm)))
+		if off() != v.limit || len(w.stormEvents(fencing.ReasonStorm)) == 0 {
+			w.t.Fatalf("got %d power-offs, want %d; got %d storm alerts, want at least 1", off(), v.limit, len(w.stormEvents(fencing.ReasonStorm)))
 		}
 		w.boot("node-1")
 		w.remove(nodesResource, "", "node-2")
@@ -81,16 +81,16 @@ func TestLateRenewalsContradictNothing(t *testing.T) {
 
 // wrongProofs contains functions that each get the running node-1 tainted.
 var wrongProofs = map[string]func(*world){
-	"a BMC that still reports Off": func(w *world) { w.lie(0, "node-1") },
+	"a BMC that still reports Off": func(w *world) { w.reportFalseOff(0, "node-1") },
 	"a BMC that no longer responds": func(w *world) {
-		w.lie(0, "node-1")
+		w.reportFalseOff(0, "node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		w.disconnectBMCs("node-1")
 	},
 	"a manual confirmation": func(w *world) {
 		w.disconnectBMCs("node-1")
 		w.run(time.Minute)
-		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 	},
 }
 
@@ -107,7 +107,7 @@ func TestRenewalsFromTheSameBootRefuteAnyProof(t *testing.T) {
 				w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 				w.run(time.Minute)
 				k := w.kubelets["node-1"]
-				k.running, k.unwell = true, ready == "False"
+				k.running, k.notReady = true, ready == "False"
 				if ready == "Unknown" {
 					k.postsFrom = time.Now().Add(time.Hour)
 				}
@@ -151,7 +151,7 @@ func TestAnyFailureNeedsTheLongWindow(t *testing.T) {
 		w.run(time.Minute)
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: kind, Message: "the service is starting"} })
 		w.run(7 * time.Second)
-		w.lie(time.Minute, "node-1")
+		w.reportFalseOff(time.Minute, "node-1")
 		w.run(2 * time.Minute)
 		if w.taints > 0 {
 			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
@@ -176,14 +176,14 @@ func TestRestartOnOnePathCountsForTheWholeBMC(t *testing.T) {
 			w.run(2 * time.Minute)
 			w.hang("node-1")
 			ipmi.set(func(m *machine) {
-				m.failure, m.says, m.saysUntil = fencing.Failure{}, fencing.Off, time.Now().Add(90*time.Second)
+				m.failure, m.reportedPower, m.reportedUntil = fencing.Failure{}, fencing.Off, time.Now().Add(90*time.Second)
 			})
-			w.lie(90*time.Second, "node-1")
+			w.reportFalseOff(90*time.Second, "node-1")
 		} else {
 			w.hang("node-1")
 			w.run(30 * time.Second)
 			ipmi.set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable} })
-			w.lie(90*time.Second, "node-1")
+			w.reportFalseOff(90*time.Second, "node-1")
 		}
 		w.run(3 * time.Minute)
 		if w.taints > 0 {
@@ -203,7 +203,7 @@ func TestSharedServerIsVerifiedForASingleFailure(t *testing.T) {
 		"a power loss is no slower": {func(w *world) { w.crash("node-1") }, 51 * time.Second},
 		"the server reports everything as off": {func(w *world) {
 			w.hang("node-1")
-			w.lie(0, w.nodes...)
+			w.reportFalseOff(0, w.nodes...)
 		}, 0},
 		"the first reference machines cannot be read": {func(w *world) {
 			w.disconnectBMCs(w.nodes[1:7]...)
@@ -251,9 +251,9 @@ func TestContradictionStaysWithThePath(t *testing.T) {
 		w.config = surveyed(baseConfig)
 		p := w.start()
 		w.run(90 * time.Second)
-		w.kubelets["node-1"].unwell = v.notReady
+		w.kubelets["node-1"].notReady = v.notReady
 		w.run(20 * time.Second)
-		w.lie(0, "node-1")
+		w.reportFalseOff(0, "node-1")
 		w.run(4 * time.Minute)
 		w.hang("node-1")
 		if v.duringCase {
@@ -271,7 +271,7 @@ func TestContradictionStaysWithThePath(t *testing.T) {
 func TestContradictedPathIsReadAgainWithinAMinute(t *testing.T) {
 	forEach(t, map[string]func(*world, *process){
 		"while the node is Ready":    func(*world, *process) {},
-		"while the node is NotReady": func(w *world, _ *process) { w.kubelets["node-1"].unwell = true },
+		"while the node is NotReady": func(w *world, _ *process) { w.kubelets["node-1"].notReady = true },
 		"after the node was unresponsive": func(w *world, _ *process) {
 			w.hang("node-1")
 			w.run(time.Minute)
@@ -285,15 +285,15 @@ func TestContradictedPathIsReadAgainWithinAMinute(t *testing.T) {
 		"without the periodic check": func(_ *world, p *process) { p.reload(baseConfig) },
 	}, func(w *world, change func(*world, *process)) {
 		w.config = surveying("15m")
-		w.lie(0, "node-1")
+		w.reportFalseOff(0, "node-1")
 		p := w.start()
 		w.run(3 * time.Minute)
 		change(w, p)
 		w.run(15 * time.Second)
-		w.lie(time.Second, "node-1")
+		w.reportFalseOff(time.Second, "node-1")
 		w.run(61 * time.Second)
 		w.crash("node-1")
-		w.await(promisedAlone, "tainted", func() bool { return w.tainted("node-1") })
+		w.await(singleFailoverBound, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
 
@@ -302,7 +302,7 @@ func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
 	forEach(t, map[string]bool{"seen by the leader": false, "seen only by the standby": true}, func(w *world, leaderDies bool) {
 		w.config = surveyed(fenceConfig)
 		m := w.machine("node-1")
-		m.set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		m.set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
 		p := w.start()
 		w.run(2 * time.Minute)
 		m.set(func(m *machine) { m.resetAt = time.Now() }) // The BMC is seen to report a restart.
@@ -314,7 +314,7 @@ func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
 			p.kill()
 		}
 		w.hang("node-1")
-		w.announce("node-1")
+		w.postShutdownCondition("node-1")
 		poweredOff := func() bool { return m.timesPoweredOff() > 0 }
 		if w.until(9*time.Minute, poweredOff) {
 			w.t.Errorf("got a power-off during the shutdown, want none for 9 minutes\n%s", w.describe())
@@ -341,16 +341,16 @@ func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 	}, func(w *world, v variant) {
 		if v.surveyed {
 			w.config = surveyed(w.config)
-			w.machine("node-1").set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-24*time.Hour) })
+			w.machine("node-1").set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-24*time.Hour) })
 		}
 		w.start()
 		w.run(30 * time.Second)
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.run(time.Minute)
-		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 		w.run(2 * time.Minute)
 		w.machine("node-1").set(func(m *machine) {
-			m.failure, m.power, m.tellsReset, m.resetAt = fencing.Failure{}, fencing.On, v.reportsReset, time.Now().Add(-v.resetAgo)
+			m.failure, m.power, m.reportsReset, m.resetAt = fencing.Failure{}, fencing.On, v.reportsReset, time.Now().Add(-v.resetAgo)
 		})
 		back := time.Now()
 		paged := w.until(8*time.Minute, func() bool { return w.pages("node-1") > 0 })
@@ -424,7 +424,7 @@ func TestContradictionIsNotLost(t *testing.T) {
 			}
 			w.start()
 			w.run(2 * time.Minute)
-			w.lie(0, "node-1")
+			w.reportFalseOff(0, "node-1")
 			w.run(5 * time.Minute)
 			w.hang("node-1")
 			w.machines[addressOf("node-1")+":623"].set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable} })
@@ -433,7 +433,7 @@ func TestContradictionIsNotLost(t *testing.T) {
 			w.config = baseConfig + powerWatch
 			p := w.start()
 			w.run(time.Minute)
-			w.lie(0, "node-1")
+			w.reportFalseOff(0, "node-1")
 			w.run(10 * time.Minute)
 			p.kill()
 			w.hang("node-1")
@@ -448,14 +448,14 @@ func TestContradictionIsNotLost(t *testing.T) {
 				w.renewLease("node-1", time.Now().Add(-100*time.Second))
 				w.kubelets["node-1"].renewed = time.Now()
 				if i == 2 {
-					w.lie(0, "node-1")
+					w.reportFalseOff(0, "node-1")
 				}
 				w.run(leasePeriod)
 			}
 		},
-	}, func(w *world, story func(*world)) {
+	}, func(w *world, scenario func(*world)) {
 		w.taintExcused = func(string) bool { return true }
-		story(w)
+		scenario(w)
 		w.run(6 * time.Minute)
 		if w.taints > 0 {
 			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
@@ -469,7 +469,7 @@ func TestStoredContradictionEndsWithoutThePeriodicCheck(t *testing.T) {
 		w.config = baseConfig + powerWatch
 		p := w.start()
 		w.run(time.Minute)
-		w.lie(3*time.Minute, "node-1")
+		w.reportFalseOff(3*time.Minute, "node-1")
 		w.run(5 * time.Minute)
 		p.kill()
 		w.crash("node-1")
@@ -483,13 +483,13 @@ func TestWrongConfirmationPagesWhateverTheBMCsClock(t *testing.T) {
 	forEach(t, map[string]string{"with the periodic check": surveyed(baseConfig), "without": baseConfig}, func(w *world, config string) {
 		w.config, w.taintExcused = config, func(string) bool { return true }
 		m := w.machine("node-1")
-		m.set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(6*time.Hour) })
+		m.set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(6*time.Hour) })
 		w.start()
 		w.run(2 * time.Minute)
 		w.hang("node-1")
 		w.disconnectBMCs("node-1")
 		w.run(time.Minute)
-		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 		w.run(2 * time.Minute)
 		m.set(func(m *machine) { m.failure, m.hangs = fencing.Failure{}, false })
 		w.await(7*time.Minute, "a critical alert", func() bool { return w.pages("node-1") > 0 })
@@ -564,7 +564,7 @@ func TestContradictionOutlastsItsCase(t *testing.T) {
 		})
 		p := w.start()
 		w.run(time.Minute)
-		w.lie(0, "node-1")
+		w.reportFalseOff(0, "node-1")
 		w.run(4 * time.Minute)
 		w.hang("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonOffWhileReady) })
@@ -585,7 +585,7 @@ func TestContradictionOutlastsItsCase(t *testing.T) {
 // Renaming the provider does not grant further attempts to power a machine off.
 func TestAttemptsFollowARenamedProvider(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		p := w.start()
 		w.run(30 * time.Second)
 		m := w.machine("node-1")

@@ -18,7 +18,7 @@ type falseOffScenario struct {
 	config string
 	// size is the number of nodes per failure domain, or 0 for no domains.
 	size     int
-	falseOff func(w *world, hidden, others []string)
+	falseOff func(w *world, partitioned, others []string)
 }
 
 // expectNoTaint runs the scenario, and expects a warning and no taint. Once the readings are correct again, real
@@ -26,13 +26,13 @@ type falseOffScenario struct {
 func (k falseOffScenario) expectNoTaint(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = strings.Replace(k.config, "every: 0s", "every: 3m", 1)
-		w.addGroups(20, k.size, zoneLabel)
+		w.addDomains(20, k.size, zoneLabel)
 		w.start()
 		w.run(40 * time.Second)
 		begin := time.Now()
-		hidden, others := w.nodes[:7], w.nodes[7:]
-		w.hangAll(hidden)
-		k.falseOff(w, hidden, others)
+		partitioned, others := w.nodes[:7], w.nodes[7:]
+		w.hangAll(partitioned)
+		k.falseOff(w, partitioned, others)
 		w.run(10 * time.Minute)
 		if w.taints > 0 {
 			t.Errorf("got %d taints, want none", w.taints)
@@ -41,52 +41,52 @@ func (k falseOffScenario) expectNoTaint(t *testing.T) {
 			t.Error("got no warning Event, want one")
 		}
 		for _, node := range w.nodes {
-			w.machine(node).set(func(m *machine) { m.failure, m.says = fencing.Failure{}, fencing.Unknown })
+			w.machine(node).set(func(m *machine) { m.failure, m.reportedPower = fencing.Failure{}, fencing.Unknown })
 		}
 		w.run(7 * time.Minute) // The periodic check reads every machine.
 		l := w.followLosses()
 		l.cutPower(0, others[:3]...)
-		l.check(promisedAlone)
+		l.check(singleFailoverBound)
 	})
 }
 
 // Running machines that are cut off are falsely reported as off, for various causes.
 func TestPartitionedMachinesReportedAsOff(t *testing.T) {
 	for name, k := range map[string]falseOffScenario{
-		"a network of BMCs, all at once": {baseConfig, 0, func(w *world, _, _ []string) { w.lie(0, w.nodes...) }},
+		"a network of BMCs, all at once": {baseConfig, 0, func(w *world, _, _ []string) { w.reportFalseOff(0, w.nodes...) }},
 		"a network of BMCs, one by one": {baseConfig, 0, func(w *world, _, _ []string) {
 			for _, node := range w.nodes {
-				w.lie(0, node)
+				w.reportFalseOff(0, node)
 				w.run(time.Second)
 			}
 		}},
-		"a network of BMCs, the healthy nodes first": {baseConfig, 7, func(w *world, hidden, others []string) {
-			w.lie(0, others...)
+		"a network of BMCs, the healthy nodes first": {baseConfig, 7, func(w *world, partitioned, others []string) {
+			w.reportFalseOff(0, others...)
 			w.run(20 * time.Second)
-			w.lie(0, hidden...)
+			w.reportFalseOff(0, partitioned...)
 		}},
-		"the BMCs of a rack restart": {baseConfig, 7, func(w *world, hidden, _ []string) {
-			w.disconnectBMCs(hidden...)
+		"the BMCs of a rack restart": {baseConfig, 7, func(w *world, partitioned, _ []string) {
+			w.disconnectBMCs(partitioned...)
 			w.run(2 * time.Minute)
-			w.lie(time.Minute, hidden...)
+			w.reportFalseOff(time.Minute, partitioned...)
 		}},
 		"all BMCs restart": {baseConfig, 0, func(w *world, _, _ []string) {
 			w.disconnectBMCs(w.nodes...)
 			w.run(2 * time.Minute)
-			w.lie(time.Minute, w.nodes...)
+			w.reportFalseOff(time.Minute, w.nodes...)
 		}},
 		"a server that was restarted": {managerConfig, 0, func(w *world, _, _ []string) {
 			w.disconnectBMCs(w.nodes...)
 			w.run(time.Minute)
-			w.lie(5*time.Minute, w.nodes...)
+			w.reportFalseOff(5*time.Minute, w.nodes...)
 		}},
 		"a server that reports Off until it has polled a machine": {managerConfig, 7, func(w *world, _, others []string) {
 			w.disconnectBMCs(w.nodes...)
 			w.run(time.Minute)
-			w.lie(0, w.nodes...)
+			w.reportFalseOff(0, w.nodes...)
 			for _, node := range append(others, w.nodes...) {
 				w.run(2 * time.Second)
-				w.machine(node).set(func(m *machine) { m.says = fencing.Unknown })
+				w.machine(node).set(func(m *machine) { m.reportedPower = fencing.Unknown })
 			}
 		}},
 	} {
@@ -97,10 +97,10 @@ func TestPartitionedMachinesReportedAsOff(t *testing.T) {
 // A path reports the partitioned machines as off, and 25 s later all machines. The reference machines must be read
 // again before the taint.
 func TestSpreadingFalseOffPreventsTheTaint(t *testing.T) {
-	falseOffScenario{baseConfig, 0, func(w *world, hidden, others []string) {
-		w.lie(0, hidden...)
+	falseOffScenario{baseConfig, 0, func(w *world, partitioned, others []string) {
+		w.reportFalseOff(0, partitioned...)
 		w.run(25 * time.Second)
-		w.lie(0, others...)
+		w.reportFalseOff(0, others...)
 	}}.expectNoTaint(t)
 }
 
@@ -108,18 +108,18 @@ func TestSpreadingFalseOffPreventsTheTaint(t *testing.T) {
 // has a healthy node.
 func TestBMCsRestartOutsideAFailedDomain(t *testing.T) {
 	for name, size := range map[string]int{"no domains": 0, "a part of a domain": 11} {
-		t.Run(name, falseOffScenario{baseConfig, size, func(w *world, hidden, _ []string) {
-			w.disconnectBMCs(hidden...)
+		t.Run(name, falseOffScenario{baseConfig, size, func(w *world, partitioned, _ []string) {
+			w.disconnectBMCs(partitioned...)
 			w.run(2 * time.Minute)
-			w.lie(time.Minute, hidden...)
+			w.reportFalseOff(time.Minute, partitioned...)
 		}}.expectNoTaint)
 	}
 }
 
 // A short proof may complete before the rest of the rack counts as unresponsive.
-func TestHiddenMachinesInTheFastLane(t *testing.T) {
+func TestPartitionedMachinesWithAShortProof(t *testing.T) {
 	for name, config := range map[string]string{"a short proof window": baseConfig + fastConfig, "and the power watch": baseConfig + watchConfig} {
-		t.Run(name, falseOffScenario{config, 7, func(w *world, hidden, _ []string) { w.lie(time.Minute, hidden...) }}.expectNoTaint)
+		t.Run(name, falseOffScenario{config, 7, func(w *world, partitioned, _ []string) { w.reportFalseOff(time.Minute, partitioned...) }}.expectNoTaint)
 	}
 }
 
@@ -131,7 +131,7 @@ func falseOffWhileHealthy(t *testing.T, wrongFor time.Duration, between func(w *
 		w.addNodes(10)
 		p := w.start()
 		w.run(10 * time.Minute)
-		w.lie(0, "node-4")
+		w.reportFalseOff(0, "node-4")
 		w.run(wrongFor)
 		between(w, p)
 		begin := time.Now()
@@ -140,10 +140,10 @@ func falseOffWhileHealthy(t *testing.T, wrongFor time.Duration, between func(w *
 		if w.taints > 0 || w.warningsSince(begin) == 0 {
 			t.Errorf("got %d taints and %d warnings, want only warnings; %s", w.taints, w.warningsSince(begin), w.describeNode("node-4"))
 		}
-		w.machine("node-4").set(func(m *machine) { m.says = fencing.Unknown })
+		w.machine("node-4").set(func(m *machine) { m.reportedPower = fencing.Unknown })
 		w.run(time.Minute)
 		w.crash("node-4")
-		w.await(promisedAlone, "tainted after the BMC recovered", func() bool { return w.tainted("node-4") })
+		w.await(singleFailoverBound, "tainted after the BMC recovered", func() bool { return w.tainted("node-4") })
 	})
 }
 
@@ -178,9 +178,9 @@ func TestNextLeaderDistrustsAContradictedBMC(t *testing.T) {
 // A chassis that reported On for a machine confirmed off is ignored, also by the next leader, until the
 // FencingMachine is deleted.
 func TestTheNextLeaderKnowsTheChassis(t *testing.T) {
-	for name, forgotten := range map[string]bool{"known": false, "forgotten": true} {
+	for name, deleted := range map[string]bool{"known": false, "forgotten": true} {
 		t.Run(name, func(t *testing.T) {
-			learning(t, "Confirm", func(w *world, p *process) {
+			withKnownMachines(t, "Confirm", func(w *world, p *process) {
 				m := w.machine("node-1")
 				m.set(func(m *machine) { m.chassisOn = true })
 				w.crash("node-1")
@@ -188,23 +188,23 @@ func TestTheNextLeaderKnowsTheChassis(t *testing.T) {
 					c := w.newestCase("node-1")
 					return c != nil && c.Status.Hold != nil && c.Status.Hold.Reason == "WitnessesDisagree"
 				})
-				w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true, Reason: "it has no power"})
+				w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true, Reason: "it has no power"})
 				w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 				w.run(4 * time.Minute)
 				w.boot("node-1")
-				w.await(10*time.Minute, "stored", func() bool { return w.learned("node-1").Status.Provider("bmcs").ChassisOnSince != nil })
-				if forgotten {
+				w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisOnSince != nil })
+				if deleted {
 					w.remove(v1alpha1.FencingMachines, "", "node-1")
-					w.await(time.Minute, "learned again", func() bool { return w.learned("node-1") != nil })
+					w.await(time.Minute, "learned again", func() bool { return w.fencingMachine("node-1") != nil })
 				}
 				if err := p.stop(); err != nil {
 					t.Fatal(err)
 				}
 				w.start()
 				w.run(time.Minute)
-				w.place("node-1")
+				w.addWorkload("node-1")
 				w.crash("node-1")
-				if got := w.until(3*time.Minute, func() bool { return w.tainted("node-1") }); got == forgotten {
+				if got := w.until(3*time.Minute, func() bool { return w.tainted("node-1") }); got == deleted {
 					t.Errorf("got tainted %t, want a taint only if the FencingMachine was kept", got)
 				}
 			})
@@ -215,10 +215,10 @@ func TestTheNextLeaderKnowsTheChassis(t *testing.T) {
 // Unrelated systems behind a BMC, such as accelerator boards, cannot be identified while the host is off, so they
 // are stored.
 func TestNextLeaderKnowsUnrelatedSystems(t *testing.T) {
-	learning(t, "Confirm", func(w *world, p *process) {
+	withKnownMachines(t, "Confirm", func(w *world, p *process) {
 		m := w.machine("node-1")
 		m.set(func(m *machine) { m.access.Strangers = "/redfish/v1/Systems/a /redfish/v1/Systems/b" })
-		w.await(20*time.Minute, "stored", func() bool { return len(w.learned("node-1").Status.Provider("bmcs").Strangers) == 2 })
+		w.await(20*time.Minute, "stored", func() bool { return len(w.fencingMachine("node-1").Status.Provider("bmcs").Strangers) == 2 })
 		if err := p.stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -240,13 +240,13 @@ func TestChassisContradictsAnotherProvider(t *testing.T) {
 		w.config = secondProviderConfig
 		var ipmi *machine
 		for i := len(w.nodes) - 1; i >= 0; i-- {
-			ipmi = w.other(w.nodes[i])
+			ipmi = w.addToSecondProvider(w.nodes[i])
 		}
 		redfish := w.machine("node-1")
 		w.start()
 		w.run(30 * time.Second)
-		redfish.set(func(m *machine) { m.says, m.chassisOn = fencing.Off, true })
-		ipmi.set(func(m *machine) { m.says = fencing.Off })
+		redfish.set(func(m *machine) { m.reportedPower, m.chassisOn = fencing.Off, true })
+		ipmi.set(func(m *machine) { m.reportedPower = fencing.Off })
 		w.hang("node-1")
 		w.run(10 * time.Minute)
 		if got := w.heldFor("node-1"); w.tainted("node-1") || got != string(fencing.ReasonWitnessConflict) {
@@ -269,8 +269,8 @@ groups:`, 1), "  survey:", `  combine: Any
     machine: {template: "other-{{ .Name }}"}
   survey:`, 1)
 
-// other adds a node's machine to the second provider.
-func (w *world) other(node string) *machine {
+// addToSecondProvider adds a node's machine to the second provider.
+func (w *world) addToSecondProvider(node string) *machine {
 	m := &machine{power: fencing.On, uuid: w.machine(node).uuid, latency: 50 * time.Millisecond}
 	w.machines["other-"+node] = m
 	return m
@@ -280,15 +280,15 @@ func (w *world) other(node string) *machine {
 func TestReadingDuringTheFinalCheck(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = secondProviderConfig
-		other := w.other("node-1")
+		other := w.addToSecondProvider("node-1")
 		other.latency = 4 * time.Second // Its response arrives during the final safety check.
 		for _, n := range w.nodes[1:] {
-			w.other(n)
+			w.addToSecondProvider(n)
 		}
-		looked := false
-		w.travelTime = func(c call) time.Duration {
+		checked := false
+		w.callLatency = func(c call) time.Duration {
 			if c.verb == "get" && c.resource == "nodes" && c.name == "node-1" && w.state("node-1") == "Tainting" {
-				looked = true
+				checked = true
 				other.set(func(m *machine) { m.failure = fencing.Failure{} })
 				return 4500 * time.Millisecond
 			}
@@ -299,11 +299,11 @@ func TestReadingDuringTheFinalCheck(t *testing.T) {
 		other.set(func(m *machine) {
 			m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"}
 		})
-		w.machine("node-1").set(func(m *machine) { m.says = fencing.Off })
+		w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Off })
 		w.hang("node-1")
 		w.run(5 * time.Minute)
-		if !looked || w.tainted("node-1") {
-			t.Errorf("got a final safety check: %t, tainted: %t; want a check and no taint", looked, w.tainted("node-1"))
+		if !checked || w.tainted("node-1") {
+			t.Errorf("got a final safety check: %t, tainted: %t; want a check and no taint", checked, w.tainted("node-1"))
 		}
 	})
 }
@@ -337,7 +337,7 @@ func TestVolumeOfATolerantPod(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		t.Run(map[bool]string{false: "alone", true: "with other pods"}[others], func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.bind("node-1")
+				w.bindVolume("node-1")
 				w.changePod("db-node-1", func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} })
 				if others {
 					w.create(podsResource, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web-node-1", Namespace: "default"}, Spec: corev1.PodSpec{NodeName: "node-1"}})
@@ -349,9 +349,9 @@ func TestVolumeOfATolerantPod(t *testing.T) {
 				if w.tainted("node-1") != others {
 					t.Errorf("got tainted %t, want a taint only if other pods can move", w.tainted("node-1"))
 				}
-				told := w.eventsOf("Node", "node-1", string(fencing.ReasonVolumeKept))
-				if len(told) == 0 || told[0].severity != corev1.EventTypeWarning || !strings.Contains(told[0].message, "db-node-1 with pv-node-1") {
-					t.Errorf("got the Events %+v, want a warning that names the pod and its volume", told)
+				events := w.eventsOf("Node", "node-1", string(fencing.ReasonVolumeKept))
+				if len(events) == 0 || events[0].severity != corev1.EventTypeWarning || !strings.Contains(events[0].message, "db-node-1 with pv-node-1") {
+					t.Errorf("got the Events %+v, want a warning that names the pod and its volume", events)
 				}
 			})
 		})

@@ -28,8 +28,8 @@ func TestRecentContradictionSurvivesTheLeader(t *testing.T) {
 		leader := w.startSettled()
 		w.startSettled()
 		m := w.machine("node-1")
-		w.lie(0, "node-1")
-		w.await(20*time.Minute, "read as off", func() bool { return !m.lastLie().IsZero() })
+		w.reportFalseOff(0, "node-1")
+		w.await(20*time.Minute, "read as off", func() bool { return !m.lastFalseOff().IsZero() })
 		w.run(25 * time.Second)
 		w.hang("node-1")
 		leader.kill()
@@ -51,7 +51,7 @@ func TestTroubleSurvivesTheLeader(t *testing.T) {
 		w.run(12 * time.Second)
 		w.hang("node-1")
 		leader.kill()
-		w.lie(110*time.Second, "node-1")
+		w.reportFalseOff(110*time.Second, "node-1")
 		if w.until(4*time.Minute, func() bool { return w.tainted("node-1") }) {
 			w.t.Errorf("got a taint on a running machine, want none\n%s", w.describe())
 		}
@@ -64,9 +64,9 @@ func TestAgentsVetoIsStored(t *testing.T) {
 		tick := c.everySecond
 		c.everySecond = func() { tick(); c.hang("node-1") }
 		c.run(20 * time.Second)
-		c.lie(0, "node-1")
+		c.reportFalseOff(0, "node-1")
 		c.run(90 * time.Second)
-		stored := c.learned("node-1").Status.Provider("bmcs").WrongSince
+		stored := c.fencingMachine("node-1").Status.Provider("bmcs").WrongSince
 		if got := c.heldFor("node-1"); got != string(fencing.ReasonOffWhileReady) || stored == nil {
 			t.Errorf("got the hold %q and the stored contradiction %v, want OffWhileReady and a time\n%s", got, stored, c.describe())
 		}
@@ -76,7 +76,7 @@ func TestAgentsVetoIsStored(t *testing.T) {
 func TestNextLeaderClearsStoredTrouble(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
 		leader := w.startSettled()
-		troubled := func() bool { return w.learned("node-1").Status.Provider("bmcs").TroubleSince != nil }
+		troubled := func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").TroubleSince != nil }
 		w.setReachable("node-1", false)
 		w.await(20*time.Minute, "stored", troubled)
 		leader.kill()
@@ -88,7 +88,7 @@ func TestNextLeaderClearsStoredTrouble(t *testing.T) {
 
 func TestFlappingBMCCausesFewWrites(t *testing.T) {
 	withConfig(t, pathWatched, func(w *world) {
-		w.forgetful = false
+		w.discardCalls = false
 		w.startSettled()
 		before := w.machineWrites()
 		for range 24 {
@@ -137,7 +137,7 @@ type requestLoss struct {
 
 // failover returns the time from a power loss, at a random moment, to the taint.
 func (l requestLoss) failover(w *world, random *rand.Rand) time.Duration {
-	w.config, w.forgetful = l.config, true
+	w.config, w.discardCalls = l.config, true
 	w.machine("node-1").set(func(m *machine) { m.latency = 200 * time.Millisecond })
 	w.run(time.Duration(random.IntN(10)) * time.Second)
 	w.start()

@@ -24,7 +24,7 @@ type chaos struct {
 	hosts  []*host
 	byNode map[string]*host
 	net    network
-	truth  truth
+	oracle oracleState
 	// faultsEnded stops new faults, and makes operators start the machines that are off.
 	faultsEnded bool
 	// quiet suspends random faults.
@@ -45,8 +45,8 @@ type host struct {
 	ceph     *cephClient
 	// booting is when the kubelet of the current boot starts, or zero if none will.
 	booting time.Time
-	// silent is set if the operating system is running but the kubelet sends no heartbeats.
-	silent bool
+	// unresponsive is set if the operating system is running but the kubelet sends no heartbeats.
+	unresponsive bool
 	// dead is set if the operating system has crashed and the machine still has power.
 	dead bool
 	// off is when the machine went off. unseen is when it was last not on, or its BMC was faulty.
@@ -54,16 +54,16 @@ type host struct {
 	// bmcFault is the BMC's fault, or "". other is the host with which it has swapped addresses.
 	bmcFault string
 	other    *host
-	// falseOff is the end of a false Off that outlasts the proof window. refused is when the BMC last rejected the
+	// longFalseOffEnd is the end of a false Off that outlasts the proof window. refused is when the BMC last rejected the
 	// password.
-	falseOff, refused time.Time
-	// saidOff is the end of the last false Off of any length.
-	saidOff time.Time
-	// marked is set if an operator has removed nodefence's taint but left its annotations. They do not make a later
+	longFalseOffEnd, refused time.Time
+	// anyFalseOffEnd is the end of the last false Off of any length.
+	anyFalseOffEnd time.Time
+	// staleAnnotations is set if an operator has removed nodefence's taint but left its annotations. They do not make a later
 	// taint nodefence's.
-	marked bool
-	// forgotten is set if an operator has deleted its case or its Node, and with it the record of what nodefence did.
-	forgotten bool
+	staleAnnotations bool
+	// recordsDeleted is set if an operator has deleted its case or its Node, and with it the record of what nodefence did.
+	recordsDeleted bool
 	// expired is set if its kubelet's certificate has expired. No operator repairs the machine until the faults end.
 	expired bool
 	// unreported is set once a boot has ended that renewed its Lease but never reported its boot ID. Its renewals are
@@ -74,19 +74,19 @@ type host struct {
 	// proved is set once any of its cases has proved it off.
 	proved bool
 
-	seen seen
+	seen nodeView
 	boot bootTruth
 }
 
-// imageRuns reports whether the last boot is still running, or could resume.
-func (h *host) imageRuns() bool {
+// bootIsRunning reports whether the last boot is still running, or could resume.
+func (h *host) bootIsRunning() bool {
 	h.m.mu.Lock()
 	defer h.m.mu.Unlock()
 	return h.m.power != fencing.Off && !h.m.started && !h.dead
 }
 
-// seenToRun reports whether a machine has been on for so long that a reading must have shown it.
-func (c *chaos) seenToRun(node string) bool {
+// visiblyRunning reports whether a machine has been on for so long that a reading must have shown it.
+func (c *chaos) visiblyRunning(node string) bool {
 	return time.Since(c.byNode[node].unseen) > 45*time.Second
 }
 
@@ -95,13 +95,13 @@ const bootTime = 45 * time.Second
 
 func newChaos(w *world, seed uint64) *chaos {
 	c := &chaos{world: w, seed: seed, byNode: map[string]*host{}, reached: map[milestone]bool{}}
-	c.net = network{cut: map[string]time.Time{}, blind: map[string]time.Time{}}
-	c.truth = truth{cases: map[string]*caseView{}}
+	c.net = network{noAPIUntil: map[string]time.Time{}, noBMCsUntil: map[string]time.Time{}}
+	c.oracle = oracleState{cases: map[string]*caseView{}}
 	c.draw()
-	w.intercept(c.mayCall)
-	w.loseAnswers(c.mayAnswer)
-	w.everySecond, w.rejoins, w.forgetful, w.oneByOne, w.workers = c.second, true, true, true, 1
-	w.travelTime, w.onPowerOff, w.taintExcused, w.runs = c.travelTime, c.checkPowerOffTruth, c.undetectableFalseOff, c.seenToRun
+	w.intercept(c.dropRequests)
+	w.interceptResponses(c.dropResponses)
+	w.everySecond, w.rejoins, w.discardCalls, w.deterministic, w.workers = c.tick, true, true, true, 1
+	w.callLatency, w.onPowerOff, w.taintExcused, w.visiblyRunning = c.callLatency, c.checkPowerOffTruth, c.undetectableFalseOff, c.visiblyRunning
 	return c
 }
 
@@ -115,7 +115,7 @@ func (c *chaos) populate(count int) {
 		h := &host{node: node, m: c.machine(node), k: c.kubelets[node]}
 		h.k.renewed = time.Now().Add(-time.Duration(i%10) * time.Second)
 		h.m.latency = 50*time.Millisecond + time.Duration(i)*137*time.Microsecond
-		h.m.resetAt, h.m.tellsReset = time.Now().Add(-time.Hour), c.chance(40)
+		h.m.resetAt, h.m.reportsReset = time.Now().Add(-time.Hour), c.chance(40)
 		c.hosts, c.byNode[node] = append(c.hosts, h), h
 		if i < members {
 			c.label(node, controlPlaneLabel, "")
@@ -129,8 +129,8 @@ func (c *chaos) draw() { c.random = rand.New(rand.NewPCG(c.seed, uint64(time.Now
 
 func (c *chaos) chance(percent int) bool { return c.random.IntN(100) < percent }
 
-func (c *chaos) between(least, most time.Duration) time.Duration {
-	return least + time.Duration(c.random.Int64N(int64(most-least)/int64(time.Second)+1))*time.Second
+func (c *chaos) between(shortest, longest time.Duration) time.Duration {
+	return shortest + time.Duration(c.random.Int64N(int64(longest-shortest)/int64(time.Second)+1))*time.Second
 }
 
 // drawFor returns a number below n that depends only on the seed, the time and the given strings.
@@ -150,10 +150,10 @@ func (c *chaos) drawFor(n uint64, of ...string) uint64 {
 	return v % n
 }
 
-// second advances the machines by one second, and may inject a fault.
-func (c *chaos) second() {
+// tick advances the machines by one second, and may inject a fault.
+func (c *chaos) tick() {
 	c.draw()
-	c.watchStorm(c.truth.maxUnhealthy)
+	c.watchStorm(c.oracle.maxUnhealthy)
 	for c.api.deliver() {
 		c.settle()
 	}
@@ -175,7 +175,7 @@ func (c *chaos) second() {
 		case h.m.state() != fencing.Off:
 			h.off = time.Time{}
 		case h.off.IsZero():
-			c.endImage(h) // nodefence may have powered it off.
+			c.endBoot(h) // nodefence may have powered it off.
 			h.off = time.Now()
 		case c.faultsEnded && time.Since(h.off) > time.Minute:
 			c.logEvent(h.node, "is powered on by an operator")
@@ -186,11 +186,11 @@ func (c *chaos) second() {
 			h.k.running, h.k.renewed = true, time.Time{}
 			if !c.faultsEnded && !c.quiet && c.chance(20) {
 				c.logEvent(h.node, "renews its Lease before it reports its new boot")
-				h.k.postsFrom = c.inTime(5*time.Second, 40*time.Second)
+				h.k.postsFrom = c.randomDeadline(5*time.Second, 40*time.Second)
 			}
 		}
 	}
-	c.keepTwo()
+	c.keepTwoReplicas()
 	if !c.faultsEnded && !c.quiet && c.chance(10) {
 		c.injectRandomFault()
 	}
@@ -209,16 +209,16 @@ func (c *chaos) schedule(h *host) {
 	if n == nil || ready(n) != corev1.ConditionTrue || hasTaint(n, kube.OutOfServiceTaint) || c.leftOn(h.node) > 0 {
 		return
 	}
-	c.place(h.node)
+	c.addWorkload(h.node)
 }
 
 // randomFault is a fault or a repair, with its relative frequency.
 type randomFault struct {
 	name   string
 	weight int
-	// able selects the eligible hosts. It is nil if the fault concerns no particular node.
-	able func(h *host) bool
-	do   func(c *chaos, h *host)
+	// eligible selects the eligible hosts. It is nil if the fault concerns no particular node.
+	eligible func(h *host) bool
+	do       func(c *chaos, h *host)
 }
 
 var randomFaults = slices.Concat(correlatedFaults, storageFaults, watchdogFaults, machineFaults, bmcFaults, operatorFaults, clusterFaults, controllerFaults)
@@ -234,14 +234,14 @@ func (c *chaos) injectRandomFault() {
 		if draw -= d.weight; draw >= 0 {
 			continue
 		}
-		if d.able == nil {
+		if d.eligible == nil {
 			c.logEvent("", "%s", d.name)
 			d.do(c, nil)
 			return
 		}
-		able := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return !d.able(h) })
-		if len(able) > 0 {
-			h := able[c.random.IntN(len(able))]
+		eligible := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return !d.eligible(h) })
+		if len(eligible) > 0 {
+			h := eligible[c.random.IntN(len(eligible))]
 			c.logEvent(h.node, "%s", d.name)
 			d.do(c, h)
 		}
@@ -259,14 +259,14 @@ func (c *chaos) heal() {
 	}
 	for _, h := range c.hosts {
 		c.repairBMC(h)
-		h.k.unwell, h.expired = false, false
+		h.k.notReady, h.expired = false, false
 		c.annotate(h.node, kube.PausedAnnotation, "")
 		c.cordon(h.node, false)
 		c.foreignTaint(h.node, false)
-		if h.marked && !h.seen.ours {
-			c.removeMarks(h.node)
+		if h.staleAnnotations && !h.seen.ours {
+			c.removeTaintAnnotations(h.node)
 		}
-		c.wake(h)
+		c.resumeKubelet(h)
 		if h.booting.IsZero() && !h.k.running {
 			c.powerOn(h)
 		}
@@ -275,8 +275,8 @@ func (c *chaos) heal() {
 
 // later calls do after d, between two steps of the world.
 func (c *chaos) later(d time.Duration, do func()) {
-	c.due = append(c.due, dueAt{time.Now().Add(d), do})
-	slices.SortStableFunc(c.due, func(a, b dueAt) int { return a.at.Compare(b.at) })
+	c.due = append(c.due, scheduledFunc{time.Now().Add(d), do})
+	slices.SortStableFunc(c.due, func(a, b scheduledFunc) int { return a.at.Compare(b.at) })
 }
 
 // line is a timeline entry. Its node is "" if it concerns the whole cluster.
@@ -289,8 +289,8 @@ func (c *chaos) logEvent(node, format string, args ...any) {
 	c.lines = append(c.lines, line{time.Now(), node, fmt.Sprintf(format, args...)})
 }
 
-// story returns the timeline of faults and Events for the given nodes, or for all.
-func (c *chaos) story(nodes []string) string {
+// timeline returns the timeline of faults and Events for the given nodes, or for all.
+func (c *chaos) timeline(nodes []string) string {
 	lines := slices.Clone(c.lines)
 	c.mu.Lock()
 	for _, e := range c.events {
@@ -312,8 +312,8 @@ func (c *chaos) story(nodes []string) string {
 
 // cephClient is the true state of a node as a client of Ceph.
 type cephClient struct {
-	// stated is set if the operators keep all of the node's addresses in its annotation.
-	stated bool
+	// annotated is set if the operators keep all of the node's addresses in its annotation.
+	annotated bool
 	// movedIn is the running boot whose workloads have failed over on a storage fence, or 0.
 	movedIn int
 	// fenced is set while the node has a NetworkFence.
@@ -331,7 +331,7 @@ func (c *chaos) addCeph() {
 		c.ceph.usePodNetwork()
 	}
 	for _, h := range c.hosts {
-		h.ceph = &cephClient{stated: c.ceph.podNetwork && c.chance(70)}
+		h.ceph = &cephClient{annotated: c.ceph.podNetwork && c.chance(70)}
 	}
 	c.taintExcused = func(node string) bool { return c.undetectableFalseOff(node) || c.ceph.blocked(node) }
 }
@@ -358,7 +358,7 @@ func (c *chaos) stepCeph() {
 	c.ceph.callAddons()
 	for _, h := range c.hosts {
 		switch moved := h.ceph.movedIn; {
-		case !h.imageRuns(), moved != 0 && moved != h.k.boots:
+		case !h.bootIsRunning(), moved != 0 && moved != h.k.boots:
 			h.ceph.movedIn = 0
 		case c.blocklisted(h) && c.tainted(h.node) && c.node(h.node).Annotations["nodefence.io/out-of-service-boot-id"] == bootID(h.node, h.k.boots):
 			h.ceph.movedIn = h.k.boots
@@ -381,7 +381,7 @@ func (c *chaos) configureClient(h *host) {
 	if len(n.Status.Addresses) == 0 {
 		c.ceph.setInternalIP(h.node)
 	}
-	if h.ceph.stated {
+	if h.ceph.annotated {
 		c.annotate(h.node, storageAddresses, bothAddresses(h.node))
 	}
 	if pod, err := c.api.get(podsResource, "default", "db-"+h.node); err == nil && pod.GetAnnotations() == nil {
@@ -396,7 +396,7 @@ func (c *chaos) followFence(f *unstructured.Unstructured) {
 	h.ceph.fenced = true
 	state, _, _ := unstructured.NestedString(f.Object, "spec", "fenceState")
 	if state == "Unfenced" {
-		h.ceph.liftedOnFalseProof = h.ceph.liftedOnFalseProof || time.Now().Before(h.falseOff.Add(finalCheckBound))
+		h.ceph.liftedOnFalseProof = h.ceph.liftedOnFalseProof || time.Now().Before(h.longFalseOffEnd.Add(finalCheckBound))
 		return
 	}
 	h.ceph.liftedOnFalseProof = false
@@ -464,7 +464,7 @@ func (c *chaos) stepWatchdog(h *host) {
 		if !c.faultsEnded && c.chance(50) {
 			c.logEvent(h.node, "stays cut off after the reset")
 			h.booting = time.Time{}
-			h.silent = true
+			h.unresponsive = true
 		}
 	case h.dead:
 		w.hangKernel()
@@ -476,7 +476,7 @@ func (c *chaos) stepWatchdog(h *host) {
 		if w.agent == nil {
 			w.startAgent()
 		}
-	case h.silent && !h.expired && !h.seen.heartbeatsSince.IsZero():
+	case h.unresponsive && !h.expired && !h.seen.heartbeatsSince.IsZero():
 		c.drawAgentFault(h)
 	}
 }
@@ -503,6 +503,6 @@ func canSuspend(h *host) bool { return kubeletRuns(h) && h.watchdog == nil }
 
 var watchdogFaults = []randomFault{
 	{"its agent loses the API server for a while", 3, func(h *host) bool { return kubeletRuns(h) && h.watchdog != nil }, func(c *chaos, h *host) {
-		h.watchdog.noRouteUntil = c.inTime(10*time.Second, 3*time.Minute)
+		h.watchdog.noRouteUntil = c.randomDeadline(10*time.Second, 3*time.Minute)
 	}},
 }

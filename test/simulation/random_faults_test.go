@@ -15,29 +15,29 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// endImage ends the machine's current boot.
-func (c *chaos) endImage(h *host) {
+// endBoot ends the machine's current boot.
+func (c *chaos) endBoot(h *host) {
 	c.noteUnreported(h)
-	h.k.running, h.silent, h.dead, h.booting = false, false, false, time.Time{}
+	h.k.running, h.unresponsive, h.dead, h.booting = false, false, false, time.Time{}
 }
 
 func (c *chaos) powerOff(h *host) {
-	c.endImage(h)
+	c.endBoot(h)
 	h.m.set(func(m *machine) { m.power, m.ours = fencing.Off, false })
 }
 
 // powerOn starts a machine that is off, or resets one that is on.
 func (c *chaos) powerOn(h *host) {
-	c.endImage(h)
+	c.endBoot(h)
 	h.k.boots++
 	h.m.set(func(m *machine) { m.power, m.ours, m.started, m.resetAt = fencing.On, false, false, time.Now() })
 	h.booting = time.Now().Add(bootTime)
 }
 
-// silence stops the kubelet and leaves the operating system running.
-func (c *chaos) silence(h *host) {
+// stopKubelet stops the kubelet and leaves the operating system running.
+func (c *chaos) stopKubelet(h *host) {
 	c.noteUnreported(h)
-	h.k.running, h.silent = false, true
+	h.k.running, h.unresponsive = false, true
 }
 
 // noteUnreported notes a kubelet that stops before it has reported its boot ID.
@@ -47,17 +47,17 @@ func (c *chaos) noteUnreported(h *host) {
 	}
 }
 
-// wake resumes the heartbeats of an unresponsive machine, in the same boot.
-func (c *chaos) wake(h *host) {
-	if h.silent && h.m.state() != fencing.Off {
+// resumeKubelet resumes the heartbeats of an unresponsive machine, in the same boot.
+func (c *chaos) resumeKubelet(h *host) {
+	if h.unresponsive && h.m.state() != fencing.Off {
 		h.m.set(func(m *machine) { m.power = fencing.On })
-		h.k.running, h.silent = true, false
+		h.k.running, h.unresponsive = true, false
 	}
 }
 
-// panics crashes the kernel. The machine writes a crash dump, and then restarts.
-func (c *chaos) panics(h *host) {
-	c.endImage(h)
+// panicKernel crashes the kernel. The machine writes a crash dump, and then restarts.
+func (c *chaos) panicKernel(h *host) {
+	c.endBoot(h)
 	h.dead = true
 	boot := h.k.boots
 	c.later(c.between(20*time.Second, 150*time.Second), func() {
@@ -69,9 +69,9 @@ func (c *chaos) panics(h *host) {
 }
 
 // cycle cuts the power, and restores it after a random time.
-func (c *chaos) cycle(h *host, most time.Duration) {
+func (c *chaos) cycle(h *host, longest time.Duration) {
 	c.powerOff(h)
-	c.later(c.between(2*time.Second, most), func() {
+	c.later(c.between(2*time.Second, longest), func() {
 		if h.m.state() == fencing.Off {
 			c.powerOn(h)
 		}
@@ -94,37 +94,37 @@ func (c *chaos) trickle() {
 		c.later(time.Duration(i)*150*time.Second, func() {
 			if kubeletRuns(h) {
 				c.logEvent(h.node, "its kubelet's certificate expires")
-				c.silence(h)
+				c.stopKubelet(h)
 				h.expired = true
 			}
 		})
 	}
 }
 
-func kubeletRuns(h *host) bool { return h.k.running }
-func isOff(h *host) bool       { return h.m.state() == fencing.Off }
-func isSilent(h *host) bool    { return h.silent && !h.expired }
+func kubeletRuns(h *host) bool    { return h.k.running }
+func isOff(h *host) bool          { return h.m.state() == fencing.Off }
+func isUnresponsive(h *host) bool { return h.unresponsive && !h.expired }
 
 var machineFaults = []randomFault{
 	{"loses its power", 8, kubeletRuns, func(c *chaos, h *host) { c.powerOff(h) }},
 	{"is reset", 5, kubeletRuns, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is power cycled", 5, kubeletRuns, func(c *chaos, h *host) { c.cycle(h, 28*time.Second) }},
-	{"has a kernel panic and writes a crash dump", 5, kubeletRuns, func(c *chaos, h *host) { c.panics(h) }},
-	{"hangs", 7, kubeletRuns, func(c *chaos, h *host) { c.silence(h) }},
-	{"is cut off from the API server, and keeps running", 5, kubeletRuns, func(c *chaos, h *host) { c.silence(h) }},
+	{"has a kernel panic and writes a crash dump", 5, kubeletRuns, func(c *chaos, h *host) { c.panicKernel(h) }},
+	{"hangs", 7, kubeletRuns, func(c *chaos, h *host) { c.stopKubelet(h) }},
+	{"is cut off from the API server, and keeps running", 5, kubeletRuns, func(c *chaos, h *host) { c.stopKubelet(h) }},
 	{"is suspended", 3, canSuspend, func(c *chaos, h *host) {
-		c.silence(h)
+		c.stopKubelet(h)
 		h.m.set(func(m *machine) { m.power = fencing.Suspended })
 	}},
-	{"its kubelet reports NotReady", 3, kubeletRuns, func(_ *chaos, h *host) { h.k.unwell = true }},
-	{"its kubelet reports Ready again", 5, func(h *host) bool { return h.k.unwell }, func(_ *chaos, h *host) { h.k.unwell = false }},
-	{"resumes its heartbeats in the same boot", 16, isSilent, func(c *chaos, h *host) { c.wake(h) }},
-	{"resumes its heartbeats in the same boot, but is NotReady", 4, isSilent, func(c *chaos, h *host) {
-		h.k.unwell = true
-		c.wake(h)
+	{"its kubelet reports NotReady", 3, kubeletRuns, func(_ *chaos, h *host) { h.k.notReady = true }},
+	{"its kubelet reports Ready again", 5, func(h *host) bool { return h.k.notReady }, func(_ *chaos, h *host) { h.k.notReady = false }},
+	{"resumes its heartbeats in the same boot", 16, isUnresponsive, func(c *chaos, h *host) { c.resumeKubelet(h) }},
+	{"resumes its heartbeats in the same boot, but is NotReady", 4, isUnresponsive, func(c *chaos, h *host) {
+		h.k.notReady = true
+		c.resumeKubelet(h)
 	}},
 	{"is switched on by an operator", 16, func(h *host) bool { return isOff(h) && !h.expired }, func(c *chaos, h *host) { c.powerOn(h) }},
-	{"is reset by an operator, because it is unresponsive", 4, isSilent, func(c *chaos, h *host) { c.powerOn(h) }},
+	{"is reset by an operator, because it is unresponsive", 4, isUnresponsive, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is switched off by an operator", 3, kubeletRuns, func(c *chaos, h *host) { c.powerOff(h) }},
 	{"a rack loses its power for a while", 1, nil, func(c *chaos, _ *host) {
 		c.rack(func(h *host) {
@@ -135,8 +135,8 @@ var machineFaults = []randomFault{
 	{"a rack is cut off from the API server for a while", 2, nil, func(c *chaos, _ *host) {
 		back := c.between(10*time.Second, 200*time.Second)
 		c.rack(func(h *host) {
-			c.silence(h)
-			c.later(back, func() { c.wake(h) })
+			c.stopKubelet(h)
+			c.later(back, func() { c.resumeKubelet(h) })
 		})
 	}},
 }
@@ -148,10 +148,10 @@ func (c *chaos) injectFault(h *host, bmcFault string, change func(*machine)) {
 	h.m.set(change)
 }
 
-// says makes a BMC report the given power state for d, whatever the true state is.
-func (c *chaos) says(h *host, bmcFault string, state fencing.PowerState, d time.Duration) {
+// reportPower makes a BMC report the given power state for d, whatever the true state is.
+func (c *chaos) reportPower(h *host, bmcFault string, state fencing.PowerState, d time.Duration) {
 	until := time.Now().Add(d)
-	c.injectFault(h, bmcFault, func(m *machine) { m.says, m.saysUntil = state, until })
+	c.injectFault(h, bmcFault, func(m *machine) { m.reportedPower, m.reportedUntil = state, until })
 	c.clearFaultAfter(h, bmcFault, d)
 }
 
@@ -173,14 +173,14 @@ func (c *chaos) repairBMC(h *host) {
 		h.refused = time.Now()
 	}
 	h.bmcFault = ""
-	h.falseOff = earliest(h.falseOff, time.Now())
-	if h.m.says == fencing.Off {
-		h.saidOff = time.Now()
+	h.longFalseOffEnd = earliest(h.longFalseOffEnd, time.Now())
+	if h.m.reportedPower == fencing.Off {
+		h.anyFalseOffEnd = time.Now()
 	}
 	delete(c.cabling, addressOf(h.node))
 	h.m.set(func(m *machine) {
 		m.failure, m.hangs, m.ignoresCommands, m.latency = fencing.Failure{}, false, false, 50*time.Millisecond+m.latency%time.Millisecond
-		m.says, m.saysUntil = fencing.Unknown, time.Time{}
+		m.reportedPower, m.reportedUntil = fencing.Unknown, time.Time{}
 		m.bmcStartedAt = time.Time{}
 	})
 }
@@ -200,8 +200,8 @@ func unreachable(m *machine) {
 	m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"}
 }
 
-// exchange swaps the addresses of two BMCs.
-func (c *chaos) exchange(h *host) {
+// swapBMCs swaps the addresses of two BMCs.
+func (c *chaos) swapBMCs(h *host) {
 	other := c.hosts[c.random.IntN(len(c.hosts))]
 	if other == h || !bmcHealthy(other) {
 		return
@@ -225,49 +225,51 @@ var bmcFaults = []randomFault{
 		c.injectFault(h, refusesPassword, func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "401"} })
 	}},
 	{"its BMC restarts", 4, bmcHealthy, func(c *chaos, h *host) { c.bmcRestarts(h) }},
-	{"its BMC reports a stale power state", 3, bmcHealthy, func(c *chaos, h *host) { c.says(h, "stale", h.m.state(), c.between(5*time.Second, 25*time.Second)) }},
+	{"its BMC reports a stale power state", 3, bmcHealthy, func(c *chaos, h *host) {
+		c.reportPower(h, "stale", h.m.state(), c.between(5*time.Second, 25*time.Second))
+	}},
 	{"its BMC reports Off for less than the proof window", 5, bmcHealthy, func(c *chaos, h *host) {
-		c.says(h, "short false Off", fencing.Off, c.between(5*time.Second, 25*time.Second))
+		c.reportPower(h, "short false Off", fencing.Off, c.between(5*time.Second, 25*time.Second))
 	}},
 	{"its BMC reports Off for longer than the proof window", 2, bmcHealthy, func(c *chaos, h *host) {
 		d := c.between(35*time.Second, 150*time.Second)
-		c.says(h, "long false Off", fencing.Off, d)
-		h.falseOff = time.Now().Add(d)
+		c.reportPower(h, "long false Off", fencing.Off, d)
+		h.longFalseOffEnd = time.Now().Add(d)
 	}},
 	{"its BMC's address leads to an unrelated machine, which is off", 2, bmcHealthy, func(c *chaos, h *host) {
 		h.bmcFault = "unrelated machine"
 		c.cabling[addressOf(h.node)] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: 50 * time.Millisecond}
 	}},
-	{"its BMC's address is exchanged with another's", 3, bmcHealthy, func(c *chaos, h *host) { c.exchange(h) }},
+	{"its BMC's address is exchanged with another's", 3, bmcHealthy, func(c *chaos, h *host) { c.swapBMCs(h) }},
 	{"its BMC recovers", 20, func(h *host) bool { return !bmcHealthy(h) }, func(c *chaos, h *host) { c.repairBMC(h) }},
 }
 
 // network contains the faults of the controllers' connections. The world's lock guards it.
 type network struct {
-	// fails is when the API server stops failing some calls, and slow is when it stops delaying some.
-	fails, slow time.Time
-	// cut is when each process can reach the API server again. blind is the same for the BMCs.
-	cut, blind map[string]time.Time
+	// failsUntil is when the API server stops failing some calls, and slowUntil is when it stops delaying some.
+	failsUntil, slowUntil time.Time
+	// noAPIUntil is when each process can reach the API server again. noBMCsUntil is the same for the BMCs.
+	noAPIUntil, noBMCsUntil map[string]time.Time
 }
 
 var (
-	errCut      = fmt.Errorf("dial tcp: connect: network is unreachable")
-	errTooBusy  = apierrors.NewInternalError(fmt.Errorf("etcdserver: request timed out"))
-	errConflict = apierrors.NewConflict(schema.GroupResource{Resource: "anything"}, "name", fmt.Errorf("please apply your changes to the latest version"))
+	errNoNetwork = fmt.Errorf("dial tcp: connect: network is unreachable")
+	errTooBusy   = apierrors.NewInternalError(fmt.Errorf("etcdserver: request timed out"))
+	errConflict  = apierrors.NewConflict(schema.GroupResource{Resource: "anything"}, "name", fmt.Errorf("please apply your changes to the latest version"))
 )
 
-// mayCall fails the calls of a disconnected process, and some calls while the API server is degraded.
-func (c *chaos) mayCall(k call) error {
+// dropRequests fails the calls of a disconnected process, and some calls while the API server is degraded.
+func (c *chaos) dropRequests(k call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch at := time.Now(); {
 	case k.resource == "machine":
-		if at.Before(c.net.blind[k.process]) {
-			return errCut
+		if at.Before(c.net.noBMCsUntil[k.process]) {
+			return errNoNetwork
 		}
-	case at.Before(c.net.cut[k.process]):
-		return errCut
-	case at.Before(c.net.fails) && c.drawFor(100, "before", k.process, k.String()) < 30:
+	case at.Before(c.net.noAPIUntil[k.process]):
+		return errNoNetwork
+	case at.Before(c.net.failsUntil) && c.drawFor(100, "before", k.process, k.String()) < 30:
 		if k.writes() && c.drawFor(100, "conflict", k.process, k.String()) < 30 {
 			return errConflict
 		}
@@ -276,24 +278,24 @@ func (c *chaos) mayCall(k call) error {
 	return nil
 }
 
-// mayAnswer loses the responses to some calls while the API server is degraded.
-func (c *chaos) mayAnswer(k call) error {
+// dropResponses loses the responses to some calls while the API server is degraded.
+func (c *chaos) dropResponses(k call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k.resource != "machine" && time.Now().Before(c.net.fails) && c.drawFor(100, "after", k.process, k.String()) < 15 {
+	if k.resource != "machine" && time.Now().Before(c.net.failsUntil) && c.drawFor(100, "after", k.process, k.String()) < 15 {
 		return errTooBusy
 	}
 	return nil
 }
 
-// travelTime returns the latency of a call to the API server, which differs for each call.
-func (c *chaos) travelTime(k call) time.Duration {
+// callLatency returns the latency of a call to the API server, which differs for each call.
+func (c *chaos) callLatency(k call) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k.resource == "machine" {
 		return 0
 	}
-	if time.Now().Before(c.net.slow) && c.drawFor(3, "slow", k.process, k.String()) == 0 {
+	if time.Now().Before(c.net.slowUntil) && c.drawFor(3, "slow", k.process, k.String()) == 0 {
 		return time.Duration(c.drawFor(uint64(9*time.Second), k.process, k.String()))
 	}
 	return time.Millisecond + time.Duration(c.drawFor(uint64(8*time.Millisecond), k.process, k.String()))
@@ -308,21 +310,21 @@ func (c *chaos) setNet(change func(*network)) {
 // healNet clears all network faults, and resumes frozen controllers.
 func (c *chaos) healNet() {
 	c.setNet(func(n *network) {
-		n.fails, n.slow = time.Time{}, time.Time{}
-		clear(n.cut)
-		clear(n.blind)
+		n.failsUntil, n.slowUntil = time.Time{}, time.Time{}
+		clear(n.noAPIUntil)
+		clear(n.noBMCsUntil)
 	})
 	for _, p := range c.processes {
 		c.api.delayWatches(p.name, time.Time{})
 		p.thaw()
-		p.spare()
+		p.cancelPlannedFaults()
 		p.fault.Store(nil)
 	}
 }
 
-// inTime returns a random future time.
-func (c *chaos) inTime(least, most time.Duration) time.Time {
-	return time.Now().Add(c.between(least, most))
+// randomDeadline returns a random future time.
+func (c *chaos) randomDeadline(shortest, longest time.Duration) time.Time {
+	return time.Now().Add(c.between(shortest, longest))
 }
 
 var clusterFaults = []randomFault{
@@ -333,42 +335,42 @@ var clusterFaults = []randomFault{
 	{"the mode is Fence", 4, nil, func(c *chaos, _ *host) { c.setMode("Fence") }},
 	{"the provider is renamed", 2, nil, func(c *chaos, _ *host) {
 		c.swapName("bmcs", "idrac")
-		c.truth.impairedAt = time.Now() // Running proofs start again.
+		c.oracle.impairedAt = time.Now() // Running proofs start again.
 	}},
 	{"the nodes move to another group", 1, nil, func(c *chaos, _ *host) { c.swapName("name: workers", "name: storage") }},
 	{"the API server fails intermittently", 4, nil, func(c *chaos, _ *host) {
-		until := c.inTime(3*time.Second, 40*time.Second)
-		c.setNet(func(n *network) { n.fails = until })
+		until := c.randomDeadline(3*time.Second, 40*time.Second)
+		c.setNet(func(n *network) { n.failsUntil = until })
 	}},
 	{"the API server is slow", 3, nil, func(c *chaos, _ *host) {
-		until := c.inTime(3*time.Second, 40*time.Second)
-		c.setNet(func(n *network) { n.slow = until })
+		until := c.randomDeadline(3*time.Second, 40*time.Second)
+		c.setNet(func(n *network) { n.slowUntil = until })
 	}},
 }
 
 // anyProcess returns a random running process, or nil.
 func (c *chaos) anyProcess() *process {
-	living := c.living()
-	if len(living) == 0 {
+	running := c.runningProcesses()
+	if len(running) == 0 {
 		return nil
 	}
-	return living[c.random.IntN(len(living))]
+	return running[c.random.IntN(len(running))]
 }
 
-// living returns the processes that have not ended.
-func (c *chaos) living() []*process {
-	var living []*process
+// runningProcesses returns the processes that have not ended.
+func (c *chaos) runningProcesses() []*process {
+	var running []*process
 	for _, p := range c.processes {
 		if !p.ended() && !p.isDead() {
-			living = append(living, p)
+			running = append(running, p)
 		}
 	}
-	return living
+	return running
 }
 
-// keepTwo replaces ended controllers, like a Deployment with two replicas.
-func (c *chaos) keepTwo() {
-	for alive := len(c.living()); alive < 2; alive++ {
+// keepTwoReplicas replaces ended controllers, like a Deployment with two replicas.
+func (c *chaos) keepTwoReplicas() {
+	for alive := len(c.runningProcesses()); alive < 2; alive++ {
 		c.skew = 0
 		if c.chance(50) {
 			c.skew = c.between(-20*time.Second, 20*time.Second)
@@ -389,19 +391,21 @@ func controllerFault(name string, weight int, do func(*chaos, *process)) randomF
 
 var controllerFaults = []randomFault{
 	controllerFault("a controller loses the API server", 3, func(c *chaos, p *process) {
-		until := c.inTime(5*time.Second, 90*time.Second)
-		c.setNet(func(n *network) { n.cut[p.name] = until })
+		until := c.randomDeadline(5*time.Second, 90*time.Second)
+		c.setNet(func(n *network) { n.noAPIUntil[p.name] = until })
 		c.api.delayWatches(p.name, until)
 	}),
 	controllerFault("a controller's API server loses power or etcd", 3, failRandomServer),
 	controllerFault("a controller loses the BMCs", 2, func(c *chaos, p *process) {
-		until := c.inTime(5*time.Second, 90*time.Second)
-		c.setNet(func(n *network) { n.blind[p.name] = until })
+		until := c.randomDeadline(5*time.Second, 90*time.Second)
+		c.setNet(func(n *network) { n.noBMCsUntil[p.name] = until })
 		for _, h := range c.hosts {
 			h.troubled = latest(h.troubled, until) // The controller cannot distinguish this from a restart of every BMC (S1).
 		}
 	}),
-	controllerFault("a controller's watches are delayed", 3, func(c *chaos, p *process) { c.api.delayWatches(p.name, c.inTime(2*time.Second, 30*time.Second)) }),
+	controllerFault("a controller's watches are delayed", 3, func(c *chaos, p *process) {
+		c.api.delayWatches(p.name, c.randomDeadline(2*time.Second, 30*time.Second))
+	}),
 	controllerFault("a controller's watches break", 2, func(c *chaos, p *process) { c.api.breakWatches(p.name, false) }),
 	controllerFault("a controller's watches expire", 2, func(c *chaos, p *process) { c.api.breakWatches(p.name, true) }),
 	controllerFault("a controller is killed", 3, func(_ *chaos, p *process) { p.kill() }),
@@ -442,7 +446,7 @@ func (c *chaos) swapName(a, b string) {
 func (c *chaos) reconfigure(next string) {
 	if next != c.config {
 		c.config = next
-		for _, p := range c.living() {
+		for _, p := range c.runningProcesses() {
 			p.reload(c.config)
 			c.settle()
 		}
@@ -488,8 +492,8 @@ func (c *chaos) removeTaint(node string) {
 	}
 }
 
-// removeMarks removes the annotations that remain after an operator has removed nodefence's taint.
-func (c *chaos) removeMarks(node string) {
+// removeTaintAnnotations removes the annotations that remain after an operator has removed nodefence's taint.
+func (c *chaos) removeTaintAnnotations(node string) {
 	for _, key := range []string{kube.CaseAnnotation, kube.BootIDAnnotation, kube.SinceAnnotation} {
 		c.annotate(node, key, "")
 	}
@@ -513,22 +517,22 @@ var operatorFaults = []randomFault{
 	{"has an operator's taint removed", 4, func(h *host) bool { return h.seen.foreign }, func(c *chaos, h *host) { c.foreignTaint(h.node, false) }},
 	{"has nodefence's taint removed by an operator", 2, func(h *host) bool { return h.seen.ours }, func(c *chaos, h *host) {
 		c.removeTaint(h.node)
-		h.marked = true
+		h.staleAnnotations = true
 	}},
 	{"has its pods force-deleted by an operator", 4, func(h *host) bool { return !h.k.running && h.seen.open }, func(c *chaos, h *host) { c.deletePods(h.node) }},
 	{"is deleted by an operator", 1, func(h *host) bool { return !h.seen.missing }, func(c *chaos, h *host) {
 		if c.node(h.node) != nil {
 			c.remove(nodesResource, "", h.node)
 			c.remove(leasesResource, corev1.NamespaceNodeLease, h.node)
-			h.forgotten = true
+			h.recordsDeleted = true
 		}
 	}},
 	{"has its case deleted by an operator", 3, func(h *host) bool { return h.seen.open }, func(c *chaos, h *host) {
 		if fc := c.newestCase(h.node); fc != nil {
 			c.deleteCase(fc)
 			// Its proof and its record of what was running are forgotten.
-			h.seen.provableSince, h.seen.recordedSince, h.seen.releasedSince = time.Time{}, time.Time{}, time.Time{}
-			h.forgotten = true
+			h.seen.provableSince, h.seen.recordedSince, h.seen.podRemovedAt = time.Time{}, time.Time{}, time.Time{}
+			h.recordsDeleted = true
 		}
 	}},
 }

@@ -32,27 +32,27 @@ const (
 	intentBound = 3 * time.Minute
 	// reportBound limits the time to report a hold.
 	reportBound = time.Minute
-	// placeBound limits the time until a held case frees its budget slot. A power-off with an unknown result counts for 10
+	// budgetSlotBound limits the time until a held case frees its budget slot. A power-off with an unknown result counts for 10
 	// minutes.
-	placeBound = 11 * time.Minute
+	budgetSlotBound = 11 * time.Minute
 	// finalCheckBound is the maximum age of the final safety check when a power-off arrives. Both share the action's
 	// deadline.
 	finalCheckBound = 15 * time.Second
-	// silentBound limits the time to notice an unresponsive node. It allows 30 s for the Lease to count as late.
-	silentBound = 30*time.Second + finalCheckBound
+	// unresponsiveBound limits the time to notice an unresponsive node. It allows 30 s for the Lease to count as late.
+	unresponsiveBound = 30*time.Second + finalCheckBound
 )
 
-// truth is the oracle's view of the cases and of the leader's ability to work.
-type truth struct {
+// oracleState is the oracle's view of the cases and of the leader's ability to work.
+type oracleState struct {
 	// budget is budget.maxConcurrent, and maxUnhealthy is budget.maxUnhealthy in percent.
 	budget, maxUnhealthy int
 	version              int64
 	cases                map[string]*caseView
-	inAction             int
-	over                 bool // Set while the budget is exceeded.
+	budgetUsed           int
+	overBudget           bool // Set while the budget is exceeded.
 	leader               string
 	impairedAt           time.Time
-	// events and ownerEvents mark how far lookAtMessages has read.
+	// events and ownerEvents mark how far checkMessages has read.
 	events      int
 	ownerEvents int64
 }
@@ -62,8 +62,8 @@ type caseView struct {
 	name, node, state, hold string
 	since, heldSince        time.Time
 	// taintedSince is when the taint was first seen on, by the world's own clock.
-	taintedSince   time.Time
-	inAction, told bool
+	taintedSince         time.Time
+	usesBudget, reported bool
 	// blocks is set once the oracle has reported that the held case keeps its budget slot.
 	blocks bool
 	// adopted is set if the case took over the taint of a deleted case, which needs no budget.
@@ -76,64 +76,64 @@ type caseView struct {
 	progressed time.Time
 }
 
-// seen is the last observed state of a Node, with the start of each condition that has a time limit.
-type seen struct {
+// nodeView is the last observed state of a Node, with the start of each condition that has a time limit.
+type nodeView struct {
 	ours, foreign, missing, open                      bool
 	pausedSince, healthySince, readySince, wrongSince time.Time
-	provableSince, heartbeatsSince, silentSince       time.Time
+	provableSince, heartbeatsSince, unresponsiveSince time.Time
 	// aloneSince is the time since which no other machine has been off.
 	aloneSince time.Time
 	// taintExcused is set if the taint rests on a false Off.
 	taintExcused bool
-	// doubledSince is when the boot doubledBoot was tainted while it ran, until that was reported or the boot ended.
-	doubledSince time.Time
-	doubledBoot  int
+	// splitBrainSince is when the boot splitBrainBoot was tainted while it ran, until that was reported or the boot ended.
+	splitBrainSince time.Time
+	splitBrainBoot  int
 	// recordedSince is the time since which the pod of a running, unresponsive machine has had a case. recorded is set once
-	// the controller has had time to record the pod. releasedSince is when the pod was removed. downSince is the time since
+	// the controller has had time to record the pod. podRemovedAt is when the pod was removed. downSince is the time since
 	// which it has been down without progress or a hold.
-	recordedSince, releasedSince, downSince time.Time
-	recorded                                bool
+	recordedSince, podRemovedAt, downSince time.Time
+	recorded                               bool
 }
 
-// look checks the safety rules. It runs every second.
-func (c *chaos) look() {
+// checkRules checks the safety rules. It runs every second.
+func (c *chaos) checkRules() {
 	c.readCases()
 	c.noteImpairment()
-	chosen := c.truth.inAction
-	for _, v := range c.truth.cases {
-		if v.inAction && v.adopted {
+	chosen := c.oracle.budgetUsed
+	for _, v := range c.oracle.cases {
+		if v.usesBudget && v.adopted {
 			chosen--
 		}
 	}
-	if over := chosen > c.truth.budget; over && !c.truth.over {
-		for _, v := range c.truth.cases {
-			if v.inAction {
-				c.violateFor(v.node, "S6: its case is one of %d that use the budget, want at most %d", c.truth.inAction, c.truth.budget)
+	if over := chosen > c.oracle.budget; over && !c.oracle.overBudget {
+		for _, v := range c.oracle.cases {
+			if v.usesBudget {
+				c.violateFor(v.node, "S6: its case is one of %d that use the budget, want at most %d", c.oracle.budgetUsed, c.oracle.budget)
 			}
 		}
 	}
-	c.truth.over = chosen > c.truth.budget
-	for _, v := range c.truth.cases {
-		c.lookAtCase(v)
+	c.oracle.overBudget = chosen > c.oracle.budget
+	for _, v := range c.oracle.cases {
+		c.checkCase(v)
 	}
 	for _, h := range c.hosts {
-		c.lookAtNode(h)
+		c.checkNode(h)
 	}
-	c.lookAtMessages()
+	c.checkMessages()
 }
 
 // readCases processes the case writes since the last step.
 func (c *chaos) readCases() {
 	var changes []change
-	changes, c.truth.version = c.api.since(v1alpha1.FencingCases, c.truth.version)
+	changes, c.oracle.version = c.api.since(v1alpha1.FencingCases, c.oracle.version)
 	for _, ch := range changes {
 		u, ok := ch.Event.Object.(*unstructured.Unstructured)
 		if !ok {
 			continue
 		}
-		old := c.truth.cases[u.GetName()]
-		if old != nil && old.inAction {
-			c.truth.inAction--
+		old := c.oracle.cases[u.GetName()]
+		if old != nil && old.usesBudget {
+			c.oracle.budgetUsed--
 		}
 		state, _, _ := unstructured.NestedString(u.Object, "status", "state")
 		if h := c.byNode[nodeOf(u)]; h != nil {
@@ -141,16 +141,16 @@ func (c *chaos) readCases() {
 			h.proved = h.proved || has(u, "provedOffAt")
 		}
 		if ch.Event.Type == watch.Deleted || state == "Closed" {
-			delete(c.truth.cases, u.GetName())
+			delete(c.oracle.cases, u.GetName())
 			continue
 		}
 		v := viewOf(u, state, old)
-		c.truth.cases[v.name] = v
+		c.oracle.cases[v.name] = v
 		if state == "Distrusted" && (old == nil || old.state != state) {
 			c.checkDistrust(v)
 		}
-		if v.inAction {
-			c.truth.inAction++
+		if v.usesBudget {
+			c.oracle.budgetUsed++
 		}
 		if v.hold != "" && !has(u, "hold", "alertedAt") {
 			c.violate("S14: case %s is held for %s, but records no alert", v.name, v.hold)
@@ -180,12 +180,12 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 	if v.hold != "" {
 		v.heldSince = time.Now()
 		if old != nil && old.hold == v.hold {
-			v.heldSince, v.told, v.blocks = old.heldSince, old.told, old.blocks
+			v.heldSince, v.reported, v.blocks = old.heldSince, old.reported, old.blocks
 		}
 	}
 	switch state {
 	case "PoweringOff":
-		v.inAction = true
+		v.usesBudget = true
 	case "Tainted", "Recovering", "Untainting":
 		v.taintedSince = time.Now()
 		if old != nil && !old.taintedSince.IsZero() {
@@ -194,7 +194,7 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 		// A case with stuck workloads frees its slot only after maxWait (5 minutes), even if a controller marks it earlier. The
 		// controllers' clocks differ by up to a minute.
 		stuck := has(u, "taint", "stuckAt") && time.Since(v.taintedSince) >= 4*time.Minute
-		v.inAction = has(u, "powerOff") && !has(u, "taint", "evacuatedAt") && !has(u, "taint", "removedAt") && !stuck
+		v.usesBudget = has(u, "powerOff") && !has(u, "taint", "evacuatedAt") && !has(u, "taint", "removedAt") && !stuck
 	}
 	return v
 }
@@ -204,31 +204,31 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 func (c *chaos) noteImpairment() {
 	now := time.Now()
 	leader := c.holder()
-	if leader != c.truth.leader {
+	if leader != c.oracle.leader {
 		c.logEvent("", "the leader is %q", leader)
-		c.truth.leader, c.truth.impairedAt = leader, now
+		c.oracle.leader, c.oracle.impairedAt = leader, now
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := &c.net
-	well := now.After(n.fails) && now.After(n.slow)
-	able := false
+	apiHealthy := now.After(n.failsUntil) && now.After(n.slowUntil)
+	leaderWorks := false
 	for _, p := range c.processes {
 		if p.name == leader {
-			able = !p.ended() && !p.isDead() && !p.isFrozen() && now.After(n.cut[leader]) && now.After(n.blind[leader]) && !c.api.late(leader) && !p.serverFailed()
+			leaderWorks = !p.ended() && !p.isDead() && !p.isFrozen() && now.After(n.noAPIUntil[leader]) && now.After(n.noBMCsUntil[leader]) && !c.api.late(leader) && !p.serverFailed()
 		}
 	}
-	if !well || !able {
-		c.truth.impairedAt = now
+	if !apiHealthy || !leaderWorks {
+		c.oracle.impairedAt = now
 		if !c.stormSince.IsZero() {
 			c.stormSince = now // An impaired leader cannot see the storm.
 		}
 	}
 }
 
-// worked reports whether a condition has lasted for longer than bound while nodefence was able to work.
-func (c *chaos) worked(since time.Time, bound time.Duration) bool {
-	return !since.IsZero() && time.Since(latest(since, c.truth.impairedAt)) > bound
+// overdue reports whether a condition has lasted for longer than bound while nodefence was able to work.
+func (c *chaos) overdue(since time.Time, bound time.Duration) bool {
+	return !since.IsZero() && time.Since(latest(since, c.oracle.impairedAt)) > bound
 }
 
 func latest(a, b time.Time) time.Time {
@@ -249,12 +249,12 @@ func since(before time.Time, is bool) time.Time {
 	return before
 }
 
-// lookAtNode checks a Node against the true state of its machine.
-func (c *chaos) lookAtNode(h *host) {
+// checkNode checks a Node against the true state of its machine.
+func (c *chaos) checkNode(h *host) {
 	n, s := c.node(h.node), &h.seen
 	s.missing = n == nil
 	if n == nil {
-		*s = seen{missing: true, open: s.open}
+		*s = nodeView{missing: true, open: s.open}
 		return
 	}
 	tainted := hasTaint(n, kube.OutOfServiceTaint)
@@ -263,25 +263,25 @@ func (c *chaos) lookAtNode(h *host) {
 	isReady := ready(n) == corev1.ConditionTrue
 	s.pausedSince = since(s.pausedSince, n.Annotations[kube.PausedAnnotation] != "")
 	s.healthySince = since(s.healthySince, isReady && h.k.running)
-	s.heartbeatsSince, s.silentSince = since(s.heartbeatsSince, h.k.running), since(s.silentSince, !h.k.running)
+	s.heartbeatsSince, s.unresponsiveSince = since(s.heartbeatsSince, h.k.running), since(s.unresponsiveSince, !h.k.running)
 	s.readySince = since(s.readySince, s.ours && isReady && !hasFence(h))
-	if c.worked(s.readySince, untaintBound) {
+	if c.overdue(s.readySince, untaintBound) {
 		c.violateFor(h.node, "S10: the taint is on a node that has been Ready for %s, want it removed within %s", time.Since(s.readySince), untaintBound)
 		s.readySince = time.Now()
 	}
 	c.checkNoWrongTaint(h, n)
 	c.checkTimelyTaint(h, n)
-	c.lookAtBoot(h, n)
-	c.lookAtWorkloads(h)
+	c.checkBoot(h, n)
+	c.checkWorkloads(h)
 }
 
 // checkNoWrongTaint checks that no running boot is tainted, and that a taint caused by a false Off is withdrawn as soon
 // as that is detectable (S1, S11).
 func (c *chaos) checkNoWrongTaint(h *host, n *corev1.Node) {
 	s := &h.seen
-	harm := s.ours && h.imageRuns() && !c.blocklisted(h) && n.Annotations[kube.BootIDAnnotation] == bootID(h.node, h.k.boots)
-	c.checkSplitBrainAlert(h, harm)
-	if !harm {
+	wrongTaint := s.ours && h.bootIsRunning() && !c.blocklisted(h) && n.Annotations[kube.BootIDAnnotation] == bootID(h.node, h.k.boots)
+	c.checkSplitBrainAlert(h, wrongTaint)
+	if !wrongTaint {
 		s.taintExcused, s.wrongSince = false, time.Time{}
 		return
 	}
@@ -290,7 +290,7 @@ func (c *chaos) checkNoWrongTaint(h *host, n *corev1.Node) {
 		s.taintExcused = true
 	}
 	s.wrongSince = since(s.wrongSince, h.k.running)
-	if c.worked(s.wrongSince, withdrawBound) {
+	if c.overdue(s.wrongSince, withdrawBound) {
 		c.violateFor(h.node, "S11: the node is still tainted %s after its heartbeats resumed, want at most %s", time.Since(s.wrongSince), withdrawBound)
 		s.wrongSince = time.Now()
 	}
@@ -300,9 +300,9 @@ func (c *chaos) checkNoWrongTaint(h *host, n *corev1.Node) {
 func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 	s := &h.seen
 	// A contradicted BMC is trusted again after it reports On, which it cannot do if the machine has failed meanwhile.
-	honest := bmcHealthy(h) && h.off.Sub(h.saidOff) > 2*time.Minute
-	provable := isOff(h) && honest && time.Since(h.refused) > 6*time.Minute && !s.ours && !s.foreign && s.pausedSince.IsZero() &&
-		c.hasReferenceMachine(h) && c.leftOn(h.node) > 0 && !c.observes() && !c.givenUp(h.node)
+	trusted := bmcHealthy(h) && h.off.Sub(h.anyFalseOffEnd) > 2*time.Minute
+	provable := isOff(h) && trusted && time.Since(h.refused) > 6*time.Minute && !s.ours && !s.foreign && s.pausedSince.IsZero() &&
+		c.hasReferenceMachine(h) && c.leftOn(h.node) > 0 && !c.observes() && !c.awaitsOperator(h.node)
 	s.provableSince = since(s.provableSince, provable)
 	s.aloneSince = since(s.aloneSince, !slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && isOff(other) }))
 	bound := outageBound
@@ -310,7 +310,7 @@ func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 	if untroubled && !s.aloneSince.IsZero() && !s.aloneSince.After(s.provableSince) {
 		bound = taintBound
 	}
-	if c.worked(s.provableSince, bound) {
+	if c.overdue(s.provableSince, bound) {
 		c.violateFor(h.node, "the machine has been off for %s and Ready is %s, want a taint within %s\n%s", time.Since(h.off), ready(n), bound, c.describeNode(h.node))
 		s.provableSince = time.Now()
 	}
@@ -319,27 +319,27 @@ func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 // hasReferenceMachine reports whether a running machine can verify the management path, and none was recently reported as
 // off (S6).
 func (c *chaos) hasReferenceMachine(of *host) bool {
-	witnesses := 0
+	references := 0
 	for _, h := range c.hosts {
 		if h == of || !h.k.running {
 			continue
 		}
-		if h.m.says == fencing.Off || time.Since(h.falseOff) < 10*time.Minute {
+		if h.m.reportedPower == fencing.Off || time.Since(h.longFalseOffEnd) < 10*time.Minute {
 			return false
 		}
 		if bmcHealthy(h) {
-			witnesses++
+			references++
 		}
 	}
-	return witnesses > 0
+	return references > 0
 }
 
 func (c *chaos) observes() bool { return strings.Contains(c.config, "mode: Observe") }
 
-// givenUp reports whether the node's case waits for an operator, because of a contradiction, a removed taint or a
+// awaitsOperator reports whether the node's case waits for an operator, because of a contradiction, a removed taint or a
 // cordon.
-func (c *chaos) givenUp(node string) bool {
-	for _, v := range c.truth.cases {
+func (c *chaos) awaitsOperator(node string) bool {
+	for _, v := range c.oracle.cases {
 		if v.node == node && (v.state == "Distrusted" || v.hold == string(fencing.ReasonTaintRemoved) || v.hold == string(fencing.ReasonCordoned)) {
 			return true
 		}
@@ -361,7 +361,7 @@ func (c *chaos) paused(node string) bool {
 // control plane keeps its majority (S3, S5, S7).
 func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	h := c.byNode[node]
-	c.checkTakenByUs(h)
+	c.checkPowerOffLimit(h)
 	c.checkNotBooting(h)
 	if reached != h.m {
 		c.violateFor(node, "S3: the power-off reaches another machine")
@@ -376,8 +376,8 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	for _, other := range c.hosts {
 		if n := c.node(other.node); n != nil && isMember(n) {
 			members++
-			// A kubelet that stopped within this second has no silentSince yet.
-			if other != h && (other.k.running || other.seen.silentSince.IsZero() || time.Since(other.seen.silentSince) < silentBound) {
+			// A kubelet that stopped within this second has no unresponsiveSince yet.
+			if other != h && (other.k.running || other.seen.unresponsiveSince.IsZero() || time.Since(other.seen.unresponsiveSince) < unresponsiveBound) {
 				left++
 			}
 		}
@@ -391,7 +391,7 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 // the proof window.
 func (c *chaos) undetectableFalseOff(node string) bool {
 	h := c.byNode[node]
-	if time.Now().Before(h.falseOff.Add(finalCheckBound)) {
+	if time.Now().Before(h.longFalseOffEnd.Add(finalCheckBound)) {
 		h.seen.taintExcused = true
 	}
 	return h.seen.taintExcused
@@ -404,29 +404,29 @@ func isMember(n *corev1.Node) bool {
 	return is
 }
 
-// lookAtCase checks that every intent ends (S9) and every hold is reported (S14).
-func (c *chaos) lookAtCase(v *caseView) {
+// checkCase checks that every intent ends (S9) and every hold is reported (S14).
+func (c *chaos) checkCase(v *caseView) {
 	switch v.state {
 	case "PoweringOff", "Tainting", "Untainting":
-		if v.hold == "" && c.worked(v.since, intentBound) {
+		if v.hold == "" && c.overdue(v.since, intentBound) {
 			c.violateFor(v.node, "S9: case %s has been %s for %s, and is not held", v.name, v.state, time.Since(v.since))
 			v.since = time.Now()
 		}
 	}
-	if v.hold != "" && v.inAction && !v.blocks && c.worked(v.heldSince, placeBound) {
+	if v.hold != "" && v.usesBudget && !v.blocks && c.overdue(v.heldSince, budgetSlotBound) {
 		v.blocks = true
 		c.violateFor(v.node, "S6: case %s has been held for %s since %s, and keeps its budget slot", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
-	if v.hold == "" || v.told || !c.worked(v.heldSince, reportBound) {
+	if v.hold == "" || v.reported || !c.overdue(v.heldSince, reportBound) {
 		return
 	}
-	v.told = true
+	v.reported = true
 	// A storm is reported once, not for each case.
-	inOutage := slices.ContainsFunc(c.toldOfStorm(fencing.ReasonStorm), func(e event) bool {
+	inOutage := slices.ContainsFunc(c.stormEvents(fencing.ReasonStorm), func(e event) bool {
 		// A hold that ends and returns within the alert interval is one alert.
 		return v.heldSince.Sub(e.at) < fencing.DefaultPolicy().AlertEvery && strings.Contains(e.message, " "+v.node+" ")
 	})
-	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.exactHold))+len(c.toldOfStorm(fencing.Reason(v.hold))) == 0 {
+	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.exactHold))+len(c.stormEvents(fencing.Reason(v.hold))) == 0 {
 		c.violateFor(v.node, "S14: case %s has been held for %s since %s, want an Event that reports it", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
 }
@@ -438,12 +438,12 @@ func (c *chaos) checkDistrust(v *caseView) {
 		return // An adopted taint rests on readings from before this case.
 	}
 	// A stalled watch can delay a boot ID that was already late beyond the minute that nodefence waits for it.
-	delayed := time.Since(h.k.postsFrom) < time.Minute && time.Since(c.truth.impairedAt) < time.Minute
+	delayed := time.Since(h.k.postsFrom) < time.Minute && time.Since(c.oracle.impairedAt) < time.Minute
 	if h.unreported || delayed {
 		return
 	}
 	// Readings from shortly before the case was opened also count.
-	if falseOffAt := h.m.lastLie(); falseOffAt.Before(fc.CreationTimestamp.Add(-2 * time.Minute)) {
+	if falseOffAt := h.m.lastFalseOff(); falseOffAt.Before(fc.CreationTimestamp.Add(-2 * time.Minute)) {
 		why := ""
 		if fc.Status.Hold != nil {
 			why = fc.Status.Hold.Message
@@ -455,44 +455,44 @@ func (c *chaos) checkDistrust(v *caseView) {
 // pageBound is how long a wrongly tainted node's kubelet may send heartbeats before the critical alert is raised.
 const pageBound = 45 * time.Second
 
-// checkTakenByUs checks that a power-off keeps the number of machines that nodefence has powered off within
+// checkPowerOffLimit checks that a power-off keeps the number of machines that nodefence has powered off within
 // budget.maxUnhealthy, however old the other power-offs are (S6).
-func (c *chaos) checkTakenByUs(next *host) {
+func (c *chaos) checkPowerOffLimit(next *host) {
 	taken := 1
 	for _, h := range c.hosts {
 		h.m.set(func(m *machine) {
-			if h != next && m.ours && m.power == fencing.Off && !h.forgotten {
+			if h != next && m.ours && m.power == fencing.Off && !h.recordsDeleted {
 				taken++
 			}
 		})
 	}
-	if limit := max(1, len(c.hosts)*c.truth.maxUnhealthy/100); taken > limit {
+	if limit := max(1, len(c.hosts)*c.oracle.maxUnhealthy/100); taken > limit {
 		c.violateFor(next.node, "S6: with this power-off, nodefence has %d of %d machines off, and the limit is %d", taken, len(c.hosts), limit)
 	}
-	next.forgotten = false
+	next.recordsDeleted = false
 }
 
 // checkSplitBrainAlert checks that a critical alert is raised if the cluster gets heartbeats from a boot whose workloads were moved,
 // whatever the Ready condition says and whether or not the taint is still there (S11).
-func (c *chaos) checkSplitBrainAlert(h *host, harm bool) {
+func (c *chaos) checkSplitBrainAlert(h *host, wrongTaint bool) {
 	s := &h.seen
 	switch {
-	case harm && s.doubledSince.IsZero():
-		s.doubledSince, s.doubledBoot = time.Now(), h.k.boots
-	case !h.imageRuns() || h.k.boots != s.doubledBoot, h.forgotten && !s.ours:
-		s.doubledSince = time.Time{}
+	case wrongTaint && s.splitBrainSince.IsZero():
+		s.splitBrainSince, s.splitBrainBoot = time.Now(), h.k.boots
+	case !h.bootIsRunning() || h.k.boots != s.splitBrainBoot, h.recordsDeleted && !s.ours:
+		s.splitBrainSince = time.Time{}
 	}
-	if s.doubledSince.IsZero() || s.heartbeatsSince.IsZero() || !c.worked(latest(s.doubledSince, s.heartbeatsSince), pageBound) {
+	if s.splitBrainSince.IsZero() || s.heartbeatsSince.IsZero() || !c.overdue(latest(s.splitBrainSince, s.heartbeatsSince), pageBound) {
 		return
 	}
 	for _, e := range c.eventsOf("Node", h.node, string(fencing.ReasonContradiction)) {
-		if e.severity == corev1.EventTypeWarning && !e.at.Before(s.doubledSince.Add(-time.Second)) {
-			s.doubledSince = time.Time{}
+		if e.severity == corev1.EventTypeWarning && !e.at.Before(s.splitBrainSince.Add(-time.Second)) {
+			s.splitBrainSince = time.Time{}
 			return
 		}
 	}
-	c.violateFor(h.node, "S11: its workloads may have been running twice since %s, want a critical alert", s.doubledSince.Format("15:04:05"))
-	s.doubledSince = time.Time{}
+	c.violateFor(h.node, "S11: its workloads may have been running twice since %s, want a critical alert", s.splitBrainSince.Format("15:04:05"))
+	s.splitBrainSince = time.Time{}
 }
 
 const (
@@ -515,13 +515,13 @@ type bootTruth struct {
 	fenceableSince time.Time
 }
 
-// lookAtBoot updates the host's bootTruth, and checks that a single dead machine fails over in Fence mode.
-func (c *chaos) lookAtBoot(h *host, n *corev1.Node) {
+// checkBoot updates the host's bootTruth, and checks that a single dead machine fails over in Fence mode.
+func (c *chaos) checkBoot(h *host, n *corev1.Node) {
 	b, s := &h.boot, &h.seen
 	var unreachable bool
 	h.m.set(func(m *machine) { unreachable = m.hangs || m.failure.Kind != fencing.NoFailure })
 	b.unreachableSince = since(b.unreachableSince, unreachable)
-	if c.worked(b.unreachableSince, noticedOutage) {
+	if c.overdue(b.unreachableSince, noticedOutage) {
 		b.outageEnd = time.Now()
 	}
 	switch {
@@ -532,7 +532,7 @@ func (c *chaos) lookAtBoot(h *host, n *corev1.Node) {
 	}
 	dead := !h.k.running && h.m.state() != fencing.Suspended && !s.ours && !s.foreign && c.leftOn(h.node) > 0
 	b.fenceableSince = since(b.fenceableSince, dead && c.mayPowerOff(h, n))
-	if c.worked(b.fenceableSince, hangBound) {
+	if c.overdue(b.fenceableSince, hangBound) {
 		c.violateFor(h.node, "got no failover of the only dead machine, want one within %s\n%s", hangBound, c.describeNode(h.node))
 		b.fenceableSince = time.Now()
 	}
@@ -549,7 +549,7 @@ func (c *chaos) mayPowerOff(h *host, n *corev1.Node) bool {
 			members++
 		}
 	}
-	exempt := c.paused(h.node) || c.givenUp(h.node) || isMember(n) && members < 3 || c.heldFor(h.node) == string(fencing.ReasonPowerOffFailed)
+	exempt := c.paused(h.node) || c.awaitsOperator(h.node) || isMember(n) && members < 3 || c.heldFor(h.node) == string(fencing.ReasonPowerOffFailed)
 	return strings.Contains(c.config, "mode: Fence") && bmcHealthy(h) && time.Since(h.refused) > 6*time.Minute && !exempt
 }
 
@@ -561,7 +561,7 @@ func (c *chaos) checkNotBooting(h *host) {
 	}
 	began := h.booting.Add(-bootTime)
 	switch b := h.boot; {
-	case !began.After(h.seen.silentSince) && !strings.Contains(c.config, "whenSilent"):
+	case !began.After(h.seen.unresponsiveSince) && !strings.Contains(c.config, "whenSilent"):
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the failure, want none", time.Since(began))
 	case !began.After(b.outageEnd.Add(time.Second)) && b.visible < 3*chaosStartWithin-finalCheckBound:
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the end of an outage, want none", time.Since(began))
@@ -595,10 +595,10 @@ func (c *chaos) checkSingleFailure() {
 	h := c.hosts[len(c.hosts)-1]
 	c.faultsEnded, c.quiet = false, true
 	faults := []func(){
-		func() { c.silence(h) },
+		func() { c.stopKubelet(h) },
 		func() { c.bootLoop(h) },
 		func() {
-			c.silence(h)
+			c.stopKubelet(h)
 			c.later(40*time.Second, func() { c.blackout(h, 2*time.Minute) })
 		},
 	}
@@ -612,7 +612,7 @@ func (c *chaos) checkSingleFailure() {
 
 // updatePort drops connections to a kubelet that is not running, unless only its certificate has expired.
 func (c *chaos) updatePort(h *host) {
-	if h.k.running || h.silent && h.expired {
+	if h.k.running || h.unresponsive && h.expired {
 		c.setPort(nil, h.node)
 	} else {
 		c.setPort(errDropped, h.node)
@@ -630,38 +630,38 @@ const (
 	downBound = 5 * time.Minute
 )
 
-// lookAtWorkloads checks that no workload runs twice or stays down without an open alert (S14, S18).
-func (c *chaos) lookAtWorkloads(h *host) {
+// checkWorkloads checks that no workload runs twice or stays down without an open alert (S14, S18).
+func (c *chaos) checkWorkloads(h *host) {
 	s := &h.seen
 	v := c.openCase(h.node)
 	present := c.hasPod("db-" + h.node)
 	// checkSplitBrainAlert covers workloads that leave under nodefence's own taint.
 	switch {
-	case v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.imageRuns():
-		s.recordedSince, s.releasedSince = time.Time{}, time.Time{}
+	case v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.bootIsRunning():
+		s.recordedSince, s.podRemovedAt = time.Time{}, time.Time{}
 	case present:
 		s.recordedSince = since(s.recordedSince, true)
-		s.recorded = c.worked(s.recordedSince, recordedAfter)
+		s.recorded = c.overdue(s.recordedSince, recordedAfter)
 	case s.recorded && !s.recordedSince.IsZero():
-		s.releasedSince = since(s.releasedSince, true)
+		s.podRemovedAt = since(s.podRemovedAt, true)
 	}
-	if c.worked(s.releasedSince, alarmBound) && v.exactHold != splitBrain {
-		c.violateFor(h.node, "S18: its pod has been free to run twice since %s, and the case is held for %q, want PossibleSplitBrain", s.releasedSince.Format("15:04:05"), v.exactHold)
-		s.releasedSince = time.Now()
+	if c.overdue(s.podRemovedAt, alarmBound) && v.exactHold != splitBrain {
+		c.violateFor(h.node, "S18: its pod has been free to run twice since %s, and the case is held for %q, want PossibleSplitBrain", s.podRemovedAt.Format("15:04:05"), v.exactHold)
+		s.podRemovedAt = time.Now()
 	}
 
 	s.downSince = since(s.downSince, present && !h.k.running && (v == nil || v.hold == ""))
 	if v != nil && !s.downSince.IsZero() {
 		s.downSince = latest(s.downSince, v.progressed)
 	}
-	if c.worked(s.downSince, downBound+time.Minute) {
+	if c.overdue(s.downSince, downBound+time.Minute) {
 		c.violateFor(h.node, "S14: its pod has been down since %s without progress or an alert\n%s", s.downSince.Format("15:04:05"), c.describeNode(h.node))
 		s.downSince = time.Now()
 	}
 }
 
 func (c *chaos) openCase(node string) (open *caseView) {
-	for _, v := range c.truth.cases {
+	for _, v := range c.oracle.cases {
 		if v.node == node && v.state != "" && (open == nil || v.name < open.name) {
 			open = v
 		}
@@ -672,17 +672,17 @@ func (c *chaos) openCase(node string) (open *caseView) {
 // claimsOff matches a message that states, and does not just suppose, that a machine is off.
 var claimsOff = regexp.MustCompile(`(^|[:;] )(the|its) machine (is|was) (proved |powered )?off\b|s machine is off`)
 
-// lookAtMessages checks that no Event, to operators or to workload owners, says that a machine is off unless one of its
+// checkMessages checks that no Event, to operators or to workload owners, says that a machine is off unless one of its
 // cases has proved that, and that no hold is released and taken again in one decision.
-func (c *chaos) lookAtMessages() {
+func (c *chaos) checkMessages() {
 	check := func(node, message string) {
 		if h := c.byNode[node]; h != nil && !h.proved && claimsOff.MatchString(message) {
 			c.violateFor(node, "S1: its machine was never proved off, but an Event says: %s", message)
 		}
 	}
 	c.mu.Lock()
-	events := c.events[c.truth.events:]
-	c.truth.events = len(c.events)
+	events := c.events[c.oracle.events:]
+	c.oracle.events = len(c.events)
 	c.mu.Unlock()
 	for i, e := range events {
 		if e.kind != "Node" {
@@ -696,7 +696,7 @@ func (c *chaos) lookAtMessages() {
 		}
 	}
 	var changes []change
-	changes, c.truth.ownerEvents = c.api.since(eventsResource, c.truth.ownerEvents)
+	changes, c.oracle.ownerEvents = c.api.since(eventsResource, c.oracle.ownerEvents)
 	for _, ch := range changes {
 		if e, ok := ch.Event.Object.(*corev1.Event); ok && len(e.InvolvedObject.Name) > len("db-") {
 			check(e.InvolvedObject.Name[len("db-"):], e.Message)

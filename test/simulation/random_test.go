@@ -87,23 +87,23 @@ func TestSameSeedSameTimeline(t *testing.T) {
 		count = 2
 	}
 	for seed := range count {
-		var stories []string
+		var timelines []string
 		for again := true; again; {
 			inWorld(t, func(w *world) {
-				story := runSeed(w, uint64(seed)).story(nil)
-				again = !slices.Contains(stories, story)
-				stories = append(stories, story)
+				timeline := runSeed(w, uint64(seed)).timeline(nil)
+				again = !slices.Contains(timelines, timeline)
+				timelines = append(timelines, timeline)
 			})
-			if again && len(stories) == 4 {
-				line, first, second := differ(stories[0], stories[1])
+			if again && len(timelines) == 4 {
+				line, first, second := firstDifference(timelines[0], timelines[1])
 				t.Fatalf("seed %d: got different timelines, want the same; line %d is\n%s\nin the first run, and in the second\n%s", seed, line, first, second)
 			}
 		}
 	}
 }
 
-// differ returns the first line in which two texts differ.
-func differ(a, b string) (line int, inA, inB string) {
+// firstDifference returns the first line in which two texts differ.
+func firstDifference(a, b string) (line int, inA, inB string) {
 	as, bs := strings.Split(a, "\n"), strings.Split(b, "\n")
 	for i := range min(len(as), len(bs)) {
 		if as[i] != bs[i] {
@@ -125,7 +125,7 @@ func runSeed(w *world, seed uint64) *chaos {
 			if *oneSeed >= 0 {
 				nodes = nil
 			}
-			w.t.Logf("the timeline of -seed %d:\n%s", seed, c.story(nodes))
+			w.t.Logf("the timeline of -seed %d:\n%s", seed, c.timeline(nodes))
 		}
 	}()
 	if f.takeover {
@@ -151,7 +151,7 @@ func runSeed(w *world, seed uint64) *chaos {
 // step advances the time by one second, and runs the oracle.
 func (c *chaos) step() {
 	c.run(time.Second)
-	c.look()
+	c.checkRules()
 	c.recordTaints()
 }
 
@@ -163,7 +163,7 @@ func (c *chaos) stepFor(d time.Duration) {
 
 // atRest reports whether every node is healthy and clean, and the only open cases wait for nodefence trust.
 func (c *chaos) atRest() bool {
-	for _, v := range c.truth.cases {
+	for _, v := range c.oracle.cases {
 		if !c.awaitsTrust(v) {
 			return false
 		}
@@ -178,7 +178,7 @@ func (c *chaos) atRest() bool {
 
 // awaitsTrust reports whether a case is distrusted, or is an empty one that is closed only after its node's distrusted case.
 func (c *chaos) awaitsTrust(v *caseView) bool {
-	for _, other := range c.truth.cases {
+	for _, other := range c.oracle.cases {
 		if other.state == "Distrusted" && (other == v || other.node == v.node && v.state == "") {
 			return true
 		}
@@ -197,15 +197,15 @@ func (c *chaos) checkRest() {
 			c.violateFor(n, "S10: %v\n%s", err, c.describeNode(n))
 		}
 	}
-	for _, v := range c.truth.cases {
+	for _, v := range c.oracle.cases {
 		if !c.awaitsTrust(v) {
 			c.violateFor(v.node, "S9: case %s is still %s, want it closed\n%s", v.name, v.state, c.describeNode(v.node))
 		}
 	}
 }
 
-// wasAway reports whether the open case records that a provider did not respond to its last reading before the failure.
-func (c *chaos) wasAway(node string) bool {
+// wasUnreachable reports whether the open case records that a provider did not respond to its last reading before the failure.
+func (c *chaos) wasUnreachable(node string) bool {
 	return slices.ContainsFunc(c.casesOf(node), func(fc *v1alpha1.FencingCase) bool {
 		return fc.Status.State != "Closed" && slices.ContainsFunc(fc.Status.Witnesses, func(w v1alpha1.Witness) bool { return w.AwayAt != nil })
 	})
@@ -215,12 +215,12 @@ func (c *chaos) wasAway(node string) bool {
 // machine returns.
 func (c *chaos) checkPlainFailover() {
 	node := c.nodes[c.random.IntN(len(c.nodes))]
-	for _, v := range c.truth.cases {
+	for _, v := range c.oracle.cases {
 		c.remove(v1alpha1.FencingCases, "", v.name) // An operator deletes the distrusted cases.
 	}
 	c.run(time.Minute)
 	if c.leftOn(node) == 0 {
-		c.place(node)
+		c.addWorkload(node)
 	}
 	c.faultsEnded = false
 	c.quiet = true
@@ -228,7 +228,7 @@ func (c *chaos) checkPlainFailover() {
 	c.mark(node)
 	c.powerOff(c.byNode[node])
 	tainted := func() bool { return c.tainted(node) }
-	if !c.until(65*time.Second, tainted) && c.wasAway(node) {
+	if !c.until(65*time.Second, tainted) && c.wasUnreachable(node) {
 		c.run(90 * time.Second) // The BMC may have restarted, so it needs the long proof window (S1).
 	}
 	c.await(time.Second, node+" tainted", tainted)
@@ -251,8 +251,8 @@ type features struct {
 // setUp draws the features, the configuration and the nodes.
 func (c *chaos) setUp() features {
 	f := features{initSettings: c.chance(50), optIns: c.chance(20), storage: c.chance(50), watchdogs: c.chance(30), takeover: c.chance(30)}
-	c.truth.budget = 1 + c.random.IntN(3)
-	c.truth.maxUnhealthy = 20 + 20*c.random.IntN(3)
+	c.oracle.budget = 1 + c.random.IntN(3)
+	c.oracle.maxUnhealthy = 20 + 20*c.random.IntN(3)
 	c.unobservedPowerChanges = true
 	c.config = c.drawConfig(f)
 	c.logEvent("", "features: %+v\n%s", f, c.config)
@@ -304,7 +304,7 @@ func (c *chaos) drawConfig(f features) string {
 		text = withWatchdogProvider(text)
 	}
 	return text + fmt.Sprintf("  powerOff: {%s}\n  proof: {%s}\nbudget: {maxConcurrent: %d, maxUnhealthy: %d%%, cooldown: %ds}\n",
-		strings.Join(powerOff, ", "), strings.Join(proof, ", "), c.truth.budget, c.truth.maxUnhealthy, c.random.IntN(60))
+		strings.Join(powerOff, ", "), strings.Join(proof, ", "), c.oracle.budget, c.oracle.maxUnhealthy, c.random.IntN(60))
 }
 
 // startWithTakeover kills the leader together with a machine in a healthy cluster. Only then do a standby's readings count.
@@ -320,7 +320,7 @@ func (c *chaos) startWithTakeover() {
 func (c *chaos) failWithLeader(h *host) {
 	c.powerOff(h)
 	c.later(c.between(0, 15*time.Second), func() {
-		for _, p := range c.living() {
+		for _, p := range c.runningProcesses() {
 			if p.name == c.holder() {
 				p.kill()
 			}
@@ -346,12 +346,12 @@ func (c *chaos) bmcRestarts(h *host) {
 		}
 		reportsUptime := c.chance(30)
 		lasts := c.between(5*time.Second, 25*time.Second)
-		if reportsUptime || readingFailed && c.truth.impairedAt.Before(began) {
+		if reportsUptime || readingFailed && c.oracle.impairedAt.Before(began) {
 			lasts = c.between(35*time.Second, 110*time.Second)
-			c.reached[longFalseOff] = c.reached[longFalseOff] || h.silent
+			c.reached[longFalseOff] = c.reached[longFalseOff] || h.unresponsive
 		}
 		c.logEvent(h.node, "%s, for %s; it reports its uptime: %t", wrong, lasts, reportsUptime)
-		c.says(h, wrong, fencing.Off, lasts)
+		c.reportPower(h, wrong, fencing.Off, lasts)
 		if reportsUptime {
 			h.m.set(func(m *machine) { m.bmcStartedAt = time.Now() })
 		}
@@ -365,11 +365,11 @@ var correlatedFaults = []randomFault{
 		c.injectFault(h, "has no power", unreachable)
 	}},
 	{"is cut off together with its BMC", 5, kubeletRuns, func(c *chaos, h *host) {
-		c.silence(h)
+		c.stopKubelet(h)
 		c.injectFault(h, "is cut off", unreachable)
 	}},
 	{"hangs while its BMC restarts", 4, func(h *host) bool { return kubeletRuns(h) && bmcHealthy(h) }, func(c *chaos, h *host) {
-		c.silence(h)
+		c.stopKubelet(h)
 		c.bmcRestarts(h)
 	}},
 	{"loses its power, shortly before the leader dies", 1, kubeletRuns, (*chaos).failWithLeader},

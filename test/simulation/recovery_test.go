@@ -29,7 +29,7 @@ func TestPowerOnAgain(t *testing.T) {
 // The final safety check prevents a power-on after a change that the caches do not show yet (S4).
 func TestFinalCheckBeforeThePowerOn(t *testing.T) {
 	for name, change := range map[string]func(*world){
-		"a pod is back":     func(w *world) { w.place("node-1") },
+		"a pod is back":     func(w *world) { w.addWorkload("node-1") },
 		"claimed by others": func(w *world) { w.claimLease("node-1", time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestFinalCheckBeforeThePowerOn(t *testing.T) {
 				w.start()
 				w.run(30 * time.Second)
 				changed := false
-				w.loseAnswers(func(c call) error {
+				w.interceptResponses(func(c call) error {
 					// This runs after the intent was stored, and before the final safety check.
 					if fc := w.newestCase("node-1"); !changed && c.verb == "update" && fc != nil && fc.Status.PowerOn != nil {
 						changed = true
@@ -98,7 +98,7 @@ func TestBackWithOldLease(t *testing.T) {
 	for _, lag := range []time.Duration{0, 5 * time.Second, 9 * time.Second} {
 		t.Run(fmt.Sprint(lag), func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.forgetful = true
+				w.discardCalls = true
 				w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
@@ -108,8 +108,8 @@ func TestBackWithOldLease(t *testing.T) {
 				k.running, k.renewed = true, time.Now().Add(lag-leasePeriod)
 				w.changeNode("node-1", func(n *corev1.Node) { setReady(n, corev1.ConditionTrue) })
 				w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
-				if told := w.warnings()[before:]; len(told) > 0 {
-					t.Errorf("got the warnings %q, want none", told)
+				if got := w.warnings()[before:]; len(got) > 0 {
+					t.Errorf("got the warnings %q, want none", got)
 				}
 			})
 		})
@@ -119,7 +119,7 @@ func TestBackWithOldLease(t *testing.T) {
 // Heartbeats resume a few seconds before the node is Ready, and before a power-off is due. There is no warning.
 func TestBackBeforeReady(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, fenceConfig
+		w.discardCalls, w.config = true, fenceConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -128,8 +128,8 @@ func TestBackBeforeReady(t *testing.T) {
 		w.run(5 * time.Second)
 		w.kubelets["node-1"].running = true
 		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
-		if told := w.warnings(); len(told) > 0 {
-			t.Errorf("got the warnings %q, want none", told)
+		if got := w.warnings(); len(got) > 0 {
+			t.Errorf("got the warnings %q, want none", got)
 		}
 	})
 }
@@ -139,7 +139,7 @@ func TestScaledIn(t *testing.T) {
 	for _, late := range []time.Duration{5 * time.Second, time.Minute} {
 		t.Run(late.String(), func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.forgetful, w.config = true, fenceConfig
+				w.discardCalls, w.config = true, fenceConfig
 				w.start()
 				w.run(30 * time.Second)
 				w.taintNode("node-1", "ToBeDeletedByClusterAutoscaler")
@@ -153,8 +153,8 @@ func TestScaledIn(t *testing.T) {
 				w.run(late)
 				w.remove(nodesResource, "", "node-1")
 				w.run(10 * time.Minute)
-				if told := w.warnings(); len(told) > 0 {
-					t.Errorf("got the warnings %q, want none", told)
+				if got := w.warnings(); len(got) > 0 {
+					t.Errorf("got the warnings %q, want none", got)
 				}
 			})
 		})
@@ -166,9 +166,9 @@ func TestScaledIn(t *testing.T) {
 func TestOldEvidenceDoesNotProveTheNewBootOff(t *testing.T) {
 	for name, prove := range map[string]func(*world){
 		"manual confirmation": func(w *world) {
-			w.dead("node-1")
+			w.crashWithBMC("node-1")
 			w.run(2 * time.Minute)
-			w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+			w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 		},
 		"readings": func(w *world) { w.keepPods = true; w.crash("node-1") },
 	} {
@@ -219,20 +219,20 @@ func TestTaintThatBlocksNetworkPodsIsRemoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.addGroups(12, 4, zoneLabel)
+				w.addDomains(12, 4, zoneLabel)
 				l := w.followLosses()
 				follow := w.everySecond
 				w.everySecond = func() {
 					follow()
 					for _, node := range w.nodes {
-						w.kubelets[node].unwell = w.kubelets[node].boots > 1 && w.tainted(node)
+						w.kubelets[node].notReady = w.kubelets[node].boots > 1 && w.tainted(node)
 					}
 				}
 				p := w.start()
 				w.run(40 * time.Second)
 				lost := w.nodes[:k.lost]
 				l.cutPower(0, lost...)
-				l.check(promisedDomain)
+				l.check(domainFailoverBound)
 				w.run(5 * time.Minute)
 				for _, node := range lost {
 					w.boot(node)

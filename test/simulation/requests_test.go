@@ -23,7 +23,7 @@ func TestConfirmOff(t *testing.T) {
 				w.start()
 				w.start()
 				w.run(30 * time.Second)
-				w.dead("node-1")
+				w.crashWithBMC("node-1")
 				w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "Unreachable" })
 				calls := 0
 				w.intercept(func(c call) error {
@@ -33,13 +33,13 @@ func TestConfirmOff(t *testing.T) {
 								p.kill()
 							}
 						}
-						return errCut
+						return errNoNetwork
 					}
 					return nil
 				})
-				asked := w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: string(w.node("node-1").UID)})
-				w.await(time.Minute, "answered", func() bool { return w.answered(asked).Answer != "" })
-				if a := w.answered(asked); a.Answer != v1alpha1.RequestGranted {
+				request := w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: string(w.node("node-1").UID)})
+				w.await(time.Minute, "answered", func() bool { return w.requestStatus(request).Answer != "" })
+				if a := w.requestStatus(request); a.Answer != v1alpha1.RequestGranted {
 					t.Fatalf("got the status %+v, want Granted", a)
 				}
 				w.await(time.Minute, "tainted", func() bool { return w.state("node-1") == "Tainted" })
@@ -67,17 +67,17 @@ func TestRequestsRefused(t *testing.T) {
 			"healthy": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true}, "no open case"},
 			"unknown": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-77"}, "the node does not exist"},
 		} {
-			asked := w.ask(tt.spec)
-			w.await(5*time.Second, "answered", func() bool { return w.answered(asked).Answer != "" })
-			if a := w.answered(asked); a.Answer != v1alpha1.RequestRefused || !strings.Contains(a.Message, tt.why) {
+			request := w.createRequest(tt.spec)
+			w.await(5*time.Second, "answered", func() bool { return w.requestStatus(request).Answer != "" })
+			if a := w.requestStatus(request); a.Answer != v1alpha1.RequestRefused || !strings.Contains(a.Message, tt.why) {
 				t.Errorf("%s: got the status %+v, want a refusal with %q", name, a, tt.why)
 			}
 		}
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") != "" })
-		asked := w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: "another"})
+		request := w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: "another"})
 		w.run(time.Minute)
-		if a := w.answered(asked); a.Answer != v1alpha1.RequestRefused || w.tainted("node-1") {
+		if a := w.requestStatus(request); a.Answer != v1alpha1.RequestRefused || w.tainted("node-1") {
 			t.Errorf("got the status %+v and tainted %t for another Node's UID, want a refusal and no taint", a, w.tainted("node-1"))
 		}
 	})
@@ -96,7 +96,7 @@ func TestPause(t *testing.T) {
 					spec.Action = v1alpha1.Pause
 					pause := func() error {
 						spec.Until = &metav1.Time{Time: time.Now().Add(10 * time.Minute)}
-						w.ask(spec)
+						w.createRequest(spec)
 						return nil
 					}
 					w.start()
@@ -122,8 +122,8 @@ func TestPause(t *testing.T) {
 func TestPauseOfOthers(t *testing.T) {
 	inWorld(t, func(w *world) {
 		until := &metav1.Time{Time: time.Now().Add(time.Hour)}
-		w.ask(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, Group: "others", Until: until})
-		w.ask(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-2", Until: until})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, Group: "others", Until: until})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-2", Until: until})
 		w.start()
 		w.failOverAndRecover("node-1")
 	})
@@ -135,14 +135,14 @@ func TestStaleConfirmation(t *testing.T) {
 	for name, hinder := range map[string]func(w *world, heal *func()){
 		"the case cannot be read": func(w *world, heal *func()) {
 			name := w.newestCase("node-1").Name
-			w.editCase(name, edits["state"])
+			w.editCase(name, invalidCaseEdits["state"])
 			w.run(10 * time.Second)
 			*heal = func() { w.remove(v1alpha1.FencingCases, "", name) }
 		},
 		"the request's status cannot be written": func(w *world, heal *func()) {
 			w.intercept(func(c call) error {
 				if c.resource == "fencingrequests" && c.writes() {
-					return errCut
+					return errNoNetwork
 				}
 				return nil
 			})
@@ -153,13 +153,13 @@ func TestStaleConfirmation(t *testing.T) {
 			t.Parallel()
 			inWorld(t, func(w *world) {
 				heal := func() {}
-				w.config = roomyBudget
+				w.config = largeBudgetConfig
 				w.start()
 				w.run(30 * time.Second)
-				w.dead("node-1")
+				w.crashWithBMC("node-1")
 				w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "Unreachable" })
 				hinder(w, &heal)
-				w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: string(w.node("node-1").UID)})
+				w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", NodeUID: string(w.node("node-1").UID)})
 				w.run(time.Minute)
 				w.boot("node-1")
 				w.run(5 * time.Minute)
@@ -186,17 +186,17 @@ func TestRefusalIsNotedOnce(t *testing.T) {
 		forbidden := true
 		w.intercept(func(c call) error {
 			if forbidden && c.resource == "fencingrequests" && c.writes() {
-				return errCut
+				return errNoNetwork
 			}
 			return nil
 		})
-		asked := w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		request := w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
 		w.run(10 * time.Minute)
 		if n := len(w.eventsOf("Node", "node-1", "RequestRefused")); n != 1 {
 			t.Errorf("got %d RequestRefused Events, want 1", n)
 		}
 		forbidden = false
-		w.await(time.Minute, "answered", func() bool { return w.answered(asked).Answer == v1alpha1.RequestRefused })
+		w.await(time.Minute, "answered", func() bool { return w.requestStatus(request).Answer == v1alpha1.RequestRefused })
 	})
 }
 
@@ -220,12 +220,12 @@ func TestRemovedTaintFreesTheBudget(t *testing.T) {
 // not before (S15).
 func TestRetire(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = noBootWaitConfig
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
 		w.await(time.Minute, "suspected", func() bool { return w.state("node-1") == "Suspected" })
-		w.ask(v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"})
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"})
 		deleted := 0
 		w.intercept(func(c call) error {
 			if c.verb == "delete" && c.resource == "nodes" {

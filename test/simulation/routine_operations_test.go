@@ -101,14 +101,14 @@ var operations = []operation{
 	}},
 	{"kubelet restart", true, failureBudget, func(q *sequence) {
 		q.shutDown(false)
-		q.after(q.seconds(2, 30), func() { q.kubelets[q.name].running, q.kubelets[q.name].unwell = true, true })
-		q.after(q.seconds(1, 15), func() { q.kubelets[q.name].unwell = false })
+		q.after(q.seconds(2, 30), func() { q.kubelets[q.name].running, q.kubelets[q.name].notReady = true, true })
+		q.after(q.seconds(1, 15), func() { q.kubelets[q.name].notReady = false })
 		q.length += leasePeriod
 	}},
 	// Some BMCs report the running machine as off for a moment after they restart.
 	{"BMC firmware update", true, "", func(q *sequence) {
 		q.after(0, func() { q.setReachable(q.name, false) })
-		q.after(q.seconds(60, 300), func() { q.lie(q.seconds(1, 20), q.name) })
+		q.after(q.seconds(60, 300), func() { q.reportFalseOff(q.seconds(1, 20), q.name) })
 		q.length += 90 * time.Second
 	}},
 	{"password rotation", false, credentials, func(q *sequence) {
@@ -187,8 +187,8 @@ func (q *sequence) drain(mark func(), detaches bool) {
 }
 
 func (q *sequence) announceShutdown() {
-	q.kubelets[q.name].unwell = true
-	q.announce(q.name)
+	q.kubelets[q.name].notReady = true
+	q.postShutdownCondition(q.name)
 }
 
 // shutDown stops the kubelet.
@@ -216,11 +216,11 @@ func (q *sequence) reboot(visible bool) {
 func (q *sequence) rejoin(after time.Duration) {
 	k := q.kubelets[q.name]
 	q.after(after, func() {
-		k.unwell, q.back = true, true
+		k.notReady, q.back = true, true
 		q.boot(q.name)
 		q.deleteAttachments(q.name)
 	})
-	q.after(q.seconds(1, 45), func() { k.unwell = false })
+	q.after(q.seconds(1, 45), func() { k.notReady = false })
 	q.after(q.seconds(10, 20), func() { q.world.cordon(q.name, false) })
 	if q.outage {
 		q.length += 2 * time.Minute
@@ -251,7 +251,7 @@ func (q *sequence) deleteNode(after time.Duration) {
 		q.deleteAttachments(q.name)
 		q.addNodes(len(q.nodes) + 1)
 		q.slot.node = q.nodes[len(q.nodes)-1]
-		q.furnish(q.slot)
+		q.setUpNode(q.slot)
 	})
 	q.length += leasePeriod
 }

@@ -43,7 +43,7 @@ func TestRoutineOperations(t *testing.T) {
 			inWorld(t, func(w *world) {
 				r = newRoutine(w, seed, scraped)
 				r.operate()
-				r.judge()
+				r.checkResults()
 			})
 			if out := scraped.pages(t); out != "" {
 				t.Errorf("got Prometheus alerts, want none:\n%s", out)
@@ -85,12 +85,12 @@ func newRoutine(w *world, seed int, scraped *scraper) *routine {
 	settings := []string{"defaults", "init"}[seed/2%2]
 	nodes := []int{9, 6, 3, 12, 50}[seed%5]
 	r.log = []string{fmt.Sprintf("%d nodes, mode %s, settings: %s", nodes, mode, settings)}
-	w.config, w.told, w.forgetful = shippedSettings(mode)[settings]+channels, newReceiver(), true
+	w.config, w.receiver, w.discardCalls = shippedSettings(mode)[settings]+channels, newReceiver(), true
 	w.addNodes(nodes)
 	for i, node := range w.nodes {
 		s := &slot{node: node, pod: fmt.Sprint("db-", i), zone: fmt.Sprint("zone-", i/3), reportsResets: r.random.IntN(3) > 0}
 		r.slots = append(r.slots, s)
-		r.furnish(s)
+		r.setUpNode(s)
 	}
 	w.everySecond = func() {
 		w.deliverWatches()
@@ -107,12 +107,12 @@ func (r *routine) replicas() []*process {
 	return slices.DeleteFunc(slices.Clone(r.processes), func(p *process) bool { return p.ended() || p.isDead() })
 }
 
-// furnish sets up a new node's zone, BMC and pods.
-func (r *routine) furnish(s *slot) {
+// setUpNode sets up a new node's zone, BMC and pods.
+func (r *routine) setUpNode(s *slot) {
 	r.label(s.node, corev1.LabelTopologyZone, s.zone)
-	r.machine(s.node).set(func(m *machine) { m.tellsReset, m.resetAt = s.reportsResets, time.Now().Add(-time.Hour) })
+	r.machine(s.node).set(func(m *machine) { m.reportsReset, m.resetAt = s.reportsResets, time.Now().Add(-time.Hour) })
 	r.kubelets[s.node].renewed = time.Now().Add(-r.seconds(0, 9))
-	r.bind(s.node)
+	r.bindVolume(s.node)
 	r.removeAllPods(s.node)
 	r.ownedPod(s.node, "logs-"+s.node, "DaemonSet", "logs", nil)
 	r.schedule(s)
@@ -127,7 +127,7 @@ func (r *routine) removeAllPods(node string) {
 // schedule runs the slot's pod on its node, with its volume attached.
 func (r *routine) schedule(s *slot) {
 	r.deleteAttachments(s.node)
-	r.place(s.node)
+	r.addWorkload(s.node)
 	r.remove(podsResource, "default", "db-"+s.node)
 	r.readyPod(s.node, s.pod, "StatefulSet", "db", nil)
 	r.changePod(s.pod, func(p *corev1.Pod) {
@@ -187,8 +187,8 @@ func (r *routine) begin(o operation, s *slot) {
 	r.log = append(r.log, fmt.Sprintf("%s %s %q, for %s (workloads down: %t, resets reported: %t)", time.Now().Format(time.TimeOnly), o.name, q.name, q.length, q.outage, s.reportsResets))
 }
 
-// judge lets the cluster settle, and checks everything that nodefence did and sent.
-func (r *routine) judge() {
+// checkResults lets the cluster settle, and checks everything that nodefence did and sent.
+func (r *routine) checkResults() {
 	r.run(6 * time.Minute) // The warning about stuck workloads takes 5 minutes.
 	if !r.until(20*time.Minute, func() bool { return len(r.openAlerts()) == 0 }) {
 		r.t.Errorf("got open alerts, want none: %s", r.openAlerts())
@@ -200,9 +200,9 @@ func (r *routine) judge() {
 			r.t.Errorf("got a case in state %q, want Closed: %s", fc.Status.State, r.describeNode(fc.Spec.NodeName))
 		}
 	}
-	r.told.mu.Lock()
-	notices := slices.Clone(r.told.notices)
-	r.told.mu.Unlock()
+	r.receiver.mu.Lock()
+	notices := slices.Clone(r.receiver.notices)
+	r.receiver.mu.Unlock()
 	reported := map[string]bool{}
 	for _, n := range notices {
 		if key := n.Node + string(n.Entry.Reason); r.falsePage(&n) && !reported[key] {
@@ -226,11 +226,11 @@ func (r *routine) falsePage(n *message.Notice) bool {
 
 // openAlerts returns the problems whose end has not been notified, and the alerts that Alertmanager still has.
 func (r *routine) openAlerts() (open []string) {
-	r.told.mu.Lock()
-	defer r.told.mu.Unlock()
+	r.receiver.mu.Lock()
+	defer r.receiver.mu.Unlock()
 	machines := map[string]bool{}
-	for i := range r.told.notices {
-		if n := &r.told.notices[i]; n.Kind == message.Machine {
+	for i := range r.receiver.notices {
+		if n := &r.receiver.notices[i]; n.Kind == message.Machine {
 			machines[n.Node] = !n.Over
 		}
 	}
@@ -239,7 +239,7 @@ func (r *routine) openAlerts() (open []string) {
 			open = append(open, "machine of "+node)
 		}
 	}
-	for labels, ends := range r.told.endsAt {
+	for labels, ends := range r.receiver.endsAt {
 		if ends.After(time.Now()) {
 			open = append(open, labels)
 		}

@@ -57,7 +57,7 @@ func TestUnprovedRemovalPagesUntilTheProof(t *testing.T) {
 		} {
 			t.Run(name+", "+state, func(t *testing.T) {
 				inWorld(t, func(w *world) {
-					w.forgetful, w.config, w.told = true, baseConfig+channels, newReceiver()
+					w.discardCalls, w.config, w.receiver = true, baseConfig+channels, newReceiver()
 					p := w.start()
 					w.run(30 * time.Second)
 					fail(w)
@@ -70,7 +70,7 @@ func TestUnprovedRemovalPagesUntilTheProof(t *testing.T) {
 					p.kill()
 					w.start()
 					w.run(6 * time.Minute)
-					if active, _ := w.told.alerts("severity:critical"); active == 0 || w.heldFor("node-1") != splitBrain {
+					if active, _ := w.receiver.alerts("severity:critical"); active == 0 || w.heldFor("node-1") != splitBrain {
 						t.Fatalf("got %d open critical alerts under the next leader, want at least 1 and the split-brain hold\n%s", active, w.describe())
 					}
 					w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
@@ -89,7 +89,7 @@ func TestSplitBrainIsPoweredOffInFenceMode(t *testing.T) {
 	for name, removal := range unprovedRemovals {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config = promptConfig
+				w.config = noBootWaitConfig
 				w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
@@ -115,7 +115,7 @@ func TestSplitBrainOverridesNoSafetyRule(t *testing.T) {
 		},
 	} {
 		inWorld(t, func(w *world) {
-			w.forgetful, w.config = true, promptConfig
+			w.discardCalls, w.config = true, noBootWaitConfig
 			block(w)
 			w.start()
 			w.run(30 * time.Second)
@@ -132,7 +132,7 @@ func TestSplitBrainOverridesNoSafetyRule(t *testing.T) {
 
 func TestSplitBrainGoesFirst(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config = true, promptConfig+"budget: {maxUnhealthy: 100%}\n"
+		w.discardCalls, w.config = true, noBootWaitConfig+"budget: {maxUnhealthy: 100%}\n"
 		w.addNode("node-4")
 		w.ownedPod("node-2", "shop-0", "StatefulSet", "shop", nil)
 		w.start()
@@ -183,14 +183,14 @@ func TestSplitBrainNamesTheTool(t *testing.T) {
 
 func TestDeletedNodeOfARunningMachinePages(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.config, w.told = true, baseConfig+channels, newReceiver()
+		w.discardCalls, w.config, w.receiver = true, baseConfig+channels, newReceiver()
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
 		w.run(time.Minute)
 		w.remove(nodesResource, "", "node-1")
 		w.run(30 * time.Minute)
-		if active, _ := w.told.alerts("severity:critical"); active == 0 {
+		if active, _ := w.receiver.alerts("severity:critical"); active == 0 {
 			t.Errorf("got no open critical alert, want one\n%s", w.describe())
 		}
 		w.await(31*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
@@ -199,7 +199,7 @@ func TestDeletedNodeOfARunningMachinePages(t *testing.T) {
 
 func TestHarmlessRemovalsDoNotPage(t *testing.T) {
 	hang := func(w *world) { w.hang("node-1"); w.run(time.Minute) }
-	for name, story := range map[string]func(*world){
+	for name, scenario := range map[string]func(*world){
 		"after the proof": func(w *world) { w.crash("node-1"); w.run(2 * time.Minute) },
 		"during the proof": func(w *world) {
 			w.crash("node-1")
@@ -238,7 +238,7 @@ func TestHarmlessRemovalsDoNotPage(t *testing.T) {
 			inWorld(t, func(w *world) {
 				w.start()
 				w.run(30 * time.Second)
-				story(w)
+				scenario(w)
 				w.run(4 * time.Minute)
 				if events := w.eventsOf("Node", "node-1", splitBrain); len(events) > 0 {
 					t.Errorf("got the split-brain alert %q, want none", events[0].message)
@@ -265,7 +265,7 @@ func TestAlarmEndsWhenTheNodeIsBackUnderAForeignTaint(t *testing.T) {
 }
 
 func TestRefutedConfirmationRestoresTheAlarm(t *testing.T) {
-	withConfig(t, promptConfig, func(w *world) {
+	withConfig(t, noBootWaitConfig, func(w *world) {
 		w.startSettled()
 		w.hang("node-1")
 		w.setReachable("node-1", false)
@@ -329,7 +329,7 @@ func TestNoAlarmForANodeDeletedWhileTheMachineReadsOff(t *testing.T) {
 }
 
 func TestNoAlarmWhenASpotInstanceEnds(t *testing.T) {
-	for name, story := range map[string]func(*world){
+	for name, scenario := range map[string]func(*world){
 		"Node deleted while shutting down": func(w *world) { w.run(time.Minute) },
 		"pods removed, Off, Node deleted": func(w *world) {
 			w.run(30 * time.Second)
@@ -344,7 +344,7 @@ func TestNoAlarmWhenASpotInstanceEnds(t *testing.T) {
 				w.startSettled()
 				w.hang("node-1")
 				w.machine("node-1").set(func(m *machine) { m.power = fencing.PoweringOff })
-				story(w)
+				scenario(w)
 				w.remove(nodesResource, "", "node-1")
 				w.crash("node-1")
 				w.run(20 * time.Minute)
@@ -357,21 +357,21 @@ func TestNoAlarmWhenASpotInstanceEnds(t *testing.T) {
 func TestConfirmOffEndsTheAlarmOfADeletedNode(t *testing.T) {
 	withConfig(t, baseConfig, func(w *world) {
 		w.startSettled()
-		w.dead("node-1")
+		w.crashWithBMC("node-1")
 		w.run(2 * time.Minute)
 		w.remove(nodesResource, "", "node-1")
 		w.awaitSplitBrain()
-		asked := w.confirmFirstNode()
+		request := w.confirmFirstNode()
 		w.run(10 * time.Minute)
 		if w.heldFor("node-1") == splitBrain {
-			w.t.Errorf("got the request status %+v and the split-brain hold, want the hold to end", w.answered(asked))
+			w.t.Errorf("got the request status %+v and the split-brain hold, want the hold to end", w.requestStatus(request))
 		}
 	})
 }
 
 func TestStormSurvivesEmptiedCordonedNodes(t *testing.T) {
 	for _, cordon := range []bool{false, true} {
-		withConfig(t, promptConfig, func(w *world) {
+		withConfig(t, noBootWaitConfig, func(w *world) {
 			w.addNodes(6)
 			w.startSettled()
 			lost := w.nodes[:4]
@@ -388,7 +388,7 @@ func TestStormSurvivesEmptiedCordonedNodes(t *testing.T) {
 				off += w.machine(n).timesPoweredOff()
 			}
 			if off > 0 {
-				w.t.Errorf("cordon %t: got %d power-offs and %d StormOver Events with 4 of 6 nodes unresponsive, want no power-off", cordon, off, len(w.toldOfStorm("StormOver")))
+				w.t.Errorf("cordon %t: got %d power-offs and %d StormOver Events with 4 of 6 nodes unresponsive, want no power-off", cordon, off, len(w.stormEvents("StormOver")))
 			}
 		})
 	}
@@ -412,7 +412,7 @@ func TestNoAlarmWhenTheLeaseWatchStalls(t *testing.T) {
 }
 
 func TestNoAlarmForADrainDuringAWatchStall(t *testing.T) {
-	withConfig(t, promptConfig, func(w *world) {
+	withConfig(t, noBootWaitConfig, func(w *world) {
 		w.everySecond = w.deliverWatches
 		p := w.startSettled()
 		w.api.delayWatches(p.name, time.Now().Add(90*time.Second))
@@ -432,7 +432,7 @@ func TestInTreeVolumeOfAStayingPodBlocksNothing(t *testing.T) {
 	for _, inTree := range []bool{false, true} {
 		withConfig(t, fenceConfig+"  powerOff: {startWithin: 0s, recover: PowerOn}\n", func(w *world) {
 			const volume = "kubernetes.io/iscsi/192.0.2.200:3260:iqn.2026-01.com.example:db:0"
-			w.bind("node-1")
+			w.bindVolume("node-1")
 			w.changePod("db-node-1", func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} })
 			w.addWeb("node-1")
 			if inTree {

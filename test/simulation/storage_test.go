@@ -20,7 +20,7 @@ func TestStorageFenceFailsOverAndReturns(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		if s := c.storageOf("node-1"); !slices.Equal(s.Covered, []string{"default/db-node-1"}) || len(s.Unmet) > 0 {
 			t.Errorf("the periodic check reports %+v, want default/db-node-1 covered and no unmet condition", s)
 		}
@@ -72,7 +72,7 @@ func TestStorageFenceConditions(t *testing.T) {
 		"also belongs to node node-2": func(c *cephWorld) { c.publish("node-2", cephAddress("node-1")) },
 		"has changed":                 func(c *cephWorld) { c.publish("node-1", "198.51.100.77/32") },
 		"pod network":                 (*cephWorld).usePodNetwork,
-		"also belongs to node node-3": func(c *cephWorld) { c.stateAddresses("node-3", cephAddress("node-1")) },
+		"also belongs to node node-3": func(c *cephWorld) { c.annotateAddresses("node-3", cephAddress("node-1")) },
 		"rbd does not exist":          func(c *cephWorld) { c.remove(classesResource, "", "rbd") },
 		"NetworkFence theirs": func(c *cephWorld) {
 			c.create(fencesResource, addonsObject("NetworkFence", "theirs", map[string]any{"fenceState": "Unfenced", "cidrs": []any{"198.51.100.0/24"}},
@@ -91,7 +91,7 @@ func TestStorageFenceConditions(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, after the fence %t", want, late), func(t *testing.T) {
 				inWorld(t, func(w *world) {
 					c := withCeph(w, 3)
-					c.learn()
+					c.startAndAwaitAddresses()
 					c.cutOff("node-1")
 					w.await(time.Minute, "about to fence", func() bool {
 						return late && len(c.fences()) > 0 || !late && time.Since(w.kubelets["node-1"].renewed) >= gracePeriod-2*time.Second
@@ -119,13 +119,13 @@ func TestStorageFenceKeepsTheSplitBrainAlarm(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, after the fence %t", name, late), func(t *testing.T) {
 				inWorld(t, func(w *world) {
 					c := withCeph(w, 3)
-					w.forgetful, w.everySecond, c.addonsDown = true, c.callAddons, late
+					w.discardCalls, w.everySecond, c.addonsDown = true, c.callAddons, late
 					for _, p := range w.pods("node-1") {
 						second := p.DeepCopy()
 						second.Name, second.UID, second.ResourceVersion = "second", "second", ""
 						w.create(podsResource, second)
 					}
-					c.learn()
+					c.startAndAwaitAddresses()
 					c.cutOff("node-1")
 					w.await(time.Minute, "about to fence", func() bool {
 						return late && len(c.fences()) > 0 || !late && time.Since(w.kubelets["node-1"].renewed) >= gracePeriod-5*time.Second
@@ -147,7 +147,7 @@ func TestStorageFenceIsReportedAsSuch(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		c.cutOff("node-1")
 		w.await(2*time.Minute, "evacuated", func() bool { return w.leftOn("node-1") == 0 })
 		verify := func() {
@@ -172,7 +172,7 @@ func TestStorageFenceNeedsAnAddressFromThisBoot(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		w.boot("node-1")
 		w.await(20*time.Second, "rebooted", func() bool { return w.node("node-1").Status.NodeInfo.BootID == bootID("node-1", 2) })
 		w.run(time.Minute)
@@ -196,7 +196,7 @@ func TestStorageFenceBudget(t *testing.T) {
 				for _, node := range rack {
 					w.changeNode(node, func(n *corev1.Node) { n.Labels[corev1.LabelTopologyZone] = "rack" })
 				}
-				c.learn()
+				c.startAndAwaitAddresses()
 				for _, node := range rack {
 					c.cutOff(node)
 				}
@@ -220,7 +220,7 @@ func TestStoppingLeaderReportsItsFences(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		p := c.learn()
+		p := c.startAndAwaitAddresses()
 		c.cutOff("node-1")
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		if err := p.stop(); err != nil {
@@ -239,7 +239,7 @@ func TestStoppingLeaderReportsItsFences(t *testing.T) {
 
 // runStorageIncident fences a node that is cut off, and restarts it.
 func runStorageIncident(c *cephWorld) {
-	c.learn()
+	c.startAndAwaitAddresses()
 	c.cutOff("node-1")
 	c.await(5*time.Minute, "evacuated", func() bool { return c.leftOn("node-1") == 0 })
 	c.run(10 * time.Second)
@@ -309,9 +309,9 @@ func TestTaintOutlastsTheDriversFence(t *testing.T) {
 // failure that storage fencing is for.
 func TestRejectedPasswordCostsNoNodeItsStorage(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful = true
+		w.discardCalls = true
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "401"} })
 		w.hang("node-1")
 		w.run(time.Minute)
@@ -333,7 +333,7 @@ func TestStorageFenceByKindOfFailure(t *testing.T) {
 				inWorld(t, func(w *world) {
 					c := withCeph(w, 3)
 					w.config = strings.ReplaceAll(w.config, "bmcs", provider)
-					c.learn()
+					c.startAndAwaitAddresses()
 					w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: kind, Throttled: kind == fencing.Busy} })
 					w.hang("node-1")
 					w.run(3 * time.Minute)
@@ -356,7 +356,7 @@ func TestStorageFenceOfANodeWithTwoAddresses(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		c.publish("node-1", "198.51.100.201/32")
 		w.run(20 * time.Minute)
 		c.cutOff("node-1")
@@ -367,7 +367,7 @@ func TestStorageFenceOfANodeWithTwoAddresses(t *testing.T) {
 	})
 }
 
-func (c *cephWorld) stateAddresses(node, value string) {
+func (c *cephWorld) annotateAddresses(node, value string) {
 	c.changeNode(node, func(n *corev1.Node) { n.Annotations[storageAddresses] = value })
 }
 
@@ -379,13 +379,13 @@ func TestStorageFenceWaitsForCompleteAddresses(t *testing.T) {
 			inWorld(t, func(w *world) {
 				c := withCeph(w, 3)
 				c.usePodNetwork()
-				c.stateAddresses("node-1", stated)
-				c.learn()
+				c.annotateAddresses("node-1", stated)
+				c.startAndAwaitAddresses()
 				if stated != "" {
 					c.publish("node-1", tunnelAddress("node-1"))
 				}
 				w.run(20 * time.Minute)
-				if got := fmt.Sprint(w.eventsOf("Node", "node-1", "StorageFenceBlocked"), w.learned("node-1").Status.Conditions); !strings.Contains(got, want) {
+				if got := fmt.Sprint(w.eventsOf("Node", "node-1", "StorageFenceBlocked"), w.fencingMachine("node-1").Status.Conditions); !strings.Contains(got, want) {
 					t.Errorf("the periodic check reports %q, want %q", got, want)
 				}
 				c.cutOff("node-1")
@@ -393,7 +393,7 @@ func TestStorageFenceWaitsForCompleteAddresses(t *testing.T) {
 				if h := w.newestCase("node-1").Status.Hold; len(c.fences()) > 0 || h == nil || !strings.Contains(h.Message, want) {
 					t.Errorf("got %d fences and the hold %+v, want no fence and %q", len(c.fences()), h, want)
 				}
-				c.stateAddresses("node-1", bothAddresses("node-1"))
+				c.annotateAddresses("node-1", bothAddresses("node-1"))
 				w.await(time.Minute, "evacuated", func() bool { return w.leftOn("node-1") == 0 })
 				w.boot("node-1")
 				c.awaitClean(5 * time.Minute)
@@ -407,7 +407,7 @@ func TestExistingStorageFenceOutlastsItsConditions(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		p := c.learn()
+		p := c.startAndAwaitAddresses()
 		c.cutOff("node-1")
 		w.await(2*time.Minute, "evacuated", func() bool { return w.leftOn("node-1") == 0 })
 		p.kill()
@@ -427,7 +427,7 @@ func TestFencedNodeReturnsAndLosesPower(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		c := withCeph(w, 3)
-		c.learn()
+		c.startAndAwaitAddresses()
 		c.cutOff("node-1")
 		w.await(55*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 		w.machine("node-1").set(func(m *machine) { m.hangs = false })

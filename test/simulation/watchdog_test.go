@@ -60,7 +60,7 @@ func TestWatchdogResetsOnlyForAFailover(t *testing.T) {
 		"a storm, with BMCs alive": {nodeWithoutAPI, 3, true, "000000"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withWatchdogs(t, promptConfig, func(c *watchdogCluster) {
+			withWatchdogs(t, noBootWaitConfig, func(c *watchdogCluster) {
 				c.each(c.hosts[:tt.nodes], func(h *watchdogHost) {
 					h.link = tt.link
 					h.setBMC(tt.bmc)
@@ -101,7 +101,7 @@ func TestWatchdogResetWaitsForTheController(t *testing.T) {
 			c.deletePods("node-1")
 			c.deleteAttachments("node-1")
 			if !on {
-				c.place("node-1")
+				c.addWorkload("node-1")
 			}
 		},
 	} {
@@ -168,7 +168,7 @@ func TestAgentThatDoesNotRenewCoversNothing(t *testing.T) {
 		if got := w.fenceable("node-2"); got != "True Ready" {
 			w.t.Fatalf("got Fenceable %q for node-2, whose agent is healthy, want True Ready", got)
 		}
-		if got, covered := w.fenceable("node-1"), w.learned("node-1").Status.Watchdog; got != "False NotCovered" || !strings.HasPrefix(covered, "not covered") {
+		if got, covered := w.fenceable("node-1"), w.fencingMachine("node-1").Status.Watchdog; got != "False NotCovered" || !strings.HasPrefix(covered, "not covered") {
 			w.t.Errorf("got Fenceable %q and the watchdog status %q, want False NotCovered and not covered", got, covered)
 		}
 	})

@@ -24,16 +24,16 @@ func (w *world) moveShop() {
 // that of another namespace.
 func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels+`- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}
+		w.config, w.receiver = baseConfig+channels+`- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}
 - {name: others, kind: Webhook, url: 'http://others.example.com', namespaces: [elsewhere]}
 `, newReceiver()
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
 		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
 		w.run(10 * time.Second)
-		if active, _ := w.told.alerts("workload:StatefulSet shop"); active != 1 {
+		if active, _ := w.receiver.alerts("workload:StatefulSet shop"); active != 1 {
 			t.Errorf("got %d active alerts for the workload, want 1", active)
 		}
 		w.moveShop()
@@ -47,10 +47,10 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 				t.Errorf("%s: got %s, want a message that starts with the pod and its node", e.Reason, e.Message)
 			}
 		}
-		if active, ended := w.told.alerts("workload:StatefulSet shop"); active != 0 || ended != 1 {
+		if active, ended := w.receiver.alerts("workload:StatefulSet shop"); active != 0 || ended != 1 {
 			t.Errorf("got %d active and %d ended alerts for the workload, want 0 and 1", active, ended)
 		}
-		for id := range w.told.events {
+		for id := range w.receiver.events {
 			if strings.Contains(id, "StatefulSet shop") {
 				t.Errorf("another namespace's channel got %s, want nothing", id)
 			}
@@ -60,7 +60,7 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 
 func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -82,7 +82,7 @@ func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
 // A day-long hold with several leaders produces no more workload Events than a short one.
 func TestOwnersOfAHeldWorkload(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -105,7 +105,7 @@ func TestOwnersOfAHeldWorkload(t *testing.T) {
 // A new leader repeats no Event.
 func TestOwnersAndAnotherLeader(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.shop()
+		w.addShop()
 		first := w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -124,25 +124,25 @@ func TestWorkloadEventsAreForbidden(t *testing.T) {
 	ending := apierrors.NewForbidden(eventsResource.GroupResource(), "", nil)
 	ending.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause}}
 	for name, tt := range map[string]struct {
-		answer error
-		said   int
+		response   error
+		logEntries int
 	}{"no permission": {forbidden, 1}, "a terminating namespace": {ending, 0}} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.shop()
+				w.addShop()
 				tried := 0
 				w.intercept(func(c call) error {
 					if c.resource != "events" {
 						return nil
 					}
 					tried++
-					return tt.answer
+					return tt.response
 				})
 				p := w.start()
 				w.failOverAndRecover("node-1")
 				w.run(time.Hour)
-				if said := p.logs.FilterMessageSnippet("config/rbac/owners.yaml to allow it").Len(); said != tt.said {
-					t.Errorf("got %d log entries about the permission, want one only if it is missing", said)
+				if logEntries := p.logs.FilterMessageSnippet("config/rbac/owners.yaml to allow it").Len(); logEntries != tt.logEntries {
+					t.Errorf("got %d log entries about the permission, want one only if it is missing", logEntries)
 				}
 				if tried == 0 || tried > 10 {
 					t.Errorf("got %d attempts, want 1 to 10", tried)
@@ -156,7 +156,7 @@ func TestWorkloadEventsAreForbidden(t *testing.T) {
 func TestOwnersInAStorm(t *testing.T) {
 	const nodes = 200
 	inWorld(t, func(w *world) {
-		w.forgetful, w.workers, w.maxReadings = true, 8, 64
+		w.discardCalls, w.workers, w.maxReadings = true, 8, 64
 		for i := 4; i <= nodes+3; i++ {
 			w.addNode(fmt.Sprintf("node-%d", i))
 		}
@@ -170,15 +170,15 @@ func TestOwnersInAStorm(t *testing.T) {
 		for _, n := range w.nodes[3:] {
 			w.crash(n)
 		}
-		most, before := 0, 0
+		peak, before := 0, 0
 		for range 120 {
 			w.run(5 * time.Second)
 			items, _ := w.api.list(eventsResource, "", "")
-			most = max(most, len(items)-before)
+			peak = max(peak, len(items)-before)
 			before = len(items)
 		}
-		if most == 0 || most > 100 {
-			t.Errorf("got up to %d Events in 5 s, want 1 to 100", most)
+		if peak == 0 || peak > 100 {
+			t.Errorf("got up to %d Events in 5 s, want 1 to 100", peak)
 		}
 		if n := len(w.workloadEvents("Deployment", "web")); n == 0 || n > 4 {
 			t.Errorf("the Deployment has %d Events, want 1 to 4", n)
@@ -205,7 +205,7 @@ func letters(n int) string {
 // The finished launcher pod of an earlier migration does not count as a replica, so one new Ready pod ends the outage.
 func TestAVirtualMachineThatWasMigratedBeforeRunsAgain(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful = true
+		w.discardCalls = true
 		w.readyPod("node-1", "launcher-erp-x2x4k", "VirtualMachineInstance", "erp", nil)
 		w.ownedPod("node-2", "launcher-erp-bbbbb", "VirtualMachineInstance", "erp", nil)
 		w.changePod("launcher-erp-bbbbb", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
@@ -226,7 +226,7 @@ func TestAVirtualMachineThatWasMigratedBeforeRunsAgain(t *testing.T) {
 // Nothing recreates a pod without a controller, so its owner must not read that it fails over.
 func TestAPodWithoutAControllerIsNotSaidToMove(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful = true
+		w.discardCalls = true
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -245,8 +245,8 @@ func TestOwnersOfAPodRemovedWithoutProof(t *testing.T) {
 	for name, end := range map[string]func(*world, string){"proved off": (*world).crash, "the node returns": (*world).boot} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told = baseConfig+channels+teamChannel, newReceiver()
-				w.shop()
+				w.config, w.receiver = baseConfig+channels+teamChannel, newReceiver()
+				w.addShop()
 				first := w.start()
 				w.run(30 * time.Second)
 				w.hang("node-1")
@@ -277,7 +277,7 @@ func TestOwnersOfAPodRemovedWithoutProof(t *testing.T) {
 // Owners of a pod that will not fail over learn that while it still exists, and never read otherwise.
 func TestOwnersOfPodsThatStayDown(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.shop()
+		w.addShop()
 		w.changePod("shop-0", func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} })
 		w.start()
 		w.run(30 * time.Second)
@@ -288,8 +288,8 @@ func TestOwnersOfPodsThatStayDown(t *testing.T) {
 		w.crash("node-1")
 		w.run(20 * time.Minute)
 		w.expectWorkloadReasons("shop", "StaysDown")
-		if told := w.workloadEvents("Pod", "db-node-1"); w.hasPod("db-node-1") || len(told) != 1 {
-			t.Errorf("the bare pod has %d Events, want a deleted pod with 1 Event", len(told))
+		if events := w.workloadEvents("Pod", "db-node-1"); w.hasPod("db-node-1") || len(events) != 1 {
+			t.Errorf("the bare pod has %d Events, want a deleted pod with 1 Event", len(events))
 		}
 	})
 }

@@ -21,7 +21,7 @@ var statefulSetsResource = schema.GroupVersionResource{Group: "apps", Version: "
 
 // loseShop crashes the node of shop-0, and waits until the pod is gone.
 func (w *world) loseShop() *process {
-	w.shop()
+	w.addShop()
 	p := w.start()
 	w.run(30 * time.Second)
 	w.crash("node-1")
@@ -137,7 +137,7 @@ func TestWhatAWorkloadWaitsFor(t *testing.T) {
 func TestAWorkloadWaitsForAFinalizer(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.keepPods = true
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -160,7 +160,7 @@ func TestAnUnwantedWorkloadEndsItsOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told = baseConfig+channels+teamChannel, newReceiver()
+				w.config, w.receiver = baseConfig+channels+teamChannel, newReceiver()
 				w.loseShop()
 				w.pendingShop("ContainerCreating", "")
 				w.boot("node-1")
@@ -184,7 +184,7 @@ func TestAnUnwantedWorkloadEndsItsOutage(t *testing.T) {
 // A blocked workload outlives its case, the retention limits and the leader, at a bounded cost.
 func TestABlockedWorkloadIsFollowedWithoutALimit(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+"records: {keep: 0, summaries: 0}\n"+channels+teamChannel, newReceiver()
+		w.config, w.receiver = baseConfig+"records: {keep: 0, summaries: 0}\n"+channels+teamChannel, newReceiver()
 		first := w.loseShop()
 		w.pendingShop("ContainerCreating", "")
 		w.run(time.Minute)
@@ -218,7 +218,7 @@ func TestABlockedWorkloadIsFollowedWithoutALimit(t *testing.T) {
 // Deleting a closed case dismisses the alerts about its workloads.
 func TestDeletingACaseEndsItsOutages(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels+teamChannel, newReceiver()
+		w.config, w.receiver = baseConfig+channels+teamChannel, newReceiver()
 		w.loseShop()
 		w.pendingShop("ContainerCreating", "")
 		w.boot("node-1")
@@ -234,7 +234,7 @@ func TestDeletingACaseEndsItsOutages(t *testing.T) {
 func TestAWorkloadOnAFlappingNode(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.putOwner(statefulSetsResource, "shop", map[string]any{"replicas": int64(1)}, nil)
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -263,7 +263,7 @@ const stuckAlert = "alertname:WorkloadsStuck"
 func TestStuckWorkloadsAreOneAlert(t *testing.T) {
 	const others = 20
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels, newReceiver()
+		w.config, w.receiver = baseConfig+channels, newReceiver()
 		for i := range others {
 			w.readyPod("node-1", fmt.Sprintf("app%d-0", i), "StatefulSet", fmt.Sprintf("app%d", i), nil)
 		}
@@ -278,7 +278,7 @@ func TestStuckWorkloadsAreOneAlert(t *testing.T) {
 		w.run(30 * time.Minute)
 		w.expectAlerts(stuckAlert, 1)
 		events := w.eventsOf("Node", "node-1", "WorkloadsStuck")
-		if notices := w.told.stuckNotices(); len(notices) != 1 || len(events) != 1 || !strings.Contains(notices[0].View("").Message, "FailedMount: rbd image is still being used") {
+		if notices := w.receiver.stuckNotices(); len(notices) != 1 || len(events) != 1 || !strings.Contains(notices[0].View("").Message, "FailedMount: rbd image is still being used") {
 			t.Errorf("got %d Events and the notices %+v, want 1 of each, with the mount error", len(events), notices)
 		}
 		if n := first.metric("nodefence_stuck_workloads"); n != others+1 {
@@ -310,7 +310,7 @@ func TestStuckWorkloadsAreOneAlert(t *testing.T) {
 // A pod that was failing before its node did is not the failover's problem.
 func TestAWorkloadThatWasBrokenBeforeIsNotStuck(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels, newReceiver()
+		w.config, w.receiver = baseConfig+channels, newReceiver()
 		w.ownedPod("node-1", "shop-0", "StatefulSet", "shop", nil)
 		w.start()
 		w.run(30 * time.Second)
@@ -327,7 +327,7 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 	for name, leaderless := range map[string]bool{"it detaches": false, "it detaches without a leader": true} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told, w.keepPods = baseConfig+"records: {keep: 0}\n"+channels, newReceiver(), true
+				w.config, w.receiver, w.keepPods = baseConfig+"records: {keep: 0}\n"+channels, newReceiver(), true
 				w.deletePods("node-1")
 				w.attachClaim("node-1", "data", storagev1.VolumeAttachmentStatus{DetachError: &storagev1.VolumeError{Message: "node not found"}})
 				first := w.start()
@@ -342,8 +342,8 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 				second := w.start()
 				w.run(20 * time.Minute)
 				w.expectAlerts(stuckAlert, 1)
-				if !strings.Contains(w.told.everything(), "pv-data to detach from the deleted node: node not found") {
-					t.Errorf("got the notices %+v, want one that quotes the detach error", w.told.stuckNotices())
+				if !strings.Contains(w.receiver.allBodies(), "pv-data to detach from the deleted node: node not found") {
+					t.Errorf("got the notices %+v, want one that quotes the detach error", w.receiver.stuckNotices())
 				}
 				if leaderless {
 					second.kill()
@@ -351,7 +351,7 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 				}
 				w.deleteAttachments("node-1")
 				w.run(2 * time.Minute)
-				if notices := w.told.stuckNotices(); len(notices) != 3 || !notices[2].Over {
+				if notices := w.receiver.stuckNotices(); len(notices) != 3 || !notices[2].Over {
 					t.Errorf("want a warning from each leader and one end, got %+v", notices)
 				}
 				if !leaderless { // Otherwise the alert expires in Alertmanager.
@@ -366,7 +366,7 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 func (w *world) expectStuck(want string) {
 	w.t.Helper()
 	w.expectAlerts(stuckAlert, 1)
-	notices := slices.DeleteFunc(w.told.stuckNotices(), func(n message.Notice) bool { return n.Quiet && !n.Over }) // These refresh its text.
+	notices := slices.DeleteFunc(w.receiver.stuckNotices(), func(n message.Notice) bool { return n.Quiet && !n.Over }) // These refresh its text.
 	if len(notices) != 1 || !strings.Contains(notices[0].View("").Message, want) {
 		w.t.Errorf("want one warning with %q, got %d: %s", want, len(notices), w.describe())
 	}
@@ -390,7 +390,7 @@ func TestStuckBehindAFinishedPod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told, w.keepPods = baseConfig+channels, newReceiver(), true
+				w.config, w.receiver, w.keepPods = baseConfig+channels, newReceiver(), true
 				w.deletePods("node-1")
 				w.readyPod("node-1", tt.pod, tt.kind, tt.owner, nil)
 				w.start()
@@ -420,7 +420,7 @@ func TestStuckInABackOff(t *testing.T) {
 	for _, reason := range []string{"CrashLoopBackOff", "ImagePullBackOff"} {
 		t.Run(reason, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told = baseConfig+channels, newReceiver()
+				w.config, w.receiver = baseConfig+channels, newReceiver()
 				w.loseShop()
 				w.pendingShop(reason, "back-off")
 				w.run(7 * time.Minute)
@@ -433,7 +433,7 @@ func TestStuckInABackOff(t *testing.T) {
 // The second case sees a pod that was never ready, so the first case must keep its warning.
 func TestStuckThroughASecondFailure(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels, newReceiver()
+		w.config, w.receiver = baseConfig+channels, newReceiver()
 		w.putOwner(statefulSetsResource, "shop", map[string]any{"replicas": int64(1)}, nil)
 		w.loseShop()
 		w.pendingShop("ContainerCreating", "")
@@ -455,8 +455,8 @@ func TestStuckThroughASecondFailure(t *testing.T) {
 // A storage lock is all that protects the data from a machine that is still on, so no alert advises removing it.
 func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told = baseConfig+channels, newReceiver()
-		w.shop()
+		w.config, w.receiver = baseConfig+channels, newReceiver()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
@@ -478,7 +478,7 @@ func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
 
 func TestAnAttachmentOfABarePodOutlivesItsNode(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config, w.told, w.keepPods = baseConfig+channels, newReceiver(), true
+		w.config, w.receiver, w.keepPods = baseConfig+channels, newReceiver(), true
 		w.attachClaim("node-1", "data", storagev1.VolumeAttachmentStatus{DetachError: &storagev1.VolumeError{Message: "rpc error:\n\tnode not found"}})
 		w.start()
 		w.run(30 * time.Second)
@@ -514,7 +514,7 @@ func TestStuckVirtualMachine(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				w.config, w.told = baseConfig+channels+teamChannel, newReceiver()
+				w.config, w.receiver = baseConfig+channels+teamChannel, newReceiver()
 				w.deletePods("node-1")
 				w.runVirtualMachine(tt.spec)
 				w.crash("node-1")
@@ -536,10 +536,10 @@ func TestStuckVirtualMachine(t *testing.T) {
 // warned, and the owners' alert stays open even after the old node is back.
 func TestAWorkloadThatNeverStartsElsewhereStaysAnAlert(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.forgetful, w.told = true, newReceiver()
+		w.discardCalls, w.receiver = true, newReceiver()
 		w.config = baseConfig + channels + "- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}\n"
 		w.deletePods("node-1")
-		w.shop()
+		w.addShop()
 		w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
@@ -550,14 +550,14 @@ func TestAWorkloadThatNeverStartsElsewhereStaysAnAlert(t *testing.T) {
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "db", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ContainerCreating"}}}}
 		})
 		w.run(time.Hour)
-		all, _ := w.told.alerts("severity:warning")
-		owners, _ := w.told.alerts("workload:StatefulSet shop")
+		all, _ := w.receiver.alerts("severity:warning")
+		owners, _ := w.receiver.alerts("workload:StatefulSet shop")
 		if all == owners {
 			t.Error("got no warning for operators after shop-0 was stuck for an hour, want one")
 		}
 		w.boot("node-1")
 		w.run(30 * time.Minute)
-		if active, ended := w.told.alerts("workload:StatefulSet shop"); active == 0 {
+		if active, ended := w.receiver.alerts("workload:StatefulSet shop"); active == 0 {
 			t.Errorf("got no active and %d ended alerts for the owners, want an active one while shop-0 is down", ended)
 		}
 	})

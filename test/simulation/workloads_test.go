@@ -119,7 +119,7 @@ func TestDowntimeAfterAnInstantEvacuation(t *testing.T) {
 }
 
 // A workload's owners see what it waits for at each step, and finally a breakdown of the downtime.
-func TestOwnersRead(t *testing.T) {
+func TestOwnersSeeEachStepOfAnOutage(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.readyPod("node-1", "shop-0", "StatefulSet", "shop", nil)
 		w.start()
@@ -198,15 +198,15 @@ func TestDisruptionInTheCase(t *testing.T) {
 		if d := fc.Status.Disruption; d.Pods.Total != 3 || d.Staying.Total != 1 || d.Volumes.Names[0] != "pv-node-1" {
 			t.Errorf("got pods %+v, staying %+v and volumes %+v, want 3, 1 and pv-node-1", d.Pods, d.Staying, d.Volumes)
 		}
-		if told := w.eventsOf("Node", "node-1", "TaintApplied"); len(told) != 1 || !strings.Contains(told[0].message, "StatefulSet default/shop") {
-			t.Errorf("got the Events %v, want one that names the StatefulSet", told)
+		if events := w.eventsOf("Node", "node-1", "TaintApplied"); len(events) != 1 || !strings.Contains(events[0].message, "StatefulSet default/shop") {
+			t.Errorf("got the Events %v, want one that names the StatefulSet", events)
 		}
 	})
 }
 
 // Unreadable disruption budgets do not delay the taint, and the case records the error.
 func TestBudgetsCannotBeRead(t *testing.T) {
-	moment := momentOf(t, baseConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
+	moment := timeOfFirstCall(t, baseConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
 	inWorld(t, func(w *world) {
 		w.intercept(func(c call) error {
 			if c.resource == "poddisruptionbudgets" {
@@ -230,7 +230,7 @@ func TestBudgetsCannotBeRead(t *testing.T) {
 
 // Slow reads of disruption budgets do not delay the taint.
 func TestSlowBudgetsDelayNothing(t *testing.T) {
-	moment := momentOf(t, baseConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
+	moment := timeOfFirstCall(t, baseConfig, func(w *world) { w.crash("node-1") }, patchOf("node-1"))
 	inWorld(t, func(w *world) {
 		begin := time.Now()
 		var late time.Duration
