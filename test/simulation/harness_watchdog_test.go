@@ -217,17 +217,34 @@ func (c *watchdogCluster) killLeader() {
 	}
 }
 
-// want checks, for each machine in order, how often it was reset and powered off, and whether its node is tainted (1).
-func (c *watchdogCluster) want(resets, powerOffs, tainted string) {
+// outcome lists the affected nodes in ascending order. A node appears once for each watchdog reset or power-off so far.
+type outcome struct{ reset, poweredOff, tainted []string }
+
+// nodeNames returns the names of the nodes with the given numbers.
+func nodeNames(numbers ...int) (names []string) {
+	for _, n := range numbers {
+		names = append(names, fmt.Sprint("node-", n))
+	}
+	return names
+}
+
+// expect checks the outcome for all machines. An empty field means that no node is affected.
+func (c *watchdogCluster) expect(want outcome) {
 	c.t.Helper()
-	var got [3]string
+	var got outcome
 	c.each(c.hosts, func(h *watchdogHost) {
-		got[0] += fmt.Sprint(h.resets)
-		got[1] += fmt.Sprint(c.machine(h.node).timesPoweredOff())
-		got[2] += map[bool]string{false: "0", true: "1"}[c.tainted(h.node)]
+		for range h.resets {
+			got.reset = append(got.reset, h.node)
+		}
+		for range c.machine(h.node).timesPoweredOff() {
+			got.poweredOff = append(got.poweredOff, h.node)
+		}
+		if c.tainted(h.node) {
+			got.tainted = append(got.tainted, h.node)
+		}
 	})
-	if want := [3]string{resets, powerOffs, tainted}; got != want {
-		c.t.Errorf("resets, power-offs and taints are %v, want %v\n%s", got, want, c.describe())
+	if !slices.Equal(got.reset, want.reset) || !slices.Equal(got.poweredOff, want.poweredOff) || !slices.Equal(got.tainted, want.tainted) {
+		c.t.Errorf("got %+v, want %+v\n%s", got, want, c.describe())
 	}
 }
 

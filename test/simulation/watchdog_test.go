@@ -24,12 +24,12 @@ func TestWatchdogRackOutageAcrossALeaderChange(t *testing.T) {
 		c.killLeader()
 		c.await(time.Minute, "led by another controller", func() bool { return c.holder() != leader })
 		c.run(45 * time.Second)
-		c.want("000000", "000000", "000000")
+		c.expect(outcome{})
 		c.run(45 * time.Second)
-		c.want("000000", "000000", "110000")
+		c.expect(outcome{tainted: nodeNames(1, 2)})
 		c.each(c.hosts[:2], (*watchdogHost).repair)
 		c.run(3 * time.Minute)
-		c.want("000000", "000000", "000000")
+		c.expect(outcome{})
 	})
 }
 
@@ -38,10 +38,10 @@ func TestWatchdogYieldsToTheBMC(t *testing.T) {
 	withWatchdogs(t, baseConfig, func(c *watchdogCluster) {
 		c.each(c.hosts[:1], func(h *watchdogHost) { h.link = isolated })
 		c.run(3 * time.Minute)
-		c.want("100000", "000000", "000000")
+		c.expect(outcome{reset: nodeNames(1)})
 		c.each(c.hosts[:1], func(h *watchdogHost) { h.setBMC(false) })
 		c.run(2 * time.Minute)
-		c.want("100000", "000000", "100000")
+		c.expect(outcome{reset: nodeNames(1), tainted: nodeNames(1)})
 	})
 }
 
@@ -50,14 +50,14 @@ func TestWatchdogResetsOnlyForAFailover(t *testing.T) {
 	for name, tt := range map[string]struct {
 		link watchdogLink
 		// nodes lose their link, and their BMCs if bmc is false.
-		nodes  int
-		bmc    bool
-		failed string
+		nodes int
+		bmc   bool
+		want  outcome
 	}{
-		"one node":                 {nodeWithoutAPI, 1, false, "100000"},
-		"only the agents":          {agentWithoutAPI, 2, false, "000000"},
-		"a storm":                  {nodeWithoutAPI, 3, false, "000000"},
-		"a storm, with BMCs alive": {nodeWithoutAPI, 3, true, "000000"},
+		"one node":                 {nodeWithoutAPI, 1, false, outcome{reset: nodeNames(1), tainted: nodeNames(1)}},
+		"only the agents":          {agentWithoutAPI, 2, false, outcome{}},
+		"a storm":                  {nodeWithoutAPI, 3, false, outcome{}},
+		"a storm, with BMCs alive": {nodeWithoutAPI, 3, true, outcome{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withWatchdogs(t, noBootWaitConfig, func(c *watchdogCluster) {
@@ -66,7 +66,7 @@ func TestWatchdogResetsOnlyForAFailover(t *testing.T) {
 					h.setBMC(tt.bmc)
 				})
 				c.run(4 * time.Minute)
-				c.want(tt.failed, "000000", tt.failed)
+				c.expect(tt.want)
 			})
 		})
 	}
@@ -112,10 +112,10 @@ func TestWatchdogResetWaitsForTheController(t *testing.T) {
 				c.run(leasePeriod)
 				c.each(c.hosts[:1], func(h *watchdogHost) { h.link = nodeWithoutAPI })
 				c.run(3 * time.Minute)
-				c.want("000000", "000000", "000000")
+				c.expect(outcome{})
 				block(c, false)
 				c.run(3 * time.Minute)
-				c.want("100000", "000000", "100000")
+				c.expect(outcome{reset: nodeNames(1), tainted: nodeNames(1)})
 			})
 		})
 	}
