@@ -15,8 +15,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-func (connection) Close() {}
-
 // The next leader resolves the alert of a machine that has recovered, and sends nothing about the others.
 func TestMachineAlertEndsWithAnotherLeader(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -353,29 +351,6 @@ func TestMachineWarningEndsAlthoughItsRecordWasDeleted(t *testing.T) {
 			w.t.Errorf("got %d open alerts in Alertmanager, want none", open)
 		}
 	})
-}
-
-var volumesResource = corev1.SchemeGroupVersion.WithResource("persistentvolumes")
-
-func (w *world) detachStatus(node string) v1alpha1.Detach {
-	if fc := w.newestCase(node); fc != nil && fc.Status.Detach != nil {
-		return *fc.Status.Detach
-	}
-	return v1alpha1.Detach{}
-}
-
-// startWithUnreachableNode starts a controller, fails node-1 and its BMC, and waits until the case reports its attached volume.
-func (w *world) startWithUnreachableNode() *process {
-	w.bindVolume("node-1")
-	p := w.start()
-	w.run(30 * time.Second)
-	w.crash("node-1")
-	w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"} })
-	w.await(4*time.Minute, "a detach message in the case", func() bool { return w.detachStatus("node-1").Message != "" })
-	if d := w.detachStatus("node-1"); d.At != nil || !strings.Contains(d.Message, "default/db-node-1") {
-		w.t.Errorf("got %+v, want no detach time and a message that names the running pod", d)
-	}
-	return p
 }
 
 // Force-deleting a pod starts Kubernetes' detach timer. The current leader warns 2 minutes before it expires

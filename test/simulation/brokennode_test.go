@@ -55,13 +55,6 @@ func (w *world) fenceDespiteHeartbeats(node string) string {
 	return w.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: node, LiveBootID: w.node(node).Status.NodeInfo.BootID})
 }
 
-func (w *world) expectOpenWarnings(want int) {
-	w.t.Helper()
-	if got, _ := w.receiver.alerts("FencingHeld"); got != want {
-		w.t.Errorf("got %d open alerts for held cases, want %d\n%s", got, want, w.describe())
-	}
-}
-
 func TestBrokenNodeIsOneIncidentUntilItIsRepaired(t *testing.T) {
 	withShippedSettings(t, "Fence", func(w *world) {
 		leader := w.startSettled()

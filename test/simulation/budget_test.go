@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/nodefence/nodefence/controller/kube"
@@ -294,32 +293,6 @@ func TestOneInEachZone(t *testing.T) {
 
 // largeBudget is a budget for nine concurrent power-offs.
 const largeBudget = "budget: {maxConcurrent: 9, maxUnhealthy: 9}\n"
-
-// staticPods creates the mirror pods of etcd and an API server on a node, as a kubelet does.
-func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
-	for name, ready := range map[string]corev1.ConditionStatus{"etcd": etcdReady, "kube-apiserver": corev1.ConditionTrue} {
-		w.create(podsResource, &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: name + "-" + node, Namespace: metav1.NamespaceSystem, Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "a hash"}},
-			Spec:       corev1.PodSpec{NodeName: node, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}},
-			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}},
-		})
-	}
-}
-
-// controlPlaneMarkers contains a function for each sign that a node runs the control plane.
-var controlPlaneMarkers = map[string]func(w *world, node string){
-	"label":     func(w *world, n string) { w.label(n, "node-role.kubernetes.io/control-plane", "") },
-	"old label": func(w *world, n string) { w.label(n, "node-role.kubernetes.io/master", "") },
-	"labels of K3s": func(w *world, n string) {
-		w.label(n, "node-role.kubernetes.io/control-plane", "true")
-		w.label(n, "node-role.kubernetes.io/etcd", "true")
-	},
-	"static pods": func(w *world, n string) { w.staticPods(n, corev1.ConditionTrue) },
-	"both": func(w *world, n string) {
-		w.label(n, "node-role.kubernetes.io/control-plane", "")
-		w.staticPods(n, corev1.ConditionTrue)
-	},
-}
 
 // A hung control-plane machine is powered off only if etcd keeps its quorum without it (S7).
 func TestControlPlanePowerOff(t *testing.T) {

@@ -82,8 +82,6 @@ func TestDrainedNode(t *testing.T) {
 	})
 }
 
-const medik8sNamespace = "medik8s-leases"
-
 func medik8sLeases(c call) bool { return c.resource == "leases" && c.namespace == medik8sNamespace }
 
 // nodefence requests no Medik8s Leases while their namespace does not exist. They count once it has been created.

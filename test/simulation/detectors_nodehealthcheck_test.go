@@ -107,17 +107,6 @@ func (w *world) hangUnderDetector(config string) *process {
 	return p
 }
 
-// expectPowerOffAfterAMinute expects the hung node-1 to be powered off after a minute of NotReady, and not before.
-func (w *world) expectPowerOffAfterAMinute() {
-	w.t.Helper()
-	w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
-	off := func() bool { return w.machine("node-1").state() == fencing.Off }
-	if w.until(55*time.Second, off) {
-		w.t.Fatalf("got a power-off within a minute of NotReady, want it later\n%s", w.describe())
-	}
-	w.await(30*time.Second, "powered off", off)
-}
-
 // expectSuccessWithoutDecline waits for a success, and fails if the request is declined first.
 func (w *world) expectSuccessWithoutDecline(d time.Duration) {
 	w.t.Helper()

@@ -10,8 +10,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-const bmcDomain = ".bmc.test"
-
 // addressBMCsByName must precede the start of the controllers.
 func (w *world) addressBMCsByName() {
 	w.dns = &dnsServer{}

@@ -10,14 +10,17 @@
 //	harness_faults_test.go         faults: crash, hang, reset, reportFalseOff, disconnectBMCs, intercept
 //	harness_machines_test.go       machines, their BMCs and the driver that reads them
 //	harness_objects_test.go        Nodes, pods, volumes, cases and requests
+//	harness_workloads_test.go      pods with controllers, disruption budgets and virtual machines
 //	harness_assertions_test.go     results: tainted, state, heldFor, eventsOf, metric
 //	harness_invariants_test.go     the safety rules that are checked in every test
 //	harness_apiserver_test.go      the API server and its clients
 //	harness_notifications_test.go  Alertmanager and a webhook
+//	harness_detectors_test.go      requests from Node Health Check and other detectors
 //	harness_storage_test.go        Ceph and csi-addons
 //	harness_watchdog_test.go       hardware watchdogs with the real agent
 //
-// The other files contain the tests, by topic.
+// The other files contain the tests by topic, and the helpers that only they use. The random_* files form one test
+// suite, and so do the routine_* files.
 //
 // # Random faults
 //

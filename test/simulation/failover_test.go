@@ -66,38 +66,6 @@ func (w *world) checkTaintedNode(node string) {
 	}
 }
 
-// checkTimeline checks the timeline and Events of a finished incident.
-func (w *world) checkTimeline(node string) {
-	fc := w.newestCase(node)
-	var reasons []string
-	for _, e := range fc.Status.Timeline {
-		reasons = append(reasons, e.Reason)
-	}
-	at := -1
-	for _, want := range []string{"CaseOpened", "NodeNotReady", "TaintIntended", "TaintApplied", "WorkloadsGone", "NodeReady", "UntaintIntended", "TaintGone", "NodeRecovered"} {
-		next := slices.Index(reasons, want)
-		if next <= at {
-			w.t.Errorf("want %s after the previous step, got the timeline %v", want, reasons)
-		}
-		at = next
-		if len(w.eventsOf("Node", node, want)) != 1 || len(w.eventsOf("FencingCase", fc.Name, want)) != 1 {
-			w.t.Errorf("got no %s Event or several, want 1 on the Node and 1 on the case", want)
-		}
-	}
-	if len(fc.Status.Witnesses) != 1 || len(fc.Status.Witnesses[0].Readings) < 3 {
-		w.t.Errorf("got the reading histories %+v, want one with at least 3 readings", fc.Status.Witnesses)
-	}
-	if e := w.eventsOf("FencingCase", fc.Name, "TaintApplied"); e[0].uid != string(fc.UID) {
-		w.t.Errorf("got an Event for the UID %q, want the case's UID %q", e[0].uid, fc.UID)
-	}
-	if w.taints != 1 || w.untaints != 1 {
-		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
-	}
-	if n := len(w.cases()); n != 1 {
-		w.t.Errorf("got %d cases, want 1: %s", n, w.describe())
-	}
-}
-
 // A second incident of the same node is a case of its own.
 func TestTwoIncidentsAreTwoCases(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -113,8 +81,6 @@ func TestTwoIncidentsAreTwoCases(t *testing.T) {
 		}
 	})
 }
-
-const fastConfig = "  taint: {fast: true}\n  proof: {hold: 11s}\n"
 
 // With taint.fast, nodefence marks the node NotReady and deletes its pods as soon as the machine is proved off.
 func TestFastLane(t *testing.T) {

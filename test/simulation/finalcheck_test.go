@@ -179,24 +179,6 @@ func TestNodeChangesUnderThePatch(t *testing.T) {
 	})
 }
 
-func (w *world) expectCheckBeforeEachPatch(node string) {
-	w.t.Helper()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	checked := false
-	for _, c := range w.calls {
-		switch {
-		case finalCheckOf(node)(c):
-			checked = true
-		case patchOf(node)(c):
-			if !checked {
-				w.t.Error("got a patch without a new final safety check, want one before each")
-			}
-			checked = false
-		}
-	}
-}
-
 // The patch fails if the node returns or is replaced after the final safety check.
 func TestPatchIsRefusedByWhatChanged(t *testing.T) {
 	for name, change := range map[string]func(*world){

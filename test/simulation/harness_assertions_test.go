@@ -419,3 +419,94 @@ func (w *world) expectAlerts(label string, want int) {
 		w.t.Errorf("%d alerts with %s are active, want %d", active, label, want)
 	}
 }
+
+func (w *world) detachStatus(node string) v1alpha1.Detach {
+	if fc := w.newestCase(node); fc != nil && fc.Status.Detach != nil {
+		return *fc.Status.Detach
+	}
+	return v1alpha1.Detach{}
+}
+
+func (w *world) expectOpenWarnings(want int) {
+	w.t.Helper()
+	if got, _ := w.receiver.alerts("FencingHeld"); got != want {
+		w.t.Errorf("got %d open alerts for held cases, want %d\n%s", got, want, w.describe())
+	}
+}
+
+// checkTimeline checks the timeline and Events of a finished incident.
+func (w *world) checkTimeline(node string) {
+	fc := w.newestCase(node)
+	var reasons []string
+	for _, e := range fc.Status.Timeline {
+		reasons = append(reasons, e.Reason)
+	}
+	at := -1
+	for _, want := range []string{"CaseOpened", "NodeNotReady", "TaintIntended", "TaintApplied", "WorkloadsGone", "NodeReady", "UntaintIntended", "TaintGone", "NodeRecovered"} {
+		next := slices.Index(reasons, want)
+		if next <= at {
+			w.t.Errorf("want %s after the previous step, got the timeline %v", want, reasons)
+		}
+		at = next
+		if len(w.eventsOf("Node", node, want)) != 1 || len(w.eventsOf("FencingCase", fc.Name, want)) != 1 {
+			w.t.Errorf("got no %s Event or several, want 1 on the Node and 1 on the case", want)
+		}
+	}
+	if len(fc.Status.Witnesses) != 1 || len(fc.Status.Witnesses[0].Readings) < 3 {
+		w.t.Errorf("got the reading histories %+v, want one with at least 3 readings", fc.Status.Witnesses)
+	}
+	if e := w.eventsOf("FencingCase", fc.Name, "TaintApplied"); e[0].uid != string(fc.UID) {
+		w.t.Errorf("got an Event for the UID %q, want the case's UID %q", e[0].uid, fc.UID)
+	}
+	if w.taints != 1 || w.untaints != 1 {
+		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
+	}
+	if n := len(w.cases()); n != 1 {
+		w.t.Errorf("got %d cases, want 1: %s", n, w.describe())
+	}
+}
+
+func (w *world) expectCheckBeforeEachPatch(node string) {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	checked := false
+	for _, c := range w.calls {
+		switch {
+		case finalCheckOf(node)(c):
+			checked = true
+		case patchOf(node)(c):
+			if !checked {
+				w.t.Error("got a patch without a new final safety check, want one before each")
+			}
+			checked = false
+		}
+	}
+}
+
+func (w *world) checkIncident(maxPowerOffs int) {
+	w.t.Helper()
+	if err := w.clean("node-1"); err != nil {
+		w.t.Error(err)
+	}
+	if w.taints != 1 || w.untaints != 1 {
+		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
+	}
+	n := w.machine("node-1").timesPoweredOff()
+	if n > maxPowerOffs {
+		w.t.Errorf("got %d power-offs, want at most %d", n, maxPowerOffs)
+	}
+	for _, fc := range w.cases() {
+		if fc.Status.State != "Closed" || !strings.HasPrefix(fc.Name, "node-1-") {
+			w.t.Errorf("got case %s in state %q, want Closed", fc.Name, fc.Status.State)
+		}
+	}
+	if n := len(w.cases()); n != 1 {
+		w.t.Errorf("got %d cases, want 1", n)
+	}
+}
+
+// claimsOff matches a message that states, and does not just suppose, that a machine is off.
+var claimsOff = regexp.MustCompile(`(^|[:;] )(the|its) machine (is|was) (proved |powered )?off\b|s machine is off`)
+
+const splitBrain = string(fencing.ReasonSplitBrain)

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"net/http"
 	"slices"
@@ -11,11 +12,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -77,18 +81,6 @@ func (p *process) reachServer(ctx context.Context, c call) error {
 	case <-time.After(wait + time.Duration(crc32.ChecksumIEEE([]byte(c.String()))%1000)*time.Microsecond): // One at a time, for reproducible runs.
 		return err
 	}
-}
-
-// failRandomServer injects a random serverFault.
-func failRandomServer(c *chaos, p *process) {
-	f := serverFault{main: c.chance(66), noEtcd: c.chance(50)}
-	f.leases = !f.main || c.chance(50)
-	lasts := reconnectTime
-	if c.chance(40) {
-		lasts = c.between(reconnectTime, 2*time.Minute)
-	}
-	c.logEvent("", "... for %s; main connection: %t, Lease connection: %t", lasts, f.main, f.leases)
-	p.failServer(f, lasts)
 }
 
 // crash cuts the power of a node's machine. Its BMC keeps responding.
@@ -295,6 +287,83 @@ func (w *world) failCalls(process, resource string, err error) {
 	w.intercept(func(c call) error {
 		if c.resource == resource && (process == "" || c.process == process) {
 			return err
+		}
+		return nil
+	})
+}
+
+// startWithUnreachableNode starts a controller, fails node-1 and its BMC, and waits until the case reports its attached volume.
+func (w *world) startWithUnreachableNode() *process {
+	w.bindVolume("node-1")
+	p := w.start()
+	w.run(30 * time.Second)
+	w.crash("node-1")
+	w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"} })
+	w.await(4*time.Minute, "a detach message in the case", func() bool { return w.detachStatus("node-1").Message != "" })
+	if d := w.detachStatus("node-1"); d.At != nil || !strings.Contains(d.Message, "default/db-node-1") {
+		w.t.Errorf("got %+v, want no detach time and a message that names the running pod", d)
+	}
+	return p
+}
+
+// incidents are the complete incidents of node-1 that the tests interrupt.
+var incidents = map[string]struct {
+	config    string
+	fail      func(*world)
+	powerOffs int // The maximum if the controller crashes once.
+}{
+	"Confirm": {baseConfig, func(w *world) { w.crash("node-1") }, 0},
+	// The result of one power-off may be lost in the crash.
+	"Fence":   {noBootWaitConfig, func(w *world) { w.hang("node-1") }, 2},
+	"PowerOn": {powerOnConfig, func(w *world) { w.hang("node-1") }, 2},
+}
+
+// callsOfIncident returns the calls of an uninterrupted incident.
+func callsOfIncident(t *testing.T, config string, fail func(*world)) []call {
+	t.Helper()
+	var calls []call
+	inWorld(t, func(w *world) {
+		w.config = config
+		p := w.start()
+		w.runIncident(fail)
+		calls = w.callsOf(p)
+	})
+	return calls
+}
+
+var (
+	errNoNetwork = fmt.Errorf("dial tcp: connect: network is unreachable")
+	errTooBusy   = apierrors.NewInternalError(fmt.Errorf("etcdserver: request timed out"))
+	errConflict  = apierrors.NewConflict(schema.GroupResource{Resource: "anything"}, "name", fmt.Errorf("please apply your changes to the latest version"))
+)
+
+func unreachable(m *machine) {
+	m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"}
+}
+
+// unprovedRemovals lists how something other than nodefence can free a workload of node-1, and what the alert must name.
+var unprovedRemovals = map[string]struct {
+	do    func(*world)
+	names string
+}{
+	"pod force-deleted":  {func(w *world) { w.deletePods("node-1") }, "pod default/db-node-1"},
+	"everything removed": {func(w *world) { w.deletePods("node-1"); w.deleteAttachments("node-1") }, "pod default/db-node-1"},
+	"pod marked as failed": {func(w *world) {
+		w.changePod("db-node-1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed })
+	}, "pod default/db-node-1"},
+	"attachment deleted": {func(w *world) { w.deleteAttachments("node-1") }, "volume pv-node-1"},
+	"detach begun": {func(w *world) {
+		w.changeAttachment("node-1", func(va *storagev1.VolumeAttachment) { va.DeletionTimestamp = new(metav1.Now()) })
+	}, "volume pv-node-1"},
+	"foreign taint": {func(w *world) { w.taintNode("node-1", kube.OutOfServiceTaint) }, "pod default/db-node-1, volume pv-node-1"},
+}
+
+func (w *world) forbidReading(resources ...string) {
+	w.intercept(func(c call) error {
+		for _, r := range resources {
+			if c.resource == r && (c.verb == "get" || c.verb == "list") {
+				return apierrors.NewForbidden(schema.GroupResource{Resource: r}, c.name, nil)
+			}
 		}
 		return nil
 	})

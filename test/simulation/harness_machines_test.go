@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
@@ -352,4 +354,21 @@ func (d scriptedDriver) resolve(ctx context.Context, m *providers.Machine) error
 		m.Address = found[0].String()
 	}
 	return err
+}
+
+const bmcDomain = ".bmc.test"
+
+func (w *world) publishKubeletPorts() {
+	for _, node := range w.nodes {
+		w.changeNode(node, func(n *corev1.Node) {
+			n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: addressOf(node)}}
+			n.Status.DaemonEndpoints.KubeletEndpoint.Port = 10250
+		})
+	}
+}
+
+func (w *world) setPort(err error, nodes ...string) {
+	for _, node := range nodes {
+		w.machine(node).set(func(m *machine) { m.port = err })
+	}
 }

@@ -112,6 +112,8 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 	return providers.Answer{Status: http.StatusOK}, nil
 }
 
+func (connection) Close() {}
+
 // recordingNotifier records the notices that pass through a notifier.
 type recordingNotifier struct {
 	*notify.Notifier

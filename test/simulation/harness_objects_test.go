@@ -10,12 +10,12 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
@@ -553,43 +553,63 @@ func (w *world) changeSecret(change func(*corev1.Secret)) {
 	w.update(secretsResource, s)
 }
 
-// readyPod is like ownedPod, but the pod is Ready.
-func (w *world) readyPod(node, name, kind, owner string, labels map[string]string) {
-	w.ownedPod(node, name, kind, owner, labels)
-	w.changePod(name, func(p *corev1.Pod) {
-		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	})
-}
-
 func (w *world) hasPod(name string) bool {
 	_, err := w.api.get(podsResource, "default", name)
 	return err == nil
 }
 
-// ownedPod creates a pod on a node, with a controller of the given kind and name.
-func (w *world) ownedPod(node, name, kind, owner string, labels map[string]string) {
-	yes := true
-	w.create(podsResource, &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", Labels: labels, OwnerReferences: []metav1.OwnerReference{{Kind: kind, Name: owner, Controller: &yes}}},
-		Spec:       corev1.PodSpec{NodeName: node},
-	})
+var volumesResource = corev1.SchemeGroupVersion.WithResource("persistentvolumes")
+
+var budgetsResource = policyv1.SchemeGroupVersion.WithResource("poddisruptionbudgets")
+
+const medik8sNamespace = "medik8s-leases"
+
+// controlPlaneMarkers contains a function for each sign that a node runs the control plane.
+var controlPlaneMarkers = map[string]func(w *world, node string){
+	"label":     func(w *world, n string) { w.label(n, "node-role.kubernetes.io/control-plane", "") },
+	"old label": func(w *world, n string) { w.label(n, "node-role.kubernetes.io/master", "") },
+	"labels of K3s": func(w *world, n string) {
+		w.label(n, "node-role.kubernetes.io/control-plane", "true")
+		w.label(n, "node-role.kubernetes.io/etcd", "true")
+	},
+	"static pods": func(w *world, n string) { w.staticPods(n, corev1.ConditionTrue) },
+	"both": func(w *world, n string) {
+		w.label(n, "node-role.kubernetes.io/control-plane", "")
+		w.staticPods(n, corev1.ConditionTrue)
+	},
 }
 
-// addShop creates the only pod of the StatefulSet shop on node-1, with a volume.
-func (w *world) addShop() {
-	w.readyPod("node-1", "shop-0", "StatefulSet", "shop", nil)
-	w.changePod("shop-0", func(p *corev1.Pod) {
-		claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-shop-0"}
-		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}}
-	})
+// staticPods creates the mirror pods of etcd and an API server on a node, as a kubelet does.
+func (w *world) staticPods(node string, etcdReady corev1.ConditionStatus) {
+	for name, ready := range map[string]corev1.ConditionStatus{"etcd": etcdReady, "kube-apiserver": corev1.ConditionTrue} {
+		w.create(podsResource, &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Name: name + "-" + node, Namespace: metav1.NamespaceSystem, Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "a hash"}},
+			Spec:       corev1.PodSpec{NodeName: node, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}},
+			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}},
+		})
+	}
 }
 
-// putOwner creates or replaces a workload object in the default namespace.
-func (w *world) putOwner(r schema.GroupVersionResource, name string, spec, status map[string]any) {
-	_ = w.api.remove(r, "default", name) // It may not exist yet.
-	u := &unstructured.Unstructured{Object: map[string]any{"spec": spec, "status": status}}
-	u.SetNamespace("default")
-	u.SetName(name)
-	u.SetUID(types.UID(r.Resource + "-" + name))
-	w.create(r, u)
+// invalidCaseEdits write invalid values into a case.
+var invalidCaseEdits = map[string]func(map[string]any){
+	"state": func(o map[string]any) { _ = unstructured.SetNestedField(o, "Exploded", "status", "state") },
+	"verdict": func(o map[string]any) {
+		_ = unstructured.SetNestedField(o, "Probably off", "status", "verdict", "kind")
+	},
+	// A newer version could have written this before a rollback.
+	"reason": func(o map[string]any) { _ = unstructured.SetNestedField(o, "TooHot", "status", "verdict", "reason") },
+}
+
+func (w *world) changeAttachment(node string, change func(*storagev1.VolumeAttachment)) {
+	w.t.Helper()
+	o, err := w.api.get(attachmentsResource, "", "attachment-"+node)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	va, ok := o.DeepCopyObject().(*storagev1.VolumeAttachment)
+	if !ok {
+		w.t.Fatalf("got a stored %T, want the type of its resource", o)
+	}
+	change(va)
+	w.update(attachmentsResource, va)
 }

@@ -515,3 +515,37 @@ func withConfig(t *testing.T, config string, scenario func(*world)) {
 		scenario(w)
 	})
 }
+
+const fastConfig = "  taint: {fast: true}\n  proof: {hold: 11s}\n"
+
+const watchConfig = "  proof: {watch: 2s, interval: 2s, hold: 11s}\n  taint: {fast: true}\n"
+
+// withKnownMachines runs a scenario after the periodic check has recorded each machine's identity, including a serial number.
+func withKnownMachines(t *testing.T, mode string, scenario func(*world, *process)) {
+	t.Helper()
+	inWorld(t, func(w *world) {
+		w.config = strings.Replace(surveying("15m"), "mode: Confirm", "mode: "+mode, 1)
+		for _, n := range w.nodes {
+			w.machine(n).set(func(m *machine) { m.serial = "serial-of-" + n })
+		}
+		p := w.start()
+		w.await(20*time.Minute, "learned", func() bool {
+			return w.fenceable("node-1") != "" && w.fenceable("node-2") != "" && w.fenceable("node-3") != ""
+		})
+		scenario(w, p)
+	})
+}
+
+func earliest(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

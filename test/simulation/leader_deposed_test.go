@@ -11,9 +11,6 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// An unaware process finds out that it was deposed when it next reads the leader's Lease, or when that expires by its clock.
-const noticeBound, leaseDuration = time.Second, 30 * time.Second
-
 // A leader is paused at each of its calls in turn, and resumes after a successor has taken over. The world checks every
 // write and every report. The incident must end as if the first leader had died.
 func TestPauseAtEveryCall(t *testing.T) {

@@ -13,55 +13,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-const (
-	// takeoverBound is how soon after a power loss that also kills the leader the node must be tainted.
-	takeoverBound = 45 * time.Second
-	proofWindow   = 30 * time.Second
-)
-
-// replicas are a leader and a standby. They do not know their nodes, so a leader that outlives node-1 does not step down.
-type replicas struct {
-	*world
-	leader, standby *process
-	// died is when the leader was killed.
-	died time.Time
-}
-
-// startReplicas starts a leader, and a standby whose clock is ahead by skew.
-func (w *world) startReplicas(skew time.Duration) *replicas {
-	r := &replicas{world: w, leader: w.start()}
-	w.run(2 * time.Second)
-	w.skew = skew
-	r.standby = w.start()
-	w.run(30 * time.Second)
-	return r
-}
-
-func (r *replicas) killLeader() {
-	r.leader.kill()
-	r.died = time.Now()
-}
-
-// awaitTakeover waits until another replica is the leader. Until then, the standby must have written nothing.
-func (r *replicas) awaitTakeover() time.Time {
-	r.t.Helper()
-	r.await(3*time.Minute, "taken over", func() bool {
-		if r.holder() != r.leader.name {
-			return true
-		}
-		if i := slices.IndexFunc(r.callsOf(r.standby), call.writes); i >= 0 {
-			r.t.Fatalf("the standby made the call %s, want no write", r.callsOf(r.standby)[i])
-		}
-		return false
-	})
-	return time.Now()
-}
-
-func (r *replicas) awaitTaint() {
-	r.t.Helper()
-	r.await(4*time.Minute, "tainted", func() bool { return r.tainted("node-1") })
-}
-
 // readings returns the address of each reading that the process has taken.
 func (w *world) readings(p *process) (addresses []string) {
 	for _, c := range w.callsOf(p) {

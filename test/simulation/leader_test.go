@@ -236,18 +236,6 @@ func TestOnlyReplicaOnTheUnresponsiveNode(t *testing.T) {
 	})
 }
 
-// incidents are the complete incidents of node-1 that the tests interrupt.
-var incidents = map[string]struct {
-	config    string
-	fail      func(*world)
-	powerOffs int // The maximum if the controller crashes once.
-}{
-	"Confirm": {baseConfig, func(w *world) { w.crash("node-1") }, 0},
-	// The result of one power-off may be lost in the crash.
-	"Fence":   {noBootWaitConfig, func(w *world) { w.hang("node-1") }, 2},
-	"PowerOn": {powerOnConfig, func(w *world) { w.hang("node-1") }, 2},
-}
-
 // The controller ends at each of its calls in turn. The taint is still applied and removed once, the power-offs
 // stay within their limit, and the case closes.
 func TestEndAtEveryCall(t *testing.T) {
@@ -286,41 +274,6 @@ func TestEndAtEveryCall(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// callsOfIncident returns the calls of an uninterrupted incident.
-func callsOfIncident(t *testing.T, config string, fail func(*world)) []call {
-	t.Helper()
-	var calls []call
-	inWorld(t, func(w *world) {
-		w.config = config
-		p := w.start()
-		w.runIncident(fail)
-		calls = w.callsOf(p)
-	})
-	return calls
-}
-
-func (w *world) checkIncident(maxPowerOffs int) {
-	w.t.Helper()
-	if err := w.clean("node-1"); err != nil {
-		w.t.Error(err)
-	}
-	if w.taints != 1 || w.untaints != 1 {
-		w.t.Errorf("got %d taints and %d removals, want 1 of each", w.taints, w.untaints)
-	}
-	n := w.machine("node-1").timesPoweredOff()
-	if n > maxPowerOffs {
-		w.t.Errorf("got %d power-offs, want at most %d", n, maxPowerOffs)
-	}
-	for _, fc := range w.cases() {
-		if fc.Status.State != "Closed" || !strings.HasPrefix(fc.Name, "node-1-") {
-			w.t.Errorf("got case %s in state %q, want Closed", fc.Name, fc.Status.State)
-		}
-	}
-	if n := len(w.cases()); n != 1 {
-		w.t.Errorf("got %d cases, want 1", n)
 	}
 }
 

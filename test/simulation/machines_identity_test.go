@@ -15,22 +15,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// withKnownMachines runs a scenario after the periodic check has recorded each machine's identity, including a serial number.
-func withKnownMachines(t *testing.T, mode string, scenario func(*world, *process)) {
-	t.Helper()
-	inWorld(t, func(w *world) {
-		w.config = strings.Replace(surveying("15m"), "mode: Confirm", "mode: "+mode, 1)
-		for _, n := range w.nodes {
-			w.machine(n).set(func(m *machine) { m.serial = "serial-of-" + n })
-		}
-		p := w.start()
-		w.await(20*time.Minute, "learned", func() bool {
-			return w.fenceable("node-1") != "" && w.fenceable("node-2") != "" && w.fenceable("node-3") != ""
-		})
-		scenario(w, p)
-	})
-}
-
 // Each managed node owns a FencingMachine with its identity and Fenceable condition, which is not rewritten
 // needlessly.
 func TestMachinesAreLearned(t *testing.T) {

@@ -351,8 +351,6 @@ func TestNewLeaderRechecksMachines(t *testing.T) {
 	})
 }
 
-const watchConfig = "  proof: {watch: 2s, interval: 2s, hold: 11s}\n  taint: {fast: true}\n"
-
 // With the power watch, the proof completes at about the time that the node becomes unresponsive.
 func TestPowerWatch(t *testing.T) {
 	inWorld(t, func(w *world) {

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
@@ -137,16 +136,6 @@ func TestOpenCaseIsDeleted(t *testing.T) {
 		w.remove(v1alpha1.FencingCases, "", old.Name)
 		w.await(20*time.Second, "opened again", func() bool { fc := w.newestCase("node-1"); return fc != nil && fc.UID != old.UID })
 	})
-}
-
-// invalidCaseEdits write invalid values into a case.
-var invalidCaseEdits = map[string]func(map[string]any){
-	"state": func(o map[string]any) { _ = unstructured.SetNestedField(o, "Exploded", "status", "state") },
-	"verdict": func(o map[string]any) {
-		_ = unstructured.SetNestedField(o, "Probably off", "status", "verdict", "kind")
-	},
-	// A newer version could have written this before a rollback.
-	"reason": func(o map[string]any) { _ = unstructured.SetNestedField(o, "TooHot", "status", "verdict", "reason") },
 }
 
 // An invalid case is reported, and blocks its node until it is deleted. Other nodes still fail over.

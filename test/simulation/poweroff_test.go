@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -82,12 +80,6 @@ func TestSecondProviderAfterACrash(t *testing.T) {
 	})
 }
 
-func (w *world) setPort(err error, nodes ...string) {
-	for _, node := range nodes {
-		w.machine(node).set(func(m *machine) { m.port = err })
-	}
-}
-
 // hangKernel stops a node's heartbeats, and drops connections to its kubelet.
 func (w *world) hangKernel(node string) {
 	w.hang(node)
@@ -100,15 +92,6 @@ func (w *world) startWhenSilent(host string) *process {
 	w.publishKubeletPorts()
 	w.host = host
 	return w.startSettled()
-}
-
-func (w *world) publishKubeletPorts() {
-	for _, node := range w.nodes {
-		w.changeNode(node, func(n *corev1.Node) {
-			n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: addressOf(node)}}
-			n.Status.DaemonEndpoints.KubeletEndpoint.Port = 10250
-		})
-	}
 }
 
 func TestSilentHostIsTaintedWithin70Seconds(t *testing.T) {

@@ -1,15 +1,12 @@
 package simulation
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -185,20 +182,9 @@ func (c *chaos) repairBMC(h *host) {
 	})
 }
 
-func earliest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
 const refusesPassword = "its BMC refuses the password"
 
 func bmcHealthy(h *host) bool { return h.bmcFault == "" }
-
-func unreachable(m *machine) {
-	m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to host"}
-}
 
 // swapBMCs swaps the addresses of two BMCs.
 func (c *chaos) swapBMCs(h *host) {
@@ -251,12 +237,6 @@ type network struct {
 	// noAPIUntil is when each process can reach the API server again. noBMCsUntil is the same for the BMCs.
 	noAPIUntil, noBMCsUntil map[string]time.Time
 }
-
-var (
-	errNoNetwork = fmt.Errorf("dial tcp: connect: network is unreachable")
-	errTooBusy   = apierrors.NewInternalError(fmt.Errorf("etcdserver: request timed out"))
-	errConflict  = apierrors.NewConflict(schema.GroupResource{Resource: "anything"}, "name", fmt.Errorf("please apply your changes to the latest version"))
-)
 
 // dropRequests fails the calls of a disconnected process, and some calls while the API server is degraded.
 func (c *chaos) dropRequests(k call) error {
@@ -541,4 +521,16 @@ func (c *chaos) cordon(node string, on bool) {
 	if n := c.node(node); n != nil && n.Spec.Unschedulable != on {
 		c.changeNode(node, func(n *corev1.Node) { n.Spec.Unschedulable = on })
 	}
+}
+
+// failRandomServer injects a random serverFault.
+func failRandomServer(c *chaos, p *process) {
+	f := serverFault{main: c.chance(66), noEtcd: c.chance(50)}
+	f.leases = !f.main || c.chance(50)
+	lasts := reconnectTime
+	if c.chance(40) {
+		lasts = c.between(reconnectTime, 2*time.Minute)
+	}
+	c.logEvent("", "... for %s; main connection: %t, Lease connection: %t", lasts, f.main, f.leases)
+	p.failServer(f, lasts)
 }

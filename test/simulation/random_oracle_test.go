@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -229,13 +228,6 @@ func (c *chaos) noteImpairment() {
 // overdue reports whether a condition has lasted for longer than bound while nodefence was able to work.
 func (c *chaos) overdue(since time.Time, bound time.Duration) bool {
 	return !since.IsZero() && time.Since(latest(since, c.oracle.impairedAt)) > bound
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // since returns when a condition became true, or zero if it is false.
@@ -668,9 +660,6 @@ func (c *chaos) openCase(node string) (open *caseView) {
 	}
 	return open
 }
-
-// claimsOff matches a message that states, and does not just suppose, that a machine is off.
-var claimsOff = regexp.MustCompile(`(^|[:;] )(the|its) machine (is|was) (proved |powered )?off\b|s machine is off`)
 
 // checkMessages checks that no Event, to operators or to workload owners, says that a machine is off unless one of its
 // cases has proved that, and that no hold is released and taken again in one decision.

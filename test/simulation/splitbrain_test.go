@@ -13,39 +13,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-const splitBrain = string(fencing.ReasonSplitBrain)
-
-func (w *world) changeAttachment(node string, change func(*storagev1.VolumeAttachment)) {
-	w.t.Helper()
-	o, err := w.api.get(attachmentsResource, "", "attachment-"+node)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	va, ok := o.DeepCopyObject().(*storagev1.VolumeAttachment)
-	if !ok {
-		w.t.Fatalf("got a stored %T, want the type of its resource", o)
-	}
-	change(va)
-	w.update(attachmentsResource, va)
-}
-
-// unprovedRemovals lists how something other than nodefence can free a workload of node-1, and what the alert must name.
-var unprovedRemovals = map[string]struct {
-	do    func(*world)
-	names string
-}{
-	"pod force-deleted":  {func(w *world) { w.deletePods("node-1") }, "pod default/db-node-1"},
-	"everything removed": {func(w *world) { w.deletePods("node-1"); w.deleteAttachments("node-1") }, "pod default/db-node-1"},
-	"pod marked as failed": {func(w *world) {
-		w.changePod("db-node-1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed })
-	}, "pod default/db-node-1"},
-	"attachment deleted": {func(w *world) { w.deleteAttachments("node-1") }, "volume pv-node-1"},
-	"detach begun": {func(w *world) {
-		w.changeAttachment("node-1", func(va *storagev1.VolumeAttachment) { va.DeletionTimestamp = new(metav1.Now()) })
-	}, "volume pv-node-1"},
-	"foreign taint": {func(w *world) { w.taintNode("node-1", kube.OutOfServiceTaint) }, "pod default/db-node-1, volume pv-node-1"},
-}
-
 func TestUnprovedRemovalPagesUntilTheProof(t *testing.T) {
 	for name, removal := range unprovedRemovals {
 		for state, fail := range map[string]func(*world){

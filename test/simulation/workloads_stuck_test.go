@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -63,17 +62,6 @@ func (w *world) attachClaim(node, claim string, status storagev1.VolumeAttachmen
 	w.create(attachmentsResource, &storagev1.VolumeAttachment{
 		ObjectMeta: metav1.ObjectMeta{Name: "csi-" + claim}, Status: status,
 		Spec: storagev1.VolumeAttachmentSpec{NodeName: node, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &volume}},
-	})
-}
-
-func (w *world) forbidReading(resources ...string) {
-	w.intercept(func(c call) error {
-		for _, r := range resources {
-			if c.resource == r && (c.verb == "get" || c.verb == "list") {
-				return apierrors.NewForbidden(schema.GroupResource{Resource: r}, c.name, nil)
-			}
-		}
-		return nil
 	})
 }
 

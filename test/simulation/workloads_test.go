@@ -8,9 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect"
@@ -154,21 +151,6 @@ func TestOwnersSeeEachStepOfAnOutage(t *testing.T) {
 	})
 }
 
-var budgetsResource = policyv1.SchemeGroupVersion.WithResource("poddisruptionbudgets")
-
-func (w *world) setBudget(name, app string, allowed int32) {
-	b := &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
-		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}}},
-		Status:     policyv1.PodDisruptionBudgetStatus{DisruptionsAllowed: allowed},
-	}
-	if _, err := w.api.get(budgetsResource, "default", name); err == nil {
-		w.update(budgetsResource, b)
-		return
-	}
-	w.create(budgetsResource, b)
-}
-
 // The case records the affected controllers, and their disruption budgets before and after the failure.
 func TestDisruptionInTheCase(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -254,35 +236,6 @@ func TestSlowBudgetsDelayNothing(t *testing.T) {
 			t.Errorf("got a delay of %s and %d slow responses, want at most 1 s and at least 1", late, slow.Load())
 		}
 	})
-}
-
-// These tests simulate KubeVirt's virt-controller as of kubevirt.io/kubevirt d923fdb815cd,
-// pkg/virt-controller/watch/vm/vm.go and vmi/lifecycle.go.
-
-var (
-	vmsResource  = schema.GroupVersionResource{Group: "kubevirt.io", Version: "v1", Resource: "virtualmachines"}
-	vmisResource = schema.GroupVersionResource{Group: "kubevirt.io", Version: "v1", Resource: "virtualmachineinstances"}
-)
-
-const oldLauncher, newLauncher = "virt-launcher-erp-x2x4k", "virt-launcher-erp-ccccc"
-
-func (w *world) instanceOn(node, phase string) {
-	w.putOwner(vmisResource, "erp", nil, map[string]any{"phase": phase, "nodeName": node})
-}
-
-// runVirtualMachine runs erp on node-1 with a hot-plugged volume, after a migration from node-2. A
-// nil spec means a bare instance.
-func (w *world) runVirtualMachine(spec map[string]any) {
-	if spec != nil {
-		w.putOwner(vmsResource, "erp", spec, nil)
-	}
-	w.instanceOn("node-1", "Running")
-	w.readyPod("node-1", oldLauncher, "VirtualMachineInstance", "erp", nil)
-	w.readyPod("node-1", "hp-volume-k9k9k", "Pod", oldLauncher, nil)
-	w.ownedPod("node-2", "virt-launcher-erp-bbbbb", "VirtualMachineInstance", "erp", nil)
-	w.changePod("virt-launcher-erp-bbbbb", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
-	w.start()
-	w.run(30 * time.Second)
 }
 
 // A VirtualMachine has recovered when its new instance runs, whether or not its launcher pod is Ready.
