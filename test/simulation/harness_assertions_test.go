@@ -48,8 +48,8 @@ func (p *process) metric(name string, labels ...string) float64 {
 	return sum
 }
 
-// observationsWithin returns the number of a histogram's observations up to bound, and their total number. The bound must be that of a
-// bucket.
+// observationsWithin returns the number of a histogram's observations up to bound, and their total number. The bound
+// must be that of a bucket.
 func (p *process) observationsWithin(name string, bound float64) (some, all uint64) {
 	p.w.t.Helper()
 	families, err := p.registry.Gather()
@@ -207,7 +207,7 @@ func (w *world) eventsOf(kind, name, reason string) []event {
 	return out
 }
 
-// tainted reports whether the node carries our taint.
+// tainted reports whether the node carries nodefence's taint.
 func (w *world) tainted(node string) bool {
 	n := w.node(node)
 	return n != nil && hasTaint(n, kube.OutOfServiceTaint) && n.Annotations[kube.CaseAnnotation] != ""

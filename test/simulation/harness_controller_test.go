@@ -488,6 +488,7 @@ func (p *process) reload(text string) {
 	p.ctl.Requeue()
 }
 
+// startSettled starts a controller, and advances the time by 30 s.
 func (w *world) startSettled() *process { p := w.start(); w.run(30 * time.Second); return p }
 
 // startLeaderAndStandby starts a leader and a standby, and lets them settle.

@@ -36,7 +36,7 @@ func (w *world) checkCall(c call, by types.UID) {
 	w.checkTaint(c.name, by)
 }
 
-// removesTaint reports whether a patch of a Node removes our taint.
+// removesTaint reports whether a patch of a Node removes nodefence's taint.
 func (w *world) removesTaint(c call) bool {
 	var ops []struct {
 		Op, Path string

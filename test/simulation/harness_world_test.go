@@ -130,11 +130,11 @@ type world struct {
 	// requests counts the FencingRequests created.
 	requests int
 	// stormSince is when the current storm began, or zero. Only watchStorm detects storms.
-	stormSince                   time.Time
-	stormPercent                 int
-	activeReadings, peakReadings int
-	writers                      writers
-	decodedCases                 map[string]decodedCase
+	stormSince     time.Time
+	stormPercent   int
+	activeReadings int
+	writers        writers
+	decodedCases   map[string]decodedCase
 }
 
 // scheduledFunc is a function that the test's goroutine calls at a given time.
@@ -307,7 +307,6 @@ func (w *world) beginReading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.activeReadings++
-	w.peakReadings = max(w.peakReadings, w.activeReadings)
 }
 
 func (w *world) endReading() {
@@ -488,7 +487,7 @@ func (w *world) deliverWatches() {
 	}
 }
 
-// forEach runs a simulation for each of the named variants.
+// forEach runs a simulation for each of the named variants, and discards calls and logs.
 func forEach[V any](t *testing.T, variants map[string]V, run func(*world, V)) {
 	t.Helper()
 	for name, v := range variants {
@@ -509,6 +508,7 @@ func surveying(every string) string {
 	return strings.Replace(baseConfig, "survey: {every: 0s}", "survey: {every: "+every+"}", 1)
 }
 
+// withConfig runs a scenario with the given configuration, and discards calls and logs.
 func withConfig(t *testing.T, config string, scenario func(*world)) {
 	inWorld(t, func(w *world) {
 		w.discardCalls, w.config = true, config

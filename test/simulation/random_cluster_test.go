@@ -216,7 +216,7 @@ func (c *chaos) schedule(h *host) {
 type randomFault struct {
 	name   string
 	weight int
-	// eligible selects the eligible hosts. It is nil if the fault concerns no particular node.
+	// eligible selects the hosts that it can affect. It is nil if the fault concerns no particular node.
 	eligible func(h *host) bool
 	do       func(c *chaos, h *host)
 }

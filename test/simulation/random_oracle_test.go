@@ -464,8 +464,8 @@ func (c *chaos) checkPowerOffLimit(next *host) {
 	next.recordsDeleted = false
 }
 
-// checkSplitBrainAlert checks that a critical alert is raised if the cluster gets heartbeats from a boot whose workloads were moved,
-// whatever the Ready condition says and whether or not the taint is still there (S11).
+// checkSplitBrainAlert checks that a critical alert is raised if the cluster gets heartbeats from a boot whose workloads
+// were moved, whatever the Ready condition says and whether or not the taint is still there (S11).
 func (c *chaos) checkSplitBrainAlert(h *host, wrongTaint bool) {
 	s := &h.seen
 	switch {
