@@ -50,19 +50,19 @@ func actions(s *ec2api.Server) string {
 	return strings.Join(names, " ")
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
+func TestReadFailures(t *testing.T) {
 	for name, x := range map[string]struct {
-		options string
-		change  func(*ec2api.Server, *providers.Machine)
-		kind    fencing.FailureKind
-		words   string
+		options  string
+		change   func(*ec2api.Server, *providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"a vanished instance": {"", func(_ *ec2api.Server, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "check the region and account"},
 		"an empty answer": {"", func(s *ec2api.Server, _ *providers.Machine) {
-			s.Intercept(answers(http.StatusOK, "<DescribeInstancesResponse><requestId>1</requestId><reservationSet/></DescribeInstancesResponse>"))
+			s.Intercept(respondWith(http.StatusOK, "<DescribeInstancesResponse><requestId>1</requestId><reservationSet/></DescribeInstancesResponse>"))
 		}, fencing.NotFound, "eu-west-1 did not return " + one},
 		"another instance answers": {"", func(s *ec2api.Server, _ *providers.Machine) {
-			s.Intercept(answers(http.StatusOK, described(two, "<instanceState><name>stopped</name></instanceState>")))
+			s.Intercept(respondWith(http.StatusOK, instanceResponse(two, "<instanceState><name>stopped</name></instanceState>")))
 		}, fencing.NotFound, "did not return " + one},
 		"another account": {`, "account": "999999999999"`, nil, fencing.WrongMachine, ec2api.Account},
 		"another zone":    {"", func(_ *ec2api.Server, m *providers.Machine) { m.Address = "eu-west-1b/" + one }, fencing.WrongMachine, zone},
@@ -92,16 +92,16 @@ func TestWhatStandsInTheWay(t *testing.T) {
 				x.change(s, &m)
 			}
 			r := newDriver(t, s, x.options).Read(t.Context(), m)
-			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
+			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
+				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 		})
 	}
 }
 
-// TestManyAreOneCall: the machines of a zone that fall silent together are read together,
+// TestConcurrentReadsAreBatched: the machines of a zone that fall silent together are read together,
 // and one that is gone hides no other.
-func TestManyAreOneCall(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	s := account(t)
 	var ids []string
 	for n := range 30 {
@@ -141,14 +141,14 @@ func TestPages(t *testing.T) {
 	if r := newDriver(t, s, "").Read(t.Context(), machine(one)); r.Power != fencing.On {
 		t.Errorf("after an empty page: %s: %s", r.Power, r.Failure.Message)
 	}
-	s.Intercept(answers(http.StatusOK, "<DescribeInstancesResponse><reservationSet/><nextToken>again</nextToken></DescribeInstancesResponse>"))
+	s.Intercept(respondWith(http.StatusOK, "<DescribeInstancesResponse><reservationSet/><nextToken>again</nextToken></DescribeInstancesResponse>"))
 	if r := newDriver(t, s, "").Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Malformed {
 		t.Errorf("without an end: %s: %s", r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestThrottledAccountIsLeftInPeace: the next machine's reading sends nothing.
-func TestThrottledAccountIsLeftInPeace(t *testing.T) {
+// TestThrottledAccountIsPaused: the next machine's reading sends nothing.
+func TestThrottledAccountIsPaused(t *testing.T) {
 	s := account(t)
 	d := newDriver(t, s, `, "callsPerSecond": 1`)
 	s.Intercept(func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
@@ -189,7 +189,7 @@ func TestAmbientCredentials(t *testing.T) {
 	}
 }
 
-func TestRegionIsAsked(t *testing.T) {
+func TestAddressSelectsTheRegion(t *testing.T) {
 	s, m := account(t), machine(one)
 	m.Address = "us-west-2/" + one
 	newDriver(t, s, "").Read(t.Context(), m)
@@ -260,15 +260,15 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
 		s := account(t)
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
 			if c.Action == "DescribeInstances" {
 				return false
 			}
-			if carriedOut {
+			if executed {
 				s.Put(ec2api.Instance{ID: one, Zone: zone, State: "stopped", Reason: "Client.UserInitiatedShutdown"})
 			}
 			conn, _, err := http.NewResponseController(w).Hijack()
@@ -278,8 +278,8 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine(one))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if got := actions(s); got != "DescribeInstances StopInstances DescribeInstances" {
 			t.Errorf("calls %s", got)
@@ -287,8 +287,8 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestSurveyFindsWhatCannotBeStopped before it has to be.
-func TestSurveyFindsWhatCannotBeStopped(t *testing.T) {
+// TestSurveyFindsUnstoppableInstances before it has to be.
+func TestSurveyFindsUnstoppableInstances(t *testing.T) {
 	s := account(t)
 	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "running", RootDevice: "instance-store"})
 	d := newDriver(t, s, "").(providers.Surveyor)
@@ -311,8 +311,8 @@ func TestSurveyFindsWhatCannotBeStopped(t *testing.T) {
 	}
 }
 
-// TestWithoutADeadline: a call ends when its caller has had enough.
-func TestWithoutADeadline(t *testing.T) {
+// TestCancelledRead: a call ends when its caller has had enough.
+func TestCancelledRead(t *testing.T) {
 	s := account(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	s.Intercept(func(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool {

@@ -35,13 +35,13 @@ func newDriver(t testing.TB, s *ec2api.Server, more string) providers.Driver {
 	return d
 }
 
-var words = map[fencing.PowerState][2]string{
+var vendorStates = map[fencing.PowerState][2]string{
 	fencing.On: {"running"}, fencing.Off: {"stopped", "Client.UserInitiatedShutdown"},
 	fencing.PoweringOff: {"stopping"}, fencing.Suspended: {"stopped", "Client.UserInitiatedHibernate"},
 }
 
-func truth(i ec2api.Instance) fencing.PowerState {
-	for p, w := range words {
+func actualPower(i ec2api.Instance) fencing.PowerState {
+	for p, w := range vendorStates {
 		if i.State == w[0] && (w[1] == "" || i.Reason == w[1]) {
 			return p
 		}
@@ -51,8 +51,8 @@ func truth(i ec2api.Instance) fencing.PowerState {
 
 var hang = drivertest.Hang[ec2api.Call]
 
-// answers gives everybody the same answer.
-func answers(status int, body string) func(http.ResponseWriter, *http.Request, ec2api.Call) bool {
+// respondWith gives everybody the same answer.
+func respondWith(status int, body string) func(http.ResponseWriter, *http.Request, ec2api.Call) bool {
 	return func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
 		w.Header().Set("X-Amzn-Requestid", "1")
 		w.WriteHeader(status)
@@ -61,32 +61,32 @@ func answers(status int, body string) func(http.ResponseWriter, *http.Request, e
 	}
 }
 
-// halfway sends the head of an answer, and then nothing.
-func halfway(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool {
+// hangMidResponse sends the head of an answer, and then nothing.
+func hangMidResponse(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, "<DescribeInstancesResponse><reservationSet>")
 	_ = http.NewResponseController(w).Flush()
 	return hang(w, r, c)
 }
 
-// described is an answer about one instance, with its state left open.
-func described(id, state string) string {
+// instanceResponse is an answer about one instance, with its state left open.
+func instanceResponse(id, state string) string {
 	return `<DescribeInstancesResponse xmlns="http://ec2.amazonaws.com/doc/2016-11-15/"><requestId>1</requestId><reservationSet><item>` +
 		`<ownerId>123456789012</ownerId><instancesSet><item><instanceId>` + id + `</instanceId>` + state +
 		`</item></instancesSet></item></reservationSet></DescribeInstancesResponse>`
 }
 
-func play(s *ec2api.Server, id string, c providertest.Capability) {
+func injectFault(s *ec2api.Server, id string, c providertest.Capability) {
 	i := s.Get(id)
 	i.Strict = c == providertest.RefusesWhenOff
 	s.Put(i)
-	whole := described(id, "<instanceState><code>80</code><name>stopped</name></instanceState>")
+	whole := instanceResponse(id, "<instanceState><code>80</code><name>stopped</name></instanceState>")
 	s.Intercept(map[providertest.Capability]func(http.ResponseWriter, *http.Request, ec2api.Call) bool{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: halfway,
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  answers(http.StatusOK, whole[:len(whole)-60]),
-		providertest.NoState:    answers(http.StatusOK, described(id, "")),
+		providertest.HangsLater: hangMidResponse,
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  respondWith(http.StatusOK, whole[:len(whole)-60]),
+		providertest.NoState:    respondWith(http.StatusOK, instanceResponse(id, "")),
 		providertest.Busy: func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
 			ec2api.WriteError(w, http.StatusServiceUnavailable, "Unavailable", "The server is overloaded.")
 			return true
@@ -120,11 +120,11 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Identity: fencing.Identity{InstanceID: id},
 		Set: func(p fencing.PowerState) {
 			i := s.Get(id)
-			i.State, i.Reason, i.Next = words[p][0], words[p][1], ""
+			i.State, i.Reason, i.Next = vendorStates[p][0], vendorStates[p][1], ""
 			s.Put(i)
 		},
-		Get:    func() fencing.PowerState { return truth(s.Get(id)) },
-		Play:   func(c providertest.Capability) { play(s, id, c) },
+		Get:    func() fencing.PowerState { return actualPower(s.Get(id)) },
+		Play:   func(c providertest.Capability) { injectFault(s, id, c) },
 		Delay:  func(d time.Duration) { s.Intercept(drivertest.Delay[ec2api.Call](d, nil)) },
 		LogIns: func() int { return count(func(ec2api.Call) bool { return true }) },
 		Commands: func() int {

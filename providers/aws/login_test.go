@@ -18,12 +18,12 @@ import (
 	"github.com/nodefence/nodefence/providers/aws"
 )
 
-// TestProxyThatOpensTLS: it stands in front of STS as well as of EC2, and tls.caFile is its CA.
-func TestProxyThatOpensTLS(t *testing.T) {
-	var asked []string
+// TestTLSInterceptingProxy: it stands in front of STS as well as of EC2, and tls.caFile is its CA.
+func TestTLSInterceptingProxy(t *testing.T) {
+	var requests []string
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		asked = append(asked, string(body))
+		requests = append(requests, string(body))
 		if strings.Contains(string(body), "AssumeRoleWithWebIdentity") {
 			_, _ = fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
 				`<AccessKeyId>ASIAEXAMPLE</AccessKeyId><SecretAccessKey>example</SecretAccessKey><SessionToken>example</SessionToken><Expiration>%s</Expiration>`+
@@ -57,11 +57,11 @@ func TestProxyThatOpensTLS(t *testing.T) {
 		m.Credentials = providers.Credentials{}
 		return d.Read(t.Context(), m)
 	}
-	if r := read(nil); r.Failure.Kind != fencing.Untrusted || len(asked) != 0 {
-		t.Errorf("without the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, asked)
+	if r := read(nil); r.Failure.Kind != fencing.Untrusted || len(requests) != 0 {
+		t.Errorf("without the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, requests)
 	}
 	r := read(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
-	if len(asked) != 2 || !strings.Contains(asked[1], "DescribeInstances") || r.Failure.Kind == fencing.Untrusted {
-		t.Errorf("with the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, asked)
+	if len(requests) != 2 || !strings.Contains(requests[1], "DescribeInstances") || r.Failure.Kind == fencing.Untrusted {
+		t.Errorf("with the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, requests)
 	}
 }

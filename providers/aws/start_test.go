@@ -16,13 +16,13 @@ import (
 func TestStartThatKMSRefuses(t *testing.T) {
 	s := account(t)
 	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "stopped", Reason: "Client.InternalError"}) // of the last attempt
-	looks := 0
+	polls := 0
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
 		if started := strings.Contains(actions(s), "StartInstances"); !started || c.Action != "DescribeInstances" {
 			return false
 		}
-		looks++
-		state := map[int]string{1: "stopped", 2: "pending"}[looks]
+		polls++
+		state := map[int]string{1: "stopped", 2: "pending"}[polls]
 		if state == "" {
 			state = "stopped"
 		}
@@ -30,14 +30,14 @@ func TestStartThatKMSRefuses(t *testing.T) {
 		return false
 	})
 	err := newDriver(t, s, "").PowerOn(t.Context(), machine(one))
-	if providertest.KindOf(err) != fencing.Forbidden || !strings.Contains(err.Error(), "kms:CreateGrant") || looks != 3 {
-		t.Errorf("after %d looks: %v", looks, err)
+	if providertest.KindOf(err) != fencing.Forbidden || !strings.Contains(err.Error(), "kms:CreateGrant") || polls != 3 {
+		t.Errorf("after %d looks: %v", polls, err)
 	}
 }
 
-// TestAnswersFromBefore: an instance runs that EC2 has already called started, and a part of EC2 that
+// TestStaleResponse: an instance runs that EC2 has already called started, and a part of EC2 that
 // lags behind calls it stopped.
-func TestAnswersFromBefore(t *testing.T) {
+func TestStaleResponse(t *testing.T) {
 	s := account(t)
 	d, now := newDriver(t, s, ""), time.Now()
 	read := func(state string, launched time.Time) fencing.Reading {

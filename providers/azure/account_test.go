@@ -48,7 +48,7 @@ func names(s *azureapi.Server) string {
 	return strings.Join(out, " ")
 }
 
-func refuse(status int, code, message string) func(*azureapi.Server, *providers.Machine) {
+func withError(status int, code, message string) func(*azureapi.Server, *providers.Machine) {
 	return func(s *azureapi.Server, _ *providers.Machine) {
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 			if c.Name == "" || c.Name == "LogIn" {
@@ -60,30 +60,30 @@ func refuse(status int, code, message string) func(*azureapi.Server, *providers.
 	}
 }
 
-func say(status int, body string) func(*azureapi.Server, *providers.Machine) {
-	return func(s *azureapi.Server, _ *providers.Machine) { s.Intercept(answers(status, body)) }
+func withResponse(status int, body string) func(*azureapi.Server, *providers.Machine) {
+	return func(s *azureapi.Server, _ *providers.Machine) { s.Intercept(respondWith(status, body)) }
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
+func TestReadFailures(t *testing.T) {
 	other := azureapi.Machine{Name: "two"}
 	for name, x := range map[string]struct {
-		change func(*azureapi.Server, *providers.Machine)
-		kind   fencing.FailureKind
-		words  string
+		change   func(*azureapi.Server, *providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"a machine that is gone": {func(_ *azureapi.Server, m *providers.Machine) { m.Address = other.ID() }, fencing.NotFound, "Not found does not mean powered off"},
 		"another resource group": {func(_ *azureapi.Server, m *providers.Machine) {
 			m.Address = strings.Replace(m.Address, azureapi.Group, "x", 1)
 		}, fencing.NotFound, "ResourceNotFound"},
-		"a subscription of others": {refuse(http.StatusNotFound, "SubscriptionNotFound", "The subscription could not be found."), fencing.NotFound, "directory"},
-		"another directory":        {refuse(http.StatusUnauthorized, "InvalidAuthenticationTokenTenant", "The access token is from the wrong issuer."), fencing.Unauthorized, "different directories"},
-		"an expired token":         {refuse(http.StatusUnauthorized, "ExpiredAuthenticationToken", "The access token expired."), fencing.Unauthorized, "clock"},
-		"no role":                  {refuse(http.StatusForbidden, "AuthorizationFailed", "The client does not have authorization."), fencing.Forbidden, "docs/providers/azure.md"},
-		"a code of tomorrow":       {refuse(http.StatusConflict, "SomethingNew", "It holds example-secret."), fencing.Failed, "SomethingNew: It holds …"},
-		"the answer for another":   {say(http.StatusOK, `{"id": "`+other.ID()+`"}`), fencing.Malformed, "/two"},
-		"an empty object":          {say(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested machine"},
-		"nothing":                  {say(http.StatusOK, ""), fencing.Malformed, "proxy"},
-		"a log-in page":            {say(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
+		"a subscription of others": {withError(http.StatusNotFound, "SubscriptionNotFound", "The subscription could not be found."), fencing.NotFound, "directory"},
+		"another directory":        {withError(http.StatusUnauthorized, "InvalidAuthenticationTokenTenant", "The access token is from the wrong issuer."), fencing.Unauthorized, "different directories"},
+		"an expired token":         {withError(http.StatusUnauthorized, "ExpiredAuthenticationToken", "The access token expired."), fencing.Unauthorized, "clock"},
+		"no role":                  {withError(http.StatusForbidden, "AuthorizationFailed", "The client does not have authorization."), fencing.Forbidden, "docs/providers/azure.md"},
+		"a code of tomorrow":       {withError(http.StatusConflict, "SomethingNew", "It holds example-secret."), fencing.Failed, "SomethingNew: It holds …"},
+		"the answer for another":   {withResponse(http.StatusOK, `{"id": "`+other.ID()+`"}`), fencing.Malformed, "/two"},
+		"an empty object":          {withResponse(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested machine"},
+		"nothing":                  {withResponse(http.StatusOK, ""), fencing.Malformed, "proxy"},
+		"a log-in page":            {withResponse(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
 		"a redirect": {func(s *azureapi.Server, _ *providers.Machine) {
 			s.Intercept(func(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
 				if c.Name == "Get" {
@@ -106,16 +106,16 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			m := machineOf(s.Get("", "one"))
 			x.change(s, &m)
 			r := newDriver(t, s, "").Read(t.Context(), m)
-			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
+			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
+				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 		})
 	}
 }
 
-// TestManyAreOneCall: the machines of a scale set that fall silent together are read
+// TestConcurrentReadsAreBatched: the machines of a scale set that fall silent together are read
 // together, over several pages, and one that is gone hides no other.
-func TestManyAreOneCall(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	s := account(t)
 	s.PerPage(12)
 	var all []azureapi.Machine
@@ -151,8 +151,8 @@ func TestManyAreOneCall(t *testing.T) {
 	}
 }
 
-// TestListsThatMislead: nothing of them is believed.
-func TestListsThatMislead(t *testing.T) {
+// TestInvalidLists: nothing of them is believed.
+func TestInvalidLists(t *testing.T) {
 	one, other := azureapi.Machine{Set: set, Name: "0"}, azureapi.Machine{Set: "others", Name: "0"}
 	entry := func(m azureapi.Machine) string {
 		return `{"id": "` + m.ID() + `", "properties": {"instanceView": {"statuses": [{"code": "ProvisioningState/succeeded"}, {"code": "PowerState/stopped"}]}}}`
@@ -163,7 +163,7 @@ func TestListsThatMislead(t *testing.T) {
 		"without an end":    `{"value": [], "nextLink": "URL"}`,
 	} {
 		s := account(t)
-		s.Intercept(answers(http.StatusOK, strings.Replace(body, "URL", s.URL()+one.ID()[:strings.LastIndex(one.ID(), "/")], 1)))
+		s.Intercept(respondWith(http.StatusOK, strings.Replace(body, "URL", s.URL()+one.ID()[:strings.LastIndex(one.ID(), "/")], 1)))
 		d := newDriver(t, s, "")
 		azure.GatherLong(d)
 		var wg sync.WaitGroup
@@ -200,8 +200,8 @@ func TestThrottledMachineIsPaused(t *testing.T) {
 	}
 }
 
-// TestLogIn: a token is kept, and a Secret that was changed is taken up.
-func TestLogIn(t *testing.T) {
+// TestLogin: a token is kept, and a Secret that was changed is taken up.
+func TestLogin(t *testing.T) {
 	s := account(t)
 	d, m := newDriver(t, s, ""), machineOf(s.Get("", "one"))
 	for range 3 {
@@ -247,10 +247,10 @@ func TestAPIVersion(t *testing.T) {
 	} {
 		s := account(t)
 		m := s.Get("", "one")
-		var asked []string
+		var requests []string
 		s.Intercept(func(_ http.ResponseWriter, r *http.Request, _ azureapi.Call) bool {
 			if strings.Contains(strings.ToLower(r.URL.Path), "/microsoft.compute/") {
-				asked = append(asked, r.URL.Query().Get("api-version"))
+				requests = append(requests, r.URL.Query().Get("api-version"))
 			}
 			return false
 		})
@@ -259,13 +259,13 @@ func TestAPIVersion(t *testing.T) {
 		if r.Power != fencing.On || access.PowerOff != fencing.Permitted {
 			t.Errorf("%s: %s, %s: %s", options, r.Power, access.PowerOff, r.Failure.Message)
 		}
-		if len(asked) < 2 || asked[len(asked)-1] != "2022-04-01" || want != "" && asked[0] != want || want == "" && asked[0] < "2025" {
-			t.Errorf("%s: asked for the versions %q, want %q", options, asked, want)
+		if len(requests) < 2 || requests[len(requests)-1] != "2022-04-01" || want != "" && requests[0] != want || want == "" && requests[0] < "2025" {
+			t.Errorf("%s: asked for the versions %q, want %q", options, requests, want)
 		}
 	}
 	s := account(t)
 	m := machineOf(s.Get("", "one"))
-	refuse(http.StatusBadRequest, "NoRegisteredProviderFound", "No registered resource provider found for location 'usgovvirginia' and API version '2025-04-01'")(s, &m)
+	withError(http.StatusBadRequest, "NoRegisteredProviderFound", "No registered resource provider found for location 'usgovvirginia' and API version '2025-04-01'")(s, &m)
 	if r := newDriver(t, s, "").Read(t.Context(), m); r.Failure.Kind != fencing.Misconfigured || !strings.Contains(r.Failure.Message, "options.apiVersion") {
 		t.Errorf("%s: %s", r.Failure.Kind, r.Failure.Message)
 	}
@@ -328,16 +328,16 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
 		s := account(t)
 		m := machineOf(s.Get("", "one"))
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 			if c.Name != "PowerOff" {
 				return false
 			}
-			if carriedOut {
+			if executed {
 				s.Put(azureapi.Machine{Name: "one", UUID: uuid, Codes: azureapi.Settled("stopped")})
 			}
 			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
@@ -346,8 +346,8 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), m)
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if got := names(s); got != "LogIn Get PowerOff Get" {
 			t.Errorf("calls %s", got)

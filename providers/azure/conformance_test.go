@@ -40,7 +40,7 @@ var codes = map[fencing.PowerState][]string{
 	fencing.Suspended:   append(azureapi.Settled("deallocated"), "HibernationState/Hibernated"),
 }
 
-func truth(m azureapi.Machine) fencing.PowerState {
+func actualPower(m azureapi.Machine) fencing.PowerState {
 	for p, c := range codes {
 		if slices.Equal(m.Codes, c) {
 			return p
@@ -53,8 +53,8 @@ type intercept = func(http.ResponseWriter, *http.Request, azureapi.Call) bool
 
 var hang = drivertest.Hang[azureapi.Call]
 
-// answers gives the same answer to all who ask for machines.
-func answers(status int, body string) intercept {
+// respondWith gives the same answer to all who ask for machines.
+func respondWith(status int, body string) intercept {
 	return func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 		if c.Name != "Get" && c.Name != "List" {
 			return false
@@ -65,8 +65,8 @@ func answers(status int, body string) intercept {
 	}
 }
 
-// halfway sends the head of an answer, and then nothing.
-func halfway(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
+// hangMidResponse sends the head of an answer, and then nothing.
+func hangMidResponse(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
 	if c.Name != "Get" {
 		return false
 	}
@@ -76,16 +76,16 @@ func halfway(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
 	return hang(w, r, c)
 }
 
-func play(s *azureapi.Server, m azureapi.Machine, c providertest.Capability) {
+func injectFault(s *azureapi.Server, m azureapi.Machine, c providertest.Capability) {
 	m = s.Get(m.Set, m.Name)
 	m.Strict = c == providertest.RefusesWhenOff
 	s.Put(m)
 	s.Intercept(map[providertest.Capability]intercept{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: halfway,
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  answers(http.StatusOK, `{"id": "`+m.ID()+`", "properties": {"instanceView": {"statuses": [{"code": "PowerState/stopped"}`),
-		providertest.NoState:    answers(http.StatusOK, `{"id": "`+m.ID()+`", "properties": {"vmId": "`+m.UUID+`", "instanceView": {"statuses": [{"code": "ProvisioningState/succeeded"}]}}}`),
+		providertest.HangsLater: hangMidResponse,
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  respondWith(http.StatusOK, `{"id": "`+m.ID()+`", "properties": {"instanceView": {"statuses": [{"code": "PowerState/stopped"}`),
+		providertest.NoState:    respondWith(http.StatusOK, `{"id": "`+m.ID()+`", "properties": {"vmId": "`+m.UUID+`", "instanceView": {"statuses": [{"code": "ProvisioningState/succeeded"}]}}}`),
 		providertest.Busy: func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 			if c.Name != "Get" {
 				return false
@@ -126,8 +126,8 @@ func start(t *testing.T, spec providertest.Spec, set string) *providertest.Endpo
 			now.Codes, now.Next = codes[p], nil
 			s.Put(now)
 		},
-		Get:  func() fencing.PowerState { return truth(s.Get(m.Set, m.Name)) },
-		Play: func(c providertest.Capability) { play(s, m, c) },
+		Get:  func() fencing.PowerState { return actualPower(s.Get(m.Set, m.Name)) },
+		Play: func(c providertest.Capability) { injectFault(s, m, c) },
 		Delay: func(d time.Duration) {
 			s.Intercept(drivertest.Delay(d, func(c azureapi.Call) bool { return c.Name == "Get" }))
 		},

@@ -32,7 +32,7 @@ func TestPower(t *testing.T) {
 		codes      string
 		hibernates bool
 		want       fencing.PowerState
-		doubt      fencing.FailureKind
+		cause      fencing.FailureKind
 	}{
 		{"ProvisioningState/creating PowerState/creating", false, fencing.PoweringOn, none},
 		{"ProvisioningState/updating PowerState/starting", false, fencing.PoweringOn, none},
@@ -74,13 +74,13 @@ func TestPower(t *testing.T) {
 		if oldAPI, _ := (machine{status: m.status, hibernates: true, oldAPI: true}).power(); oldAPI == fencing.Off {
 			t.Errorf("%s: an older API does not tell whether it is hibernated, and it is called off", c.codes)
 		}
-		got, doubt := m.power()
+		got, cause := m.power()
 		kind := none
-		if doubt != nil {
-			kind = providers.KindOf(doubt)
+		if cause != nil {
+			kind = providers.KindOf(cause)
 		}
-		if got != c.want || kind != c.doubt {
-			t.Errorf("%s, hibernates %t: %s, %s; want %s, %s", c.codes, c.hibernates, got, kind, c.want, c.doubt)
+		if got != c.want || kind != c.cause {
+			t.Errorf("%s, hibernates %t: %s, %s; want %s, %s", c.codes, c.hibernates, got, kind, c.want, c.cause)
 		}
 	}
 }

@@ -24,11 +24,11 @@ var one = gceapi.Instance{Name: "one", ID: 5577006791947779410, Status: "RUNNING
 // account starts an API with one instance that runs, and gives the key file for it.
 func account(t *testing.T) (*gceapi.Server, string) {
 	t.Helper()
-	who := newAccount(t, email, false)
-	s := gceapi.Start(who)
+	serviceAccount := newAccount(t, email, false)
+	s := gceapi.Start(serviceAccount)
 	t.Cleanup(s.Close)
 	s.Put(one)
-	return s, who.KeyFile(s, "1")
+	return s, serviceAccount.KeyFile(s, "1")
 }
 
 // machine is the machine of a Node whose spec.providerID names the instance.
@@ -48,7 +48,7 @@ func names(s *gceapi.Server) string {
 	return strings.Join(out, " ")
 }
 
-func refuse(status int, reason, message string) func(*gceapi.Server, *providers.Machine) {
+func withError(status int, reason, message string) func(*gceapi.Server, *providers.Machine) {
 	return func(s *gceapi.Server, _ *providers.Machine) {
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 			if c.Name != "token" {
@@ -60,15 +60,15 @@ func refuse(status int, reason, message string) func(*gceapi.Server, *providers.
 	}
 }
 
-func say(status int, body string) func(*gceapi.Server, *providers.Machine) {
-	return func(s *gceapi.Server, _ *providers.Machine) { s.Intercept(answers(status, body)) }
+func withResponse(status int, body string) func(*gceapi.Server, *providers.Machine) {
+	return func(s *gceapi.Server, _ *providers.Machine) { s.Intercept(respondWith(status, body)) }
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
+func TestReadFailures(t *testing.T) {
 	for name, x := range map[string]struct {
-		change func(*gceapi.Server, *providers.Machine)
-		kind   fencing.FailureKind
-		words  string
+		change   func(*gceapi.Server, *providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"an instance that is gone": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = address("two") }, fencing.NotFound, "Not found does not mean powered off"},
 		"another zone": {func(_ *gceapi.Server, m *providers.Machine) {
@@ -77,14 +77,14 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"another project": {func(_ *gceapi.Server, m *providers.Machine) {
 			m.Address = strings.Replace(m.Address, "lab-", "other-", 1)
 		}, fencing.Forbidden, "docs/providers/gcp.md"},
-		"an expired token":            {refuse(http.StatusUnauthorized, "authError", "Invalid Credentials"), fencing.Unauthorized, "clock"},
-		"throttled by a 403":          {refuse(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "exceeded Google's rate limit"},
-		"a reason of tomorrow":        {refuse(http.StatusConflict, "somethingNew", "It is new."), fencing.Failed, "somethingNew: It is new"},
-		"the answer for another":      {say(http.StatusOK, described("two", `, "status": "TERMINATED"`)), fencing.Malformed, "/two"},
-		"another zone's of the name":  {say(http.StatusOK, strings.Replace(described("one", `, "status": "TERMINATED"`), gceapi.Zone, "us-east1-b", 1)), fencing.Malformed, "us-east1-b"},
-		"an empty object":             {say(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested instance"},
-		"a log-in page":               {say(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
-		"a proxy that finds nothing":  {say(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not a Google API error"},
+		"an expired token":            {withError(http.StatusUnauthorized, "authError", "Invalid Credentials"), fencing.Unauthorized, "clock"},
+		"throttled by a 403":          {withError(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "exceeded Google's rate limit"},
+		"a reason of tomorrow":        {withError(http.StatusConflict, "somethingNew", "It is new."), fencing.Failed, "somethingNew: It is new"},
+		"the answer for another":      {withResponse(http.StatusOK, instanceResponse("two", `, "status": "TERMINATED"`)), fencing.Malformed, "/two"},
+		"another zone's of the name":  {withResponse(http.StatusOK, strings.Replace(instanceResponse("one", `, "status": "TERMINATED"`), gceapi.Zone, "us-east1-b", 1)), fencing.Malformed, "us-east1-b"},
+		"an empty object":             {withResponse(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested instance"},
+		"a log-in page":               {withResponse(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
+		"a proxy that finds nothing":  {withResponse(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not a Google API error"},
 		"an address of another cloud": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/i-01234567" }, fencing.Misconfigured, "does not name an instance"},
 		"half a key":                  {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "key file"},
 		"no key file":                 {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "hunter2" }, fencing.Misconfigured, "JSON file"},
@@ -103,8 +103,8 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			m := machine("one", key)
 			x.change(s, &m)
 			r := newDriver(t, s, "").Read(t.Context(), m)
-			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
+			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
+				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 			if strings.Contains(fmt.Sprint(r), "hunter2") || strings.Contains(fmt.Sprint(r), "PRIVATE KEY") {
 				t.Errorf("the key shows: %v", r)
@@ -113,9 +113,9 @@ func TestWhatStandsInTheWay(t *testing.T) {
 	}
 }
 
-// TestManyAreOneCall: the instances of a zone that fall silent together are read together,
+// TestConcurrentReadsAreBatched: the instances of a zone that fall silent together are read together,
 // over several pages, and one that is gone hides no other.
-func TestManyAreOneCall(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	s, key := account(t)
 	s.PerPage(12)
 	d := newDriver(t, s, "")
@@ -139,16 +139,16 @@ func TestManyAreOneCall(t *testing.T) {
 	}
 }
 
-// TestListsThatMislead: nothing of them is believed.
-func TestListsThatMislead(t *testing.T) {
-	stopped := described("one", `, "status": "TERMINATED"`)
+// TestInvalidLists: nothing of them is believed.
+func TestInvalidLists(t *testing.T) {
+	stopped := instanceResponse("one", `, "status": "TERMINATED"`)
 	for name, body := range map[string]string{
 		"another zone":   `{"items": [` + strings.Replace(stopped, gceapi.Zone, "us-east1-b", 1) + `]}`,
 		"twice":          `{"items": [` + stopped + `,` + stopped + `]}`,
 		"without an end": `{"items": [], "nextPageToken": "again"}`,
 	} {
 		s, key := account(t)
-		s.Intercept(answers(http.StatusOK, body))
+		s.Intercept(respondWith(http.StatusOK, body))
 		d := newDriver(t, s, "")
 		gcp.GatherLong(d)
 		var wg sync.WaitGroup
@@ -181,11 +181,11 @@ func TestNewInstanceUnderAnOldName(t *testing.T) {
 	}
 }
 
-// TestThrottledProjectIsLeftInPeace: the next instance's reading sends nothing.
-func TestThrottledProjectIsLeftInPeace(t *testing.T) {
+// TestThrottledProjectIsPaused: the next instance's reading sends nothing.
+func TestThrottledProjectIsPaused(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, ""), machine("one", key)
-	refuse(http.StatusTooManyRequests, "rateLimitExceeded", "Quota exceeded.")(s, &m)
+	withError(http.StatusTooManyRequests, "rateLimitExceeded", "Quota exceeded.")(s, &m)
 	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != time.Minute {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
@@ -277,15 +277,15 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
 		s, key := account(t)
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 			if c.Name != "stop" {
 				return false
 			}
-			if carriedOut {
+			if executed {
 				s.Put(gceapi.Instance{Name: "one", ID: one.ID, Status: "TERMINATED"})
 			}
 			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
@@ -294,8 +294,8 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine("one", key))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if got := names(s); got != "token get stop get" {
 			t.Errorf("calls %s", got)
@@ -303,9 +303,9 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestSuccessorBeforeTheCommand: a group that repairs itself replaces an instance by one of
+// TestInstanceReplacedBeforeTheCommand: a group that repairs itself replaces an instance by one of
 // the same name, and does so while the old one is being fenced.
-func TestSuccessorBeforeTheCommand(t *testing.T) {
+func TestInstanceReplacedBeforeTheCommand(t *testing.T) {
 	s, key := account(t)
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 		if c.Name == "stop" {

@@ -35,12 +35,12 @@ func newDriver(t testing.TB, s *gceapi.Server, more string) providers.Driver {
 	return d
 }
 
-var words = map[fencing.PowerState]string{
+var vendorStates = map[fencing.PowerState]string{
 	fencing.On: "RUNNING", fencing.Off: "TERMINATED", fencing.PoweringOff: "STOPPING", fencing.Suspended: "SUSPENDED",
 }
 
-func truth(i gceapi.Instance) fencing.PowerState {
-	for p, w := range words {
+func actualPower(i gceapi.Instance) fencing.PowerState {
+	for p, w := range vendorStates {
 		if i.Status == w {
 			return p
 		}
@@ -52,8 +52,8 @@ type intercept = func(http.ResponseWriter, *http.Request, gceapi.Call) bool
 
 var hang = drivertest.Hang[gceapi.Call]
 
-// answers gives the same answer to all who ask for instances.
-func answers(status int, body string) intercept {
+// respondWith gives the same answer to all who ask for instances.
+func respondWith(status int, body string) intercept {
 	return func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 		if c.Name != "get" && c.Name != "list" {
 			return false
@@ -64,8 +64,8 @@ func answers(status int, body string) intercept {
 	}
 }
 
-// halfway sends the head of an answer, and then nothing.
-func halfway(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
+// hangMidResponse sends the head of an answer, and then nothing.
+func hangMidResponse(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
 	if c.Name != "get" {
 		return false
 	}
@@ -75,22 +75,22 @@ func halfway(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
 	return hang(w, r, c)
 }
 
-// described is an answer about one instance, with its state left open.
-func described(name, state string) string {
+// instanceResponse is an answer about one instance, with its state left open.
+func instanceResponse(name, state string) string {
 	return `{"id": "1", "name": "` + name + `", "selfLink": "` + gceapi.Link(name) + `"` + state + `}`
 }
 
-func play(s *gceapi.Server, name string, c providertest.Capability) {
+func injectFault(s *gceapi.Server, name string, c providertest.Capability) {
 	i := s.Get(name)
 	i.Strict = c == providertest.RefusesWhenOff
 	s.Put(i)
-	stopped := described(name, `, "status": "TERMINATED"`)
+	stopped := instanceResponse(name, `, "status": "TERMINATED"`)
 	s.Intercept(map[providertest.Capability]intercept{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: halfway,
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  answers(http.StatusOK, stopped[:len(stopped)-1]),
-		providertest.NoState:    answers(http.StatusOK, strings.Replace(described(name, ""), `"1"`, fmt.Sprintf(`"%d"`, i.ID), 1)),
+		providertest.HangsLater: hangMidResponse,
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  respondWith(http.StatusOK, stopped[:len(stopped)-1]),
+		providertest.NoState:    respondWith(http.StatusOK, strings.Replace(instanceResponse(name, ""), `"1"`, fmt.Sprintf(`"%d"`, i.ID), 1)),
 		providertest.Busy: func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 			if c.Name != "get" {
 				return false
@@ -189,11 +189,11 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Identity: identity(i),
 		Set: func(p fencing.PowerState) {
 			now := l.Get(i.Name)
-			now.Status, now.Next = words[p], ""
+			now.Status, now.Next = vendorStates[p], ""
 			l.Put(now)
 		},
-		Get:  func() fencing.PowerState { return truth(l.Get(i.Name)) },
-		Play: func(c providertest.Capability) { play(l.Server, i.Name, c) },
+		Get:  func() fencing.PowerState { return actualPower(l.Get(i.Name)) },
+		Play: func(c providertest.Capability) { injectFault(l.Server, i.Name, c) },
 		Delay: func(d time.Duration) {
 			l.Intercept(drivertest.Delay(d, func(c gceapi.Call) bool { return c.Name == "get" }))
 		},

@@ -38,8 +38,8 @@ type interceptor = func(http.ResponseWriter, *http.Request, hetznerapi.Call) boo
 
 var hang = drivertest.Hang[hetznerapi.Call]
 
-// answers gives everybody the same answer.
-func answers(status int, body string) interceptor {
+// respondWith gives everybody the same answer.
+func respondWith(status int, body string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
@@ -48,8 +48,8 @@ func answers(status int, body string) interceptor {
 	}
 }
 
-// fails gives everybody the same error.
-func fails(status int, code string) interceptor {
+// failWith gives everybody the same error.
+func failWith(status int, code string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
 		if status == http.StatusTooManyRequests {
 			w.Header().Set("Retry-After", "60") // longer than a reading can wait
@@ -59,23 +59,23 @@ func fails(status int, code string) interceptor {
 	}
 }
 
-// halfway sends the head of an answer, and then nothing.
-func halfway(w http.ResponseWriter, r *http.Request, c hetznerapi.Call) bool {
+// hangMidResponse sends the head of an answer, and then nothing.
+func hangMidResponse(w http.ResponseWriter, r *http.Request, c hetznerapi.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, `{"server": {"id": `)
 	_ = http.NewResponseController(w).Flush()
 	return hang(w, r, c)
 }
 
-func play(h *hetznerapi.Hetzner, id int64, what providertest.Capability) {
+func injectFault(h *hetznerapi.Hetzner, id int64, what providertest.Capability) {
 	n := strconv.FormatInt(id, 10)
 	h.Intercept(map[providertest.Capability]interceptor{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: halfway,
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  answers(http.StatusOK, `{"server": {"id": `+n+`, "status": "off"`),
-		providertest.NoState:    answers(http.StatusOK, `{"server": {"id": `+n+`}}`),
-		providertest.Busy:       fails(http.StatusServiceUnavailable, "maintenance"),
+		providertest.HangsLater: hangMidResponse,
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  respondWith(http.StatusOK, `{"server": {"id": `+n+`, "status": "off"`),
+		providertest.NoState:    respondWith(http.StatusOK, `{"server": {"id": `+n+`}}`),
+		providertest.Busy:       failWith(http.StatusServiceUnavailable, "maintenance"),
 		providertest.RefusesWhenOff: func(w http.ResponseWriter, _ *http.Request, c hetznerapi.Call) bool {
 			is := h.Get(id).Status
 			if c.Name == "poweroff" && is == "off" || c.Name == "poweron" && is == "running" {
@@ -114,7 +114,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 			}
 			return fencing.Unknown
 		},
-		Play:   func(what providertest.Capability) { play(h, id, what) },
+		Play:   func(what providertest.Capability) { injectFault(h, id, what) },
 		Delay:  func(d time.Duration) { h.Intercept(drivertest.Delay[hetznerapi.Call](d, nil)) },
 		LogIns: func() int { return len(h.Calls()) },
 		Commands: func() (n int) {

@@ -42,23 +42,23 @@ func calls(h *hetznerapi.Hetzner) string {
 	return strings.Join(names, ", ")
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
+func TestReadFailures(t *testing.T) {
 	type change = func(*hetznerapi.Hetzner, *providers.Machine)
-	says := func(i interceptor) change {
+	withInterceptor := func(i interceptor) change {
 		return func(h *hetznerapi.Hetzner, _ *providers.Machine) { h.Intercept(i) }
 	}
 	for name, x := range map[string]struct {
-		change change
-		kind   fencing.FailureKind
-		words  string
+		change   change
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"a deleted server, or another project's": {func(_ *hetznerapi.Hetzner, m *providers.Machine) { *m = machine("hcloud://7") }, fencing.NotFound, "Not found does not mean powered off"},
-		"another server answers":                 {says(answers(http.StatusOK, `{"server": {"id": 7, "status": "off"}}`)), fencing.Malformed, "does not describe this server"},
-		"no server in the answer":                {says(answers(http.StatusOK, `{}`)), fencing.Malformed, "proxy"},
-		"a log-in page":                          {says(answers(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
-		"a redirect":                             {says(answers(http.StatusFound, "{}")), fencing.Malformed, "proxy"},
-		"a bad gateway":                          {says(answers(http.StatusBadGateway, "")), fencing.Failed, "HTTP 502"},
-		"throttled":                              {says(fails(http.StatusTooManyRequests, "rate_limit_exceeded")), fencing.Busy, "exceeded Hetzner's rate limit"},
+		"another server answers":                 {withInterceptor(respondWith(http.StatusOK, `{"server": {"id": 7, "status": "off"}}`)), fencing.Malformed, "does not describe this server"},
+		"no server in the answer":                {withInterceptor(respondWith(http.StatusOK, `{}`)), fencing.Malformed, "proxy"},
+		"a log-in page":                          {withInterceptor(respondWith(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
+		"a redirect":                             {withInterceptor(respondWith(http.StatusFound, "{}")), fencing.Malformed, "proxy"},
+		"a bad gateway":                          {withInterceptor(respondWith(http.StatusBadGateway, "")), fencing.Failed, "HTTP 502"},
+		"throttled":                              {withInterceptor(failWith(http.StatusTooManyRequests, "rate_limit_exceeded")), fencing.Busy, "exceeded Hetzner's rate limit"},
 		"a token that is none":                   {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.Credentials.Password = "a\nb" }, fencing.Misconfigured, "characters"},
 		"no token":                               {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "no password"},
 		"a system":                               {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
@@ -69,16 +69,16 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			h, m := project(t), machine("hcloud://42")
 			x.change(h, &m)
 			r := newDriver(t, h).Read(t.Context(), m)
-			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
+			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
+				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 		})
 	}
 }
 
-// TestManyAreOneList: the servers that fall silent together are read together, page by
+// TestConcurrentReadsAreBatched: the servers that fall silent together are read together, page by
 // page, and one that is gone hides no other.
-func TestManyAreOneList(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	h := project(t)
 	d := newDriver(t, h)
 	hetzner.GatherLong(d)
@@ -103,7 +103,7 @@ func TestManyAreOneList(t *testing.T) {
 	if n := len(h.Calls()); n < 3 || n > 9 {
 		t.Errorf("121 servers by %s", calls(h))
 	}
-	h.Intercept(answers(http.StatusOK, `{"servers": [], "meta": {"pagination": {"page": 1, "next_page": 2}}}`))
+	h.Intercept(respondWith(http.StatusOK, `{"servers": [], "meta": {"pagination": {"page": 1, "next_page": 2}}}`))
 	wg.Go(func() { d.Read(t.Context(), machine("hcloud://100")) })
 	if r := d.Read(t.Context(), machine("hcloud://101")); r.Failure.Kind != fencing.Malformed {
 		t.Errorf("a list without an end: %s: %s", r.Failure.Kind, r.Failure.Message)
@@ -111,11 +111,11 @@ func TestManyAreOneList(t *testing.T) {
 	wg.Wait()
 }
 
-// TestThrottledProjectIsLeftInPeace: the next server's reading sends nothing.
-func TestThrottledProjectIsLeftInPeace(t *testing.T) {
+// TestThrottledProjectIsPaused: the next server's reading sends nothing.
+func TestThrottledProjectIsPaused(t *testing.T) {
 	h := project(t)
 	d := newDriver(t, h)
-	h.Intercept(fails(http.StatusTooManyRequests, "rate_limit_exceeded"))
+	h.Intercept(failWith(http.StatusTooManyRequests, "rate_limit_exceeded"))
 	if r := d.Read(t.Context(), machine("hcloud://42")); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter == 0 {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
@@ -164,22 +164,22 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
 		h := project(t)
 		h.Intercept(func(_ http.ResponseWriter, _ *http.Request, c hetznerapi.Call) bool {
 			if c.Name != "poweroff" {
 				return false
 			}
-			if carriedOut {
+			if executed {
 				h.Put(hetznerapi.Server{ID: 42, Status: "off"})
 			}
 			panic(http.ErrAbortHandler)
 		})
 		err := newDriver(t, h).PowerOff(t.Context(), machine("hcloud://42"))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if got := calls(h); got != "show, poweroff, show" {
 			t.Errorf("calls %s", got)
@@ -219,14 +219,14 @@ func TestDedicated(t *testing.T) {
 	if r := d.Read(t.Context(), machine("hrobot://7")); r.Failure.Kind != fencing.NotFound {
 		t.Errorf("another account's: %s: %s", r.Failure.Kind, r.Failure.Message)
 	}
-	h.Intercept(fails(http.StatusForbidden, "RATE_LIMIT_EXCEEDED"))
+	h.Intercept(failWith(http.StatusForbidden, "RATE_LIMIT_EXCEEDED"))
 	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter == 0 {
 		t.Errorf("throttled with 403: %s: %s", r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestRobotLocksOut: Robot blocks the address of who shows a wrong password thrice.
-func TestRobotLocksOut(t *testing.T) {
+// TestRobotLoginAndRateLimits: Robot blocks the address of who shows a wrong password thrice.
+func TestRobotLoginAndRateLimits(t *testing.T) {
 	h := project(t)
 	d := newDriver(t, h)
 	h.PutDedicated(321, "running")

@@ -27,13 +27,13 @@ func TestPower(t *testing.T) {
 		"migrating": fencing.Unknown, "rebuilding": fencing.Unknown, "unknown": fencing.Unknown,
 		"": fencing.Unknown, "Off": fencing.Unknown, "off.": fencing.Unknown, "off-tomorrow": fencing.Unknown,
 	} {
-		got, doubt := server{Status: status}.power(location{id: 1})
-		if got != want || (doubt != nil) != (got == fencing.Unknown) {
-			t.Errorf("%q: %s, %v", status, got, doubt)
+		got, cause := server{Status: status}.power(location{id: 1})
+		if got != want || (cause != nil) != (got == fencing.Unknown) {
+			t.Errorf("%q: %s, %v", status, got, cause)
 		}
 	}
-	if got, doubt := (server{Status: "off", Locked: true}).power(location{id: 1}); got != fencing.Unknown || providers.KindOf(doubt) != fencing.Busy {
-		t.Errorf("off and locked: %s, %v", got, doubt)
+	if got, cause := (server{Status: "off", Locked: true}).power(location{id: 1}); got != fencing.Unknown || providers.KindOf(cause) != fencing.Busy {
+		t.Errorf("off and locked: %s, %v", got, cause)
 	}
 }
 

@@ -42,14 +42,14 @@ func hang(_ http.ResponseWriter, r *http.Request) bool {
 	panic(http.ErrAbortHandler) // an empty answer might still be read
 }
 
-// at plays a fault for the paths that end so.
-func at(end string, f fault) fault {
+// onPath plays a fault for the paths that end so.
+func onPath(end string, f fault) fault {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		return strings.HasSuffix(r.URL.Path, end) && f(w, r)
 	}
 }
 
-func answers(status int, body string) fault {
+func respondWith(status int, body string) fault {
 	return func(w http.ResponseWriter, _ *http.Request) bool {
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
@@ -61,25 +61,25 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	s, d := serve(t, spec.UUID, spec.Serial, time.Now,
 		prismapi.Account{Name: spec.Operator.Username, Password: spec.Operator.Password},
 		prismapi.Account{Name: spec.Reader.Username, Password: spec.Reader.Password, ReadOnly: true})
-	words := map[fencing.PowerState]string{fencing.On: "ON", fencing.Off: "OFF", fencing.Suspended: "PAUSED"}
-	begun := `{"data":{"extId":"` + spec.UUID + `","cluster":{"extId":"east"}`
-	played := map[providertest.Capability]fault{
+	vendorStates := map[fencing.PowerState]string{fencing.On: "ON", fencing.Off: "OFF", fencing.Suspended: "PAUSED"}
+	prefix := `{"data":{"extId":"` + spec.UUID + `","cluster":{"extId":"east"}`
+	faults := map[providertest.Capability]fault{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: at("/hosts", hang),
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  at("/vms/"+spec.UUID, answers(http.StatusOK, begun+`,"powerState":"OFF"`)),
-		providertest.NoState:    at("/vms/"+spec.UUID, answers(http.StatusOK, begun+`}}`)),
-		providertest.Busy:       answers(http.StatusServiceUnavailable, ""),
+		providertest.HangsLater: onPath("/hosts", hang),
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  onPath("/vms/"+spec.UUID, respondWith(http.StatusOK, prefix+`,"powerState":"OFF"`)),
+		providertest.NoState:    onPath("/vms/"+spec.UUID, respondWith(http.StatusOK, prefix+`}}`)),
+		providertest.Busy:       respondWith(http.StatusServiceUnavailable, ""),
 	}
 	return &providertest.Endpoint{
 		Driver: d, Machine: providers.Machine{Address: s.Addr(), System: "nutanix://" + spec.UUID},
 		Identity: fencing.Identity{UUID: spec.UUID, InstanceID: spec.UUID},
 		LogIns:   s.Calls, Commands: s.Commands,
-		Set: func(p fencing.PowerState) { s.With(func(r *prismapi.Records) { r.VMs[0].State = words[p] }) },
+		Set: func(p fencing.PowerState) { s.With(func(r *prismapi.Records) { r.VMs[0].State = vendorStates[p] }) },
 		Get: func() (is fencing.PowerState) {
 			s.With(func(r *prismapi.Records) {
-				for p, word := range words {
-					if r.VMs[0].State == word {
+				for p, vendorState := range vendorStates {
+					if r.VMs[0].State == vendorState {
 						is = p
 					}
 				}
@@ -87,7 +87,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 			return is
 		},
 		Play: func(c providertest.Capability) {
-			s.Intercept(played[c])
+			s.Intercept(faults[c])
 			if c == providertest.Closed {
 				s.Close()
 			}

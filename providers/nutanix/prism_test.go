@@ -34,22 +34,22 @@ type prism struct {
 	*prismapi.Server
 	driver  providers.Driver
 	machine providers.Machine
-	// later is by how much the driver's clock is ahead.
-	later atomic.Int64
+	// clockOffset is by how much the driver's clock is ahead.
+	clockOffset atomic.Int64
 }
 
 func newPrism(t *testing.T) *prism {
 	t.Helper()
 	p := &prism{}
-	p.Server, p.driver = serve(t, id, vmName, func() time.Time { return time.Now().Add(time.Duration(p.later.Load())) }, prismapi.Account{Password: key})
+	p.Server, p.driver = serve(t, id, vmName, func() time.Time { return time.Now().Add(time.Duration(p.clockOffset.Load())) }, prismapi.Account{Password: key})
 	p.With(state("OFF"))
 	p.machine = providers.Machine{Node: "node-1", Address: p.Addr(), Credentials: providers.Credentials{Username: "x-ntnx-api-key", Password: key}}
 	p.machine.Expected.UUID = id
 	return p
 }
 
-// reads wants a power state, or the kind of a failure.
-func (p *prism) reads(t *testing.T, want fmt.Stringer) fencing.Reading {
+// wantReading wants a power state, or the kind of a failure.
+func (p *prism) wantReading(t *testing.T, want fmt.Stringer) fencing.Reading {
 	t.Helper()
 	r := p.driver.Read(t.Context(), p.machine)
 	if r.Power != want && r.Failure.Kind != want {
@@ -58,7 +58,9 @@ func (p *prism) reads(t *testing.T, want fmt.Stringer) fencing.Reading {
 	return r
 }
 
-func state(word string) func(*records) { return func(r *records) { r.VMs[0].State = word } }
+func state(vendorState string) func(*records) {
+	return func(r *records) { r.VMs[0].State = vendorState }
+}
 
 func task(status, vm string) func(*records) {
 	return func(r *records) {
@@ -66,15 +68,17 @@ func task(status, vm string) func(*records) {
 	}
 }
 
-func lose(cluster int) func(*records) { return func(r *records) { r.Clusters[cluster].Lost = true } }
+func loseCluster(cluster int) func(*records) {
+	return func(r *records) { r.Clusters[cluster].Lost = true }
+}
 
 func disconnect(cluster, host int) func(*records) {
 	return func(r *records) { r.Clusters[cluster].Hosts[host].Connection = "DISCONNECTED" }
 }
 
-func namesake(word string) func(*records) {
+func addCopy(vendorState string) func(*records) {
 	return func(r *records) {
-		r.VMs = append(r.VMs, prismapi.VM{ID: otherID, BIOS: id, Name: vmName, State: word, Cluster: "west", Host: "west-1"})
+		r.VMs = append(r.VMs, prismapi.VM{ID: otherID, BIOS: id, Name: vmName, State: vendorState, Cluster: "west", Host: "west-1"})
 	}
 }
 
@@ -96,24 +100,24 @@ func TestStates(t *testing.T) {
 		"a task on the third page":     {append(slices.Repeat(changes{task("RUNNING", otherID)}, 200), task("RUNNING", id)), fencing.Busy},
 		"tasks without end":            {slices.Repeat(changes{task("RUNNING", otherID)}, 1001), fencing.Malformed},
 		"old tasks, and others'":       {changes{task("SUCCEEDED", id), task("FAILED", id), task("RUNNING", otherID)}, fencing.Off},
-		"its cluster is lost":          {changes{lose(0)}, fencing.Unreachable},
-		"on in a cluster that is lost": {changes{state("ON"), lose(0)}, fencing.Unreachable},
-		"another cluster is lost":      {changes{lose(1), disconnect(1, 0)}, fencing.Off},
+		"its cluster is lost":          {changes{loseCluster(0)}, fencing.Unreachable},
+		"on in a cluster that is lost": {changes{state("ON"), loseCluster(0)}, fencing.Unreachable},
+		"another cluster is lost":      {changes{loseCluster(1), disconnect(1, 0)}, fencing.Off},
 		"no cluster":                   {changes{func(r *records) { r.VMs[0].Cluster = "" }}, fencing.Malformed},
 		"the hosts are hidden":         {changes{func(r *records) { r.Clusters[0].Hosts = nil }}, fencing.Forbidden},
 		"on, and its host is lost":     {changes{state("ON"), disconnect(0, 0)}, fencing.Unreachable},
 		"on, and another host is lost": {changes{state("ON"), disconnect(0, 1)}, fencing.On},
-		"its copy runs":                {changes{namesake("ON")}, fencing.Ambiguous},
-		"its copy is off":              {changes{namesake("OFF")}, fencing.Off},
-		"its copy's cluster is lost":   {changes{namesake("OFF"), lose(1)}, fencing.Ambiguous},
-		"its copy's host is lost":      {changes{namesake("OFF"), disconnect(1, 0)}, fencing.Unreachable},
+		"its copy runs":                {changes{addCopy("ON")}, fencing.Ambiguous},
+		"its copy is off":              {changes{addCopy("OFF")}, fencing.Off},
+		"its copy's cluster is lost":   {changes{addCopy("OFF"), loseCluster(1)}, fencing.Ambiguous},
+		"its copy's host is lost":      {changes{addCopy("OFF"), disconnect(1, 0)}, fencing.Unreachable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPrism(t)
 			for _, change := range c.changes {
 				p.With(change)
 			}
-			p.reads(t, c.want)
+			p.wantReading(t, c.want)
 			err := p.driver.PowerOn(t.Context(), p.machine)
 			if (p.Commands() == 1) != (c.want == fencing.Off) {
 				t.Errorf("%d commands to start it: %v", p.Commands(), err)
@@ -126,44 +130,44 @@ func TestStates(t *testing.T) {
 
 // TestHosts: each state of a hypervisor, with the connections under which OFF counts.
 func TestHosts(t *testing.T) {
-	heard := []string{"CONNECTED"}
-	whichever := []string{"CONNECTED", "DISCONNECTED", ""}
+	connected := []string{"CONNECTED"}
+	anyConnection := []string{"CONNECTED", "DISCONNECTED", ""}
 	states := map[string][]string{
-		"ACROPOLIS_NORMAL": heard, "ENTERING_MAINTENANCE_MODE": heard, "RESERVING_FOR_HA_FAILOVER": heard, "RESERVED_FOR_HA_FAILOVER": heard,
-		"HA_HEALING_SOURCE": heard, "HA_HEALING_TARGET": heard, "ENTERED_MAINTENANCE_MODE": whichever,
+		"ACROPOLIS_NORMAL": connected, "ENTERING_MAINTENANCE_MODE": connected, "RESERVING_FOR_HA_FAILOVER": connected, "RESERVED_FOR_HA_FAILOVER": connected,
+		"HA_HEALING_SOURCE": connected, "HA_HEALING_TARGET": connected, "ENTERED_MAINTENANCE_MODE": anyConnection,
 		"HA_FAILOVER_SOURCE": nil, "HA_FAILOVER_TARGET": nil, "ENTERING_MAINTENANCE_MODE_FROM_HA_FAILOVER": nil,
 	}
 	providertest.States(t, "nutanix", slices.Collect(maps.Keys(states))...)
 	states["$UNKNOWN"] = nil
 	p := newPrism(t)
-	for word, counts := range states {
-		for _, connection := range whichever {
+	for vendorState, counts := range states {
+		for _, connection := range anyConnection {
 			p.With(func(r *records) {
-				r.Clusters[0].Hosts[1] = prismapi.Host{ID: "east-2", State: word, Connection: connection}
+				r.Clusters[0].Hosts[1] = prismapi.Host{ID: "east-2", State: vendorState, Connection: connection}
 			})
 			r := p.driver.Read(t.Context(), p.machine)
 			if r.SaysOff() != slices.Contains(counts, connection) {
-				t.Errorf("%s and %q: %v: %s", word, connection, r.Power, r.Failure.Message)
+				t.Errorf("%s and %q: %v: %s", vendorState, connection, r.Power, r.Failure.Message)
 			}
 		}
 	}
 }
 
-// TestEachAnswerIsNeeded: whichever call of a reading fails or says nothing, the machine is not off.
-func TestEachAnswerIsNeeded(t *testing.T) {
+// TestEachResponseIsRequired: whichever call of a reading fails or says nothing, the machine is not off.
+func TestEachResponseIsRequired(t *testing.T) {
 	p := newPrism(t)
-	p.reads(t, fencing.Off)
+	p.wantReading(t, fencing.Off)
 	calls := p.Calls()
 	for name, f := range map[string]fault{
-		"empty":           answers(http.StatusOK, `{}`),
-		"a part":          answers(http.StatusOK, `{"metadata":{"totalAvailableResults":3}}`),
-		"of another":      answers(http.StatusOK, `{"data":{"extId":"west","config":{"isAvailable":true}}}`),
-		"unnamed targets": answers(http.StatusOK, `{"metadata":{"totalAvailableResults":1},"data":[{"numberOfEntitiesAffected":400}]}`),
-		"a redirect":      answers(http.StatusFound, ""),
-		"the key":         answers(http.StatusForbidden, `{"data":{"error":[{"message":"`+key+`"}]}}`),
+		"empty":           respondWith(http.StatusOK, `{}`),
+		"a part":          respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":3}}`),
+		"of another":      respondWith(http.StatusOK, `{"data":{"extId":"west","config":{"isAvailable":true}}}`),
+		"unnamed targets": respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":1},"data":[{"numberOfEntitiesAffected":400}]}`),
+		"a redirect":      respondWith(http.StatusFound, ""),
+		"the key":         respondWith(http.StatusForbidden, `{"data":{"error":[{"message":"`+key+`"}]}}`),
 		"dies": func(w http.ResponseWriter, r *http.Request) bool {
 			w.Header().Set("Content-Length", "999")
-			return answers(http.StatusInternalServerError, `{"data":`)(w, r)
+			return respondWith(http.StatusInternalServerError, `{"data":`)(w, r)
 		},
 	} {
 		for n := range calls {
@@ -177,14 +181,14 @@ func TestEachAnswerIsNeeded(t *testing.T) {
 	}
 }
 
-// TestStartedMeanwhile: the task that starts the machine ends just before the tasks are listed.
-func TestStartedMeanwhile(t *testing.T) {
+// TestStartDuringAReading: the task that starts the machine ends just before the tasks are listed.
+func TestStartDuringAReading(t *testing.T) {
 	p := newPrism(t)
-	p.Intercept(at("/tasks", func(http.ResponseWriter, *http.Request) bool {
+	p.Intercept(onPath("/tasks", func(http.ResponseWriter, *http.Request) bool {
 		p.With(state("ON"))
 		return false
 	}))
-	p.reads(t, fencing.On)
+	p.wantReading(t, fencing.On)
 }
 
 func TestNames(t *testing.T) {
@@ -195,11 +199,11 @@ func TestNames(t *testing.T) {
 		"nutanix://node-1": fencing.Misconfigured, "vsphere://" + id: fencing.Misconfigured, strings.Repeat("x", 81): fencing.Misconfigured,
 	} {
 		p.machine.System = system
-		p.reads(t, want)
+		p.wantReading(t, want)
 	}
-	p.With(namesake("OFF"))
+	p.With(addCopy("OFF"))
 	p.machine.System = vmName
-	p.reads(t, fencing.Ambiguous)
+	p.wantReading(t, fencing.Ambiguous)
 }
 
 // TestProviderID: it counts against what a kubelet says, and outlasts a failover where the BIOS UUID does.
@@ -218,7 +222,7 @@ func TestProviderID(t *testing.T) {
 		})
 		p.machine.System = vmName
 		p.machine.Expected.InstanceID = p.driver.(providers.Namer).InstanceID("nutanix://" + strings.ToUpper(c.providerID))
-		match, why := p.machine.Expected.Match(p.reads(t, fencing.Off).Identity)
+		match, why := p.machine.Expected.Match(p.wantReading(t, fencing.Off).Identity)
 		if match != c.want {
 			t.Errorf("%+v: %v: %s", c, match, why)
 		}
@@ -246,16 +250,16 @@ func TestFailover(t *testing.T) {
 			p.With(func(r *records) { r.VMs[0].Attributes, r.ServesV42 = c.attributes, !c.oldAPI })
 			p.machine.System = id
 			p.machine.Expected.Identity = fencing.Identity{UUID: cmp.Or(c.nodeUUID, id), InstanceID: otherID}
-			if match, why := p.machine.Expected.Match(p.reads(t, fencing.Off).Identity); match != c.want {
+			if match, why := p.machine.Expected.Match(p.wantReading(t, fencing.Off).Identity); match != c.want {
 				t.Errorf("%v: %s", match, why)
 			}
 			if err := p.driver.PowerOn(t.Context(), p.machine); (p.Commands() == 1) != (c.want == fencing.IdentityProved) {
 				t.Errorf("%d commands: %v", p.Commands(), err)
 			}
 			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-				return strings.Contains(r.URL.Path, "/v4.2/") && answers(http.StatusServiceUnavailable, "")(w, r)
+				return strings.Contains(r.URL.Path, "/v4.2/") && respondWith(http.StatusServiceUnavailable, "")(w, r)
 			})
-			p.reads(t, fencing.Busy)
+			p.wantReading(t, fencing.Busy)
 		})
 	}
 }
@@ -264,7 +268,7 @@ func TestFailover(t *testing.T) {
 func TestHiddenMachine(t *testing.T) {
 	p := newPrism(t)
 	nutanix.Gather(p.driver, time.Second)
-	p.Intercept(at(otherID, answers(http.StatusForbidden, "")))
+	p.Intercept(onPath(otherID, respondWith(http.StatusForbidden, "")))
 	hidden := p.machine
 	hidden.System = otherID
 	var wg sync.WaitGroup
@@ -273,13 +277,13 @@ func TestHiddenMachine(t *testing.T) {
 			t.Errorf("the hidden machine reads %v", r.Power)
 		}
 	})
-	p.reads(t, fencing.Off)
+	p.wantReading(t, fencing.Off)
 	wg.Wait()
 }
 
-// TestSurveyLooksAhead: what would stand in the way of a proof is told while the machine runs.
-func TestSurveyLooksAhead(t *testing.T) {
-	for want, change := range map[string]func(*records){"": task("RUNNING", id), "east-2": disconnect(0, 1), otherID: namesake("ON")} {
+// TestSurveyWarnsOfBlockedProofs: what would stand in the way of a proof is told while the machine runs.
+func TestSurveyWarnsOfBlockedProofs(t *testing.T) {
+	for want, change := range map[string]func(*records){"": task("RUNNING", id), "east-2": disconnect(0, 1), otherID: addCopy("ON")} {
 		p := newPrism(t)
 		p.With(state("ON"))
 		p.With(change)
@@ -287,7 +291,7 @@ func TestSurveyLooksAhead(t *testing.T) {
 		if r.Power != fencing.On || !strings.Contains(a.Foreseen, want) || (want == "") != (a.Foreseen == "") {
 			t.Errorf("%v, foreseen %q, want %q", r.Power, a.Foreseen, want)
 		}
-		p.Intercept(at("/tasks", answers(http.StatusForbidden, "")))
+		p.Intercept(onPath("/tasks", respondWith(http.StatusForbidden, "")))
 		r, _ = providers.Survey(t.Context(), p.driver, p.machine, false)
 		if r.Failure.Kind != fencing.Forbidden {
 			t.Errorf("an account that sees no tasks: %+v", r.Failure)
@@ -295,8 +299,8 @@ func TestSurveyLooksAhead(t *testing.T) {
 	}
 }
 
-// TestManyAtOnce: twenty machines cost what one does, and each gets its own answer.
-func TestManyAtOnce(t *testing.T) {
+// TestConcurrentReadsAreBatched: twenty machines cost what one does, and each gets its own answer.
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	p := newPrism(t)
 	nutanix.Gather(p.driver, time.Minute)
 	var wg sync.WaitGroup
@@ -322,16 +326,16 @@ func TestManyAtOnce(t *testing.T) {
 // TestBackoff checks that a rejected account sends nothing for a while, and then recovers.
 func TestBackoff(t *testing.T) {
 	p := newPrism(t)
-	p.Intercept(answers(http.StatusUnauthorized, ""))
-	failure := p.reads(t, fencing.Unauthorized).Failure
+	p.Intercept(respondWith(http.StatusUnauthorized, ""))
+	failure := p.wantReading(t, fencing.Unauthorized).Failure
 	if failure.Throttled {
 		t.Error("a rejected login is reported as a rate limit")
 	}
 	p.Intercept(nil)
-	p.later.Store(int64(-time.Hour)) // however slow this computer is
-	p.reads(t, fencing.Unauthorized)
-	p.later.Store(int64(failure.RetryAfter))
-	p.reads(t, fencing.Off)
+	p.clockOffset.Store(int64(-time.Hour)) // however slow this computer is
+	p.wantReading(t, fencing.Unauthorized)
+	p.clockOffset.Store(int64(failure.RetryAfter))
+	p.wantReading(t, fencing.Off)
 }
 
 // TestLongRetryAfter checks that a pause that outlasts the reading fails it, and also applies to the next one.
@@ -339,10 +343,10 @@ func TestLongRetryAfter(t *testing.T) {
 	p := newPrism(t)
 	p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		w.Header().Set("Retry-After", "300")
-		return answers(http.StatusTooManyRequests, "")(w, r)
+		return respondWith(http.StatusTooManyRequests, "")(w, r)
 	})
 	for range 2 {
-		if f := p.reads(t, fencing.Busy).Failure; !f.Throttled || f.RetryAfter < time.Minute || p.Calls() != 1 {
+		if f := p.wantReading(t, fencing.Busy).Failure; !f.Throttled || f.RetryAfter < time.Minute || p.Calls() != 1 {
 			t.Errorf("after %d requests: %+v", p.Calls(), f)
 		}
 	}
@@ -350,12 +354,12 @@ func TestLongRetryAfter(t *testing.T) {
 
 func TestCommandsThatFail(t *testing.T) {
 	for want, f := range map[string]fault{
-		"returned no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`","powerState":"ON","cluster":{"extId":"east"}}}`)),
-		"412 Precondition Failed":      at("/power-off", answers(http.StatusPreconditionFailed, "")),
-		"may still have been executed": at("/power-off", answers(http.StatusAccepted, `{}`)),
+		"returned no ETag":             onPath(id, respondWith(http.StatusOK, `{"data":{"extId":"`+id+`","powerState":"ON","cluster":{"extId":"east"}}}`)),
+		"412 Precondition Failed":      onPath("/power-off", respondWith(http.StatusPreconditionFailed, "")),
+		"may still have been executed": onPath("/power-off", respondWith(http.StatusAccepted, `{}`)),
 		"FAILED: the host is busy": func(w http.ResponseWriter, r *http.Request) bool {
-			return at("/power-off", answers(http.StatusAccepted, `{"data":{"extId":"t"}}`))(w, r) ||
-				at("/t", answers(http.StatusOK, `{"data":{"status":"FAILED","errorMessages":[{"message":"the host is busy"}]}}`))(w, r)
+			return onPath("/power-off", respondWith(http.StatusAccepted, `{"data":{"extId":"t"}}`))(w, r) ||
+				onPath("/t", respondWith(http.StatusOK, `{"data":{"status":"FAILED","errorMessages":[{"message":"the host is busy"}]}}`))(w, r)
 		},
 	} {
 		p := newPrism(t)
@@ -370,13 +374,13 @@ func TestCommandsThatFail(t *testing.T) {
 
 // TestPowerOffIsSent: also to a machine that is paused, and to one whose record may lag behind.
 func TestPowerOffIsSent(t *testing.T) {
-	for _, word := range []string{"PAUSED", "OFF"} {
+	for _, vendorState := range []string{"PAUSED", "OFF"} {
 		p := newPrism(t)
-		p.With(state(word))
+		p.With(state(vendorState))
 		err := p.driver.PowerOff(t.Context(), p.machine)
 		if err != nil || p.Commands() != 1 {
-			t.Errorf("%s: %v after %d commands", word, err, p.Commands())
+			t.Errorf("%s: %v after %d commands", vendorState, err, p.Commands())
 		}
-		p.reads(t, fencing.Off)
+		p.wantReading(t, fencing.Off)
 	}
 }

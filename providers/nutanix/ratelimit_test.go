@@ -52,7 +52,7 @@ func TestConsecutiveReadings(t *testing.T) {
 	p.EnforceLimits(time.Now)
 	p.machine.System = vmName // needs two lists
 	for range 2 {
-		p.reads(t, fencing.Off)
+		p.wantReading(t, fencing.Off)
 	}
 }
 
@@ -60,18 +60,18 @@ func TestConsecutiveReadings(t *testing.T) {
 func TestReadByUUID(t *testing.T) {
 	p := newPrism(t)
 	var lists atomic.Int32
-	p.Intercept(at("/vms", func(http.ResponseWriter, *http.Request) bool {
+	p.Intercept(onPath("/vms", func(http.ResponseWriter, *http.Request) bool {
 		lists.Add(1)
 		return false
 	}))
-	for word, want := range map[string]struct {
+	for vendorState, want := range map[string]struct {
 		power fencing.PowerState
 		lists int32
 	}{"ON": {fencing.On, 0}, "OFF": {fencing.Off, 1}} {
-		p.With(state(word))
-		p.reads(t, want.power)
+		p.With(state(vendorState))
+		p.wantReading(t, want.power)
 		if got := lists.Swap(0); got != want.lists {
-			t.Errorf("%s: %d lists, want %d", word, got, want.lists)
+			t.Errorf("%s: %d lists, want %d", vendorState, got, want.lists)
 		}
 	}
 }
@@ -84,9 +84,9 @@ func TestEachRequestIsRetried(t *testing.T) {
 			t.Parallel()
 			p := newPrism(t)
 			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-				return p.Calls() == n+1 && answers(http.StatusTooManyRequests, "")(w, r)
+				return p.Calls() == n+1 && respondWith(http.StatusTooManyRequests, "")(w, r)
 			})
-			p.reads(t, fencing.Off)
+			p.wantReading(t, fencing.Off)
 			if p.Calls() != requests+1 {
 				t.Errorf("%d requests", p.Calls())
 			}

@@ -52,34 +52,34 @@ func calls(c *openstackapi.Cloud) string {
 	return strings.Join(names, ", ")
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
+func TestReadFailures(t *testing.T) {
 	type change = func(*openstackapi.Cloud, *providers.Machine)
-	says := func(i interceptor) change {
+	withInterceptor := func(i interceptor) change {
 		return func(c *openstackapi.Cloud, _ *providers.Machine) { c.Intercept(i) }
 	}
 	stopped := func(id string) string {
 		return `{"server": {"id": "` + id + `", "OS-EXT-STS:vm_state": "stopped", "OS-EXT-STS:task_state": null, "OS-EXT-STS:power_state": 4}}`
 	}
 	for name, x := range map[string]struct {
-		options string
-		change  change
-		kind    fencing.FailureKind
-		words   string
+		options  string
+		change   change
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"a deleted server, or another project's": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "Not found does not mean powered off"},
-		"another server answers":                 {"", says(loggedIn(answers(http.StatusOK, stopped(two)))), fencing.Malformed, "does not describe this server"},
-		"no server in the answer":                {"", says(loggedIn(answers(http.StatusOK, `{"stopped": true}`))), fencing.Malformed, "proxy"},
+		"another server answers":                 {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, stopped(two)))), fencing.Malformed, "does not describe this server"},
+		"no server in the answer":                {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, `{"stopped": true}`))), fencing.Malformed, "proxy"},
 		"a region that is not there":             {`, "region": "Mars"`, nil, fencing.Misconfigured, "RegionOne"},
 		"regions, and none is chosen": {"", func(c *openstackapi.Cloud, _ *providers.Machine) { c.Regions("A", "B") },
 			fencing.Misconfigured, "set options.region"},
 		"a credential that is gone": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Username = "gone" },
 			fencing.Unauthorized, "application credential does not exist"},
-		"a log-in page":             {"", says(answers(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
-		"a redirect":                {"", says(loggedIn(answers(http.StatusFound, ""))), fencing.Malformed, "proxy"},
-		"a token like none":         {"", says(answers(http.StatusCreated, `{"token": {}}`)), fencing.Malformed, "no token"},
-		"throttled":                 {"", says(loggedIn(answers(http.StatusTooManyRequests, "slow down"))), fencing.Busy, "slow down"},
-		"an access rule is missing": {"", says(loggedIn(answers(http.StatusUnauthorized, "no"))), fencing.Unauthorized, "access rules"},
-		"a role is missing":         {"", says(loggedIn(answers(http.StatusForbidden, "no"))), fencing.Forbidden, "role"},
+		"a log-in page":             {"", withInterceptor(respondWith(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
+		"a redirect":                {"", withInterceptor(exceptLogin(respondWith(http.StatusFound, ""))), fencing.Malformed, "proxy"},
+		"a token like none":         {"", withInterceptor(respondWith(http.StatusCreated, `{"token": {}}`)), fencing.Malformed, "no token"},
+		"throttled":                 {"", withInterceptor(exceptLogin(respondWith(http.StatusTooManyRequests, "slow down"))), fencing.Busy, "slow down"},
+		"an access rule is missing": {"", withInterceptor(exceptLogin(respondWith(http.StatusUnauthorized, "no"))), fencing.Unauthorized, "access rules"},
+		"a role is missing":         {"", withInterceptor(exceptLogin(respondWith(http.StatusForbidden, "no"))), fencing.Forbidden, "role"},
 		"half a credential":         {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "application credential"},
 		"a system":                  {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
 		"a pinned machine":          {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.fingerprint"},
@@ -91,8 +91,8 @@ func TestWhatStandsInTheWay(t *testing.T) {
 				x.change(c, &m)
 			}
 			r := newDriver(t, c, x.options).Read(t.Context(), m)
-			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
+			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
+				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 			if r.Failure.Throttled != (name == "throttled") {
 				t.Errorf("Throttled is %t", r.Failure.Throttled)
@@ -105,7 +105,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 func TestLoginErrorsHaveNoAdviceForNova(t *testing.T) {
 	for _, status := range []int{400, 401, 403, 404, 406, 409, 500} {
 		c := project(t)
-		c.Intercept(answers(status, "no"))
+		c.Intercept(respondWith(status, "no"))
 		d := newDriver(t, c, "")
 		for _, f := range []fencing.Failure{d.Read(t.Context(), machine(one)).Failure, providers.FailureOf(d.PowerOff(t.Context(), machine(one)))} {
 			if f.Kind == fencing.NotFound || !strings.Contains(f.Message, "log in at Keystone") || strings.Contains(f.Message, "Nova") ||
@@ -144,8 +144,8 @@ func TestHostDown(t *testing.T) {
 // unless its Node has been well since.
 func TestEvacuated(t *testing.T) {
 	for name, x := range map[string]struct {
-		ago, well time.Duration // before the reading; the Node is well only if it is not zero
-		off       bool
+		evacuatedAgo, healthyAgo time.Duration // before the reading; the Node is well only if it is not zero
+		off                      bool
 	}{
 		"never":                                {0, 0, true},
 		"just now":                             {time.Minute, 0, false},
@@ -157,7 +157,7 @@ func TestEvacuated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, m := project(t), machine(one)
 			now := time.Now()
-			clock := now.Add(-x.well)
+			clock := now.Add(-x.healthyAgo)
 			d, err := openstack.New(providers.Settings{
 				Name: "cloud", TLS: providers.TLS{CA: c.CAPEM()}, Now: func() time.Time { return clock },
 				Options: fmt.Appendf(nil, `{"authURL": %q}`, c.AuthURL()),
@@ -165,15 +165,15 @@ func TestEvacuated(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if x.well > 0 {
+			if x.healthyAgo > 0 {
 				if r, _ := d.(providers.Surveyor).Survey(t.Context(), m, false); r.Power != fencing.On {
 					t.Fatalf("while it is well: %s: %s", r.Power, r.Failure.Message)
 				}
 			}
 			clock = now
 			stopped := openstackapi.Server{ID: one, VM: "stopped", Power: 4}
-			if x.ago > 0 {
-				stopped.Evacuated = now.Add(-x.ago)
+			if x.evacuatedAgo > 0 {
+				stopped.Evacuated = now.Add(-x.evacuatedAgo)
 			}
 			c.Put(stopped)
 			r := d.Read(t.Context(), m)
@@ -188,7 +188,7 @@ func TestEvacuated(t *testing.T) {
 // is told so while it is well.
 func TestHiddenActions(t *testing.T) {
 	c := project(t)
-	c.Intercept(loggedIn(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
+	c.Intercept(exceptLogin(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
 		if call.Name == "actions" {
 			openstackapi.WriteError(w, http.StatusForbidden, "forbidden", "Policy doesn't allow it to be performed.")
 		}
@@ -204,9 +204,9 @@ func TestHiddenActions(t *testing.T) {
 	}
 }
 
-// TestManyAreOneList: the machines that fall silent together are read together, page by
+// TestConcurrentReadsAreBatched: the machines that fall silent together are read together, page by
 // page, without following the links that the cloud gives.
-func TestManyAreOneList(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	c := project(t)
 	c.PerPage(10)
 	var ids []string
@@ -239,7 +239,7 @@ func TestManyAreOneList(t *testing.T) {
 		t.Errorf("4 machines by %+v", got)
 	}
 	// One part of the cloud is down: Nova fails for every list, and for the servers there.
-	c.Intercept(loggedIn(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
+	c.Intercept(exceptLogin(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
 		if call.Name != "list" && call.ID != two {
 			return false
 		}
@@ -349,22 +349,22 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
 		c := project(t)
 		c.Intercept(func(_ http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
 			if call.Name != "os-stop" {
 				return false
 			}
-			if carriedOut {
+			if executed {
 				c.Put(openstackapi.Server{ID: one, VM: "stopped", Power: 4})
 			}
 			panic(http.ErrAbortHandler)
 		})
 		err := newDriver(t, c, "").PowerOff(t.Context(), machine(one))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if got := calls(c); got != "log in, show, show" { // the aborted one is not counted
 			t.Errorf("calls %s", got)
@@ -387,8 +387,8 @@ func TestSurveyFindsLocks(t *testing.T) {
 	}
 }
 
-// TestWithoutADeadline: a call ends when its caller has had enough.
-func TestWithoutADeadline(t *testing.T) {
+// TestCancelledRead: a call ends when its caller has had enough.
+func TestCancelledRead(t *testing.T) {
 	c := project(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Intercept(func(w http.ResponseWriter, r *http.Request, call openstackapi.Call) bool {

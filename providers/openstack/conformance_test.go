@@ -40,7 +40,7 @@ var states = map[fencing.PowerState]openstackapi.Server{
 	fencing.Suspended:   {VM: "suspended", Power: 4},
 }
 
-func truth(s openstackapi.Server) fencing.PowerState {
+func actualPower(s openstackapi.Server) fencing.PowerState {
 	for p, as := range states {
 		if s.VM == as.VM && s.Power == as.Power && s.Task == as.Task {
 			return p
@@ -53,8 +53,8 @@ type interceptor = func(http.ResponseWriter, *http.Request, openstackapi.Call) b
 
 var hang = drivertest.Hang[openstackapi.Call]
 
-// answers gives everybody the same answer.
-func answers(status int, body string) interceptor {
+// respondWith gives everybody the same answer.
+func respondWith(status int, body string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ openstackapi.Call) bool {
 		if status == http.StatusTooManyRequests {
 			w.Header().Set("Retry-After", "60") // longer than a reading can wait
@@ -65,30 +65,30 @@ func answers(status int, body string) interceptor {
 	}
 }
 
-// loggedIn lets everybody log in.
-func loggedIn(then interceptor) interceptor {
+// exceptLogin lets everybody log in.
+func exceptLogin(then interceptor) interceptor {
 	return func(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
 		return c.Name != "log in" && then(w, r, c)
 	}
 }
 
-// halfway sends the head of an answer, and then nothing.
-func halfway(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
+// hangMidResponse sends the head of an answer, and then nothing.
+func hangMidResponse(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, `{"server": {"id": "`+c.ID)
 	_ = http.NewResponseController(w).Flush()
 	return hang(w, r, c)
 }
 
-func play(c *openstackapi.Cloud, id string, what providertest.Capability) {
+func injectFault(c *openstackapi.Cloud, id string, what providertest.Capability) {
 	stopped := `{"server": {"id": "` + id + `", "OS-EXT-STS:vm_state": "stopped", "OS-EXT-STS:task_state": null, "OS-EXT-STS:power_state": 4`
 	c.Intercept(map[providertest.Capability]interceptor{
 		providertest.Hangs:      hang,
-		providertest.HangsLater: loggedIn(halfway),
-		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  loggedIn(answers(http.StatusOK, stopped)),
-		providertest.NoState:    loggedIn(answers(http.StatusOK, `{"server": {"id": "`+id+`", "status": "UNKNOWN"}}`)),
-		providertest.Busy:       answers(http.StatusServiceUnavailable, `{"message": "Over limit"}`),
+		providertest.HangsLater: exceptLogin(hangMidResponse),
+		providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  exceptLogin(respondWith(http.StatusOK, stopped)),
+		providertest.NoState:    exceptLogin(respondWith(http.StatusOK, `{"server": {"id": "`+id+`", "status": "UNKNOWN"}}`)),
+		providertest.Busy:       respondWith(http.StatusServiceUnavailable, `{"message": "Over limit"}`),
 	}[what])
 	if what == providertest.Closed {
 		c.Close()
@@ -124,8 +124,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Machine:  providers.Machine{Address: "openstack:///" + id},
 		Identity: fencing.Identity{InstanceID: id},
 		Set:      set,
-		Get:      func() fencing.PowerState { return truth(c.Get(id)) },
-		Play:     func(what providertest.Capability) { play(c, id, what) },
+		Get:      func() fencing.PowerState { return actualPower(c.Get(id)) },
+		Play:     func(what providertest.Capability) { injectFault(c, id, what) },
 		Delay:    func(d time.Duration) { c.Intercept(drivertest.Delay[openstackapi.Call](d, nil)) },
 		LogIns:   func() int { return count("log in") },
 		Commands: func() int { return count("os-stop", "os-start") },

@@ -19,7 +19,7 @@ import (
 func TestPage(t *testing.T) { providertest.Page(t, name, defaults) }
 
 // told is a server as JSON; host is what host_status has, or missing when empty.
-func present(t *testing.T, vm, task string, power int, host string) server {
+func parseServer(t *testing.T, vm, task string, power int, host string) server {
 	t.Helper()
 	text := fmt.Sprintf(`{"id": "x", "status": "S", "OS-EXT-STS:vm_state": %q, "OS-EXT-STS:power_state": %d, "OS-EXT-STS:task_state": null}`, vm, power)
 	if task != "" {
@@ -44,8 +44,8 @@ func TestStatesAreOnThePage(t *testing.T) {
 // have, and what a task or a host that is down changes.
 func TestPower(t *testing.T) {
 	const (
-		on, off, ing, starts = fencing.On, fencing.Off, fencing.PoweringOff, fencing.PoweringOn
-		sessions, unknown    = fencing.Suspended, fencing.Unknown
+		on, off, stopping, starting = fencing.On, fencing.Off, fencing.PoweringOff, fencing.PoweringOn
+		suspended, unknown          = fencing.Suspended, fencing.Unknown
 	)
 	for _, c := range []struct {
 		vm, task string
@@ -54,28 +54,28 @@ func TestPower(t *testing.T) {
 		want     fencing.PowerState
 	}{
 		{"active", "", powerRunning, "", on},
-		{"active", "", powerShutdown, "", ing},
+		{"active", "", powerShutdown, "", stopping},
 		{"active", "", powerCrashed, "", unknown},
 		{"active", "", powerNone, "", unknown},
-		{"active", "", powerPaused, "", sessions},
-		{"active", "", powerSuspended, "", sessions},
-		{"active", "powering-off", powerRunning, "", ing},
-		{"active", "powering-off", powerShutdown, "", ing},
+		{"active", "", powerPaused, "", suspended},
+		{"active", "", powerSuspended, "", suspended},
+		{"active", "powering-off", powerRunning, "", stopping},
+		{"active", "powering-off", powerShutdown, "", stopping},
 		{"active", "rebooting", powerRunning, "", on},
-		{"active", "reboot_started", powerShutdown, "", starts},
-		{"active", "rebooting_hard", powerShutdown, "", starts},
+		{"active", "reboot_started", powerShutdown, "", starting},
+		{"active", "rebooting_hard", powerShutdown, "", starting},
 		{"active", "migrating", powerRunning, "", on},
 		{"active", "suspending", powerShutdown, "", unknown},
 		{"active", "shelving", powerShutdown, "", unknown},
 		{"active", "rebuilding", powerShutdown, "", unknown},
-		{"building", "spawning", powerNone, "", starts},
-		{"building", "scheduling", powerNone, " ", starts},
+		{"building", "spawning", powerNone, "", starting},
+		{"building", "scheduling", powerNone, " ", starting},
 		{"stopped", "", powerShutdown, "", off},
 		{"stopped", "", powerRunning, "", on},
 		{"stopped", "", powerNone, "", unknown},
 		{"stopped", "", powerCrashed, "", unknown},
-		{"stopped", "", powerSuspended, "", sessions},
-		{"stopped", "powering-on", powerShutdown, "", starts},
+		{"stopped", "", powerSuspended, "", suspended},
+		{"stopped", "powering-on", powerShutdown, "", starting},
 		{"stopped", "resize_migrating", powerShutdown, "", unknown},
 		{"stopped", "image_uploading", powerShutdown, "", unknown},
 		{"stopped", "a-task-of-tomorrow", powerShutdown, "", unknown},
@@ -86,20 +86,20 @@ func TestPower(t *testing.T) {
 		{"stopped", "", powerShutdown, "up", unknown},
 		{"stopped", "", powerShutdown, " ", unknown},
 		{"active", "", powerRunning, "DOWN", unknown},
-		{"paused", "", powerPaused, "", sessions},
-		{"paused", "", powerShutdown, "", sessions},
-		{"suspended", "", powerShutdown, "", sessions},
-		{"suspended", "", powerSuspended, "", sessions},
-		{"suspended", "resuming", powerShutdown, "", sessions},
+		{"paused", "", powerPaused, "", suspended},
+		{"paused", "", powerShutdown, "", suspended},
+		{"suspended", "", powerShutdown, "", suspended},
+		{"suspended", "", powerSuspended, "", suspended},
+		{"suspended", "resuming", powerShutdown, "", suspended},
 		{"shelved", "", powerShutdown, "", off},
 		{"shelved", "shelving_offloading", powerShutdown, "", unknown},
 		{"shelved_offloaded", "", powerShutdown, " ", off},
 		{"shelved_offloaded", "", powerShutdown, "", off},
-		{"shelved_offloaded", "unshelving", powerShutdown, " ", starts},
+		{"shelved_offloaded", "unshelving", powerShutdown, " ", starting},
 		{"rescued", "", powerRunning, "", on},
-		{"rescued", "", powerShutdown, "", ing},
+		{"rescued", "", powerShutdown, "", stopping},
 		{"resized", "", powerRunning, "", on},
-		{"resized", "", powerShutdown, "", ing},
+		{"resized", "", powerShutdown, "", stopping},
 		{"error", "", powerRunning, "", on},
 		{"error", "", powerShutdown, "", unknown},
 		{"soft-delete", "", powerShutdown, "", unknown},
@@ -110,9 +110,9 @@ func TestPower(t *testing.T) {
 		{"stopped", "", 5, "", unknown},
 		{"stopped", "", 9, "", unknown},
 	} {
-		got, doubt := present(t, c.vm, c.task, c.power, c.host).power()
-		if got != c.want || (doubt != nil) != (got == unknown) {
-			t.Errorf("%+v: %s, %v", c, got, doubt)
+		got, cause := parseServer(t, c.vm, c.task, c.power, c.host).power()
+		if got != c.want || (cause != nil) != (got == unknown) {
+			t.Errorf("%+v: %s, %v", c, got, cause)
 		}
 	}
 }
@@ -130,8 +130,8 @@ func TestMissingIsNotNull(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &s); err != nil {
 			t.Fatal(err)
 		}
-		if got, doubt := s.power(); got != fencing.Unknown || doubt == nil || providers.KindOf(doubt) != fencing.Malformed {
-			t.Errorf("%s: %s, %v", text, got, doubt)
+		if got, cause := s.power(); got != fencing.Unknown || cause == nil || providers.KindOf(cause) != fencing.Malformed {
+			t.Errorf("%s: %s, %v", text, got, cause)
 		}
 	}
 }

@@ -19,8 +19,8 @@ const nodeUUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 
 var token = pveapi.Token{ID: "nodefence@pve!fence", Secret: "example-secret"}
 
-// lab starts a cluster with one virtual machine, and gives the machine of its Node.
-func lab(t *testing.T, v pveapi.VM) (*pveapi.Server, providers.Driver, providers.Machine) {
+// startCluster starts a cluster with one virtual machine, and gives the machine of its Node.
+func startCluster(t *testing.T, v pveapi.VM) (*pveapi.Server, providers.Driver, providers.Machine) {
 	t.Helper()
 	s := pveapi.Start(token)
 	t.Cleanup(s.Close)
@@ -33,21 +33,21 @@ func lab(t *testing.T, v pveapi.VM) (*pveapi.Server, providers.Driver, providers
 	}
 }
 
-func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, words string) {
+func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
 	t.Helper()
-	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, words) {
-		t.Errorf("%s: %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, words)
+	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
+		t.Errorf("%s: %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
 	}
 }
 
 // TestStoppedIsNotAlwaysOff: what a cluster says may be out of date, or half done.
 func TestStoppedIsNotAlwaysOff(t *testing.T) {
 	for name, c := range map[string]struct {
-		vm     pveapi.VM
-		change func(*pveapi.Server)
-		power  fencing.PowerState
-		kind   fencing.FailureKind
-		words  string
+		vm       pveapi.VM
+		change   func(*pveapi.Server)
+		power    fencing.PowerState
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"stopped":                 {pveapi.VM{}, nil, fencing.Off, 0, "stopped"},
 		"HA is about to start it": {pveapi.VM{HA: "started"}, nil, fencing.PoweringOn, 0, "managed by HA (started)"},
@@ -81,11 +81,11 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.vm.Status = "stopped"
-			s, d, m := lab(t, c.vm)
+			s, d, m := startCluster(t, c.vm)
 			if c.change != nil {
 				c.change(s)
 			}
-			want(t, name, d.Read(t.Context(), m), c.power, c.kind, c.words)
+			want(t, name, d.Read(t.Context(), m), c.power, c.kind, c.wantText)
 			if c.kind != 0 {
 				if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != c.kind {
 					t.Errorf("power off: %v", err)
@@ -97,7 +97,7 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 
 // TestHARestartsElsewhere: the machine is followed to its new hypervisor.
 func TestHARestartsElsewhere(t *testing.T) {
-	s, d, m := lab(t, pveapi.VM{Status: "running", QMP: "running", HA: "started"})
+	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running", HA: "started"})
 	s.Offline("pve-2", true)
 	want(t, "its hypervisor fails", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "pve-2")
 	v := s.Get(100)
@@ -111,23 +111,23 @@ func TestHARestartsElsewhere(t *testing.T) {
 
 // TestPowerOffWithHA: HA notes that the machine shall be stopped, and does not start it again.
 func TestPowerOffWithHA(t *testing.T) {
-	_, d, m := lab(t, pveapi.VM{Status: "stopped", HA: "started"})
+	_, d, m := startCluster(t, pveapi.VM{Status: "stopped", HA: "started"})
 	if err := d.PowerOff(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}
 	want(t, "powered off", d.Read(t.Context(), m), fencing.Off, 0, "managed by HA (stopped)")
 }
 
-func TestStandingAlone(t *testing.T) {
-	s, d, m := lab(t, pveapi.VM{})
+func TestStandaloneHost(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{})
 	s.StandAlone()
 	s.Put(pveapi.VM{ID: 100, Name: "worker-1", Node: "pve-1", UUID: nodeUUID, Status: "stopped"})
 	want(t, "one node without a cluster", d.Read(t.Context(), m), fencing.Off, 0, "pve-1")
 }
 
-// TestWhichVM: by VM ID, name, UUID or providerID, and never a copy.
-func TestWhichVM(t *testing.T) {
-	s, d, m := lab(t, pveapi.VM{Status: "running", QMP: "running"})
+// TestMachineSelection: by VM ID, name, UUID or providerID, and never a copy.
+func TestMachineSelection(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running"})
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
 	s.Put(pveapi.VM{ID: 101, Name: "worker-2", Node: "pve-1", UUID: other, Status: "stopped"})
 	s.Put(pveapi.VM{ID: 102, Name: "twice", Node: "pve-1", UUID: other[:35] + "7", Status: "stopped"})
@@ -160,10 +160,10 @@ func TestWhichVM(t *testing.T) {
 	want(t, "half of them", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "could not be ruled out")
 }
 
-// TestCopyInItsPlace: a backup is restored under a VM ID that was free, and started in place of
+// TestRestoredCopyIsRunning: a backup is restored under a VM ID that was free, and started in place of
 // the machine, which is off.
-func TestCopyInItsPlace(t *testing.T) {
-	s, _, m := lab(t, pveapi.VM{Status: "running"})
+func TestRestoredCopyIsRunning(t *testing.T) {
+	s, _, m := startCluster(t, pveapi.VM{Status: "running"})
 	m.System = ""
 	var later time.Duration
 	d, err := proxmox.New(providers.Settings{Name: "pve", TLS: providers.TLS{CA: s.CAPEM()}, Now: func() time.Time { return time.Now().Add(later) }})
@@ -178,9 +178,9 @@ func TestCopyInItsPlace(t *testing.T) {
 	want(t, "a copy runs", d.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "100 and 101")
 }
 
-// TestManyAreOneList: the cluster is asked once for all that are read at once.
-func TestManyAreOneList(t *testing.T) {
-	s, d, m := lab(t, pveapi.VM{Status: "running"})
+// TestConcurrentReadsAreBatched: the cluster is asked once for all that are read at once.
+func TestConcurrentReadsAreBatched(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{Status: "running"})
 	proxmox.GatherLong(d)
 	for n := range 20 {
 		s.Put(pveapi.VM{ID: 200 + n, Name: fmt.Sprintf("other-%d", n), Node: "pve-1", UUID: fmt.Sprintf("7c9e6679-7425-40de-944b-e07fc1f900%02d", n), Status: "stopped"})
@@ -209,7 +209,7 @@ func TestManyAreOneList(t *testing.T) {
 
 // TestCommands: what the task says decides nothing; the state does.
 func TestCommands(t *testing.T) {
-	s, d, m := lab(t, pveapi.VM{Status: "running", QMP: "running", Lock: "backup"})
+	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running", Lock: "backup"})
 	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "VM is locked (backup)") {
 		t.Errorf("locked: %v", err)
 	}
@@ -225,21 +225,21 @@ func TestCommands(t *testing.T) {
 			t.Errorf("%s of a hibernated machine: %v", name, err)
 		}
 	}
-	for _, carriedOut := range []bool{true, false} {
+	for _, executed := range []bool{true, false} {
 		put("running", "")
-		before := 0
+		sent := 0
 		s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
 			if r.Method != http.MethodPost {
 				return false
 			}
-			if before++; carriedOut {
+			if sent++; executed {
 				put("stopped", "")
 			}
 			panic(http.ErrAbortHandler) // the answer is lost
 		})
 		err := d.PowerOff(t.Context(), m)
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") || before != 1 {
-			t.Errorf("carried out %t, sent %d times: %v", carriedOut, before, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") || sent != 1 {
+			t.Errorf("carried out %t, sent %d times: %v", executed, sent, err)
 		}
 	}
 }

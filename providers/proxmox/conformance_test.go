@@ -28,7 +28,7 @@ func newDriver(t testing.TB, s *pveapi.Server) providers.Driver {
 	return d
 }
 
-var words = map[fencing.PowerState][2]string{
+var vendorStates = map[fencing.PowerState][2]string{
 	fencing.On: {"running", "running"}, fencing.Off: {"stopped", ""}, fencing.PoweringOff: {"running", "shutdown"}, fencing.Suspended: {"running", "paused"},
 }
 
@@ -44,7 +44,7 @@ func onState(f func(http.ResponseWriter, *http.Request) bool) func(http.Response
 	}
 }
 
-func answers(status int, body string) func(http.ResponseWriter, *http.Request) bool {
+func respondWith(status int, body string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, _ *http.Request) bool {
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
@@ -52,12 +52,12 @@ func answers(status int, body string) func(http.ResponseWriter, *http.Request) b
 	}
 }
 
-var played = map[providertest.Capability]func(http.ResponseWriter, *http.Request) bool{
+var faults = map[providertest.Capability]func(http.ResponseWriter, *http.Request) bool{
 	providertest.Hangs:      hang,
 	providertest.HangsLater: onState(hang),
-	providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-	providertest.Truncated:  onState(answers(http.StatusOK, `{"data":{"status":"stopped","qmpst`)),
-	providertest.NoState:    onState(answers(http.StatusOK, `{"data":{"vmid":100,"ha":{"managed":0}}}`)),
+	providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+	providertest.Truncated:  onState(respondWith(http.StatusOK, `{"data":{"status":"stopped","qmpst`)),
+	providertest.NoState:    onState(respondWith(http.StatusOK, `{"data":{"vmid":100,"ha":{"managed":0}}}`)),
 	providertest.Busy: func(w http.ResponseWriter, _ *http.Request) bool {
 		pveapi.Refuse(w, http.StatusServiceUnavailable, "too many connections")
 		return true
@@ -84,11 +84,11 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Machine:  providers.Machine{Address: s.Addr(), System: spec.Serial, Fingerprint: fingerprint(t, s)},
 		Identity: fencing.Identity{UUID: spec.UUID},
 		Set: func(p fencing.PowerState) {
-			change(func(v *pveapi.VM) { v.Status, v.QMP = words[p][0], words[p][1] })
+			change(func(v *pveapi.VM) { v.Status, v.QMP = vendorStates[p][0], vendorStates[p][1] })
 		},
 		Get: func() fencing.PowerState {
 			v := s.Get(id)
-			for p, w := range words {
+			for p, w := range vendorStates {
 				if v.Status == w[0] && v.QMP == w[1] {
 					return p
 				}
@@ -96,7 +96,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 			return fencing.Unknown
 		},
 		Play: func(c providertest.Capability) {
-			s.Intercept(played[c])
+			s.Intercept(faults[c])
 			change(func(v *pveapi.VM) {
 				if v.UUID = spec.UUID; c == providertest.NoIdentity {
 					v.UUID = ""

@@ -162,8 +162,8 @@ func TestUUIDOf(t *testing.T) {
 	}
 }
 
-// TestRefused has the statuses that are told apart.
-func TestRefused(t *testing.T) {
+// TestStatusProblem has the statuses that are told apart.
+func TestStatusProblem(t *testing.T) {
 	for _, c := range []struct {
 		status       int
 		reason, body string

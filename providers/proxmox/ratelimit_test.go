@@ -16,7 +16,7 @@ import (
 // failedMachines starts a cluster with 50 more machines that are off.
 func failedMachines(t *testing.T, byUUID bool) (s *pveapi.Server, d providers.Driver, failed []providers.Machine) {
 	t.Helper()
-	s, d, m := lab(t, pveapi.VM{Status: "stopped"})
+	s, d, m := startCluster(t, pveapi.VM{Status: "stopped"})
 	for i := range 50 {
 		v := pveapi.VM{ID: 200 + i, Name: fmt.Sprint("node-", i), Node: "pve-2", UUID: fmt.Sprintf("%s%02d", nodeUUID[:34], i), Status: "stopped"}
 		s.Put(v)
@@ -59,9 +59,9 @@ func TestEachRequestIsRetried(t *testing.T) {
 	for n := range requests {
 		t.Run(fmt.Sprint(n+1), func(t *testing.T) {
 			t.Parallel()
-			s, d, m := lab(t, pveapi.VM{Status: "stopped"})
+			s, d, m := startCluster(t, pveapi.VM{Status: "stopped"})
 			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-				return len(s.Calls()) == n+1 && answers(http.StatusTooManyRequests, "")(w, r)
+				return len(s.Calls()) == n+1 && respondWith(http.StatusTooManyRequests, "")(w, r)
 			})
 			want(t, "after a 429", d.Read(t.Context(), m), fencing.Off, fencing.NoFailure, "")
 			if got := len(s.Calls()); got != requests+1 {
@@ -74,7 +74,7 @@ func TestEachRequestIsRetried(t *testing.T) {
 func TestCommandRetry(t *testing.T) {
 	drivertest.CommandRetry[*http.Request]{
 		Start: func(t *testing.T, intercept func(http.ResponseWriter, *http.Request, *http.Request) bool) (providers.Driver, providers.Machine) {
-			s, d, m := lab(t, pveapi.VM{Status: "running"})
+			s, d, m := startCluster(t, pveapi.VM{Status: "running"})
 			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool { return intercept(w, r, r) })
 			return d, m
 		},

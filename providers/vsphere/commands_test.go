@@ -34,7 +34,7 @@ func TestCommands(t *testing.T) {
 		"another machine": {false, func(_ *lab.Machine, m *providers.Machine) { m.Expected.UUID, m.AllowUnproved = another, true }, fencing.WrongMachine, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, machines := room(t)
+			s, machines := startVCenter(t)
 			m := node(s, uuid)
 			x.change(machines[0], &m)
 			d := driverFor(t, s, "1m")
@@ -52,12 +52,12 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestLostAnswer: the command is not sent a second time, and the state decides.
-func TestLostAnswer(t *testing.T) {
-	for _, carriedOut := range []bool{true, false} {
-		s, machines := room(t)
-		s.Intercept(only("PowerOffVM_Task", func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
-			if carriedOut {
+// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+func TestLostCommandResponse(t *testing.T) {
+	for _, executed := range []bool{true, false} {
+		s, machines := startVCenter(t)
+		s.Intercept(onMethod("PowerOffVM_Task", func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
+			if executed {
 				_ = machines[0].ForceOff("vcenter")
 			}
 			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
@@ -66,8 +66,8 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		}))
 		err := driverFor(t, s, "1m").PowerOff(t.Context(), node(s, uuid))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", carriedOut, err)
+		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
+			t.Errorf("carried out %t: %v", executed, err)
 		}
 		if n := s.Count("PowerOffVM_Task"); n != 1 {
 			t.Errorf("sent %d times", n)
@@ -78,7 +78,7 @@ func TestLostAnswer(t *testing.T) {
 // TestSessions: one for all calls, another when vCenter has ended it, and none when they are
 // done.
 func TestSessions(t *testing.T) {
-	s, _ := room(t)
+	s, _ := startVCenter(t)
 	d, m := driverFor(t, s, "1m"), node(s, uuid)
 	for range 3 {
 		want(t, "reading", d.Read(t.Context(), m), fencing.On, fencing.NoFailure, "")
@@ -109,11 +109,11 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-// TestLateLogIn: a session whose log-in was answered when nobody waited any more is closed.
-func TestLateLogIn(t *testing.T) {
-	s, _ := room(t)
+// TestLateLogin: a session whose log-in was answered when nobody waited any more is closed.
+func TestLateLogin(t *testing.T) {
+	s, _ := startVCenter(t)
 	answer := make(chan struct{})
-	s.Intercept(only("Login", func(http.ResponseWriter, *http.Request, vcenter.Call) bool {
+	s.Intercept(onMethod("Login", func(http.ResponseWriter, *http.Request, vcenter.Call) bool {
 		<-answer
 		return false
 	}))
@@ -129,9 +129,9 @@ func TestLateLogIn(t *testing.T) {
 	}
 }
 
-// TestRefusedAccountIsLeftInPeace: all machines have one account, and vCenter locks it.
-func TestRefusedAccountIsLeftInPeace(t *testing.T) {
-	s, _ := room(t)
+// TestRejectedPasswordIsPaused: all machines have one account, and vCenter locks it.
+func TestRejectedPasswordIsPaused(t *testing.T) {
+	s, _ := startVCenter(t)
 	d, m := driverFor(t, s, "1m"), node(s, uuid)
 	m.Credentials.Password = "old"
 	for range 5 {
@@ -147,11 +147,11 @@ func TestRefusedAccountIsLeftInPeace(t *testing.T) {
 // TestClosedConnection: a server may close a connection that was idle just when it is used
 // again. A reading does not fail for that.
 func TestClosedConnection(t *testing.T) {
-	s, _ := room(t)
+	s, _ := startVCenter(t)
 	d := driverFor(t, s, "1m")
 	want(t, "first", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 	var closed atomic.Bool
-	s.Intercept(only("RetrievePropertiesEx", func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
+	s.Intercept(onMethod("RetrievePropertiesEx", func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
 		if closed.Swap(true) {
 			return false
 		}

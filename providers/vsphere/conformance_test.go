@@ -43,8 +43,8 @@ func hang(_ http.ResponseWriter, r *http.Request, _ vcenter.Call) bool {
 	panic(http.ErrAbortHandler) // an empty answer might still be read
 }
 
-// answers gives everybody the same answer.
-func answers(status int, body string) handler {
+// respondWith gives everybody the same answer.
+func respondWith(status int, body string) handler {
 	return func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
@@ -52,21 +52,21 @@ func answers(status int, body string) handler {
 	}
 }
 
-// only has a handler answer one method.
-func only(method string, h handler) handler {
+// onMethod has a handler answer one method.
+func onMethod(method string, h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
 		return c.Method == method && h(w, r, c)
 	}
 }
 
-const half = `<?xml version="1.0" encoding="UTF-8"?><soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/"><soapenv:Body><Retrieve`
+const truncatedEnvelope = `<?xml version="1.0" encoding="UTF-8"?><soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/"><soapenv:Body><Retrieve`
 
 var faults = map[providertest.Capability]handler{
 	providertest.Hangs:      hang,
-	providertest.HangsLater: only("RetrievePropertiesEx", hang),
-	providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-	providertest.Truncated:  answers(http.StatusOK, half),
-	providertest.Busy:       answers(http.StatusServiceUnavailable, "no healthy upstream"),
+	providertest.HangsLater: onMethod("RetrievePropertiesEx", hang),
+	providertest.Garbage:    respondWith(http.StatusOK, "\x00\xff{]"),
+	providertest.Truncated:  respondWith(http.StatusOK, truncatedEnvelope),
+	providertest.Busy:       respondWith(http.StatusServiceUnavailable, "no healthy upstream"),
 }
 
 func start(t *testing.T, spec providertest.Spec, keep string) *providertest.Endpoint {

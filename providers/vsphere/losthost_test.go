@@ -17,7 +17,7 @@ import (
 // TestRegisteredElsewhere: nobody hears host-1 any more, and vSphere HA has registered its machine
 // on another host, where it is powered off.
 func TestRegisteredElsewhere(t *testing.T) {
-	s, machines := room(t)
+	s, machines := startVCenter(t)
 	m, d := machines[0], driverFor(t, s, "1m")
 	var second *types.ManagedObjectReference
 	s.Change(m, func(vm *mo.VirtualMachine) {
@@ -48,9 +48,9 @@ func TestRegisteredElsewhere(t *testing.T) {
 	want(t, "the old host is heard again", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 }
 
-// TestLostHostOfOthers: a machine that ends where it ran is off, whatever happens to other hosts.
-func TestLostHostOfOthers(t *testing.T) {
-	s, machines := room(t)
+// TestUnrelatedHostIsLost: a machine that ends where it ran is off, whatever happens to other hosts.
+func TestUnrelatedHostIsLost(t *testing.T) {
+	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
 	want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 	s.Host("host-9", "notResponding")
@@ -60,7 +60,7 @@ func TestLostHostOfOthers(t *testing.T) {
 
 // TestFailover: vSphere HA is about to start the machine on another host.
 func TestFailover(t *testing.T) {
-	s, machines := room(t)
+	s, machines := startVCenter(t)
 	_ = machines[0].ForceOff("test")
 	yes := true
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.VmFailoverInProgress = &yes })
@@ -71,7 +71,7 @@ func TestFailover(t *testing.T) {
 		if !strings.Contains(string(c.Body), "vmFailoverInProgress") {
 			return false
 		}
-		return answers(http.StatusInternalServerError, `<soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"><soapenv:Body>`+
+		return respondWith(http.StatusInternalServerError, `<soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"><soapenv:Body>`+
 			`<soapenv:Fault><faultcode>ServerFaultCode</faultcode><faultstring></faultstring><detail><InvalidPropertyFault xmlns="urn:vim25" xsi:type="InvalidProperty">`+
 			`<name>runtime.vmFailoverInProgress</name></InvalidPropertyFault></detail></soapenv:Fault></soapenv:Body></soapenv:Envelope>`)(w, r, c)
 	})
@@ -86,7 +86,7 @@ func TestFailover(t *testing.T) {
 
 // TestWithoutAHost: a machine that is off need not be assigned to one.
 func TestWithoutAHost(t *testing.T) {
-	s, machines := room(t)
+	s, machines := startVCenter(t)
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.Host = nil })
 	d := driverFor(t, s, "1m")
 	want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Failed, "lists no host")
@@ -97,7 +97,7 @@ func TestWithoutAHost(t *testing.T) {
 // TestReplica: the replica of a machine keeps its BIOS UUID, and the instance UUID tells them apart.
 func TestReplica(t *testing.T) {
 	const original, replica = "500e0000-0000-4000-8000-000000000001", "500e0000-0000-4000-8000-000000000002"
-	s, machines := room(t, uuid)
+	s, machines := startVCenter(t, uuid)
 	for i, id := range []string{original, replica} {
 		s.Change(machines[i], func(vm *mo.VirtualMachine) { vm.Config.InstanceUuid = id })
 	}

@@ -74,8 +74,8 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestReplicaThatWentAway: between two questions, and so nobody can tell what became of it.
-func TestReplicaThatWentAway(t *testing.T) {
+// TestReplicaDisappears: between two questions, and so nobody can tell what became of it.
+func TestReplicaDisappears(t *testing.T) {
 	off := vm{state: "poweredOff", connection: "connected", host: host{connection: "connected"}}
 	off.replicas = []vm{off, {name: "vm-7"}}
 	if got, err := off.power(); got != fencing.Unknown || providers.KindOf(err) != fencing.Ambiguous {
@@ -140,13 +140,13 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestFaulted has the faults that are told apart, as values and as pointers: govmomi gives
+// TestFaultProblem has the faults that are told apart, as values and as pointers: govmomi gives
 // both.
-func TestFaulted(t *testing.T) {
+func TestFaultProblem(t *testing.T) {
 	for _, c := range []struct {
-		fault any
-		kind  fencing.FailureKind
-		words string
+		fault    any
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		{types.InvalidLogin{}, fencing.Unauthorized, "InvalidLogin"},
 		{&types.NoPermission{PrivilegeId: privilegeOff}, fencing.Forbidden, privilegeOff},
@@ -158,8 +158,8 @@ func TestFaulted(t *testing.T) {
 		{nil, fencing.Failed, "It holds"},
 	} {
 		p := faultProblem("Call", c.fault, "It holds hunter2.", "hunter2")
-		if p.Kind != c.kind || p.Code == transportFailure || p.Code == "" || !strings.Contains(p.Text, c.words) || strings.Contains(p.Text, "hunter2") {
-			t.Errorf("%T: %s, want %s with %q: %s", c.fault, p.Kind, c.kind, c.words, p.Text)
+		if p.Kind != c.kind || p.Code == transportFailure || p.Code == "" || !strings.Contains(p.Text, c.wantText) || strings.Contains(p.Text, "hunter2") {
+			t.Errorf("%T: %s, want %s with %q: %s", c.fault, p.Kind, c.kind, c.wantText, p.Text)
 		}
 	}
 	if p := explain("Call", errors.New("x hunter2"), "hunter2"); p.Kind != fencing.Malformed || strings.Contains(p.Text, "hunter2") {

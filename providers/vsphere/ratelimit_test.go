@@ -21,7 +21,7 @@ func failedMachines(t *testing.T) (s *vcenter.Server, failed []providers.Machine
 	for i := range 49 {
 		others = append(others, fmt.Sprintf("%s%02d", another[:34], i))
 	}
-	s, machines := room(t, others...)
+	s, machines := startVCenter(t, others...)
 	for _, m := range machines {
 		if err := m.ForceOff("test"); err != nil {
 			t.Fatal(err)
@@ -55,20 +55,20 @@ func TestBacklog(t *testing.T) {
 }
 
 func TestLockout(t *testing.T) {
-	s, _ := room(t)
+	s, _ := startVCenter(t)
 	drivertest.Lockout{API: s, New: vsphere.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}}, Machine: node(s, uuid)}.Run(t)
 }
 
 // TestOverloadKeepsTheSession checks that the driver does not give up a session that it could not replace.
 func TestOverloadKeepsTheSession(t *testing.T) {
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
-		s, _ := room(t)
+		s, _ := startVCenter(t)
 		d := driverFor(t, s, "1m")
 		want(t, "before", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 		s.OccupySessions(vcenter.MaxSessions)
 		s.Intercept(func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
 			w.Header().Set("Retry-After", "60")
-			return answers(status, "")(w, r, c)
+			return respondWith(status, "")(w, r, c)
 		})
 		r := d.Read(t.Context(), node(s, uuid))
 		want(t, fmt.Sprint(status), r, fencing.Unknown, fencing.Busy, "")
@@ -84,7 +84,7 @@ func TestOverloadKeepsTheSession(t *testing.T) {
 func TestCommandRetry(t *testing.T) {
 	drivertest.CommandRetry[vcenter.Call]{
 		Start: func(t *testing.T, intercept handler) (providers.Driver, providers.Machine) {
-			s, _ := room(t)
+			s, _ := startVCenter(t)
 			s.Intercept(intercept)
 			return driverFor(t, s, "1m"), node(s, uuid)
 		},

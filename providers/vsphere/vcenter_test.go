@@ -27,8 +27,8 @@ const (
 
 var account = vcenter.Account{Name: "nodefence@vsphere.local", Password: "example-secret"}
 
-// room starts a vCenter with machines that run, the first of them with uuid.
-func room(t *testing.T, uuids ...string) (*vcenter.Server, []*lab.Machine) {
+// startVCenter starts a vCenter with machines that run, the first of them with uuid.
+func startVCenter(t *testing.T, uuids ...string) (*vcenter.Server, []*lab.Machine) {
 	t.Helper()
 	var machines []*lab.Machine
 	for i, id := range append([]string{uuid}, uuids...) {
@@ -57,16 +57,16 @@ func driverFor(t *testing.T, s *vcenter.Server, keep string) providers.Driver {
 	return newDriver(t, keep, providers.TLS{CA: s.CAPEM()})
 }
 
-func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, words string) {
+func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
 	t.Helper()
-	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, words) {
-		t.Errorf("%s: %s, failure %q: %s (raw %s); want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, words)
+	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
+		t.Errorf("%s: %s, failure %q: %s (raw %s); want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
 	}
 }
 
 // TestLostHost: vCenter goes on showing the last state that it knew.
 func TestLostHost(t *testing.T) {
-	s, machines := room(t)
+	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
 	_ = machines[0].ForceOff("test")
 	want(t, "while the host is there", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
@@ -94,9 +94,9 @@ func TestLostHost(t *testing.T) {
 	want(t, "when it is back", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 }
 
-// TestTasksUnderWay: the power state changes only when a task is complete.
-func TestTasksUnderWay(t *testing.T) {
-	s, machines := room(t)
+// TestTasksInProgress: the power state changes only when a task is complete.
+func TestTasksInProgress(t *testing.T) {
+	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
 	s.Task(machines[0], "VirtualMachine.powerOff")
 	want(t, "powered off", d.Read(t.Context(), node(s, uuid)), fencing.PoweringOff, fencing.NoFailure, "VirtualMachine.powerOff")
@@ -107,8 +107,8 @@ func TestTasksUnderWay(t *testing.T) {
 	want(t, "powered on", d.Read(t.Context(), node(s, uuid)), fencing.PoweringOn, fencing.NoFailure, "Drm.ExecuteVmPowerOnLRO")
 }
 
-func TestWhichMachine(t *testing.T) {
-	s, machines := room(t, another)
+func TestMachineSelection(t *testing.T) {
+	s, machines := startVCenter(t, another)
 	_ = machines[1].ForceOff("test")
 	d := driverFor(t, s, "1m")
 	for name, x := range map[string]struct {
@@ -141,16 +141,16 @@ func TestWhichMachine(t *testing.T) {
 	}
 }
 
-func TestWhatStandsInTheWay(t *testing.T) {
-	const twin, turned = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b8", "047e9b2c-3d1c-5b4a-8e6f-70819243a5b7"
+func TestReadFailures(t *testing.T) {
+	const twin, swappedTwin = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b8", "047e9b2c-3d1c-5b4a-8e6f-70819243a5b7"
 	for name, x := range map[string]struct {
-		change func(*vcenter.Server, *providers.Machine)
-		kind   fencing.FailureKind
-		words  string
+		change   func(*vcenter.Server, *providers.Machine)
+		kind     fencing.FailureKind
+		wantText string
 	}{
 		"not there":                      {func(_ *vcenter.Server, m *providers.Machine) { m.System = another }, fencing.NotFound, "right vCenter"},
 		"two with one UUID":              {func(_ *vcenter.Server, m *providers.Machine) { m.System = twin }, fencing.Ambiguous, "2 virtual machines"},
-		"a twin in the other byte order": {func(_ *vcenter.Server, m *providers.Machine) { m.System = turned }, fencing.Ambiguous, "2 virtual machines"},
+		"a twin in the other byte order": {func(_ *vcenter.Server, m *providers.Machine) { m.System = swappedTwin }, fencing.Ambiguous, "2 virtual machines"},
 		"hosts not readable": {func(s *vcenter.Server, _ *providers.Machine) {
 			s.ChangeHost(func(h *mo.HostSystem) { h.Runtime.ConnectionState = "" })
 		}, fencing.Forbidden, "Read-only role on the hosts"},
@@ -161,11 +161,11 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			})
 		}, fencing.Failed, "vcenter-2.example.com"},
 		"a log-in page": {func(s *vcenter.Server, _ *providers.Machine) {
-			s.Intercept(answers(http.StatusOK, "<html><body>Log in</body></html>"))
+			s.Intercept(respondWith(http.StatusOK, "<html><body>Log in</body></html>"))
 		}, fencing.Malformed, "proxy"},
-		"another web server": {func(s *vcenter.Server, _ *providers.Machine) { s.Intercept(answers(http.StatusNotFound, "")) }, fencing.Malformed, "no vSphere API"},
+		"another web server": {func(s *vcenter.Server, _ *providers.Machine) { s.Intercept(respondWith(http.StatusNotFound, "")) }, fencing.Malformed, "no vSphere API"},
 		"an empty answer": {func(s *vcenter.Server, _ *providers.Machine) {
-			s.Intercept(only("RetrievePropertiesEx", answers(http.StatusOK, `<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/"><Body/></Envelope>`)))
+			s.Intercept(onMethod("RetrievePropertiesEx", respondWith(http.StatusOK, `<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/"><Body/></Envelope>`)))
 		}, fencing.Malformed, "RetrievePropertiesEx"},
 		"another CA":     {func(_ *vcenter.Server, m *providers.Machine) { m.Fingerprint = strings.Repeat("00", 32) }, fencing.Untrusted, "pin"},
 		"no UUID":        {func(_ *vcenter.Server, m *providers.Machine) { m.Expected = fencing.Expectation{} }, fencing.Misconfigured, "spec.providerID"},
@@ -174,22 +174,22 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"the providerID": {func(_ *vcenter.Server, m *providers.Machine) { m.Address = "vsphere://" + uuid }, fencing.Misconfigured, "instead of vCenter"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, _ := room(t, twin, twin, turned, "2c9b7e04-1c3d-4a5b-8e6f-70819243a5b7")
+			s, _ := startVCenter(t, twin, twin, swappedTwin, "2c9b7e04-1c3d-4a5b-8e6f-70819243a5b7")
 			m := node(s, uuid)
 			x.change(s, &m)
-			want(t, "reading", driverFor(t, s, "1m").Read(t.Context(), m), fencing.Unknown, x.kind, x.words)
+			want(t, "reading", driverFor(t, s, "1m").Read(t.Context(), m), fencing.Unknown, x.kind, x.wantText)
 		})
 	}
 }
 
-// TestManyAreOneCall: the machines of a host that falls silent are read together, and one
+// TestConcurrentReadsAreBatched: the machines of a host that falls silent are read together, and one
 // that is deleted at that moment hides no other.
-func TestManyAreOneCall(t *testing.T) {
+func TestConcurrentReadsAreBatched(t *testing.T) {
 	var ids []string
 	for n := range 20 {
 		ids = append(ids, fmt.Sprintf("420e3f74-ea84-f9a2-7736-6106bb5d00%02d", n))
 	}
-	s, machines := room(t, ids...)
+	s, machines := startVCenter(t, ids...)
 	d := driverFor(t, s, "1m")
 	vsphere.GatherLong(d)
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c vcenter.Call) bool {
@@ -213,14 +213,14 @@ func TestManyAreOneCall(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if calls, logIns := s.Count("RetrievePropertiesEx"), s.Count("Login"); calls > 2 || logIns != 1 {
-		t.Errorf("%d calls and %d log-ins for 21 machines that are read at once", calls, logIns)
+	if calls, logins := s.Count("RetrievePropertiesEx"), s.Count("Login"); calls > 2 || logins != 1 {
+		t.Errorf("%d calls and %d log-ins for 21 machines that are read at once", calls, logins)
 	}
 }
 
-// TestWithoutADeadline: a call ends when its caller has had enough.
-func TestWithoutADeadline(t *testing.T) {
-	s, _ := room(t)
+// TestCancelledRead: a call ends when its caller has had enough.
+func TestCancelledRead(t *testing.T) {
+	s, _ := startVCenter(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	s.Intercept(func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
 		cancel()
@@ -231,7 +231,7 @@ func TestWithoutADeadline(t *testing.T) {
 
 // TestPinsAreSHA256: what older tools call a thumbprint can be forged.
 func TestPinsAreSHA256(t *testing.T) {
-	s, _ := room(t)
+	s, _ := startVCenter(t)
 	d, m := newDriver(t, "1m", providers.TLS{}), node(s, uuid)
 	want(t, "by no root", d.Read(t.Context(), m), fencing.Unknown, fencing.Untrusted, "")
 	m.Fingerprint = s.Fingerprint()
