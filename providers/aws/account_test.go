@@ -24,7 +24,7 @@ const (
 
 var key = ec2api.Key{ID: "AKIDEXAMPLE", Secret: "example-secret"}
 
-// account starts an API with one instance that runs.
+// account starts a mock API with one running instance.
 func account(t *testing.T) *ec2api.Server {
 	t.Helper()
 	s := ec2api.Start(key)
@@ -33,7 +33,7 @@ func account(t *testing.T) *ec2api.Server {
 	return s
 }
 
-// machine is the machine of a Node whose spec.providerID names the instance.
+// machine returns the machine of a Node whose spec.providerID names the instance.
 func machine(id string) providers.Machine {
 	return providers.Machine{
 		Node: "node-1", Address: "aws:///" + zone + "/" + id,
@@ -57,11 +57,11 @@ func TestReadFailures(t *testing.T) {
 		kind     fencing.FailureKind
 		wantText string
 	}{
-		"a vanished instance": {"", func(_ *ec2api.Server, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "check the region and account"},
-		"an empty answer": {"", func(s *ec2api.Server, _ *providers.Machine) {
+		"a deleted instance": {"", func(_ *ec2api.Server, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "check the region and account"},
+		"an empty response": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Intercept(respondWith(http.StatusOK, "<DescribeInstancesResponse><requestId>1</requestId><reservationSet/></DescribeInstancesResponse>"))
 		}, fencing.NotFound, "eu-west-1 did not return " + one},
-		"another instance answers": {"", func(s *ec2api.Server, _ *providers.Machine) {
+		"a response for another instance": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Intercept(respondWith(http.StatusOK, instanceResponse(two, "<instanceState><name>stopped</name></instanceState>")))
 		}, fencing.NotFound, "did not return " + one},
 		"another account": {`, "account": "999999999999"`, nil, fencing.WrongMachine, ec2api.Account},
@@ -72,19 +72,19 @@ func TestReadFailures(t *testing.T) {
 				return true
 			})
 		}, fencing.Unauthorized, "clock"},
-		"a state of tomorrow": {"", func(s *ec2api.Server, _ *providers.Machine) {
+		"an unknown state": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Put(ec2api.Instance{ID: one, Zone: zone, State: "stopped-cold"})
 		}, fencing.Malformed, "stopped-cold"},
-		"a log-in page": {"", func(s *ec2api.Server, _ *providers.Machine) {
+		"a login page": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Intercept(func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
 				_, _ = io.WriteString(w, "<html><body>Log in</body></html>")
 				return true
 			})
 		}, fencing.Malformed, "proxy"},
-		"a Fargate node":   {"", func(_ *ec2api.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/0b2/fargate-ip-10-0-1-2" }, fencing.Misconfigured, "Fargate"},
-		"half a key":       {"", func(_ *ec2api.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "secret access key"},
-		"a system":         {"", func(_ *ec2api.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
-		"a pinned machine": {"", func(_ *ec2api.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.fingerprint"},
+		"a Fargate node":     {"", func(_ *ec2api.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/0b2/fargate-ip-10-0-1-2" }, fencing.Misconfigured, "Fargate"},
+		"an empty password":  {"", func(_ *ec2api.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "secret access key"},
+		"system is set":      {"", func(_ *ec2api.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
+		"fingerprint is set": {"", func(_ *ec2api.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.fingerprint"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, m := account(t), machine(one)
@@ -93,14 +93,14 @@ func TestReadFailures(t *testing.T) {
 			}
 			r := newDriver(t, s, x.options).Read(t.Context(), m)
 			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
+				t.Errorf("got %s with failure %s (%s), want Unknown with failure %s containing %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 		})
 	}
 }
 
-// TestConcurrentReadsAreBatched: the machines of a zone that fall silent together are read together,
-// and one that is gone hides no other.
+// TestConcurrentReadsAreBatched checks that concurrent readings in one zone share calls, and that a deleted instance
+// does not fail the others.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	s := account(t)
 	var ids []string
@@ -117,7 +117,7 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 			wg.Go(func() {
 				r := d.Read(t.Context(), machine(id))
 				if id == two && r.Failure.Kind != want || id != two && (!r.SaysOff() || r.Identity.InstanceID != id) {
-					t.Errorf("%s: %s %s: %s", id, r.Power, r.Identity.InstanceID, r.Failure.Message)
+					t.Errorf("%s: got %s for instance %q (%s), want Off for the same instance, or failure %q for %s", id, r.Power, r.Identity.InstanceID, r.Failure.Message, want, two)
 				}
 			})
 		}
@@ -125,13 +125,13 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 	}
 	readAll(fencing.NotFound)
 	if n := len(s.Calls()); n > 15 {
-		t.Errorf("%d calls to find the one that is gone", n)
+		t.Errorf("got %d calls to isolate the deleted instance, want at most 15", n)
 	}
 	s.Put(ec2api.Instance{ID: two, Zone: zone, State: "running"})
 	before := len(s.Calls())
 	readAll(fencing.NoFailure)
 	if calls := len(s.Calls()) - before; calls > 2 {
-		t.Errorf("%d calls for 31 machines that are read concurrently", calls)
+		t.Errorf("got %d calls for 31 concurrent readings, want at most 2", calls)
 	}
 }
 
@@ -139,15 +139,15 @@ func TestPages(t *testing.T) {
 	s := account(t)
 	s.Paged()
 	if r := newDriver(t, s, "").Read(t.Context(), machine(one)); r.Power != fencing.On {
-		t.Errorf("after an empty page: %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("after an empty page: got %s (%s), want On", r.Power, r.Failure.Message)
 	}
 	s.Intercept(respondWith(http.StatusOK, "<DescribeInstancesResponse><reservationSet/><nextToken>again</nextToken></DescribeInstancesResponse>"))
 	if r := newDriver(t, s, "").Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Malformed {
-		t.Errorf("without an end: %s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("endless pagination: got failure %s (%s), want Malformed", r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestThrottledAccountIsPaused: the next machine's reading sends nothing.
+// TestThrottledAccountIsPaused checks that the next reading in a throttled region sends no request.
 func TestThrottledAccountIsPaused(t *testing.T) {
 	s := account(t)
 	d := newDriver(t, s, `, "callsPerSecond": 1`)
@@ -157,21 +157,21 @@ func TestThrottledAccountIsPaused(t *testing.T) {
 		return true
 	})
 	if r := d.Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != time.Minute {
-		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
+		t.Errorf("got failure %s with retry after %s (%s), want a throttled Busy with the server's Retry-After", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)
 	before := len(s.Calls())
 	if r := d.Read(t.Context(), machine(two)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter == 0 || len(s.Calls()) != before {
-		t.Errorf("right after: %s, %d more calls: %s", r.Failure.Kind, len(s.Calls())-before, r.Failure.Message)
+		t.Errorf("during the pause: got failure %s after %d more calls (%s), want Busy with a retry delay and no calls", r.Failure.Kind, len(s.Calls())-before, r.Failure.Message)
 	}
 	other := machine(one)
 	other.Address = "us-east-1/" + one
 	if r := d.Read(t.Context(), other); r.Power != fencing.On {
-		t.Errorf("another region: %s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("another region: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestAmbientCredentials: without a Secret the SDK's own chain is asked.
+// TestAmbientCredentials checks that the driver uses the SDK's default credential chain if there is no Secret.
 func TestAmbientCredentials(t *testing.T) {
 	for _, name := range []string{"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"} {
 		t.Setenv(name, t.TempDir()+"/none")
@@ -180,12 +180,12 @@ func TestAmbientCredentials(t *testing.T) {
 	s, m := account(t), machine(one)
 	m.Credentials = providers.Credentials{}
 	if r := newDriver(t, s, "").Read(t.Context(), m); r.Failure.Kind != fencing.Unauthorized || !strings.Contains(r.Failure.Message, "ServiceAccount") {
-		t.Errorf("without any: %s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("without credentials: got failure %s (%s), want Unauthorized with advice about the ServiceAccount", r.Failure.Kind, r.Failure.Message)
 	}
 	t.Setenv("AWS_ACCESS_KEY_ID", key.ID)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", key.Secret)
 	if r := newDriver(t, s, "").Read(t.Context(), m); r.Power != fencing.On {
-		t.Errorf("from the environment: %s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("with credentials from the environment: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestAddressSelectsTheRegion(t *testing.T) {
 	m.Address = "us-west-2/" + one
 	newDriver(t, s, "").Read(t.Context(), m)
 	if c := s.Calls()[0]; c.Region != "us-west-2" {
-		t.Errorf("asked in %s", c.Region)
+		t.Errorf("got a request for region %s, want us-west-2", c.Region)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestCommands(t *testing.T) {
 		"hibernated":                {false, put(ec2api.Instance{State: "stopped", Reason: "Client.UserInitiatedHibernate"}), fencing.Failed, "DescribeInstances"},
 		"one-time spot": {false, refuse("UnsupportedOperation", "You can't stop the Spot Instance because it is associated with a one-time Spot Instance request."),
 			fencing.Failed, "DescribeInstances StopInstances DescribeInstances"},
-		"no room": {true, func(s *ec2api.Server, m *providers.Machine) {
+		"no capacity": {true, func(s *ec2api.Server, m *providers.Machine) {
 			put(ec2api.Instance{State: "stopped"})(s, m)
 			refuse("InsufficientInstanceCapacity", "There is no capacity.")(s, m)
 		}, fencing.Busy, "DescribeInstances StartInstances DescribeInstances"},
@@ -249,18 +249,19 @@ func TestCommands(t *testing.T) {
 				do = d.PowerOn
 			}
 			if err := do(t.Context(), m); providertest.KindOf(err) != x.kind || actions(s) != x.actions {
-				t.Errorf("%v by %s; want kind %q by %s", err, actions(s), x.kind, x.actions)
+				t.Errorf("got error %v and calls %q, want failure %q and calls %q", err, actions(s), x.kind, x.actions)
 			}
 			for _, c := range s.Calls() {
 				if f := c.Form; c.Action == "StopInstances" && (f.Get("Force") != "true" || f.Get("SkipOsShutdown") != "true" || f.Get("Hibernate") != "") {
-					t.Errorf("stopped with %v", f)
+					t.Errorf("got stop parameters %v, want Force and SkipOsShutdown without Hibernate", f)
 				}
 			}
 		})
 	}
 }
 
-// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+// TestLostCommandResponse checks that the driver does not repeat a command whose response was lost, and takes the
+// result from the power state.
 func TestLostCommandResponse(t *testing.T) {
 	for _, executed := range []bool{true, false} {
 		s := account(t)
@@ -279,21 +280,21 @@ func TestLostCommandResponse(t *testing.T) {
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine(one))
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", executed, err)
+			t.Errorf("executed %t: got error %v, want nil if executed, and otherwise an unconfirmed command", executed, err)
 		}
-		if got := actions(s); got != "DescribeInstances StopInstances DescribeInstances" {
-			t.Errorf("calls %s", got)
+		if got, want := actions(s), "DescribeInstances StopInstances DescribeInstances"; got != want {
+			t.Errorf("calls: got %q, want %q", got, want)
 		}
 	}
 }
 
-// TestSurveyFindsUnstoppableInstances before it has to be.
+// TestSurveyFindsUnstoppableInstances checks that the periodic check reports an instance that EC2 cannot stop.
 func TestSurveyFindsUnstoppableInstances(t *testing.T) {
 	s := account(t)
 	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "running", RootDevice: "instance-store"})
 	d := newDriver(t, s, "").(providers.Surveyor)
 	if _, a := d.Survey(t.Context(), machine(one), true); a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "instance store") {
-		t.Errorf("instance store: %+v", a)
+		t.Errorf("instance store: got %+v, want the power-off denied for that reason", a)
 	}
 	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "running", Group: "workers"})
 	s.Intercept(func(w http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
@@ -304,14 +305,14 @@ func TestSurveyFindsUnstoppableInstances(t *testing.T) {
 	})
 	r, a := d.Survey(t.Context(), machine(one), true)
 	if a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "disableApiStop") {
-		t.Errorf("protected: %+v", a)
+		t.Errorf("stop protection: got %+v, want the power-off denied for that reason", a)
 	}
 	if !strings.Contains(r.Raw, `"workers" may replace it`) {
-		t.Errorf("the Auto Scaling group is not told: %s", r.Raw)
+		t.Errorf("got %s, want a note that the Auto Scaling group may replace the instance", r.Raw)
 	}
 }
 
-// TestCancelledRead: a call ends when its caller has had enough.
+// TestCancelledRead checks that cancellation ends a reading that has no deadline.
 func TestCancelledRead(t *testing.T) {
 	s := account(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -320,6 +321,6 @@ func TestCancelledRead(t *testing.T) {
 		return hang(w, r, c)
 	})
 	if r := newDriver(t, s, "").Read(ctx, machine(one)); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("%s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got failure %s (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 }

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const zone = "eu-west-1a"
 
-// newDriver makes a driver for a server; more are further options.
+// newDriver returns a driver for s. It appends more to the JSON options.
 func newDriver(t testing.TB, s *ec2api.Server, more string) providers.Driver {
 	t.Helper()
 	d, err := aws.New(providers.Settings{
@@ -51,7 +51,7 @@ func actualPower(i ec2api.Instance) fencing.PowerState {
 
 var hang = drivertest.Hang[ec2api.Call]
 
-// respondWith gives everybody the same answer.
+// respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) func(http.ResponseWriter, *http.Request, ec2api.Call) bool {
 	return func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
 		w.Header().Set("X-Amzn-Requestid", "1")
@@ -61,7 +61,7 @@ func respondWith(status int, body string) func(http.ResponseWriter, *http.Reques
 	}
 }
 
-// hangMidResponse sends the head of an answer, and then nothing.
+// hangMidResponse sends the start of a response and then hangs.
 func hangMidResponse(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, "<DescribeInstancesResponse><reservationSet>")
@@ -69,7 +69,7 @@ func hangMidResponse(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool
 	return hang(w, r, c)
 }
 
-// instanceResponse is an answer about one instance, with its state left open.
+// instanceResponse returns a response that describes one instance, with state inserted verbatim.
 func instanceResponse(id, state string) string {
 	return `<DescribeInstancesResponse xmlns="http://ec2.amazonaws.com/doc/2016-11-15/"><requestId>1</requestId><reservationSet><item>` +
 		`<ownerId>123456789012</ownerId><instancesSet><item><instanceId>` + id + `</instanceId>` + state +

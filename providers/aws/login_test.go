@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/providers/aws"
 )
 
-// TestTLSInterceptingProxy: it stands in front of STS as well as of EC2, and tls.caFile is its CA.
+// TestTLSInterceptingProxy checks that tls.caFile applies to STS as well as EC2, because a proxy intercepts both.
 func TestTLSInterceptingProxy(t *testing.T) {
 	var requests []string
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -58,10 +58,10 @@ func TestTLSInterceptingProxy(t *testing.T) {
 		return d.Read(t.Context(), m)
 	}
 	if r := read(nil); r.Failure.Kind != fencing.Untrusted || len(requests) != 0 {
-		t.Errorf("without the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, requests)
+		t.Errorf("without the CA: got failure %s (%s) and requests %q, want Untrusted and no requests", r.Failure.Kind, r.Failure.Message, requests)
 	}
 	r := read(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
 	if len(requests) != 2 || !strings.Contains(requests[1], "DescribeInstances") || r.Failure.Kind == fencing.Untrusted {
-		t.Errorf("with the CA: %s: %s (asked %q)", r.Failure.Kind, r.Failure.Message, requests)
+		t.Errorf("with the CA: got failure %s (%s) and requests %q, want a trusted login and DescribeInstances", r.Failure.Kind, r.Failure.Message, requests)
 	}
 }

@@ -28,8 +28,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, types.InstanceStateName("").Values()...)
 }
 
-// TestPower has every state that EC2 documents, with every reason that changes what a
-// state means.
+// TestPower covers every state that EC2 documents, with every reason that changes its meaning.
 func TestPower(t *testing.T) {
 	hibernates := &types.HibernationOptions{Configured: aws.Bool(true)}
 	for _, c := range []struct {
@@ -65,11 +64,11 @@ func TestPower(t *testing.T) {
 			i.StateReason = &types.StateReason{Code: &c.reason}
 		}
 		if got := powerOf(i); got != c.want {
-			t.Errorf("%s, %s, %+v: %s, want %s", c.state, c.reason, c.more, got, c.want)
+			t.Errorf("state %q, reason %q, %+v: got %s, want %s", c.state, c.reason, c.more, got, c.want)
 		}
 	}
 	if got := powerOf(types.Instance{}); got != fencing.Unknown {
-		t.Errorf("without a state: %s", got)
+		t.Errorf("without a state: got %s, want Unknown", got)
 	}
 	for _, known := range types.InstanceStateName("").Values() {
 		if powerOf(types.Instance{State: &types.InstanceState{Name: known}}) == fencing.Unknown {
@@ -104,11 +103,11 @@ func TestParseAddress(t *testing.T) {
 	} {
 		p, err := parseAddress(address, "here")
 		if got := p.region + " " + p.zone; err == nil && got != want || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %q, %v; want %q", address, got, err, want)
+			t.Errorf("parseAddress(%q) = %q, %v; want %q", address, got, err, want)
 		}
 	}
 	if _, err := parseAddress(id, ""); err == nil || !strings.Contains(err.Error(), "options.region") {
-		t.Errorf("without any region: %v", err)
+		t.Errorf("without a region: got error %v, want one that names options.region", err)
 	}
 }
 
@@ -128,7 +127,7 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	if _, err := New(providers.Settings{Name: "x", TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {
@@ -136,7 +135,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestExplain has the kinds of all error codes that are told apart.
+// TestExplain checks the failure kind of each error code, and that secrets are redacted.
 func TestExplain(t *testing.T) {
 	for code, want := range map[string]fencing.FailureKind{
 		"AuthFailure": fencing.Unauthorized, "ExpiredToken": fencing.Unauthorized, "RequestExpired": fencing.Unauthorized,
@@ -148,13 +147,13 @@ func TestExplain(t *testing.T) {
 		err := fmt.Errorf("operation: %w", &smithy.GenericAPIError{Code: code, Message: "It holds hunter2. Encoded authorization failure message: abc"})
 		p := explain("Call", err, "hunter2", time.Now())
 		if p.Kind != want || !strings.Contains(p.Text, code) || strings.Contains(p.Text, "hunter2") || strings.Contains(p.Text, "abc") {
-			t.Errorf("%s: %s, want %s: %s", code, p.Kind, want, p.Text)
+			t.Errorf("%s: got %s, want %s with the code and no secrets in %q", code, p.Kind, want, p.Text)
 		}
 		if throttled := strings.Contains(code, "Limit") || code == "Throttling"; throttled != p.Throttled {
-			t.Errorf("%s: Throttled is %t", code, p.Throttled)
+			t.Errorf("%s: got Throttled %t, want %t", code, p.Throttled, throttled)
 		}
 	}
 	if p := explain("Call", errors.New("x hunter2"), "hunter2", time.Now()); p.Kind != fencing.Failed || strings.Contains(p.Text, "hunter2") {
-		t.Errorf("%s: %s", p.Kind, p.Text)
+		t.Errorf("got %s (%s), want Failed without the secret", p.Kind, p.Text)
 	}
 }

@@ -11,11 +11,10 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ec2api"
 )
 
-// TestStartThatKMSRefuses: EC2 accepts the start of an instance with encrypted volumes, and gives it up
-// a moment later.
+// TestStartThatKMSRefuses covers an instance with encrypted volumes, whose start EC2 accepts and then aborts.
 func TestStartThatKMSRefuses(t *testing.T) {
 	s := account(t)
-	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "stopped", Reason: "Client.InternalError"}) // of the last attempt
+	s.Put(ec2api.Instance{ID: one, Zone: zone, State: "stopped", Reason: "Client.InternalError"}) // The reason is left over from an earlier attempt.
 	polls := 0
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c ec2api.Call) bool {
 		if started := strings.Contains(actions(s), "StartInstances"); !started || c.Action != "DescribeInstances" {
@@ -31,12 +30,12 @@ func TestStartThatKMSRefuses(t *testing.T) {
 	})
 	err := newDriver(t, s, "").PowerOn(t.Context(), machine(one))
 	if providertest.KindOf(err) != fencing.Forbidden || !strings.Contains(err.Error(), "kms:CreateGrant") || polls != 3 {
-		t.Errorf("after %d looks: %v", polls, err)
+		t.Errorf("got %d polls and error %v, want 3 polls and Forbidden with advice about kms:CreateGrant", polls, err)
 	}
 }
 
-// TestStaleResponse: an instance runs that EC2 has already called started, and a part of EC2 that
-// lags behind calls it stopped.
+// TestStaleResponse checks that the driver rejects a "stopped" from before a start that EC2 has already reported. EC2
+// is only eventually consistent.
 func TestStaleResponse(t *testing.T) {
 	s := account(t)
 	d, now := newDriver(t, s, ""), time.Now()
@@ -45,12 +44,12 @@ func TestStaleResponse(t *testing.T) {
 		return d.Read(t.Context(), machine(one))
 	}
 	if r := read("running", now); r.Power != fencing.On {
-		t.Fatalf("%s: %s", r.Power, r.Failure.Message)
+		t.Fatalf("got %s (%s), want On", r.Power, r.Failure.Message)
 	}
 	if r := read("stopped", now.Add(-time.Hour)); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Busy {
-		t.Errorf("as it was before its start: %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("stopped before the latest start: got %s (%s), want Unknown and Busy", r.Power, r.Failure.Message)
 	}
 	if r := read("stopped", now); r.Power != fencing.Off {
-		t.Errorf("stopped since: %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("stopped after the latest start: got %s (%s), want Off", r.Power, r.Failure.Message)
 	}
 }

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newDriver makes a driver for a server; more are further options.
+// newDriver returns a driver for s. It appends more to the JSON options.
 func newDriver(t testing.TB, s *azureapi.Server, more string) providers.Driver {
 	t.Helper()
 	d, err := azure.New(providers.Settings{
@@ -53,7 +53,7 @@ type intercept = func(http.ResponseWriter, *http.Request, azureapi.Call) bool
 
 var hang = drivertest.Hang[azureapi.Call]
 
-// respondWith gives the same answer to all who ask for machines.
+// respondWith returns an interceptor that sends the same response to every Get and List.
 func respondWith(status int, body string) intercept {
 	return func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 		if c.Name != "Get" && c.Name != "List" {
@@ -65,7 +65,7 @@ func respondWith(status int, body string) intercept {
 	}
 }
 
-// hangMidResponse sends the head of an answer, and then nothing.
+// hangMidResponse sends the start of a response and then hangs.
 func hangMidResponse(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
 	if c.Name != "Get" {
 		return false
@@ -99,7 +99,7 @@ func injectFault(s *azureapi.Server, m azureapi.Machine, c providertest.Capabili
 	}
 }
 
-// start makes a machine of a scale set or, when set is empty, one of its own.
+// start creates a machine in the scale set, or a standalone machine if set is empty.
 func start(t *testing.T, spec providertest.Spec, set string) *providertest.Endpoint {
 	s := drivertest.Server(t, func() *azureapi.Server {
 		return azureapi.Start(

@@ -24,8 +24,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "creating", "starting", "running", "stopping", "stopped", "deallocating", "deallocated")
 }
 
-// TestPower has every power state that Azure documents, with every provisioning state that
-// changes what it means.
+// TestPower covers every power state that Azure documents, with every provisioning state that changes its meaning.
 func TestPower(t *testing.T) {
 	const none = fencing.NoFailure
 	for _, c := range []struct {
@@ -72,7 +71,7 @@ func TestPower(t *testing.T) {
 		}
 		m := machine{status: parseStatus(statuses), hibernates: c.hibernates}
 		if oldAPI, _ := (machine{status: m.status, hibernates: true, oldAPI: true}).power(); oldAPI == fencing.Off {
-			t.Errorf("%s: an older API does not tell whether it is hibernated, and it is called off", c.codes)
+			t.Errorf("%s: got Off, although an older API does not report whether the machine is hibernated", c.codes)
 		}
 		got, cause := m.power()
 		kind := none
@@ -80,7 +79,7 @@ func TestPower(t *testing.T) {
 			kind = providers.KindOf(cause)
 		}
 		if got != c.want || kind != c.cause {
-			t.Errorf("%s, hibernates %t: %s, %s; want %s, %s", c.codes, c.hibernates, got, kind, c.want, c.cause)
+			t.Errorf("%s, hibernates %t: got %s, %s; want %s, %s", c.codes, c.hibernates, got, kind, c.want, c.cause)
 		}
 	}
 }
@@ -103,14 +102,14 @@ func TestParseAddress(t *testing.T) {
 	} {
 		p, err := parseAddress(address)
 		if err == nil && p.id() != want || (err != nil) != (want == "") {
-			t.Errorf("%q: %q, %v; want %q", address, p.id(), err, want)
+			t.Errorf("parseAddress(%q) = %q, %v; want %q", address, p.id(), err, want)
 		}
 		if got := (&driver{}).InstanceID(address); got != want {
-			t.Errorf("%q names %q, want %q", address, got, want)
+			t.Errorf("InstanceID(%q) = %q, want %q", address, got, want)
 		}
 	}
 	if p, _ := parseAddress(member); !strings.HasSuffix(p.scope(), "/virtualmachinescalesets/aks-pool") {
-		t.Errorf("roles are looked for on %s", p.scope())
+		t.Errorf("got the permission scope %s, want the scale set", p.scope())
 	}
 }
 
@@ -129,25 +128,25 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	for _, tls := range []providers.TLS{{CA: []byte("x")}, {Fingerprint: strings.Repeat("00", 32)}} {
 		if _, err := New(providers.Settings{Name: "x", TLS: tls, Now: time.Now}); err == nil {
-			t.Errorf("accepted: %+v", tls)
+			t.Errorf("New accepted the TLS settings %+v, want an error", tls)
 		}
 	}
 }
 
-// TestClouds: each has its own places, and an option changes only its own.
+// TestClouds checks that the endpoint option changes neither a cloud's other settings nor the SDK's global defaults.
 func TestClouds(t *testing.T) {
 	for name := range clouds {
 		c := options{Cloud: name, Endpoint: "https://x"}.cloudConfig()
 		if s := c.Services["resourceManager"]; s.Endpoint != "https://x" || s.Audience == "" || c.ActiveDirectoryAuthorityHost == "" {
-			t.Errorf("%s: %+v", name, c)
+			t.Errorf("%s: got %+v, want the custom endpoint, an audience and an authority", name, c)
 		}
 		if s := clouds[name].Services["resourceManager"]; s.Endpoint == "https://x" || s.Endpoint == "" {
-			t.Errorf("the SDK's own %s is now %+v", name, s)
+			t.Errorf("the SDK's defaults for %s changed to %+v", name, s)
 		}
 	}
 }
@@ -169,7 +168,7 @@ func TestAllowed(t *testing.T) {
 		{[]grant{{Actions: []string{"MicrosoftXCompute/virtualMachines/powerOff/action"}}}, false},
 	} {
 		if got := allowed(c.grants, off); got != c.want {
-			t.Errorf("%+v: %t", c.grants, got)
+			t.Errorf("allowed(%+v) = %t, want %t", c.grants, got, c.want)
 		}
 	}
 }

@@ -56,10 +56,10 @@ func TestThrottledMachineDoesNotPauseOthers(t *testing.T) {
 	})
 	d := newDriver(t, s, "")
 	if r := d.Read(t.Context(), machineOf(s.Get("", "one"))); !r.Failure.Throttled {
-		t.Errorf("the throttled machine: %+v", r.Failure)
+		t.Errorf("the throttled machine: got %+v, want a throttled failure", r.Failure)
 	}
 	if r := d.Read(t.Context(), machineOf(s.Get("", "two"))); !r.SaysOff() {
-		t.Errorf("another machine: %+v", r.Failure)
+		t.Errorf("another machine: got failure %+v, want Off", r.Failure)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestCommandLimit(t *testing.T) {
 		d, m := newDriver(t, s, ""), machineOf(running)
 		err := d.PowerOff(t.Context(), m)
 		if n <= 12 && err != nil || n > 12 && (err == nil || !providers.ProblemOf(err).Throttled || d.Read(t.Context(), m).Power != fencing.On) {
-			t.Fatalf("command %d: %v", n, err)
+			t.Fatalf("command %d: got error %v, want 12 successes and then a throttled command that leaves the machine on", n, err)
 		}
 	}
 }

@@ -21,7 +21,7 @@ const email = "nodefence@lab-project.iam.gserviceaccount.com"
 
 var one = gceapi.Instance{Name: "one", ID: 5577006791947779410, Status: "RUNNING"}
 
-// account starts an API with one instance that runs, and gives the key file for it.
+// account starts a mock API with one running instance, and also returns a key file for the API.
 func account(t *testing.T) (*gceapi.Server, string) {
 	t.Helper()
 	serviceAccount := newAccount(t, email, false)
@@ -31,7 +31,7 @@ func account(t *testing.T) (*gceapi.Server, string) {
 	return s, serviceAccount.KeyFile(s, "1")
 }
 
-// machine is the machine of a Node whose spec.providerID names the instance.
+// machine returns the machine of a Node whose spec.providerID names the instance.
 func machine(name, key string) providers.Machine {
 	return providers.Machine{
 		Node: "node-1", Address: address(name),
@@ -77,23 +77,23 @@ func TestReadFailures(t *testing.T) {
 		"another project": {func(_ *gceapi.Server, m *providers.Machine) {
 			m.Address = strings.Replace(m.Address, "lab-", "other-", 1)
 		}, fencing.Forbidden, "docs/providers/gcp.md"},
-		"an expired token":            {withError(http.StatusUnauthorized, "authError", "Invalid Credentials"), fencing.Unauthorized, "clock"},
-		"throttled by a 403":          {withError(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "exceeded Google's rate limit"},
-		"a reason of tomorrow":        {withError(http.StatusConflict, "somethingNew", "It is new."), fencing.Failed, "somethingNew: It is new"},
-		"the answer for another":      {withResponse(http.StatusOK, instanceResponse("two", `, "status": "TERMINATED"`)), fencing.Malformed, "/two"},
-		"another zone's of the name":  {withResponse(http.StatusOK, strings.Replace(instanceResponse("one", `, "status": "TERMINATED"`), gceapi.Zone, "us-east1-b", 1)), fencing.Malformed, "us-east1-b"},
-		"an empty object":             {withResponse(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested instance"},
-		"a log-in page":               {withResponse(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
-		"a proxy that finds nothing":  {withResponse(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not a Google API error"},
-		"an address of another cloud": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/i-01234567" }, fencing.Misconfigured, "does not name an instance"},
-		"half a key":                  {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "key file"},
-		"no key file":                 {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "hunter2" }, fencing.Misconfigured, "JSON file"},
+		"an expired token":               {withError(http.StatusUnauthorized, "authError", "Invalid Credentials"), fencing.Unauthorized, "clock"},
+		"throttled by a 403":             {withError(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "exceeded Google's rate limit"},
+		"an unknown error reason":        {withError(http.StatusConflict, "somethingNew", "It is new."), fencing.Failed, "somethingNew: It is new"},
+		"a response for another machine": {withResponse(http.StatusOK, instanceResponse("two", `, "status": "TERMINATED"`)), fencing.Malformed, "/two"},
+		"the same name in another zone":  {withResponse(http.StatusOK, strings.Replace(instanceResponse("one", `, "status": "TERMINATED"`), gceapi.Zone, "us-east1-b", 1)), fencing.Malformed, "us-east1-b"},
+		"an empty object":                {withResponse(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested instance"},
+		"a login page":                   {withResponse(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
+		"a 404 from a proxy":             {withResponse(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not a Google API error"},
+		"an address of another cloud":    {func(_ *gceapi.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/i-01234567" }, fencing.Misconfigured, "does not name an instance"},
+		"an empty password":              {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "key file"},
+		"no key file":                    {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "hunter2" }, fencing.Misconfigured, "JSON file"},
 		"a key file of another kind": {func(_ *gceapi.Server, m *providers.Machine) {
 			m.Credentials.Password = strings.Replace(m.Credentials.Password, "service_account", "external_account", 1)
 		}, fencing.Misconfigured, "download a new one"},
 		"somebody else's key": {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Username = "x@y" }, fencing.Misconfigured, "different service account"},
-		"a system":            {func(_ *gceapi.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
-		"a pinned machine":    {func(_ *gceapi.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.caFile"},
+		"system is set":       {func(_ *gceapi.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
+		"fingerprint is set":  {func(_ *gceapi.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.caFile"},
 		"under repair": {func(s *gceapi.Server, _ *providers.Machine) {
 			s.Put(gceapi.Instance{Name: "one", ID: one.ID, Status: "REPAIRING"})
 		}, fencing.Busy, "REPAIRING"},
@@ -104,17 +104,17 @@ func TestReadFailures(t *testing.T) {
 			x.change(s, &m)
 			r := newDriver(t, s, "").Read(t.Context(), m)
 			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
+				t.Errorf("got %s with failure %s (%s), want Unknown with failure %s containing %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 			if strings.Contains(fmt.Sprint(r), "hunter2") || strings.Contains(fmt.Sprint(r), "PRIVATE KEY") {
-				t.Errorf("the key shows: %v", r)
+				t.Errorf("the reading leaks the key: %v", r)
 			}
 		})
 	}
 }
 
-// TestConcurrentReadsAreBatched: the instances of a zone that fall silent together are read together,
-// over several pages, and one that is gone hides no other.
+// TestConcurrentReadsAreBatched checks that concurrent readings in one zone share a paginated list, and that a
+// deleted instance does not fail the others.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	s, key := account(t)
 	s.PerPage(12)
@@ -129,23 +129,23 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 		wg.Go(func() {
 			r := d.Read(t.Context(), machine(i.Name, key))
 			if n == 30 && r.Failure.Kind != fencing.NotFound || n < 30 && (!r.SaysOff() || r.Identity != identity(i)) {
-				t.Errorf("%s: %s %+v: %s", i.Name, r.Power, r.Identity, r.Failure.Message)
+				t.Errorf("%s: got %s with identity %+v (%s), want Off with its own identity, or NotFound if it was deleted", i.Name, r.Power, r.Identity, r.Failure.Message)
 			}
 		})
 	}
 	wg.Wait()
-	if got := names(s); got != "token list list list" {
-		t.Errorf("calls for 31 instances: %s", got)
+	if got, want := names(s), "token list list list"; got != want {
+		t.Errorf("calls for 31 instances: got %q, want %q", got, want)
 	}
 }
 
-// TestInvalidLists: nothing of them is believed.
+// TestInvalidLists checks that the driver uses no entry of an invalid list.
 func TestInvalidLists(t *testing.T) {
 	stopped := instanceResponse("one", `, "status": "TERMINATED"`)
 	for name, body := range map[string]string{
-		"another zone":   `{"items": [` + strings.Replace(stopped, gceapi.Zone, "us-east1-b", 1) + `]}`,
-		"twice":          `{"items": [` + stopped + `,` + stopped + `]}`,
-		"without an end": `{"items": [], "nextPageToken": "again"}`,
+		"another zone":       `{"items": [` + strings.Replace(stopped, gceapi.Zone, "us-east1-b", 1) + `]}`,
+		"a duplicate entry":  `{"items": [` + stopped + `,` + stopped + `]}`,
+		"endless pagination": `{"items": [], "nextPageToken": "again"}`,
 	} {
 		s, key := account(t)
 		s.Intercept(respondWith(http.StatusOK, body))
@@ -155,7 +155,7 @@ func TestInvalidLists(t *testing.T) {
 		for _, n := range []string{"one", "two"} {
 			wg.Go(func() {
 				if r := d.Read(t.Context(), machine(n, key)); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Malformed {
-					t.Errorf("%s: %s, %s: %s", name, r.Power, r.Failure.Kind, r.Failure.Message)
+					t.Errorf("%s: got %s with failure %s (%s), want Unknown and Malformed", name, r.Power, r.Failure.Kind, r.Failure.Message)
 				}
 			})
 		}
@@ -163,40 +163,40 @@ func TestInvalidLists(t *testing.T) {
 	}
 }
 
-// TestNewInstanceUnderAnOldName: the number that was learned while the Node was well tells
-// it from its predecessor.
+// TestNewInstanceUnderAnOldName checks that the numeric ID that was learned while the Node was healthy distinguishes
+// a recreated instance from the original.
 func TestNewInstanceUnderAnOldName(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, ""), machine("one", key)
 	m.Expected.Learned = m.Expected.Learn(d.Read(t.Context(), m))
 	if m.Expected.Learned != identity(one) {
-		t.Fatalf("learned %+v", m.Expected.Learned)
+		t.Fatalf("got the learned identity %+v, want %+v", m.Expected.Learned, identity(one))
 	}
 	s.Put(gceapi.Instance{Name: "one", ID: 8674665223082153551, Status: "TERMINATED"})
 	if match, why := m.Expected.Match(d.Read(t.Context(), m).Identity); match != fencing.IdentityMismatch {
-		t.Errorf("%s: %s", match, why)
+		t.Errorf("got %s (%s), want an identity mismatch", match, why)
 	}
 	if err := d.PowerOn(t.Context(), m); providertest.KindOf(err) != fencing.WrongMachine {
-		t.Errorf("power on: %v", err)
+		t.Errorf("PowerOn() = %v, want WrongMachine", err)
 	}
 }
 
-// TestThrottledProjectIsPaused: the next instance's reading sends nothing.
+// TestThrottledProjectIsPaused checks that the next reading in a throttled project sends no request.
 func TestThrottledProjectIsPaused(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, ""), machine("one", key)
 	withError(http.StatusTooManyRequests, "rateLimitExceeded", "Quota exceeded.")(s, &m)
 	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != time.Minute {
-		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
+		t.Errorf("got failure %s with retry after %s (%s), want a throttled Busy with the server's Retry-After", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)
 	before := len(s.Calls())
 	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter == 0 || len(s.Calls()) != before {
-		t.Errorf("right after: %s, %d more calls: %s", r.Failure.Kind, len(s.Calls())-before, r.Failure.Message)
+		t.Errorf("during the pause: got failure %s after %d more calls (%s), want Busy with a retry delay and no calls", r.Failure.Kind, len(s.Calls())-before, r.Failure.Message)
 	}
 }
 
-// TestAmbientCredentials: without a Secret the SDK's own search begins.
+// TestAmbientCredentials checks that the driver uses Application Default Credentials if there is no Secret.
 func TestAmbientCredentials(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "key.json")
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", file)
@@ -204,7 +204,7 @@ func TestAmbientCredentials(t *testing.T) {
 	m := machine("one", key)
 	m.Credentials = providers.Credentials{}
 	if r := newDriver(t, s, "").Read(t.Context(), m); r.Failure.Kind != fencing.Unauthorized || !strings.Contains(r.Failure.Message, "ServiceAccount") {
-		t.Errorf("without any: %s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("without credentials: got failure %s (%s), want Unauthorized with advice about the ServiceAccount", r.Failure.Kind, r.Failure.Message)
 	}
 	if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
 		t.Fatal(err)
@@ -212,11 +212,11 @@ func TestAmbientCredentials(t *testing.T) {
 	d := newDriver(t, s, "")
 	for range 2 {
 		if r := d.Read(t.Context(), m); r.Power != fencing.On {
-			t.Errorf("from the environment: %s: %s", r.Failure.Kind, r.Failure.Message)
+			t.Errorf("with credentials from the environment: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
 		}
 	}
-	if got := names(s); got != "token get get" {
-		t.Errorf("calls %s", got)
+	if got, want := names(s), "token get get"; got != want {
+		t.Errorf("calls: got %q, want %q", got, want)
 	}
 }
 
@@ -233,14 +233,14 @@ func TestCommands(t *testing.T) {
 		kind   fencing.FailureKind
 		calls  string
 	}{
-		"stop":             {false, nil, fencing.NoFailure, "get stop"},
-		"stop what stops":  {false, put(gceapi.Instance{Status: "PENDING_STOP"}), fencing.NoFailure, "get stop"},
-		"stop what is off": {false, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get"},
-		"start":            {true, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get start"},
-		"start what runs":  {true, nil, fencing.NoFailure, "get"},
-		"suspended":        {false, put(gceapi.Instance{Status: "SUSPENDED"}), fencing.Failed, "get"},
-		"with a local SSD": {false, put(gceapi.Instance{Status: "RUNNING", LocalSSD: true}), fencing.Failed, "get"},
-		"no room to start": {true, func(s *gceapi.Server, m *providers.Machine) {
+		"stop":                {false, nil, fencing.NoFailure, "get stop"},
+		"stop while stopping": {false, put(gceapi.Instance{Status: "PENDING_STOP"}), fencing.NoFailure, "get stop"},
+		"stop while off":      {false, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get"},
+		"start":               {true, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get start"},
+		"start while running": {true, nil, fencing.NoFailure, "get"},
+		"suspended":           {false, put(gceapi.Instance{Status: "SUSPENDED"}), fencing.Failed, "get"},
+		"with a local SSD":    {false, put(gceapi.Instance{Status: "RUNNING", LocalSSD: true}), fencing.Failed, "get"},
+		"no capacity": {true, func(s *gceapi.Server, m *providers.Machine) {
 			put(gceapi.Instance{Status: "TERMINATED"})(s, m)
 			s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 				if c.Name == "start" {
@@ -266,18 +266,19 @@ func TestCommands(t *testing.T) {
 				do = d.PowerOn
 			}
 			if err := do(t.Context(), m); providertest.KindOf(err) != x.kind || names(s) != "token "+x.calls {
-				t.Errorf("%v by %s; want kind %q by %s", err, names(s), x.kind, x.calls)
+				t.Errorf("got error %v and calls %q, want failure %q and, after the login, calls %q", err, names(s), x.kind, x.calls)
 			}
 			for _, c := range s.Calls() {
 				if q := c.Request.URL.Query(); c.Name == "stop" && (q.Get("noGracefulShutdown") != "true" || q.Has("discardLocalSsd")) {
-					t.Errorf("stopped with %v", q)
+					t.Errorf("got stop parameters %v, want noGracefulShutdown without discardLocalSsd", q)
 				}
 			}
 		})
 	}
 }
 
-// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+// TestLostCommandResponse checks that the driver does not repeat a command whose response was lost, and takes the
+// result from the power state.
 func TestLostCommandResponse(t *testing.T) {
 	for _, executed := range []bool{true, false} {
 		s, key := account(t)
@@ -295,16 +296,16 @@ func TestLostCommandResponse(t *testing.T) {
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine("one", key))
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", executed, err)
+			t.Errorf("executed %t: got error %v, want nil if executed, and otherwise an unconfirmed command", executed, err)
 		}
-		if got := names(s); got != "token get stop get" {
-			t.Errorf("calls %s", got)
+		if got, want := names(s), "token get stop get"; got != want {
+			t.Errorf("calls: got %q, want %q", got, want)
 		}
 	}
 }
 
-// TestInstanceReplacedBeforeTheCommand: a group that repairs itself replaces an instance by one of
-// the same name, and does so while the old one is being fenced.
+// TestInstanceReplacedBeforeTheCommand checks that the driver does not stop a new instance of the same name, which a
+// managed instance group creates during the power-off.
 func TestInstanceReplacedBeforeTheCommand(t *testing.T) {
 	s, key := account(t)
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
@@ -314,24 +315,25 @@ func TestInstanceReplacedBeforeTheCommand(t *testing.T) {
 		return false
 	})
 	if err := newDriver(t, s, "").PowerOff(t.Context(), machine("one", key)); providertest.KindOf(err) != fencing.NotFound {
-		t.Errorf("%v", err)
+		t.Errorf("PowerOff() = %v, want NotFound", err)
 	}
 	if now := s.Get("one"); now.Status != "RUNNING" {
-		t.Errorf("the successor is %s", now.Status)
+		t.Errorf("the new instance is %s, want RUNNING", now.Status)
 	}
 }
 
-// TestSurvey finds what cannot be stopped before it has to be, and asks for no secrets.
+// TestSurvey checks that the periodic check reports an instance that cannot be stopped, and does not request
+// metadata, which can contain secrets.
 func TestSurvey(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, "").(providers.Surveyor), machine("one", key)
 	s.Put(gceapi.Instance{Name: "one", ID: one.ID, Status: "RUNNING", LocalSSD: true})
 	if _, a := d.Survey(t.Context(), m, true); a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "local SSD") {
-		t.Errorf("local SSD: %+v", a)
+		t.Errorf("local SSD: got %+v, want the power-off denied for that reason", a)
 	}
 	for _, c := range s.Calls() {
 		if f := c.Request.URL.Query().Get("fields"); c.Name == "get" && (f == "" || strings.Contains(f, "metadata")) {
-			t.Errorf("asked for the fields %q", f)
+			t.Errorf("got a request for the fields %q, want an explicit list without metadata", f)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newDriver makes a driver for a server; more are further options.
+// newDriver returns a driver for s. It appends more to the JSON options.
 func newDriver(t testing.TB, s *gceapi.Server, more string) providers.Driver {
 	t.Helper()
 	d, err := gcp.New(providers.Settings{
@@ -52,7 +52,7 @@ type intercept = func(http.ResponseWriter, *http.Request, gceapi.Call) bool
 
 var hang = drivertest.Hang[gceapi.Call]
 
-// respondWith gives the same answer to all who ask for instances.
+// respondWith returns an interceptor that sends the same response to every get and list.
 func respondWith(status int, body string) intercept {
 	return func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 		if c.Name != "get" && c.Name != "list" {
@@ -64,7 +64,7 @@ func respondWith(status int, body string) intercept {
 	}
 }
 
-// hangMidResponse sends the head of an answer, and then nothing.
+// hangMidResponse sends the start of a response and then hangs.
 func hangMidResponse(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
 	if c.Name != "get" {
 		return false
@@ -75,7 +75,7 @@ func hangMidResponse(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool
 	return hang(w, r, c)
 }
 
-// instanceResponse is an answer about one instance, with its state left open.
+// instanceResponse returns a response that describes one instance, with state inserted verbatim.
 func instanceResponse(name, state string) string {
 	return `{"id": "1", "name": "` + name + `", "selfLink": "` + gceapi.Link(name) + `"` + state + `}`
 }
@@ -104,8 +104,8 @@ func injectFault(s *gceapi.Server, name string, c providertest.Capability) {
 	}
 }
 
-// lab is the server of a test, with the accounts of the suite. A key file cannot be any text
-// that the suite likes: so its passwords stand for key files, which have them inside.
+// lab is a mock API with the conformance suite's accounts. The suite's passwords are not valid key files, so lab
+// embeds each password in a key file.
 type lab struct {
 	*gceapi.Server
 	operator, reader, stranger gceapi.Account
@@ -124,7 +124,7 @@ func (l *lab) credentials(c providers.Credentials) providers.Credentials {
 	return providers.Credentials{Username: c.Username, Password: account.KeyFile(l.Server, c.Password)}
 }
 
-// withKeyFiles is a driver that is given passwords of the suite.
+// withKeyFiles wraps a driver, and converts the suite's passwords to key files.
 type withKeyFiles struct {
 	to providers.Driver
 	l  *lab
@@ -151,7 +151,7 @@ func (k withKeyFiles) PowerOn(ctx context.Context, m providers.Machine) error {
 	return k.to.PowerOn(ctx, k.with(m))
 }
 
-// newAccount gives an account with the key of its name: making one takes its time.
+// newAccount returns the account for an email address. It caches accounts, because generating a key is slow.
 func newAccount(t testing.TB, email string, readOnly bool) gceapi.Account {
 	t.Helper()
 	a, made := known[email]

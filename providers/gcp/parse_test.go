@@ -19,12 +19,12 @@ func TestPage(t *testing.T) {
 	providertest.Page(t, name, defaults)
 }
 
-// TestStatesAreOnThePage has the enumeration of the reference.
+// TestStatesAreOnThePage uses the statuses that Google's API reference lists.
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "DEPROVISIONING", "PENDING", "PENDING_STOP", "PROVISIONING", "REPAIRING", "RUNNING", "STAGING", "STOPPED", "STOPPING", "SUSPENDED", "SUSPENDING", "TERMINATED")
 }
 
-// TestPower has every status that Google documents.
+// TestPower covers every status that Google documents.
 func TestPower(t *testing.T) {
 	for status, want := range map[string]fencing.PowerState{
 		"PENDING": fencing.PoweringOn, "PROVISIONING": fencing.PoweringOn, "STAGING": fencing.PoweringOn,
@@ -37,10 +37,10 @@ func TestPower(t *testing.T) {
 	} {
 		i := parseInstance(resource{Name: "a", ID: "1", Status: status})
 		if i.power != want {
-			t.Errorf("%q: %s, want %s", status, i.power, want)
+			t.Errorf("status %q: got %s, want %s", status, i.power, want)
 		}
 		if why := i.unknownCause(); want == fencing.Unknown && !strings.Contains(why.Error(), status) {
-			t.Errorf("%q is explained by %q", status, why.Error())
+			t.Errorf("status %q: got the cause %q, want one that names the status", status, why.Error())
 		}
 	}
 }
@@ -54,10 +54,10 @@ func TestParseInstance(t *testing.T) {
 	}
 	i := parseInstance(r)
 	if i.number != "12345678901234567890" || !i.localSSD || !i.spot || !i.autoRestart || !i.started.Equal(time.Date(2026, 1, 2, 11, 4, 5, 678e6, time.UTC)) {
-		t.Errorf("%+v", i)
+		t.Errorf("got %+v, want the ID, start time, local SSD, Spot and automatic restart from the JSON", i)
 	}
 	if i := parseInstance(resource{}); i.number != "" || !i.started.IsZero() || i.localSSD {
-		t.Errorf("nothing is %+v", i)
+		t.Errorf("empty resource: got %+v, want no ID, start time or local SSD", i)
 	}
 }
 
@@ -81,10 +81,10 @@ func TestParseAddress(t *testing.T) {
 	} {
 		p, err := parseAddress(address)
 		if err == nil && p.id() != want || (err != nil) != (want == "") {
-			t.Errorf("%q: %q, %v; want %q", address, p.id(), err, want)
+			t.Errorf("parseAddress(%q) = %q, %v; want %q", address, p.id(), err, want)
 		}
 		if got := (&driver{}).InstanceID(address); got != want {
-			t.Errorf("%q names %q, want %q", address, got, want)
+			t.Errorf("InstanceID(%q) = %q, want %q", address, got, want)
 		}
 	}
 }
@@ -101,12 +101,12 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	for _, tls := range []providers.TLS{{CA: []byte("x")}, {Fingerprint: strings.Repeat("00", 32)}} {
 		if _, err := New(providers.Settings{Name: "x", TLS: tls, Now: time.Now}); err == nil {
-			t.Errorf("accepted: %+v", tls)
+			t.Errorf("New accepted the TLS settings %+v, want an error", tls)
 		}
 	}
 }

@@ -38,7 +38,7 @@ type interceptor = func(http.ResponseWriter, *http.Request, hetznerapi.Call) boo
 
 var hang = drivertest.Hang[hetznerapi.Call]
 
-// respondWith gives everybody the same answer.
+// respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
 		w.Header().Set("Content-Type", "application/json")
@@ -48,7 +48,7 @@ func respondWith(status int, body string) interceptor {
 	}
 }
 
-// failWith gives everybody the same error.
+// failWith returns an interceptor that fails every request with the same error.
 func failWith(status int, code string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
 		if status == http.StatusTooManyRequests {
@@ -59,7 +59,7 @@ func failWith(status int, code string) interceptor {
 	}
 }
 
-// hangMidResponse sends the head of an answer, and then nothing.
+// hangMidResponse sends the start of a response and then hangs.
 func hangMidResponse(w http.ResponseWriter, r *http.Request, c hetznerapi.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, `{"server": {"id": `)
@@ -128,8 +128,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	}
 }
 
-// TestConformance is about cloud servers. Dedicated ones never read Off, and are never
-// powered off: TestDedicated has them.
+// TestConformance covers cloud servers. TestDedicated covers dedicated servers, which never read Off and are never
+// powered off.
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
 		providertest.UUID:            "Hetzner does not report the SMBIOS UUID of a server",

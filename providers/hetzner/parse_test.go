@@ -19,7 +19,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 		hcloud.ServerStatusMigrating, hcloud.ServerStatusRebuilding, hcloud.ServerStatusDeleting, hcloud.ServerStatusUnknown)
 }
 
-// TestPower has every status that Hetzner Cloud documents.
+// TestPower covers every status that Hetzner Cloud documents.
 func TestPower(t *testing.T) {
 	for status, want := range map[string]fencing.PowerState{
 		"running": fencing.On, "initializing": fencing.PoweringOn, "starting": fencing.PoweringOn,
@@ -29,11 +29,11 @@ func TestPower(t *testing.T) {
 	} {
 		got, cause := server{Status: status}.power(location{id: 1})
 		if got != want || (cause != nil) != (got == fencing.Unknown) {
-			t.Errorf("%q: %s, %v", status, got, cause)
+			t.Errorf("status %q: got %s, %v; want %s, with an error only if Unknown", status, got, cause, want)
 		}
 	}
 	if got, cause := (server{Status: "off", Locked: true}).power(location{id: 1}); got != fencing.Unknown || providers.KindOf(cause) != fencing.Busy {
-		t.Errorf("off and locked: %s, %v", got, cause)
+		t.Errorf("off and locked: got %s, %v; want Unknown and Busy", got, cause)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestParseAddress(t *testing.T) {
 		"hcloud://9999999999999999999": "", "aws:///z/i-1": "", "https://user:secret@x": "",
 	} {
 		if got := (&driver{}).InstanceID(address); got != want {
-			t.Errorf("%q: %q, want %q", address, got, want)
+			t.Errorf("InstanceID(%q) = %q, want %q", address, got, want)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	if _, err := New(providers.Settings{Name: "x", TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {

@@ -57,7 +57,7 @@ func TestRobotOutage(t *testing.T) {
 			cases.Go(func() {
 				for end := time.Now().Add(time.Hour); time.Now().Before(end); time.Sleep(5 * time.Second) {
 					if r := d.Read(t.Context(), machine(fmt.Sprint("hrobot://", n+1))); r.Power != fencing.Unknown {
-						t.Errorf("server %d reads %v", n+1, r.Power)
+						t.Errorf("server %d reads %v, want Unknown", n+1, r.Power)
 						return
 					}
 				}
@@ -66,7 +66,7 @@ func TestRobotOutage(t *testing.T) {
 		cases.Wait()
 	})
 	if h.Throttled() > 0 || len(h.Calls()) < 400 {
-		t.Errorf("Robot rejected %d of %d requests", h.Throttled(), len(h.Calls()))
+		t.Errorf("Robot rejected %d of %d requests, want 0 of at least 400", h.Throttled(), len(h.Calls()))
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// serve starts a Prism Central whose one machine runs in the first of two clusters, and makes a driver for it.
+// serve starts a mock Prism Central with two clusters and one running machine in the first, and returns it with a
+// driver.
 func serve(t *testing.T, id, name string, now func() time.Time, accounts ...prismapi.Account) (*prismapi.Server, providers.Driver) {
 	t.Helper()
 	s := prismapi.Start(prismapi.Records{
@@ -39,10 +40,10 @@ type fault = func(http.ResponseWriter, *http.Request) bool
 
 func hang(_ http.ResponseWriter, r *http.Request) bool {
 	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
+	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
 }
 
-// onPath plays a fault for the paths that end so.
+// onPath applies f only to requests whose path ends with end.
 func onPath(end string, f fault) fault {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		return strings.HasSuffix(r.URL.Path, end) && f(w, r)

@@ -6,7 +6,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Gather sets how long a reading waits for others: tests make hundreds, one after the other.
+// Gather sets how long a reading waits for others. Tests shorten the wait because they take hundreds of consecutive
+// readings.
 func Gather(d providers.Driver, wait time.Duration) { d.(*driver).batch.Gather = wait }
 
 // Unpaced turns off the pacing of requests, for tests that make many readings of an API without limits.

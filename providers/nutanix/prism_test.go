@@ -29,12 +29,12 @@ const (
 
 type records = prismapi.Records
 
-// prism has one machine that is off, and is asked with an API key.
+// prism is a mock with one machine that is off, and a driver that uses an API key.
 type prism struct {
 	*prismapi.Server
 	driver  providers.Driver
 	machine providers.Machine
-	// clockOffset is by how much the driver's clock is ahead.
+	// clockOffset is how far the driver's clock is ahead.
 	clockOffset atomic.Int64
 }
 
@@ -48,12 +48,12 @@ func newPrism(t *testing.T) *prism {
 	return p
 }
 
-// wantReading wants a power state, or the kind of a failure.
+// wantReading reads the machine and checks the result against want, which is a power state or a failure kind.
 func (p *prism) wantReading(t *testing.T, want fmt.Stringer) fencing.Reading {
 	t.Helper()
 	r := p.driver.Read(t.Context(), p.machine)
 	if r.Power != want && r.Failure.Kind != want {
-		t.Errorf("%v, failure %v: %s; want %v", r.Power, r.Failure.Kind, r.Failure.Message, want)
+		t.Errorf("got %v with failure %v (%s), want %v", r.Power, r.Failure.Kind, r.Failure.Message, want)
 	}
 	return r
 }
@@ -82,7 +82,7 @@ func addCopy(vendorState string) func(*records) {
 	}
 }
 
-// TestStates: what is off and what is in doubt; and in doubt nothing is started.
+// TestStates checks which records count as Off, and that the driver powers a machine on only in those cases.
 func TestStates(t *testing.T) {
 	type changes = []func(*records)
 	for name, c := range map[string]struct {
@@ -98,8 +98,8 @@ func TestStates(t *testing.T) {
 		"a task is queued":             {changes{task("QUEUED", id)}, fencing.Busy},
 		"a task is cancelled":          {changes{task("CANCELING", id)}, fencing.Busy},
 		"a task on the third page":     {append(slices.Repeat(changes{task("RUNNING", otherID)}, 200), task("RUNNING", id)), fencing.Busy},
-		"tasks without end":            {slices.Repeat(changes{task("RUNNING", otherID)}, 1001), fencing.Malformed},
-		"old tasks, and others'":       {changes{task("SUCCEEDED", id), task("FAILED", id), task("RUNNING", otherID)}, fencing.Off},
+		"too many tasks":               {slices.Repeat(changes{task("RUNNING", otherID)}, 1001), fencing.Malformed},
+		"finished and unrelated tasks": {changes{task("SUCCEEDED", id), task("FAILED", id), task("RUNNING", otherID)}, fencing.Off},
 		"its cluster is lost":          {changes{loseCluster(0)}, fencing.Unreachable},
 		"on in a cluster that is lost": {changes{state("ON"), loseCluster(0)}, fencing.Unreachable},
 		"another cluster is lost":      {changes{loseCluster(1), disconnect(1, 0)}, fencing.Off},
@@ -120,7 +120,7 @@ func TestStates(t *testing.T) {
 			p.wantReading(t, c.want)
 			err := p.driver.PowerOn(t.Context(), p.machine)
 			if (p.Commands() == 1) != (c.want == fencing.Off) {
-				t.Errorf("%d commands to start it: %v", p.Commands(), err)
+				t.Errorf("got %d power-on commands (error %v), want one only if the machine is Off", p.Commands(), err)
 			}
 		})
 	}
@@ -128,7 +128,7 @@ func TestStates(t *testing.T) {
 	providertest.States(t, "nutanix", "ON", "OFF", "PAUSED", "UNDETERMINED")
 }
 
-// TestHosts: each state of a hypervisor, with the connections under which OFF counts.
+// TestHosts checks in which states and connection states of a host the driver trusts a machine's OFF.
 func TestHosts(t *testing.T) {
 	connected := []string{"CONNECTED"}
 	anyConnection := []string{"CONNECTED", "DISCONNECTED", ""}
@@ -147,25 +147,25 @@ func TestHosts(t *testing.T) {
 			})
 			r := p.driver.Read(t.Context(), p.machine)
 			if r.SaysOff() != slices.Contains(counts, connection) {
-				t.Errorf("%s and %q: %v: %s", vendorState, connection, r.Power, r.Failure.Message)
+				t.Errorf("host state %s, connection %q: got %v (%s), want Off only for the connections %q", vendorState, connection, r.Power, r.Failure.Message, counts)
 			}
 		}
 	}
 }
 
-// TestEachResponseIsRequired: whichever call of a reading fails or says nothing, the machine is not off.
+// TestEachResponseIsRequired checks that a reading fails if any one of its responses is an error or is incomplete.
 func TestEachResponseIsRequired(t *testing.T) {
 	p := newPrism(t)
 	p.wantReading(t, fencing.Off)
 	calls := p.Calls()
 	for name, f := range map[string]fault{
-		"empty":           respondWith(http.StatusOK, `{}`),
-		"a part":          respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":3}}`),
-		"of another":      respondWith(http.StatusOK, `{"data":{"extId":"west","config":{"isAvailable":true}}}`),
-		"unnamed targets": respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":1},"data":[{"numberOfEntitiesAffected":400}]}`),
-		"a redirect":      respondWith(http.StatusFound, ""),
-		"the key":         respondWith(http.StatusForbidden, `{"data":{"error":[{"message":"`+key+`"}]}}`),
-		"dies": func(w http.ResponseWriter, r *http.Request) bool {
+		"empty":                    respondWith(http.StatusOK, `{}`),
+		"an incomplete list":       respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":3}}`),
+		"another cluster":          respondWith(http.StatusOK, `{"data":{"extId":"west","config":{"isAvailable":true}}}`),
+		"unnamed targets":          respondWith(http.StatusOK, `{"metadata":{"totalAvailableResults":1},"data":[{"numberOfEntitiesAffected":400}]}`),
+		"a redirect":               respondWith(http.StatusFound, ""),
+		"an error quoting the key": respondWith(http.StatusForbidden, `{"data":{"error":[{"message":"`+key+`"}]}}`),
+		"a truncated error": func(w http.ResponseWriter, r *http.Request) bool {
 			w.Header().Set("Content-Length", "999")
 			return respondWith(http.StatusInternalServerError, `{"data":`)(w, r)
 		},
@@ -175,13 +175,13 @@ func TestEachResponseIsRequired(t *testing.T) {
 			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool { return p.Calls() == fails && f(w, r) })
 			r := p.driver.Read(t.Context(), p.machine)
 			if !r.Failed() || strings.Contains(r.Failure.Message, key) {
-				t.Errorf("answer %d is %s: %v: %s", n+1, name, r.Power, r.Failure.Message)
+				t.Errorf("response %d, fault %q: got %v (%s), want a failure without the API key", n+1, name, r.Power, r.Failure.Message)
 			}
 		}
 	}
 }
 
-// TestStartDuringAReading: the task that starts the machine ends just before the tasks are listed.
+// TestStartDuringAReading covers a start task that finishes just before the driver lists the tasks.
 func TestStartDuringAReading(t *testing.T) {
 	p := newPrism(t)
 	p.Intercept(onPath("/tasks", func(http.ResponseWriter, *http.Request) bool {
@@ -206,7 +206,8 @@ func TestNames(t *testing.T) {
 	p.wantReading(t, fencing.Ambiguous)
 }
 
-// TestProviderID: it counts against what a kubelet says, and outlasts a failover where the BIOS UUID does.
+// TestProviderID checks that the provider ID overrules the UUID that a kubelet reports, and still matches after a
+// failover that keeps the BIOS UUID.
 func TestProviderID(t *testing.T) {
 	for _, c := range []struct {
 		providerID, vm, bios string
@@ -224,7 +225,7 @@ func TestProviderID(t *testing.T) {
 		p.machine.Expected.InstanceID = p.driver.(providers.Namer).InstanceID("nutanix://" + strings.ToUpper(c.providerID))
 		match, why := p.machine.Expected.Match(p.wantReading(t, fencing.Off).Identity)
 		if match != c.want {
-			t.Errorf("%+v: %v: %s", c, match, why)
+			t.Errorf("%+v: got %v (%s), want %v", c, match, why, c.want)
 		}
 	}
 }
@@ -241,7 +242,7 @@ func TestFailover(t *testing.T) {
 		"another spelling":       {attributes: []string{"team:a", "providerid:", " providerID : " + strings.ToUpper(otherID)}, want: fencing.IdentityProved},
 		"no attribute":           {want: fencing.IdentityMismatch},
 		"another key":            {attributes: []string{"source:" + otherID, otherID}, want: fencing.IdentityMismatch},
-		"another Node's":         {attributes: []string{"providerid:" + swapped, "providerid:" + otherID}, want: fencing.IdentityMismatch},
+		"another Node's ID":      {attributes: []string{"providerid:" + swapped, "providerid:" + otherID}, want: fencing.IdentityMismatch},
 		"a copy of the machine":  {attributes: []string{"providerid:" + otherID}, nodeUUID: otherID, want: fencing.IdentityMismatch},
 		"an older Prism Central": {attributes: []string{"providerid:" + otherID}, oldAPI: true, want: fencing.IdentityMismatch},
 	} {
@@ -251,10 +252,10 @@ func TestFailover(t *testing.T) {
 			p.machine.System = id
 			p.machine.Expected.Identity = fencing.Identity{UUID: cmp.Or(c.nodeUUID, id), InstanceID: otherID}
 			if match, why := p.machine.Expected.Match(p.wantReading(t, fencing.Off).Identity); match != c.want {
-				t.Errorf("%v: %s", match, why)
+				t.Errorf("got %v (%s), want %v", match, why, c.want)
 			}
 			if err := p.driver.PowerOn(t.Context(), p.machine); (p.Commands() == 1) != (c.want == fencing.IdentityProved) {
-				t.Errorf("%d commands: %v", p.Commands(), err)
+				t.Errorf("got %d commands (error %v), want one only if the identity is proved", p.Commands(), err)
 			}
 			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 				return strings.Contains(r.URL.Path, "/v4.2/") && respondWith(http.StatusServiceUnavailable, "")(w, r)
@@ -274,14 +275,15 @@ func TestHiddenMachine(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if r := p.driver.Read(t.Context(), hidden); !r.Failed() {
-			t.Errorf("the hidden machine reads %v", r.Power)
+			t.Errorf("the hidden machine reads %v, want a failure", r.Power)
 		}
 	})
 	p.wantReading(t, fencing.Off)
 	wg.Wait()
 }
 
-// TestSurveyWarnsOfBlockedProofs: what would stand in the way of a proof is told while the machine runs.
+// TestSurveyWarnsOfBlockedProofs checks that the periodic check of a running machine reports anything that would
+// block a later proof.
 func TestSurveyWarnsOfBlockedProofs(t *testing.T) {
 	for want, change := range map[string]func(*records){"": task("RUNNING", id), "east-2": disconnect(0, 1), otherID: addCopy("ON")} {
 		p := newPrism(t)
@@ -289,17 +291,18 @@ func TestSurveyWarnsOfBlockedProofs(t *testing.T) {
 		p.With(change)
 		r, a := providers.Survey(t.Context(), p.driver, p.machine, false)
 		if r.Power != fencing.On || !strings.Contains(a.Foreseen, want) || (want == "") != (a.Foreseen == "") {
-			t.Errorf("%v, foreseen %q, want %q", r.Power, a.Foreseen, want)
+			t.Errorf("got %v with the warning %q, want On with %q", r.Power, a.Foreseen, want)
 		}
 		p.Intercept(onPath("/tasks", respondWith(http.StatusForbidden, "")))
 		r, _ = providers.Survey(t.Context(), p.driver, p.machine, false)
 		if r.Failure.Kind != fencing.Forbidden {
-			t.Errorf("an account that sees no tasks: %+v", r.Failure)
+			t.Errorf("unreadable tasks: got %+v, want Forbidden", r.Failure)
 		}
 	}
 }
 
-// TestConcurrentReadsAreBatched: twenty machines cost what one does, and each gets its own answer.
+// TestConcurrentReadsAreBatched checks that 20 machines need no more calls than one, and that each gets its own
+// reading.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	p := newPrism(t)
 	nutanix.Gather(p.driver, time.Minute)
@@ -313,13 +316,13 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 		wg.Go(func() {
 			r := p.driver.Read(t.Context(), m)
 			if r.Failed() || r.SaysOff() != (i%2 == 0) || r.Identity.UUID != m.System {
-				t.Errorf("machine %d: %+v", i, r)
+				t.Errorf("machine %d: got %+v, want its own UUID, and Off only for an even number", i, r)
 			}
 		})
 	}
 	wg.Wait()
 	if p.Calls() != 5 {
-		t.Errorf("%d calls", p.Calls())
+		t.Errorf("got %d calls, want 5", p.Calls())
 	}
 }
 
@@ -332,7 +335,7 @@ func TestBackoff(t *testing.T) {
 		t.Error("a rejected login is reported as a rate limit")
 	}
 	p.Intercept(nil)
-	p.clockOffset.Store(int64(-time.Hour)) // however slow this computer is
+	p.clockOffset.Store(int64(-time.Hour)) // The pause must not expire, even on a slow host.
 	p.wantReading(t, fencing.Unauthorized)
 	p.clockOffset.Store(int64(failure.RetryAfter))
 	p.wantReading(t, fencing.Off)
@@ -347,7 +350,7 @@ func TestLongRetryAfter(t *testing.T) {
 	})
 	for range 2 {
 		if f := p.wantReading(t, fencing.Busy).Failure; !f.Throttled || f.RetryAfter < time.Minute || p.Calls() != 1 {
-			t.Errorf("after %d requests: %+v", p.Calls(), f)
+			t.Errorf("got %d requests and %+v, want 1 request and a throttled failure with a delay of at least 1m", p.Calls(), f)
 		}
 	}
 }
@@ -367,19 +370,20 @@ func TestCommandsThatFail(t *testing.T) {
 		p.Intercept(f)
 		err := p.driver.PowerOff(t.Context(), p.machine)
 		if err == nil || !strings.Contains(err.Error(), want) || p.Commands() > 1 {
-			t.Errorf("%v after %d commands, want %q", err, p.Commands(), want)
+			t.Errorf("got error %v after %d commands, want %q after at most one", err, p.Commands(), want)
 		}
 	}
 }
 
-// TestPowerOffIsSent: also to a machine that is paused, and to one whose record may lag behind.
+// TestPowerOffIsSent checks that the driver also sends the command to a paused machine, and to one whose OFF may be
+// stale.
 func TestPowerOffIsSent(t *testing.T) {
 	for _, vendorState := range []string{"PAUSED", "OFF"} {
 		p := newPrism(t)
 		p.With(state(vendorState))
 		err := p.driver.PowerOff(t.Context(), p.machine)
 		if err != nil || p.Commands() != 1 {
-			t.Errorf("%s: %v after %d commands", vendorState, err, p.Commands())
+			t.Errorf("%s: got error %v after %d commands, want nil after one", vendorState, err, p.Commands())
 		}
 		p.wantReading(t, fencing.Off)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/prismapi"
 )
 
-// TestOutage fails machines of the smallest Prism Central, selected in each way.
+// TestOutage fails machines under the limits of the smallest Prism Central, with each method of selecting a machine.
 func TestOutage(t *testing.T) {
 	for name, x := range map[string]struct {
 		machines           int
@@ -88,7 +88,7 @@ func TestEachRequestIsRetried(t *testing.T) {
 			})
 			p.wantReading(t, fencing.Off)
 			if p.Calls() != requests+1 {
-				t.Errorf("%d requests", p.Calls())
+				t.Errorf("got %d requests, want %d", p.Calls(), requests+1)
 			}
 		})
 	}

@@ -26,7 +26,7 @@ var (
 	admin  = openstackapi.Credential{ID: "2c3d", Secret: "admin-secret", Admin: true}
 )
 
-// project starts a cloud with one server that runs.
+// project starts a mock cloud with one running server.
 func project(t *testing.T) *openstackapi.Cloud {
 	t.Helper()
 	c := openstackapi.Start(member, admin)
@@ -35,7 +35,7 @@ func project(t *testing.T) *openstackapi.Cloud {
 	return c
 }
 
-// machine is the machine of a Node whose spec.providerID names the server.
+// machine returns the machine of a Node whose spec.providerID names the server.
 func machine(id string) providers.Machine {
 	return providers.Machine{
 		Node: "node-1", Address: "openstack:///" + id,
@@ -67,22 +67,22 @@ func TestReadFailures(t *testing.T) {
 		wantText string
 	}{
 		"a deleted server, or another project's": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "Not found does not mean powered off"},
-		"another server answers":                 {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, stopped(two)))), fencing.Malformed, "does not describe this server"},
-		"no server in the answer":                {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, `{"stopped": true}`))), fencing.Malformed, "proxy"},
-		"a region that is not there":             {`, "region": "Mars"`, nil, fencing.Misconfigured, "RegionOne"},
-		"regions, and none is chosen": {"", func(c *openstackapi.Cloud, _ *providers.Machine) { c.Regions("A", "B") },
+		"a response for another server":          {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, stopped(two)))), fencing.Malformed, "does not describe this server"},
+		"no server in the response":              {"", withInterceptor(exceptLogin(respondWith(http.StatusOK, `{"stopped": true}`))), fencing.Malformed, "proxy"},
+		"an unknown region":                      {`, "region": "Mars"`, nil, fencing.Misconfigured, "RegionOne"},
+		"an ambiguous region": {"", func(c *openstackapi.Cloud, _ *providers.Machine) { c.Regions("A", "B") },
 			fencing.Misconfigured, "set options.region"},
 		"a credential that is gone": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Username = "gone" },
 			fencing.Unauthorized, "application credential does not exist"},
-		"a log-in page":             {"", withInterceptor(respondWith(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
+		"a login page":              {"", withInterceptor(respondWith(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
 		"a redirect":                {"", withInterceptor(exceptLogin(respondWith(http.StatusFound, ""))), fencing.Malformed, "proxy"},
-		"a token like none":         {"", withInterceptor(respondWith(http.StatusCreated, `{"token": {}}`)), fencing.Malformed, "no token"},
+		"a login without a token":   {"", withInterceptor(respondWith(http.StatusCreated, `{"token": {}}`)), fencing.Malformed, "no token"},
 		"throttled":                 {"", withInterceptor(exceptLogin(respondWith(http.StatusTooManyRequests, "slow down"))), fencing.Busy, "slow down"},
 		"an access rule is missing": {"", withInterceptor(exceptLogin(respondWith(http.StatusUnauthorized, "no"))), fencing.Unauthorized, "access rules"},
 		"a role is missing":         {"", withInterceptor(exceptLogin(respondWith(http.StatusForbidden, "no"))), fencing.Forbidden, "role"},
-		"half a credential":         {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "application credential"},
-		"a system":                  {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
-		"a pinned machine":          {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.fingerprint"},
+		"an empty password":         {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "application credential"},
+		"system is set":             {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
+		"fingerprint is set":        {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.fingerprint"},
 		"no address":                {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Address = "node-1" }, fencing.Misconfigured, "openstack:///UUID"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -92,16 +92,16 @@ func TestReadFailures(t *testing.T) {
 			}
 			r := newDriver(t, c, x.options).Read(t.Context(), m)
 			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.wantText) {
-				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
+				t.Errorf("got %s with failure %s (%s), want Unknown with failure %s containing %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.wantText)
 			}
 			if r.Failure.Throttled != (name == "throttled") {
-				t.Errorf("Throttled is %t", r.Failure.Throttled)
+				t.Errorf("got Throttled %t, want true only for a rate limit", r.Failure.Throttled)
 			}
 		})
 	}
 }
 
-// TestLoginErrorsHaveNoAdviceForNova checks that no error of Keystone is explained as one about a server.
+// TestLoginErrorsHaveNoAdviceForNova checks that a Keystone error is never explained as a problem with a server.
 func TestLoginErrorsHaveNoAdviceForNova(t *testing.T) {
 	for _, status := range []int{400, 401, 403, 404, 406, 409, 500} {
 		c := project(t)
@@ -110,49 +110,49 @@ func TestLoginErrorsHaveNoAdviceForNova(t *testing.T) {
 		for _, f := range []fencing.Failure{d.Read(t.Context(), machine(one)).Failure, providers.FailureOf(d.PowerOff(t.Context(), machine(one)))} {
 			if f.Kind == fencing.NotFound || !strings.Contains(f.Message, "log in at Keystone") || strings.Contains(f.Message, "Nova") ||
 				strings.Contains(f.Message, "role") || (status == 404) != strings.Contains(f.Message, "options.authURL") {
-				t.Errorf("HTTP %d: %s: %s", status, f.Kind, f.Message)
+				t.Errorf("HTTP %d: got failure %s (%s), want advice only about the Keystone login", status, f.Kind, f.Message)
 			}
 		}
 	}
 }
 
-// TestHostDown: who is told that the host is down knows that the record is old.
+// TestHostDown checks that the driver treats a record as stale if the account can see that the host is down.
 func TestHostDown(t *testing.T) {
 	c, m := project(t), machine(one)
 	c.Put(openstackapi.Server{ID: one, VM: "stopped", Power: 4, Host: "DOWN"})
 	d := newDriver(t, c, "")
 	if r := d.Read(t.Context(), m); !r.SaysOff() {
-		t.Errorf("a member is not told, and reads %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("a member, who cannot see the host's status: got %s (%s), want Off", r.Power, r.Failure.Message)
 	}
 	m.Credentials = providers.Credentials{Username: admin.ID, Password: admin.Secret}
 	if r := d.Read(t.Context(), m); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, `"DOWN"`) {
-		t.Errorf("an administrator reads %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("an administrator: got %s (%s), want Unknown because the host is DOWN", r.Power, r.Failure.Message)
 	}
-	// A stop that waits for a host that is gone never reads off.
+	// A server whose stop is waiting for a dead host never reads Off.
 	c.Put(openstackapi.Server{ID: one, VM: "active", Power: 1, Host: "DOWN"})
 	for range 3 {
 		if err := d.PowerOff(t.Context(), machine(one)); err != nil {
 			t.Error(err)
 		}
 		if r := d.Read(t.Context(), machine(one)); r.Power != fencing.PoweringOff {
-			t.Errorf("stopped while the host is down: %s: %s", r.Power, r.Failure.Message)
+			t.Errorf("stopped while the host is down: got %s (%s), want PoweringOff", r.Power, r.Failure.Message)
 		}
 	}
 }
 
-// TestEvacuated: a server that was given another host may still run on the one that it had,
-// unless its Node has been well since.
+// TestEvacuated checks that an evacuated server does not read Off unless its Node has been healthy since. It may
+// still be running on its previous host.
 func TestEvacuated(t *testing.T) {
 	for name, x := range map[string]struct {
-		evacuatedAgo, healthyAgo time.Duration // before the reading; the Node is well only if it is not zero
+		evacuatedAgo, healthyAgo time.Duration // Both count back from the reading. Zero means never.
 		off                      bool
 	}{
-		"never":                                {0, 0, true},
-		"just now":                             {time.Minute, 0, false},
-		"after the Node was well":              {time.Minute, time.Hour, false},
-		"while the Node was still called well": {2 * time.Minute, 90 * time.Second, false},
-		"long before the Node was well":        {24 * time.Hour, time.Hour, true},
-		"long ago, and nobody knows the Node":  {24 * time.Hour, 0, false},
+		"never":                               {0, 0, true},
+		"just now":                            {time.Minute, 0, false},
+		"after the Node was healthy":          {time.Minute, time.Hour, false},
+		"while the Node still seemed healthy": {2 * time.Minute, 90 * time.Second, false},
+		"long before the Node was healthy":    {24 * time.Hour, time.Hour, true},
+		"long ago, never seen healthy":        {24 * time.Hour, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, m := project(t), machine(one)
@@ -167,7 +167,7 @@ func TestEvacuated(t *testing.T) {
 			}
 			if x.healthyAgo > 0 {
 				if r, _ := d.(providers.Surveyor).Survey(t.Context(), m, false); r.Power != fencing.On {
-					t.Fatalf("while it is well: %s: %s", r.Power, r.Failure.Message)
+					t.Fatalf("while the Node is healthy: got %s (%s), want On", r.Power, r.Failure.Message)
 				}
 			}
 			clock = now
@@ -178,14 +178,14 @@ func TestEvacuated(t *testing.T) {
 			c.Put(stopped)
 			r := d.Read(t.Context(), m)
 			if r.SaysOff() != x.off || !x.off && !strings.Contains(r.Failure.Message, "may still be running on its previous host") {
-				t.Errorf("%s: %s", r.Power, r.Failure.Message)
+				t.Errorf("got %s (%s); want Off: %t, and otherwise a warning about the previous host", r.Power, r.Failure.Message, x.off)
 			}
 		})
 	}
 }
 
-// TestHiddenActions: who may not see what was done to a server could never prove it off, and
-// is told so while it is well.
+// TestHiddenActions checks that an account that cannot read a server's action history cannot prove it off, and that
+// the periodic check reports this in advance.
 func TestHiddenActions(t *testing.T) {
 	c := project(t)
 	c.Intercept(exceptLogin(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
@@ -196,16 +196,16 @@ func TestHiddenActions(t *testing.T) {
 	}))
 	d := newDriver(t, c, "")
 	if r, _ := d.(providers.Surveyor).Survey(t.Context(), machine(one), false); r.Failure.Kind != fencing.Forbidden {
-		t.Errorf("while it is well: %s, %s: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("running: got %s with failure %s (%s), want Forbidden", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	c.Put(openstackapi.Server{ID: one, VM: "stopped", Power: 4})
 	if r := d.Read(t.Context(), machine(one)); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Forbidden {
-		t.Errorf("stopped: %s, %s: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+		t.Errorf("stopped: got %s with failure %s (%s), want Unknown and Forbidden", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 }
 
-// TestConcurrentReadsAreBatched: the machines that fall silent together are read together, page by
-// page, without following the links that the cloud gives.
+// TestConcurrentReadsAreBatched checks that concurrent readings share a paginated list, without following the links
+// in the responses.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	c := project(t)
 	c.PerPage(10)
@@ -223,7 +223,7 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 			wg.Go(func() {
 				r := d.Read(t.Context(), machine(id))
 				if id == two && r.Failure.Kind != fencing.NotFound || id != two && (!r.SaysOff() || r.Identity.InstanceID != id) {
-					t.Errorf("%s: %s %s: %s", id, r.Power, r.Identity.InstanceID, r.Failure.Message)
+					t.Errorf("%s: got %s for server %q (%s), want Off for the same server, or NotFound if it was deleted", id, r.Power, r.Identity.InstanceID, r.Failure.Message)
 				}
 			})
 		}
@@ -231,14 +231,14 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 	}
 	readAll(ids)
 	if got := strings.Count(calls(c), "list"); got < 4 || got > 8 || strings.Contains(calls(c), "show") {
-		t.Errorf("31 machines by %s", calls(c))
+		t.Errorf("got calls %q for 31 machines, want 4 to 8 lists and no show", calls(c))
 	}
 	before := len(c.Calls())
 	readAll(ids[:3])
-	if got := c.Calls()[before:]; len(got) != 7 || got[0].Name != "show" { // and what was done to those that are off
-		t.Errorf("4 machines by %+v", got)
+	if got := c.Calls()[before:]; len(got) != 7 || got[0].Name != "show" { // Each stopped server also needs its action history.
+		t.Errorf("got calls %+v for 4 machines, want 7 that start with show", got)
 	}
-	// One part of the cloud is down: Nova fails for every list, and for the servers there.
+	// Part of the cloud is down, so Nova fails every list, and every request for a server in that part.
 	c.Intercept(exceptLogin(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
 		if call.Name != "list" && call.ID != two {
 			return false
@@ -250,39 +250,39 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 	for _, id := range ids {
 		wg.Go(func() {
 			if r := d.Read(t.Context(), machine(id)); !r.SaysOff() {
-				t.Errorf("%s: %s: %s", id, r.Power, r.Failure.Message)
+				t.Errorf("%s: got %s (%s), want Off", id, r.Power, r.Failure.Message)
 			}
 		})
 	}
 	wg.Wait()
 }
 
-// TestTokens: one log-in serves until its token ends or is taken back, and a command that
-// meets its end is given once more.
+// TestTokens checks that the driver reuses a token until it expires or is revoked, and repeats a command that was
+// rejected for that reason.
 func TestTokens(t *testing.T) {
 	c := project(t)
 	d := newDriver(t, c, "")
 	read := func() {
 		t.Helper()
 		if r := d.Read(t.Context(), machine(one)); r.Power != fencing.On {
-			t.Errorf("%s: %s", r.Power, r.Failure.Message)
+			t.Errorf("got %s (%s), want On", r.Power, r.Failure.Message)
 		}
 	}
 	read()
 	read()
 	c.Revoke()
 	read()
-	if got := calls(c); got != "log in, show, show, show, log in, show" {
-		t.Errorf("calls: %s", got)
+	if got, want := calls(c), "log in, show, show, show, log in, show"; got != want {
+		t.Errorf("calls: got %q, want %q", got, want)
 	}
-	// A token that ends within the minute is not begun with.
+	// The driver does not reuse a token that expires within a minute.
 	c.TokensLive(30 * time.Second)
 	c.Revoke()
 	read()
 	before := len(c.Calls())
 	read()
 	if got := c.Calls()[before]; got.Name != "log in" {
-		t.Errorf("with a token that is about to end: %s", got.Name)
+		t.Errorf("with a token that is about to expire: got the call %q, want a login", got.Name)
 	}
 	c.TokensLive(time.Hour)
 	read()
@@ -301,8 +301,8 @@ func TestTokens(t *testing.T) {
 	for _, call := range c.Calls()[before:] {
 		names = append(names, call.Name)
 	}
-	if got := strings.Join(names, ", "); got != "show, os-stop, log in, os-stop" {
-		t.Errorf("power off with a token that ends: %s", got)
+	if got, want := strings.Join(names, ", "), "show, os-stop, log in, os-stop"; got != want {
+		t.Errorf("calls for a power-off with a revoked token: got %q, want %q", got, want)
 	}
 }
 
@@ -343,13 +343,14 @@ func TestCommands(t *testing.T) {
 				do = d.PowerOn
 			}
 			if err := do(t.Context(), m); providertest.KindOf(err) != x.kind || calls(c) != "log in, "+x.calls {
-				t.Errorf("%v by %s; want kind %q by %s", err, calls(c), x.kind, x.calls)
+				t.Errorf("got error %v and calls %q, want failure %q and, after the login, calls %q", err, calls(c), x.kind, x.calls)
 			}
 		})
 	}
 }
 
-// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+// TestLostCommandResponse checks that the driver does not repeat a command whose response was lost, and takes the
+// result from the power state.
 func TestLostCommandResponse(t *testing.T) {
 	for _, executed := range []bool{true, false} {
 		c := project(t)
@@ -364,30 +365,30 @@ func TestLostCommandResponse(t *testing.T) {
 		})
 		err := newDriver(t, c, "").PowerOff(t.Context(), machine(one))
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", executed, err)
+			t.Errorf("executed %t: got error %v, want nil if executed, and otherwise an unconfirmed command", executed, err)
 		}
-		if got := calls(c); got != "log in, show, show" { // the aborted one is not counted
-			t.Errorf("calls %s", got)
+		if got, want := calls(c), "log in, show, show"; got != want { // The mock does not record the aborted call.
+			t.Errorf("calls: got %q, want %q", got, want)
 		}
 	}
 }
 
-// TestSurveyFindsLocks before the server has to be stopped.
+// TestSurveyFindsLocks checks that the periodic check reports a lock that would prevent a power-off.
 func TestSurveyFindsLocks(t *testing.T) {
 	c := project(t)
 	c.Put(openstackapi.Server{ID: one, VM: "active", Power: 1, Locked: true})
 	d := newDriver(t, c, "").(providers.Surveyor)
 	if r, a := d.Survey(t.Context(), machine(one), true); a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "unlock") || !strings.Contains(r.Raw, "locked") {
-		t.Errorf("locked: %+v, %s", a, r.Raw)
+		t.Errorf("got %+v (%s), want the power-off denied because of the lock", a, r.Raw)
 	}
 	m := machine(one)
 	m.Credentials = providers.Credentials{Username: admin.ID, Password: admin.Secret}
 	if _, a := d.Survey(t.Context(), m, true); a.PowerOff != fencing.PermissionUnknown {
-		t.Errorf("locked, for an administrator: %+v", a)
+		t.Errorf("locked, for an administrator: got %+v, want an unknown permission", a)
 	}
 }
 
-// TestCancelledRead: a call ends when its caller has had enough.
+// TestCancelledRead checks that cancellation ends a reading that has no deadline.
 func TestCancelledRead(t *testing.T) {
 	c := project(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -396,7 +397,7 @@ func TestCancelledRead(t *testing.T) {
 		return hang(w, r, call)
 	})
 	if r := newDriver(t, c, "").Read(ctx, machine(one)); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("%s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("got failure %s (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
 }
 

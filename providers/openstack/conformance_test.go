@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newDriver makes a driver for a cloud; more are further options.
+// newDriver returns a driver for c. It appends more to the JSON options.
 func newDriver(t testing.TB, c *openstackapi.Cloud, more string) providers.Driver {
 	t.Helper()
 	d, err := openstack.New(providers.Settings{
@@ -32,7 +32,7 @@ func newDriver(t testing.TB, c *openstackapi.Cloud, more string) providers.Drive
 	return d
 }
 
-// states are how Nova tells of a server in each power state.
+// states maps each power state to Nova's representation of it.
 var states = map[fencing.PowerState]openstackapi.Server{
 	fencing.On:          {VM: "active", Power: 1},
 	fencing.Off:         {VM: "stopped", Power: 4},
@@ -53,7 +53,7 @@ type interceptor = func(http.ResponseWriter, *http.Request, openstackapi.Call) b
 
 var hang = drivertest.Hang[openstackapi.Call]
 
-// respondWith gives everybody the same answer.
+// respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ openstackapi.Call) bool {
 		if status == http.StatusTooManyRequests {
@@ -65,14 +65,14 @@ func respondWith(status int, body string) interceptor {
 	}
 }
 
-// exceptLogin lets everybody log in.
+// exceptLogin applies an interceptor to every request except logins.
 func exceptLogin(then interceptor) interceptor {
 	return func(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
 		return c.Name != "log in" && then(w, r, c)
 	}
 }
 
-// hangMidResponse sends the head of an answer, and then nothing.
+// hangMidResponse sends the start of a response and then hangs.
 func hangMidResponse(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
 	w.WriteHeader(http.StatusOK)
 	_, _ = io.WriteString(w, `{"server": {"id": "`+c.ID)
@@ -132,7 +132,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	}
 }
 
-// TestConformance: Nova always refuses to stop what is stopped and to start what runs.
+// TestConformance needs no fault for RefusesWhenOff, because Nova always refuses to stop a stopped server or start a
+// running one.
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
 		providertest.UUID:            "Nova does not report the SMBIOS UUID, which equals the server's ID only on some hypervisors",

@@ -18,7 +18,7 @@ import (
 
 func TestPage(t *testing.T) { providertest.Page(t, name, defaults) }
 
-// told is a server as JSON; host is what host_status has, or missing when empty.
+// parseServer builds a server's JSON and decodes it. It omits host_status if host is empty.
 func parseServer(t *testing.T, vm, task string, power int, host string) server {
 	t.Helper()
 	text := fmt.Sprintf(`{"id": "x", "status": "S", "OS-EXT-STS:vm_state": %q, "OS-EXT-STS:power_state": %d, "OS-EXT-STS:task_state": null}`, vm, power)
@@ -35,13 +35,13 @@ func parseServer(t *testing.T, vm, task string, power int, host string) server {
 	return s
 }
 
-// TestStatesAreOnThePage has the values of vm_state that nova/objects/fields.py lists.
+// TestStatesAreOnThePage uses the values of vm_state that nova/objects/fields.py lists.
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, "active", "building", "paused", "suspended", "stopped", "rescued", "resized", "soft-delete", "deleted", "error", "shelved", "shelved_offloaded")
 }
 
-// TestPower has every vm_state that Nova documents with every power_state that it may
-// have, and what a task or a host that is down changes.
+// TestPower covers every vm_state that Nova documents with each power_state that it can have, and the effect of tasks
+// and of a host that is down.
 func TestPower(t *testing.T) {
 	const (
 		on, off, stopping, starting = fencing.On, fencing.Off, fencing.PoweringOff, fencing.PoweringOn
@@ -50,7 +50,7 @@ func TestPower(t *testing.T) {
 	for _, c := range []struct {
 		vm, task string
 		power    int
-		host     string // " " is an empty one
+		host     string // " " means that host_status is present but empty.
 		want     fencing.PowerState
 	}{
 		{"active", "", powerRunning, "", on},
@@ -112,12 +112,13 @@ func TestPower(t *testing.T) {
 	} {
 		got, cause := parseServer(t, c.vm, c.task, c.power, c.host).power()
 		if got != c.want || (cause != nil) != (got == unknown) {
-			t.Errorf("%+v: %s, %v", c, got, cause)
+			t.Errorf("%+v: got %s, %v; want %s, with an error only if Unknown", c, got, cause, c.want)
 		}
 	}
 }
 
-// TestMissingIsNotNull: a server whose task is not told may have one.
+// TestMissingIsNotNull checks that a missing field is an error. For example, a server without task_state may still
+// have a task.
 func TestMissingIsNotNull(t *testing.T) {
 	for _, text := range []string{
 		`{}`,
@@ -131,7 +132,7 @@ func TestMissingIsNotNull(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, cause := s.power(); got != fencing.Unknown || cause == nil || providers.KindOf(cause) != fencing.Malformed {
-			t.Errorf("%s: %s, %v", text, got, cause)
+			t.Errorf("%s: got %s, %v; want Unknown and Malformed", text, got, cause)
 		}
 	}
 }
@@ -143,7 +144,7 @@ func TestParseAddress(t *testing.T) {
 		"openstack:///" + someID: "", "openstack://GRA-11.a/" + someID: "GRA-11.a", someID: "", "RegionOne/" + someID: "RegionOne",
 	} {
 		if p, err := parseAddress(address); err != nil || p.region != region || p.id != someID {
-			t.Errorf("%q: %+v, %v", address, p, err)
+			t.Errorf("parseAddress(%q) = %+v, %v; want region %q and ID %s", address, p, err, region, someID)
 		}
 	}
 	for _, address := range []string{
@@ -151,13 +152,13 @@ func TestParseAddress(t *testing.T) {
 		"openstack:///" + someID + "?x=1", "openstack://a/b/" + someID, "vsphere://" + someID, "https://user:secret@x/" + someID, "../" + someID, "node-1",
 	} {
 		if p, err := parseAddress(address); err == nil {
-			t.Errorf("%q: %+v", address, p)
+			t.Errorf("parseAddress(%q) = %+v, want an error", address, p)
 		}
 	}
 	d := &driver{}
 	for id, want := range map[string]string{"openstack:///" + someID: someID, "openstack://R/" + someID: someID, someID: "", "vsphere://" + someID: ""} {
 		if got := d.InstanceID(id); got != want {
-			t.Errorf("InstanceID(%q) is %q", id, got)
+			t.Errorf("InstanceID(%q) = %q, want %q", id, got, want)
 		}
 	}
 }
@@ -178,7 +179,7 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	if _, err := New(providers.Settings{Name: "x", Options: []byte(`{` + url + `}`), TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {
@@ -188,12 +189,12 @@ func TestOptions(t *testing.T) {
 		"https://k:5000": "https://k:5000/v2.1/", "https://k/compute/v2.1/": "https://k/compute/v2.1/", "https://k/v2.1/cafe": "https://k/v2.1/cafe/",
 	} {
 		if got := versioned(endpoint, "v2.1"); got != want {
-			t.Errorf("%s becomes %s", endpoint, got)
+			t.Errorf("versioned(%q) = %q, want %q", endpoint, got, want)
 		}
 	}
 }
 
-// TestExplain has the kinds of all answers that are told apart.
+// TestExplain checks the failure kind of each HTTP status, and that secrets are redacted.
 func TestExplain(t *testing.T) {
 	for status, want := range map[int]fencing.FailureKind{
 		302: fencing.Malformed, 400: fencing.Failed, 401: fencing.Unauthorized, 403: fencing.Forbidden, 404: fencing.NotFound, 406: fencing.Failed,
@@ -202,18 +203,18 @@ func TestExplain(t *testing.T) {
 		err := fmt.Errorf("operation: %w", gophercloud.ErrUnexpectedResponseCode{Actual: status, Body: []byte(`{"x": {"message": "It holds hunter2."}}`)})
 		p := explain(t.Context(), "Call", err, novaStatuses, time.Now(), "", "hunter2")
 		if p.Kind != want || !strings.Contains(p.Text, "It holds …") || p.Throttled != (status == 413 || status == 429) {
-			t.Errorf("%d: %s, want %s: %s", status, p.Kind, want, p.Text)
+			t.Errorf("HTTP %d: got %s, want %s, throttled only for 413 and 429, with the secret redacted in %q", status, p.Kind, want, p.Text)
 		}
 	}
 	if p := explain(t.Context(), "Call", errors.New("x hunter2"), novaStatuses, time.Now(), "hunter2"); p.Kind != fencing.Failed || strings.Contains(p.Text, "hunter2") {
-		t.Errorf("%s: %s", p.Kind, p.Text)
+		t.Errorf("got %s (%s), want Failed without the secret", p.Kind, p.Text)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if p := explain(ctx, "Call", &json.SyntaxError{}, novaStatuses, time.Now()); p.Kind != fencing.TimedOut {
-		t.Errorf("cut off: %s", p.Kind)
+		t.Errorf("response truncated by cancellation: got %s, want TimedOut", p.Kind)
 	}
 	if got := message([]byte("<html>" + strings.Repeat("ä", 500))); len(got) > 130 {
-		t.Errorf("a page is quoted with %d bytes", len(got))
+		t.Errorf("got a quotation of %d bytes from an HTML page, want at most 130", len(got))
 	}
 }

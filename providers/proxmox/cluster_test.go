@@ -19,7 +19,7 @@ const nodeUUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 
 var token = pveapi.Token{ID: "nodefence@pve!fence", Secret: "example-secret"}
 
-// startCluster starts a cluster with one virtual machine, and gives the machine of its Node.
+// startCluster starts a mock cluster with one virtual machine. It also returns a driver and the Node's machine.
 func startCluster(t *testing.T, v pveapi.VM) (*pveapi.Server, providers.Driver, providers.Machine) {
 	t.Helper()
 	s := pveapi.Start(token)
@@ -36,11 +36,11 @@ func startCluster(t *testing.T, v pveapi.VM) (*pveapi.Server, providers.Driver, 
 func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
 	t.Helper()
 	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
-		t.Errorf("%s: %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
+		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
 	}
 }
 
-// TestStoppedIsNotAlwaysOff: what a cluster says may be out of date, or half done.
+// TestStoppedIsNotAlwaysOff covers a "stopped" that is stale, or is part of an unfinished operation.
 func TestStoppedIsNotAlwaysOff(t *testing.T) {
 	for name, c := range map[string]struct {
 		vm       pveapi.VM
@@ -57,7 +57,7 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 		"in a backup":             {pveapi.VM{Lock: "backup"}, nil, fencing.Unknown, fencing.Busy, "qm unlock 100"},
 		"its hypervisor is offline": {pveapi.VM{}, func(s *pveapi.Server) { s.Offline("pve-2", true) },
 			fencing.Unknown, fencing.Unreachable, "its machines may still be running"},
-		"who answers is in the minority": {pveapi.VM{}, func(s *pveapi.Server) { s.LoseQuorum(true) },
+		"the responding node has no quorum": {pveapi.VM{}, func(s *pveapi.Server) { s.LoseQuorum(true) },
 			fencing.Unknown, fencing.Failed, "has lost quorum"},
 		"its hypervisor is gone, and the cluster does not know yet": {pveapi.VM{}, func(s *pveapi.Server) {
 			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
@@ -68,7 +68,7 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 				return gone
 			})
 		}, fencing.Unknown, fencing.Unreachable, "No route to host"},
-		"it moves while it is asked for": {pveapi.VM{}, func(s *pveapi.Server) {
+		"it migrates during the reading": {pveapi.VM{}, func(s *pveapi.Server) {
 			s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
 				v := s.Get(100)
 				if strings.Contains(r.URL.Path, "/nodes/"+v.Node+"/") {
@@ -88,14 +88,14 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 			want(t, name, d.Read(t.Context(), m), c.power, c.kind, c.wantText)
 			if c.kind != 0 {
 				if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != c.kind {
-					t.Errorf("power off: %v", err)
+					t.Errorf("PowerOff() = %v, want failure %s", err, c.kind)
 				}
 			}
 		})
 	}
 }
 
-// TestHARestartsElsewhere: the machine is followed to its new hypervisor.
+// TestHARestartsElsewhere checks that the driver follows a machine to its new hypervisor.
 func TestHARestartsElsewhere(t *testing.T) {
 	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running", HA: "started"})
 	s.Offline("pve-2", true)
@@ -109,7 +109,7 @@ func TestHARestartsElsewhere(t *testing.T) {
 	want(t, "started", d.Read(t.Context(), m), fencing.On, 0, "on pve-3")
 }
 
-// TestPowerOffWithHA: HA notes that the machine shall be stopped, and does not start it again.
+// TestPowerOffWithHA checks that a power-off makes HA keep the machine stopped.
 func TestPowerOffWithHA(t *testing.T) {
 	_, d, m := startCluster(t, pveapi.VM{Status: "stopped", HA: "started"})
 	if err := d.PowerOff(t.Context(), m); err != nil {
@@ -125,7 +125,8 @@ func TestStandaloneHost(t *testing.T) {
 	want(t, "one node without a cluster", d.Read(t.Context(), m), fencing.Off, 0, "pve-1")
 }
 
-// TestMachineSelection: by VM ID, name, UUID or providerID, and never a copy.
+// TestMachineSelection checks that the driver finds a machine by VM ID, name, UUID or provider ID, and never selects
+// a copy.
 func TestMachineSelection(t *testing.T) {
 	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running"})
 	const other = "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6"
@@ -140,7 +141,7 @@ func TestMachineSelection(t *testing.T) {
 	} {
 		m.System = system
 		if r := d.Read(t.Context(), m); r.Failure.Kind != kind || kind == 0 && (r.Power != fencing.On || r.Identity.UUID != nodeUUID) {
-			t.Errorf("%q: %s %s, %s: %s", system, r.Power, r.Identity.UUID, r.Failure.Kind, r.Failure.Message)
+			t.Errorf("system %q: got %s with UUID %q and failure %q (%s), want failure %q, or the Node's running machine if none", system, r.Power, r.Identity.UUID, r.Failure.Kind, r.Failure.Message, kind)
 		}
 	}
 	m.System = ""
@@ -149,19 +150,19 @@ func TestMachineSelection(t *testing.T) {
 	want(t, "a copy", d.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "100 and 106")
 	s.Delete(106)
 	want(t, "the copy is gone", d.Read(t.Context(), m), fencing.On, 0, "VM 100")
-	// A UUID that has changed is not taken from memory.
+	// The driver does not trust its cache after a UUID has changed.
 	s.Put(pveapi.VM{ID: 100, Name: "worker-1", Node: "pve-2", UUID: other[:35] + "9", Status: "stopped"})
 	want(t, "changed", d.Read(t.Context(), m), fencing.Unknown, fencing.Failed, "searches for the machine again")
 	want(t, "changed, again", d.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found does not mean powered off")
-	// What cannot be asked may be the one that is meant.
+	// A machine on an offline hypervisor could be the Node's.
 	s.Put(pveapi.VM{ID: 107, Name: "new", Node: "pve-1", UUID: nodeUUID, Status: "stopped"})
 	s.Put(pveapi.VM{ID: 108, Name: "newer", Node: "pve-3", UUID: nodeUUID, Status: "running"})
 	s.Offline("pve-3", true)
-	want(t, "half of them", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "could not be ruled out")
+	want(t, "a candidate is unreachable", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "could not be ruled out")
 }
 
-// TestRestoredCopyIsRunning: a backup is restored under a VM ID that was free, and started in place of
-// the machine, which is off.
+// TestRestoredCopyIsRunning covers a backup that is restored under a reused VM ID, and runs while the original is
+// off.
 func TestRestoredCopyIsRunning(t *testing.T) {
 	s, _, m := startCluster(t, pveapi.VM{Status: "running"})
 	m.System = ""
@@ -178,7 +179,7 @@ func TestRestoredCopyIsRunning(t *testing.T) {
 	want(t, "a copy runs", d.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "100 and 101")
 }
 
-// TestConcurrentReadsAreBatched: the cluster is asked once for all that are read at once.
+// TestConcurrentReadsAreBatched checks that concurrent readings share a list of the cluster's resources.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	s, d, m := startCluster(t, pveapi.VM{Status: "running"})
 	proxmox.GatherLong(d)
@@ -191,7 +192,7 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 			m := m
 			m.System = fmt.Sprint(200 + n)
 			if r := d.Read(t.Context(), m); !r.SaysOff() {
-				t.Errorf("%s: %s: %s", m.System, r.Power, r.Failure.Message)
+				t.Errorf("VM %s: got %s (%s), want Off", m.System, r.Power, r.Failure.Message)
 			}
 		})
 	}
@@ -203,15 +204,16 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 		}
 	}
 	if lists > 2 {
-		t.Errorf("%d lists for 20 machines that are read at once", lists)
+		t.Errorf("got %d lists for 20 concurrent readings, want at most 2", lists)
 	}
 }
 
-// TestCommands: what the task says decides nothing; the state does.
+// TestCommands covers commands for a locked or hibernated machine. If a command's response is lost, the power state
+// decides the result.
 func TestCommands(t *testing.T) {
 	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running", Lock: "backup"})
 	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "VM is locked (backup)") {
-		t.Errorf("locked: %v", err)
+		t.Errorf("PowerOff() = %v, want Failed because of the lock", err)
 	}
 	put := func(status, lock string) {
 		s.Put(pveapi.VM{ID: 100, Name: "worker-1", Node: "pve-2", UUID: nodeUUID, Status: status, QMP: status, Lock: lock})
@@ -222,7 +224,7 @@ func TestCommands(t *testing.T) {
 	} {
 		put("stopped", "suspended")
 		if err := do(); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "nothing was sent") {
-			t.Errorf("%s of a hibernated machine: %v", name, err)
+			t.Errorf("%s of a hibernated machine: got %v, want Failed with nothing sent", name, err)
 		}
 	}
 	for _, executed := range []bool{true, false} {
@@ -235,11 +237,11 @@ func TestCommands(t *testing.T) {
 			if sent++; executed {
 				put("stopped", "")
 			}
-			panic(http.ErrAbortHandler) // the answer is lost
+			panic(http.ErrAbortHandler) // The response is lost.
 		})
 		err := d.PowerOff(t.Context(), m)
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") || sent != 1 {
-			t.Errorf("carried out %t, sent %d times: %v", executed, sent, err)
+			t.Errorf("executed %t: got %d commands and error %v, want one command that is unconfirmed unless executed", executed, sent, err)
 		}
 	}
 }

@@ -34,10 +34,10 @@ var vendorStates = map[fencing.PowerState][2]string{
 
 func hang(_ http.ResponseWriter, r *http.Request) bool {
 	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
+	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
 }
 
-// onState has f answer when the state is asked for, and when a command is given.
+// onState applies f only to status requests and power commands.
 func onState(f func(http.ResponseWriter, *http.Request) bool) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		return strings.Contains(r.URL.Path, "/status/") && f(w, r)

@@ -18,10 +18,10 @@ func TestPage(t *testing.T) { providertest.Page(t, name, options{}) }
 func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, slices.Collect(maps.Keys(runStates))...)
 	providertest.States(t, name, slices.Collect(maps.Keys(haStates))...)
-	providertest.States(t, name, "fence", "freeze", "migrate", "relocate") // of HA, too
+	providertest.States(t, name, "fence", "freeze", "migrate", "relocate") // HA states that read Unknown
 }
 
-// TestPower has every run state of QEMU, and every lock of Proxmox VE.
+// TestPower covers every QEMU run state and every Proxmox VE lock.
 func TestPower(t *testing.T) {
 	for _, c := range []struct {
 		status, qmp, lock string
@@ -67,12 +67,12 @@ func TestPower(t *testing.T) {
 	} {
 		got, err := state{Status: c.status, QMP: c.qmp, Lock: c.lock}.power()
 		if got != c.want || (err != nil) != (c.want == fencing.Unknown) {
-			t.Errorf("%q %q %q: %s, %v; want %s", c.status, c.qmp, c.lock, got, err, c.want)
+			t.Errorf("status %q, QMP %q, lock %q: got %s, %v; want %s", c.status, c.qmp, c.lock, got, err, c.want)
 		}
 	}
 }
 
-// TestHA has every state in which HA may have a machine that is stopped.
+// TestHA covers every HA state that a stopped machine can have.
 func TestHA(t *testing.T) {
 	for state, want := range map[string]fencing.PowerState{
 		"stopped": fencing.Off, "request_stop": fencing.Off, "error": fencing.Off,
@@ -82,11 +82,11 @@ func TestHA(t *testing.T) {
 	} {
 		s := stateOf(t, `{"status": "stopped", "qmpstatus": "stopped", "ha": {"managed": 1, "state": "`+state+`"}}`)
 		if got, err := s.power(); got != want || (err != nil) != (want == fencing.Unknown) {
-			t.Errorf("%q: %s, %v; want %s", state, got, err, want)
+			t.Errorf("HA state %q: got %s, %v; want %s", state, got, err, want)
 		}
 	}
 	if got, err := stateOf(t, `{"status": "stopped", "ha": {"managed": 0}}`).power(); got != fencing.Off {
-		t.Errorf("without HA: %s, %v", got, err)
+		t.Errorf("without HA: got %s, %v; want Off", got, err)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestParseAddress(t *testing.T) {
 	} {
 		got, err := parseAddress(address)
 		if err == nil && got != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%q: %q, %v; want %q", address, got, err, want)
+			t.Errorf("parseAddress(%q) = %q, %v; want %q", address, got, err, want)
 		}
 	}
 }
@@ -134,18 +134,18 @@ func TestParseSystem(t *testing.T) {
 	} {
 		w, err := parseSystem(system, id)
 		if err == nil && w.String() != want || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %s, %v; want %q", system, w, err, want)
+			t.Errorf("parseSystem(%q) = %s, %v; want %q", system, w, err, want)
 		}
 	}
 	if _, err := parseSystem("", "03000200-0400-0500-0006-000700080009"); err == nil {
-		t.Error("a vendor's filler names a machine")
+		t.Error("parseSystem accepted a vendor's placeholder UUID, want an error")
 	}
 }
 
 func TestOptions(t *testing.T) {
 	for text, good := range map[string]bool{``: true, `{}`: true, `{"x": 1}`: false, `{} {}`: false, `[]`: false} {
 		if _, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now}); (err == nil) != good {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("options %s: got error %v, want valid: %t", text, err, good)
 		}
 	}
 }
@@ -157,12 +157,12 @@ func TestUUIDOf(t *testing.T) {
 		"": "", "uuid=": "", "uuid=x": "", "family=uuid=" + id: "",
 	} {
 		if got := uuidOf(smbios1); got != want {
-			t.Errorf("%q: %q", smbios1, got)
+			t.Errorf("uuidOf(%q) = %q, want %q", smbios1, got, want)
 		}
 	}
 }
 
-// TestStatusProblem has the statuses that are told apart.
+// TestStatusProblem checks the failure kind of each HTTP status.
 func TestStatusProblem(t *testing.T) {
 	for _, c := range []struct {
 		status       int
@@ -182,7 +182,7 @@ func TestStatusProblem(t *testing.T) {
 	} {
 		p := statusProblem("/x", providers.Answer{Status: c.status, Reason: c.reason, Body: []byte(c.body)}, time.Now())
 		if p.Kind != c.want || c.body == "" && !strings.Contains(p.Text, c.reason) {
-			t.Errorf("%d %s: %s: %s", c.status, c.reason, p.Kind, p.Text)
+			t.Errorf("HTTP %d %s: got %s (%s), want %s with the reason", c.status, c.reason, p.Kind, p.Text, c.want)
 		}
 	}
 }

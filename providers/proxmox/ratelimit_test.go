@@ -65,7 +65,7 @@ func TestEachRequestIsRetried(t *testing.T) {
 			})
 			want(t, "after a 429", d.Read(t.Context(), m), fencing.Off, fencing.NoFailure, "")
 			if got := len(s.Calls()); got != requests+1 {
-				t.Errorf("%d requests", got)
+				t.Errorf("got %d requests, want %d", got, requests+1)
 			}
 		})
 	}

@@ -43,16 +43,17 @@ func TestCommands(t *testing.T) {
 				do, state = d.PowerOn, lab.On
 			}
 			if err := do(t.Context(), m); providertest.KindOf(err) != x.kind || s.Count("PowerOffVM_Task", "PowerOnVM_Task") != x.sent {
-				t.Errorf("%v by %d commands; want kind %q by %d", err, s.Count("PowerOffVM_Task", "PowerOnVM_Task"), x.kind, x.sent)
+				t.Errorf("got error %v after %d commands, want failure %q after %d", err, s.Count("PowerOffVM_Task", "PowerOnVM_Task"), x.kind, x.sent)
 			}
 			if got := machines[0].Power(); x.kind == fencing.NoFailure && got != state {
-				t.Errorf("the machine is %s", got)
+				t.Errorf("the machine is %s, want %s", got, state)
 			}
 		})
 	}
 }
 
-// TestLostCommandResponse: the command is not sent a second time, and the state decides.
+// TestLostCommandResponse checks that the driver does not repeat a command whose response was lost, and takes the
+// result from the power state.
 func TestLostCommandResponse(t *testing.T) {
 	for _, executed := range []bool{true, false} {
 		s, machines := startVCenter(t)
@@ -67,16 +68,16 @@ func TestLostCommandResponse(t *testing.T) {
 		}))
 		err := driverFor(t, s, "1m").PowerOff(t.Context(), node(s, uuid))
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
-			t.Errorf("carried out %t: %v", executed, err)
+			t.Errorf("executed %t: got error %v, want nil if executed, and otherwise an unconfirmed command", executed, err)
 		}
 		if n := s.Count("PowerOffVM_Task"); n != 1 {
-			t.Errorf("sent %d times", n)
+			t.Errorf("the command was sent %d times, want once", n)
 		}
 	}
 }
 
-// TestSessions: one for all calls, another when vCenter has ended it, and none when they are
-// done.
+// TestSessions checks that all calls share one session, which the driver replaces if vCenter ends it, and closes when
+// it is no longer needed.
 func TestSessions(t *testing.T) {
 	s, _ := startVCenter(t)
 	d, m := driverFor(t, s, "1m"), node(s, uuid)
@@ -84,19 +85,19 @@ func TestSessions(t *testing.T) {
 		want(t, "reading", d.Read(t.Context(), m), fencing.On, fencing.NoFailure, "")
 	}
 	if n := s.Count("Login"); n != 1 || s.Sessions() != 1 {
-		t.Errorf("%d log-ins for three readings, %d sessions", n, s.Sessions())
+		t.Errorf("got %d logins and %d sessions for three readings, want one of each", n, s.Sessions())
 	}
 	s.ForgetSessions()
 	want(t, "in a session that has ended", d.Read(t.Context(), m), fencing.On, fencing.NoFailure, "")
 	s.ForgetSessions()
 	if err := d.PowerOff(t.Context(), m); err != nil || s.Count("PowerOffVM_Task") != 1 {
-		t.Errorf("power off in a session that has ended: %v, by %d commands", err, s.Count("PowerOffVM_Task"))
+		t.Errorf("power-off in an expired session: got error %v after %d commands, want nil after one", err, s.Count("PowerOffVM_Task"))
 	}
 	if n := s.Count("Login"); n != 3 || s.Sessions() != 1 {
-		t.Errorf("%d log-ins, %d sessions", n, s.Sessions())
+		t.Errorf("got %d logins and %d sessions, want 3 and 1", n, s.Sessions())
 	}
 	if err := d.(io.Closer).Close(); err != nil || s.Sessions() != 0 {
-		t.Errorf("closed: %v, %d sessions", err, s.Sessions())
+		t.Errorf("Close() = %v with %d sessions left, want nil and 0", err, s.Sessions())
 	}
 	want(t, "after it was closed", d.Read(t.Context(), m), fencing.Off, fencing.NoFailure, "")
 	short := driverFor(t, s, "50ms")
@@ -104,12 +105,12 @@ func TestSessions(t *testing.T) {
 	_ = d.(io.Closer).Close()
 	for end := time.Now().Add(5 * time.Second); s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%d sessions are left when nobody asks any more", s.Sessions())
+			t.Fatalf("got %d idle sessions, want 0", s.Sessions())
 		}
 	}
 }
 
-// TestLateLogin: a session whose log-in was answered when nobody waited any more is closed.
+// TestLateLogin checks that the driver closes a session whose login completes after the reading has timed out.
 func TestLateLogin(t *testing.T) {
 	s, _ := startVCenter(t)
 	answer := make(chan struct{})
@@ -124,12 +125,13 @@ func TestLateLogin(t *testing.T) {
 	close(answer)
 	for end := time.Now().Add(5 * time.Second); s.Count("Logout") == 0 || s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%d sessions are left, %d log-outs", s.Sessions(), s.Count("Logout"))
+			t.Fatalf("got %d sessions after %d logouts, want no session and a logout", s.Sessions(), s.Count("Logout"))
 		}
 	}
 }
 
-// TestRejectedPasswordIsPaused: all machines have one account, and vCenter locks it.
+// TestRejectedPasswordIsPaused checks that the driver does not retry a rejected password. vCenter would lock the
+// account that all machines share.
 func TestRejectedPasswordIsPaused(t *testing.T) {
 	s, _ := startVCenter(t)
 	d, m := driverFor(t, s, "1m"), node(s, uuid)
@@ -139,13 +141,13 @@ func TestRejectedPasswordIsPaused(t *testing.T) {
 		want(t, "refused", r, fencing.Unknown, fencing.Unauthorized, "correct the credentials")
 	}
 	if n := s.Count("Login"); n != 1 {
-		t.Errorf("%d attempts to log in", n)
+		t.Errorf("got %d login attempts, want 1", n)
 	}
 	want(t, "the corrected Secret", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 }
 
-// TestClosedConnection: a server may close a connection that was idle just when it is used
-// again. A reading does not fail for that.
+// TestClosedConnection checks that a reading succeeds if the server closes an idle connection just as the driver
+// reuses it.
 func TestClosedConnection(t *testing.T) {
 	s, _ := startVCenter(t)
 	d := driverFor(t, s, "1m")

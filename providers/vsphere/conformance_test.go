@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newDriver makes a driver that keeps sessions for a time.
+// newDriver returns a driver whose keepSession option is keep.
 func newDriver(t testing.TB, keep string, trust providers.TLS) providers.Driver {
 	t.Helper()
 	d, err := vsphere.New(providers.Settings{
@@ -40,10 +40,10 @@ type handler = func(http.ResponseWriter, *http.Request, vcenter.Call) bool
 
 func hang(_ http.ResponseWriter, r *http.Request, _ vcenter.Call) bool {
 	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
+	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
 }
 
-// respondWith gives everybody the same answer.
+// respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) handler {
 	return func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
 		w.WriteHeader(status)
@@ -52,7 +52,7 @@ func respondWith(status int, body string) handler {
 	}
 }
 
-// onMethod has a handler answer one method.
+// onMethod applies h only to calls of one method.
 func onMethod(method string, h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
 		return c.Method == method && h(w, r, c)
@@ -82,7 +82,7 @@ func start(t *testing.T, spec providertest.Spec, keep string) *providertest.Endp
 	t.Cleanup(s.Close)
 	return &providertest.Endpoint{
 		Driver: newDriver(t, keep, providers.TLS{CA: s.CAPEM()}),
-		// The suite expects other machines of this one, which must not be looked for.
+		// System keeps the driver on this machine when the suite expects a different identity.
 		Machine:  providers.Machine{Address: s.Addr(), System: spec.UUID, Fingerprint: s.Fingerprint()},
 		Identity: fencing.Identity{UUID: spec.UUID, InstanceID: spec.UUID},
 		Set:      func(p fencing.PowerState) { labend.SetPower(m, p) },

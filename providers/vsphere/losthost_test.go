@@ -14,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/vcenter"
 )
 
-// TestRegisteredElsewhere: nobody hears host-1 any more, and vSphere HA has registered its machine
-// on another host, where it is powered off.
+// TestRegisteredElsewhere covers a machine that vSphere HA has moved from the unreachable host-1 to another host,
+// where it is powered off.
 func TestRegisteredElsewhere(t *testing.T) {
 	s, machines := startVCenter(t)
 	m, d := machines[0], driverFor(t, s, "1m")
@@ -25,8 +25,8 @@ func TestRegisteredElsewhere(t *testing.T) {
 		first := s.Host("host-1", "connected")
 		vm.Runtime.Host = &first
 	})
-	want(t, "while the Node is well", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "host-1")
-	s.Lose(m, true) // its old self runs on
+	want(t, "while the Node is healthy", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "host-1")
+	s.Lose(m, true) // The copy on host-1 keeps running.
 	s.Host("host-1", "notResponding")
 	want(t, "a lost host", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "notResponding")
 	s.Change(m, func(vm *mo.VirtualMachine) {
@@ -35,20 +35,21 @@ func TestRegisteredElsewhere(t *testing.T) {
 	want(t, "registered elsewhere", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still be running on the unreachable host host-1")
 	want(t, "the same, after a restart of nodefence", driverFor(t, s, "1m").Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still be running on the unreachable host host-1")
 	if err := d.PowerOff(t.Context(), node(s, uuid)); providertest.KindOf(err) != fencing.Unreachable || s.Count("PowerOffVM_Task") != 0 {
-		t.Errorf("power off: %v", err)
+		t.Errorf("PowerOff() = %v, want Unreachable with no command sent", err)
 	}
 	clean := func(how *bool) { s.Change(m, func(vm *mo.VirtualMachine) { vm.Runtime.CleanPowerOff = how }) }
 	yes, no := true, false
 	clean(&no)
-	want(t, "ended with its host", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "host-1")
+	want(t, "not powered off cleanly", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "host-1")
 	clean(&yes)
 	want(t, "powered off by a command", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 	clean(nil)
 	s.Host("host-1", "connected")
-	want(t, "the old host is heard again", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
+	want(t, "the old host has reconnected", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 }
 
-// TestUnrelatedHostIsLost: a machine that ends where it ran is off, whatever happens to other hosts.
+// TestUnrelatedHostIsLost checks that a machine that stops on its own host reads Off, even if another host is
+// unreachable.
 func TestUnrelatedHostIsLost(t *testing.T) {
 	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
@@ -58,7 +59,7 @@ func TestUnrelatedHostIsLost(t *testing.T) {
 	want(t, "off", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 }
 
-// TestFailover: vSphere HA is about to start the machine on another host.
+// TestFailover covers a machine that vSphere HA is about to start on another host.
 func TestFailover(t *testing.T) {
 	s, machines := startVCenter(t)
 	_ = machines[0].ForceOff("test")
@@ -66,7 +67,7 @@ func TestFailover(t *testing.T) {
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.VmFailoverInProgress = &yes })
 	want(t, "in the middle of a failover", driverFor(t, s, "1m").Read(t.Context(), node(s, uuid)), fencing.PoweringOn, fencing.NoFailure, "")
 
-	// vCenter before 7.0.2 does not know the property, and refuses the whole question.
+	// vCenter before 7.0.2 does not know the property, and rejects the whole request.
 	s.Intercept(func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
 		if !strings.Contains(string(c.Body), "vmFailoverInProgress") {
 			return false
@@ -80,11 +81,11 @@ func TestFailover(t *testing.T) {
 		want(t, "an older vCenter", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 	}
 	if n := s.Count("RetrievePropertiesEx") - before; n != 4 {
-		t.Errorf("%d questions for 3 readings: an older vCenter is to be asked once for what it does not know", n)
+		t.Errorf("got %d requests for 3 readings, want 4, of which only the first has the unsupported property", n)
 	}
 }
 
-// TestWithoutAHost: a machine that is off need not be assigned to one.
+// TestWithoutAHost checks that only a machine that is off may lack a host.
 func TestWithoutAHost(t *testing.T) {
 	s, machines := startVCenter(t)
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.Host = nil })
@@ -94,7 +95,7 @@ func TestWithoutAHost(t *testing.T) {
 	want(t, "off", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "no host")
 }
 
-// TestReplica: the replica of a machine keeps its BIOS UUID, and the instance UUID tells them apart.
+// TestReplica checks that the instance UUID distinguishes a machine from a replica with the same BIOS UUID.
 func TestReplica(t *testing.T) {
 	const original, replica = "500e0000-0000-4000-8000-000000000001", "500e0000-0000-4000-8000-000000000002"
 	s, machines := startVCenter(t, uuid)
@@ -112,7 +113,7 @@ func TestReplica(t *testing.T) {
 	r := d.Read(t.Context(), named(original))
 	want(t, "the original", r, fencing.On, fencing.NoFailure, "")
 	if match, why := node(s, uuid).Expected.Match(r.Identity); match != fencing.IdentityProved {
-		t.Errorf("%s: %s", match, why)
+		t.Errorf("got %s (%s), want a proved identity", match, why)
 	}
 	want(t, "the replica, while the original runs", d.Read(t.Context(), named(replica)), fencing.Unknown, fencing.Ambiguous, "node-1")
 	if err := d.PowerOff(t.Context(), named(original)); err != nil {

@@ -27,8 +27,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 	providertest.States(t, name, types.HostSystemConnectionState("").Values()...)
 }
 
-// TestPower has every state that vCenter documents, with every connection of the machine
-// and its host.
+// TestPower covers every power state that vCenter documents, and every connection state of the machine and its host.
 func TestPower(t *testing.T) {
 	for _, c := range []struct {
 		state, connection, host string
@@ -63,7 +62,7 @@ func TestPower(t *testing.T) {
 		}
 		got, err := v.power()
 		if got != c.want || (err != nil) != (c.want == fencing.Unknown) {
-			t.Errorf("%+v: %s, %v", c, got, err)
+			t.Errorf("%+v: got %s, %v; want %s, with an error only if Unknown", c, got, err, c.want)
 		}
 	}
 	for _, known := range types.VirtualMachinePowerState("").Values() {
@@ -74,16 +73,16 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestReplicaDisappears: between two questions, and so nobody can tell what became of it.
+// TestReplicaDisappears covers a replica that disappears between two requests, so that its state is unknown.
 func TestReplicaDisappears(t *testing.T) {
 	off := vm{state: "poweredOff", connection: "connected", host: host{connection: "connected"}}
 	off.replicas = []vm{off, {name: "vm-7"}}
 	if got, err := off.power(); got != fencing.Unknown || providers.KindOf(err) != fencing.Ambiguous {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf("got %s, %v; want Unknown and Ambiguous", got, err)
 	}
 }
 
-// TestParseObjects: what is missing, or of another type, is not known.
+// TestParseObjects checks that properties that are missing or have the wrong type lead to Unknown.
 func TestParseObjects(t *testing.T) {
 	ref := types.ManagedObjectReference{Type: "VirtualMachine", Value: "vm-1"}
 	for _, val := range []any{nil, 1, "poweredOff", types.ManagedObjectReference{}, []string{"poweredOff"}} {
@@ -93,7 +92,7 @@ func TestParseObjects(t *testing.T) {
 		}
 		v, ok := parseObjects([]types.ObjectContent{o, {Obj: types.ManagedObjectReference{Type: "Folder"}}}).machines[ref]
 		if power, err := v.power(); !ok || power != fencing.Unknown || err == nil {
-			t.Errorf("%v: %+v", val, v)
+			t.Errorf("property value %v: got %+v, want a machine that reads Unknown", val, v)
 		}
 	}
 }
@@ -119,7 +118,7 @@ func TestParseAddress(t *testing.T) {
 	} {
 		got, err := parseAddress(address)
 		if err == nil && got != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
-			t.Errorf("%q: %q, %v; want %q", address, got, err, want)
+			t.Errorf("parseAddress(%q) = %q, %v; want %q", address, got, err, want)
 		}
 	}
 }
@@ -132,7 +131,7 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := New(providers.Settings{Name: "x", Options: []byte(text), Now: time.Now})
 		if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("options %s: got error %v, want %q", text, err, want)
 		}
 	}
 	if _, err := New(providers.Settings{Name: "x", TLS: providers.TLS{CA: []byte("x")}, Now: time.Now}); err == nil {
@@ -140,8 +139,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestFaultProblem has the faults that are told apart, as values and as pointers: govmomi gives
-// both.
+// TestFaultProblem checks the failure kind of each fault. govmomi returns faults both as values and as pointers.
 func TestFaultProblem(t *testing.T) {
 	for _, c := range []struct {
 		fault    any
@@ -159,10 +157,10 @@ func TestFaultProblem(t *testing.T) {
 	} {
 		p := faultProblem("Call", c.fault, "It holds hunter2.", "hunter2")
 		if p.Kind != c.kind || p.Code == transportFailure || p.Code == "" || !strings.Contains(p.Text, c.wantText) || strings.Contains(p.Text, "hunter2") {
-			t.Errorf("%T: %s, want %s with %q: %s", c.fault, p.Kind, c.kind, c.wantText, p.Text)
+			t.Errorf("%T: got %s, want %s with a fault code, %q and no secret in %q", c.fault, p.Kind, c.kind, c.wantText, p.Text)
 		}
 	}
 	if p := explain("Call", errors.New("x hunter2"), "hunter2"); p.Kind != fencing.Malformed || strings.Contains(p.Text, "hunter2") {
-		t.Errorf("%s: %s", p.Kind, p.Text)
+		t.Errorf("got %s (%s), want Malformed without the secret", p.Kind, p.Text)
 	}
 }

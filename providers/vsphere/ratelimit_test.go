@@ -39,7 +39,7 @@ func TestOutage(t *testing.T) {
 	s.Intercept(drivertest.CloseConnections)
 	drivertest.Outage{API: s, New: vsphere.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}}, Machines: failed, Window: time.Second}.Run(t)
 	if n := s.Count("Login"); n != 1 {
-		t.Errorf("%d logins", n)
+		t.Errorf("got %d logins, want 1", n)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestBacklog(t *testing.T) {
 	s.OccupySessions(vcenter.MaxSessions - 1)
 	drivertest.Backlog{Queue: s.Requests, Driver: driverFor(t, s, "1m"), Machines: failed}.Run(t)
 	if n := s.Count("Login", "Logout"); n != 1 {
-		t.Errorf("%d logins and logouts", n)
+		t.Errorf("got %d logins and logouts, want only one login", n)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestOverloadKeepsTheSession(t *testing.T) {
 		r := d.Read(t.Context(), node(s, uuid))
 		want(t, fmt.Sprint(status), r, fencing.Unknown, fencing.Busy, "")
 		if r.Failure.Throttled != (status == http.StatusTooManyRequests) {
-			t.Errorf("%d: %+v", status, r.Failure)
+			t.Errorf("HTTP %d: got %+v, want Throttled only for 429", status, r.Failure)
 		}
 		s.Intercept(nil)
 		want(t, fmt.Sprint("after ", status), d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")

@@ -27,7 +27,7 @@ const (
 
 var account = vcenter.Account{Name: "nodefence@vsphere.local", Password: "example-secret"}
 
-// startVCenter starts a vCenter with machines that run, the first of them with uuid.
+// startVCenter starts a simulated vCenter with a running machine for uuid, and one for each of uuids.
 func startVCenter(t *testing.T, uuids ...string) (*vcenter.Server, []*lab.Machine) {
 	t.Helper()
 	var machines []*lab.Machine
@@ -44,7 +44,7 @@ func startVCenter(t *testing.T, uuids ...string) (*vcenter.Server, []*lab.Machin
 	return s, machines
 }
 
-// node is the machine of a Node whose spec.providerID names a virtual machine.
+// node returns the machine of a Node whose spec.providerID names a virtual machine.
 func node(s *vcenter.Server, id string) providers.Machine {
 	return providers.Machine{
 		Node: "node-1", Address: s.Addr(), Expected: fencing.Expectation{Identity: fencing.Identity{UUID: id, InstanceID: id}},
@@ -60,23 +60,24 @@ func driverFor(t *testing.T, s *vcenter.Server, keep string) providers.Driver {
 func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
 	t.Helper()
 	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
-		t.Errorf("%s: %s, failure %q: %s (raw %s); want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
+		t.Errorf("%s: got %s, failure %q: %s (raw %s); want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
 	}
 }
 
-// TestLostHost: vCenter goes on showing the last state that it knew.
+// TestLostHost checks that the driver does not trust the last known state, which vCenter keeps reporting for an
+// unreachable host.
 func TestLostHost(t *testing.T) {
 	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
 	_ = machines[0].ForceOff("test")
-	want(t, "while the host is there", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
+	want(t, "while the host is connected", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
 	s.Lose(machines[0], true)
 	_ = machines[0].PowerOn("test")
 	for _, state := range []types.HostSystemConnectionState{"notResponding", "disconnected", "tomorrow"} {
 		s.ChangeHost(func(h *mo.HostSystem) { h.Runtime.ConnectionState = state })
 		want(t, "host "+string(state), d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, string(state))
 		if err := d.PowerOff(t.Context(), node(s, uuid)); providertest.KindOf(err) != fencing.Unreachable {
-			t.Errorf("power off with the host %s: %v", state, err)
+			t.Errorf("host %s: PowerOff() = %v, want Unreachable", state, err)
 		}
 	}
 	s.ChangeHost(func(h *mo.HostSystem) { h.Runtime.ConnectionState = types.HostSystemConnectionStateConnected })
@@ -87,14 +88,15 @@ func TestLostHost(t *testing.T) {
 		want(t, "machine "+string(state), d.Read(t.Context(), node(s, uuid)), fencing.Unknown, kind, "only the last known power state")
 	}
 	if n := s.Count("PowerOffVM_Task"); n != 0 {
-		t.Errorf("%d commands were sent to a host that nobody hears", n)
+		t.Errorf("got %d commands for an unreachable host, want 0", n)
 	}
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.ConnectionState = "connected" })
 	s.Lose(machines[0], false)
 	want(t, "when it is back", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
 }
 
-// TestTasksInProgress: the power state changes only when a task is complete.
+// TestTasksInProgress checks that the driver considers running tasks, because vCenter changes the power state only
+// when a task completes.
 func TestTasksInProgress(t *testing.T) {
 	s, machines := startVCenter(t)
 	d := driverFor(t, s, "1m")
@@ -128,7 +130,7 @@ func TestMachineSelection(t *testing.T) {
 		want(t, name, r, x.power, fencing.NoFailure, "")
 		match, why := m.Expected.Match(r.Identity)
 		if proved := x.power == fencing.On; proved != (match == fencing.IdentityProved) {
-			t.Errorf("%s: %s: %s", name, match, why)
+			t.Errorf("%s: got %s (%s), want proved: %t", name, match, why, proved)
 		}
 	}
 	namer := d.(providers.Namer)
@@ -136,7 +138,7 @@ func TestMachineSelection(t *testing.T) {
 		"vsphere://" + strings.ToUpper(uuid): uuid, "vsphere://node-1": "", "aws:///eu-west-1a/i-1": "", uuid: "", "": "",
 	} {
 		if got := namer.InstanceID(providerID); got != id {
-			t.Errorf("%q names %q, want %q", providerID, got, id)
+			t.Errorf("InstanceID(%q) = %q, want %q", providerID, got, id)
 		}
 	}
 }
@@ -148,7 +150,7 @@ func TestReadFailures(t *testing.T) {
 		kind     fencing.FailureKind
 		wantText string
 	}{
-		"not there":                      {func(_ *vcenter.Server, m *providers.Machine) { m.System = another }, fencing.NotFound, "right vCenter"},
+		"an unknown machine":             {func(_ *vcenter.Server, m *providers.Machine) { m.System = another }, fencing.NotFound, "right vCenter"},
 		"two with one UUID":              {func(_ *vcenter.Server, m *providers.Machine) { m.System = twin }, fencing.Ambiguous, "2 virtual machines"},
 		"a twin in the other byte order": {func(_ *vcenter.Server, m *providers.Machine) { m.System = swappedTwin }, fencing.Ambiguous, "2 virtual machines"},
 		"hosts not readable": {func(s *vcenter.Server, _ *providers.Machine) {
@@ -160,18 +162,18 @@ func TestReadFailures(t *testing.T) {
 				return true
 			})
 		}, fencing.Failed, "vcenter-2.example.com"},
-		"a log-in page": {func(s *vcenter.Server, _ *providers.Machine) {
+		"a login page": {func(s *vcenter.Server, _ *providers.Machine) {
 			s.Intercept(respondWith(http.StatusOK, "<html><body>Log in</body></html>"))
 		}, fencing.Malformed, "proxy"},
 		"another web server": {func(s *vcenter.Server, _ *providers.Machine) { s.Intercept(respondWith(http.StatusNotFound, "")) }, fencing.Malformed, "no vSphere API"},
-		"an empty answer": {func(s *vcenter.Server, _ *providers.Machine) {
+		"an empty response": {func(s *vcenter.Server, _ *providers.Machine) {
 			s.Intercept(onMethod("RetrievePropertiesEx", respondWith(http.StatusOK, `<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/"><Body/></Envelope>`)))
 		}, fencing.Malformed, "RetrievePropertiesEx"},
-		"another CA":     {func(_ *vcenter.Server, m *providers.Machine) { m.Fingerprint = strings.Repeat("00", 32) }, fencing.Untrusted, "pin"},
-		"no UUID":        {func(_ *vcenter.Server, m *providers.Machine) { m.Expected = fencing.Expectation{} }, fencing.Misconfigured, "spec.providerID"},
-		"a bad system":   {func(_ *vcenter.Server, m *providers.Machine) { m.System = "node-1" }, fencing.Misconfigured, "UUID"},
-		"half a Secret":  {func(_ *vcenter.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "Secret"},
-		"the providerID": {func(_ *vcenter.Server, m *providers.Machine) { m.Address = "vsphere://" + uuid }, fencing.Misconfigured, "instead of vCenter"},
+		"a wrong fingerprint":      {func(_ *vcenter.Server, m *providers.Machine) { m.Fingerprint = strings.Repeat("00", 32) }, fencing.Untrusted, "pin"},
+		"no UUID":                  {func(_ *vcenter.Server, m *providers.Machine) { m.Expected = fencing.Expectation{} }, fencing.Misconfigured, "spec.providerID"},
+		"a bad system":             {func(_ *vcenter.Server, m *providers.Machine) { m.System = "node-1" }, fencing.Misconfigured, "UUID"},
+		"an empty password":        {func(_ *vcenter.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "Secret"},
+		"a provider ID as address": {func(_ *vcenter.Server, m *providers.Machine) { m.Address = "vsphere://" + uuid }, fencing.Misconfigured, "instead of vCenter"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, _ := startVCenter(t, twin, twin, swappedTwin, "2c9b7e04-1c3d-4a5b-8e6f-70819243a5b7")
@@ -182,8 +184,8 @@ func TestReadFailures(t *testing.T) {
 	}
 }
 
-// TestConcurrentReadsAreBatched: the machines of a host that falls silent are read together, and one
-// that is deleted at that moment hides no other.
+// TestConcurrentReadsAreBatched checks that concurrent readings share a call, and that a machine that is deleted
+// during the call does not fail the others.
 func TestConcurrentReadsAreBatched(t *testing.T) {
 	var ids []string
 	for n := range 20 {
@@ -214,11 +216,11 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 	}
 	wg.Wait()
 	if calls, logins := s.Count("RetrievePropertiesEx"), s.Count("Login"); calls > 2 || logins != 1 {
-		t.Errorf("%d calls and %d log-ins for 21 machines that are read at once", calls, logins)
+		t.Errorf("got %d calls and %d logins for 21 concurrent readings, want at most 2 calls and exactly 1 login", calls, logins)
 	}
 }
 
-// TestCancelledRead: a call ends when its caller has had enough.
+// TestCancelledRead checks that cancellation ends a reading that has no deadline.
 func TestCancelledRead(t *testing.T) {
 	s, _ := startVCenter(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -229,19 +231,19 @@ func TestCancelledRead(t *testing.T) {
 	want(t, "cancelled", driverFor(t, s, "1m").Read(ctx, node(s, uuid)), fencing.Unknown, fencing.TimedOut, "")
 }
 
-// TestPinsAreSHA256: what older tools call a thumbprint can be forged.
+// TestPinsAreSHA256 checks that the driver rejects the SHA-1 thumbprints of older tools, which can be forged.
 func TestPinsAreSHA256(t *testing.T) {
 	s, _ := startVCenter(t)
 	d, m := newDriver(t, "1m", providers.TLS{}), node(s, uuid)
-	want(t, "by no root", d.Read(t.Context(), m), fencing.Unknown, fencing.Untrusted, "")
+	want(t, "without a trusted CA", d.Read(t.Context(), m), fencing.Unknown, fencing.Untrusted, "")
 	m.Fingerprint = s.Fingerprint()
 	want(t, "pinned", d.Read(t.Context(), m), fencing.On, fencing.NoFailure, "")
 	m.Fingerprint = strings.Repeat("ab:", 19) + "ab"
 	want(t, "SHA-1", d.Read(t.Context(), m), fencing.Unknown, fencing.Misconfigured, "SHA-256")
 	if end, err := d.(providers.Certified).TLSEndpoint("https://" + s.Addr() + "/sdk"); err != nil || end != s.Addr() {
-		t.Errorf("its certificate is shown at %q, %v", end, err)
+		t.Errorf("TLSEndpoint() = %q, %v; want %q", end, err, s.Addr())
 	}
 	if w, err := newDriver(t, "1m", providers.TLS{Insecure: true}).(providers.Auditor).Audit(t.Context(), node(s, uuid)); err != nil || len(w) != 1 {
-		t.Errorf("an unverified vCenter is no weakness: %v, %v", w, err)
+		t.Errorf("Audit() = %v, %v; want one weakness for an unverified vCenter", w, err)
 	}
 }
