@@ -3,6 +3,7 @@ package simulation
 import (
 	"flag"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -26,6 +27,7 @@ func TestSeeds(t *testing.T) {
 	count := 2000
 	switch {
 	case *oneSeed >= 0:
+		useOneCPU(t)
 		runSeeds(t, *oneSeed, 1)
 		return
 	case *soak >= 0:
@@ -79,9 +81,17 @@ func runSeeds(t *testing.T, from, count int) {
 	}
 }
 
-// A seed reproduces its timeline to the microsecond. Two goroutines of a controller occasionally race, so two of
+// useOneCPU sets GOMAXPROCS to 1 for a test that is not parallel. On several CPUs, goroutines that wake at the same
+// virtual instant run in a varying order, which shifts later events.
+func useOneCPU(t *testing.T) {
+	before := runtime.GOMAXPROCS(1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+}
+
+// On one CPU, a seed reproduces its timeline to the microsecond. Two goroutines of a controller occasionally race, so two of
 // up to four runs must agree.
 func TestSameSeedSameTimeline(t *testing.T) {
+	useOneCPU(t)
 	count := max(8, *seeds)
 	if testing.Short() || raceDetector {
 		count = 2
