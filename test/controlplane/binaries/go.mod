@@ -239,7 +239,7 @@ replace (
 	k8s.io/streaming => k8s.io/streaming v0.37.2
 )
 
-// The attacher alone asks for these. Without them Kubernetes has the versions that nodefence has, and client-go is
+// Only the attacher requires these versions. Without them, Kubernetes uses the same versions as nodefence, so client-go is
 // compiled once for both (TestModulesAgree).
 exclude (
 	github.com/fxamacker/cbor/v2 v2.9.3

@@ -34,7 +34,7 @@ func ServeController(socket, ledger string) error {
 	})
 }
 
-// controllerServer gives each disk to one machine at a time.
+// controllerServer attaches each disk to one machine at a time.
 type controllerServer struct {
 	csi.UnimplementedControllerServer
 	mu     sync.Mutex
@@ -48,7 +48,7 @@ func (s *controllerServer) ControllerGetCapabilities(context.Context, *csi.Contr
 	}}}, nil
 }
 
-// ControllerPublishVolume refuses a disk that another machine still has.
+// ControllerPublishVolume fails if the disk is still attached to another machine.
 func (s *controllerServer) ControllerPublishVolume(_ context.Context, r *csi.ControllerPublishVolumeRequest) (*csi.ControllerPublishVolumeResponse, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +60,7 @@ func (s *controllerServer) ControllerPublishVolume(_ context.Context, r *csi.Con
 	return &csi.ControllerPublishVolumeResponse{}, s.write("publish", r.VolumeId, r.NodeId, nil)
 }
 
-// ControllerUnpublishVolume takes a disk from a machine; it is idempotent.
+// ControllerUnpublishVolume detaches a disk. It is idempotent.
 func (s *controllerServer) ControllerUnpublishVolume(_ context.Context, r *csi.ControllerUnpublishVolumeRequest) (*csi.ControllerUnpublishVolumeResponse, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,5 @@
-// Package csidriver is the lab's CSI driver: disks that one machine at a time may
-// have. Its controller keeps a ledger, which is the ground truth of who could
-// write when; its node plugin mounts nothing.
+// Package csidriver is the lab's CSI driver for single-writer disks. Its controller keeps a ledger, which records when
+// each machine could write. Its node plugin mounts nothing.
 package csidriver
 
 import (

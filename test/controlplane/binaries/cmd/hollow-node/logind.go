@@ -15,30 +15,30 @@ import (
 	"github.com/godbus/dbus/v5/prop"
 )
 
-// What the kubelet asks of systemd-logind (org.freedesktop.login1(5)).
+// The names under which the kubelet calls systemd-logind (org.freedesktop.login1(5)).
 const (
 	loginName    = "org.freedesktop.login1"
 	loginPath    = "/org/freedesktop/login1"
 	loginManager = loginName + ".Manager"
 )
 
-// logind plays the part of systemd-logind in an orderly shutdown, on a message bus of the machine's own: SIGTERM asks for
-// the shutdown, which waits for whoever has taken an inhibitor lock, and then ends the process.
+// logind simulates systemd-logind during a graceful shutdown, on a private message bus. SIGTERM starts the shutdown,
+// which waits for the inhibitor locks and then ends the process.
 type logind struct {
 	bus *dbus.Conn
-	// locks is closed for reading once nobody holds the lock any more.
+	// The pipe's read end returns EOF once all locks are released.
 	reads, writes *os.File
 }
 
-// Inhibit gives a lock: the other end of a pipe, which its holder closes.
+// Inhibit returns a lock, which is the write end of a pipe. Its holder releases it by closing it.
 func (l *logind) Inhibit(_, _, _, _ string) (dbus.UnixFD, *dbus.Error) {
 	return dbus.UnixFD(l.writes.Fd()), nil
 }
 
-// startLogind has the kubelet of this process find the bus. delay is how long a lock may hold up a shutdown.
+// startLogind starts the bus for this process's kubelet. A lock can postpone a shutdown by up to delay.
 func startLogind(ctx context.Context, root string, delay time.Duration) error {
 	socket := filepath.Join(root, "bus")
-	_ = os.Remove(socket) // of the boot before
+	_ = os.Remove(socket) // The previous boot may have left it.
 	address := "unix:path=" + socket
 	daemon := exec.CommandContext(ctx, "dbus-daemon", "--session", "--nofork", "--nopidfile", "--address="+address)
 	daemon.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -76,13 +76,13 @@ func startLogind(ctx context.Context, root string, delay time.Duration) error {
 	return nil
 }
 
-// shutDown says that the machine shuts down, and ends it when nobody holds that up any more.
+// shutDown announces the shutdown, and exits when no lock delays it any longer.
 func (l *logind) shutDown(delay time.Duration) {
 	_ = l.writes.Close()
 	_ = l.reads.SetReadDeadline(time.Now().Add(delay))
 	if err := l.bus.Emit(loginPath, loginManager+".PrepareForShutdown", true); err != nil {
 		fmt.Fprintln(os.Stderr, "hollow-node:", err)
 	}
-	_, _ = l.reads.Read(make([]byte, 1)) // ends with the last lock, or the delay
+	_, _ = l.reads.Read(make([]byte, 1)) // This returns when the last lock is released, or after the delay.
 	os.Exit(0)
 }

@@ -1,7 +1,5 @@
-// Command hollow-node is a machine's operating system as far as Kubernetes can
-// see: a real kubelet over a fake container runtime, with the system UUID and
-// boot ID that it is given, and the node plugin of the lab's CSI driver. Killing
-// the process is a power loss.
+// Command hollow-node simulates a machine's operating system. It runs a real kubelet with a fake container runtime and
+// the given system UUID and boot ID, and the node plugin of the lab's CSI driver. Killing it simulates a power loss.
 package main
 
 import (
@@ -73,8 +71,7 @@ func run(ctx context.Context, s settings) error {
 	if err := os.MkdirAll(tmp, 0o755); err != nil {
 		return err
 	}
-	// What the kubelet's packages put into temporary directories belongs to the
-	// machine too.
+	// Keep the kubelet's temporary files in the machine's directory.
 	if err := os.Setenv("TMPDIR", tmp); err != nil {
 		return err
 	}
@@ -90,7 +87,7 @@ func run(ctx context.Context, s settings) error {
 	flags, kubelet := kubemark.GetHollowKubeletConfig(&kubemark.HollowKubeletOptions{
 		NodeName: s.name, MaxPods: 110, NodeLabels: parseLabels(s.labels),
 	})
-	// The configuration comes with folders in /tmp, whatever TMPDIR says.
+	// The default configuration uses directories in /tmp, regardless of TMPDIR.
 	if err := os.RemoveAll(flags.RootDirectory); err != nil {
 		return err
 	}
@@ -128,7 +125,7 @@ func run(ctx context.Context, s settings) error {
 		return fmt.Errorf("CSI node plugin: %w", err)
 	}
 	endpoint := "unix://" + filepath.Join(s.root, "cri.sock")
-	_ = os.Remove(filepath.Join(s.root, "cri.sock")) // of the boot before
+	_ = os.Remove(filepath.Join(s.root, "cri.sock")) // The previous boot may have left it.
 	runtime := fakeremote.NewFakeRemoteRuntime()
 	if err := runtime.Start(endpoint); err != nil {
 		return fmt.Errorf("container runtime: %w", err)
@@ -145,8 +142,8 @@ func run(ctx context.Context, s settings) error {
 	return nil
 }
 
-// breakRuntime has the container runtime fail, or work again, at each SIGUSR1, as without memory or disk. The kubelet goes
-// on to speak, and says so.
+// breakRuntime toggles a failure of the container runtime at each SIGUSR1. The kubelet keeps sending heartbeats, and
+// reports the failure.
 func breakRuntime(runtime *fakeremote.RemoteRuntime) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
