@@ -29,8 +29,5 @@
 // (random_faults_test.go). It then repairs everything, and requires every case to end. The oracle
 // (random_oracle_test.go) checks the safety rules every second.
 //
-// The flag -seed repeats one seed on one CPU. On several CPUs, the timing varies slightly, so retry a failure that it does
-// not reproduce with -from N -seeds 1 -count 20.
-//
 // A seed reproduces a failure only in the same version, so turn each finding into a scripted test or a scenario.
 package simulation

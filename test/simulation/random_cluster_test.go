@@ -15,8 +15,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// chaos injects and logs random faults, and knows the true state of the machines. Its draws depend only on the seed:
-// each second has its own generator and each call its own latency, so the order of goroutines does not change them.
+// chaos injects and logs random faults, and knows the true state of the machines. A run depends only on its seed:
+// each second has its own generator and each call its own latency, so the order of goroutines does not matter.
 type chaos struct {
 	*world
 	seed   uint64

@@ -3,7 +3,6 @@ package simulation
 import (
 	"flag"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -27,7 +26,6 @@ func TestSeeds(t *testing.T) {
 	count := 2000
 	switch {
 	case *oneSeed >= 0:
-		useOneCPU(t)
 		runSeeds(t, *oneSeed, 1)
 		return
 	case *soak >= 0:
@@ -81,17 +79,9 @@ func runSeeds(t *testing.T, from, count int) {
 	}
 }
 
-// useOneCPU sets GOMAXPROCS to 1 for a test that is not parallel. On several CPUs, goroutines that wake at the same
-// virtual instant run in a varying order, which shifts later events.
-func useOneCPU(t *testing.T) {
-	before := runtime.GOMAXPROCS(1)
-	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
-}
-
-// On one CPU, a seed reproduces its timeline to the microsecond. Two goroutines of a controller occasionally race, so two of
+// A seed reproduces its timeline to the microsecond. Two goroutines of a controller occasionally race, so two of
 // up to four runs must agree.
 func TestSameSeedSameTimeline(t *testing.T) {
-	useOneCPU(t)
 	count := max(8, *seeds)
 	if testing.Short() || raceDetector {
 		count = 2
@@ -297,6 +287,9 @@ func (c *chaos) drawConfig(f features) string {
 	proof := []string{"hold: 30s"}
 	if f.initSettings || c.chance(20) {
 		proof = append(proof, "watch: 5s")
+		// The power watch reads all machines at the same instant. With fewer slots than the controller's default, those
+		// readings would race for them, and a seed would not be reproducible.
+		c.maxReadings = 64
 	}
 	if f.initSettings || c.chance(20) {
 		text += "  taint: {fast: true}\n"
