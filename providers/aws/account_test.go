@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -173,6 +174,11 @@ func TestThrottledAccountIsPaused(t *testing.T) {
 
 // TestAmbientCredentials checks that the driver uses the SDK's default credential chain if there is no Secret.
 func TestAmbientCredentials(t *testing.T) {
+	for _, variable := range os.Environ() { // Ignore the developer's own credentials.
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
 	for _, name := range []string{"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"} {
 		t.Setenv(name, t.TempDir()+"/none")
 	}

@@ -49,6 +49,11 @@ func TestOutage(t *testing.T) {
 // TestConsecutiveReadings checks that one reading does not use up the limit for the next, in real time.
 func TestConsecutiveReadings(t *testing.T) {
 	p := newPrism(t)
+	paced, err := nutanix.New(providers.Settings{Name: "prism", TLS: providers.TLS{CA: p.CAPEM()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.driver = paced
 	p.EnforceLimits(time.Now)
 	p.machine.System = vmName // needs two lists
 	for range 2 {

@@ -149,8 +149,8 @@ func TestOnlyTheLeaderSurveys(t *testing.T) {
 		w.start()
 		w.start()
 		w.run(15 * time.Minute)
-		if n := w.readingsDuring("node-1", 2*time.Hour); n > 11 {
-			t.Errorf("got %d readings in 2 hours, want at most 11", n)
+		if n := w.readingsDuring("node-1", 2*time.Hour); n < 6 || n > 11 {
+			t.Errorf("got %d readings in 2 hours, want 6 to 11", n)
 		}
 	})
 }

@@ -371,6 +371,7 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 		w.run(35 * time.Second)
 		api := &overloadedServer{read: 2 * time.Millisecond, stall: stall, calls: map[string]int{}, patched: map[string]time.Time{}}
 		w.intercept(api.serve)
+		began := time.Now()
 		notReady := map[string]time.Time{}
 		follow := w.everySecond
 		w.everySecond = func() {
@@ -399,7 +400,9 @@ func failoversInWaves(t *testing.T, stall, within time.Duration) {
 		if quick != dead || took[dead*99/100] > within {
 			t.Error("got slow taints (see the figures above), want all within their bounds")
 		}
-		if within < kube.PatchDeadline && (api.calls["get nodes"] != dead || api.calls["update fencingcases"] > 5*dead) { // After the deadline, some attempts are repeated.
+		selfChecks := 1 + int(time.Since(began)/(20*time.Second)) // Each one reads a Node too.
+		reads := api.calls["get nodes"]
+		if within < kube.PatchDeadline && (reads < dead || reads > dead+selfChecks || api.calls["update fencingcases"] > 5*dead) { // After the deadline, some attempts are repeated.
 			t.Error("got other request counts (see above), want one final safety check and at most 5 case writes per taint")
 		}
 	})

@@ -93,10 +93,11 @@ func TestPause(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, late %t", name, late), func(t *testing.T) {
 				t.Parallel()
 				inWorld(t, func(w *world) {
-					spec.Action = v1alpha1.Pause
 					pause := func() error {
-						spec.Until = &metav1.Time{Time: time.Now().Add(10 * time.Minute)}
-						w.createRequest(spec)
+						request := spec // The parallel subtests share spec.
+						request.Action = v1alpha1.Pause
+						request.Until = &metav1.Time{Time: time.Now().Add(10 * time.Minute)}
+						w.createRequest(request)
 						return nil
 					}
 					w.start()

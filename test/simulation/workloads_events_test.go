@@ -231,7 +231,11 @@ func TestAPodWithoutAControllerIsNotSaidToMove(t *testing.T) {
 		w.run(30 * time.Second)
 		w.crash("node-1")
 		w.run(10 * time.Minute)
-		for _, e := range w.workloadEvents("Pod", "db-node-1") {
+		events := w.workloadEvents("Pod", "db-node-1")
+		if len(events) == 0 {
+			t.Error("got no Event for the pod, want at least one")
+		}
+		for _, e := range events {
 			if e.Reason == "Moves" || strings.Contains(e.Message, "failing over") {
 				t.Errorf("got the Event %q for a bare pod, want no mention of a failover", e.Message)
 			}
