@@ -49,7 +49,7 @@ func TestOutage(t *testing.T) {
 // TestConsecutiveReadings checks that one reading does not use up the limit for the next, in real time.
 func TestConsecutiveReadings(t *testing.T) {
 	p := newPrism(t)
-	paced, err := nutanix.New(providers.Settings{Name: "prism", TLS: providers.TLS{CA: p.CAPEM()}})
+	paced, err := nutanix.New(providers.Settings{Name: "prism", TLS: providers.TLS{CA: p.CAPEM()}, Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
 	}
