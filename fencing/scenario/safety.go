@@ -127,13 +127,31 @@ func (w *World) checkPowerOff(c fencing.Case) {
 		if taken && n.node.ControlPlane && w.node.ControlPlane {
 			w.violation("S7", "the machine is powered off while %s, another control plane node, is also powered off", n.node.Name)
 		}
-		if taken && len(n.work.Leaving) > 0 && n.ctl.stored.Hold.Reason != fencing.ReasonWorkloadsStuck {
+		if taken && n.usesBudget() {
 			inAction++
 		}
 	}
 	if limit := w.policy.Budget.MaxConcurrent; inAction >= limit {
 		w.violation("S6", "the machine is powered off, and the budget of %d is used up by others whose workloads have not left", limit)
 	}
+}
+
+// usesBudget reports whether a machine that nodefence has powered off must still count against the budget (S6). It counts
+// until its workloads have left, unless its case cannot proceed.
+func (w *World) usesBudget() bool {
+	c := w.ctl.stored
+	if len(w.work.Leaving) == 0 {
+		return false
+	}
+	if c.State != fencing.Suspected {
+		return c.Hold.Reason != fencing.ReasonWorkloadsStuck && c.Taint.RemovedAt.IsZero()
+	}
+	switch c.Hold.Reason {
+	case fencing.ReasonPaused, fencing.ReasonClaimed, fencing.ReasonCordoned, fencing.ReasonForeignTaint:
+		return false
+	}
+	const outcomeWithin = 10 * time.Minute
+	return c.PowerOff.EndedAt.IsZero() || w.now.Sub(c.PowerOff.EndedAt) < outcomeWithin
 }
 
 // checkDeletion checks that the machine of a deleted Node is not running (S15).
