@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestRandomLives checks the invariants of Decide and Check on random event sequences.
-func TestRandomLives(t *testing.T) {
+// TestRandomEventSequences checks the invariants of Decide and Check on random event sequences.
+func TestRandomEventSequences(t *testing.T) {
 	var sum stream
 	rapid.Check(t, func(t *rapid.T) {
 		s := newStream(t)
