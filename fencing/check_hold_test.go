@@ -68,8 +68,9 @@ func TestCheckBounds(t *testing.T) {
 		{"a reading requested just now", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Now = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AskedAt
 		}},
-		{"exactly the limit of NotReady nodes", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
-			o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes)
+		{"exactly the limit of Ready nodes without heartbeats", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes) // These do not count towards it.
+			o.Cluster.Unnoticed = p.Budget.Limit(o.Cluster.Nodes)
 		}},
 		{"gaps just as long as freshness", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			p.Freshness = c.Witnesses[0].Readings[1].AskedAt.Sub(c.Witnesses[0].Readings[0].AnsweredAt)
@@ -89,4 +90,22 @@ func TestCheckBounds(t *testing.T) {
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Errorf("the first Off at the end of PowerOffRetry: got the violations %v, want none", got)
 	}
+	t.Run("exactly the limit of NotReady nodes", func(t *testing.T) {
+		// This limit blocks power-offs, but not taints (S6). Both budgets allow 4 of the 10 nodes.
+		for _, budget := range []struct {
+			limit   int
+			percent bool
+		}{{4, false}, {40, true}} {
+			p, c, o := poweringOff(t)
+			p.Budget.MaxUnhealthy, p.Budget.MaxUnhealthyPercent = budget.limit, budget.percent
+			o.Cluster.NotReady = 4
+			if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
+				t.Errorf("%+v: got the violations %v, want none", budget, got)
+			}
+			o.Cluster.NotReady++
+			if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 1 || got[0].Rule != "S6" {
+				t.Errorf("%+v, one node more: got the violations %v, want one of S6", budget, got)
+			}
+		}
+	})
 }

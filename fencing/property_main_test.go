@@ -47,4 +47,8 @@ func TestRandomEventSequences(t *testing.T) {
 	if sum.taints == 0 || sum.powerOffs == 0 || sum.untaints == 0 || sum.held == 0 || sum.granted == 0 || sum.deletions == 0 || sum.fastActions == 0 {
 		t.Error("the random sequences did not cover every action; see the counts above")
 	}
+	// A short run averages only four distrusted cases, so it can have none by chance.
+	if sum.distrusts == 0 && !testing.Short() {
+		t.Error("no random sequence led to a distrusted case")
+	}
 }
