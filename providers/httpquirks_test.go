@@ -21,6 +21,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,21 +148,35 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	if first, second := countResponses(odd), countResponses(odd); first != 1 || second != 3 {
 		t.Errorf("got %d responses, then %d; want 1, then 3", first, second)
 	}
-	// An endpoint that also hangs on a new connection would not benefit.
-	var connections int
-	dead := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	countResponses(dead.URL)
-	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	var connections atomic.Int32
+	var hanging atomic.Bool
+	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if hanging.Load() {
+			<-r.Context().Done()
+		}
+	}))
 	srv.Config.ConnState = func(_ net.Conn, s http.ConnState) {
 		if s == http.StateNew {
-			connections++
+			connections.Add(1)
 		}
 	}
 	srv.Start()
 	t.Cleanup(srv.Close)
-	if n := countResponses(srv.URL); n != 3 || connections != 1 {
-		t.Errorf("ordinary endpoint: got %d responses over %d connections, want 3 over 1", n, connections)
+	wantReuse := func(name string) {
+		t.Helper()
+		connections.Store(0)
+		if n := countResponses(srv.URL); n != 3 || connections.Load() != 1 {
+			t.Errorf("%s: got %d responses over %d connections, want 3 over 1", name, n, connections.Load())
+		}
 	}
+	wantReuse("ordinary endpoint")
+	// An endpoint that also hangs on a new connection would not benefit, so keep-alive stays enabled.
+	hanging.Store(true)
+	if n := countResponses(srv.URL); n != 0 {
+		t.Errorf("hanging endpoint: got %d responses, want none", n)
+	}
+	hanging.Store(false)
+	wantReuse("recovered endpoint")
 }
 
 // TestRSAKeyExchange checks that RSA key exchange works only if it is allowed, and that the error names the

@@ -20,6 +20,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -126,21 +127,42 @@ func TestTrust(t *testing.T) {
 	}
 }
 
-// TestPinSurvivesResumption checks that a wrong pin is rejected repeatedly with a TLS session cache. The pin is
-// checked in VerifyConnection, which also runs for resumed sessions.
+// TestPinSurvivesResumption checks that the pin also applies to a resumed TLS session, in which the server sends no
+// certificate.
 func TestPinSurvivesResumption(t *testing.T) {
-	good, _, _ := certificate(t, nil)
-	_, _, pin := certificate(t, nil)
-	url, _ := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{good}})
-	cfg, err := providers.TLS{Fingerprint: pin}.Config(providers.Machine{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.ClientSessionCache = tls.NewLRUClientSessionCache(4)
-	for range 2 {
-		if err := get(t, cfg, url); !errors.Is(err, providers.ErrFingerprint) {
-			t.Errorf("got %v, want ErrFingerprint", err)
+	cert, _, pin := certificate(t, nil)
+	_, _, otherPin := certificate(t, nil)
+	url, requests := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{cert}})
+	sessions := tls.NewLRUClientSessionCache(4)
+	for _, step := range []struct {
+		name, pin string
+		resumed   bool
+		want      error
+	}{
+		{"first connection", pin, false, nil},
+		{"same pin", pin, true, nil},
+		{"another pin", otherPin, true, providers.ErrFingerprint},
+	} {
+		cfg, err := providers.TLS{Fingerprint: step.pin}.Config(providers.Machine{})
+		if err != nil {
+			t.Fatal(err)
 		}
+		cfg.ClientSessionCache = sessions
+		verify := cfg.VerifyConnection
+		if verify == nil {
+			t.Fatal("VerifyConnection is not set, but no other callback runs for a resumed session")
+		}
+		var resumed atomic.Bool
+		cfg.VerifyConnection = func(s tls.ConnectionState) error {
+			resumed.Store(s.DidResume)
+			return verify(s)
+		}
+		if err := get(t, cfg, url); !errors.Is(err, step.want) || resumed.Load() != step.resumed {
+			t.Errorf("%s: got error %v, resumed %t; want %v, %t", step.name, err, resumed.Load(), step.want, step.resumed)
+		}
+	}
+	if n := requests(); n != 2 {
+		t.Errorf("got %d requests, want only the 2 with the right pin", n)
 	}
 }
 

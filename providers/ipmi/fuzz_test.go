@@ -40,16 +40,19 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// FuzzSession checks that only a nonzero status rejects a session setup, and that a sealed packet opens only with
-// the matching session ID.
+// FuzzSession checks that a session setup is rejected exactly if the response has a nonzero status and a tag no higher
+// than the last one sent. It also checks that a sealed packet opens only with the matching session ID.
 func FuzzSession(f *testing.F) {
 	f.Add([]byte{0, 0}, uint8(1))
 	f.Add([]byte{1, 0x0d, 0, 0, 1, 0, 0, 0}, uint8(1))
+	f.Add([]byte{1, 0x0d}, uint8(2))
+	f.Add([]byte{2, 0x0d}, uint8(1))
 	f.Add([]byte{}, uint8(0))
 	f.Fuzz(func(t *testing.T, data []byte, tag uint8) {
 		s := &session{tag: tag}
-		if err := s.refusal("x", data); (err != nil) && (len(data) < 2 || data[1] == 0) {
-			t.Errorf("% x has no error status, but was treated as a rejection: %v", data, err)
+		rejected := len(data) >= 2 && data[0] <= tag && data[1] != 0
+		if err := s.refusal("x", data); (err != nil) != rejected {
+			t.Errorf("% x after tag %d: got error %v, want rejected=%t", data, tag, err, rejected)
 		}
 		k := &keys{suite: suites[3], consoleID: 1, k1: []byte("20 bytes of a key...."), k2: make([]byte, 20)}
 		sealed, err := k.seal(1, data)

@@ -215,9 +215,17 @@ func TestSlowLogInIsClosed(t *testing.T) {
 
 // TestSessionDeleteFails checks that a BMC that responds to logouts with status 500 can still be read.
 func TestSessionDeleteFails(t *testing.T) {
-	s := newFixture(t, "")
+	s := newFixture(t, loggingOut)
 	s.Set(rf.SessionDeleteFails)
-	if r := s.Read(); r.Failed() || r.Power != fencing.On {
-		t.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
+	failedLogOuts := func() int {
+		return labend.Count(s.BMC, func(r rf.Request) bool {
+			return r.Method == http.MethodDelete && r.Status == http.StatusInternalServerError
+		})
+	}
+	for readings := 1; readings <= 2; readings++ {
+		wantPower(t, s.Read(), fencing.On)
+		if !eventually(func() bool { return failedLogOuts() == readings }) {
+			t.Fatalf("got %d failed logouts, want %d", failedLogOuts(), readings)
+		}
 	}
 }

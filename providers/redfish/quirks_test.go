@@ -359,13 +359,21 @@ func TestSeveralSystems(t *testing.T) {
 		wantPower(t, s.Read(), fencing.Off)
 	})
 	t.Run("a member is not a link", func(t *testing.T) {
+		// Each quirk replaces the first member. The board is off, and must not be mistaken for the machine.
 		for _, q := range []rf.Quirk{rf.MemberNull, rf.MemberEmpty, rf.MemberEmptyID, rf.MemberIsRoot} {
-			s := newFixture(t, "", board, ours)
-			s.Target.Expected.Identity = ours
-			s.Set(q)
-			if r := s.Read(); r.Power == fencing.Off || r.Failed() && r.Power != fencing.Unknown {
-				t.Errorf("%s: got %v, want On or Unknown", q.Name, r.Power)
-			}
+			t.Run(q.Name+" hides the board", func(t *testing.T) {
+				s := newFixture(t, "", board, ours)
+				s.Target.Expected.Identity = ours
+				labend.SetPower(s.Machines[0], fencing.Off)
+				s.Set(q)
+				wantPower(t, s.Read(), fencing.On)
+			})
+			t.Run(q.Name+" hides the machine", func(t *testing.T) {
+				s := newFixture(t, "", ours, board)
+				labend.SetPower(s.Machines[1], fencing.Off)
+				s.Set(q)
+				wantKind(t, s, fencing.Ambiguous)
+			})
 		}
 	})
 }
