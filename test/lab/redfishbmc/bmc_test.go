@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -234,16 +235,24 @@ func eventually(t *testing.T, what string, ok func() bool) {
 func TestCertificates(t *testing.T) {
 	b := start(t)
 	good := b.Fingerprint()
+	// CertSelfSigned is also for another name, which the client checks before the issuer.
+	const wrongName = "doesn't contain any IP SANs"
 	for kind, text := range map[rf.Certificate]string{
-		rf.CertExpired: "expired", rf.CertSelfSigned: "unknown authority", rf.CertOtherName: "doesn't contain any IP SANs",
+		rf.CertExpired: "expired", rf.CertSelfSigned: wrongName, rf.CertOtherName: wrongName,
 	} {
 		if err := b.SetCertificate(kind); err != nil {
 			t.Fatal(err)
 		}
 		b.client.CloseIdleConnections()
 		a := b.system()
-		if a.err == nil || !(strings.Contains(a.err.Error(), text) || kind == rf.CertSelfSigned) {
-			t.Errorf("certificate %d: got %v, want an error about %q", kind, a.err, text)
+		var rejected *tls.CertificateVerificationError
+		if !errors.As(a.err, &rejected) || !strings.Contains(a.err.Error(), text) {
+			t.Fatalf("certificate %d: got %v, want a verification error about %q", kind, a.err, text)
+		}
+		leaf := rejected.UnverifiedCertificates[0]
+		selfSigned := leaf.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
+		if want := kind == rf.CertSelfSigned; selfSigned != want {
+			t.Errorf("certificate %d: got self-signed %t, want %t", kind, selfSigned, want)
 		}
 		if b.Fingerprint() == good {
 			t.Errorf("certificate %d has the fingerprint of CertGood", kind)

@@ -67,7 +67,6 @@ var readingQuirks = []struct {
 	{rf.PowerStateText("Reset"), hasProperty("PowerState", "Reset")},
 	{rf.PowerStateValue(7), hasProperty("PowerState", 7.0)},
 	{rf.ReadsOff, hasProperty("PowerState", "Off")},
-	{rf.ReadsOn, hasProperty("PowerState", "On")},
 	{rf.NotANumber, responds(200, "N/A")},
 	{rf.SystemProperty("Model", 3), hasProperty("Model", 3.0)},
 	{rf.SystemUUID("x"), hasProperty("UUID", "x")},
@@ -88,7 +87,9 @@ var readingQuirks = []struct {
 	{rf.BootProgressMissing, missing("BootProgress")},
 	{rf.WrongODataType, hasProperty("@odata.type", "#Chassis.v1_20_0.Chassis")},
 	{rf.WrongODataID, hasProperty("@odata.id", "/redfish/v1/Systems/another")},
-	{rf.WithoutForceOff, func(_ *fixture, a response) bool { return !strings.Contains(string(a.body), "ForceOff") }},
+	{rf.WithoutForceOff, func(b *fixture, a response) bool {
+		return a.err == nil && responds(200, "GracefulShutdown")(b, a) && !strings.Contains(string(a.body), "ForceOff")
+	}},
 	{rf.WithoutReset, missing("Actions")},
 }
 
@@ -113,6 +114,24 @@ func TestSystemQuirks(t *testing.T) {
 				t.Errorf("after Clear: got status %d, error %v and body %.300s; want PowerState On and the machine's UUID", a.status, a.err, a.body)
 			}
 		})
+	}
+}
+
+// TestReadsOn checks that ReadsOn reports On even after the machine is powered off, and that Clear undoes it.
+func TestReadsOn(t *testing.T) {
+	b := start(t)
+	b.Set(rf.ReadsOn)
+	if got := b.power(); got != "On" {
+		t.Errorf("running machine: got PowerState %v, want On", got)
+	}
+	b.reset("admin", "ForceOff")
+	eventually(t, "off", func() bool { return b.m.Power() == lab.Off })
+	if got := b.power(); got != "On" {
+		t.Errorf("after the power-off: got PowerState %v, want On", got)
+	}
+	b.Clear()
+	if got := b.power(); got != "Off" {
+		t.Errorf("after Clear: got PowerState %v, want Off", got)
 	}
 }
 
