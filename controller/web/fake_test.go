@@ -136,7 +136,10 @@ func serve(t *testing.T, o Options) *testSite {
 
 // at returns the site's address on the loopback interface, whichever address it listens on.
 func (s *testSite) at() string {
-	_, port, _ := net.SplitHostPort(s.Addr().String())
+	host, port, _ := net.SplitHostPort(s.Addr().String())
+	if net.ParseIP(host).IsLoopback() {
+		return s.Addr().String()
+	}
 	return "127.0.0.1:" + port
 }
 

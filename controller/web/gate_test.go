@@ -50,12 +50,6 @@ func TestAccessRules(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s anonymous %t %s %s", c.address, c.anonymous, c.path, c.token), func(t *testing.T) {
 			s := serve(t, Options{Address: c.address, AnonymousMetrics: c.anonymous})
-			if c.address == "[::1]:0" {
-				if s.Encrypted() {
-					t.Error("got TLS on the IPv6 loopback address, want plain HTTP")
-				}
-				return
-			}
 			if s.Encrypted() != (c.address == anywhere) {
 				t.Errorf("got encrypted %t, want %t", s.Encrypted(), c.address == anywhere)
 			}
