@@ -276,7 +276,7 @@ func TestRehearseTextAndScenario(t *testing.T) {
 func TestNotRehearsed(t *testing.T) {
 	t.Parallel()
 	for name, k := range map[string]struct {
-		node   string
+		args   string
 		change func(*rehearsalCluster)
 		want   string
 	}{
@@ -288,13 +288,14 @@ func TestNotRehearsed(t *testing.T) {
 		"an open case": {"node-1", func(h *rehearsalCluster) {
 			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", night.Play(t, "node-1", clitest.PowerLost)))
 		}, "node node-1 has recovered, but its last case is still open"},
-		"only a flag": {"--grace-period=-1s", func(*rehearsalCluster) {}, "missing argument NODE"},
+		"only a flag":             {"--grace-period=-1s", func(*rehearsalCluster) {}, "missing argument NODE"},
+		"a negative grace period": {"node-1 --grace-period=-1s", func(*rehearsalCluster) {}, "--grace-period: must not be negative, but is -1s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := newRehearsalCluster(t, "Confirm")
 			k.change(h)
-			out, _, err := h.rehearse(t, k.node)
+			out, _, err := h.rehearse(t, strings.Fields(k.args)...)
 			if clitest.ExitStatus(err) != cli.ExitFailure || out != "" || !strings.Contains(err.Error(), k.want) {
 				t.Errorf("got %v, want %q\n%s", err, k.want, out)
 			}
