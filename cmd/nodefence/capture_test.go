@@ -102,8 +102,8 @@ func TestCaptureWatch(t *testing.T) {
 	m := r.node("worker-7")
 	b := r.redfish(m)
 	r.nodes[0].TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
-	r.api.Set("/api/v1/nodes/worker-7", r.nodes[0])
-	r.api.Set("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-7", coordinationv1.Lease{})
+	r.api.Set("/api/v1/nodes/worker-7", clitest.JSON(r.nodes[0].DeepCopy()))
+	r.api.Set("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-7", clitest.JSON(&coordinationv1.Lease{}))
 	cfg, _, err := r.init("--inventory", clitest.File(t, "list", b.Addr()+"\n"), "--account", r.account("bmc"))
 	r.must(err)
 	name := filepath.Join(t.TempDir(), "capture.json")

@@ -23,9 +23,9 @@ groups:
 func installedInFencing(t *testing.T, resource, managedBy string, status int) string {
 	t.Helper()
 	return clitest.NewAPIServer(t, clitest.Routes{
-		"/apis/" + resource: fmt.Sprintf(`{"apiVersion":"v1","kind":"List","items":[{"subjects":[{"kind":"ServiceAccount","name":"nodefence","namespace":"fencing"}],
-			"metadata":{"name":"nodefence","namespace":"fencing","labels":{"app.kubernetes.io/managed-by":%q}}}]}`, managedBy),
-		"POST /apis/authorization.k8s.io/v1/subjectaccessreviews": `{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview"}`,
+		"/apis/" + resource: clitest.Text(fmt.Sprintf(`{"apiVersion":"v1","kind":"List","items":[{"subjects":[{"kind":"ServiceAccount","name":"nodefence","namespace":"fencing"}],
+			"metadata":{"name":"nodefence","namespace":"fencing","labels":{"app.kubernetes.io/managed-by":%q}}}]}`, managedBy)),
+		"POST /apis/authorization.k8s.io/v1/subjectaccessreviews": clitest.Text(`{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview"}`),
 
 		"*":      clitest.Failure(status, ""),
 		"POST *": clitest.Failure(status, ""),

@@ -95,7 +95,7 @@ func oneNode(t *testing.T, uuid string, learned v1alpha1.MachineProvider) string
 	fm := v1alpha1.FencingMachine{TypeMeta: metav1.TypeMeta{APIVersion: gv, Kind: "FencingMachine"}, ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}
 	fm.Status = v1alpha1.FencingMachineStatus{NodeUID: "uid-1", Providers: []v1alpha1.MachineProvider{learned}}
 	return clitest.NewAPIServer(t, clitest.Routes{
-		"/api/v1/nodes/node-1":         n,
+		"/api/v1/nodes/node-1":         clitest.JSON(&n),
 		"/api/v1/nodes":                clitest.List("v1", "Node", n),
 		fencingAPI + "fencingmachines": clitest.List(gv, "FencingMachine", fm),
 		"*":                            clitest.Unexpected(t),

@@ -13,8 +13,8 @@ import (
 func TestCheckSeesTheTaintGate(t *testing.T) {
 	for value, warns := range map[int]bool{0: true, 1: false} {
 		api := clitest.NewAPIServer(t, clitest.Routes{
-			"/version": `{"major":"1","minor":"27","gitVersion":"v1.27.16"}`,
-			"/metrics": fmt.Sprintf("kubernetes_feature_enabled{name=\"NodeOutOfServiceVolumeDetach\",stage=\"BETA\"} %d\n", value),
+			"/version": clitest.Text(`{"major":"1","minor":"27","gitVersion":"v1.27.16"}`),
+			"/metrics": clitest.Text(fmt.Sprintf("kubernetes_feature_enabled{name=\"NodeOutOfServiceVolumeDetach\",stage=\"BETA\"} %d\n", value)),
 		})
 		_, errs, _ := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig)
 		if strings.Contains(errs, "the feature gate NodeOutOfServiceVolumeDetach disabled") != warns {

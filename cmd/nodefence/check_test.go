@@ -136,7 +136,7 @@ func TestCheckNamesTheSecret(t *testing.T) {
 }
 
 func TestCheckOfAnEmptyCluster(t *testing.T) {
-	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.List[any]("v1", "Node")})
+	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.EmptyList("v1", "Node")})
 	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig, "-o", "json")
 	if err != nil || out != "[]\n" || strings.Count(errs, "selects no node") != 3 {
 		t.Errorf("got error %v, want an empty list and three empty groups\n%s%s", err, out, errs)
@@ -164,11 +164,11 @@ func misconfiguredCluster(t *testing.T) string {
 		node("node-both", "127.0.0.1:1", "role", "worker", "pool", "db"),
 		node("node-password", "https://root:"+clitest.Canary+"@127.0.0.1:1", "pool", "db"),
 	}}
-	secret := func(data map[string][]byte) corev1.Secret {
-		return corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Data: data}
+	secret := func(data map[string][]byte) clitest.Response {
+		return clitest.JSON(&corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Data: data})
 	}
 	return clitest.NewAPIServer(t, clitest.Routes{
-		"/api/v1/nodes":                                nodes,
+		"/api/v1/nodes":                                clitest.JSON(&nodes),
 		"/api/v1/namespaces/fence/secrets/good":        secret(map[string][]byte{"username": []byte("root"), "password": []byte(clitest.Canary)}),
 		"/api/v1/namespaces/fence/secrets/no-password": secret(map[string][]byte{"username": []byte("root"), "pasword": []byte(clitest.Canary)}),
 		"/api/v1/namespaces/fence/secrets/empty":       secret(map[string][]byte{"username": []byte(clitest.Canary), "password": nil}),
@@ -180,7 +180,7 @@ func misconfiguredCluster(t *testing.T) string {
 
 // TestCheckOfAnOldCluster checks that check rejects a mode that applies the taint if Kubernetes is too old to act on it.
 func TestCheckOfAnOldCluster(t *testing.T) {
-	api := clitest.NewAPIServer(t, clitest.Routes{"/version": `{"major":"1","minor":"25","gitVersion":"v1.25.16"}`, "*": clitest.Unexpected(t)})
+	api := clitest.NewAPIServer(t, clitest.Routes{"/version": clitest.Text(`{"major":"1","minor":"25","gitVersion":"v1.25.16"}`), "*": clitest.Unexpected(t)})
 	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "1.26") {
 		t.Errorf("got error %v, want findings that name version 1.26\n%s", err, errs)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/impact"
@@ -18,29 +19,27 @@ import (
 // returns one object per page, and denies access to the path forbidden.
 func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 	t.Helper()
-	var nodes, pods []any
+	var nodes, pods []runtime.Object
 	for _, name := range []string{"a", "b"} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"rack": "r" + name}}}
 		n.Status.Allocatable = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("10")}
-		nodes = append(nodes, n)
-		pods = append(pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "team-" + name, Name: "alone"}, Spec: corev1.PodSpec{NodeName: name}})
+		nodes = append(nodes, &n)
+		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "team-" + name, Name: "alone"}, Spec: corev1.PodSpec{NodeName: name}})
 	}
-	paged := func(kind string, items []any) any {
-		return func(r *http.Request) any {
+	paged := func(kind string, items []runtime.Object) clitest.Response {
+		return clitest.Computed(func(r *http.Request) clitest.Response {
 			if r.URL.Query().Get("continue") == "next" {
 				return clitest.List("v1", kind, items[1])
 			}
-			first := clitest.List("v1", kind, items[0])
-			first["metadata"] = metav1.ListMeta{Continue: "next"}
-			return first
-		}
+			return clitest.Page("v1", kind, "next", items[0])
+		})
 	}
 	api := clitest.NewAPIServer(t, clitest.Routes{
 		"/api/v1/nodes":                        paged("Node", nodes),
 		"/api/v1/pods":                         paged("Pod", pods),
-		"/api/v1/persistentvolumes":            corev1.PersistentVolumeList{},
-		"/api/v1/namespaces":                   clitest.List[any]("v1", "Namespace"),
-		"/apis/policy/v1/poddisruptionbudgets": clitest.List[any]("policy/v1", "PodDisruptionBudget"),
+		"/api/v1/persistentvolumes":            clitest.JSON(&corev1.PersistentVolumeList{}),
+		"/api/v1/namespaces":                   clitest.EmptyList("v1", "Namespace"),
+		"/apis/policy/v1/poddisruptionbudgets": clitest.EmptyList("policy/v1", "PodDisruptionBudget"),
 	})
 	api.Set(forbidden, clitest.Failure(http.StatusForbidden, "you may not list "+forbidden))
 	return api.Kubeconfig

@@ -31,7 +31,7 @@ type room struct {
 func newRoom(t *testing.T) *room {
 	t.Helper()
 	r := &room{t: t}
-	r.api = clitest.NewAPIServer(t, clitest.Routes{"/api/v1/nodes": func(*http.Request) any { return clitest.List("v1", "Node", r.nodes...) }})
+	r.api = clitest.NewAPIServer(t, clitest.Routes{"/api/v1/nodes": clitest.Computed(func(*http.Request) clitest.Response { return clitest.List("v1", "Node", r.nodes...) })})
 	r.kubeconfig = r.api.Kubeconfig
 	return r
 }

@@ -108,25 +108,25 @@ func (h *rehearsalCluster) routes() clitest.Routes {
 		replicas.Items = append(replicas.Items, p)
 	}
 	return clitest.Routes{
-		"/api/v1/namespaces/kube-system/pods/" + manager.Name: manager,
+		"/api/v1/namespaces/kube-system/pods/" + manager.Name: clitest.JSON(&manager),
 
 		"/api/v1/nodes":                             clitest.List("v1", "Node", &h.nodes[0], &h.nodes[1]),
-		"/api/v1/nodes/node-1":                      &h.nodes[0],
-		leases:                                      h.nodeLeases,
-		leases + "/*":                               h.nodeLeases,
-		"/api/v1/namespaces":                        clitest.List[any]("v1", "Namespace"),
-		"/api/v1/namespaces/nodefence/pods":         replicas,
+		"/api/v1/nodes/node-1":                      clitest.JSON(&h.nodes[0]),
+		leases:                                      clitest.Computed(h.nodeLeases),
+		leases + "/*":                               clitest.Computed(h.nodeLeases),
+		"/api/v1/namespaces":                        clitest.EmptyList("v1", "Namespace"),
+		"/api/v1/namespaces/nodefence/pods":         clitest.JSON(&replicas),
 		"/api/v1/pods":                              clitest.List("v1", "Pod", database()),
 		"/api/v1/persistentvolumes":                 clitest.List("v1", "PersistentVolume", volume),
-		"/api/v1/persistentvolumes/pv-1":            volume,
+		"/api/v1/persistentvolumes/pv-1":            clitest.JSON(&volume),
 		"/apis/storage.k8s.io/v1/volumeattachments": clitest.List("storage.k8s.io/v1", "VolumeAttachment", attachment),
-		"/apis/policy/v1/poddisruptionbudgets":      clitest.List[any]("policy/v1", "PodDisruptionBudget"),
-		fencingAPI + "*":                            clitest.List[any]("nodefence.io/v1alpha1", ""),
+		"/apis/policy/v1/poddisruptionbudgets":      clitest.EmptyList("policy/v1", "PodDisruptionBudget"),
+		fencingAPI + "*":                            clitest.EmptyList("nodefence.io/v1alpha1", ""),
 	}
 }
 
 // nodeLeases serves one kubelet's Lease, or the list of both.
-func (h *rehearsalCluster) nodeLeases(r *http.Request) any {
+func (h *rehearsalCluster) nodeLeases(r *http.Request) clitest.Response {
 	lease := func(name string, at time.Time) coordinationv1.Lease {
 		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}, LeaseDurationSeconds: new(int32(40))}}
 	}
@@ -136,7 +136,7 @@ func (h *rehearsalCluster) nodeLeases(r *http.Request) any {
 		newest = h.renewed
 	}
 	if name := path.Base(r.URL.Path); name != "leases" {
-		return lease(name, h.renewed)
+		return clitest.JSON(new(lease(name, h.renewed)))
 	}
 	return clitest.List("coordination.k8s.io/v1", "Lease", lease("node-1", h.renewed), lease("node-2", newest))
 }
@@ -253,9 +253,9 @@ func TestRehearseTextAndScenario(t *testing.T) {
 	// The standby's proof is complete before Kubernetes marks the node NotReady, so losing the leader costs no time.
 	const want = "1:15 (min:s) after a power loss"
 	for leader, lost := range map[string]bool{"nodefence-1-17": true, "nodefence-2-17": false} {
-		h.api.Set("/apis/coordination.k8s.io/v1/namespaces/nodefence/leases/nodefence", func(*http.Request) any {
-			return coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &leader, RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(30))}}
-		})
+		h.api.Set("/apis/coordination.k8s.io/v1/namespaces/nodefence/leases/nodefence", clitest.Computed(func(*http.Request) clitest.Response {
+			return clitest.JSON(&coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &leader, RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(30))}})
+		}))
 		out, _, err := h.rehearse(t, "node-1")
 		if err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller is the leader") || strings.Contains(out, "another nodefence replica") != lost {
 			t.Errorf("leader %s: got error %v, want %q and a takeover: %t\n%s", leader, err, want, lost, out)
@@ -265,8 +265,8 @@ func TestRehearseTextAndScenario(t *testing.T) {
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "1:40  ") || !strings.Contains(out, "NotReady after 1m40s") {
 		t.Errorf("got error %v, want kube-controller-manager's grace period of 1m40s\n%s", err, out)
 	}
-	h.api.Set("/api/v1/pods", clitest.List[any]("v1", "Pod"))
-	h.api.Set("/apis/storage.k8s.io/v1/volumeattachments", clitest.List[any]("storage.k8s.io/v1", "VolumeAttachment"))
+	h.api.Set("/api/v1/pods", clitest.EmptyList("v1", "Pod"))
+	h.api.Set("/apis/storage.k8s.io/v1/volumeattachments", clitest.EmptyList("storage.k8s.io/v1", "VolumeAttachment"))
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "has nothing to fail over") {
 		t.Errorf("node without workloads: got error %v, want nothing to fail over\n%s", err, out)
 	}

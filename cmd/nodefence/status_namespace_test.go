@@ -217,11 +217,11 @@ func TestForbidden(t *testing.T) {
 			t.Errorf("nodefence %s: got error %v, want the denial and a hint about --server", args, err)
 		}
 	}
-	api.Set(fencingAPI+"fencingcases/"+fc.Name, fc)
-	api.Set(fencingAPI+"fencingcases", metav1.Table{
+	api.Set(fencingAPI+"fencingcases/"+fc.Name, clitest.JSON(fc))
+	api.Set(fencingAPI+"fencingcases", clitest.JSON(&metav1.Table{
 		TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}, ColumnDefinitions: []metav1.TableColumnDefinition{{Name: "State"}, {Name: "Namespaces"}},
 		Rows: []metav1.TableRow{{Cells: []any{fc.Status.State, fc.Status.Namespaces}, Object: runtime.RawExtension{Object: &metav1.PartialObjectMetadata{ObjectMeta: fc.ObjectMeta}}}},
-	})
+	}))
 	out, _, err := run(t, "history", "-n", "bank", "--kubeconfig", kubeconfig)
 	if err != nil || !strings.Contains(out, "statefulset/ledger") || strings.Contains(out, "shop") {
 		t.Errorf("got error %v, want only the workloads of the namespace bank\n%s", err, out)

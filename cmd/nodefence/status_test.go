@@ -25,13 +25,13 @@ func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 	t.Helper()
 	routes, _ := nightRoutes(t, true)
 	api := clitest.NewAPIServer(t, routes)
-	api.Set(fencingAPI+"fencingcases", func(r *http.Request) any {
+	api.Set(fencingAPI+"fencingcases", clitest.Computed(func(r *http.Request) clitest.Response {
 		if strings.Contains(r.Header.Get("Accept"), "as=Table") { // status --namespace finds no case
-			return metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}}
+			return clitest.JSON(&metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}})
 		}
 		return routes[r.URL.Path]
-	})
-	api.Set("/apis/coordination.k8s.io/v1/leases", func(r *http.Request) any {
+	}))
+	api.Set("/apis/coordination.k8s.io/v1/leases", clitest.Computed(func(r *http.Request) clitest.Response {
 		switch {
 		case r.URL.Query().Get("fieldSelector") != "metadata.name=nodefence":
 			return routes[r.URL.Path]
@@ -39,7 +39,7 @@ func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 			return clitest.Forbidden
 		}
 		return clitest.List("coordination.k8s.io/v1", "Lease", leases...)
-	})
+	}))
 	return api.Kubeconfig
 }
 
@@ -102,19 +102,19 @@ func TestStatusStartsWithTheLeadersProblem(t *testing.T) {
 // does not support the field selector.
 func TestStatusSelectsOpenCases(t *testing.T) {
 	routes, _ := nightRoutes(t, true)
-	serve := withWatches(routes, nil)
+	watchable := withWatches(routes, nil)
 	for _, selects := range []bool{true, false} {
 		for _, watch := range []bool{true, false} {
 			t.Run(fmt.Sprint("selects ", selects, ", watch ", watch), func(t *testing.T) {
 				var askedForAll atomic.Bool
-				api := clitest.NewAPIServer(t, clitest.Routes{"*": serve, fencingAPI + "fencingcases": func(r *http.Request) any {
+				api := clitest.NewAPIServer(t, clitest.Routes{"*": watchable, fencingAPI + "fencingcases": clitest.Computed(func(r *http.Request) clitest.Response {
 					if r.URL.Query().Get("fieldSelector") == "" {
 						askedForAll.Store(true)
 					} else if !selects {
 						return clitest.Failure(http.StatusBadRequest, "field label not supported: status.state")
 					}
-					return serve(r)
-				}})
+					return watchable
+				})})
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				out := &untilShown{text: "node-3  Suspected", stop: cancel}

@@ -14,18 +14,18 @@ import (
 )
 
 // withWatches serves the routes and watches of them. It does not support initial events, so the client must list first.
-func withWatches(routes clitest.Routes, events <-chan any) func(*http.Request) any {
-	return func(r *http.Request) any {
+func withWatches(routes clitest.Routes, events <-chan any) clitest.Response {
+	return clitest.Computed(func(r *http.Request) clitest.Response {
 		switch query := r.URL.Query(); {
 		case query.Has("sendInitialEvents"):
 			return clitest.Failure(http.StatusUnprocessableEntity, "sendInitialEvents is not supported")
 		case query.Has("watch"):
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveWatch(w, r, events) })
+			return clitest.Handler(func(w http.ResponseWriter, r *http.Request) { serveWatch(w, r, events) })
 		case routes[r.URL.Path] == nil:
 			return clitest.NotFound
 		}
 		return routes[r.URL.Path]
-	}
+	})
 }
 
 // serveWatch keeps a watch open until the client disconnects. Only a watch of cases receives the events.

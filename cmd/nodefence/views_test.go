@@ -44,18 +44,18 @@ func nightRoutes(t *testing.T, installed bool) (clitest.Routes, []*v1alpha1.Fenc
 		}
 		nodes.Items = append(nodes.Items, node)
 	}
-	routes := clitest.Routes{"/api/v1/nodes": nodes}
+	routes := clitest.Routes{"/api/v1/nodes": clitest.JSON(&nodes)}
 	if installed {
 		for _, fc := range c.Cases {
 			fc.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}
-			routes[fencingAPI+"fencingcases/"+fc.Name] = fc
+			routes[fencingAPI+"fencingcases/"+fc.Name] = clitest.JSON(fc)
 		}
 		for _, m := range c.Machines {
 			m.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingMachine"}
 		}
 		routes[fencingAPI+"fencingcases"] = clitest.List("nodefence.io/v1alpha1", "FencingCase", c.Cases...)
 		routes[fencingAPI+"fencingmachines"] = clitest.List("nodefence.io/v1alpha1", "FencingMachine", c.Machines...)
-		routes[fencingAPI+"fencingrequests"] = clitest.List[any]("nodefence.io/v1alpha1", "FencingRequest")
+		routes[fencingAPI+"fencingrequests"] = clitest.EmptyList("nodefence.io/v1alpha1", "FencingRequest")
 	}
 	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "nodefence-storm", Annotations: map[string]string{"nodefence.io/told": encodeOutage(t, c.Outages[0])}}}
 	routes["/apis/coordination.k8s.io/v1/leases"] = clitest.List("coordination.k8s.io/v1", "Lease", lease)

@@ -26,7 +26,7 @@ func toolFindings(t *testing.T, objects map[string][]string) []installation.Find
 	}
 	served := map[string][]string{"/apis": {`{"groups":[` + strings.Join(groups, ",") + `]}`}, deployments: {""}, daemonSets: {""}}
 	maps.Copy(served, objects)
-	server := clitest.NewAPIServer(t, clitest.Routes{"*": func(r *http.Request) any {
+	server := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.Computed(func(r *http.Request) clitest.Response {
 		items, token := served[r.URL.Path], r.URL.Query().Get("continue")
 		switch {
 		case len(items) == 0:
@@ -36,14 +36,14 @@ func toolFindings(t *testing.T, objects map[string][]string) []installation.Find
 		case items[0] == "500":
 			return clitest.Failure(http.StatusInternalServerError, "internal error")
 		case !r.URL.Query().Has("limit"):
-			return items[0]
+			return clitest.Text(items[0])
 		case strings.HasSuffix(r.URL.Path, "/settings") && !strings.Contains(items[len(token)], strings.TrimPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=")+`"`):
-			return `{"items":[]}`
+			return clitest.Text(`{"items":[]}`)
 		case len(token)+1 < len(items):
-			return fmt.Sprintf(`{"metadata":{"continue":"%sx"},"items":[%s]}`, token, items[len(token)])
+			return clitest.Text(fmt.Sprintf(`{"metadata":{"continue":"%sx"},"items":[%s]}`, token, items[len(token)]))
 		}
-		return fmt.Sprintf(`{"items":[%s]}`, items[len(token)])
-	}})
+		return clitest.Text(fmt.Sprintf(`{"items":[%s]}`, items[len(token)]))
+	})})
 	return failoverToolFindings(t.Context(), &toolScan{api: typedcorev1.NewForConfigOrDie(&rest.Config{Host: server.URL, QPS: -1}).RESTClient()})
 }
 

@@ -56,11 +56,11 @@ groups: [{name: workers, selector: {matchLabels: {pool: workers}}, provider: wat
 					"networkFenceClientStatus": [{"networkFenceClassName": "rbd", "ClientDetails": [{"cidrs": ["192.0.2.1/32"]}]}]}}`,
 			}
 			items[tt.resource] = tt.items
-			server := clitest.NewAPIServer(t, clitest.Routes{"*": func(r *http.Request) any {
+			server := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.Computed(func(r *http.Request) clitest.Response {
 				resource := path.Base(r.URL.Path)
 				kind := cmp.Or(map[string]string{"nodes": "Node", "pods": "Pod"}[resource], "Custom")
-				return fmt.Sprintf(`{"apiVersion": "v1", "kind": "%sList", "items": [%s]}`, kind, items[resource])
-			}})
+				return clitest.Text(fmt.Sprintf(`{"apiVersion": "v1", "kind": "%sList", "items": [%s]}`, kind, items[resource]))
+			})})
 			api := &rest.Config{Host: server.URL, QPS: -1}
 			wantWarning(t, storageFindings(t.Context(), cfg, typedcorev1.NewForConfigOrDie(api), dynamic.NewForConfigOrDie(api)), tt.want)
 		})

@@ -18,12 +18,12 @@ import (
 // failingServer returns the access to an API server whose first responses are failures.
 func failingServer(t *testing.T, failures int32, fail http.HandlerFunc) *cli.Access {
 	t.Helper()
-	api := clitest.NewAPIServer(t, clitest.Routes{"/version": func(*http.Request) any {
+	api := clitest.NewAPIServer(t, clitest.Routes{"/version": clitest.Computed(func(*http.Request) clitest.Response {
 		if failures--; failures >= 0 {
-			return fail
+			return clitest.Handler(fail)
 		}
-		return `{"gitVersion":"v1.37.2"}`
-	}})
+		return clitest.Text(`{"gitVersion":"v1.37.2"}`)
+	})})
 	return &cli.Access{Kubeconfig: api.Kubeconfig}
 }
 

@@ -61,7 +61,7 @@ func TestLeaseClientWatchesWithProtobuf(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Name: "node-1"},
 		Spec:       coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: time.Unix(1000, 123456000)}},
 	}
-	server := clitest.NewAPIServer(t, clitest.Routes{"*": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.Handler(func(w http.ResponseWriter, r *http.Request) {
 		if accept := r.Header.Get("Accept"); !strings.HasPrefix(accept, runtime.ContentTypeProtobuf) {
 			t.Errorf("the client accepts %q, want protobuf first", accept)
 		}

@@ -28,7 +28,7 @@ func TestFenceDespiteHeartbeats(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRack(t)
-			r.api.Set("/api/v1/nodes/healthy-1", fmt.Sprintf(`{"metadata":{"uid":"uid-1"},"status":{"nodeInfo":{"bootID":%q}}}`, c.bootID))
+			r.api.Set("/api/v1/nodes/healthy-1", clitest.Text(fmt.Sprintf(`{"metadata":{"uid":"uid-1"},"status":{"nodeInfo":{"bootID":%q}}}`, c.bootID)))
 			root := &cobra.Command{}
 			root.AddCommand(Commands()...)
 			out, _, err := clitest.Run(t, root, append(strings.Fields(c.args), "healthy-1", "--reason", "disk failure", "--kubeconfig", r.kubeconfig)...)

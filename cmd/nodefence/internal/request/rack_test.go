@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
@@ -90,46 +91,50 @@ func (r *rack) submitted() map[string]v1alpha1.FencingRequestSpec {
 func (r *rack) routes() clitest.Routes {
 	const version = "nodefence.io/v1alpha1"
 	const cases, requests = "/apis/" + version + "/fencingcases", "/apis/" + version + "/fencingrequests"
-	lease := func(name string) coordinationv1.Lease {
-		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: r.leases[name]}}
+	lease := func(name string) *coordinationv1.Lease {
+		return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: r.leases[name]}}
 	}
 	return clitest.Routes{
-		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews": `{"status":{"userInfo":{"username":"jane"}}}`,
-		"/api/v1/nodes": func(q *http.Request) any {
+		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews": clitest.Text(`{"status":{"userInfo":{"username":"jane"}}}`),
+		"/api/v1/nodes": clitest.Computed(func(q *http.Request) clitest.Response {
 			selector, err := labels.Parse(q.URL.Query().Get("labelSelector"))
 			if err != nil {
 				return clitest.Failure(http.StatusBadRequest, err.Error())
 			}
-			return corev1.NodeList{Items: slices.DeleteFunc(slices.Clone(r.nodes), func(n corev1.Node) bool { return !selector.Matches(labels.Set(n.Labels)) })}
-		},
-		"/api/v1/nodes/*": func(q *http.Request) any { return byName(q, r.nodes, (*corev1.Node).GetName) },
-		nodeLeases: func(*http.Request) any {
+			return clitest.JSON(&corev1.NodeList{Items: slices.DeleteFunc(slices.Clone(r.nodes), func(n corev1.Node) bool { return !selector.Matches(labels.Set(n.Labels)) })})
+		}),
+		"/api/v1/nodes/*": clitest.Computed(func(q *http.Request) clitest.Response { return byName(q, r.nodes) }),
+		nodeLeases: clitest.Computed(func(*http.Request) clitest.Response {
 			var list coordinationv1.LeaseList
 			for name := range r.leases {
-				list.Items = append(list.Items, lease(name))
+				list.Items = append(list.Items, *lease(name))
 			}
-			return list
-		},
-		nodeLeases + "/*":  func(q *http.Request) any { return lease(path.Base(q.URL.Path)) },
-		cases:              func(*http.Request) any { return clitest.List(version, "FencingCase", r.cases...) },
-		requests:           func(*http.Request) any { return clitest.List(version, "FencingRequest", r.requests...) },
-		requests + "/*":    func(q *http.Request) any { return byName(q, r.requests, (*v1alpha1.FencingRequest).GetName) },
-		"POST " + requests: r.create,
+			return clitest.JSON(&list)
+		}),
+		nodeLeases + "/*":  clitest.Computed(func(q *http.Request) clitest.Response { return clitest.JSON(lease(path.Base(q.URL.Path))) }),
+		cases:              clitest.Computed(func(*http.Request) clitest.Response { return clitest.List(version, "FencingCase", r.cases...) }),
+		requests:           clitest.Computed(func(*http.Request) clitest.Response { return clitest.List(version, "FencingRequest", r.requests...) }),
+		requests + "/*":    clitest.Computed(func(q *http.Request) clitest.Response { return byName(q, r.requests) }),
+		"POST " + requests: clitest.Computed(r.create),
 	}
 }
 
 // byName returns the object that the request names, or a failure.
-func byName[T any](q *http.Request, objects []T, name func(*T) string) any {
+func byName[T any, P interface {
+	*T
+	runtime.Object
+	GetName() string
+}](q *http.Request, objects []T) clitest.Response {
 	for _, o := range objects {
-		if name(&o) == path.Base(q.URL.Path) {
-			return o
+		if P(&o).GetName() == path.Base(q.URL.Path) {
+			return clitest.JSON(P(&o))
 		}
 	}
 	return clitest.NotFound
 }
 
 // create stores a request and responds as the controller does: it refuses if the kubelet has renewed its Lease since.
-func (r *rack) create(q *http.Request) any {
+func (r *rack) create(q *http.Request) clitest.Response {
 	r.onCreate()
 	var request v1alpha1.FencingRequest
 	if err := json.NewDecoder(q.Body).Decode(&request); err != nil {
@@ -148,5 +153,5 @@ func (r *rack) create(q *http.Request) any {
 		request.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestRefused, Message: "the kubelet has renewed its Lease"}
 	}
 	r.requests = append(r.requests, request)
-	return request
+	return clitest.JSON(&request)
 }
