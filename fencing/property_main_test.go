@@ -8,11 +8,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMain raises rapid's default of 100 checks, and makes it print the seed instead of writing files to the source
-// tree. Flags override both.
+// TestMain raises rapid's default of 100 checks, fixes its seed, and keeps it from writing files to the source tree.
+// Flags override these settings. The nightly tests pass -rapid.seed=0, which selects a random seed.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	defaults := map[string]string{"rapid.checks": "1000", "rapid.nofailfile": "true"}
+	defaults := map[string]string{"rapid.checks": "1000", "rapid.seed": "1", "rapid.nofailfile": "true"}
 	if testing.Short() {
 		defaults["rapid.checks"] = "1500" // rapid itself divides by five
 	}

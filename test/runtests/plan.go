@@ -129,6 +129,7 @@ var parts = []part{
 	{"seeds", []step{{packages: only("./test/simulation"), run: exactly("TestSeeds")}}},
 	{"searches", []step{
 		{packages: only("./test/search")},
+		{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
 		{packages: only("./providers/watchdog/protocol"), flags: "-deep"},
 	}},
 	{"agent", []step{{packages: only("./providers/watchdog/agent"), run: exactly("TestSeeds|TestFaults"), flags: "-seeds 200 -all-faults"}}},
