@@ -289,3 +289,48 @@ func TestStandbyAddsLittleLoad(t *testing.T) {
 		})
 	}
 }
+
+// The leader is killed while a hung node's BMC is unreachable. The standby fences the node once the BMC responds, and
+// resolves the alert that the first leader sent.
+func TestStandbyFencesAfterABMCOutage(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Fence", func(w *world) {
+		leader, standby := w.startLeaderAndStandby()
+		m := w.machine("node-1")
+		w.hang("node-1")
+		w.setReachable("node-1", false)
+		outageEnds := time.Now().Add(3 * time.Minute)
+		w.await(2*time.Minute, "alerted", func() bool {
+			active, _ := w.receiver.alerts("FencingHeld")
+			return active == 1
+		})
+
+		leader.kill()
+		w.run(time.Until(outageEnds))
+		if got := w.holder(); got != standby.name {
+			w.t.Fatalf("got the leader %q, want %q", got, standby.name)
+		}
+		w.expectNotPoweredOff(w.nodes...)
+		if w.taints != 0 {
+			w.t.Errorf("got %d taints, want none while the BMC is unreachable\n%s", w.taints, w.describe())
+		}
+		if got := w.heldFor("node-1"); got != "Unreachable" {
+			w.t.Errorf("got the hold %q, want Unreachable", got)
+		}
+		w.expectAlerts("FencingHeld", 1)
+
+		w.setReachable("node-1", true)
+		w.await(10*time.Minute, "powered off", func() bool { return m.state() == fencing.Off })
+		w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.run(time.Minute)
+		w.expectAlerts("NodeFenced", 1)
+
+		w.boot("node-1")
+		w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		w.checkIncident(1)
+		w.await(time.Minute, "all alerts resolved", func() bool {
+			active, ended := w.receiver.alerts("node-1")
+			return active == 0 && ended > 0
+		})
+	})
+}
