@@ -45,7 +45,7 @@ type options struct {
 	// setting.
 	Times, Losses int
 	Settings      string
-	// Clusters is the number of stacked clusters that run concurrently.
+	// Clusters is the number of clusters that run concurrently.
 	Clusters int
 	// Nodes, Pods, Domains and Failures size the large cluster. Smaller is the node count of a
 	// second cluster, or 0.
@@ -69,7 +69,7 @@ func run() int {
 	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
 	flag.IntVar(&o.Losses, "losses", 3, "recovery, stacked: power losses to measure for each setting")
 	flag.StringVar(&o.Settings, "settings", "", "recovery, stacked: run only the settings whose name contains this text")
-	flag.IntVar(&o.Clusters, "clusters", 1, "stacked: number of clusters to run concurrently")
+	flag.IntVar(&o.Clusters, "clusters", 1, "recovery, stacked: number of clusters to run concurrently")
 	flag.IntVar(&o.Nodes, "nodes", 5000, "number of nodes in the large cluster")
 	flag.IntVar(&o.Smaller, "smaller", 2000, "number of nodes in a second cluster, measured after the large one; 0 for none")
 	flag.IntVar(&o.Pods, "pods", 2, "pods per node")

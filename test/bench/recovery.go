@@ -85,16 +85,26 @@ func settings() []setting {
 func measureRecovery(ctx context.Context, o options) (r result, err error) {
 	var latencies []time.Duration
 	var first time.Duration
-	for _, s := range settings() {
-		if !strings.Contains(s.name, o.Settings) {
-			continue
-		}
+	chosen := slices.DeleteFunc(settings(), func(s setting) bool { return !strings.Contains(s.name, o.Settings) })
+	measured, errs := make([][]story.Moments, len(chosen)), make([]error, len(chosen))
+	var g errgroup.Group
+	g.SetLimit(max(1, o.Clusters))
+	for i, s := range chosen {
+		g.Go(func() error {
+			if ctx.Err() == nil {
+				fmt.Fprintln(os.Stderr, "Starting:", s.name)
+				measured[i], errs[i] = s.measure(ctx, o.Losses)
+			}
+			return ctx.Err()
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return r, err
+	}
+	for i, s := range chosen {
 		fmt.Fprintln(os.Stderr, "Setting:", s.name)
-		all, err := s.measure(ctx, o.Losses)
-		if ctx.Err() != nil {
-			return r, ctx.Err()
-		}
-		if err != nil { // still measure the other settings
+		all, err := measured[i], errs[i]
+		if err != nil { // still report the other settings
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", s.name, err)
 			r.add(row{what: s.name, value: "not measured"})
 			continue
