@@ -276,11 +276,20 @@ func (w *world) holder() string {
 	return *l.Spec.HolderIdentity
 }
 
+// recordedCalls returns all calls so far. The caller holds w.mu.
+func (w *world) recordedCalls() []call {
+	if w.discardCalls {
+		w.t.Fatal("this assertion needs the recorded calls; clear w.discardCalls before starting a controller")
+	}
+	return w.calls
+}
+
+// callsOf returns the calls of one process, except for watches and the leader election.
 func (w *world) callsOf(p *process) []call {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var out []call
-	for _, c := range w.calls {
+	for _, c := range w.recordedCalls() {
 		if c.process == p.name && !c.election() && c.verb != "watch" {
 			out = append(out, c)
 		}
@@ -331,7 +340,7 @@ func (w *world) machineWrites() (n int) {
 	defer w.mu.Unlock()
 	times := regexp.MustCompile(`(checkedAt|provedAt):[^ \]]+`)
 	last := map[string]string{}
-	for _, c := range w.calls {
+	for _, c := range w.recordedCalls() {
 		if u, ok := c.object.(*unstructured.Unstructured); ok && c.resource == "fencingmachines" {
 			before, status := last[c.name], fmt.Sprint(u.Object["status"])
 			if status == before || times.ReplaceAllString(status, "") != times.ReplaceAllString(before, "") {
@@ -413,10 +422,18 @@ func (w *world) expectWorkloadMessage(kind, name, reason, want string) {
 	}
 }
 
+// expectAlerts checks the number of active alerts whose labels contain label, and that none of them has expired.
 func (w *world) expectAlerts(label string, want int) {
 	w.t.Helper()
 	if active, _ := w.receiver.alerts(label); active != want {
 		w.t.Errorf("%d alerts with %s are active, want %d", active, label, want)
+	}
+	w.receiver.mu.Lock()
+	defer w.receiver.mu.Unlock()
+	for labels, ends := range w.receiver.endsAt {
+		if strings.Contains(labels, label) && !w.receiver.ended[labels] && ends.Before(time.Now()) {
+			w.t.Errorf("the alert %s expired at %s, want it renewed while it is active", labels, ends.Format(time.TimeOnly))
+		}
 	}
 }
 
@@ -471,7 +488,7 @@ func (w *world) expectCheckBeforeEachPatch(node string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	checked := false
-	for _, c := range w.calls {
+	for _, c := range w.recordedCalls() {
 		switch {
 		case finalCheckOf(node)(c):
 			checked = true

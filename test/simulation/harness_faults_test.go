@@ -273,6 +273,7 @@ func (w *world) crashWithBMC(node string) {
 	})
 }
 
+// setReachable makes the readings of a BMC fail, or succeed again. To fail its commands, set the machine's powerOffErr.
 func (w *world) setReachable(node string, up bool) {
 	w.machine(node).set(func(m *machine) {
 		m.failure = fencing.Failure{}
