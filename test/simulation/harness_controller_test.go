@@ -145,7 +145,7 @@ func (w *world) start() *process {
 	p.ctl, err = controller.NewRunner(controller.Settings{
 		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), Illness: fleet.Configured{Store: p.config}.Illness,
 		Client: client, Dynamic: client, Events: &recorder{w: w, by: p}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
-		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w.deterministic},
+		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w},
 		Workers: w.workers, MaxReadings: w.maxReadings, MaxPerNetwork: w.maxReadings, Election: election, Dumps: p.dumps, Hosts: p.hosts, Now: p.now, Node: w.host, Tracer: w.tracer,
 		KubeletHandshake: w.handshake,
 		Rejection:        func() string { return ptr.Deref(p.rejection.Load(), "") },
@@ -391,16 +391,19 @@ func (p *process) now() time.Time {
 // orderedFleet staggers simultaneous readings if the run must be reproducible.
 type orderedFleet struct {
 	fleet.Configured
-	oneByOne bool
+	w *world
 }
 
 // Assign returns the node's assignment, with a delay that is unique to the node.
 func (f orderedFleet) Assign(n *corev1.Node) fleet.Assignment {
 	a := f.Configured.Assign(n)
 	for i := range a.Ways {
-		if resolve := a.Ways[i].Machine; f.oneByOne && resolve != nil {
+		if resolve := a.Ways[i].Machine; f.w.deterministic && resolve != nil {
 			a.Ways[i].Machine = func(ctx context.Context) (providers.Machine, error) {
 				m, err := resolve(ctx)
+				if err != nil {
+					f.w.machine(n.Name).set(func(m *machine) { m.stalled = time.Now() })
+				}
 				time.Sleep(time.Duration(numberOf(n.Name)) * time.Microsecond)
 				return m, err
 			}

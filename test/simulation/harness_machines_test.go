@@ -67,7 +67,8 @@ type machine struct {
 	powerOns int
 	// falseOffAt is when the BMC last falsely reported Off.
 	falseOffAt time.Time
-	// stalled is when a reading last timed out whose controller was frozen for a part of its time limit.
+	// stalled is when a reading last failed because its controller was frozen, or could not read the credentials. Like any
+	// failed reading, that requires the long proof window (S1).
 	stalled time.Time
 }
 

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -504,6 +505,8 @@ var operatorFaults = []randomFault{
 		if c.node(h.node) != nil {
 			c.remove(nodesResource, "", h.node)
 			c.remove(leasesResource, corev1.NamespaceNodeLease, h.node)
+			// The Node owns its FencingMachine too, if there is one, so the garbage collector deletes it.
+			_ = c.api.remove(v1alpha1.FencingMachines, "", h.node)
 			h.recordsDeleted = true
 		}
 	}},

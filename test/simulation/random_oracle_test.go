@@ -319,7 +319,7 @@ func (c *chaos) hasReferenceMachine(of *host) bool {
 		if h.m.reportedPower == fencing.Off || time.Since(h.longFalseOffEnd) < 10*time.Minute {
 			return false
 		}
-		if bmcHealthy(h) {
+		if bmcHealthy(h) && !h.seen.ours && !h.seen.foreign { // A tainted node does not count as healthy.
 			references++
 		}
 	}
