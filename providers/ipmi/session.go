@@ -1,6 +1,7 @@
 package ipmi
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -181,7 +182,9 @@ func (s *session) rakp12(ctx context.Context) error {
 		req.MessageTag = s.tag
 		return plainPacket(types.PayloadTypeRAKPMessage1, req.Pack()), nil
 	}
+	latestID := s.keys.bmcID
 	err := s.socket.exchange(ctx, "log in (RAKP 1)", next, func(pkt []byte) error {
+		latestID = cmp.Or(s.reopenedAs(pkt), latestID)
 		data, err := openPlain(pkt, types.PayloadTypeRAKPMessage2)
 		if err != nil {
 			return err
@@ -199,19 +202,33 @@ func (s *session) rakp12(ctx context.Context) error {
 		if res.RemoteConsoleSessionID != s.keys.consoleID {
 			return fmt.Errorf("%w: RAKP 2 of another session", errUnrelated)
 		}
-		want, err := crypto.RAKP2AuthCode(s.keys.suite.auth, s.keys.consoleID, s.keys.bmcID, s.consoleRand[:],
-			res.ManagedSystemRandomNumber[:], res.ManagedSystemGUID[:], s.role, s.creds.Username, s.kuid)
-		if err != nil || !crypto.Equal(want, res.KeyExchangeAuthenticationCode) {
-			return providers.Problemf(fencing.Unauthorized, "the BMC rejected the username or password; check the Secret (some BMCs store only the first 16 bytes of a password)")
+		for _, id := range []uint32{s.keys.bmcID, latestID} {
+			want, err := crypto.RAKP2AuthCode(s.keys.suite.auth, s.keys.consoleID, id, s.consoleRand[:],
+				res.ManagedSystemRandomNumber[:], res.ManagedSystemGUID[:], s.role, s.creds.Username, s.kuid)
+			if err == nil && crypto.Equal(want, res.KeyExchangeAuthenticationCode) {
+				s.keys.bmcID = id
+				s.bmcRand = res.ManagedSystemRandomNumber
+				s.guid = res.ManagedSystemGUID
+				return nil
+			}
 		}
-		s.bmcRand = res.ManagedSystemRandomNumber
-		s.guid = res.ManagedSystemGUID
-		return nil
+		return providers.Problemf(fencing.Unauthorized, "the BMC rejected the username or password; check the Secret (some BMCs store only the first 16 bytes of a password)")
 	})
 	if providers.KindOf(err) == fencing.TimedOut {
 		return providers.Problemf(fencing.TimedOut, "log in (RAKP 1): the BMC responded until it received the username; check the username, because some BMCs ignore an unknown one, and then the network")
 	}
 	return err
+}
+
+// reopenedAs returns the BMC's session ID if pkt responds to a retransmission of Open Session, or 0.
+// VirtualBMC continues the login with that ID, so the first one would fail like a wrong password.
+func (s *session) reopenedAs(pkt []byte) uint32 {
+	var res rmcpplus.OpenSessionResponse
+	data, err := openPlain(pkt, types.PayloadTypeRmcpOpenSessionResponse)
+	if err != nil || res.Unpack(data) != nil || res.RemoteConsoleSessionID != s.keys.consoleID {
+		return 0
+	}
+	return res.ManagedSystemSessionID
 }
 
 // rakp34 proves knowledge of the password and derives the session keys.
