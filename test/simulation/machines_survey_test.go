@@ -482,3 +482,17 @@ func TestPowerWatchStaysBatched(t *testing.T) {
 		})
 	}
 }
+
+// A NotReady node that sends heartbeats and has no workloads gets no case, so only the periodic check reads its machine (S11).
+func TestEmptyNotReadyNodeIsSurveyed(t *testing.T) {
+	withConfig(t, surveying("1m"), func(w *world) {
+		w.remove(podsResource, "default", "db-node-1")
+		w.deleteAttachments("node-1")
+		w.startSettled()
+		w.kubelets["node-1"].notReady = true
+		w.run(2 * time.Minute)
+		if n := w.readingsDuring("node-1", 10*time.Minute); n < 7 || len(w.cases()) > 0 {
+			t.Errorf("got %d readings in 10 minutes, want at least 7 without a case\n%s", n, w.describe())
+		}
+	})
+}
