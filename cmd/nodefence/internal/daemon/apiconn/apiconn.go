@@ -65,12 +65,13 @@ type transport struct {
 // RoundTrip sends a request.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	end := t.begin()
-	response, err := t.current.Load().transport.RoundTrip(r)
+	conn := t.current.Load()
+	response, err := conn.transport.RoundTrip(r)
 	if err != nil {
 		end()
-		return nil, err
+		return nil, conn.cause(err)
 	}
-	response.Body = notifyingBody{response.Body, end}
+	response.Body = body{response.Body, conn, end}
 	return response, nil
 }
 

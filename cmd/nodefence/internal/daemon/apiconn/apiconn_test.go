@@ -2,6 +2,7 @@ package apiconn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/rest"
 )
 
@@ -36,7 +38,7 @@ func (s *service) Close() error   { s.closing.Do(func() { close(s.accepted) }); 
 func (s *service) Addr() net.Addr { return &net.TCPAddr{} }
 
 // watchFor opens a watch that receives the given number of bytes per second. It returns how long the watch lasted, how it
-// ended, and the number of connections. The handlers serve /readyz.
+// ended, and the number of connections. With 0 bytes, not even the response header arrives. The handlers serve /readyz.
 func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.HandlerFunc) (lasted time.Duration, dials int, ended error) {
 	t.Helper()
 	type indexKey struct{}
@@ -49,6 +51,9 @@ func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.Hand
 			if r.URL.Path == "/prefix/readyz" {
 				servers[r.Context().Value(indexKey{}).(int)](w, r)
 				return
+			}
+			if bytes == 0 {
+				hung(w, r)
 			}
 			for ; r.Context().Err() == nil; time.Sleep(time.Second) {
 				_, _ = w.Write(make([]byte, bytes))
@@ -78,13 +83,12 @@ func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.Hand
 		t.Fatal(err)
 	}
 	begin := time.Now()
-	response, err := client.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
 	defer time.Sleep(5 * time.Minute) // synctest then verifies that the monitor has ended.
-	defer response.Body.Close()
-	_, err = io.Copy(io.Discard, response.Body)
+	response, err := client.Do(request)
+	if err == nil {
+		defer response.Body.Close()
+		_, err = io.Copy(io.Discard, response.Body)
+	}
 	return time.Since(begin), int(s.dials.Load()), err
 }
 
@@ -108,8 +112,22 @@ func TestLeavesAFailedServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				lasted, _, err := watchFor(t, time.Minute, 100, c.servers...)
-				if lasted > c.within {
-					t.Errorf("the watch ended after %s with %q, want at most %s", lasted, err, c.within)
+				if lasted > c.within || !errors.Is(err, net.ErrClosed) {
+					t.Errorf("the watch ended after %s with %q, want %q within %s", lasted, err, net.ErrClosed, c.within)
+				}
+			})
+		})
+	}
+}
+
+// TestInterruptedRequestsCanBeRetried checks that a move ends requests with an error that client-go retries, whatever the
+// transport reports.
+func TestInterruptedRequestsCanBeRetried(t *testing.T) {
+	for name, bytes := range map[string]int{"waiting for the header": 0, "reading the body": 100} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				if _, _, err := watchFor(t, time.Minute, bytes, hung, ready); !utilnet.IsProbableEOF(err) {
+					t.Errorf("the request ended with %q, after which an informer lists again", err)
 				}
 			})
 		})

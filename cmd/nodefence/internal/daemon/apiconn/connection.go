@@ -18,9 +18,9 @@ type connection struct {
 	transport http.RoundTripper
 	readyz    string
 	received  atomic.Int64 // bytes
-	// close closes the sockets. Requests then fail with net.ErrClosed, after which client-go repeats reads and resumes
-	// watches. Most other errors would make every informer list again.
-	close func()
+	// close ends lifetime, which closes the sockets.
+	close    func()
+	lifetime context.Context
 }
 
 // newConnection returns a connection that dials on its first request.
@@ -34,20 +34,27 @@ func newConnection(base *rest.Config) (*connection, error) {
 		dial = Dial
 	}
 	lifetime, end := context.WithCancel(context.Background())
-	c := &connection{readyz: server.JoinPath("readyz").String(), close: end}
+	c := &connection{readyz: server.JoinPath("readyz").String(), close: end, lifetime: lifetime}
 	cfg := rest.CopyConfig(base)
 	cfg.Dial = func(_ context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(lifetime, network, address)
-		switch {
-		case err == nil:
-			return socket{conn, &c.received, context.AfterFunc(lifetime, func() { conn.Close() })}, nil
-		case lifetime.Err() != nil:
-			return nil, net.ErrClosed
+		if err != nil {
+			return nil, err
 		}
-		return nil, err
+		return socket{conn, &c.received, context.AfterFunc(lifetime, func() { conn.Close() })}, nil
 	}
 	c.transport, err = rest.TransportFor(cfg)
 	return c, err
+}
+
+// cause returns net.ErrClosed in place of any failure on a closed connection. After that error, client-go repeats reads and
+// resumes watches. HTTP/2 reports a different one if a write notices the closed socket first, and every informer would then
+// list again.
+func (c *connection) cause(err error) error {
+	if err == nil || errors.Is(err, io.EOF) || c.lifetime.Err() == nil {
+		return err
+	}
+	return net.ErrClosed
 }
 
 // busyBytes received during a check show that the server is working, and that its response is queued behind a large list.
@@ -106,14 +113,21 @@ func (s socket) Close() error {
 	return s.Conn.Close()
 }
 
-// notifyingBody reports when a response is closed.
-type notifyingBody struct {
+// body is the body of a response on conn. It reports when it is closed.
+type body struct {
 	io.ReadCloser
+	conn   *connection
 	closed func()
 }
 
+// Read implements io.Reader.
+func (b body) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	return n, b.conn.cause(err)
+}
+
 // Close implements io.Closer.
-func (b notifyingBody) Close() error {
+func (b body) Close() error {
 	b.closed()
 	return b.ReadCloser.Close()
 }
