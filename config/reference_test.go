@@ -210,7 +210,7 @@ func bound(field string) string {
 	case v.Kind() == reflect.Bool:
 		return ""
 	case field == "IgnoreClaims":
-		return "[claimant names](claims.md)"
+		return "[claimant names](guides/claimed-nodes.md)"
 	case v.Type() == reflect.TypeFor[fencing.Mode]():
 		return strings.Join(modeNames, ", ")
 	case v.Type() == reflect.TypeFor[fencing.Combine]():

@@ -73,7 +73,7 @@ func TestReasons(t *testing.T) {
 			t.Errorf("%s: got the title %q, want one sentence of at most 80 bytes", r, text.Sentence)
 		}
 		if all := strings.ToLower(text.Sentence + text.Explanation + text.Remedy); strings.Contains(all, "!") || strings.Contains(all, "please") {
-			t.Errorf("%s: docs/style.md forbids exclamation marks and \"please\": %q", r, all)
+			t.Errorf("%s: docs/development/write-messages.md forbids exclamation marks and \"please\": %q", r, all)
 		}
 		if was, dup := sentences[text.Sentence]; dup {
 			t.Errorf("%s has the same sentence as %s", r, was)

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	cliPage  = "../../docs/cli.md"
+	cliPage  = "../../docs/reference/cli.md"
 	cliBegin = "<!-- Generated from the commands. To regenerate, run: go test ./cmd/nodefence -run CommandsPage -update -->\n"
 	cliEnd   = "<!-- end -->\n"
 )
@@ -38,7 +38,7 @@ var outputTypes = map[string]reflect.Type{
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
 }
 
-// TestCommandsPage checks that docs/cli.md matches the commands, their flags, help and output.
+// TestCommandsPage checks that docs/reference/cli.md matches the commands, their flags, help and output.
 func TestCommandsPage(t *testing.T) {
 	var want strings.Builder
 	root := newRootCommand()

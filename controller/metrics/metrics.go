@@ -1,4 +1,4 @@
-// Package metrics defines the controller's Prometheus metrics. docs/metrics.md describes each.
+// Package metrics defines the controller's Prometheus metrics. docs/reference/metrics.md describes each.
 package metrics
 
 import (

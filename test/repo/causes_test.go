@@ -11,9 +11,9 @@ import (
 // outcome matches a documented result, its time, and the scenario that shows it.
 var outcome = regexp.MustCompile(`\[(tainted|held|closed) after (\d+:\d\d)\]\(([^)]+)\)`)
 
-// TestCauses compares the times in docs/causes.md with the linked scenarios, which fencing.TestScenarios runs.
+// TestCauses compares the times in docs/evaluation/failure-types.md with the linked scenarios, which fencing.TestScenarios runs.
 func TestCauses(t *testing.T) {
-	page, err := os.ReadFile("docs/causes.md")
+	page, err := os.ReadFile("docs/evaluation/failure-types.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestCauses(t *testing.T) {
 			t.Errorf("no scenario is linked in the row %s", cells[0])
 		}
 		for _, c := range claims {
-			transcript, err := os.ReadFile(filepath.Join("docs", c[3]))
+			transcript, err := os.ReadFile(filepath.Join("docs", "evaluation", c[3]))
 			if err != nil {
 				t.Fatal(err)
 			}

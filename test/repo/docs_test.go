@@ -17,7 +17,7 @@ import (
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
 		names, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -137,7 +137,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// TestInstallCommandsNameAnImage checks every page, and with docs/cli.md the help. No image is published, so a command
+// TestInstallCommandsNameAnImage checks every page, and with docs/reference/cli.md the help. No image is published, so a command
 // without --image would install pods that cannot start. A large configuration also needs server-side apply.
 func TestInstallCommandsNameAnImage(t *testing.T) {
 	for name, body := range pages(t) {

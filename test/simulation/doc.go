@@ -1,5 +1,5 @@
 // Package simulation runs the whole controller in virtual time, against an API server with versions, conflicts and
-// watches, and machines whose true state is known. It uses no network. docs/testing.md shows how to add a test.
+// watches, and machines whose true state is known. It uses no network. docs/development/testing.md shows how to add a test.
 //
 // # Harness
 //
