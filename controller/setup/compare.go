@@ -88,6 +88,8 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 		return Change{}, false
 	case found && p.Machine.Endpoint != k.Endpoint:
 		return Change{Kind: Moved, What: fmt.Sprintf("its machine now responds at %s instead of %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.Entry()}, true
+	case found && k.Driver == "proxmox" && k.Entry.System != "" && k.Entry.System != p.Machine.vmID():
+		return Change{Kind: Moved, What: fmt.Sprintf("its machine now has the VM ID %s instead of %s; update every management path", p.Machine.vmID(), k.Entry.System), Entry: p.Entry()}, true
 	case k.otherCertificate():
 		c := Change{Kind: Certificate, What: fmt.Sprintf("%s presents a certificate that differs from the pinned one. Either the certificate was renewed or another device is responding. Verify the fingerprint before you pin it", k.Entry.Address)}
 		entry := Pair{Node: Node{NodeView: config.NodeView{Name: k.Node}}, Machine: Machine{Endpoint: &Endpoint{Address: k.Entry.Address, System: k.Entry.System, Fingerprint: k.Shown}, By: k.Driver}, Serial: k.Entry.Serial}

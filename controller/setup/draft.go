@@ -191,7 +191,7 @@ func (p Plan) Draft(names Names) string {
 	d.line(0, "kind: %s", config.Kind)
 	d.line(0, "")
 	d.line(0, "providers:")
-	for _, g := range p.Groups {
+	for _, g := range p.paths() {
 		d.provider(g, names)
 	}
 	d.line(0, "")
@@ -296,6 +296,8 @@ func (d *draft) account(g Group, names Names) {
 }
 
 func (d *draft) group(g Group) {
+	paths := g.paths()
+	g = paths[0]
 	d.line(0, "- name: %s", g.Name)
 	d.selector(g)
 	d.line(2, "provider: %s", g.Name)
@@ -304,6 +306,8 @@ func (d *draft) group(g Group) {
 	switch {
 	case len(g.Pairs) == 0:
 		d.byID(g)
+	case g.oneEndpoint() && g.Driver == "proxmox":
+		d.proxmoxMachines(g)
 	case g.oneEndpoint(), g.pooled():
 		d.line(4, "template: %s", yamlString(g.Pairs[0].Machine.Address))
 		d.comment(4, "nodefence finds each node's machine by its system UUID.")
@@ -311,12 +315,18 @@ func (d *draft) group(g Group) {
 	default:
 		d.machines(g)
 	}
+	d.otherHosts(paths[1:])
 	d.failoverSettings(g)
 }
 
 // byID writes the address template for machines that provider IDs identify.
 func (d *draft) byID(g Group) {
-	if g.kind.unknown && g.kind.options == "" {
+	switch {
+	case g.kind.unknown && g.Driver == "kubevirt":
+		d.comment(4, ChangeThis+": replace default with the namespace of your virtual machines in Harvester.")
+	case g.Driver == "proxmox":
+		d.comment(4, ChangeThis+": set the address of a Proxmox host. For a cluster, run init with an --inventory of its hosts instead, so that any of them can fail.")
+	case g.kind.unknown && g.kind.options == "":
 		d.comment(4, ChangeThis+": set the address of the server that manages your machines.")
 	}
 	d.line(4, "template: %q", g.kind.template)
@@ -338,7 +348,7 @@ func (d *draft) machines(g Group) {
 	if g.Pairs[0].fingerprint() != "" {
 		d.comment(4, "Each fingerprint pins the certificate that you accepted, so no other device can impersonate the endpoint.")
 	}
-	if g.Pairs[0].Machine.shared() {
+	if m := g.Pairs[0].Machine; m.shared() && m.vmID() == "" {
 		d.line(4, `system: "{{ .SystemUUID }}"`)
 	}
 	d.line(4, "nodes:")
@@ -364,7 +374,7 @@ func (p Pair) Entry() string {
 func (p Pair) fields() []string {
 	var fields []string
 	for _, f := range []struct{ name, value string }{
-		{"address", p.Machine.Address}, {"system", cmp.Or(p.Machine.Path, p.Machine.System)}, {"serial", p.Serial}, {"fingerprint", p.fingerprint()},
+		{"address", p.Machine.Address}, {"system", cmp.Or(p.Machine.Path, p.Machine.vmID(), p.Machine.System)}, {"serial", p.Serial}, {"fingerprint", p.fingerprint()},
 	} {
 		if f.value != "" {
 			fields = append(fields, f.name+": "+yamlString(f.value))

@@ -112,7 +112,7 @@ func clusterRows(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, i
 	named := map[string]bool{}
 	for _, r := range rows {
 		name := cmp.Or(r.Node, r.GuessedNode)
-		isOurs := name == "" || r.Driver == "libvirt" // a machine may migrate to a host that has none now
+		isOurs := name == "" || r.Driver == "libvirt" || r.Driver == "proxmox" // a machine may migrate to a host that has none now
 		for _, n := range byName[shortName(name)] {
 			if sameName(name, n.Name) {
 				isOurs, named[n.Name] = true, true

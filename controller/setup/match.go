@@ -18,6 +18,9 @@ type Pair struct {
 	// Serial is set if the match rests on the serial number, which the configuration must then
 	// state.
 	Serial string
+
+	// cluster holds the Proxmox hosts that report the machine, if there are several.
+	cluster []*Endpoint
 }
 
 // Left is a Node without a machine, or a machine without a Node.
@@ -35,6 +38,7 @@ func Match(nodes []Node, machines []Machine) []Pair {
 	var pairs []Pair
 	for _, found := range candidates(nodes, machines) {
 		if p, ok := choose(found); ok {
+			p.cluster = asCluster(hostsReporting(p.Machine, found))
 			pairs = append(pairs, p)
 		}
 	}
@@ -199,7 +203,7 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 	paired := map[*Endpoint]string{}
 	for _, p := range pairs {
 		paired[p.Machine.Endpoint] = p.Node.Name
-		for _, host := range p.Machine.pool { // the machine may migrate there
+		for _, host := range slices.Concat(p.Machine.pool, p.cluster) { // the machine may migrate there
 			if !host.Failed() {
 				paired[host] = p.Node.Name
 			}

@@ -43,6 +43,7 @@ var kinds = []providerKind{
 	{scheme: "proxmox://", driver: "proxmox", template: "pve-1.example.com", secret: "proxmox", unknown: true},
 	{scheme: "nutanix://", driver: "nutanix", template: "prism.example.com", secret: "prism", unknown: true},
 	{scheme: "kubevirt://", driver: "kubevirt", template: "NAMESPACE/{{ .Name }}", secret: kubeconfigSecret},
+	{scheme: "harvester://", driver: "kubevirt", template: "default/{{ .Name }}", secret: kubeconfigSecret, unknown: true},
 	{scheme: "metal3://", driver: "metal3", template: byProviderID},
 	{scheme: "baremetalhost://", driver: "metal3", template: byProviderID, options: "{operatorLease: openshift-machine-api/baremetal-operator}"},
 	{scheme: "tinkerbell://", driver: "tinkerbell", template: byProviderID},

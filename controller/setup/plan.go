@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -27,6 +28,8 @@ type Group struct {
 	workarounds workarounds
 	// unverified is set if the machines were paired by name.
 	unverified bool
+	// cluster holds the Proxmox hosts that serve as management paths, if there are several.
+	cluster []*Endpoint
 }
 
 // NewPlan groups the Nodes. A Node whose machine was not read is addressed by its provider ID, if a
@@ -37,7 +40,7 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 	for _, pair := range pairs {
 		m := pair.Machine
 		read[m.By] = true
-		g := p.group(m.By, m.Account, m.workarounds(m.By))
+		g := p.group(m.By, m.Account, m.workarounds(m.By), pair.cluster[:min(len(pair.cluster), maxClusterPaths)])
 		g.Nodes = append(g.Nodes, pair.Node)
 		g.Pairs = append(g.Pairs, pair)
 	}
@@ -56,9 +59,9 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 			}
 			continue
 		}
-		g := p.group(kind.driver, kind.secret, workarounds{})
+		g := p.group(kind.driver, kind.secret, workarounds{}, nil)
 		g.kind = kind
-		if kind.driver == "kubevirt" && n.Namespace != "" {
+		if kind.scheme == "kubevirt://" && n.Namespace != "" {
 			g.kind.template = n.Namespace + "/{{ .Name }}"
 		}
 		g.Nodes = append(g.Nodes, n)
@@ -77,10 +80,12 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 	return p
 }
 
-func (p *Plan) group(driver, secret string, w workarounds) *Group {
-	at := slices.IndexFunc(p.Groups, func(g Group) bool { return g.Driver == driver && g.Secret == secret && g.workarounds == w })
+func (p *Plan) group(driver, secret string, w workarounds, cluster []*Endpoint) *Group {
+	at := slices.IndexFunc(p.Groups, func(g Group) bool {
+		return g.Driver == driver && g.Secret == secret && g.workarounds == w && slices.Equal(g.cluster, cluster)
+	})
 	if at < 0 {
-		p.Groups = append(p.Groups, Group{Driver: driver, Secret: secret, workarounds: w})
+		p.Groups = append(p.Groups, Group{Driver: driver, Secret: secret, workarounds: w, cluster: cluster})
 		at = len(p.Groups) - 1
 	}
 	return &p.Groups[at]
@@ -91,6 +96,7 @@ func (p *Plan) name() {
 	slices.SortStableFunc(p.Groups, func(a, b Group) int {
 		return cmp.Or(strings.Compare(a.Driver, b.Driver), strings.Compare(a.Secret, b.Secret))
 	})
+	taken := map[string]int{}
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		g.Name = g.Driver
@@ -106,13 +112,24 @@ func (p *Plan) name() {
 		if rival(func(o Group) bool { return g.workarounds.rsaKeyExchange && !o.workarounds.rsaKeyExchange }) {
 			g.Name += "-rsa"
 		}
+		if taken[g.Name]++; taken[g.Name] > 1 {
+			g.Name += "-" + strconv.Itoa(taken[g.Name])
+		}
 	}
+}
+
+// paths returns the management paths of all groups.
+func (p Plan) paths() (all []Group) {
+	for _, g := range p.Groups {
+		all = append(all, g.paths()...)
+	}
+	return all
 }
 
 // Secrets returns the distinct names of the Secrets that the drivers need.
 func (p Plan) Secrets() []string {
 	var names []string
-	for _, g := range p.Groups {
+	for _, g := range p.paths() {
 		if g.Secret != "" && !slices.Contains(names, g.Secret) {
 			names = append(names, g.Secret)
 		}

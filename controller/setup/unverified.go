@@ -25,7 +25,7 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
 			continue
 		}
 		e := listed[n.Name][0]
-		p := Pair{Node: n, Machine: Machine{Endpoint: e, By: cmp.Or(e.Driver, "redfish")}, Proof: "unverified"}
+		p := Pair{Node: n, Machine: Machine{Endpoint: e, By: cmp.Or(e.Driver, "redfish")}, Proof: "unverified", cluster: asCluster(listed[n.Name])}
 		uniqueUUID := fencing.UsableUUID(n.SystemUUID) && uuids[fencing.UUIDKey(n.SystemUUID)] == 1
 		if serial := serialOf(p.Machine, n); !uniqueUUID && !e.shared() && fencing.UsableSerial(serial) {
 			p.Serial = serial
@@ -89,14 +89,19 @@ func whyUnpaired(at []*Endpoint, users map[*Endpoint]int) string {
 	switch {
 	case len(at) == 0:
 		return "no inventory lists an address under its name"
-	case len(at) > 1:
+	case len(at) > 1 && asCluster(at) == nil:
 		return fmt.Sprintf("it may be at %s or at %s; list only one address under its name", at[0].Address, at[1].Address)
 	case at[0].Driver == "libvirt":
 		return "the SSH keys of libvirt hosts can be accepted only without --unverified"
 	case users[at[0]] > 1 && !at[0].shared():
 		return fmt.Sprintf("%s is listed for %d nodes; give each its own address or system", at[0].Address, users[at[0]])
 	}
-	return at[0].Unasked
+	for _, e := range at {
+		if e.Unasked != "" {
+			return e.Unasked
+		}
+	}
+	return ""
 }
 
 // dropSharedSerials removes the serial numbers that several pairs have, because they identify no machine.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -47,7 +48,7 @@ func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
 	for _, k := range known {
 		if k.Missing == "" && isCompared(cfg.Provider(k.Provider)) {
 			places = append(places, inventory.Machine{
-				Place: i.config, Node: k.Node, Address: k.Entry.Address, System: k.Entry.System, Driver: k.Driver,
+				Place: i.config, Node: k.Node, Address: k.Entry.Address, System: endpointSystem(k), Driver: k.Driver,
 				IPMI: k.Driver == "ipmi", Account: k.Account, Serial: k.Entry.Serial,
 			})
 		}
@@ -156,8 +157,8 @@ func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, acc
 			k.Entry.Fingerprint, k.Entry.NextFingerprint, _ = strings.Cut(cmp.Or(m.Fingerprint, way.Provider().Trust().Fingerprint), ",")
 			k.AllowUnproved = m.AllowUnproved
 			i.cluster.nodes[at].SystemUUID = cmp.Or(m.Expected.UUID, n.SystemUUID) // a configured uuid replaces a placeholder
-			if slices.Contains(setup.Hypervisors, k.Driver) {
-				k.Entry.System = "" // it selects a virtual machine, not an endpoint
+			if _, err := strconv.Atoi(m.System); err != nil {                      // of the ways to select a virtual machine, only a VM ID is compared
+				k.Entry.System = endpointSystem(k)
 			}
 			k.Hosts = slices.Collect(maps.Keys(hostKeysOf(way.Provider())))
 			for _, sha := range pinnedFingerprints(way, m) {
@@ -217,12 +218,20 @@ func trustedCertificate(ctx context.Context, p *config.Provider, address string,
 	return providers.FingerprintOf(shown[0]), nil
 }
 
+// endpointSystem returns the machine's system if that is part of its endpoint. On a hypervisor, it selects a virtual machine instead.
+func endpointSystem(k setup.Configured) string {
+	if slices.Contains(setup.Hypervisors, k.Driver) {
+		return ""
+	}
+	return k.Entry.System
+}
+
 func (i *initRun) endpointOf(cfg *config.Configuration, k setup.Configured) *setup.Endpoint {
 	if k.Missing != "" || !isCompared(cfg.Provider(k.Provider)) {
 		return nil
 	}
 	for _, e := range i.endpoints {
-		if config.SameAddress(e.Address) == config.SameAddress(k.Entry.Address) && e.System == k.Entry.System {
+		if config.SameAddress(e.Address) == config.SameAddress(k.Entry.Address) && e.System == endpointSystem(k) {
 			return e
 		}
 	}
