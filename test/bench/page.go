@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,47 +12,51 @@ import (
 	"time"
 )
 
-// writePage replaces the tables of the measured parts, and writes their plots. It leaves the other
-// text unchanged.
-func writePage(path string, results []result, machine string) error {
-	body, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
+// benchmarksPage is the path of the developers' page, relative to the directory of the performance page.
+const benchmarksPage = "development/benchmarks.md"
+
+// writePages replaces the table of each measured part on the page that has its markers, and writes its plot.
+func writePages(performance string, results []result, machine string) error {
+	docs := filepath.Dir(performance)
 	for _, r := range results {
 		if r.printOnly {
 			continue
 		}
-		body, err = replace(body, r.part.name, markdown(r, machine))
+		image := "images/performance-" + r.part.name + ".svg"
+		err := writeTable(performance, r.part.name, markdown(r, machine, image))
+		if errors.Is(err, errNoMarkers) {
+			err = writeTable(filepath.Join(docs, benchmarksPage), r.part.name, markdown(r, machine, "../"+image))
+		}
+		if err == nil && len(r.bars) > 0 {
+			err = os.WriteFile(filepath.Join(docs, image), []byte(plot(r.part.title, r.bars)), 0o644)
+		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", path, err)
-		}
-		if len(r.bars) == 0 {
-			continue
-		}
-		if err := os.WriteFile(filepath.Join(filepath.Dir(path), plotFile(r)), []byte(plot(r.part.title, r.bars)), 0o644); err != nil {
 			return err
 		}
 	}
-	return os.WriteFile(path, body, 0o644)
+	return nil
 }
 
-func plotFile(r result) string { return filepath.Join("images", "performance-"+r.part.name+".svg") }
+var errNoMarkers = errors.New("marker lines are missing")
 
-// replace returns the page with text between a part's markers.
-func replace(page []byte, name, text string) ([]byte, error) {
+// writeTable replaces the text between a part's markers, and leaves the rest of the page unchanged.
+func writeTable(path, name, text string) error {
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
 	begin := "<!-- measured: " + name + " -->\n"
 	end := "<!-- end of " + name + " -->"
 	before, rest, ok := bytes.Cut(page, []byte(begin))
 	_, after, also := bytes.Cut(rest, []byte(end))
 	if !ok || !also {
-		return nil, fmt.Errorf("the marker lines %q and %q are missing", strings.TrimSpace(begin), end)
+		return fmt.Errorf("%s: %w: %q and %q", path, errNoMarkers, strings.TrimSpace(begin), end)
 	}
-	return []byte(string(before) + begin + text + end + string(after)), nil
+	return os.WriteFile(path, []byte(string(before)+begin+text+end+string(after)), 0o644)
 }
 
 // markdown returns the table of a part. It omits the targets, which only guide development, and an empty Ratio column.
-func markdown(r result, machine string) string {
+func markdown(r result, machine, image string) string {
 	hasRatio := slices.ContainsFunc(r.rows, func(w row) bool { return w.ratio != "" })
 	published := func(w row) []string {
 		if hasRatio {
@@ -67,7 +72,7 @@ func markdown(r result, machine string) string {
 	}
 	fmt.Fprintf(&b, "\nMeasured on %s.\n", machine)
 	if len(r.bars) > 0 {
-		fmt.Fprintf(&b, "\n![%s](%s)\n", r.part.title, filepath.ToSlash(plotFile(r)))
+		fmt.Fprintf(&b, "\n![%s](%s)\n", r.part.title, image)
 	}
 	return b.String()
 }

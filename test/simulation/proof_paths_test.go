@@ -157,7 +157,7 @@ func (l requestLoss) failover(w *world, random *rand.Rand) time.Duration {
 	return time.Since(crashAt)
 }
 
-// With -v and -loss-seeds, this prints the figures in docs/performance.md.
+// With -v and -loss-seeds, this prints the figures in docs/development/benchmarks.md.
 func TestFailoverWithLostRequests(t *testing.T) {
 	const prompt, linkDown = 50 * time.Second, 8 * time.Second
 	timeout := fencing.DefaultPolicy().ReadTimeout
