@@ -37,6 +37,9 @@ type Driver interface {
 	// A nil error means that the command was accepted. Only later readings can prove that the
 	// machine is off (S1). PowerOff is idempotent: it is no error if the machine is already off. It
 	// never restarts, cycles or deletes a machine.
+	//
+	// It refuses a suspended machine whose saved memory could survive the command (S12). If a lock or
+	// another operation blocks the command for the time being, the error is of kind Busy.
 	PowerOff(ctx context.Context, m Machine) error
 
 	// PowerOn starts a machine that is off. It proves the identity and reports errors as PowerOff

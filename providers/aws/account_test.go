@@ -233,6 +233,7 @@ func TestCommands(t *testing.T) {
 		"stop a terminated one":     {false, put(ec2api.Instance{State: "terminated"}), fencing.NoFailure, "DescribeInstances"},
 		"start a terminated one":    {true, put(ec2api.Instance{State: "terminated"}), fencing.Failed, "DescribeInstances StartInstances DescribeInstances"},
 		"instance store":            {false, put(ec2api.Instance{State: "running", RootDevice: "instance-store"}), fencing.Failed, "DescribeInstances"},
+		"hibernating":               {false, put(ec2api.Instance{State: "stopping", Reason: "Client.UserInitiatedHibernate"}), fencing.Failed, "DescribeInstances"},
 		"hibernated":                {false, put(ec2api.Instance{State: "stopped", Reason: "Client.UserInitiatedHibernate"}), fencing.Failed, "DescribeInstances"},
 		"one-time spot": {false, refuse("UnsupportedOperation", "You can't stop the Spot Instance because it is associated with a one-time Spot Instance request."),
 			fencing.Failed, "DescribeInstances StopInstances DescribeInstances"},

@@ -83,6 +83,9 @@ func powerOf(i types.Instance) fencing.PowerState {
 	return fencing.Unknown
 }
 
+// hibernateReason is the state reason of an instance that is saving its memory, or has saved it.
+const hibernateReason = "Client.UserInitiatedHibernate"
+
 // mayResume reports whether a stopped instance may resume with its memory (S12). Only the state
 // reason distinguishes hibernation
 // (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StateReason.html), and an interrupted
@@ -94,7 +97,7 @@ func mayResume(i types.Instance) bool {
 		reason = aws.ToString(i.StateReason.Code)
 	}
 	switch reason {
-	case "Client.UserInitiatedHibernate":
+	case hibernateReason:
 		return true
 	case "Client.UserInitiatedShutdown":
 		return false
@@ -139,7 +142,7 @@ func (i instance) observation() providers.Said {
 // commandBlocker returns why the instance cannot be stopped, or nil.
 func (i instance) commandBlocker(off bool) error {
 	switch {
-	case off && i.power == fencing.Suspended:
+	case off && (i.power == fencing.Suspended || i.power == fencing.PoweringOff && i.reason == hibernateReason):
 		return providers.Problemf(fencing.Failed, "%s is or may be hibernated, so EC2 cannot stop it: start or terminate it", i.id)
 	case off && i.instanceStore && i.power != fencing.Off:
 		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s; you must terminate it yourself", i.id, instanceStoreMessage)

@@ -144,6 +144,9 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 		case match != fencing.IdentityProved && !m.AllowUnproved:
 			return problemf(fencing.Ambiguous, "nothing was sent: %s; this driver identifies a machine only by its serial number: configure that, or use the redfish or ipmi driver", why)
 		}
+		if err := a.system.CheckSavedMemory(); err != nil && c.word == turnOff.word {
+			return problemf(fencing.Failed, "nothing was sent: %v", err)
+		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -238,6 +238,7 @@ func TestCommands(t *testing.T) {
 		"stop while off":      {false, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get"},
 		"start":               {true, put(gceapi.Instance{Status: "TERMINATED"}), fencing.NoFailure, "get start"},
 		"start while running": {true, nil, fencing.NoFailure, "get"},
+		"suspending":          {false, put(gceapi.Instance{Status: "SUSPENDING"}), fencing.Failed, "get"},
 		"suspended":           {false, put(gceapi.Instance{Status: "SUSPENDED"}), fencing.Failed, "get"},
 		"with a local SSD":    {false, put(gceapi.Instance{Status: "RUNNING", LocalSSD: true}), fencing.Failed, "get"},
 		"no capacity": {true, func(s *gceapi.Server, m *providers.Machine) {

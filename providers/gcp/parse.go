@@ -88,7 +88,7 @@ func (i instance) commandBlocker(off bool) error {
 	switch {
 	case off && i.localSSD && i.power != fencing.Off:
 		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s", i.name, localSSDMessage)
-	case i.power == fencing.Suspended:
+	case i.power == fencing.Suspended, i.status == "SUSPENDING":
 		return providers.Problemf(fencing.Failed, "%s is suspended: resume or delete it", i.name)
 	}
 	return nil

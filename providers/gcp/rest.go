@@ -166,6 +166,9 @@ func explainStatus(resp *http.Response, text []byte, now time.Time) *providers.P
 			if throttling[reason] {
 				status = http.StatusTooManyRequests
 			}
+			if reason == "resourceNotReady" { // Another operation on the instance is in progress.
+				p.Kind = fencing.Busy
+			}
 		}
 		p.Text += ": " + strings.TrimSuffix(body.Error.Message, ".")
 		p.Refused = resp.StatusCode < http.StatusInternalServerError

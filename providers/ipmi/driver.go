@@ -196,10 +196,28 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 		case match != fencing.IdentityProved && !m.AllowUnproved:
 			return providers.Problemf(fencing.Ambiguous, "%s; nothing was sent", why)
 		}
+		if c == powerDown {
+			if err := d.checkAwake(ctx, s); err != nil {
+				return err
+			}
+		}
 		return s.control(ctx, c)
 	})
 	if err != nil {
 		return d.front.Fail(m, c.op, err)
+	}
+	return nil
+}
+
+// checkAwake returns an error if the machine is or may be sleeping. Even in S3, it may have saved its memory to disk (hybrid
+// sleep). A power down would leave that image, and erase the ACPI state that reveals it (S12).
+func (d *driver) checkAwake(ctx context.Context, s *session) error {
+	var r fencing.Reading
+	if err := d.observe(ctx, s, &r); err != nil {
+		return err
+	}
+	if r.Power == fencing.Suspended {
+		return providers.Refusedf(fencing.Failed, "nothing was sent: the machine is sleeping or hibernated, and its saved memory could survive a power-off: resume it first")
 	}
 	return nil
 }

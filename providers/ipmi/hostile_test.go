@@ -187,6 +187,17 @@ func TestHibernatedIsNotOff(t *testing.T) {
 	}
 }
 
+// TestSleepingMachineIsNotPoweredOff checks the states in which a machine may have saved its memory (S12).
+func TestSleepingMachineIsNotPoweredOff(t *testing.T) {
+	for _, state := range []byte{0x03, 0x04, 0x08, 0x09} {
+		m := startWithACPI(t, 0, []byte{state, 0x7f}, 0)
+		m.AllowUnproved = true
+		if err := newDriver(t, "").PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "saved memory") {
+			t.Errorf("ACPI state %#02x: got %v, want a refusal because of the saved memory", state, err)
+		}
+	}
+}
+
 // startWithACPI starts a BMC that reports the given power byte and ACPI response.
 func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionCode) providers.Machine {
 	t.Helper()
@@ -197,7 +208,7 @@ func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionC
 	}
 	user.SetPassword([]byte("p"))
 	user.Enabled = true
-	user.ChannelAccess[1] = bmc.UserChannelAccess{MaxPrivilege: bmc.PrivilegeLevelUser, Enabled: true}
+	user.ChannelAccess[1] = bmc.UserChannelAccess{MaxPrivilege: bmc.PrivilegeLevelOperator, Enabled: true}
 	reg := handlers.NewRegistry()
 	handlers.RegisterAllHandlers(reg)
 	answer := func(data []byte, code types.CompletionCode) func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {

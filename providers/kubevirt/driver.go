@@ -175,7 +175,7 @@ func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, o
 		return c.Put(ctx, path+"start", "{}")
 	}
 	if m.Power == fencing.Suspended {
-		if i, err := instance(ctx, c, m.Name); err != nil || i == nil {
+		if i, err := instance(ctx, c, m.Name); err != nil || i == nil || i.Status.Phase != "Running" {
 			return providers.Refusedf(fencing.Failed, "nothing was sent: the machine is hibernated, so it cannot be stopped: start it, or discard its saved state")
 		}
 	}

@@ -70,6 +70,9 @@ func (d *driver) find(s *session, w selector) (domain, error) {
 	return s.describe(one, d.front.Now)
 }
 
+// onlyPaused contains the reasons for a pause in which the domain's memory ends with its process (S12).
+var onlyPaused = map[uint32]bool{pausedByUser: true, pausedIOError: true, pausedWatchdog: true}
+
 // checkCommand returns why a command would fail or do harm, or nil.
 func (d domain) checkCommand(to fencing.PowerState, allHostsKnown bool) error {
 	switch power, doubt := d.power(allHostsKnown); {
@@ -79,6 +82,10 @@ func (d domain) checkCommand(to fencing.PowerState, allHostsKnown bool) error {
 		return providers.Problemf(fencing.Failed, "the domain %s is suspended or saved, and would resume with its previous memory", d.name)
 	case to == fencing.Off && power == fencing.Suspended && !d.active():
 		return providers.Problemf(fencing.Failed, "the domain %s is saved, so it cannot be powered off: start it, or remove its saved memory (virsh managedsave-remove)", d.name)
+	case d.state == pmSuspended:
+		return providers.Problemf(fencing.Failed, "the domain %s is sleeping, and memory that its guest has saved could survive a power-off: resume it first (virsh dompmwakeup)", d.name)
+	case power == fencing.Suspended && !onlyPaused[d.reason]:
+		return providers.Problemf(fencing.Busy, "the domain %s may be paused for a migration, a save or a snapshot, so its memory could survive a power-off", d.name)
 	case to == fencing.Off && d.transient:
 		return providers.Problemf(fencing.Failed, "%s", transientAdvice)
 	}

@@ -43,6 +43,9 @@ const (
 )
 
 const (
+	pausedByUser       = 1
+	pausedIOError      = 5
+	pausedWatchdog     = 6
 	pausedShuttingDown = 8
 	pausedCrashed      = 10
 	pausedStartingUp   = 11

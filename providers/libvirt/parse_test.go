@@ -238,3 +238,20 @@ func TestRateLimitHidesNoFailure(t *testing.T) {
 		}
 	}
 }
+
+// TestStopOfASuspendedDomain checks that a domain is stopped only if no copy of its memory can remain (S12).
+func TestStopOfASuspendedDomain(t *testing.T) {
+	for reason, stops := range map[client.DomainPausedReason]bool{
+		client.DomainPausedUser: true, client.DomainPausedIoerror: true, client.DomainPausedWatchdog: true, client.DomainPausedUnknown: false,
+		client.DomainPausedMigration: false, client.DomainPausedSave: false, client.DomainPausedSnapshot: false, client.DomainPausedPostcopy: false,
+	} {
+		if err := (domain{state: paused, reason: uint32(reason)}).checkCommand(fencing.Off, true); (err == nil) != stops {
+			t.Errorf("paused for reason %d: got %v, want a stop: %t", reason, err, stops)
+		}
+	}
+	for _, d := range []domain{{state: pmSuspended}, {state: shutoff, reason: shutoffShutdown, saved: true}} {
+		if d.checkCommand(fencing.Off, true) == nil {
+			t.Errorf("state %d: got no error, want a refusal", d.state)
+		}
+	}
+}

@@ -325,6 +325,7 @@ func TestCommands(t *testing.T) {
 		"stop a stopped one":        {false, put(openstackapi.Server{VM: "stopped", Power: 4}), fencing.NoFailure, "show"},
 		"stop a rescued one":        {false, put(openstackapi.Server{VM: "rescued", Power: 1}), fencing.Failed, "show, os-stop, show"},
 		"stop a locked one":         {false, put(openstackapi.Server{VM: "active", Power: 1, Locked: true}), fencing.Failed, "show, os-stop, show"},
+		"stop during a backup":      {false, put(openstackapi.Server{VM: "active", Power: 1, Task: "image_uploading"}), fencing.Busy, "show, os-stop, show"},
 		"stop a paused one":         {false, put(openstackapi.Server{VM: "paused", Power: 3}), fencing.Failed, "show"},
 		"start one in ERROR":        {true, put(openstackapi.Server{VM: "error", Power: 4}), fencing.Failed, "show, os-start, show"},
 		"start a shelved one":       {true, put(openstackapi.Server{VM: "shelved", Power: 4}), fencing.Failed, "show, os-start, show"},

@@ -78,7 +78,8 @@ func explainStatus(op string, answer gophercloud.ErrUnexpectedResponseCode, stat
 	case answer.Actual == http.StatusTooManyRequests, answer.Actual == http.StatusRequestEntityTooLarge: // 413 on old clouds
 		p.Kind, p.Throttled = fencing.Busy, true
 		p.Text += "; the cloud is throttling the account"
-	case answer.Actual == http.StatusServiceUnavailable:
+	case answer.Actual == http.StatusServiceUnavailable,
+		answer.Actual == http.StatusConflict && strings.Contains(p.Text, "in task_state"): // such as a backup or a migration
 		p.Kind = fencing.Busy
 		p.Text += "; this is temporary"
 	case answer.Actual < http.StatusBadRequest:

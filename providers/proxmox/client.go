@@ -140,7 +140,7 @@ func (api *client) powerOffAccess(ctx context.Context, v vm) fencing.Access {
 const taskTimeout = 3 * time.Second
 
 // command starts a task and polls it briefly, because only the task reports obstacles such as a
-// lock.
+// lock that has just been taken.
 func (api *client) command(ctx context.Context, v vm, verb string) error {
 	var id string
 	if _, err := api.request(ctx, http.MethodPost, v.path()+"/status/"+verb, &id); err != nil {
@@ -169,6 +169,9 @@ func (api *client) command(ctx context.Context, v vm, verb string) error {
 		default:
 			p := api.redact(providers.Problemf(fencing.Failed, "the task failed: %s", providers.CleanRaw(task.Exit)))
 			p.Refused = true
+			if strings.Contains(task.Exit, "is locked") || strings.Contains(task.Exit, "can't lock file") {
+				p.Kind = fencing.Busy
+			}
 			return p
 		}
 	}

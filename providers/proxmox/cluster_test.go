@@ -212,8 +212,8 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 // decides the result.
 func TestCommands(t *testing.T) {
 	s, d, m := startCluster(t, pveapi.VM{Status: "running", QMP: "running", Lock: "backup"})
-	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "VM is locked (backup)") {
-		t.Errorf("PowerOff() = %v, want Failed because of the lock", err)
+	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Busy || !strings.Contains(err.Error(), "VM is locked (backup)") {
+		t.Errorf("PowerOff() = %v, want Busy because of the lock", err)
 	}
 	put := func(status, lock string) {
 		s.Put(pveapi.VM{ID: 100, Name: "worker-1", Node: "pve-2", UUID: nodeUUID, Status: status, QMP: status, Lock: lock})

@@ -169,6 +169,9 @@ func (s state) reading() providers.Said {
 	return providers.Said{Identity: fencing.Identity{UUID: s.uuid}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
 }
 
+// onlyPaused contains the run states of a suspended machine whose memory ends with its QEMU process (S12).
+var onlyPaused = map[string]bool{"paused": true, "io-error": true, "watchdog": true, "debug": true}
+
 // checkCommand returns why a command would fail or do harm, or nil.
 func (s state) checkCommand(to fencing.PowerState) error {
 	switch power, doubt := s.power(); {
@@ -178,6 +181,12 @@ func (s state) checkCommand(to fencing.PowerState) error {
 		return providers.Problemf(fencing.Failed, "virtual machine %d is suspended, and would resume with its previous memory", s.vm.ID)
 	case to == fencing.Off && power == fencing.Suspended && s.Status == "stopped":
 		return providers.Problemf(fencing.Failed, "virtual machine %d is hibernated, so it cannot be powered off: start it, or discard its saved memory", s.vm.ID)
+	case s.Lock != "": // Under HA, the task would succeed despite the lock, because it only passes the command on.
+		return providers.Problemf(fencing.Busy, "the VM is locked (%s); only if that operation is no longer running, run qm unlock %d", s.Lock, s.vm.ID)
+	case power == fencing.Suspended && s.QMP == "suspended":
+		return providers.Problemf(fencing.Failed, "virtual machine %d is sleeping, and memory that its guest has saved could survive a power-off: resume it first", s.vm.ID)
+	case power == fencing.Suspended && !onlyPaused[s.QMP]:
+		return providers.Problemf(fencing.Busy, "the memory of virtual machine %d is being copied (%s), and could survive a power-off", s.vm.ID, s.QMP)
 	}
 	return nil
 }

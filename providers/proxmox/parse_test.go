@@ -186,3 +186,23 @@ func TestStatusProblem(t *testing.T) {
 		}
 	}
 }
+
+// TestStopOfASuspendedMachine checks that a machine is stopped only if no copy of its memory can remain (S12).
+func TestStopOfASuspendedMachine(t *testing.T) {
+	for _, c := range []struct {
+		status, qmp, lock string
+		want              fencing.FailureKind
+	}{
+		{"running", "paused", "", fencing.NoFailure},
+		{"running", "io-error", "", fencing.NoFailure},
+		{"running", "paused", "suspending", fencing.Busy},
+		{"running", "save-vm", "", fencing.Busy},
+		{"running", "postmigrate", "", fencing.Busy},
+		{"running", "suspended", "", fencing.Failed},
+		{"stopped", "stopped", "suspended", fencing.Failed},
+	} {
+		if err := (state{Status: c.status, QMP: c.qmp, Lock: c.lock}).checkCommand(fencing.Off); providers.KindOf(err) != c.want {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

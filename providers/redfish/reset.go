@@ -46,9 +46,12 @@ func (d *driver) switchPower(ctx context.Context, m providers.Machine, op string
 	})
 }
 
-// checkReset returns an error if the system does not offer the reset type.
+// checkReset returns an error if the system does not offer the reset type, or must not receive it.
 func (c *conn) checkReset(ctx context.Context, s system, t redfish.ResetType) error {
 	if err := s.CheckReset(); err != nil {
+		return err
+	}
+	if err := s.CheckSavedMemory(); err != nil && t == redfish.ForceOffResetType {
 		return err
 	}
 	allowed := s.Reset.Allowed

@@ -106,9 +106,13 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			a, _, err := d.send(ctx, h, m, requestBody{Action: "status"})
 			power, _ := a.state()
+			var against error
+			if power == fencing.Suspended && to == fencing.Off { // The protocol does not distinguish a pause from hibernation (S12).
+				against = providers.Problemf(fencing.Failed, "the machine is suspended, and its saved memory could survive a power-off: resume it first")
+			}
 			return providers.Target{
 				Name: "the machine", Identity: a.identity(), Proof: "make the endpoint report the identity, or set identity.allowUnproved for the group",
-				Done: power == to, Repeat: true, // the state may be cached
+				Against: against, Done: power == to, Repeat: true, // the state may be cached
 				Send: func(ctx context.Context) error {
 					_, _, err := d.send(ctx, h, m, requestBody{Action: action, Identity: a.Identity})
 					return err

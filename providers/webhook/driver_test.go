@@ -208,3 +208,15 @@ func TestMisconfigured(t *testing.T) {
 		t.Errorf("got %d requests, want none", n)
 	}
 }
+
+// TestSuspendedMachineIsNotPoweredOff checks that a machine that may be hibernated gets no command (S12).
+func TestSuspendedMachineIsNotPoweredOff(t *testing.T) {
+	s, d, m := endpoint(t)
+	suspended := one
+	suspended.Power = "Suspended"
+	s.Put(suspended)
+	err := d.PowerOff(t.Context(), m)
+	if power := read(t, d, m).Power; err == nil || power != fencing.Suspended {
+		t.Errorf("got %v and the error %v, want Suspended and a refusal", power, err)
+	}
+}

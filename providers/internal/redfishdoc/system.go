@@ -31,6 +31,8 @@ type System struct {
 	Chassis, Managers []string
 	Reset             Reset
 	ETag              string
+	// paused is set if the system is suspended without its operating system's involvement, so that nothing was saved.
+	paused bool
 }
 
 // Reset is a system's Reset action.
@@ -72,6 +74,7 @@ func ParseSystem(path string, body []byte) (System, error) {
 		ETag:     o.text("@odata.etag"),
 	}
 	s.Power, s.PowerError = parsePower(o["PowerState"])
+	s.paused = o.text("PowerState") == string(redfish.PausedPowerState)
 	if old := o.text("Power"); s.Power == fencing.Off && old != "" && old != "Off" { // iLO 4's former name for PowerState
 		s.Power, s.PowerError = fencing.Unknown, fmt.Sprintf("PowerState is Off, but Power is %q", fencing.Truncate(old, 40))
 	}
@@ -83,6 +86,15 @@ func ParseSystem(path string, body []byte) (System, error) {
 		}
 	}
 	return s, nil
+}
+
+// CheckSavedMemory returns an error if the system could read Off after a power-off, and still resume with its memory (S12).
+// That includes a sleeping system, because hybrid sleep also saves the memory to disk.
+func (s System) CheckSavedMemory() error {
+	if s.Power == fencing.Suspended && !s.paused {
+		return providers.Refusedf(fencing.Failed, "%s is sleeping or hibernated, and its saved memory could survive a power-off: resume it first", s.Path)
+	}
+	return nil
 }
 
 // parsePower parses a PowerState, which is nil if missing. It also returns the reason for Unknown.
