@@ -234,23 +234,28 @@ func nodesFinding(ctx context.Context, cl *cli.Cluster) installation.Finding {
 	return f
 }
 
+// printFindings prints the passed checks first, so that the problems and their remedies stay on the screen.
 func printFindings(out io.Writer, format string, findings []installation.Finding) error {
 	if cli.IsStructured(format) {
 		return cli.WriteData(out, format, findings)
 	}
 	table := inspect.Part{Head: []string{"status", "what", "message"}}
+	problems := inspect.Part{Title: "Problems and warnings", Head: table.Head}
 	var remedies []string
 	for _, f := range findings {
 		row := inspect.Row{Cells: []string{string(f.Status), f.What, cli.OrDash(f.Message)}}
-		if f.Status != installation.OK {
+		if f.Status == installation.OK {
+			table.Rows = append(table.Rows, row)
+		} else {
 			row.Tone = inspect.Alarming
+			problems.Rows = append(problems.Rows, row)
 		}
-		table.Rows = append(table.Rows, row)
 		if f.Remedy != "" && !slices.Contains(remedies, f.Remedy) {
 			remedies = append(remedies, f.Remedy)
 		}
 	}
-	text := inspect.Page{table}.Text(cli.StyleOf(out))
+	page := slices.DeleteFunc(inspect.Page{table, problems}, func(p inspect.Part) bool { return len(p.Rows) == 0 })
+	text := page.Text(cli.StyleOf(out))
 	if len(remedies) > 0 {
 		text += "\nHow to fix:\n" // not wrapped, so that the commands can be copied
 	}

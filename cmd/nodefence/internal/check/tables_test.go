@@ -47,3 +47,14 @@ func TestTablesFit(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterCheckEndsWithItsProblems(t *testing.T) {
+	var out strings.Builder
+	findings := []installation.Finding{{Status: installation.Missing, What: "the Secret", Remedy: "create it"}, {Status: installation.OK, What: "the Lease"}}
+	if err := printFindings(&out, "table", findings); err != nil {
+		t.Fatal(err)
+	}
+	if _, end, _ := strings.Cut(out.String(), "the Lease"); !strings.Contains(end, "the Secret") || !strings.HasSuffix(end, "create it\n") {
+		t.Errorf("want the passed check, the problem and its remedy in this order, got:\n%s", &out)
+	}
+}
