@@ -1,4 +1,6 @@
 version: "2"
+run:
+  build-tags: [integration, nightly]
 linters:
   default: standard
   enable:

@@ -1,5 +1,5 @@
 # Run `make help` to list the targets. `make demo` and `make test` need only Go, git and make.
-# Their build output is cached in $NODEFENCE_CACHE (default ~/.cache/nodefence).
+# Other targets cache the programs that they build in $NODEFENCE_CACHE (default ~/.cache/nodefence).
 
 GO ?= go
 
@@ -14,7 +14,7 @@ IMAGE   ?= nodefence
 FLAVOUR ?= slim
 
 # These targets use the same flags as the tests' Kubernetes build, so that no package is compiled twice.
-ALIKE = env docs generate demo demo-real test nightly quick promises mutations watchdog lab compat oldest screenshots soak lint test-release
+ALIKE = env docs generate demo demo-real test test-integration nightly quick promises mutations watchdog lab compat oldest screenshots soak vet lint test-release
 # This file does not exist in the image build.
 TEST_GOFLAGS := $(shell grep -s "^[-']" test/controlplane/goflags)
 # Remove the test flags that `make env` exported to the shell, so that they do not affect a release.
@@ -27,11 +27,11 @@ bench: export GOFLAGS = -trimpath $(GIVEN_GOFLAGS)
 # The test flags disable inlining in the largest dependencies. Releases and images set OPTIMIZE=1 to omit them.
 build: export GOFLAGS = $(strip $(if $(OPTIMIZE),,$(TEST_GOFLAGS)) $(GIVEN_GOFLAGS))
 # Published results come from the pinned Kubernetes version, never from ready-made programs.
-bench lab screenshots: export NODEFENCE_TEST_PINNED = 1
+bench lab nightly screenshots: export NODEFENCE_TEST_PINNED = 1
 
 .PHONY: help
 help: ## List the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
 
 .PHONY: env
 env: ## Print the settings that let go reuse make's build cache: eval "$(make -s env)"
@@ -41,40 +41,44 @@ env: ## Print the settings that let go reuse make's build cache: eval "$(make -s
 .PHONY: demo demo-real
 demo: ## Show a failover and three other failures on an embedded cluster (ARGS=-h lists the options)
 	@echo "Building the nodefence demo, which fails simulated machines and shows the failover."
-	@echo "The first build downloads Go modules and takes about 3 minutes on two cores. Later builds take seconds."
+	@echo "The first build downloads Go modules and takes 3 to 7 minutes on two cores. Later builds take seconds."
 	@(n=0; while sleep 1 && kill -0 $$$$ 2>/dev/null; do n=$$((n + 1)); [ $$((n % 20)) != 0 ] || echo "  still building ($${n}s)"; done) & \
 	  $(GO) list -export ./test/demo >/dev/null
 	@$(GO) run ./test/demo $(ARGS)
 demo-real: ## Run more scenarios on a real control plane (the first run installs or builds Kubernetes)
-	@echo "Building the demo. The first build takes about 3 minutes on two cores; Kubernetes is installed or built after that."
+	@echo "Building the demo. The first build takes 3 to 7 minutes on two cores; Kubernetes is installed or built after that."
 	@$(GO) run ./test/demo -real $(ARGS)
 
 .PHONY: test
-test: ## Run the tests for every change, with a real control plane and third-party tools
+test: ## Run the tests that need only Go
 	@$(GO) run ./test/runtests
 
+.PHONY: test-integration
+test-integration: ## Install a real control plane and third-party tools (as root on Debian), and run the tests that need them
+	@$(GO) run ./test/runtests -integration
+
 .PHONY: nightly
-nightly: ## Run the slow tests: longer scenarios, simulations and searches, a browser and QEMU (PART=NAME runs one part)
+nightly: ## Run the slow tests: longer scenarios and samples, the race detector, fuzzing, a browser and QEMU (PART=NAME runs one part)
 	@$(GO) run ./test/runtests -nightly $(PART)
 
 .PHONY: watchdog
 watchdog: ## Test the watchdog agent on six QEMU machines (about 20 minutes)
 	@command -v qemu-system-x86_64 >/dev/null || { echo "make watchdog: NOT RUN: QEMU is missing (Debian: qemu-system-x86)" >&2; exit 1; }
-	$(GO) test ./test/watchdog -v -count 1 -timeout 60m
+	$(GO) test -tags integration ./test/watchdog -v -count 1 -timeout 60m
 
 .PHONY: lab
 lab: ## Test failovers on virtual machines with real kubelets and a shared disk (docs/evaluation/failover-on-real-nodes.md)
 	@$(GO) run ./test/nodes $(ARGS)
 
-# Not part of `make test`, because it builds a second Kubernetes version.
+# Not part of `make test-integration`, because it builds a second Kubernetes version.
 .PHONY: compat
 compat: ## Test the scenarios, permissions and installation on the oldest fully tested Kubernetes version
-	NODEFENCE_TEST_OLDER=1 $(GO) test ./test/e2e -v -timeout 60m -run 'TestStories|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestRemedies|TestInstall'
+	NODEFENCE_TEST_OLDER=1 $(GO) test -tags integration ./test/e2e -v -timeout 60m -run 'TestStories|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestRemedies|TestInstall'
 
-# Not part of `make test`, because it builds a third Kubernetes version, with an older Go.
+# Not part of `make test-integration`, because it builds a third Kubernetes version, with an older Go.
 .PHONY: oldest
 oldest: ## Test on the first Kubernetes version that has the taint, with its feature gate on and off
-	NODEFENCE_TEST_OLDEST=1 $(GO) test ./test/e2e -v -timeout 60m -run 'TestTaintGate|TestOnOldest'
+	NODEFENCE_TEST_OLDEST=1 $(GO) test -tags integration ./test/e2e -v -timeout 60m -run 'TestTaintGate|TestOnOldest'
 
 BIN ?= bin/nodefence
 .PHONY: build
@@ -96,13 +100,13 @@ image: ## Build the image with docker, podman or buildah (FLAVOUR=tools adds fen
 	echo "make image: neither docker (with its daemon running) nor podman nor buildah is available; install or start one of them" >&2; exit 1
 
 .PHONY: quick
-quick: ## Run the tests that need neither the control plane nor Debian packages
-	$(GO) test -short ./...
+quick: ## Run the same tests as make test, with the plain output of go test
+	$(GO) test -vet=off -short ./...
 
 .PHONY: promises
 promises: ## Test backward compatibility with earlier versions
 	$(GO) test -vet=off ./test/promises
-	$(GO) test -vet=off ./test/e2e -run TestVersions -timeout 30m
+	$(GO) test -vet=off -tags integration ./test/e2e -run TestVersions -timeout 30m
 
 .PHONY: bench
 bench: ## Run the benchmarks, including comparisons with other tools, and update docs/performance.md
@@ -124,9 +128,13 @@ soak: ## Search more states (STATES=50000 per setting), then run random simulati
 	bin/simulation.test -test.run TestSeeds -test.timeout 0 -soak $(or $(FROM),2000)
 
 MODULES ?= . test/deploy test/image test/page cmd/release
+.PHONY: vet
+vet: ## Run go vet, including on the files that have build tags
+	for module in $(MODULES); do $(GO) vet -C $$module -tags integration,nightly ./... || exit; done
+
 .PHONY: lint
 lint: ## Check the generated files, and run golangci-lint (built from source on first use)
-	$(GO) test -vet=off ./config/v1alpha1 -run TestGeneratedFilesAreCurrent
+	$(GO) test -vet=off -tags integration ./config/v1alpha1 -run TestGeneratedFilesAreCurrent
 	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
 
 .PHONY: sbom bom

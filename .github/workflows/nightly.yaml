@@ -17,11 +17,15 @@ jobs:
         - nightly PART=stacked
         - nightly PART=pages
         - nightly PART=image
+        - nightly PART=long
         - nightly PART=simulations
         - nightly PART=seeds
         - nightly PART=searches
         - nightly PART=agent
         - nightly PART=watchdog
+        - nightly PART=race
+        - nightly PART=fuzz
+        - vulncheck
         - lint
         - mutations
         - test-release

@@ -1,3 +1,5 @@
+//go:build nightly
+
 package impact
 
 import (
@@ -70,9 +72,6 @@ func cpuTime(t *testing.T) time.Duration {
 // TestScale checks that analysing the loss of each of 5,000 nodes takes seconds on one core. The limit is several
 // times the usual duration; a rule that is quadratic in the number of pods would need hours.
 func TestScale(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes several seconds; skipped with -short")
-	}
 	for _, filled := range []int{60, 100} {
 		t.Run(fmt.Sprintf("%d %% requested", filled), func(t *testing.T) {
 			begin := cpuTime(t)

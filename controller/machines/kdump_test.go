@@ -1,11 +1,8 @@
 package machines
 
 import (
-	"context"
 	"encoding/binary"
-	"net"
 	"net/netip"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -13,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/metrics"
-	"github.com/nodefence/nodefence/test/peers"
 )
 
 func newDumps(t testing.TB, now func() time.Time) *Dumps {
@@ -111,34 +107,5 @@ func TestDumpsOfNodes(t *testing.T) {
 	flood(2)
 	if got := d.SeenFrom(nodeAt("10.2.0.0")); !got.Equal(now) || len(d.seen) != maxDumpSenders {
 		t.Errorf("after the second flood: got %s and %d senders, want %s and %d", got, len(d.seen), now, maxDumpSenders)
-	}
-}
-
-// TestDumpsOfTheRealSender receives a message from fence_kdump_send, which kdump's initramfs runs.
-func TestDumpsOfTheRealSender(t *testing.T) {
-	sender := peers.Require(t, "fence_kdump_send")
-	conn, err := (&net.ListenConfig{}).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, err := net.SplitHostPort(conn.LocalAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := newDumps(t, nil)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- d.Listen(ctx, conn) }()
-	if out, err := exec.CommandContext(t.Context(), sender, "-p", port, "-f", "ipv4", "-c", "1", "127.0.0.1").CombinedOutput(); err != nil {
-		t.Fatalf("fence_kdump_send: %v: %s", err, out)
-	}
-	for end := time.Now().Add(10 * time.Second); d.SeenFrom(nodeAt("127.0.0.1")).IsZero(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the message was not received")
-		}
-	}
-	cancel()
-	if err := <-done; err != nil {
-		t.Errorf("Listen returned %v after cancellation, want nil", err)
 	}
 }

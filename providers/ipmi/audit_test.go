@@ -3,9 +3,7 @@ package ipmi_test
 import (
 	"context"
 	"os"
-	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,8 +11,6 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
-	"github.com/nodefence/nodefence/test/lab/ipmisim"
-	"github.com/nodefence/nodefence/test/peers"
 )
 
 func audit(t *testing.T, d providers.Driver, address string, timeout time.Duration) ([]string, error) {
@@ -78,28 +74,6 @@ func TestAudit(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// TestAuditOfTheSimulator audits OpenIPMI's ipmi_sim, which accepts whatever its configuration allows.
-func TestAuditOfTheSimulator(t *testing.T) {
-	peers.Require(t, "ipmi_sim")
-	m := labMachine(t, testSpec)
-	sim, err := ipmisim.Start(t.Context(), m, ipmisim.Config{Users: users(testSpec)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(sim.Close)
-	got, err := audit(t, newDriver(t, ""), sim.Addr(), 10*time.Second)
-	if want := []string{"NoAuthentication", "CipherSuiteZero", "OnlyWeakCipherSuites", "PasswordHash"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("found %v, want %v; %v", got, want, err)
-	}
-	// Confirm the weakness: cipher suite 0 accepts a wrong password.
-	exe := peers.Require(t, "ipmitool")
-	out, err := exec.CommandContext(t.Context(), exe, "-I", "lanplus", "-H", sim.Host(), "-p", strconv.Itoa(sim.Port()),
-		"-C", "0", "-U", testSpec.Operator.Username, "-P", "wrong", "-L", "OPERATOR", "power", "status").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "Chassis Power is on") {
-		t.Errorf("wrong password with cipher suite 0: got %v (%s), want the power state", err, out)
 	}
 }
 

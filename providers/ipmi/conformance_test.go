@@ -15,8 +15,6 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest/labend"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
-	"github.com/nodefence/nodefence/test/lab/ipmisim"
-	"github.com/nodefence/nodefence/test/peers"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -128,34 +126,4 @@ func TestConformance(t *testing.T) {
 
 func TestConformanceSuite3(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: startBMC(`{"keepSession": "0s"}`, 3)})
-}
-
-// TestConformanceSimulator runs the suite against ipmi_sim, which is independent of go-ipmi.
-func TestConformanceSimulator(t *testing.T) {
-	peers.Require(t, "ipmi_sim")
-	providertest.Run(t, providertest.Harness{
-		Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-			m := labMachine(t, spec)
-			sim, err := ipmisim.Start(t.Context(), m, ipmisim.Config{Users: users(spec)})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(sim.Close)
-			b := newFixture(t, m, sim.Addr(), "")
-			b.end.Play = func(f providertest.Capability) {
-				sim.SetScriptFails(f == providertest.Busy)
-				b.injectFault(f)
-			}
-			return b.end
-		},
-		Lacks: map[providertest.Capability]string{
-			providertest.NoState:        "ipmi_sim always returns the full chassis status; the in-process BMC covers this case",
-			providertest.NoIdentity:     "ipmi_sim reads its GUID from its configuration at startup; the in-process BMC covers this case",
-			providertest.RefusesWhenOff: "ipmi_sim accepts a power-off in every state; the in-process BMC covers this case",
-			providertest.Privileges:     "ipmi_sim enforces a session's privilege level, but lets any account request any level; the in-process BMC covers this case",
-			providertest.CountsSessions: "ipmi_sim does not report how many sessions are open",
-		},
-		// The simulator handles one request at a time, and its script takes 30 ms.
-		Impatient: 600 * time.Millisecond, Slack: 300 * time.Millisecond,
-	})
 }

@@ -14,8 +14,6 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
-	"github.com/nodefence/nodefence/test/lab/ipmisim"
-	"github.com/nodefence/nodefence/test/peers"
 )
 
 // These tests cover misleading behaviour of real BMCs (docs/providers/ipmi.md).
@@ -123,31 +121,6 @@ func TestCipherSuiteRefused(t *testing.T) {
 	if !strings.Contains(got.Failure.Message, "cipher suite") {
 		t.Errorf("got message %q, want one about the cipher suite", got.Failure.Message)
 	}
-}
-
-func TestCipherSuiteRefusedBySimulator(t *testing.T) {
-	peers.Require(t, "ipmi_sim")
-	m := labMachine(t, testSpec)
-	sim, err := ipmisim.Start(t.Context(), m, ipmisim.Config{Users: users(testSpec)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(sim.Close)
-	b := newFixture(t, m, sim.Addr(), "")
-	r := &rig{fixture: b, m: b.end.Machine}
-	r.m.Credentials = testSpec.Reader
-	wantPower(t, r.read(t, 3*time.Second), fencing.On, fencing.NoFailure)
-	r.m.Credentials.Password = "wrong"
-	wantPower(t, r.read(t, 3*time.Second), fencing.Unknown, fencing.Unauthorized)
-	if n := r.relay.logIns(); n != 2 {
-		t.Errorf("got %d login attempts, want one for each of the 2 passwords", n)
-	}
-	_ = sim.Stop()
-	wantPower(t, r.read(t, 300*time.Millisecond), fencing.Unknown, fencing.TimedOut)
-	_ = sim.Continue()
-	sim.Kill()
-	r.m.Address = sim.Addr()
-	wantPower(t, r.read(t, time.Second), fencing.Unknown, fencing.Unreachable)
 }
 
 // TestNoiseBeforeTheResponse checks that invalid datagrams before a response are ignored.

@@ -2,6 +2,7 @@ package libvirt_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,21 +13,9 @@ import (
 	"github.com/nodefence/nodefence/providers/libvirt"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/libvirthost"
-	"github.com/nodefence/nodefence/test/peers"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// daemon starts Debian's libvirtd with libvirt's own test driver.
-func daemon(t *testing.T) *libvirthost.Daemon {
-	t.Helper()
-	d, err := libvirthost.Start(t.Context(), peers.Require(t, "libvirtd"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(d.Close)
-	return d
-}
 
 func newDriver(t testing.TB, options string, tls providers.TLS) providers.Driver {
 	t.Helper()
@@ -136,11 +125,40 @@ func start(t *testing.T, d *libvirthost.Daemon, spec providertest.Spec) *provide
 }
 
 func TestConformance(t *testing.T) {
-	d := daemon(t)
+	d, err := libvirthost.Simulate(t.Context())
+	check(t, err)
+	t.Cleanup(d.Close)
+	conformance(t, d)
+}
+
+func conformance(t *testing.T, d *libvirthost.Daemon) {
 	providertest.Run(t, providertest.Harness{
 		Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint { return start(t, d, spec) },
 		Lacks: map[providertest.Capability]string{
 			providertest.NoIdentity: "every domain has a UUID",
 		},
 	})
+}
+
+const nodeUUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
+
+var account = libvirthost.Account{Name: "fence", Password: "example-secret"}
+
+// machine returns the machine with nodeUUID. It is reached through s, unless s is nil.
+func machine(s *libvirthost.SSH) providers.Machine {
+	m := providers.Machine{
+		Node: "node-1", Expected: fencing.Expectation{Identity: fencing.Identity{UUID: nodeUUID}},
+		Credentials: providers.Credentials{Username: account.Name, Password: account.Password},
+	}
+	if s != nil {
+		m.Address = "test+ssh://" + s.Addr() + "/default"
+	}
+	return m
+}
+
+func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
+	t.Helper()
+	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
+		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
+	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package libvirt_test
 
 import (
@@ -19,23 +21,8 @@ import (
 	"github.com/nodefence/nodefence/providers/libvirt"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/libvirthost"
+	"github.com/nodefence/nodefence/test/peers"
 )
-
-const nodeUUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
-
-var account = libvirthost.Account{Name: "fence", Password: "example-secret"}
-
-// machine returns the machine with nodeUUID. It is reached through s, unless s is nil.
-func machine(s *libvirthost.SSH) providers.Machine {
-	m := providers.Machine{
-		Node: "node-1", Expected: fencing.Expectation{Identity: fencing.Identity{UUID: nodeUUID}},
-		Credentials: providers.Credentials{Username: account.Name, Password: account.Password},
-	}
-	if s != nil {
-		m.Address = "test+ssh://" + s.Addr() + "/default"
-	}
-	return m
-}
 
 // host starts a daemon with one running domain, and an SSH server.
 func host(t *testing.T) (*libvirthost.Daemon, *libvirthost.SSH) {
@@ -46,13 +33,6 @@ func host(t *testing.T) (*libvirthost.Daemon, *libvirthost.SSH) {
 	check(t, err)
 	t.Cleanup(s.Close)
 	return d, s
-}
-
-func want(t *testing.T, what string, r fencing.Reading, power fencing.PowerState, kind fencing.FailureKind, wantText string) {
-	t.Helper()
-	if r.Power != power || r.Failure.Kind != kind || !strings.Contains(r.Failure.Message+r.Raw, wantText) {
-		t.Errorf("%s: got %s, failure %q: %s %s; want %s, %q with %q", what, r.Power, r.Failure.Kind, r.Failure.Message, r.Raw, power, kind, wantText)
-	}
 }
 
 // TestSocket reads from a local daemon through its read-write and read-only sockets.
@@ -366,3 +346,16 @@ func TestRefusals(t *testing.T) {
 	}
 	t.Error("no power-off was sent")
 }
+
+// daemon starts Debian's libvirtd with libvirt's own test driver.
+func daemon(t *testing.T) *libvirthost.Daemon {
+	t.Helper()
+	d, err := libvirthost.Start(t.Context(), peers.Require(t, "libvirtd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(d.Close)
+	return d
+}
+
+func TestConformanceWithLibvirtd(t *testing.T) { conformance(t, daemon(t)) }

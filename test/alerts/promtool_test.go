@@ -1,6 +1,10 @@
+//go:build integration
+
 package alerts
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -10,29 +14,6 @@ import (
 
 	"github.com/nodefence/nodefence/test/peers"
 )
-
-// ruleTests is the content of a file for `promtool test rules`.
-type ruleTests struct {
-	Tests []struct {
-		Name        string
-		InputSeries []struct{ Series string } `json:"input_series"`
-		Alerts      []struct {
-			Alertname string
-			Expected  []struct {
-				Labels map[string]string `json:"exp_labels"`
-			} `json:"exp_alerts"`
-		} `json:"alert_rule_test"`
-	}
-}
-
-func ruleTestFiles(t *testing.T) []string {
-	t.Helper()
-	files, err := filepath.Glob("testdata/*.yaml")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("found no rule tests: %v", err)
-	}
-	return files
-}
 
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
@@ -51,45 +32,83 @@ func TestRules(t *testing.T) {
 	promtool(t, append([]string{"test", "rules"}, ruleTestFiles(t)...)...)
 }
 
-// TestEachAlertHasARuleTest checks that the rule tests cover each alert both firing and not firing, and use only series
-// that nodefence can export.
-func TestEachAlertHasARuleTest(t *testing.T) {
-	fires, quiet, series := map[string]bool{}, map[string]bool{}, labels(t)
-	for _, file := range ruleTestFiles(t) {
-		var s ruleTests
-		if err := yaml.Unmarshal([]byte(read(t, file)), &s); err != nil {
-			t.Fatal(err)
-		}
-		for _, ruleTest := range s.Tests {
-			for _, in := range ruleTest.InputSeries {
-				checkSample(t, ruleTest.Name, in.Series, series)
-			}
-			for _, a := range ruleTest.Alerts {
-				quiet[a.Alertname] = quiet[a.Alertname] || len(a.Expected) == 0
-				for _, e := range a.Expected {
-					fires[a.Alertname+" "+e.Labels["severity"]] = true
-				}
-			}
-		}
-	}
-	for _, a := range alerts(t) {
-		if !fires[a.Alert+" "+a.Labels["severity"]] || !quiet[a.Alert] {
-			t.Errorf("%s (%s): tested firing: %v, tested not firing: %v; want both", a.Alert, a.Labels["severity"], fires[a.Alert+" "+a.Labels["severity"]], quiet[a.Alert])
-		}
-	}
+// fleet is one hour of metrics from 12 machines in two zones, of which 3 are not fenceable. One node was fenced 30
+// minutes ago, and one case is held.
+var fleet = map[string]string{
+	`nodefence_leading{pod="a"}`:                                                                   "1x60",
+	`nodefence_leading{pod="b"}`:                                                                   "0x60",
+	`nodefence_storm{pod="a"}`:                                                                     "0x60",
+	`nodefence_cases{state="Suspected",pod="a"}`:                                                   "1x60",
+	`nodefence_cases{state="Tainted",pod="a"}`:                                                     "0x29 1x30",
+	`nodefence_held_cases{reason="Unreachable",severity="Warning",pod="a"}`:                        "1x60",
+	`nodefence_oldest_hold_timestamp_seconds{reason="Unreachable",severity="Warning",pod="a"}`:     "1800x60",
+	`nodefence_fenceable_machines{group="workers",domain="zone-1",pod="a"}`:                        "6x60",
+	`nodefence_fenceable_machines{group="workers",domain="zone-2",pod="a"}`:                        "3x60",
+	`nodefence_unfenceable_machines{group="workers",domain="zone-2",reason="Unreachable",pod="a"}`: "3x60",
+	`nodefence_readings_total{provider="bmcs",outcome="Unreachable",pod="a"}`:                      "0+6x60",
+	`nodefence_reading_duration_seconds_bucket{provider="bmcs",outcome="On",le="0.5",pod="a"}`:     "0+5x60",
+	`nodefence_reading_duration_seconds_bucket{provider="bmcs",outcome="On",le="1",pod="a"}`:       "0+10x60",
+	`nodefence_reading_duration_seconds_bucket{provider="bmcs",outcome="On",le="+Inf",pod="a"}`:    "0+10x60",
+	`nodefence_failure_to_taint_seconds_count{pod="a"}`:                                            "0x29 1x30",
+	`nodefence_failure_to_taint_seconds_bucket{le="45",pod="a"}`:                                   "0x60",
+	`nodefence_failure_to_taint_seconds_bucket{le="60",pod="a"}`:                                   "0x29 1x30",
+	`nodefence_failure_to_taint_seconds_bucket{le="+Inf",pod="a"}`:                                 "0x29 1x30",
+	`nodefence_failure_to_evacuation_seconds_bucket{le="60",pod="a"}`:                              "0x60",
+	`nodefence_failure_to_evacuation_seconds_bucket{le="75",pod="a"}`:                              "0x29 1x30",
+	`nodefence_failure_to_evacuation_seconds_bucket{le="+Inf",pod="a"}`:                            "0x29 1x30",
+	`nodefence_failure_to_recovery_seconds_bucket{le="300",pod="a"}`:                               "0x60",
+	`nodefence_failure_to_recovery_seconds_bucket{le="600",pod="a"}`:                               "0x50 1x9",
+	`nodefence_failure_to_recovery_seconds_bucket{le="+Inf",pod="a"}`:                              "0x50 1x9",
 }
 
-// checkSample checks that a series has exactly the labels that nodefence exports, apart from pod, which Prometheus
-// adds.
-func checkSample(t *testing.T, where, sample string, series map[string][]string) {
-	t.Helper()
-	for _, problem := range queryProblems(strings.Replace(sample, `pod="`, `="`, 1), series) {
-		t.Errorf("%s: %s: %s", where, sample, problem)
+// panelValues has, for some panels, the expected sum of the first query's results on fleet.
+var panelValues = map[string]float64{
+	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.75,
+	"Fenceable nodes by failure domain": 1.5, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
+}
+
+// TestDashboardShowsTheFleet evaluates each query with promtool. Every query must have a result, and the expected
+// value if one is listed.
+func TestDashboardShowsTheFleet(t *testing.T) {
+	type sample struct {
+		Labels string  `json:"labels"`
+		Value  float64 `json:"value"`
 	}
-	name, has, _ := strings.Cut(sample, "{")
-	for _, label := range series[name] {
-		if !strings.Contains("{,"+has, ","+label+`="`) {
-			t.Errorf("%s: %s lacks the label %s", where, sample, label)
+	type expect struct {
+		Expr     string   `json:"expr"`
+		EvalTime string   `json:"eval_time"`
+		Samples  []sample `json:"exp_samples"`
+	}
+	var input []map[string]string
+	series := labels(t)
+	for s, values := range fleet {
+		checkSample(t, "the fleet", s, series)
+		input = append(input, map[string]string{"series": s, "values": values})
+	}
+	var all []expect
+	found := 0
+	grafana := strings.NewReplacer("$__rate_interval", "5m", "$__range", "1h", "$group", ".*")
+	for _, p := range dashboard(t) {
+		for i, target := range p.Targets {
+			expr := grafana.Replace(target.Expr)
+			// The comparison filters out NaN, which does not count as a result.
+			all = append(all, expect{fmt.Sprintf("count((%s) > -1) > bool 0", expr), "1h", []sample{{"{}", 1}}})
+			if want, known := panelValues[p.Title]; known && i == 0 {
+				all = append(all, expect{fmt.Sprintf("round(sum(%s), 0.01)", expr), "1h", []sample{{"{}", want}}})
+				found++
+			}
 		}
 	}
+	if found != len(panelValues) {
+		t.Errorf("found %d of the %d expected panels: %v", found, len(panelValues), panelValues)
+	}
+	body, err := yaml.Marshal(map[string]any{"tests": []any{map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": all}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "dashboard.yaml")
+	if err := os.WriteFile(file, body, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	promtool(t, "test", "rules", file)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package controlplane_test
 
 import (
@@ -18,9 +20,6 @@ import (
 // start starts a control plane that quickly marks an unresponsive node NotReady.
 func start(t *testing.T) (context.Context, *controlplane.Cluster) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	binaries, err := controlplane.EnsureBinaries(context.Background(), testWriter{t})
 	if err != nil {
 		t.Fatal(err)

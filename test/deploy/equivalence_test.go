@@ -47,7 +47,7 @@ func TestSameObjects(t *testing.T) {
 // TestManifestsAll checks that `nodefence manifests --all` prints the same objects as kustomize.
 func TestManifestsAll(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", "run", "./cmd/nodefence", "manifests", "--all")
-	if built := os.Getenv("NODEFENCE_TEST_BUILT"); built != "" { // set by make test
+	if built := os.Getenv("NODEFENCE_TEST_BUILT"); built != "" { // set by make test-integration
 		cmd = exec.CommandContext(t.Context(), built, "manifests", "--all")
 	}
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull)

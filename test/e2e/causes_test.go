@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -12,9 +14,6 @@ import (
 // TestCauses covers the rows of docs/causes.md that no other scenario covers.
 func TestCauses(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	peers.Require(t, "dbus-daemon")
 	sender := peers.Require(t, "fence_kdump_send")
 	l, err := (&net.ListenConfig{}).ListenPacket(t.Context(), "udp", "127.0.0.1:0")

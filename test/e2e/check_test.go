@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -72,9 +74,6 @@ type finding struct{ Status, What, Message, Remedy string }
 // these commands fix all findings. It is not parallel, because its controller listens on the default address, like the
 // one in TestFirstHourInTheCloud.
 func TestRemedies(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)
 	dir := t.TempDir()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -22,9 +24,6 @@ type deployment struct {
 func newDeployment(t *testing.T, o controlplane.Options) (context.Context, *deployment) {
 	t.Helper()
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	var err error
 	o.Binaries, err = controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -26,9 +28,6 @@ func TestDetectors(t *testing.T) {
 // management cluster. nodefence must also start and fence while the management cluster is down.
 func TestClusterAPI(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	capi, err := controlplane.EnsureClusterAPI(t.Context(), writer{t})
 	must(t, err)
 	for _, clusters := range []string{"one", "two"} {

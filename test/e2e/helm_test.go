@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -16,9 +18,6 @@ import (
 // withEachHelm runs a test on an empty API server, once with each version of Helm.
 func withEachHelm(t *testing.T, test func(ctx context.Context, t *testing.T, d *deployment, version string)) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	for _, helm := range helmPrograms(t) {
 		version, err := exec.CommandContext(t.Context(), helm, "version", "--template={{.Version}}").Output()
 		must(t, err)

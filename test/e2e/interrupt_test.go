@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -18,9 +20,6 @@ import (
 // TestInterrupted checks that the README's commands leave no processes or files when interrupted, and no processes when
 // killed.
 func TestInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	if _, err := controlplane.EnsureBinaries(t.Context(), writer{t}); err != nil {
 		t.Fatal(err)
 	}

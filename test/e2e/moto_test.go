@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -19,9 +21,6 @@ import (
 
 // TestMoto runs the aws driver against moto, an independent implementation of the EC2 API.
 func TestMoto(t *testing.T) {
-	if testing.Short() {
-		t.Skip("installs moto; skipped with -short")
-	}
 	t.Setenv("MOTO_EC2_LOAD_DEFAULT_AMIS", "false")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	python, err := programs.Moto(t.Context(), t.Output())

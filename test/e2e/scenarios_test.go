@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -38,9 +40,6 @@ func worldOf(t testing.TB, o story.Options) (context.Context, *story.World) {
 // worldFor is like worldOf, with the given time limit.
 func worldFor(t testing.TB, limit time.Duration, o story.Options) (context.Context, *story.World) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	// The time limit excludes the first build of the control plane.
 	o.Out, o.Progress = outputs(t)
 	if _, err := controlplane.EnsureBinaries(t.Context(), o.Progress); err != nil {
@@ -59,9 +58,6 @@ func worldFor(t testing.TB, limit time.Duration, o story.Options) (context.Conte
 // bareCluster starts a control plane without nodefence. The limit does not include building the binaries.
 func bareCluster(t *testing.T, limit time.Duration, o controlplane.Options) (context.Context, *controlplane.Cluster) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	var err error
 	o.Binaries, err = controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)
@@ -99,9 +95,7 @@ func must(t testing.TB, err error) {
 // TestStories runs the demo's scenarios in order. The power loss uses a third-party BMC simulator.
 func TestStories(t *testing.T) {
 	t.Parallel()
-	if !testing.Short() {
-		peers.Require(t, "ipmi_sim")
-	}
+	peers.Require(t, "ipmi_sim")
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.OpenIPMI, "node-2": story.Redfish, "node-3": story.IPMI, "node-4": story.Redfish})
 	for _, s := range story.All() {
 		if !t.Run(s.Name, func(t *testing.T) { must(t, s.Run(ctx, w)) }) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -20,10 +22,8 @@ func TestVirtualMachines(t *testing.T) {
 // TestHypervisor checks that nodefence can query and power off a QEMU machine through libvirt.
 func TestHypervisor(t *testing.T) {
 	t.Parallel()
-	if !testing.Short() {
-		for _, name := range []string{"libvirtd", "qemu-system-x86_64"} {
-			peers.Require(t, name)
-		}
+	for _, name := range []string{"libvirtd", "qemu-system-x86_64"} {
+		peers.Require(t, name)
 	}
 	timing := story.Shortened()
 	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // Each query needs an SSH login.
@@ -37,10 +37,8 @@ func TestHypervisor(t *testing.T) {
 // TestFenceAgent checks a failover through a ClusterLabs fence agent.
 func TestFenceAgent(t *testing.T) {
 	t.Parallel()
-	if !testing.Short() {
-		for _, name := range []string{"ipmi_sim", "ipmitool", "fence_ipmilan"} {
-			peers.Require(t, name)
-		}
+	for _, name := range []string{"ipmi_sim", "ipmitool", "fence_ipmilan"} {
+		peers.Require(t, name)
 	}
 	timing := story.Shortened()
 	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // Each query starts two programs.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -17,9 +19,6 @@ import (
 // address is replaced. nodefence capture watches the same outage.
 func TestVirtualBMC(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	pyghmi.Require(t)
 	_, err := controlplane.EnsureBinaries(t.Context(), t.Output())
 	must(t, err)

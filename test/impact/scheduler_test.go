@@ -1,3 +1,5 @@
+//go:build integration
+
 package impact
 
 import (
@@ -34,9 +36,6 @@ var schedulerMessages = map[impact.Cause][]string{
 // real scheduler places the replacement pods. If only one pod moves, the outcome and its cause must match. If several
 // compete, the scheduler's choice of nodes decides which remain pending, so some mismatches are allowed.
 func TestPredictionsMatchScheduler(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), os.Stderr)
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(*clusters)*2*time.Minute)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package operators
 
 import (
@@ -55,9 +57,6 @@ func TestMain(m *testing.M) {
 // server returns an administrator's client for the API server, which has all CRDs and roles installed.
 func server(t *testing.T) *dynamic.DynamicClient {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	cluster.once.Do(func() { cluster.err = startCluster(t) })
 	if cluster.err != nil {
 		t.Fatal(cluster.err)

@@ -129,7 +129,7 @@ func Find(name string) (string, error) {
 func missing(t testing.TB, name string, err error) {
 	t.Helper()
 	reason := Prefix + name + " is missing: " + err.Error()
-	if os.Getenv("CI") == "true" {
+	if os.Getenv("CI") != "" {
 		t.Fatal(reason)
 		return
 	}

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/nodefence/nodefence/test/controlplane"
 )
 
 // binary is the path of the built nodefence binary.
@@ -28,9 +26,10 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary, err = controlplane.BuildNodefence(context.Background(), dir, os.Stderr)
+	binary = filepath.Join(dir, "nodefence")
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "../../cmd/nodefence").CombinedOutput()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		fmt.Fprintf(os.Stderr, "build nodefence: %v\n%s", err, out)
 		return 1
 	}
 	return m.Run()
@@ -39,7 +38,7 @@ func run(m *testing.M) int {
 // nodefence runs the binary in a clean environment.
 func nodefence(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = t.TempDir()

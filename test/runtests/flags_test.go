@@ -6,13 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/internal/programs"
 )
 
 // TestFlagsStayWithTheTests runs make in a shell that has the test flags. Make must remove them for a
 // release or a benchmark, pass them once to tests and local builds, and keep the user's own flags.
 func TestFlagsStayWithTheTests(t *testing.T) {
-	ours := strings.Join(controlplane.GoFlags(), " ")
+	flags, err := programs.GoFlags()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ours := strings.Join(flags, " ")
 	for target, want := range map[string]string{
 		"build OPTIMIZE=1": "-p=1", "release": "-p=1", "bench": "-trimpath -p=1", "build": ours + " -p=1", "test": ours + " -p=1",
 	} {
@@ -29,7 +33,7 @@ func TestFlagsStayWithTheTests(t *testing.T) {
 // TestStartsWithoutLargeDependencies checks that the first run reports its progress within seconds.
 func TestStartsWithoutLargeDependencies(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}").Output()
-	if got := strings.TrimSpace(string(out)); err != nil || got != "golang.org/x/sync" {
+	if got := strings.TrimSpace(string(out)); err != nil || got != "" {
 		t.Errorf("runtests depends on these modules (%v):\n%s", err, got)
 	}
 }

@@ -1,8 +1,8 @@
-// Command runtests implements `make test` and, with -nightly [PART], `make nightly`. It prepares the tests'
-// dependencies, runs the tests and reports their progress. Its summary names every test that did not run.
-// In CI, such a test is a failure.
+// Command runtests implements `make test`, `make test-integration` (-integration) and `make nightly`
+// (-nightly [PART]). It runs go test, and prints one line per package, then the failures, then the totals.
+// The summary names every test that lacked a third-party program.
 //
-// It must not import client-go, even indirectly, or the first run would show no progress for minutes.
+// It imports no other module, so that the first run shows its progress within seconds.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -34,7 +34,8 @@ func status() int {
 }
 
 func run(ctx context.Context, args []string) error {
-	if err := useTestFlags(); err != nil {
+	steps, err := choose(args)
+	if err != nil {
 		return err
 	}
 	dir, err := os.MkdirTemp("", "nft-") // The name is short because Unix socket paths have a length limit.
@@ -50,46 +51,90 @@ func run(ctx context.Context, args []string) error {
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return err
 	}
-	notRun := filepath.Join(dir, "not-run")
-	p, tools, err := choose(ctx, args)
+	if slices.ContainsFunc(steps, func(s step) bool { return s.tag == integrationTag }) {
+		if err := prepareControlPlane(ctx, dir); err != nil {
+			return err
+		}
+	}
+	r := newReport(os.Stdout)
+	for _, s := range steps {
+		if ctx.Err() == nil {
+			err = errors.Join(err, s.execute(ctx, r))
+		}
+	}
+	return errors.Join(err, context.Cause(ctx), r.close())
+}
+
+// choose returns the plan for the command line.
+func choose(args []string) ([]step, error) {
+	if len(args) == 0 {
+		return unit, nil
+	}
+	tests, err := findTests(os.DirFS("."))
+	if err != nil {
+		return nil, err
+	}
+	switch args[0] {
+	case "-integration":
+		return integration(tests), nil
+	case "-nightly":
+		return nightly(tests, strings.Join(args[1:], " "))
+	}
+	return nil, errors.New("usage: runtests [-integration | -nightly [PART]]")
+}
+
+// prepareControlPlane installs or builds Kubernetes and nodefence, which the first test would otherwise do without
+// showing any progress. Each test installs the other programs that it needs.
+func prepareControlPlane(ctx context.Context, dir string) error {
+	selection, err := programs.Select(ctx, os.Stdout)
 	if err != nil {
 		return err
 	}
-	if err := prepare(ctx, p, tools, dir); err != nil {
+	if _, err := selection.Build(ctx, os.Stdout); err != nil {
 		return err
 	}
-	fmt.Println("Running the tests ...")
-	r := newReport(os.Stdout)
-	stop := r.showProgress(20 * time.Second)
-	testErr := p.run(ctx, r, notRun)
-	stop()
-	missing := readLines(notRun)
-	r.close(missing)
-	switch {
-	case testErr != nil:
-		return testErr
-	case r.failed > 0:
-		return fmt.Errorf("%d tests failed", r.failed)
-	case r.passed == 0:
-		return errors.New("no tests ran")
-	case len(missing) > 0 && os.Getenv("CI") != "":
-		return fmt.Errorf("%d tests did not run, which is a failure when CI is set", len(missing))
+	// Tests share this binary, because it takes each one seconds to find that the binary is current.
+	fmt.Println("Building nodefence ...")
+	binary, err := programs.BuildNodefence(ctx, dir, os.Stdout)
+	if err != nil {
+		return err
 	}
-	return nil
+	return os.Setenv(programs.Built, binary)
 }
 
-// choose returns the plan for the command line, and the tools to install for it in advance.
-func choose(ctx context.Context, args []string) (p plan, tools []string, err error) {
-	switch {
-	case len(args) > 0 && args[0] == "-nightly":
-		p, err = nightly(strings.Join(args[1:], " "))
-		return p, nil, errors.Join(err, os.Setenv(programs.Pinned, "1"))
-	case len(args) > 0:
-		return plan{{{flags: "-p 1 " + strings.Join(args, " ")}}}, nil, nil
+// execute compiles and runs the step's tests, and adds their results to r.
+func (s step) execute(ctx context.Context, r *report) error {
+	dir := "./" + s.module
+	build := append([]string{"-tags=" + s.tag, fmt.Sprint("-race=", s.race)}, s.packages...)
+	var env []string
+	if s.race {
+		env = append(env, "CGO_ENABLED=1")
 	}
-	fmt.Println("Run `make nightly` for the slow tests: longer scenarios and simulations, upgrades, measurements, browser tests, the image build, a real Ceph cluster, watchdog tests on QEMU, and deeper state searches.")
-	packages, err := listPackages(ctx, ".")
-	return daily(packages), dailyTools, err
+	// Compile first, to show progress, and because a step's -p would start more compilers than there are CPUs.
+	fmt.Println("Compiling the tests ...")
+	err := programs.Compile(ctx, os.Stdout, dir, env, "list", append([]string{"-export", "-test"}, build...)...)
+	if err != nil {
+		return fmt.Errorf("compile the tests: %w", err)
+	}
+	// Trade memory for CPU time, except where nodefence must collect garbage as it does for users.
+	if os.Getenv("GOGC") == "" && !slices.Contains(s.packages, "./test/e2e") {
+		env = append(env, "GOGC=400")
+	}
+	fmt.Println("Running the tests ...")
+	args := []string{"test", "-json", "-vet=off", "-timeout=60m", "-run=" + s.run, "-skip=" + s.skip}
+	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, build, strings.Fields(s.flags))...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
+	// The tests receive Ctrl-C only once, from runtests, so that they can clean up.
+	programs.OwnGroup(cmd)
+	events, output := io.Pipe()
+	cmd.Stdout = output
+	cmd.Stderr = os.Stderr
+	go func() { _ = output.CloseWithError(cmd.Run()) }()
+	if err := r.read(events); err != nil {
+		return fmt.Errorf("go test: %w", err)
+	}
+	return nil
 }
 
 // remove deletes the tests' files. It retries, because the child processes of an interrupted test
@@ -102,42 +147,4 @@ func remove(dir string) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	fmt.Fprintln(os.Stderr, "runtests: could not remove", dir)
-}
-
-func command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", args...)
-	// Use a separate process group, so that the tests receive Ctrl-C only once, from runtests, and can clean up.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = 20 * time.Second
-	return cmd
-}
-
-func goTest(ctx context.Context, r *report, env []string, args ...string) error {
-	pr, pw := io.Pipe()
-	failures := make(chan int)
-	go func() { failures <- r.read(pr) }()
-	cmd := command(ctx, args...)
-	cmd.Env = env
-	cmd.Stdout = pw
-	cmd.Stderr = os.Stderr
-	err := cmd.Run()
-	_ = pw.Close() // This sends EOF to the reader, and cannot fail.
-	failed := <-failures
-	if ctx.Err() != nil {
-		return errors.New("interrupted")
-	}
-	var exit *exec.ExitError
-	if err != nil && (!errors.As(err, &exit) || failed == 0) {
-		return fmt.Errorf("go test: %w", err)
-	}
-	return nil
-}
-
-func readLines(path string) []string {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil // The file does not exist if all tests ran.
-	}
-	return strings.FieldsFunc(string(b), func(c rune) bool { return c == '\n' })
 }

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"os"
+	"runtime"
 	"slices"
 	"strings"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // step is one run of go test.
@@ -15,47 +12,34 @@ type step struct {
 	// module is the directory of the module, or empty for the main one.
 	module   string
 	packages []string
+	// tag is a build tag, or empty.
+	tag  string
+	race bool
 	// run and skip are the patterns of the flags -run and -skip.
 	run, skip string
 	// flags are the other arguments.
 	flags string
 }
 
-func (s step) arguments() []string {
-	args := []string{"-C", s.dir(), "test", "-json", "-vet=off", "-timeout", "60m", "-run=" + s.run, "-skip=" + s.skip}
-	return slices.Concat(args, s.packages, strings.Fields(s.flags))
-}
-
-func (s step) dir() string { return "./" + s.module }
-
-// environment trades memory for CPU time, unless GOGC is set. The scenarios on a real control plane
-// are exempt, because their nodefence must collect garbage as it does for users.
-func (s step) environment(notRun string) []string {
-	env := os.Environ()
-	if !slices.Contains(s.packages, "./test/e2e") {
-		env = append([]string{"GOGC=400"}, env...)
-	}
-	return append(env, "NODEFENCE_NOT_RUN="+notRun)
-}
-
-// plan is a list of lanes, which run concurrently because most tests wait. The steps of a lane run in order.
-type plan [][]step
-
+// The build tags of test files.
 const (
-	// dailyScenarios are the tests in test/e2e that `make test` runs: failover, crashes, permissions and
-	// the installation. A test that none of these lists names runs in the nightly part "scenarios".
-	dailyScenarios = "TestStories|TestCrashes|TestStolenTokens|TestInstall|TestSplitBrain"
+	// integrationTag marks tests that need a real control plane or third-party programs.
+	integrationTag = "integration"
+	// nightlyTag marks tests that need only Go, but are too slow to run for every change.
+	nightlyTag = "nightly"
+)
+
+// The tests in test/e2e take over an hour, so these lists divide them. A test that is in none of them runs in
+// the nightly part "scenarios".
+const (
+	// coreScenarios run in `make test-integration`: failover, crashes, permissions and the installation.
+	coreScenarios = "TestStories|TestCrashes|TestStolenTokens|TestInstall|TestSplitBrain"
 	// guides follow the documentation and the advice that commands print.
 	guides = "TestManual|TestReadme|TestFirstHourInTheCloud|TestTenNodes|TestRemedies|TestColumns"
 	// installations install, upgrade or remove nodefence or the demo, or check what is installed.
 	installations = "TestVersions|TestUpgrade|TestInstallFiveThousandNodes|TestCascadingDeletion|TestHelmTakeover|TestHelmUpgrade|TestRights|TestLongRecord|TestInterrupted"
 	// integrations involve detectors, hypervisors, fence agents, emulators or Ceph.
 	integrations = "TestDetectors|TestClusterAPI|TestVirtualMachines|TestFailedHost|TestHypervisor|TestFenceAgent|TestVirtualBMC|TestMoto|TestStorageFence"
-	// longSimulations simulate a whole day, or hundreds of cases.
-	longSimulations = "TestOwnersOfAHeldWorkload|TestOwnersOfAWorkloadWithoutAPlace|TestOwnersInAStorm|TestNotFenceable|TestManyFailovers|TestFailoversInWaves"
-	// expensive are the measurements of the largest inputs, and the test that builds controller-gen,
-	// which `make lint` also runs.
-	expensive = "TestScale|TestSpeed|TestLargeFiles|TestGeneratedFilesAreCurrent"
 )
 
 // exactly returns a pattern that matches only the tests in the lists.
@@ -63,41 +47,34 @@ func exactly(lists ...string) string { return "^(" + strings.Join(lists, "|") + 
 
 func only(packages ...string) []string { return packages }
 
-// separate are the packages that have their own steps.
-var separate = only("./test/e2e", "./test/controlplane", "./test/impact", "./test/search", "./test/simulation", "./test/stacked", "./test/watchdog", "./test/lab/ceph")
+// scenarios runs a list of tests in test/e2e.
+func scenarios(list string) step {
+	return step{packages: only("./test/e2e"), tag: integrationTag, run: exactly(list), flags: "-parallel 4"}
+}
 
-// slowest lists the packages that take longest, mostly by waiting. They start first, because they
-// would leave the CPUs idle at the end. An entry includes its subpackages.
-var slowest = only("./controller/notify", "./providers/fenceagent", "./providers/ipmi", "./test/demo", "./test/operators",
-	"./providers/libvirt", "./test/promises", "./test/story", "./providers", "./test/lab", "./fencing", "./cmd")
+// overlap runs more packages than there are CPUs, because tests that use real sockets mostly wait.
+var overlap = fmt.Sprint("-p ", runtime.GOMAXPROCS(0)+3)
 
-// dailyTools are the third-party programs that take long to install, in the order in which the
-// daily tests need them. Tests install any others themselves.
-var dailyTools = []string{"ipmi_sim", "ipmitool", "fence_ipmilan", "prometheus-alertmanager", "libvirtd", "qemu-system-x86_64", "promtool"}
+// unit is the plan of `make test`.
+var unit = []step{{packages: only("./..."), flags: "-short " + overlap}}
 
-// daily returns the plan of `make test` for the packages of the main module. It includes every test
-// that detects a mutation.
-func daily(packages []string) plan {
-	others := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(separate, p) })
-	rank := func(p string) int {
-		i := slices.IndexFunc(slowest, func(s string) bool { return strings.HasPrefix(p+"/", s+"/") })
-		if i < 0 {
-			return len(slowest)
+// integration returns the plan of `make test-integration`. It does not repeat the tests of `make test`.
+func integration(tests []test) []step {
+	ownSteps := only("./test/e2e", "./test/controlplane", "./test/impact", "./test/stacked", "./test/watchdog", "./test/lab/ceph")
+	var packages, names []string
+	for _, t := range tests {
+		if t.tag == integrationTag && !slices.Contains(ownSteps, t.pkg) {
+			packages = append(packages, t.pkg)
+			names = append(names, t.name)
 		}
-		return i
 	}
-	slices.SortStableFunc(others, func(a, b string) int { return rank(a) - rank(b) })
-	return plan{
-		// All start immediately, because the longest one takes as long as any lane.
-		{{packages: only("./test/e2e"), run: exactly(dailyScenarios), flags: "-parallel 5"}},
-		{{packages: others, skip: exactly(expensive), flags: "-p 7"}},
-		// With -short, a controller crashes at every seventh call instead of at each one.
-		{{packages: only("./test/simulation"), skip: exactly("TestSeeds", longSimulations), flags: "-short"}},
-		{
-			{packages: only("./test/simulation"), run: exactly("TestSeeds"), flags: "-seeds 40 -parallel 1"},
-			{packages: only("./test/search"), flags: "-states 300"},
-			{module: "test/deploy", packages: only("./...")},
-		},
+	slices.Sort(packages)
+	return []step{
+		{packages: slices.Compact(packages), tag: integrationTag, run: exactly(names...), flags: overlap},
+		{module: "test/deploy", packages: only("./...")},
+		// With -short, `make test` runs only the first of the demo's scenarios.
+		{packages: only("./test/demo"), run: exactly("TestDemo")},
+		scenarios(coreScenarios),
 	}
 }
 
@@ -107,85 +84,61 @@ type part struct {
 	steps []step
 }
 
-// parts contain the tests that `make test` omits or shortens.
-var parts = []part{
-	{"scenarios", []step{
-		{packages: only("./test/e2e"), skip: exactly(dailyScenarios, guides, installations, integrations), flags: "-parallel 4"},
-		{packages: only("./test/controlplane", "./test/impact"), flags: "-p 1"},
-	}},
-	{"guides", []step{{packages: only("./test/e2e"), run: exactly(guides), flags: "-parallel 4"}}},
-	{"installations", []step{{packages: only("./test/e2e"), run: exactly(installations), flags: "-parallel 4"}}},
-	{"integrations", []step{
-		{packages: only("./test/e2e"), run: exactly(integrations), flags: "-parallel 4"},
-		{packages: only("./test/lab/ceph")},
-	}},
-	{"stacked", []step{{packages: only("./test/stacked"), flags: "-parallel 2"}}},
-	{"pages", []step{{module: "test/page", packages: only("./...")}}},
-	{"image", []step{{module: "test/image", packages: only("./...")}}},
-	{"simulations", []step{
-		{packages: only("./test/simulation"), skip: exactly("TestSeeds")},
-		{packages: only("./config/...", "./controller/..."), run: exactly(expensive), flags: "-p 1"},
-	}},
-	{"seeds", []step{{packages: only("./test/simulation"), run: exactly("TestSeeds")}}},
-	{"searches", []step{
-		{packages: only("./test/search")},
-		{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
-		{packages: only("./providers/watchdog/protocol"), flags: "-deep"},
-	}},
-	{"agent", []step{{packages: only("./providers/watchdog/agent"), run: exactly("TestSeeds|TestFaults"), flags: "-seeds 200 -all-faults"}}},
-	{"watchdog", []step{{packages: only("./test/watchdog")}}},
+// parts returns the tests that `make test` and `make test-integration` omit or shorten.
+func parts(tests []test) []part {
+	simulation := only("./test/simulation")
+	return []part{
+		{"scenarios", []step{
+			{packages: only("./test/e2e"), tag: integrationTag, skip: exactly(coreScenarios, guides, installations, integrations), flags: "-parallel 4"},
+			{packages: only("./test/controlplane", "./test/impact"), tag: integrationTag, flags: "-p 1"},
+		}},
+		{"guides", []step{scenarios(guides)}},
+		{"installations", []step{scenarios(installations)}},
+		{"integrations", []step{scenarios(integrations), {packages: only("./test/lab/ceph"), tag: integrationTag}}},
+		{"stacked", []step{{packages: only("./test/stacked"), tag: integrationTag, flags: "-parallel 2"}}},
+		{"pages", []step{{module: "test/page", packages: only("./...")}}},
+		{"image", []step{{module: "test/image", packages: only("./...")}}},
+		{"long", []step{{packages: only("./..."), tag: nightlyTag, flags: overlap}}},
+		{"simulations", []step{{packages: simulation, tag: integrationTag, skip: exactly("TestSeeds"), flags: "-long"}}},
+		{"seeds", []step{{packages: simulation, run: exactly("TestSeeds"), flags: "-long"}}},
+		{"searches", []step{
+			{packages: only("./test/search"), flags: "-states 2000"},
+			{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
+			{packages: only("./providers/watchdog/protocol"), flags: "-deep"},
+		}},
+		{"agent", []step{{packages: only("./providers/watchdog/agent"), run: exactly("TestSeeds"), flags: "-seeds 200"}}},
+		{"watchdog", []step{{packages: only("./test/watchdog"), tag: integrationTag}}},
+		{"race", []step{
+			// The detector slows the simulation about tenfold. The seeds mix all features and faults.
+			{packages: simulation, race: true, run: "^TestSeeds$|Standby|Leader", flags: "-short"},
+			{packages: only("./controller/...", "./cmd/nodefence/internal/daemon/...", "./providers/..."), race: true, flags: "-short " + overlap},
+		}},
+		{"fuzz", fuzz(tests)},
+	}
 }
 
-// nightly returns the plan of the named part, or of all parts if name is empty. The plan has one lane,
-// because some of the tests measure time.
-func nightly(name string) (plan, error) {
-	var lane []step
+// fuzz returns a step for each fuzz target, because go test fuzzes only one at a time.
+func fuzz(tests []test) (steps []step) {
+	for _, t := range tests {
+		if strings.HasPrefix(t.name, "Fuzz") {
+			steps = append(steps, step{packages: only(t.pkg), tag: t.tag, run: exactly(t.name), flags: "-fuzztime 20s -fuzz " + exactly(t.name)})
+		}
+	}
+	return steps
+}
+
+// nightly returns the plan of the named part, or of all parts if name is empty.
+func nightly(tests []test, name string) ([]step, error) {
+	var steps []step
 	var names []string
-	for _, p := range parts {
+	for _, p := range parts(tests) {
 		names = append(names, p.name)
 		if name == "" || name == p.name {
-			lane = append(lane, p.steps...)
+			steps = append(steps, p.steps...)
 		}
 	}
-	if len(lane) == 0 {
+	if len(steps) == 0 {
 		return nil, fmt.Errorf("unknown part %q; the parts are: %s", name, strings.Join(names, ", "))
 	}
-	return plan{lane}, nil
-}
-
-// listPackages returns the packages of the module in dir, as relative paths. It downloads no module.
-func listPackages(ctx context.Context, dir string) ([]string, error) {
-	cmd := command(ctx, "-C", dir, "list", "-find", "-f", ".{{slice .ImportPath (len .Module.Path)}}", "./...")
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go list: %w", err)
-	}
-	return strings.Fields(string(out)), nil
-}
-
-// modules returns the directories of the plan's modules.
-func (p plan) modules() (dirs []string) {
-	for _, s := range slices.Concat(p...) {
-		if !slices.Contains(dirs, s.dir()) {
-			dirs = append(dirs, s.dir())
-		}
-	}
-	return dirs
-}
-
-// run counts failed tests in r. It returns an error only if tests could not run.
-func (p plan) run(ctx context.Context, r *report, notRun string) error {
-	var lanes errgroup.Group
-	for _, lane := range p {
-		lanes.Go(func() error {
-			for _, s := range lane {
-				if err := goTest(ctx, r, s.environment(notRun), s.arguments()...); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	return lanes.Wait()
+	return steps, nil
 }

@@ -2,48 +2,30 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// declared returns the packages of the main module, and the packages that declare each test.
-func declared(t *testing.T) (packages []string, tests map[string][]string) {
+func declared(t *testing.T) []test {
 	t.Helper()
-	packages, err := listPackages(t.Context(), "../..")
+	tests, err := findTests(os.DirFS("../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests = map[string][]string{}
-	function := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
-	for _, pkg := range packages {
-		files, err := filepath.Glob(filepath.Join("../..", pkg, "*_test.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, match := range function.FindAllStringSubmatch(string(text), -1) {
-				tests[match[1]] = append(tests[match[1]], pkg)
-			}
-		}
-	}
-	return packages, tests
+	return tests
 }
 
-// includes reports whether the plan runs a test of the main module.
-func (p plan) includes(pkg, test string) bool {
-	return slices.ContainsFunc(slices.Concat(p...), func(s step) bool {
+// includes reports whether one of the steps runs a test of the main module.
+func includes(steps []step, t test) bool {
+	return slices.ContainsFunc(steps, func(s step) bool {
 		listed := slices.ContainsFunc(s.packages, func(pattern string) bool {
 			parent, below := strings.CutSuffix(pattern, "...")
-			return pattern == pkg || below && strings.HasPrefix(pkg+"/", parent)
+			return pattern == t.pkg || below && strings.HasPrefix(t.pkg+"/", parent)
 		})
-		return s.module == "" && listed && regexp.MustCompile(s.run).MatchString(test) && (s.skip == "" || !regexp.MustCompile(s.skip).MatchString(test))
+		return s.module == "" && listed && (t.tag == "" || t.tag == s.tag) &&
+			regexp.MustCompile(s.run).MatchString(t.name) && (s.skip == "" || !regexp.MustCompile(s.skip).MatchString(t.name))
 	})
 }
 
@@ -57,76 +39,67 @@ func TestDailyPlanDetectsEveryMutation(t *testing.T) {
 	if len(rows) < 100 {
 		t.Fatalf("results.md names only %d tests", len(rows))
 	}
-	packages, tests := declared(t)
-	p := daily(packages)
+	tests := declared(t)
 	for _, row := range rows {
-		mutation, test := row[1], row[2]
-		// No mutation runs against a real control plane, Ceph or QEMU, so ignore tests of the same name in those packages.
-		in := slices.DeleteFunc(slices.Clone(tests[test]), func(pkg string) bool { return pkg != "./test/simulation" && slices.Contains(separate, pkg) })
-		if len(in) == 0 {
-			t.Errorf("%s: no daily package declares %s; run `make mutations` and update results.md", mutation, test)
-		}
-		for _, pkg := range in {
-			if !p.includes(pkg, test) {
-				t.Errorf("%s: `make test` does not run %s in %s, which detects this mutation", mutation, test, pkg)
-			}
+		if !slices.ContainsFunc(tests, func(c test) bool { return c.name == row[2] && includes(unit, c) }) {
+			t.Errorf("%s: `make test` does not run %s, which detects this mutation", row[1], row[2])
 		}
 	}
 }
 
-// TestEveryTestIsInAPlan checks that a test which `make test` omits is run by `make nightly`.
+// TestEveryTestIsInAPlan fails for a test that no Make target runs, such as one with a misspelled tag.
 func TestEveryTestIsInAPlan(t *testing.T) {
-	packages, tests := declared(t)
-	p := daily(packages)
-	if !p.includes("./test/e2e", "TestStories") || p.includes("./test/e2e", "TestZones") || p.includes("./config", "TestLargeFiles") {
-		t.Fatal("the daily plan must include TestStories, and neither TestZones nor TestLargeFiles")
-	}
-	all, err := nightly("")
+	tests := declared(t)
+	slow, err := nightly(tests, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for test, in := range tests {
-		for _, pkg := range in {
-			if !p.includes(pkg, test) && !all.includes(pkg, test) {
-				t.Errorf("neither `make test` nor `make nightly` runs %s in %s", test, pkg)
-			}
+	all := slices.Concat(unit, integration(tests), slow)
+	if includes(all, test{"./fencing", "TestAddedLater", "unknown"}) {
+		t.Error("a test with an unknown tag counts as included")
+	}
+	for _, c := range tests {
+		if !includes(all, c) {
+			t.Errorf("no Make target runs %+v", c)
 		}
 	}
-	for name := range strings.SplitSeq(strings.Join([]string{dailyScenarios, guides, installations, integrations, longSimulations, expensive}, "|"), "|") {
-		if tests[name] == nil {
-			t.Errorf("plan.go names %s, which no package declares", name)
+	for name := range strings.SplitSeq(strings.Join([]string{coreScenarios, guides, installations, integrations}, "|"), "|") {
+		if !slices.Contains(tests, test{"./test/e2e", name, integrationTag}) {
+			t.Errorf("plan.go names %s, which is not an integration test in test/e2e", name)
 		}
 	}
 }
 
-// TestEveryScenarioRunsOnce checks that each test in test/e2e, including a future one, is in exactly one plan.
+// TestEveryScenarioRunsOnce checks that each integration test in test/e2e, including a future one, is in exactly one plan.
 func TestEveryScenarioRunsOnce(t *testing.T) {
-	packages, tests := declared(t)
-	tests["TestAddedLater"] = []string{"./test/e2e"}
-	plans := map[string]plan{"make test": daily(packages)}
-	for _, p := range parts {
-		var err error
-		plans[p.name], err = nightly(p.name)
-		if err != nil {
-			t.Fatal(err)
+	tests := append(declared(t), test{"./test/e2e", "TestAddedLater", integrationTag})
+	plans := append(parts(tests), part{"make test-integration", integration(tests)})
+	for _, c := range tests {
+		if c.pkg != "./test/e2e" || c.tag != integrationTag {
+			continue
 		}
-	}
-	for test, in := range tests {
 		var by []string
-		for name, p := range plans {
-			if p.includes("./test/e2e", test) {
-				by = append(by, name)
+		for _, p := range plans {
+			if includes(p.steps, c) {
+				by = append(by, p.name)
 			}
 		}
-		if slices.Contains(in, "./test/e2e") && len(by) != 1 {
-			t.Errorf("%s is run by %q, want exactly one plan", test, by)
+		if len(by) != 1 {
+			t.Errorf("%s is run by %q, want exactly one plan", c.name, by)
 		}
+	}
+}
+
+func TestFuzzPartFindsTheTargets(t *testing.T) {
+	steps := fuzz(declared(t))
+	if !includes(steps, test{"./config", "FuzzParse", ""}) || !includes(steps, test{"./providers/ipmi", "FuzzParse", ""}) {
+		t.Errorf("got %+v, want FuzzParse in both config and ipmi", steps)
 	}
 }
 
 func TestUnknownPartListsTheParts(t *testing.T) {
-	_, err := nightly("seed")
-	for _, p := range parts {
+	_, err := nightly(nil, "seed")
+	for _, p := range parts(nil) {
 		if err == nil || !strings.Contains(err.Error(), p.name) {
 			t.Errorf("error %v does not list the part %s", err, p.name)
 		}
@@ -142,7 +115,7 @@ func TestWorkflowRunsEveryPart(t *testing.T) {
 	for _, match := range regexp.MustCompile(`nightly PART=(\S+)`).FindAllStringSubmatch(string(workflow), -1) {
 		got = append(got, match[1])
 	}
-	for _, p := range parts {
+	for _, p := range parts(nil) {
 		want = append(want, p.name)
 	}
 	if !slices.Equal(got, want) {

@@ -3,14 +3,12 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"path"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
-	"sync"
-	"time"
 )
 
 // event is one line of go test -json.
@@ -19,60 +17,21 @@ type event struct {
 	Elapsed                       float64
 }
 
-// report counts tests and prints one line per package, and the full output of each failure.
+// report counts tests and prints one line per package. It keeps the skips and the failures for the end.
 type report struct {
-	mu                      sync.Mutex
 	out                     io.Writer
 	passed, failed, skipped int
-	skips                   []string
-	outputs                 map[string]*strings.Builder
-	// running has an entry for each running test binary.
-	running []string
+	skips, failures         strings.Builder
+	// running holds the output of each unfinished test and package.
+	running map[string][]byte
 }
 
-func newReport(out io.Writer) *report {
-	return &report{out: out, outputs: map[string]*strings.Builder{}}
-}
+func newReport(out io.Writer) *report { return &report{out: out, running: map[string][]byte{}} }
 
-// showProgress prints the counts and the running packages at each interval, until stop is called.
-func (r *report) showProgress(interval time.Duration) (stop func()) {
-	begin := time.Now()
-	done := make(chan struct{})
-	var printing sync.WaitGroup
-	printing.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(interval):
-				r.printProgress(time.Since(begin))
-			}
-		}
-	})
-	return func() {
-		close(done)
-		printing.Wait()
-	}
-}
-
-func (r *report) printProgress(elapsed time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var names []string
-	for _, pkg := range r.running {
-		names = append(names, path.Base(pkg))
-	}
-	if len(names) == 0 {
-		names = []string{"the linker"}
-	}
-	fmt.Fprintf(r.out, "  %s: %d tests passed and %d failed so far; running: %s\n", elapsed.Round(time.Second), r.passed, r.failed, strings.Join(names, " "))
-}
-
-// read processes the output of one run of go test and returns the number of failed tests. It is safe
-// for concurrent use.
-func (r *report) read(in io.Reader) (failed int) {
+// read processes the output of one run of go test.
+func (r *report) read(in io.Reader) error {
 	s := bufio.NewScanner(in)
-	s.Buffer(make([]byte, 0, 1<<16), 1<<24)
+	s.Buffer(nil, 1<<24)
 	for s.Scan() {
 		var e event
 		if json.Unmarshal(s.Bytes(), &e) != nil {
@@ -80,83 +39,76 @@ func (r *report) read(in io.Reader) (failed int) {
 			continue
 		}
 		r.add(e)
-		if e.Action == "fail" && e.Test != "" {
-			failed++
-		}
 	}
-	return failed
+	return s.Err()
 }
 
 func (r *report) add(e event) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	key := e.Package + " " + e.Test
+	name := e.Package + " " + e.Test
 	switch e.Action {
-	case "start":
-		r.running = append(r.running, e.Package)
-		return
-	case "output":
-		if r.outputs[key] == nil {
-			r.outputs[key] = &strings.Builder{}
-		}
-		r.outputs[key].WriteString(e.Output)
-		return
 	case "build-output":
-		fmt.Fprint(r.out, e.Output)
-		return
+		r.failures.WriteString(e.Output)
+	case "output":
+		if !strings.HasPrefix(e.Output, "=== ") {
+			r.running[name] = append(r.running[name], e.Output...)
+		}
 	case "pass", "fail", "skip":
-	default:
-		return
-	}
-	text := ""
-	if b := r.outputs[key]; b != nil {
-		text = b.String()
-		delete(r.outputs, key)
-	}
-	if e.Test == "" {
-		if i := slices.Index(r.running, e.Package); i >= 0 {
-			r.running = slices.Delete(r.running, i, i+1)
+		if e.Test == "" {
+			r.endPackage(e)
+		} else {
+			r.endTest(name, e.Action)
 		}
-		if e.Action == "fail" || e.Action == "pass" {
-			fmt.Fprintf(r.out, "%-4s %s %.1fs\n", map[string]string{"pass": "ok", "fail": "FAIL"}[e.Action], e.Package, e.Elapsed)
-		}
-		if e.Action == "fail" {
-			fmt.Fprint(r.out, text)
-		}
-		return
 	}
-	switch e.Action {
+}
+
+func (r *report) endTest(name, result string) {
+	output := string(r.running[name])
+	delete(r.running, name)
+	switch result {
 	case "pass":
 		r.passed++
-		if e.Elapsed > 5 {
-			fmt.Fprintf(r.out, "     %s %.1fs\n", e.Test, e.Elapsed)
-		}
 	case "fail":
 		r.failed++
-		fmt.Fprintf(r.out, "FAIL %s %s\n%s", e.Package, e.Test, text)
+		fmt.Fprintf(&r.failures, "\nFAIL %s\n%s", name, output)
 	case "skip":
 		r.skipped++
-		r.skips = append(r.skips, e.Package+" "+e.Test+": "+strings.TrimSpace(lastLine(text)))
+		log, _, _ := strings.Cut(output, "--- SKIP")
+		log = strings.TrimSpace(log)
+		fmt.Fprintf(&r.skips, "skipped: %s: %s\n", name, strings.TrimSpace(log[strings.LastIndex(log, "\n")+1:]))
 	}
 }
 
-func lastLine(text string) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	for _, l := range lines {
-		if !strings.HasPrefix(strings.TrimSpace(l), "---") && !strings.HasPrefix(l, "===") {
-			return l
+func (r *report) endPackage(e event) {
+	prefix := e.Package + " "
+	output := r.running[prefix]
+	delete(r.running, prefix)
+	switch e.Action {
+	case "pass":
+		fmt.Fprintf(r.out, "ok   %s %.1fs\n", e.Package, e.Elapsed)
+	case "fail":
+		fmt.Fprintf(r.out, "FAIL %s %.1fs\n", e.Package, e.Elapsed)
+		// After a crash or a timeout, the stack trace is in the output of a test that has no result.
+		for _, name := range slices.Sorted(maps.Keys(r.running)) {
+			if strings.HasPrefix(name, prefix) {
+				r.endTest(name, "fail")
+			}
 		}
+		// A package can also fail outside its tests, for example in a check for leaks.
+		if !strings.Contains(r.failures.String(), "\nFAIL "+prefix) {
+			r.failed++
+		}
+		r.failures.Write(output)
 	}
-	return ""
 }
 
-func (r *report) close(missing []string) {
-	for _, s := range r.skips {
-		fmt.Fprintln(r.out, "skipped:", s)
+// close prints the summary. It returns an error if a test failed, or if none ran.
+func (r *report) close() error {
+	fmt.Fprintf(r.out, "%s%s%d passed, %d failed, %d skipped\n", &r.skips, &r.failures, r.passed, r.failed, r.skipped)
+	switch {
+	case r.failed > 0:
+		return fmt.Errorf("%d tests failed", r.failed)
+	case r.passed == 0:
+		return errors.New("no tests ran")
 	}
-	sort.Strings(missing)
-	for _, m := range missing {
-		fmt.Fprintln(r.out, "NOT RUN:", m)
-	}
-	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, r.failed, r.skipped)
+	return nil
 }

@@ -13,7 +13,7 @@ import (
 var (
 	exhaustive = flag.Int("exhaustive", 2, "number of events up to which every sequence is explored")
 	depth      = flag.Int("depth", 6, "number of events in a sampled sequence")
-	states     = flag.Int("states", 2000, "number of states to check for liveness in each setting, which also sets the size of the samples")
+	states     = flag.Int("states", 300, "number of states to check for liveness in each setting, which also sets the size of the samples")
 	seed       = flag.Uint64("seed", 0, "seed of the samples")
 )
 

@@ -20,7 +20,7 @@ func TestPauseAtEveryCall(t *testing.T) {
 			config := surveyed(incident.config) + channels
 			calls := callsOfIncident(t, config, incident.fail)
 			for i, c := range calls {
-				if testing.Short() && (!c.writes() || i%3 > 0) {
+				if !*longSamples && (!c.writes() || i%3 > 0) {
 					continue
 				}
 				for _, unaware := range []bool{false, true} {

@@ -245,7 +245,7 @@ func TestEndAtEveryCall(t *testing.T) {
 			calls := callsOfIncident(t, incident.config, incident.fail)
 			t.Logf("%d calls", len(calls))
 			step := 1
-			if testing.Short() || raceDetector {
+			if !*longSamples {
 				step = 7
 			}
 			for i := 0; i < len(calls); i += step {
@@ -280,7 +280,7 @@ func TestEndAtEveryCall(t *testing.T) {
 // An incident also ends correctly if six successive controllers each end at a random call.
 func TestRepeatedControllerCrashes(t *testing.T) {
 	seeds := uint64(20)
-	if testing.Short() || raceDetector {
+	if !*longSamples {
 		seeds = 4
 	}
 	for seed := range seeds {

@@ -55,53 +55,6 @@ func TestSurveyOff(t *testing.T) {
 	})
 }
 
-// An obstacle to fencing is reported once while the node is healthy, and so is its end.
-func TestNotFenceable(t *testing.T) {
-	for reason, injectFault := range map[fencing.Reason]func(*machine){
-		fencing.ReasonUnreachable: func(m *machine) { m.hangs = true },
-		fencing.ReasonRefused: func(m *machine) {
-			m.failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "401"}
-		},
-		fencing.ReasonWrongMachine:     func(m *machine) { m.uuid = uuidOf("node-9") },
-		fencing.ReasonIdentityUnproved: func(m *machine) { m.uuid = "" },
-		fencing.ReasonOffWhileReady:    func(m *machine) { m.reportedPower = fencing.Off },
-	} {
-		t.Run(string(reason), func(t *testing.T) {
-			inWorld(t, func(w *world) {
-				w.config = surveying("15m")
-				p := w.start()
-				w.run(time.Minute)
-				w.machine("node-2").set(injectFault)
-				w.run(22 * time.Minute)
-				events := w.eventsOf("Node", "node-2", "NotFenceable")
-				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.Mend("node-2")) || events[0].severity != "Warning" {
-					t.Errorf("got the Events %+v, want one warning with the reason and the remedy", events)
-				}
-				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 1 {
-					t.Errorf("got %v unfenceable machines, want 1", got)
-				}
-				w.run(12 * time.Hour)
-				if n := len(w.eventsOf("Node", "node-2", "NotFenceable")); n != 1 {
-					t.Errorf("got %d NotFenceable Events, want 1", n)
-				}
-				w.machine("node-2").set(func(m *machine) {
-					m.hangs, m.failure, m.uuid, m.reportedPower = false, fencing.Failure{}, uuidOf("node-2"), fencing.Unknown
-				})
-				w.run(20 * time.Minute)
-				if n := len(w.eventsOf("Node", "node-2", "Fenceable")); n != 1 {
-					t.Errorf("got %d Fenceable Events, want 1", n)
-				}
-				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 0 {
-					t.Errorf("got %v unfenceable machines, want 0", got)
-				}
-				if w.taints != 0 || len(w.cases()) != 0 {
-					t.Errorf("got %d taints and %d cases for a healthy node, want none", w.taints, len(w.cases()))
-				}
-			})
-		})
-	}
-}
-
 // A single failed reading raises no alert.
 func TestOneBadReadingIsNotReported(t *testing.T) {
 	inWorld(t, func(w *world) {

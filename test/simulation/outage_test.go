@@ -233,29 +233,6 @@ func (w *world) serializeRequests(took time.Duration) {
 	})
 }
 
-// 250 of 1,000 nodes fail within 30 s. nodefence adds little latency if the API server keeps up, and otherwise
-// sends the taints first.
-func TestManyFailovers(t *testing.T) {
-	for perSecond, bound := range map[time.Duration]time.Duration{20: time.Minute, 10: 75 * time.Second} {
-		t.Run(fmt.Sprint(int(perSecond), " requests a second"), func(t *testing.T) {
-			inWorld(t, func(w *world) {
-				w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-				w.addDomains(1000, 0, "")
-				l := w.followLosses()
-				p := w.start()
-				w.run(time.Minute)
-				w.serializeRequests(time.Second / perSecond)
-				l.cutPower(120*time.Millisecond, w.nodes[:250]...)
-				l.check(bound)
-				quick, all := p.observationsWithin("nodefence_taint_own_duration_seconds", .25)
-				if t.Logf("%d of %d taints took nodefence itself 250 ms at most", quick, all); perSecond == 20 && quick*100 < all*99 {
-					t.Error("got fewer than 99 in 100 taints within 250 ms, want at least 99")
-				}
-			})
-		})
-	}
-}
-
 // With one worker, the next reconcile starts as soon as the previous one ends.
 func TestWorkerIsReusedImmediately(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -350,14 +327,6 @@ func (s *overloadedServer) serve(c call) error {
 	}
 	time.Sleep(wait)
 	return nil
-}
-
-// 500 machines fail per minute, and Kubernetes marks them NotReady every 5 s. Other writes and slow responses must
-// not delay a taint.
-func TestFailoversInWaves(t *testing.T) {
-	for stall, within := range map[time.Duration]time.Duration{1200 * time.Millisecond: 3 * time.Second, 4 * time.Second: 8 * time.Second} {
-		t.Run(stall.String(), func(t *testing.T) { failoversInWaves(t, stall, within) })
-	}
 }
 
 func failoversInWaves(t *testing.T, stall, within time.Duration) {

@@ -23,7 +23,7 @@ var (
 // TestSeeds runs the controller under random faults, and checks the safety rules against the true state of the machines.
 // Each seed draws its own combination of features. To repeat a failure, use -seed.
 func TestSeeds(t *testing.T) {
-	count := 2000
+	count := sampleSize(10, 40, 2000)
 	switch {
 	case *oneSeed >= 0:
 		runSeeds(t, *oneSeed, 1)
@@ -36,10 +36,6 @@ func TestSeeds(t *testing.T) {
 		return
 	case *seeds > 0:
 		count = *seeds
-	case raceDetector:
-		count = 100
-	case testing.Short():
-		count = 60
 	}
 	runSeeds(t, *firstSeed, count)
 }
@@ -82,10 +78,7 @@ func runSeeds(t *testing.T, from, count int) {
 // A seed reproduces its timeline to the microsecond. Two goroutines of a controller occasionally race, so two of
 // up to four runs must agree.
 func TestSameSeedSameTimeline(t *testing.T) {
-	count := max(8, *seeds)
-	if testing.Short() || raceDetector {
-		count = 2
-	}
+	count := max(sampleSize(1, 2, 8), *seeds)
 	for seed := range count {
 		var timelines []string
 		for again := true; again; {

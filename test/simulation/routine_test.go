@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,21 +16,18 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-var operationCount = flag.Int("operations", 0, "number of operations that TestRoutineOperations runs; 0 for 1000, or 100 with -short")
+var operationCount = flag.Int("operations", 0, "number of operations that TestRoutineOperations runs; 0 for the default")
 
 const operationsPerSeed = 25
 
 // TestRoutineOperations runs overlapping upgrades, scale-downs and other maintenance. It allows no critical alert, storm,
-// power-off or distrusted case, and no warning may stay open. It judges both the notifications and the Prometheus rules.
+// power-off or distrusted case, and no warning may stay open.
 // To repeat one seed, use -run 'TestRoutineOperations/seed_7$'.
-func TestRoutineOperations(t *testing.T) {
-	count := 1000
-	switch {
-	case *operationCount > 0:
-		count = *operationCount
-	case testing.Short(), raceDetector:
-		count = 100
-	}
+func TestRoutineOperations(t *testing.T) { runRoutines(t, func(*testing.T, *scraper) {}) }
+
+// runRoutines checks each seed's cases and notifications, and passes its metrics to checkMetrics.
+func runRoutines(t *testing.T, checkMetrics func(*testing.T, *scraper)) {
+	count := cmp.Or(*operationCount, sampleSize(25, 100, 1000))
 	for seed := 0; seed*operationsPerSeed < count; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
@@ -45,9 +43,7 @@ func TestRoutineOperations(t *testing.T) {
 				r.operate()
 				r.checkResults()
 			})
-			if out := scraped.pages(t); out != "" {
-				t.Errorf("got Prometheus alerts, want none:\n%s", out)
-			}
+			checkMetrics(t, scraped)
 		})
 	}
 }

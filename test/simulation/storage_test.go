@@ -255,7 +255,7 @@ func TestStorageFenceSurvivesAnEndAtEveryWrite(t *testing.T) {
 		calls = w.callsOf(w.processes[0])
 	})
 	for i, at := range calls {
-		if !at.writes() || at.election() || testing.Short() && at.resource != fencesResource.Resource && at.resource != "nodes" {
+		if !at.writes() || at.election() || !*longSamples && at.resource != fencesResource.Resource && at.resource != "nodes" {
 			continue
 		}
 		for how, title := range map[ending]string{killedBefore: "before", killedAfter: "after"} {

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -58,50 +57,6 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 	})
 }
 
-func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addShop()
-		w.start()
-		w.run(30 * time.Second)
-		w.crash("node-1")
-		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
-		w.ownedPod("", "shop-0", "StatefulSet", "shop", nil)
-		w.changePod("shop-0", func(p *corev1.Pod) {
-			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: 3 Insufficient memory."}}
-		})
-		w.run(2 * time.Minute)
-		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
-		if s := w.workload("node-1", "shop"); !strings.HasSuffix(s.WaitsFor, "3 Insufficient memory.") {
-			t.Errorf("got waitsFor %q, want the scheduler's message", s.WaitsFor)
-		}
-		w.run(24 * time.Hour)
-		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
-	})
-}
-
-// A day-long hold with several leaders produces no more workload Events than a short one.
-func TestOwnersOfAHeldWorkload(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addShop()
-		w.start()
-		w.run(30 * time.Second)
-		w.hang("node-1")
-		w.await(5*time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
-		w.changePod("shop-0", func(p *corev1.Pod) { p.Status.Conditions = nil })
-		w.run(10 * time.Second)
-		w.expectWorkloadReasons("shop", "WaitsForPerson")
-		for range 3 {
-			w.processes[len(w.processes)-1].kill()
-			w.start()
-			w.run(8 * time.Hour)
-		}
-		w.expectWorkloadReasons("shop", "WaitsForPerson")
-		w.crash("node-1")
-		w.moveShop()
-		w.expectWorkloadReasons("shop", "WaitsForPerson", "Moves", "RunsAgain")
-	})
-}
-
 // A new leader repeats no Event.
 func TestOwnersAndAnotherLeader(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -150,45 +105,6 @@ func TestWorkloadEventsAreForbidden(t *testing.T) {
 			})
 		})
 	}
-}
-
-// When 200 nodes fail, workload Events are rate-limited, and a workload on many nodes gets them only once.
-func TestOwnersInAStorm(t *testing.T) {
-	const nodes = 200
-	inWorld(t, func(w *world) {
-		w.discardCalls, w.workers, w.maxReadings = true, 8, 64
-		for i := 4; i <= nodes+3; i++ {
-			w.addNode(fmt.Sprintf("node-%d", i))
-		}
-		hash := map[string]string{"pod-template-hash": "5d4f8c7b9"}
-		for i := 4; i <= nodes+3; i++ {
-			w.readyPod(fmt.Sprintf("node-%d", i), fmt.Sprintf("db%d-0", i), "StatefulSet", fmt.Sprintf("db%d", i), nil)
-			w.readyPod(fmt.Sprintf("node-%d", i), "web-5d4f8c7b9-"+letters(i), "ReplicaSet", "web-5d4f8c7b9", hash)
-		}
-		w.start()
-		w.run(30 * time.Second)
-		for _, n := range w.nodes[3:] {
-			w.crash(n)
-		}
-		peak, before := 0, 0
-		for range 120 {
-			w.run(5 * time.Second)
-			items, _ := w.api.list(eventsResource, "", "")
-			peak = max(peak, len(items)-before)
-			before = len(items)
-		}
-		if peak == 0 || peak > 100 {
-			t.Errorf("got up to %d Events in 5 s, want 1 to 100", peak)
-		}
-		if n := len(w.workloadEvents("Deployment", "web")); n == 0 || n > 4 {
-			t.Errorf("the Deployment has %d Events, want 1 to 4", n)
-		}
-		for i := 4; i <= nodes+3; i++ {
-			if n := len(w.workloadReasons(fmt.Sprintf("db%d", i))); n == 0 || n > 4 {
-				t.Errorf("db%d has %d Events, want 1 to 4", i, n)
-			}
-		}
-	})
 }
 
 // letters returns a five-letter suffix like those of generated pod names.

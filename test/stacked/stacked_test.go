@@ -1,3 +1,5 @@
+//go:build integration
+
 package stacked
 
 import (
@@ -25,9 +27,6 @@ func TestMain(m *testing.M) {
 
 // TestTrials checks the outcome of each trial. The benchmark compares the times with their targets.
 func TestTrials(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a control plane")
-	}
 	for _, tool := range Tools {
 		peers.Require(t, tool)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package watchdog
 
 import (
@@ -33,9 +35,6 @@ type room struct {
 }
 
 func newRoom(t testing.TB) *room {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	w, err := story.New(t.Context(), story.Options{Timing: story.Defaults(), Out: t.Output(), Progress: t.Output()})
 	must(t, err)
 	t.Cleanup(w.Close)

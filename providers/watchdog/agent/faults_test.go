@@ -3,7 +3,6 @@ package agent
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,8 +12,6 @@ import (
 	"testing"
 	"time"
 )
-
-var allFaults = flag.Bool("all-faults", false, "run TestFaults, which takes minutes")
 
 // service is the host that the agents are configured with. Any other host is an API server's own address.
 const service = "api"
@@ -224,27 +221,6 @@ var faults = []struct {
 		w.machines[0].kill()
 		w.machines[0].boot()
 	}},
-}
-
-// TestFaults counts the healthy machines that each infrastructure fault resets.
-func TestFaults(t *testing.T) {
-	if !*allFaults {
-		t.Skip("takes minutes: make nightly runs it with -all-faults")
-	}
-	for _, f := range faults {
-		t.Run(f.name, func(t *testing.T) {
-			armed(t, strings.Repeat("abc", 5), func(w *world) {
-				f.inject(w)
-				w.advance(3 * time.Minute)
-				if got := w.resets(); got != f.resets {
-					w.t.Errorf("%d machines were reset, want %d", got, f.resets)
-				}
-				if f.renews {
-					w.wantRenewing(w.machines)
-				}
-			})
-		})
-	}
 }
 
 func TestFaultsAreDocumented(t *testing.T) {

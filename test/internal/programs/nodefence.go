@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// Built is the environment variable in which `make test` passes the path of the binary that it
+// Built is the environment variable in which test/runtests passes the path of the binary that it
 // built.
 const Built = "NODEFENCE_TEST_BUILT"
 

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -158,19 +157,6 @@ func (b build) environment() []string {
 		env = append(env, "GOTOOLCHAIN="+b.toolchain)
 	}
 	return env
-}
-
-// download downloads the modules of the named programs that are not cached.
-func (b build) download(ctx context.Context, names []string) {
-	names = b.missing(names...)
-	if len(names) == 0 {
-		return
-	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-deps"}, b.mains(names)...)...)
-	cmd.Dir = b.source
-	cmd.Env = append(cmd.Environ(), b.environment()...)
-	OwnGroup(cmd)
-	_ = cmd.Run() // The build tries again, and reports the error.
 }
 
 // complete builds those of the named programs that are not cached. It builds them in a temporary

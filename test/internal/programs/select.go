@@ -77,10 +77,6 @@ func (s Selection) built() []string {
 	})
 }
 
-// Download downloads the modules that Build needs. It is optional, and lets the caller compile
-// something else meanwhile.
-func (s Selection) Download(ctx context.Context) { s.pinned.download(ctx, s.built()) }
-
 // Build builds the programs that are neither ready-made nor cached, and reports which ones are used.
 func (s Selection) Build(ctx context.Context, progress io.Writer) (Binaries, error) {
 	if err := s.pinned.complete(ctx, s.built(), progress); err != nil {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package ceph_test
 
 import (
@@ -21,9 +23,6 @@ const (
 
 func programs(t *testing.T) ceph.Programs {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Ceph; skipped with -short")
-	}
 	return ceph.Programs{
 		Monitor: peers.Require(t, "ceph-mon"),
 		OSD:     peers.Require(t, "ceph-osd"),

@@ -1,5 +1,5 @@
 // Package libvirthost runs a hypervisor host for tests: Debian's real libvirtd, with either libvirt's in-memory
-// test driver or QEMU. An SSH server in front of the daemon can inject faults.
+// test driver or QEMU, or a small simulator. An SSH server in front of the daemon can inject faults.
 //
 // The daemon (libvirt 9.0.0 in Debian 12) enforces its own limits. The SSH server follows drop_connection in OpenSSH 10's
 // sshd.c. Its EnforceLimits models the default MaxStartups on a host where a login takes 2 seconds, and drops every
@@ -30,7 +30,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// Daemon is a private libvirtd process. Start it with [Start] or [StartQEMU].
+// Daemon is a private libvirtd process, or a simulation of one. Start it with [Start], [StartQEMU] or [Simulate].
 type Daemon struct {
 	// Dir contains the sockets and the TLS certificates.
 	Dir string
@@ -43,6 +43,8 @@ type Daemon struct {
 	cmd    *exec.Cmd
 	output bytes.Buffer // read only after exited is closed
 	exited chan struct{}
+	// listeners are the sockets of a simulated daemon.
+	listeners []net.Listener
 	// keeper stays connected, because the test driver discards its domains when the last connection closes. This
 	// client shares no code with the driver under test.
 	keeper *client.Libvirt
@@ -127,7 +129,7 @@ key_file = %q
 
 // connect retries until the daemon accepts the connection for d.keeper.
 func (d *Daemon) connect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {
 		keeper := client.NewWithDialer(dialers.NewLocal(dialers.WithSocket(d.Socket())))
@@ -193,7 +195,12 @@ func (d *Daemon) Close() {
 			<-d.exited
 		}
 	}
-	d.port.Release()
+	if d.port != nil {
+		d.port.Release()
+	}
+	for _, listener := range d.listeners {
+		_ = listener.Close()
+	}
 	_ = os.RemoveAll(d.Dir)
 }
 

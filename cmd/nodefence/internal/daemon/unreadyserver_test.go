@@ -1,3 +1,5 @@
+//go:build integration
+
 package daemon
 
 import (
@@ -26,9 +28,6 @@ import (
 // TestLeaderLeavesAnAPIServerWithoutEtcd checks that a node gets a case although the API server behind the leader's Node
 // watch has lost its etcd member. That server keeps its connections open. Every other connection works.
 func TestLeaderLeavesAnAPIServerWithoutEtcd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

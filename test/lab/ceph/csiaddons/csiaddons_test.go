@@ -1,3 +1,5 @@
+//go:build integration
+
 package csiaddons_test
 
 import (
@@ -196,9 +198,6 @@ func wantJSON(t *testing.T, object *unstructured.Unstructured, path, want string
 }
 
 func TestStandIn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the control plane; skipped with -short")
-	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), os.Stderr)
 	must(t, err)
 	cluster, err := controlplane.Start(t.Context(), controlplane.Options{Binaries: binaries, APIServerOnly: true})

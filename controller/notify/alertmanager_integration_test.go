@@ -1,0 +1,132 @@
+//go:build integration
+
+package notify_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/test/peers"
+)
+
+// alertmanager is a real Alertmanager process, from Debian's package.
+type alertmanager struct{ url string }
+
+func startAlertmanager(t *testing.T) alertmanager {
+	t.Helper()
+	program := peers.Require(t, "prometheus-alertmanager")
+	address := peers.RequirePort(t).Address()
+	settings := secretFile(t, "route: {receiver: none, group_by: [alertname], group_wait: 1s}\nreceivers: [{name: none}]\n")
+	cmd := exec.Command(program, "--config.file="+settings, "--web.listen-address="+address, "--cluster.listen-address=", "--storage.path="+t.TempDir())
+	var said strings.Builder
+	cmd.Stderr, cmd.Stdout = &said, &said
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		if t.Failed() {
+			t.Log(said.String())
+		}
+		http.DefaultClient.CloseIdleConnections()
+	})
+	a := alertmanager{"http://" + address}
+	await(t, "Alertmanager is running", func() bool { _, err := a.get("/api/v2/status"); return err == nil })
+	return a
+}
+
+func (a alertmanager) get(path string) ([]byte, error) {
+	r, err := http.Get(a.url + path)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Body.Close()
+	if r.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("status %s", r.Status)
+	}
+	return io.ReadAll(r.Body)
+}
+
+type gotAlert struct {
+	Labels, Annotations map[string]string
+	EndsAt              time.Time
+}
+
+// active returns the active alerts, grouped by name.
+func (a alertmanager) active(t *testing.T) map[string][]gotAlert {
+	t.Helper()
+	body, err := a.get("/api/v2/alerts/groups?active=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var groups []struct {
+		Labels map[string]string
+		Alerts []gotAlert
+	}
+	if err := json.Unmarshal(body, &groups); err != nil {
+		t.Fatal(err)
+	}
+	all := map[string][]gotAlert{}
+	for _, g := range groups {
+		for _, alert := range g.Alerts {
+			if alert.EndsAt.After(time.Now()) {
+				all[g.Labels["alertname"]] = append(all[g.Labels["alertname"]], alert)
+			}
+		}
+	}
+	return all
+}
+
+// TestAlertmanager checks that a real Alertmanager receives, groups and resolves the alerts, and that the next leader
+// needs only the case to resolve its predecessor's alert.
+func TestAlertmanager(t *testing.T) {
+	a := startAlertmanager(t)
+	channel := fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s', cluster: prod}\n", a.url)
+	first := start(t, channel)
+	one, two := heldCase("node-1", time.Now()), heldCase("node-2", time.Now())
+	first.Tell(message.OfDecision(one)...)
+	first.Tell(message.OfDecision(two)...)
+	first.Tell(message.OfStorm(fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonStorm, Message: "7 of 9 nodes are silent"}))
+	await(t, "three alerts are active in two groups", func() bool { all := a.active(t); return len(all["FencingHeld"]) == 2 && len(all["FencingStorm"]) == 1 })
+	got := a.active(t)["FencingHeld"][0]
+	for label, want := range map[string]string{"severity": "warning", "reason": "PoweredOn", "group": "workers", "cluster": "prod", "case": got.Labels["node"] + "-1"} {
+		if got.Labels[label] != want {
+			t.Errorf("label %s is %q, want %q", label, got.Labels[label], want)
+		}
+	}
+	if !strings.Contains(got.Annotations["description"], "nodefence explain") || !strings.HasSuffix(got.Annotations["runbook_url"], "/runbook.md#nodefencecaseheld") {
+		t.Errorf("got annotations %v, want the explain command and the runbook link", got.Annotations)
+	}
+	first.Tell(message.OfDecision(closeCase(one, time.Now()))...)
+	await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
+	first.end()
+	// The second case closes while there is no leader.
+	second := start(t, channel)
+	second.Tell(message.OfResumed(closeCase(two, time.Now()).Case, time.Now())...)
+	await(t, "the next leader resolves the other alert", func() bool { return len(a.active(t)["FencingHeld"]) == 0 })
+	if len(a.active(t)["FencingStorm"]) != 1 {
+		t.Error("the storm alert is no longer active")
+	}
+}
+
+func TestTestMessages(t *testing.T) {
+	a := startAlertmanager(t)
+	c := parse(t, fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s'}\n- {name: nobody, kind: Webhook, url: 'http://127.0.0.1:1/'}\n", a.url))
+	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]); err != nil {
+		t.Error(err)
+	}
+	await(t, "the test alert is active", func() bool { return len(a.active(t)["NodefenceTest"]) == 1 })
+	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[1]); err == nil || !strings.Contains(err.Error(), "cannot connect") {
+		t.Errorf("got error %v, want a connection failure", err)
+	}
+}

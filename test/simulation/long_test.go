@@ -1,0 +1,175 @@
+//go:build nightly
+
+package simulation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// An obstacle to fencing is reported once while the node is healthy, and so is its end.
+func TestNotFenceable(t *testing.T) {
+	for reason, injectFault := range map[fencing.Reason]func(*machine){
+		fencing.ReasonUnreachable: func(m *machine) { m.hangs = true },
+		fencing.ReasonRefused: func(m *machine) {
+			m.failure = fencing.Failure{Kind: fencing.Unauthorized, Message: "401"}
+		},
+		fencing.ReasonWrongMachine:     func(m *machine) { m.uuid = uuidOf("node-9") },
+		fencing.ReasonIdentityUnproved: func(m *machine) { m.uuid = "" },
+		fencing.ReasonOffWhileReady:    func(m *machine) { m.reportedPower = fencing.Off },
+	} {
+		t.Run(string(reason), func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.config = surveying("15m")
+				p := w.start()
+				w.run(time.Minute)
+				w.machine("node-2").set(injectFault)
+				w.run(22 * time.Minute)
+				events := w.eventsOf("Node", "node-2", "NotFenceable")
+				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.Mend("node-2")) || events[0].severity != "Warning" {
+					t.Errorf("got the Events %+v, want one warning with the reason and the remedy", events)
+				}
+				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 1 {
+					t.Errorf("got %v unfenceable machines, want 1", got)
+				}
+				w.run(12 * time.Hour)
+				if n := len(w.eventsOf("Node", "node-2", "NotFenceable")); n != 1 {
+					t.Errorf("got %d NotFenceable Events, want 1", n)
+				}
+				w.machine("node-2").set(func(m *machine) {
+					m.hangs, m.failure, m.uuid, m.reportedPower = false, fencing.Failure{}, uuidOf("node-2"), fencing.Unknown
+				})
+				w.run(20 * time.Minute)
+				if n := len(w.eventsOf("Node", "node-2", "Fenceable")); n != 1 {
+					t.Errorf("got %d Fenceable Events, want 1", n)
+				}
+				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 0 {
+					t.Errorf("got %v unfenceable machines, want 0", got)
+				}
+				if w.taints != 0 || len(w.cases()) != 0 {
+					t.Errorf("got %d taints and %d cases for a healthy node, want none", w.taints, len(w.cases()))
+				}
+			})
+		})
+	}
+}
+
+// 250 of 1,000 nodes fail within 30 s. nodefence adds little latency if the API server keeps up, and otherwise
+// sends the taints first.
+func TestManyFailovers(t *testing.T) {
+	for perSecond, bound := range map[time.Duration]time.Duration{20: time.Minute, 10: 75 * time.Second} {
+		t.Run(fmt.Sprint(int(perSecond), " requests a second"), func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+				w.addDomains(1000, 0, "")
+				l := w.followLosses()
+				p := w.start()
+				w.run(time.Minute)
+				w.serializeRequests(time.Second / perSecond)
+				l.cutPower(120*time.Millisecond, w.nodes[:250]...)
+				l.check(bound)
+				quick, all := p.observationsWithin("nodefence_taint_own_duration_seconds", .25)
+				if t.Logf("%d of %d taints took nodefence itself 250 ms at most", quick, all); perSecond == 20 && quick*100 < all*99 {
+					t.Error("got fewer than 99 in 100 taints within 250 ms, want at least 99")
+				}
+			})
+		})
+	}
+}
+
+// 500 machines fail per minute, and Kubernetes marks them NotReady every 5 s. Other writes and slow responses must
+// not delay a taint.
+func TestFailoversInWaves(t *testing.T) {
+	for stall, within := range map[time.Duration]time.Duration{1200 * time.Millisecond: 3 * time.Second, 4 * time.Second: 8 * time.Second} {
+		t.Run(stall.String(), func(t *testing.T) { failoversInWaves(t, stall, within) })
+	}
+}
+
+func TestOwnersOfAWorkloadWithoutAPlace(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.addShop()
+		w.start()
+		w.run(30 * time.Second)
+		w.crash("node-1")
+		w.await(3*time.Minute, "the old pod deleted", func() bool { return !w.hasPod("shop-0") })
+		w.ownedPod("", "shop-0", "StatefulSet", "shop", nil)
+		w.changePod("shop-0", func(p *corev1.Pod) {
+			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: 3 Insufficient memory."}}
+		})
+		w.run(2 * time.Minute)
+		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
+		if s := w.workload("node-1", "shop"); !strings.HasSuffix(s.WaitsFor, "3 Insufficient memory.") {
+			t.Errorf("got waitsFor %q, want the scheduler's message", s.WaitsFor)
+		}
+		w.run(24 * time.Hour)
+		w.expectWorkloadReasons("shop", "Moves", "WaitsForPlace")
+	})
+}
+
+// A day-long hold with several leaders produces no more workload Events than a short one.
+func TestOwnersOfAHeldWorkload(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.addShop()
+		w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		w.await(5*time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
+		w.changePod("shop-0", func(p *corev1.Pod) { p.Status.Conditions = nil })
+		w.run(10 * time.Second)
+		w.expectWorkloadReasons("shop", "WaitsForPerson")
+		for range 3 {
+			w.processes[len(w.processes)-1].kill()
+			w.start()
+			w.run(8 * time.Hour)
+		}
+		w.expectWorkloadReasons("shop", "WaitsForPerson")
+		w.crash("node-1")
+		w.moveShop()
+		w.expectWorkloadReasons("shop", "WaitsForPerson", "Moves", "RunsAgain")
+	})
+}
+
+// When 200 nodes fail, workload Events are rate-limited, and a workload on many nodes gets them only once.
+func TestOwnersInAStorm(t *testing.T) {
+	const nodes = 200
+	inWorld(t, func(w *world) {
+		w.discardCalls, w.workers, w.maxReadings = true, 8, 64
+		for i := 4; i <= nodes+3; i++ {
+			w.addNode(fmt.Sprintf("node-%d", i))
+		}
+		hash := map[string]string{"pod-template-hash": "5d4f8c7b9"}
+		for i := 4; i <= nodes+3; i++ {
+			w.readyPod(fmt.Sprintf("node-%d", i), fmt.Sprintf("db%d-0", i), "StatefulSet", fmt.Sprintf("db%d", i), nil)
+			w.readyPod(fmt.Sprintf("node-%d", i), "web-5d4f8c7b9-"+letters(i), "ReplicaSet", "web-5d4f8c7b9", hash)
+		}
+		w.start()
+		w.run(30 * time.Second)
+		for _, n := range w.nodes[3:] {
+			w.crash(n)
+		}
+		peak, before := 0, 0
+		for range 120 {
+			w.run(5 * time.Second)
+			items, _ := w.api.list(eventsResource, "", "")
+			peak = max(peak, len(items)-before)
+			before = len(items)
+		}
+		if peak == 0 || peak > 100 {
+			t.Errorf("got up to %d Events in 5 s, want 1 to 100", peak)
+		}
+		if n := len(w.workloadEvents("Deployment", "web")); n == 0 || n > 4 {
+			t.Errorf("the Deployment has %d Events, want 1 to 4", n)
+		}
+		for i := 4; i <= nodes+3; i++ {
+			if n := len(w.workloadReasons(fmt.Sprintf("db%d", i))); n == 0 || n > 4 {
+				t.Errorf("db%d has %d Events, want 1 to 4", i, n)
+			}
+		}
+	})
+}
