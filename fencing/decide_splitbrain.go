@@ -206,8 +206,10 @@ func (d *decider) holdDeletedAlive() bool {
 // Node. While the machine can be read, one reading does not end an alarm that has been raised.
 func (d *decider) terminated(readable bool) bool {
 	v := d.c.Verdict
+	e, _ := d.c.Deciding()
+	gone := v.Reason == ReasonNotFound && e.Identity == Identity{} // A provider that still identifies the machine reports a migration.
 	if !readable || d.c.Hold.Reason != ReasonSplitBrain {
-		return d.goingOff() || v.Reason == ReasonNotFound
+		return d.goingOff() || gone
 	}
-	return (v.Reason == ReasonOffNotProved || v.Reason == ReasonNotFound) && d.o.Now.Sub(v.Since) >= d.longestWindow()
+	return (v.Reason == ReasonOffNotProved || gone) && d.o.Now.Sub(v.Since) >= d.longestWindow()
 }

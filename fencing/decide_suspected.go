@@ -111,11 +111,12 @@ func (d *decider) stepSuspected() {
 	switch v := d.c.Verdict; {
 	case v.proof() != NoProof:
 		d.considerTaint()
+	case v.Kind.alive() && d.awaitsPlatform():
 	case v.Kind == Running, v.Kind == Rebooting:
 		if !d.heldByStorm() {
 			d.considerPowerOff()
 		}
-	case !d.considerStorageFence():
+	case !d.considerStorageFence() && !d.awaitsPlatform():
 		d.holdWhileUnproved()
 	}
 }

@@ -95,6 +95,10 @@ type Failure struct {
 	Throttled bool `json:"Throttled,omitzero"`
 	// PortClosed is set if the host refused the connection. Its link works, so its service may be restarting.
 	PortClosed bool `json:"PortClosed,omitzero"`
+	// HostLost is set if a hypervisor host that may be running the machine is out of contact. Message names the host.
+	HostLost bool `json:"HostLost,omitzero"`
+	// RestartExpected is set if the platform is configured to restart the machine of that host elsewhere. It proves nothing.
+	RestartExpected bool `json:"RestartExpected,omitzero"`
 }
 
 // FailureKind classifies failures of providers.

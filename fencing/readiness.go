@@ -98,6 +98,9 @@ type Access struct {
 	// Strangers lists, separated by spaces, the other machines' systems at the same endpoint, so
 	// that one that later cannot be read does not make the address ambiguous.
 	Strangers string
+	// Hosts is the size of the cluster, if the path leads to one of several hosts that each report all machines.
+	// OfflineHosts counts those that the cluster has lost.
+	Hosts, OfflineHosts int
 }
 
 // Permission says whether an operation is allowed.

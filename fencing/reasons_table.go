@@ -6,6 +6,7 @@ const (
 	ReasonNoReading        Reason = "NoReading"
 	ReasonStateUnknown     Reason = "StateUnknown"
 	ReasonUnreachable      Reason = "Unreachable"
+	ReasonHostUnreachable  Reason = "HostUnreachable"
 	ReasonUntrusted        Reason = "Untrusted"
 	ReasonRefused          Reason = "CredentialsRefused"
 	ReasonForbidden        Reason = "PrivilegeMissing"
@@ -59,6 +60,7 @@ const (
 	ReasonPowerOffFailed Reason = "PowerOffFailed"
 	ReasonBroken         Reason = "NodeBroken"
 	ReasonFlapping       Reason = "NodeFlapping"
+	ReasonAwaitingHA     Reason = "AwaitingHA"
 	ReasonPowerOffWaits  Reason = "PowerOffWaits"
 	ReasonPowerOnFailed  Reason = "PowerOnFailed"
 	ReasonOffByWhom      Reason = "SwitchedOffByWhom"
@@ -172,6 +174,17 @@ var reasonTable = map[Reason]reasonRow{
 		why:          "A BMC without power looks the same as a broken network, so neither proves that the machine is off.",
 		first:        "Check that the BMC or provider has power and a network connection.",
 		unresponsive: confirmManually,
+	}},
+	ReasonHostUnreachable: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
+		sentence:     "A host that may be running the virtual machine is unreachable.",
+		why:          "A dead host looks the same as an isolated one, whose guests may still be writing.",
+		first:        "Check the power and network of the host that the message names.",
+		unresponsive: "Only if that host is off, and the machine has not started elsewhere, run: nodefence confirm-off NODE --reason WHY",
+	}},
+	ReasonAwaitingHA: {infoOnce, perCase, alertWaits, waits, noRule, noRule, wording{
+		sentence: "The machine's host was lost, and the platform should restart the machine.",
+		why:      "nodefence waits until the node has been NotReady for 5 minutes, and then alerts you.",
+		first:    "Wait for the platform's high availability (HA) to bring the node back.",
 	}},
 	ReasonUntrusted: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider's TLS certificate is not trusted.",

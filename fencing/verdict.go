@@ -120,6 +120,9 @@ func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 			Message: fmt.Sprintf("%s at %s reports an unknown power state: %s", e.Driver, e.Address, e.Raw)}, true
 	}
 	message := e.Failure.Message
+	if e.Failure.HostLost { // The provider's address would distract from the host that has failed.
+		return Verdict{Kind: Unverifiable, Reason: ReasonHostUnreachable, Message: message}, true
+	}
 	if e.Driver != "" { // It is empty if the reading failed before the driver was called, such as for a missing Secret.
 		message = fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, message)
 	}

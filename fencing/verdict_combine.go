@@ -102,12 +102,12 @@ func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
 // weakest for CombineAll. If none stands out, it returns the first, with the messages of all.
 func (c Combine) choose(vs []sourceVerdict) Verdict {
 	type test = func(sourceVerdict) bool
-	order := []test{sourceVerdict.alive, sourceVerdict.supplied, func(v sourceVerdict) bool { return !v.saysOff() }, func(v sourceVerdict) bool { return !proved(v) }}
+	order := []test{sourceVerdict.alive, sourceVerdict.supplied, sourceVerdict.hostLost, func(v sourceVerdict) bool { return !v.saysOff() }, func(v sourceVerdict) bool { return !proved(v) }}
 	switch c {
 	case CombineAny:
-		order = []test{proved, sourceVerdict.alive, sourceVerdict.saysOff, sourceVerdict.supplied}
+		order = []test{proved, sourceVerdict.alive, sourceVerdict.saysOff, sourceVerdict.supplied, sourceVerdict.hostLost}
 	case CombineLevels:
-		order = []test{func(v sourceVerdict) bool { return v.alive() || v.saysOff() }, sourceVerdict.supplied}
+		order = []test{func(v sourceVerdict) bool { return v.alive() || v.saysOff() }, sourceVerdict.supplied, sourceVerdict.hostLost}
 	}
 	for _, is := range order {
 		if v, found := firstVerdict(vs, is); found {

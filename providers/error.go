@@ -36,9 +36,10 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Failure converts the error for a Reading.
 func (e *Error) Failure() fencing.Failure {
+	p := ProblemOf(e.Err)
 	return fencing.Failure{
 		Kind: e.Kind, Message: CleanRaw(e.Op + ": " + e.Err.Error()),
-		RetryAfter: e.RetryAfter, Throttled: e.Throttled, PortClosed: ProblemOf(e.Err).portClosed,
+		RetryAfter: e.RetryAfter, Throttled: e.Throttled, PortClosed: p.portClosed, HostLost: p.HostLost, RestartExpected: p.RestartExpected,
 	}
 }
 

@@ -24,6 +24,8 @@ type Problem struct {
 	RetryAfter time.Duration
 	// Throttled is set if a rate limit rejected the request (fencing.Failure.Throttled).
 	Throttled bool
+	// HostLost and RestartExpected are as in fencing.Failure.
+	HostLost, RestartExpected bool
 
 	portClosed bool
 }
@@ -45,6 +47,13 @@ func Problemf(kind fencing.FailureKind, format string, args ...any) *Problem {
 func Refusedf(kind fencing.FailureKind, format string, args ...any) *Problem {
 	p := Problemf(kind, format, args...)
 	p.Refused = true
+	return p
+}
+
+// LostHostf is like Problemf, for a hypervisor host that is out of contact. The text must name the host.
+func LostHostf(kind fencing.FailureKind, format string, args ...any) *Problem {
+	p := Problemf(kind, format, args...)
+	p.HostLost = true
 	return p
 }
 

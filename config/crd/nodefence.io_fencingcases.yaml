@@ -576,6 +576,9 @@ spec:
                     description: Why the latest attempt failed. Absent if the provider
                       accepted the command.
                     properties:
+                      hostLost:
+                        description: True if a hypervisor host is out of contact.
+                        type: boolean
                       kind:
                         description: Category of the failure.
                         enum:
@@ -597,6 +600,9 @@ spec:
                         type: string
                       portClosed:
                         description: True if the host refused the connection.
+                        type: boolean
+                      restartExpected:
+                        description: True if the platform should restart the machine.
                         type: boolean
                       retryAfter:
                         description: How long the provider asked nodefence to wait
@@ -635,6 +641,9 @@ spec:
                     description: Why the latest attempt failed. Absent if the provider
                       accepted the command.
                     properties:
+                      hostLost:
+                        description: True if a hypervisor host is out of contact.
+                        type: boolean
                       kind:
                         description: Category of the failure.
                         enum:
@@ -656,6 +665,9 @@ spec:
                         type: string
                       portClosed:
                         description: True if the host refused the connection.
+                        type: boolean
+                      restartExpected:
+                        description: True if the platform should restart the machine.
                         type: boolean
                       retryAfter:
                         description: How long the provider asked nodefence to wait
@@ -1117,6 +1129,9 @@ spec:
                           failure:
                             description: Why the query failed. Absent if it succeeded.
                             properties:
+                              hostLost:
+                                description: True if a hypervisor host is out of contact.
+                                type: boolean
                               kind:
                                 description: Category of the failure.
                                 enum:
@@ -1138,6 +1153,10 @@ spec:
                                 type: string
                               portClosed:
                                 description: True if the host refused the connection.
+                                type: boolean
+                              restartExpected:
+                                description: True if the platform should restart the
+                                  machine.
                                 type: boolean
                               retryAfter:
                                 description: How long the provider asked nodefence

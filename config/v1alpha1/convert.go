@@ -121,7 +121,7 @@ func fromFailure(f fencing.Failure) *Failure {
 	if f.Kind == fencing.NoFailure {
 		return nil
 	}
-	out := &Failure{Kind: f.Kind.String(), Message: f.Message, Throttled: f.Throttled, PortClosed: f.PortClosed}
+	out := &Failure{Kind: f.Kind.String(), Message: f.Message, Throttled: f.Throttled, PortClosed: f.PortClosed, HostLost: f.HostLost, RestartExpected: f.RestartExpected}
 	if f.RetryAfter > 0 {
 		out.RetryAfter = &metav1.Duration{Duration: f.RetryAfter}
 	}
@@ -229,6 +229,7 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 	}
 	out.Message, out.Throttled = f.Message, f.Throttled
 	out.PortClosed = f.PortClosed
+	out.HostLost, out.RestartExpected = f.HostLost, f.RestartExpected
 	r.text(path+".kind", &out.Kind, f.Kind)
 	if f.Kind == "" {
 		// A failure without a kind would count as a successful reading (S2).

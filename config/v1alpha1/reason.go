@@ -20,6 +20,9 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonFlapping:      fencing.ReasonPoweredOn,
 	fencing.ReasonPowerOffWaits: fencing.ReasonPoweredOn,
 
+	fencing.ReasonHostUnreachable: fencing.ReasonUnreachable,
+	fencing.ReasonAwaitingHA:      fencing.ReasonUnreachable,
+
 	fencing.ReasonEvictionAhead: fencing.ReasonDetachAhead,
 	// While a fence stands, withoutStorageFallbacks overrides these.
 	fencing.ReasonStorageFenced:   fencing.ReasonUnreachable,

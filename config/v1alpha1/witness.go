@@ -103,6 +103,12 @@ type Failure struct {
 	// True if the host refused the connection.
 	// +optional
 	PortClosed bool `json:"portClosed,omitempty"`
+	// True if a hypervisor host is out of contact.
+	// +optional
+	HostLost bool `json:"hostLost,omitempty"`
+	// True if the platform should restart the machine.
+	// +optional
+	RestartExpected bool `json:"restartExpected,omitempty"`
 }
 
 // Reading is the result of querying one provider once about the machine.

@@ -30,6 +30,8 @@ type Assignment struct {
 	Policy fencing.Policy
 	// Problem, if set, says why the machine cannot be queried at all.
 	Problem string
+	// Warning, if set, describes a dangerous combination of management paths.
+	Warning string
 	// Ways lists the management paths in configuration order.
 	Ways []Way
 }

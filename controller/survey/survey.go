@@ -308,8 +308,8 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 		}
 		found.result = fencing.JudgeNodeReadiness(a.Policy, w.Source, found.reading, found.access, kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node))
 		f.byProvider[w.Provider] = found
-		f.result = f.result.Worse(found.result)
 	}
+	f.result = f.worst(a)
 	return f, true
 }
 

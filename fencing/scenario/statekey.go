@@ -187,7 +187,7 @@ func (k *keyMaker) ofWitness(v *fencing.Witness, w *World) {
 		k.times(v.AwakeSince, v.ChassisOnSince)
 	}
 	k.numbers(int(e.Power), int(e.Failure.Kind), int(e.Match))
-	k.booleans(e.Failure.Throttled, e.Failure.PortClosed, e.Watchdog.Uncovered != "", e.Watchdog.BootID == w.node.BootID)
+	k.booleans(e.Failure.Throttled, e.Failure.PortClosed, e.Failure.HostLost, e.Failure.RestartExpected, e.Watchdog.Uncovered != "", e.Watchdog.BootID == w.node.BootID)
 	k.times(e.AskedAt, e.Watchdog.RenewedAt, e.Watchdog.EndedBy)
 }
 

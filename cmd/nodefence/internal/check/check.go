@@ -161,6 +161,11 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	for _, warning := range cfg.AddressDoubts() {
 		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
+	for i := range cfg.Groups {
+		if warning := cfg.Groups[i].SupplyWarning(); warning != "" {
+			cli.PrintWrapped(errs, "warning: group %s: %s", cfg.Groups[i].Name, warning)
+		}
+	}
 	cli.WarnAboutCredentialFiles(ctx, cfg, errs)
 	if f.fileOnly {
 		cli.WarnAboutCAs(cfg, errs)
@@ -272,6 +277,7 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 				slots <- struct{}{}
 				defer func() { <-slots }()
 				r := checkNode(ctx, n, a.Policy, w)
+				r.warn(a.JudgeHostLoss(w, r.access))
 				mu.Lock()
 				defer mu.Unlock()
 				results = append(results, r)

@@ -46,6 +46,15 @@ type Result struct {
 	Weaknesses []providers.Weakness `json:"weaknesses,omitempty"`
 	// Unaudited explains why the search for weaknesses is incomplete.
 	Unaudited string `json:"unaudited,omitempty"`
+
+	access fencing.Access
+}
+
+// warn records a warning about a setting, unless r has a more urgent problem.
+func (r *Result) warn(w fencing.Readiness) {
+	if w.Reason != "" && r.Fenceable && (r.Reason == "" || r.Reason == string(w.Reason)) {
+		r.Reason, r.Message = string(w.Reason), w.Message
+	}
 }
 
 // checkNode queries a node's machine once through one provider.
@@ -75,6 +84,7 @@ func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w f
 	reading, access := providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
 	r.Milliseconds = max(1, time.Since(begin).Milliseconds())
 	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Said(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
+	r.access = access
 	if !access.TrustedUntil.IsZero() {
 		r.TrustedUntil = &access.TrustedUntil
 	}

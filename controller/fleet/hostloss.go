@@ -1,0 +1,38 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// Replaces reports whether other can do the work of w through the same driver at another endpoint, as a cluster's hosts can.
+func (a Assignment) Replaces(other, w Way) bool {
+	driver, _, _ := strings.Cut(w.Path, " ")
+	peer := strings.HasPrefix(other.Path, driver+" ") && config.SameAddress(w.Endpoint) != config.SameAddress(other.Endpoint)
+	return peer && (!other.ReadOnly || !w.NeedsPowerOff(a.Policy))
+}
+
+// JudgeHostLoss warns if the path leads to one host of a cluster, and the node could not be fenced without that host.
+func (a Assignment) JudgeHostLoss(w Way, access fencing.Access) fencing.Readiness {
+	replaces := func(other Way) bool { return a.Replaces(other, w) }
+	var remedy string
+	switch {
+	case access.Hosts < 2:
+		return fencing.Readiness{}
+	case !slices.ContainsFunc(a.Ways, replaces):
+		remedy = "add another host of the cluster under `also`, without readOnly"
+	case a.Policy.Combine == fencing.CombineAll:
+		remedy = "change `combine` from All to Levels"
+	default:
+		return fencing.Readiness{}
+	}
+	message := fmt.Sprintf("if the host at %s fails, nodefence cannot fence machines on the other hosts either; %s", w.Endpoint, remedy)
+	if access.Foreseen != "" {
+		message += "; " + access.Foreseen
+	}
+	return fencing.Readiness{Reason: fencing.ReasonSetting, Warning: true, Message: message}
+}

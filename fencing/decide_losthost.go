@@ -1,0 +1,35 @@
+package fencing
+
+import (
+	"slices"
+	"time"
+)
+
+// platformRestartWithin is how long a node may be NotReady while its platform restarts the machine of a lost host. Proxmox
+// HA first waits about 2 minutes for the host's lock to expire, and then the guest must boot.
+const platformRestartWithin = 5 * time.Minute
+
+// awaitsPlatform holds the case without paging, and returns true, while the platform is expected to bring the node back.
+// The wait includes the boot on the new host. It delays neither a proof nor an operator's request.
+func (d *decider) awaitsPlatform() bool {
+	v := d.c.Verdict
+	waiting := d.c.Hold.Reason == ReasonAwaitingHA
+	expected := waiting || slices.ContainsFunc(d.c.Witnesses, func(w Witness) bool {
+		return w.any(func(e *Evidence) bool { return e.Failure.RestartExpected })
+	})
+	e, _ := d.c.Deciding()
+	possible := v.Kind == Running || v.Kind == Rebooting || v.Kind == Unverifiable && e.Failed() && !e.Failure.Kind.lasting()
+	until := d.c.NotReadySince.Add(platformRestartWithin)
+	if !expected || !possible || d.fencingRequested() || !d.o.Now.Before(until) {
+		if waiting {
+			d.clearHold()
+		}
+		return false
+	}
+	d.hold(ReasonAwaitingHA, "the node should be back by "+timeOfDay(until)+"; "+v.Message)
+	d.wake(until)
+	return true
+}
+
+// hostLost reports whether the source's platform has lost contact with a host that may be running the machine.
+func (v sourceVerdict) hostLost() bool { return v.verdict.Reason == ReasonHostUnreachable }
