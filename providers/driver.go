@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers/hosts"
 )
 
 // Driver reads the power state and identity of machines, and powers them off and on.
@@ -82,6 +83,9 @@ type Settings struct {
 	Options json.RawMessage
 	// Now is the clock for AskedAt and AnsweredAt. It is never nil.
 	Now func() time.Time
+	// Dial, if set, replaces hosts.Dial, for example with an in-memory network. The aws, ipmi, proxmox,
+	// redfish and vsphere drivers support it.
+	Dial hosts.DialFunc
 }
 
 // Factory returns a driver, or an error that names the invalid setting.

@@ -83,6 +83,12 @@ func NewHTTP(cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	}
 }
 
+// WithDial makes h connect with Settings.Dial, and returns h. Call it before the first request.
+func (h *HTTP) WithDial(dial hosts.DialFunc) *HTTP {
+	h.transport.DialContext = dial.Dialer(false) // Each request states whether it is verified.
+	return h
+}
+
 // Answer is the response to one request.
 type Answer struct {
 	Status int

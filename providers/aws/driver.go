@@ -48,8 +48,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	client := httpClient(cfg)
-	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
+	client := httpClient(cfg, s.Dial)
+	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA, s.Dial), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch: &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
@@ -58,22 +58,22 @@ func New(s providers.Settings) (providers.Driver, error) {
 
 // loginClient returns a client that trusts ca in addition to the system's roots. A TLS-intercepting
 // proxy also intercepts STS, whereas a private EC2 endpoint's CA does not cover STS.
-func loginClient(ca []byte) *awshttp.BuildableClient {
+func loginClient(ca []byte, dial hosts.DialFunc) *awshttp.BuildableClient {
 	if len(ca) == 0 {
-		return httpClient(&tls.Config{MinVersion: tls.VersionTLS12})
+		return httpClient(&tls.Config{MinVersion: tls.VersionTLS12}, dial)
 	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
 	roots.AppendCertsFromPEM(ca)
-	return httpClient(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots})
+	return httpClient(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}, dial)
 }
 
-func httpClient(cfg *tls.Config) *awshttp.BuildableClient {
+func httpClient(cfg *tls.Config, dial hosts.DialFunc) *awshttp.BuildableClient {
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
 		t.TLSClientConfig = cfg
-		t.DialContext = hosts.Dialer(hosts.Verifies(cfg))
+		t.DialContext = dial.Dialer(hosts.Verifies(cfg))
 	})
 }
 

@@ -55,8 +55,19 @@ func Verifies(cfg *tls.Config) bool {
 
 // Dialer returns a function that calls Dial with ForCall(ctx, verified).
 func Dialer(verified bool) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return DialFunc(Dial).Dialer(verified)
+}
+
+// DialFunc opens a connection. A nil DialFunc stands for Dial.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Dialer returns a function that calls f with ForCall(ctx, verified).
+func (f DialFunc) Dialer(verified bool) DialFunc {
+	if f == nil {
+		f = Dial
+	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		return Dial(ForCall(ctx, verified), network, address)
+		return f(ForCall(ctx, verified), network, address)
 	}
 }
 

@@ -61,7 +61,7 @@ func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.We
 	if err != nil {
 		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
-	l, err := dial(ctx, address)
+	l, err := dial(ctx, d.dial, address)
 	if err != nil {
 		return nil, d.front.Fail(m, "check for weaknesses", err)
 	}

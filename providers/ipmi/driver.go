@@ -17,6 +17,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/hostport"
 	"github.com/nodefence/nodefence/providers/internal/logins"
 )
@@ -31,6 +32,7 @@ var About = providers.About{
 
 type driver struct {
 	front  providers.Front
+	dial   hosts.DialFunc
 	opts   options
 	logins *logins.Guard
 	// links keeps one session per machine for readings, because BMCs log each login.
@@ -46,7 +48,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure || s.TLS.AllowRSAKeyExchange {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, logins: logins.ForBMCs(s.Now)}
+	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
 	d.links.For = o.keep()
 	d.links.End = func(ctx context.Context, l *link) { l.disconnect(ctx) }
 	return d, nil

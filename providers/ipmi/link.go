@@ -172,7 +172,7 @@ func (d *driver) logIn(ctx context.Context, key linkKey, level string) (s *sessi
 	if err := ctx.Err(); err != nil {
 		return nil, providers.Problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
-	l, err := dial(ctx, key.address)
+	l, err := dial(ctx, d.dial, key.address)
 	if err != nil {
 		return nil, err
 	}

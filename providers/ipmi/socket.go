@@ -31,8 +31,8 @@ type socket struct {
 	retryWait time.Duration
 }
 
-func dial(ctx context.Context, address string) (*socket, error) {
-	conn, err := hosts.Dial(ctx, "udp", address)
+func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, error) {
+	conn, err := with.Dialer(false)(ctx, "udp", address)
 	if err != nil {
 		return nil, providers.Problemf(providers.ClassifyNetwork(err), "cannot reach the BMC; check the address and the network: %v", err)
 	}

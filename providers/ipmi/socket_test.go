@@ -15,7 +15,7 @@ func unresponsiveSocket(t *testing.T) *socket {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = mute.Close() })
-	l, err := dial(t.Context(), mute.LocalAddr().String())
+	l, err := dial(t.Context(), nil, mute.LocalAddr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func (d *driver) newClient(who access, retries *providers.Budget) (*client, erro
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, now: d.front.Now, retries: retries}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial), who: who, now: d.front.Now, retries: retries}, nil
 }
 
 func (api *client) close() { api.http.Close() }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -24,6 +25,7 @@ var About = providers.About{
 
 type driver struct {
 	front providers.Front
+	dial  hosts.DialFunc
 	tls   providers.TLS
 	index *index
 	// clusters shares one cluster lookup among concurrent readings.
@@ -35,7 +37,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := parseOptions(s.Options); err != nil {
 		return nil, err
 	}
-	d := &driver{tls: s.TLS, index: newIndex()}
+	d := &driver{dial: s.Dial, tls: s.TLS, index: newIndex()}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Most: 2}
 	return d, nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
@@ -32,6 +33,7 @@ var About = providers.About{
 // have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
 	front providers.Front
+	dial  hosts.DialFunc
 	opts  options
 	tls   providers.TLS
 	// sessions keeps one session per machine, because a login costs two requests and a log entry.
@@ -66,7 +68,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	d := &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS,
+		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
 		logins: logins.ForBMCs(s.Now),
 		roots:  map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, offCounts: map[string]map[string]int{}, sessionless: map[string]bool{},

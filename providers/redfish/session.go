@@ -95,7 +95,7 @@ func (d *driver) inSession(ctx context.Context, base string, m providers.Machine
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	c = &conn{base: base, http: d.manners.HTTP(base, cfg, d.opts.MaxBodyBytes, d.front.Now), now: d.front.Now, creds: m.Credentials, basic: d.opts.BasicAuth}
+	c = &conn{base: base, http: d.manners.HTTP(base, cfg, d.opts.MaxBodyBytes, d.front.Now).WithDial(d.dial), now: d.front.Now, creds: m.Credentials, basic: d.opts.BasicAuth}
 	if !c.basic {
 		err = d.guarded(ctx, c, d.logIn)
 	}

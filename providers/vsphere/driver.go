@@ -43,7 +43,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := s.TLS.Config(providers.Machine{}); err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, o.keep(), s.Now)}
+	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, s.Dial, o.keep(), s.Now)}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Most: maxMachines}
 	return d, nil

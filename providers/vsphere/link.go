@@ -36,13 +36,13 @@ type link struct {
 }
 
 // dial prepares a link. It sends nothing.
-func dial(who access, t providers.TLS, now func() time.Time) (*link, error) {
+func dial(who access, t providers.TLS, with hosts.DialFunc, now func() time.Time) (*link, error) {
 	cfg, err := t.Config(providers.Machine{Fingerprint: who.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
 	w := &soapTransport{now: now, transport: &http.Transport{
-		DialContext:            hosts.Dialer(hosts.Verifies(cfg)),
+		DialContext:            with.Dialer(hosts.Verifies(cfg)),
 		TLSClientConfig:        cfg,
 		DisableCompression:     true, // prevents decompression bombs
 		MaxResponseHeaderBytes: 64 << 10,

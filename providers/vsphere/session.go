@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/logins"
 )
 
@@ -36,6 +37,7 @@ type access struct {
 // logged as an event.
 type sessions struct {
 	tls    providers.TLS
+	dial   hosts.DialFunc
 	keep   time.Duration
 	now    func() time.Time
 	ran    lastHosts
@@ -62,8 +64,8 @@ type session struct {
 	ended bool        // closed to new users
 }
 
-func newSessions(t providers.TLS, keep time.Duration, now func() time.Time) *sessions {
-	return &sessions{tls: t, keep: keep, now: now, open: map[access]*session{}, logins: logins.New(now, loginBackoff), alive: map[*session]bool{}}
+func newSessions(t providers.TLS, dial hosts.DialFunc, keep time.Duration, now func() time.Time) *sessions {
+	return &sessions{tls: t, dial: dial, keep: keep, now: now, open: map[access]*session{}, logins: logins.New(now, loginBackoff), alive: map[*session]bool{}}
 }
 
 // with calls do in a session. If vCenter has expired a reused session, nothing was executed, so do
@@ -128,7 +130,7 @@ func (s *sessions) acquire(ctx context.Context, who access) (e *session, kept bo
 // must be closed.
 func (s *sessions) run(waited context.Context, e *session) {
 	defer e.abandon()
-	l, err := dial(e.who, s.tls, s.now)
+	l, err := dial(e.who, s.tls, s.dial, s.now)
 	if err == nil {
 		l.ran = &s.ran
 		err = s.logins.Do(e.who.host, e.who.creds, func() error {

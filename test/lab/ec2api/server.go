@@ -11,6 +11,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -61,9 +62,12 @@ type Server struct {
 }
 
 // Start starts a server that knows these keys.
-func Start(keys ...Key) *Server {
+func Start(keys ...Key) *Server { return StartOn(nil, keys...) }
+
+// StartOn is like Start, but serves on l unless that is nil.
+func StartOn(l net.Listener, keys ...Key) *Server {
 	s := &Server{keys: keys, instances: map[string]*Instance{}}
-	s.Listen(s)
+	s.ListenOn(l, s)
 	return s
 }
 

@@ -59,6 +59,8 @@ type Config struct {
 	Lockout lab.Lockout
 	// Port is the UDP port on the loopback address, or 0 for a free one.
 	Port int
+	// Conn, if set, is used instead of a loopback port.
+	Conn net.PacketConn
 	// Doors enables insecure login methods.
 	Doors Doors
 }
@@ -107,11 +109,14 @@ func Start(m *lab.Machine, cfg Config) (*BMC, error) {
 	if err := b.addUsers(); err != nil {
 		return nil, err
 	}
-	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: cfg.Port})
-	if err != nil {
-		return nil, fmt.Errorf("ipmibmc: %w", err)
+	if cfg.Conn == nil {
+		udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: cfg.Port})
+		if err != nil {
+			return nil, fmt.Errorf("ipmibmc: %w", err)
+		}
+		cfg.Conn = udp
 	}
-	b.conn = &faultyConn{UDPConn: udp, bmc: b, closed: make(chan struct{})}
+	b.conn = &faultyConn{PacketConn: cfg.Conn, bmc: b, closed: make(chan struct{})}
 	reg := handlers.NewRegistry()
 	handlers.RegisterAllHandlers(reg)
 	b.register(reg)

@@ -8,7 +8,7 @@ import (
 
 // faultyConn drops, delays and corrupts packets according to the BMC's faults.
 type faultyConn struct {
-	*net.UDPConn
+	net.PacketConn
 	bmc     *BMC
 	once    sync.Once
 	closed  chan struct{}
@@ -33,7 +33,7 @@ func (c *faultyConn) begin() bool {
 // ReadFrom returns the next packet that is not dropped.
 func (c *faultyConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	for {
-		n, addr, err := c.UDPConn.ReadFrom(buf)
+		n, addr, err := c.PacketConn.ReadFrom(buf)
 		if err != nil || !c.unresponsive() && !(c.bmc.cfg.Doors.OnlyV15 && isV20(buf[:n])) {
 			c.bmc.checkLogin(buf[:n])
 			return n, addr, err
@@ -72,7 +72,7 @@ func (c *faultyConn) WriteTo(data []byte, addr net.Addr) (int, error) {
 	case f.Truncated:
 		data = data[:len(data)/2]
 	}
-	n, err := c.UDPConn.WriteTo(data, addr)
+	n, err := c.PacketConn.WriteTo(data, addr)
 	return n, err
 }
 
@@ -101,7 +101,7 @@ func (c *faultyConn) Close() (err error) {
 		c.mu.Lock()
 		close(c.closed)
 		c.mu.Unlock()
-		err = c.UDPConn.Close()
+		err = c.PacketConn.Close()
 	})
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -73,10 +75,13 @@ type Server struct {
 }
 
 // Start starts a server for a cluster without virtual machines.
-func Start(tokens ...Token) *Server {
+func Start(tokens ...Token) *Server { return StartOn(nil, tokens...) }
+
+// StartOn is like Start, but serves on l unless that is nil.
+func StartOn(l net.Listener, tokens ...Token) *Server {
 	s := &Server{tokens: tokens, vms: map[int]VM{}, offline: map[string]bool{}}
 	s.Workers, s.Connections = quota.NewQueue(workers), quota.NewQueue(maxConnections)
-	s.http = httptest.NewUnstartedServer(s)
+	s.http = endpoint.NewServer(l, s)
 	s.http.Listener = newCappedListener(s.http.Listener, s.Connections)
 	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()

@@ -35,6 +35,8 @@ type Config struct {
 	Lockout lab.Lockout
 	// DiesWithMains makes the BMC unresponsive while its first machine has no mains power.
 	DiesWithMains bool
+	// Listener, if set, is used instead of a free loopback port.
+	Listener net.Listener
 }
 
 // BMC is a running service. Start it with [Start].
@@ -113,7 +115,9 @@ func Start(cfg Config) (*BMC, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.listener, err = (&net.ListenConfig{}).Listen(context.Background(), "tcp4", "127.0.0.1:0")
+	if b.listener = cfg.Listener; b.listener == nil {
+		b.listener, err = (&net.ListenConfig{}).Listen(context.Background(), "tcp4", "127.0.0.1:0")
+	}
 	if err != nil { //nolint:noctx // it does not block
 		return nil, fmt.Errorf("redfishbmc: %w", err)
 	}

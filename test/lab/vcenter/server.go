@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -23,6 +24,7 @@ import (
 	"github.com/vmware/govmomi/vim25/types"
 
 	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -38,6 +40,8 @@ type Config struct {
 	// Machines become the virtual machines of a single host.
 	Machines []*lab.Machine
 	Accounts []Account
+	// Listener, if set, is used instead of a free loopback port.
+	Listener net.Listener
 }
 
 // Call is one SOAP request.
@@ -85,7 +89,7 @@ func Start(cfg Config) (*Server, error) {
 	service := s.model.Service
 	service.Listen = &url.URL{User: url.UserPassword("nobody", "")} // makes the simulator call ValidLogin
 	service.RegisterSDK(s.registry())
-	s.http = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
+	s.http = endpoint.NewServer(cfg.Listener, http.HandlerFunc(s.serve))
 	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // some tests abort handshakes on purpose
 	s.http.StartTLS()
 	return s, nil

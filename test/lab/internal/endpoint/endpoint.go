@@ -3,6 +3,7 @@ package endpoint
 
 import (
 	"encoding/pem"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -19,7 +20,13 @@ type Endpoint[C any] struct {
 }
 
 // Listen starts serving h on a free port. Call it once, before any other method.
-func (e *Endpoint[C]) Listen(h http.Handler) { e.server = httptest.NewTLSServer(h) }
+func (e *Endpoint[C]) Listen(h http.Handler) { e.ListenOn(nil, h) }
+
+// ListenOn is like Listen, but serves on l unless that is nil.
+func (e *Endpoint[C]) ListenOn(l net.Listener, h http.Handler) {
+	e.server = NewServer(l, h)
+	e.server.StartTLS()
+}
 
 // URL returns the server's base URL.
 func (e *Endpoint[C]) URL() string { return e.server.URL }

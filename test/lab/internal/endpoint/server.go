@@ -1,0 +1,40 @@
+package endpoint
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"log"
+	"math/big"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"time"
+)
+
+// NewServer returns an unstarted server on l, or on a free loopback port if l is nil. On l, it uses the cheapest TLS
+// handshake, because a simulation in virtual time makes thousands. That certificate is self-signed, for localhost.
+func NewServer(l net.Listener, h http.Handler) *httptest.Server {
+	if l == nil {
+		return httptest.NewUnstartedServer(h)
+	}
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), NotAfter: time.Now().AddDate(5, 0, 0), IsCA: true, BasicConstraintsValid: true,
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		panic(err) // The template and the key are constant.
+	}
+	return &httptest.Server{
+		Listener: l,
+		Config:   &http.Server{Handler: h, ErrorLog: log.New(io.Discard, "", 0)},
+		TLS: &tls.Config{
+			Certificates:     []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+			CurvePreferences: []tls.CurveID{tls.X25519}, SessionTicketsDisabled: true,
+		},
+	}
+}
