@@ -5,6 +5,7 @@ package machines
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/kubelet"
+	"github.com/nodefence/nodefence/controller/internal/overlap"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/controller/metrics"
@@ -101,23 +103,48 @@ func (a *Prober) continueProof(node, provider string, last time.Time) {
 	}
 }
 
-// readOnce takes one reading, puts it in the mailbox and queues the node.
+// readOnce takes one reading, or two if it stalls during a proof. It puts them in the mailbox, queues the node and returns
+// the newest.
 func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
 	defer a.gate.Enter(ctx, w.Address)()
-	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
-	defer cancel()
-	begin := a.Clock.Now()
-	r, deliver := a.askOrInspect(ctx, node, p, w)
-	defer deliver()
-	a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
-	if n, there := a.Kube.Node(node); there {
-		a.Hear(n, p, w.Source, r)
-	}
-	a.Memory.Mailbox.EndReading(node, w.Provider, r)
+	deliveries := make(chan func(), 2)
+	readings := overlap.Read(ctx, p, a.lastInProof(node, w.Provider), a.Clock.Now(), func(ctx context.Context) fencing.Reading {
+		ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
+		defer cancel()
+		begin := a.Clock.Now()
+		r, deliver := a.askOrInspect(ctx, node, p, w)
+		deliveries <- deliver
+		if !r.Failed() || !errors.Is(ctx.Err(), context.Canceled) {
+			a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
+		}
+		return r
+	})
+	close(deliveries)
 	kase, _ := a.Memory.Cases.Get(node)
-	a.Tracer.Reading(kase, r)
+	for _, r := range readings {
+		if n, there := a.Kube.Node(node); there {
+			a.Hear(n, p, w.Source, r)
+		}
+		a.Tracer.Reading(kase, r)
+	}
+	a.Memory.Mailbox.EndReadings(node, w.Provider, readings)
 	a.Wake(node)
-	return r
+	for deliver := range deliveries {
+		deliver()
+	}
+	return readings[len(readings)-1]
+}
+
+// lastInProof returns the path's newest reading, or zero unless the node's case may need a proof.
+func (a *Prober) lastInProof(node, provider string) fencing.Reading {
+	unread := fencing.Observation{Sources: []fencing.Source{{Provider: provider}}}
+	a.Memory.Mailbox.Peek(node, &unread)
+	kase, _ := a.Memory.Cases.Get(node)
+	if !kase.Open() || kase.State == fencing.Tainted {
+		return fencing.Reading{}
+	}
+	newest, _ := kase.Witness(provider).Newest()
+	return *cmp.Or(unread.Sources[0].Reading, &newest.Reading)
 }
 
 // Ask takes one reading. Drivers parse input from devices, so a panic becomes a failed reading.

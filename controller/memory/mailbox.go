@@ -83,13 +83,20 @@ func (m *Mailbox) BeginReading(node, provider string) bool {
 
 // EndReading ends a reading and keeps its result.
 func (m *Mailbox) EndReading(node, provider string, r fencing.Reading) {
+	m.EndReadings(node, provider, []fencing.Reading{r})
+}
+
+// EndReadings is EndReading for a reading and its retry, which a decision must see together.
+func (m *Mailbox) EndReadings(node, provider string, readings []fencing.Reading) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l := m.box(node).inbox(provider)
 	l.inFlight = false
-	l.readings = append(l.readings, &r)
-	if len(l.readings) > maxUnread {
-		l.readings = slices.Clone(l.readings[1:])
+	for _, r := range readings {
+		l.readings = append(l.readings, &r)
+	}
+	if excess := len(l.readings) - maxUnread; excess > 0 {
+		l.readings = slices.Clone(l.readings[excess:])
 	}
 }
 

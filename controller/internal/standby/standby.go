@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/overlap"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -216,7 +217,7 @@ func (s *Standby) readAll(ctx context.Context, node string, known *memory.Machin
 
 // readWithRetries is like read, but repeats a lost request as a leader would.
 func (s *Standby) readWithRetries(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (off bool) {
-	for !s.read(ctx, p.ReadTimeout, w, to) {
+	for !s.read(ctx, p, w, to) {
 		var h fencing.PathRecord
 		s.change(func() {
 			for _, r := range to.byProvider[w.Provider] {
@@ -238,9 +239,9 @@ func (s *Standby) readWithRetries(ctx context.Context, p fencing.Policy, w fleet
 	return true
 }
 
-// read adds one reading to the series, and reports whether it was Off.
-func (s *Standby) read(ctx context.Context, timeout time.Duration, w fleet.Way, to *series) (off bool) {
-	resolving, cancel := context.WithTimeout(ctx, timeout)
+// read adds one reading to the series, or two if it stalls, and reports whether the newest was Off.
+func (s *Standby) read(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (off bool) {
+	resolving, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 	defer cancel()
 	m, err := w.Machine(resolving)
 	if err != nil {
@@ -249,16 +250,28 @@ func (s *Standby) read(ctx context.Context, timeout time.Duration, w fleet.Way, 
 		return false
 	}
 	w.Machine = func(context.Context) (providers.Machine, error) { return m, nil }
-	asking, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	r := s.prober.Ask(asking, w, w.Driver.Read)
+	var last fencing.Reading
 	s.change(func() {
-		if ctx.Err() == nil { // Otherwise it failed only because it was cancelled.
-			all := to.byProvider[w.Provider]
-			to.byProvider[w.Provider] = append(all[max(0, len(all)+1-maxReadings):], &r)
+		if all := to.byProvider[w.Provider]; len(all) > 0 && !s.handedOver {
+			last = *all[len(all)-1]
 		}
 	})
-	return r.Power == fencing.Off && !r.Failed()
+	readings := overlap.Read(ctx, p, last, s.prober.Clock.Now(), func(ctx context.Context) fencing.Reading {
+		ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
+		defer cancel()
+		return s.prober.Ask(ctx, w, w.Driver.Read)
+	})
+	s.change(func() {
+		if ctx.Err() != nil {
+			return // They failed only because they were cancelled.
+		}
+		for _, r := range readings {
+			all := to.byProvider[w.Provider]
+			to.byProvider[w.Provider] = append(all[max(0, len(all)+1-maxReadings):], &r)
+			off = r.Power == fencing.Off && !r.Failed()
+		}
+	})
+	return off
 }
 
 func (s *Standby) change(do func()) {
