@@ -374,6 +374,9 @@ func (d *decider) scheduleReading() {
 		w := d.c.Witness(s.Provider)
 		if e, ok := w.Newest(); ok {
 			due = w.Retry.Due(e.AskedAt, e.AskedAt.Add(d.interval(w, e)))
+			if end := d.windowEnd(w, s); end.After(e.AskedAt) {
+				due = earliest(due, end)
+			}
 			if d.c.awaitsReading(e) {
 				due = earliest(due, e.AskedAt.Add(d.p.ReadInterval))
 			}

@@ -77,6 +77,14 @@ func (w *Witness) window(p Policy, po PowerOffRecord, o Observation, s Source) t
 	return p.Hold
 }
 
+// windowEnd returns when a reading must begin to complete the path's proof, or zero if no action waits for it.
+func (d *decider) windowEnd(w *Witness, s Source) time.Time {
+	if w.Streak.CountedFrom.IsZero() || d.c.State == Tainted || !d.o.Node.NotReady() && !d.p.Fast {
+		return time.Time{}
+	}
+	return w.Streak.CountedFrom.Add(w.window(d.p, d.c.PowerOff, d.o, s))
+}
+
 // offByUs reports whether the streak results from nodefence's power-off: it starts with the first
 // Off after the command, within PowerOffRetry. A later Off has another cause, and may be part of a
 // power cycle.
