@@ -20,7 +20,7 @@ const (
 	awsNode = "node-2" // the node whose instance the test stops
 )
 
-// TestFirstHourInTheCloud runs the commands in docs/first-hour-cloud.md on a real control plane, with a mock EC2 API on
+// TestFirstHourInTheCloud runs the commands in docs/installation/amazon-ec2.md on a real control plane, with a mock EC2 API on
 // loopback. It omits those that need AWS itself (the aws command), a registry or running pods.
 func TestFirstHourInTheCloud(t *testing.T) {
 	t.Parallel()
@@ -80,7 +80,7 @@ func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
 	must(t, copyTree(dir, root))
 	env := append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"),
 		"AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
-	g := &guide{shell: shell{dir: dir, env: env}, cluster: c, placeholders: strings.NewReplacer(), blocks: shellBlocks(t, filepath.Join(dir, "docs", "first-hour-cloud.md"))}
+	g := &guide{shell: shell{dir: dir, env: env}, cluster: c, placeholders: strings.NewReplacer(), blocks: shellBlocks(t, filepath.Join(dir, "docs", "installation", "amazon-ec2.md"))}
 	g.run(t.Context(), t, "make build")
 	return g
 }
