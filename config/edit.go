@@ -98,7 +98,8 @@ func (c *Configuration) hasOneEndpoint(w *Way) bool {
 
 // document returns the YAML from which c was decoded.
 func (c *Configuration) document() *yaml.Node {
-	return parseDocument(*c.source, c.env.workstation, newProblems())
+	root, _ := parseDocument(*c.source, c.env.workstation, newProblems())
+	return root
 }
 
 // nodeAt returns the node at a path of fields and existing indexes, or nil.
@@ -134,9 +135,9 @@ func (e *editor) pinProvider(provider *yaml.Node, value string) {
 	e.set(provider, "tls", "{fingerprint: "+value+"}")
 }
 
-// locate returns the range of a scalar that is written on one line, without escapes.
+// locate returns the range of a scalar or an empty mapping that is written on one line, without escapes.
 func (e *editor) locate(n *yaml.Node) (at edit, ok bool) {
-	if n.Kind != yaml.ScalarNode || n.Line > len(e.lines) {
+	if len(n.Content) > 0 || n.Line > len(e.lines) || n.Column <= notEditable {
 		return at, false
 	}
 	line := e.lines[n.Line-1]
@@ -144,6 +145,9 @@ func (e *editor) locate(n *yaml.Node) (at edit, ok bool) {
 	from := len(string(runes[:min(n.Column-1, len(runes))]))
 	quote := map[yaml.Style]string{yaml.SingleQuotedStyle: `'`, yaml.DoubleQuotedStyle: `"`}[n.Style]
 	token := quote + n.Value + quote
+	if n.Kind != yaml.ScalarNode {
+		token = "{}"
+	}
 	return edit{line: n.Line - 1, from: from, to: from + len(token)}, strings.HasPrefix(line[from:], token)
 }
 
@@ -161,6 +165,10 @@ func (e *editor) replace(n *yaml.Node, text string) {
 func (e *editor) set(mapping *yaml.Node, name, value string) {
 	if old := child(mapping, name); old != nil {
 		e.replace(old, value)
+		return
+	}
+	if len(mapping.Content) == 0 {
+		e.replace(mapping, "{"+name+": "+value+"}")
 		return
 	}
 	for i := len(mapping.Content) - 1; i > 0; i -= 2 {
@@ -181,7 +189,7 @@ func (e *editor) set(mapping *yaml.Node, name, value string) {
 }
 
 func (e *editor) fail(n *yaml.Node) {
-	e.err = fmt.Errorf("line %d: cannot edit a value that is empty, has escapes or spans several lines; add the fingerprint yourself", n.Line)
+	e.err = fmt.Errorf("line %d: cannot edit a value that is shared through an anchor, is inside a quoted or folded string, has escapes or spans several lines", n.Line)
 }
 
 // apply returns the text. It edits from right to left, so that the remaining ranges stay valid.

@@ -43,11 +43,19 @@ groups:
 		}
 	}
 	for name, wrap := range map[string]func(string) string{
-		"plain":       func(s string) string { return s },
-		"CRLF":        func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
-		"values":      under("config:"),
-		"string":      under("replicas: 2\nconfig: |"),
-		"HelmRelease": under("kind: HelmRelease\nspec:\n  values:\n    config:"),
+		"plain":              func(s string) string { return s },
+		"CRLF":               func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
+		"values":             under("config:"),
+		"string":             under("replicas: 2\nconfig: |"),
+		"HelmRelease":        under("kind: HelmRelease\nspec:\n  values:\n    config:"),
+		"trailing separator": func(s string) string { return s + "---\n" },
+		"several documents": func(s string) string {
+			return under("kind: GitRepository\n---\nspec:\n  values:\n    config:")(s) + "---\nkind: Secret\n---\n# end\n"
+		},
+		"values in a string": under("kind: HelmChart\nspec:\n  valuesContent: |-\n    ---\n    config:"),
+		"nested strings, CRLF": func(s string) string {
+			return strings.ReplaceAll(under("helm:\n  values: | # ours\n\n    config: |")(s), "\n", "\r\n")
+		},
 	} {
 		c, err := LoadOnWorkstation(tempFile(t, wrap(version("$1"))), stubRegistry())
 		noError(t, err)

@@ -24,7 +24,7 @@ func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 func (e environment) parse(ctx context.Context, data []byte) (*Configuration, error) {
 	e.namespace = cmp.Or(e.namespace, defaultNamespace)
 	p := newProblems()
-	root := parseDocument(data, e.workstation, p)
+	root, _ := parseDocument(data, e.workstation, p)
 	if root == nil {
 		return nil, p.err()
 	}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -18,27 +19,47 @@ import (
 // about 400 bytes for each of 10,000 nodes.
 const MaxSize = 4 << 20
 
-// parseDocument returns the root of the only YAML document in data, or nil. It rejects anchors,
+// parseDocument returns the root of the configuration in data, or nil. It rejects anchors,
 // aliases, merge keys and tags, so that a file cannot expand and every value has one location.
-// If inValues is set, the document may be Helm values that contain the configuration.
-func parseDocument(data []byte, inValues bool, p *problems) *yaml.Node {
+// If inValues is set, data may have Helm values that contain the configuration, which it also returns.
+func parseDocument(data []byte, inValues bool, p *problems) (root *yaml.Node, values []*yaml.Node) {
+	documents, text := readDocuments(data, p)
+	if len(documents) == 0 {
+		return nil, nil
+	}
+	search := valuesSearch{lines: strings.Split(string(text), "\n"), problems: p}
+	search.inDocuments(documents, maxDepth)
+	root = cmp.Or(search.config, documents[0])
+	switch {
+	case len(p.found) > 0:
+	case search.config != nil && !inValues:
+		p.add("", "the file contains Helm values; install it with helm, or pass only the content of its key config")
+	case search.config == nil && inValues && child(root, "spec") != nil:
+		p.add("", "the file contains no Helm values with a configuration under the key config")
+	case search.config == nil && len(documents) > 1:
+		p.addLine("", separatorLine(text, documents[1]), "%v", errSecondDocument)
+	default:
+		checkPlainYAML(root, maxDepth, p)
+	}
+	if len(p.found) > 0 {
+		return nil, nil
+	}
+	return root, search.values
+}
+
+// readDocuments returns the YAML documents of a file and its decoded text, or reports why it has none.
+func readDocuments(data []byte, p *problems) ([]*yaml.Node, []byte) {
 	text, err := decodeText(data)
 	if err != nil {
 		p.add("", "%v", err)
-		return nil
+		return nil, nil
 	}
 	data = text
 	if !checkText(data, p) {
-		return nil
+		return nil, nil
 	}
-	root, line, err := parseYAML(data)
+	documents, line, err := parseDocuments(data)
 	switch {
-	case errors.Is(err, io.EOF) || err == nil && isNull(root):
-		p.add("", "the file is empty; it must begin with `apiVersion: %s` and `kind: %s`", APIVersion, Kind)
-		return nil
-	case errors.Is(err, errSecondDocument):
-		p.addLine("", line, "%v", err)
-		return nil
 	case err != nil:
 		line = locateSyntaxError(data, line, err)
 		cause, at := diagnoseSyntax(data, line)
@@ -48,21 +69,10 @@ func parseDocument(data []byte, inValues bool, p *problems) *yaml.Node {
 			cause = adviceFor(err)
 		}
 		p.addLine("", line, "invalid YAML: %v%s", err, cause)
-		return nil
+	case len(documents) == 0:
+		p.add("", "the file is empty; it must begin with `apiVersion: %s` and `kind: %s`", APIVersion, Kind)
 	}
-	if inner := findInValues(root, data); inner != nil {
-		if !inValues {
-			p.add("", "the file contains Helm values; install it with helm, or pass only the content of its key config")
-			return nil
-		}
-		root = inner
-	}
-	before := len(p.found)
-	checkPlainYAML(root, maxDepth, p)
-	if len(p.found) > before {
-		return nil
-	}
-	return root
+	return documents, text
 }
 
 // checkText rejects oversized files, invalid UTF-8, control characters, and line separators that
@@ -95,28 +105,51 @@ var errSecondDocument = errors.New("the file has more than one YAML document; on
 
 // parseYAML returns the root of the only document, or an error and its line.
 func parseYAML(data []byte) (root *yaml.Node, line int, err error) {
+	documents, line, err := parseDocuments(data)
+	switch {
+	case err != nil:
+		return nil, line, err
+	case len(documents) == 0:
+		return nil, 1, io.EOF
+	case len(documents) > 1:
+		return nil, separatorLine(data, documents[1]), errSecondDocument
+	}
+	return documents[0], 1, nil
+}
+
+// separatorLine returns the line of the "---" that begins a document.
+func separatorLine(text []byte, root *yaml.Node) int {
+	lines := strings.Split(string(text), "\n")
+	at := min(root.Line, len(lines))
+	for at > 1 && !strings.HasPrefix(lines[at-1], "---") {
+		at--
+	}
+	return at
+}
+
+// parseDocuments returns the roots of the documents that are not empty, or an error and its line.
+func parseDocuments(data []byte) (roots []*yaml.Node, line int, err error) {
 	defer func() {
 		// The library panics on internal errors. Treat that as an unreadable file.
 		if r := recover(); r != nil {
-			root = nil
+			roots = nil
 			line = 1
 			err = errors.New("the parser failed")
 		}
 	}()
 	dec := yaml.NewDecoder(bytes.NewReader(data))
-	var doc, second yaml.Node
-	if err := dec.Decode(&doc); err != nil {
-		line, err := splitLine(err)
-		return nil, line, err
+	for {
+		var doc yaml.Node
+		switch err := dec.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return roots, 1, nil
+		case err != nil:
+			line, err := splitLine(err)
+			return nil, line, err
+		case !isNull(doc.Content[0]):
+			roots = append(roots, doc.Content[0])
+		}
 	}
-	switch err := dec.Decode(&second); {
-	case errors.Is(err, io.EOF):
-		return doc.Content[0], 1, nil
-	case err != nil:
-		line, err := splitLine(err)
-		return nil, line, err
-	}
-	return nil, second.Line, errSecondDocument
 }
 
 // unknownAnchor matches a parser message that may quote the start of a password.
@@ -126,9 +159,6 @@ var yamlLine = regexp.MustCompile(`^line (\d+): `)
 
 // splitLine separates the line number from the library's error. The library omits it for line 1.
 func splitLine(err error) (int, error) {
-	if errors.Is(err, io.EOF) {
-		return 1, err
-	}
 	text := unknownAnchor.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "an alias (*name) is undefined; put quotes around a value that begins with *")
 	m := yamlLine.FindStringSubmatch(text)
 	if m == nil {
@@ -150,7 +180,7 @@ func locateSyntaxError(data []byte, line int, want error) int {
 	high := len(lines)
 	for low < high {
 		middle := (low + high) / 2
-		_, at, err := parseYAML(bytes.Join(lines[:middle], nil))
+		_, at, err := parseDocuments(bytes.Join(lines[:middle], nil))
 		if err != nil && at == line && err.Error() == want.Error() {
 			high = middle
 		} else {
