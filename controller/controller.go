@@ -219,6 +219,7 @@ var ErrNotSynced = errors.New("the caches did not sync")
 // an error if leadership is lost, and the process must then restart.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.queue.ShutDown()
+	defer c.watchLeader(ctx)()
 	if err := c.checkCRDs(ctx); err != nil {
 		return err
 	}

@@ -5,12 +5,28 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/controller/internal/health"
 )
+
+// leaderWatcher is a notifier that can report that there is no leader.
+type leaderWatcher interface {
+	WatchLeader(ctx context.Context, replica string, renewed func() time.Time, obstacle func(context.Context) error)
+}
+
+// watchLeader has the notifier follow the election until ctx ends or stop is called (S14).
+func (c *Controller) watchLeader(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	if n, ok := c.reporter.Notifier.(leaderWatcher); ok {
+		running.Go(func() { n.WatchLeader(ctx, c.election.Settings.Identity, c.election.Renewed, c.election.Obstacle) })
+	}
+	return func() { cancel(); running.Wait() }
+}
 
 // synced reports whether the caches are filled. The replica is ready from then on.
 func (c *Controller) synced() bool {
@@ -21,7 +37,7 @@ func (c *Controller) synced() bool {
 }
 
 // mayCampaign reports whether this replica should try to become the leader. It normally fills its caches first. But only a
-// leader sends alerts, so it does not wait if the other replicas are unlikely to do better: a permission is missing, or it
+// leader can name the cause, so it does not wait if the other replicas are unlikely to do better: a permission is missing, or it
 // has already made way for them.
 func (c *Controller) mayCampaign() bool {
 	yielded := !c.keepLeadUntil.IsZero()

@@ -126,8 +126,9 @@ const (
 // Reasons for the cluster, or for a node without a case.
 const (
 	ReasonStormOver Reason = "StormOver"
-	// ReasonImpaired and ReasonConfigurationRefused are about nodefence itself.
+	// ReasonImpaired, ReasonNoLeader and ReasonConfigurationRefused are about nodefence itself.
 	ReasonImpaired             Reason = "ControllerImpaired"
+	ReasonNoLeader             Reason = "NoLeader"
 	ReasonConfigurationRefused Reason = "ConfigurationRefused"
 	// ReasonPauseVoid is a pause that had already expired when it was set.
 	ReasonPauseVoid Reason = "PauseVoid"
@@ -194,7 +195,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonRefused: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider rejects the credentials.",
-		why:          "nodefence retries slowly, so that the BMC does not lock the account.",
+		why:          "nodefence retries slowly, so that the BMC does not lock the account. It tries changed credentials within a minute.",
 		first:        "Correct the credentials in the provider's Secret or file.",
 		unresponsive: confirmManually,
 	}},
@@ -251,7 +252,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonIdentityUnproved: {warning, perCase, alertHeld, declines, noRule, "S3", wording{
 		sentence:     "nodefence cannot verify that this machine belongs to the node.",
 		why:          "An identifier that is missing, shared or a vendor default does not identify a machine.",
-		first:        "Configure the machine's serial number or UUID.",
+		first:        "Configure the machine's serial number, UUID or instance ID.",
 		then:         "If you are certain of the group's addresses, you can set identity.allowUnproved instead.",
 		unresponsive: confirmManually,
 	}},
@@ -417,6 +418,13 @@ var reasonTable = map[Reason]reasonRow{
 		impact:   "The workloads of a failed node may not fail over.",
 		first:    "Check the API servers, etcd and nodefence's permissions.",
 		then:     "To list missing permissions, run nodefence check --config FILE --cluster.",
+	}},
+	ReasonNoLeader: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
+		sentence: "A nodefence replica sees no leader.",
+		why:      "The replica has seen no renewal of the leader's Lease for at least 90 seconds, and has not acquired the Lease.",
+		impact:   "Unless only this replica is cut off, failed nodes are neither failed over nor reported.",
+		first:    "Check the control plane machines, the API servers and etcd.",
+		then:     "If they work, check the replica's network and its log.",
 	}},
 	ReasonConfigurationRefused: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence has rejected its changed configuration.",

@@ -358,7 +358,9 @@ func (l *timedLock) timed(r resourcelock.LeaderElectionRecord, write func() erro
 	l.e.writing = true
 	l.e.mu.Unlock()
 	sent := l.e.now()
+	done := l.e.noteWrite(sent)
 	err := write()
+	done(err)
 	l.e.mu.Lock()
 	defer l.e.mu.Unlock()
 	l.e.writing = false

@@ -1,13 +1,19 @@
 package election
 
 import (
+	"context"
+	"errors"
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// renewals follows another leader's renewals of the lease, by this process's clock. It has no influence on the election.
+// renewals follows the renewals of the lease, by this process's clock. It has no influence on the election.
 type renewals struct {
 	mu sync.Mutex
 	// holder and renewed identify the last renewal, and seen is when this process first saw it.
@@ -17,6 +23,55 @@ type renewals struct {
 	polled time.Time
 	// overdue is when such a read first showed that renewals are missing, or zero.
 	overdue time.Time
+	// changed is when this process last wrote the lease, or saw it change. Unlike for seen, its first sight does not count.
+	changed time.Time
+	// failure is why this process has failed to write the lease since then, or nil.
+	failure error
+	// sent is when the write in progress began, or zero.
+	sent time.Time
+}
+
+// Renewed returns when this process last saw any replica renew the lease, or zero.
+func (e *Election) Renewed() time.Time {
+	e.renewals.mu.Lock()
+	defer e.renewals.mu.Unlock()
+	return e.renewals.changed
+}
+
+// Obstacle returns why this process cannot acquire the lease, or nil if it only has to wait. It reads the lease, because a
+// replica does not campaign until its caches are filled.
+func (e *Election) Obstacle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), kube.PatchDeadline)
+	defer cancel()
+	switch l, err := e.client.Get(ctx, e.Settings.Name, metav1.GetOptions{}); {
+	case err == nil:
+		e.noteRenewal(resourcelock.LeaseSpecToLeaderElectionRecord(&l.Spec))
+	case !apierrors.IsNotFound(err):
+		return err
+	}
+	r := &e.renewals
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.sent.IsZero() && e.lost(r.sent, e.now()) {
+		return errors.New("the API server has not responded to a write")
+	}
+	return r.failure
+}
+
+// noteWrite records that a write of the lease was sent. The caller passes the result to done.
+func (e *Election) noteWrite(sent time.Time) (done func(error)) {
+	r := &e.renewals
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sent = sent
+	return func(err error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.sent, r.failure = time.Time{}, err
+		if err == nil {
+			r.changed = e.now()
+		}
+	}
 }
 
 // OverdueSince returns since when the leader is known to have stopped renewing its lease, or zero. A standby that cannot
@@ -38,6 +93,9 @@ func (e *Election) noteRenewal(record *resourcelock.LeaderElectionRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if record.HolderIdentity != e.Settings.Identity && (record.HolderIdentity != r.holder || !record.RenewTime.Time.Equal(r.renewed)) {
+		if !r.seen.IsZero() || !r.changed.IsZero() {
+			r.changed, r.failure = e.now(), nil
+		}
 		r.holder, r.renewed, r.seen, r.overdue = record.HolderIdentity, record.RenewTime.Time, e.now(), time.Time{}
 	}
 }

@@ -4,7 +4,7 @@
 // A notice passes through filter.go, queue.go, compose.go and worker.go to the sender that
 // destination.go selects; each service has a package under internal. Alertmanager instead receives
 // the current set of alerts (conditions.go, alertmanager.go). health.go tracks failing channels,
-// and handover.go and record.go pass the state to the next leader.
+// and handover.go and record.go pass the state to the next leader. noleader.go reports that there is none.
 package notify
 
 import (
@@ -73,6 +73,7 @@ type Notifier struct {
 	conditions *conditions
 	workers    map[string]*worker
 	record     recordCache
+	leader     leaderState
 	// term ends with the leadership. It is nil on a standby replica.
 	term    context.Context
 	running sync.WaitGroup

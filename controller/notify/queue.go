@@ -163,6 +163,12 @@ func (q *queue) length() (n int) {
 	return n
 }
 
+func (q *queue) empty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.items) == 0
+}
+
 // done removes items that need no further attempt.
 func (q *queue) done(items []*item) {
 	q.mu.Lock()

@@ -23,6 +23,7 @@ var reasonAnchors = map[fencing.Reason]string{
 	fencing.ReasonTaintApplied:     "#nodefencenodefenced",
 	fencing.ReasonTrustEnds:        "#nodefencecertificateexpires",
 
+	fencing.ReasonNoLeader:             "#nodefencenoleader",
 	fencing.ReasonImpaired:             "#nodefenceimpaired",
 	fencing.ReasonConfigurationRefused: "#nodefenceconfigurationrefused",
 }

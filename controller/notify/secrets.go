@@ -67,3 +67,19 @@ func (w *worker) copySecrets(ctx context.Context) {
 		_, _ = w.ch.Secrets(ctx, w.s.Secrets) // The next notification reports a failure.
 	}
 }
+
+// copySecretsOnStandby does the same for all channels while they have no workers, so that a standby can report the loss of the
+// API server.
+func (n *Notifier) copySecretsOnStandby(ctx context.Context) {
+	for ok := true; ok; ok = sleep(ctx, resendEvery) {
+		n.mu.Lock()
+		leading := n.term != nil
+		n.mu.Unlock()
+		if leading {
+			continue
+		}
+		for _, ch := range n.s.Channels() {
+			_, _ = ch.Secrets(ctx, n.s.Secrets) // The leader reports an unreadable Secret.
+		}
+	}
+}

@@ -7,7 +7,7 @@ import (
 )
 
 // OfController returns the notice that nodefence itself has a problem or, if why is empty, no longer has it. The reason is
-// fencing.ReasonImpaired or fencing.ReasonConfigurationRefused.
+// fencing.ReasonImpaired, fencing.ReasonNoLeader or fencing.ReasonConfigurationRefused.
 func OfController(reason fencing.Reason, why string, now time.Time) Notice {
 	e := fencing.Entry{At: now, Severity: fencing.Warning, Reason: reason, Message: why}
 	switch {
@@ -22,5 +22,6 @@ func OfController(reason fencing.Reason, why string, now time.Time) Notice {
 // controllerRecovered has the title for the end of each problem.
 var controllerRecovered = map[fencing.Reason]string{
 	fencing.ReasonImpaired:             "nodefence can fail nodes over again.",
+	fencing.ReasonNoLeader:             "The nodefence replica sees a leader again.",
 	fencing.ReasonConfigurationRefused: "nodefence's configuration file is valid again.",
 }

@@ -85,7 +85,9 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 	if c.p.isDead() {
 		return providers.Answer{}, errDead
 	}
-	c.p.w.checkReport(c.p, "to "+q.URL)
+	if !onlyReportsNoLeader(q.Body) {
+		c.p.w.checkReport(c.p, "to "+q.URL)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bodies = append(r.bodies, string(q.Body))
@@ -113,6 +115,12 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 }
 
 func (connection) Close() {}
+
+// onlyReportsNoLeader reports whether a request has nothing but the one alert that S8 permits without leadership.
+func onlyReportsNoLeader(body []byte) bool {
+	text := string(body)
+	return strings.Count(text, `"reason":"NoLeader"`) == max(1, strings.Count(text, `"severity":`))
+}
 
 // recordingNotifier records the notices that pass through a notifier.
 type recordingNotifier struct {

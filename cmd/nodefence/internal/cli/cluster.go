@@ -66,6 +66,18 @@ func Connect(ctx context.Context, a *Access) (*Cluster, error) {
 
 // ConnectWith is Connect for a client configuration.
 func ConnectWith(ctx context.Context, cfg *rest.Config) (*Cluster, error) {
+	c, err := NewCluster(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.ReadVersion(ctx); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// NewCluster creates the clients. It sends no request, so Server is nil.
+func NewCluster(cfg *rest.Config) (*Cluster, error) {
 	client, err := rest.HTTPClientFor(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
@@ -84,11 +96,16 @@ func ConnectWith(ctx context.Context, cfg *rest.Config) (*Cluster, error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
+	return c, nil
+}
+
+// ReadVersion sets Server.
+func (c *Cluster) ReadVersion(ctx context.Context) (err error) {
 	c.Server, err = serverVersion(ctx, c.API.core)
 	if err != nil {
-		return nil, fmt.Errorf("%w at %s: %w", ErrNoVersion, cfg.Host, err)
+		return fmt.Errorf("%w at %s: %w", ErrNoVersion, c.Config.Host, err)
 	}
-	return c, nil
+	return nil
 }
 
 func serverVersion(ctx context.Context, core *typedcorev1.CoreV1Client) (*apiversion.Info, error) {

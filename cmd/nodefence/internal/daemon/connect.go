@@ -2,23 +2,24 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/daemon/apiconn"
+	"github.com/nodefence/nodefence/controller/notify"
 )
 
 // connectInterval is the time between attempts to reach the API server at startup.
 const connectInterval = 2 * time.Second
 
-// connect returns the cluster's clients. In a pod, it waits for an unavailable API server. If it exited
-// instead, the kubelet's restart back-off would keep the replica down for up to 5 minutes after an outage.
-func connect(ctx context.Context, a *cli.Access, log *zap.Logger, interval time.Duration) (*cli.Cluster, error) {
+// newCluster returns the cluster's clients, which share a monitored connection. It sends no request.
+func newCluster(a *cli.Access) (*cli.Cluster, error) {
 	cfg, err := cli.RESTConfig(a)
 	if err != nil {
 		return nil, err
@@ -26,17 +27,36 @@ func connect(ctx context.Context, a *cli.Access, log *zap.Logger, interval time.
 	if err := apiconn.Monitor(cfg); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	inPod := os.Getenv("KUBERNETES_SERVICE_HOST") != ""
+	return cli.NewCluster(cfg)
+}
+
+// awaitServer reads the API server's version. In a pod, it waits for an unavailable API server, and warns the channels if that
+// takes long (S14). If it exited instead, the kubelet's restart back-off would keep the replica down for up to 5 minutes after
+// an outage.
+func awaitServer(ctx context.Context, cl *cli.Cluster, notifier *notify.Notifier, replica string, log *zap.Logger) error {
+	if os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
+		return cl.ReadVersion(ctx)
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var failure atomic.Pointer[error]
+	failure.Store(new(error))
+	watching.Go(func() {
+		notifier.WatchLeader(ctx, replica, func() time.Time { return time.Time{} }, func(context.Context) error { return *failure.Load() })
+	})
 	for {
-		cl, err := cli.ConnectWith(ctx, cfg)
-		if !inPod || !errors.Is(err, cli.ErrNoVersion) {
-			return cl, err
+		err := cl.ReadVersion(ctx)
+		if err == nil {
+			return nil
 		}
+		failure.Store(&err)
 		log.Warn("waiting for the API server", zap.Error(err))
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(interval):
+			return ctx.Err()
+		case <-time.After(connectInterval):
 		}
 	}
 }

@@ -108,25 +108,15 @@ func runController(ctx context.Context, f controllerFlags) error {
 	rememberChannelAddresses()
 	registry := all.Registry()
 	cfg, err := config.Load(f.config, registry)
+	if err == nil {
+		cfg, err = cfg.InCluster(ctx, f.namespace, nil) // The channels need this much before the API server responds.
+	}
 	if err != nil {
 		return fmt.Errorf("configuration %s: %w", f.config, err)
 	}
-	cl, err := connect(ctx, f.accessWithLimit(f.qps, f.burst), controller.Repeated(log), connectInterval)
-	if errors.Is(err, context.Canceled) {
-		return nil // stopped by a signal
-	}
+	cl, err := newCluster(f.accessWithLimit(f.qps, f.burst))
 	if err != nil {
 		return err
-	}
-	cfg, err = cfg.InCluster(ctx, f.namespace, kube.SecretReader{Client: cl.API})
-	if err != nil {
-		return fmt.Errorf("configuration %s: %w", f.config, err)
-	}
-	accept := func(c *config.Configuration) error {
-		return errors.Join(validateActionTimeouts(c, f.election), kube.ServerSuffices(cl.Server, cli.MaxMode(c), c.Kubernetes.OutOfServiceTaint))
-	}
-	if err := accept(cfg); err != nil {
-		return fmt.Errorf("configuration %s: %w", f.config, err)
 	}
 	reg, m, err := newRegistry()
 	if err != nil {
@@ -154,6 +144,24 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
+	err = awaitServer(ctx, cl, notifier, f.identity, controller.Repeated(log))
+	if errors.Is(err, context.Canceled) {
+		return nil // stopped by a signal
+	}
+	if err != nil {
+		return err
+	}
+	cfg, err = cfg.InCluster(ctx, f.namespace, kube.SecretReader{Client: cl.API})
+	if err != nil {
+		return fmt.Errorf("configuration %s: %w", f.config, err)
+	}
+	accept := func(c *config.Configuration) error {
+		return errors.Join(validateActionTimeouts(c, f.election), kube.ServerSuffices(cl.Server, cli.MaxMode(c), c.Kubernetes.OutOfServiceTaint))
+	}
+	if err := accept(cfg); err != nil {
+		return fmt.Errorf("configuration %s: %w", f.config, err)
+	}
+	store.Set(cfg)
 	defer func() { store.Load().Close() }()
 	cli.WarnAboutTemplates(cfg, func(text string) { log.Warn(text) })
 	tracer, closeTraces, err := openTraces(ctx, f.traces, log)

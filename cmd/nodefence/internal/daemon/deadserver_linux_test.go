@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -47,7 +46,7 @@ func connectToService(t *testing.T, handler http.HandlerFunc) (cl *cli.Cluster, 
 
 	var f controllerFlags
 	f.cluster.Kubeconfig = clitest.Context{Server: server.URL, Insecure: true}.Kubeconfig(t)
-	cl, err := connect(t.Context(), f.accessWithLimit(200, 400), zap.NewNop(), time.Second)
+	cl, err := newCluster(f.accessWithLimit(200, 400))
 	if err != nil {
 		t.Fatal(err)
 	}

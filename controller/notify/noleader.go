@@ -1,0 +1,157 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+const (
+	leaderCheckEvery = 5 * time.Second
+	// noLeaderAfter is how long the leader's Lease may go without a renewal. It outlasts the restart of an API server.
+	noLeaderAfter = 90 * time.Second
+	// slowElectionAfter applies instead if no request fails. After an outage, a restarted replica must first fill its caches,
+	// and then wait for the Lease to expire.
+	slowElectionAfter = 2 * noLeaderAfter
+)
+
+// leaderState is what WatchLeader keeps from one call to the next.
+type leaderState struct {
+	// seen is when this replica last saw a renewal, or else when it began to watch.
+	seen time.Time
+	// warned is when it last sent the warning. It is zero while no warning is open.
+	warned time.Time
+	// settled is set once it has resolved the alert, which the replica that it replaces may have left open.
+	settled bool
+}
+
+// WatchLeader warns the channels while no replica renews the leader's Lease, until ctx ends (S14). That is the only
+// notification that needs no leadership (S8). Every replica uses the same alert.
+//
+// renewed returns when this replica last saw a renewal, or zero. obstacle returns why it cannot acquire the Lease, or nil. Calls
+// of WatchLeader must not overlap, and each continues where the last one ended.
+func (n *Notifier) WatchLeader(ctx context.Context, replica string, renewed func() time.Time, obstacle func(context.Context) error) {
+	var copying sync.WaitGroup
+	defer copying.Wait()
+	copying.Go(func() { n.copySecretsOnStandby(ctx) })
+	alert := &leaderAlert{of: n}
+	defer alert.close()
+	s := &n.leader
+	if s.seen.IsZero() {
+		s.seen = n.s.Now()
+	}
+	if !s.warned.IsZero() {
+		alert.tell(ctx, noLeaderNotice(replica, s.seen, n.s.Now(), nil), true)
+	}
+	for sleep(ctx, leaderCheckEvery) {
+		var err error
+		if !renewed().After(s.seen) && n.s.Now().Sub(s.seen) >= noLeaderAfter {
+			err = obstacle(ctx)
+		}
+		now, open := n.s.Now(), !s.warned.IsZero()
+		switch at := renewed(); {
+		case ctx.Err() != nil:
+		case at.After(s.seen):
+			if open || !s.settled {
+				alert.tell(ctx, message.OfController(fencing.ReasonNoLeader, "", now), !open)
+			}
+			*s = leaderState{seen: at, settled: true}
+		case now.Sub(s.warned) < resendEvery:
+		case err != nil, now.Sub(s.seen) >= slowElectionAfter:
+			notice := noLeaderNotice(replica, s.seen, now, err)
+			notice.Again, s.warned = open, now
+			n.s.Log.Warn("ALERT: "+notice.Entry.Message, zap.String("reason", string(notice.Entry.Reason)))
+			alert.tell(ctx, notice, false)
+		}
+		alert.maintain(now)
+	}
+}
+
+// noLeaderNotice states only what the replica has observed, because it may merely be cut off from a working leader.
+func noLeaderNotice(replica string, seen, now time.Time, obstacle error) message.Notice {
+	text := fmt.Sprintf("the replica %s has seen no renewal of the leader's Lease for %s", replica, now.Sub(seen).Round(time.Second))
+	if obstacle != nil {
+		text += ", and cannot acquire it: " + obstacle.Error()
+	}
+	return message.OfController(fencing.ReasonNoLeader, text, now)
+}
+
+// leaderAlert delivers that warning and its resolution. It has a Notifier of its own, which outlasts the start of a term.
+type leaderAlert struct {
+	of *Notifier
+	// sender is nil while there is nothing to deliver.
+	sender *Notifier
+	stop   func()
+	last   message.Notice
+}
+
+// tell queues a notice. A quiet one changes the state of the alert, but sends no message to a chat.
+func (a *leaderAlert) tell(ctx context.Context, notice message.Notice, quiet bool) {
+	if a.sender == nil {
+		a.open(ctx)
+	}
+	notice.Quiet = quiet
+	a.last = notice
+	a.sender.Tell(notice)
+}
+
+// open starts a sender that does not report failing channels, because that is the leader's task.
+func (a *leaderAlert) open(ctx context.Context) {
+	s := a.of.s
+	s.Channels, s.Trouble = a.channels, func(bool, string) {}
+	s.Metrics, _ = NewMetrics(prometheus.NewRegistry()) // An empty registry has no conflicts.
+	a.sender = &Notifier{s: s}
+	ctx, cancel := context.WithCancel(ctx)
+	wait := a.sender.Begin(ctx)
+	a.stop = func() { cancel(); wait() }
+}
+
+// channels returns the channels that want the warning, restricted to notices of its kind.
+func (a *leaderAlert) channels() (wanting []config.Channel) {
+	for _, ch := range a.of.s.Channels() {
+		if ch.Began(message.OfController(fencing.ReasonNoLeader, "", time.Time{})) {
+			ch.Notices = []message.Kind{message.Controller}
+			wanting = append(wanting, ch)
+		}
+	}
+	return wanting
+}
+
+// maintain follows the configuration, and stops the sender once the resolution is delivered. Repeating the resolution would
+// keep closing the alert of a replica that still sees no leader.
+func (a *leaderAlert) maintain(now time.Time) {
+	if a.sender == nil {
+		return
+	}
+	a.sender.Reload()
+	if age := now.Sub(a.last.Entry.At); a.last.Over && (age > maxAge || age > resendEvery/2 && a.sender.delivered()) {
+		a.close()
+	}
+}
+
+func (a *leaderAlert) close() {
+	if a.sender != nil {
+		a.stop()
+		a.sender = nil
+	}
+}
+
+// delivered reports whether no channel has anything to send or to retry.
+func (n *Notifier) delivered() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, w := range n.workers {
+		if failing, _ := w.health.get(); !w.queue.empty() || failing != nil && w.ch.Kind == config.Alertmanager {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,99 @@
+package simulation
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// failAPICalls makes the API server reject the calls that match.
+func (w *world) failAPICalls(matches func(call) bool) {
+	w.intercept(func(c call) error {
+		if c.resource != "machine" && matches(c) {
+			return errTooBusy
+		}
+		return nil
+	})
+}
+
+func (w *world) warnsOfNoLeader() bool {
+	active, _ := w.receiver.alerts("reason:NoLeader severity:warning")
+	return active > 0
+}
+
+// expectNoLeaderWarning checks that Alertmanager gets one lasting warning within 2 minutes, which repair resolves.
+func (w *world) expectNoLeaderWarning(repair func()) {
+	w.t.Helper()
+	w.await(2*time.Minute, "warned that there is no leader", w.warnsOfNoLeader)
+	if w.until(7*time.Minute, func() bool { return !w.warnsOfNoLeader() }) {
+		w.t.Error("the warning was resolved during the fault")
+	}
+	w.expectAlerts("NoLeader", 1)
+	repair()
+	w.await(2*time.Minute, "resolved", func() bool { return !w.warnsOfNoLeader() })
+	w.run(2 * time.Minute)
+	w.expectAlerts("alertname", 0)
+	w.expectNoCriticalAlert()
+}
+
+func TestMissingLeaderIsReported(t *testing.T) {
+	all := func(call) bool { return true }
+	for name, c := range map[string]struct {
+		fails   func(call) bool
+		standby bool
+		// wantHook is set if a replica has the webhook's Secret.
+		wantHook bool
+	}{
+		"no API server":                     {all, true, true},
+		"no API server, and no standby":     {all, false, false},
+		"etcd is read-only":                 {call.writes, true, true},
+		"etcd is read-only, and no standby": {call.writes, false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Confirm", func(w *world) {
+				leader, standby := w.startLeaderAndStandby()
+				if !c.standby {
+					standby.kill()
+				}
+				w.failAPICalls(c.fails)
+				w.await(leaseDuration, "the leader's exit", leader.ended)
+				w.start()
+				w.expectNoLeaderWarning(func() {
+					if got := strings.Contains(w.receiver.allBodies(), `"kind":"Controller"`); got != c.wantHook {
+						w.t.Errorf("the webhook was notified: %t, want %t", got, c.wantHook)
+					}
+					w.intercept(nil)
+				})
+				w.failOverAndRecover("node-1")
+			})
+		})
+	}
+}
+
+func TestIsolatedStandbyOnlyWarns(t *testing.T) {
+	withShippedSettings(t, "Confirm", func(w *world) {
+		leader, standby := w.startLeaderAndStandby()
+		w.failAPICalls(func(c call) bool { return c.process == standby.name })
+		w.api.breakWatches(standby.name, false)
+		w.expectNoLeaderWarning(func() { w.intercept(nil) })
+		if got := w.holder(); got != leader.name {
+			w.t.Errorf("got the leader %q, want %q", got, leader.name)
+		}
+	})
+}
+
+// A restarted replica needs over 90 s in total, because it backs off and then waits for the Lease to expire.
+func TestSlowElectionAfterAnAPIRestartIsNotReported(t *testing.T) {
+	withShippedSettings(t, "Confirm", func(w *world) {
+		leader := w.startSettled()
+		w.failAPICalls(func(call) bool { return true })
+		w.await(leaseDuration, "the leader's exit", leader.ended)
+		next := w.start()
+		w.run(65 * time.Second)
+		w.intercept(nil)
+		w.run(3 * time.Minute)
+		if got := w.receiver.allBodies(); got != "" || w.holder() != next.name {
+			w.t.Errorf("got the leader %q and the notifications %q, want %q and none", w.holder(), got, next.name)
+		}
+	})
+}
