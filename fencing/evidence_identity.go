@@ -82,6 +82,9 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 		return false
 	}
 	exact := func(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
+	if got.Serial == "" && exact(e.Serial, got.InstanceID) {
+		got.Serial = got.InstanceID // A cloud instance has no other serial number.
+	}
 	ok := compare("serial", e.Serial, got.Serial, exact, UsableSerial)
 	switch {
 	case !e.SharedInstanceID || e.InstanceID != got.InstanceID:
@@ -105,6 +108,8 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 		return IdentityProved, strings.Join(equal, " and ") + " matches"
 	case len(doubts) > 0:
 		return IdentityUnproved, strings.Join(doubts, "; ")
+	case got.InstanceID != "" && e.InstanceID == "":
+		return IdentityUnproved, fmt.Sprintf("the Node's spec.providerID names no machine of this provider; if %s is the node's machine, set it as instanceID under machine.nodes", got.InstanceID)
 	case e.Identity.Empty():
 		return IdentityUnproved, "the Node reports no system UUID, and none is configured"
 	}
