@@ -69,6 +69,11 @@ type api struct{ opts options }
 func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	var v vm
 	if err := c.Get(ctx, machines, at.Namespace, at.Object, &v); err != nil {
+		if kubeapi.IsNotFound(err) && !a.opts.TrustNodes { // a deleted machine keeps running on an isolated host node
+			if doubt, listErr := checkNodes(ctx, c, fencing.Off, nil); doubt != nil || listErr != nil {
+				return kubeapi.Machine{Doubt: doubt}, listErr
+			}
+		}
 		return kubeapi.Machine{}, err
 	}
 	i, err := instance(ctx, c, at)
@@ -135,7 +140,7 @@ func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i 
 			return nil, err
 		}
 		if why := n.unresponsive(c.Now()); why != "" {
-			return providers.Problemf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
+			return providers.LostHostf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
 		}
 		return nil, nil
 	}
@@ -146,7 +151,8 @@ func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i 
 			return err
 		}
 		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && found == nil {
-			found = providers.Problemf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s to it", o.GetName(), why, outOfService)
+			found = providers.LostHostf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s=%s:NoExecute to it",
+				o.GetName(), why, outOfService, shutdownValue)
 		}
 		return nil
 	})

@@ -2,6 +2,8 @@ package kubevirt
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -133,7 +135,7 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 		return fencing.On, nil
 	case "Succeeded", "Failed":
 		if i.Status.Reason == "NodeUnresponsive" {
-			return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt marked the instance as failed because its host node %s is unresponsive: it may still be running there", i.Status.NodeName)
+			return fencing.Unknown, providers.LostHostf(fencing.Failed, "KubeVirt marked the instance as failed because its host node %s is unresponsive: it may still be running there", i.Status.NodeName)
 		}
 		if i.migratedAway() {
 			return fencing.Unknown, providers.Problemf(fencing.NotFound, "the machine was migrated to another namespace or cluster and may be running there: correct its address")
@@ -143,7 +145,7 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 		}
 		return v.stopped(i)
 	case "Unknown":
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt reports the state as unknown, because host node %s is unreachable", i.Status.NodeName)
+		return fencing.Unknown, providers.LostHostf(fencing.Failed, "KubeVirt reports the state as unknown, because host node %s is unreachable", i.Status.NodeName)
 	}
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance has the unrecognized phase %q; update nodefence", i.Status.Phase)
 }
@@ -199,11 +201,13 @@ func raw(v vm, i *vmi) string {
 // node is a Node of the cluster that runs the machines.
 type node struct {
 	Metadata struct {
+		Labels      map[string]string `json:"labels"`
 		Annotations map[string]string `json:"annotations"`
 	} `json:"metadata"`
 	Spec struct {
 		Taints []struct {
-			Key string `json:"key"`
+			Key   string `json:"key"`
+			Value string `json:"value"`
 		} `json:"taints"`
 	} `json:"spec"`
 	Status struct {
@@ -220,6 +224,8 @@ const (
 	// outOfService is the taint that declares a node off
 	// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
 	outOfService = "node.kubernetes.io/out-of-service"
+	// shutdownValue is the value of that taint in Kubernetes' documentation, which nodefence uses too.
+	shutdownValue = "nodeshutdown"
 )
 
 // unresponsive returns why the node's reports may be stale, or "".
@@ -246,11 +252,23 @@ func (n node) unresponsive(now time.Time) string {
 	return ""
 }
 
+// declaredOff reports whether someone has verified that the node is off. Harvester applies the taint after a timer, without
+// checking the power, and gives it no value (pkg/controller/master/node/node_down_controller.go).
 func (n node) declaredOff() bool {
 	for _, t := range n.Spec.Taints {
-		if t.Key == outOfService {
+		if t.Key == outOfService && (t.Value == shutdownValue || !n.harvester()) {
 			return true
 		}
 	}
 	return false
+}
+
+// harvester reports whether the node has one of Harvester's labels, or the condition that Harvester sets before its taint.
+func (n node) harvester() bool {
+	for label := range n.Metadata.Labels {
+		if strings.Contains(label, "harvesterhci.io/") {
+			return true
+		}
+	}
+	return slices.ContainsFunc(n.Status.Conditions, func(c condition) bool { return c.Type == "Drained" })
 }

@@ -31,7 +31,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		}
 		who := hosts[0]
 		if len(hosts) > 1 {
-			one, err := findOnHosts(ctx, hosts, w, d.queryUnbatched)
+			one, err := d.search(ctx, hosts, w, d.queryUnbatched)
 			if err != nil {
 				return err
 			}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
 
 const name = "libvirt"
@@ -43,6 +44,7 @@ type driver struct {
 	writeAccess *providers.Batch[access, struct{}, fencing.Access]
 	// sshLogins paces the connections to each SSH server. While readings wait, more of them share a connection.
 	sshLogins providers.Budget
+	sightings sightings.Log[selector]
 }
 
 // New returns the driver for a provider. It opens no connection.
@@ -101,7 +103,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 		if err != nil {
 			return providers.Said{}, err
 		}
-		one, err = findOnHosts(ctx, hosts, w, d.batch.Get)
+		one, err = d.search(ctx, hosts, w, d.batch.Get)
 		return one.reading(d.allHostsKnown()), err
 	})
 	return r, one

@@ -45,6 +45,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 				return providers.Target{}, err
 			}
 			identity, err := t.identify(ctx, s.vm, m.Expected)
+			s.ruledOut = d.ruleOutHosts(s)
 			power, against := s.power()
 			if power == fencing.Suspended && to == fencing.On {
 				against = providers.Problemf(fencing.Failed, "%s is paused, and would resume with its previous memory: power it off first", s.Name)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
 
 // name is the driver's name in configuration and readings.
@@ -34,11 +35,12 @@ const (
 )
 
 type driver struct {
-	front    providers.Front
-	tls      providers.TLS
-	backoffs backoffs
-	budgets  *budgets
-	batch    *providers.Batch[batchGroup, selector, vmStatus]
+	sightings sightings.Log[string] // by the ID of the machine
+	front     providers.Front
+	tls       providers.TLS
+	backoffs  backoffs
+	budgets   *budgets
+	batch     *providers.Batch[batchGroup, selector, vmStatus]
 }
 
 // batchGroup groups the readings that can share calls.
@@ -113,6 +115,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fe
 		if err := cmp.Or(err, s.err); err != nil {
 			return providers.Said{}, err
 		}
+		s.ruledOut = d.ruleOutHosts(s)
 		said := s.observation(m.Expected)
 		if s.needsAttributes(m.Expected) {
 			t, err := d.newClient(acc)
@@ -127,6 +130,27 @@ func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fe
 		return said, nil
 	})
 	return r, s
+}
+
+// ruleOutHosts records a reading, and returns the IDs of the unsettled hosts that cannot be running the machine.
+func (d *driver) ruleOutHosts(s vmStatus) []string {
+	if s.stale(s.vm) != nil {
+		return nil
+	}
+	var lost []string
+	for _, h := range s.clusters[s.Cluster.ID].hosts {
+		if !h.settled() && h.reference != s.Host {
+			lost = append(lost, h.ID)
+		}
+	}
+	switch {
+	case s.State == on && s.Host.ID != "":
+		d.sightings.Running(s.ID, sightings.Run{Host: s.Host.ID}, lost, s.askedAt)
+	case s.State == off:
+		d.sightings.Stopped(s.ID, lost, s.askedAt)
+	}
+	ruledOut, _ := d.sightings.RuledOut(s.ID, s.askedAt)
+	return ruledOut
 }
 
 func (d *driver) fetch(ctx context.Context, q batchGroup, all []selector) (map[selector]vmStatus, error) {

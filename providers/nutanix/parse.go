@@ -79,6 +79,8 @@ type vmStatus struct {
 	namesakes  []vm
 	// clusters contains the clusters of the machine and its namesakes, by ID.
 	clusters map[string]cluster
+	// ruledOut are the IDs of unsettled hosts that cannot be running the machine.
+	ruledOut []string
 	// err is why the machine could not be read.
 	err error
 
@@ -147,7 +149,9 @@ func (s vmStatus) stale(v vm) error {
 	}
 	for _, h := range c.hosts {
 		if h.reference == v.Host && !h.connected() {
-			return providers.Problemf(fencing.Unreachable, "cluster %s has lost contact with host %s, so %q is only the last known state of %s: wait for HA, or check that host", c.Name, h.Name, v.State, v.Name)
+			p := providers.LostHostf(fencing.Unreachable, "cluster %s has lost contact with host %s, so %q is only the last known state of %s", c.Name, h.Name, v.State, v.Name)
+			p.RestartExpected = v.State == on // by default, AHV restarts machines wherever it has room
+			return p
 		}
 	}
 	return nil
@@ -176,8 +180,8 @@ func (s vmStatus) checkRunningElsewhere() error {
 				"over to it, set `system` to its UUID; otherwise rename one", s.Name, v.ID)
 		}
 		for _, h := range s.clusters[v.Cluster.ID].hosts {
-			if !h.settled() {
-				return providers.Problemf(fencing.Unreachable, "OFF proves nothing while host %s is %q and %q: %s may still be running there, or "+
+			if !h.settled() && (v.ID != s.ID || !slices.Contains(s.ruledOut, h.ID)) {
+				return providers.LostHostf(fencing.Unreachable, "OFF proves nothing while host %s is %q and %q: %s may still be running there, or "+
 					"HA may start it. Repair or remove the host", h.Name, h.Hypervisor.Connection, h.Hypervisor.State, s.Name)
 			}
 		}

@@ -388,3 +388,17 @@ func TestPowerOffIsSent(t *testing.T) {
 		p.wantReading(t, fencing.Off)
 	}
 }
+
+// TestLostHostBlocksOnlyItsOwnMachines covers a machine that is seen running on east-1 after east-2 is lost, and then stops.
+func TestLostHostBlocksOnlyItsOwnMachines(t *testing.T) {
+	for before, want := range map[string]fmt.Stringer{"east-1": fencing.Off, "east-2": fencing.Unreachable} {
+		p := newPrism(t)
+		p.With(func(r *records) { r.VMs[0].State, r.VMs[0].Host = "ON", before })
+		p.wantReading(t, fencing.On)
+		p.With(disconnect(0, 1))
+		p.With(func(r *records) { r.VMs[0].Host = "east-1" })
+		p.wantReading(t, fencing.On)
+		p.With(state("OFF"))
+		p.wantReading(t, want)
+	}
+}

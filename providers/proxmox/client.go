@@ -106,13 +106,13 @@ func (api *client) cluster(ctx context.Context) (cluster, error) {
 
 func (v vm) path() string { return fmt.Sprintf("/nodes/%s/qemu/%d", url.PathEscape(v.Node), v.ID) }
 
-// uuid returns the UUID of the active configuration, ignoring pending changes.
-func (api *client) uuid(ctx context.Context, v vm) (string, error) {
-	var config struct {
-		SMBIOS1 string `json:"smbios1"`
+// config returns the active configuration, ignoring pending changes.
+func (api *client) config(ctx context.Context, v vm) (vmConfig, error) {
+	k := vmConfig{readAt: api.now()}
+	if _, err := api.request(ctx, http.MethodGet, v.path()+"/config?current=1", &k); err != nil {
+		return vmConfig{}, err
 	}
-	_, err := api.request(ctx, http.MethodGet, v.path()+"/config?current=1", &config)
-	return uuidOf(config.SMBIOS1), err
+	return k, nil
 }
 
 // state queries the node that hosts the virtual machine. The status in the cluster's list is only

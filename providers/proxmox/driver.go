@@ -5,6 +5,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -97,6 +98,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 				a = api.powerOffAccess(ctx, s.vm)
 			}
 			a.TrustedUntil = s.trustedUntil
+			s.describeHosts(&a, w)
 		}
 		return said, nil
 	})
@@ -110,34 +112,49 @@ func (d *driver) sharedCluster(ctx context.Context, api *client) (cluster, error
 // ownCluster queries over the connection that the command will use (S5).
 func ownCluster(ctx context.Context, api *client) (cluster, error) { return api.cluster(ctx) }
 
-// lookup finds the virtual machine, then reads its identity and its state, in that order.
-func (d *driver) lookup(ctx context.Context, api *client, w selector, get func(context.Context, *client) (cluster, error)) (state, error) {
-	c, err := get(ctx, api)
+// clusterFunc returns a view of the cluster.
+type clusterFunc func(context.Context, *client) (cluster, error)
+
+// lookup finds and reads the virtual machine. It follows a machine that migrates between these two steps.
+func (d *driver) lookup(ctx context.Context, api *client, w selector, get clusterFunc) (s state, err error) {
+	for range 2 {
+		var c cluster
+		if c, err = get(ctx, api); err != nil {
+			return state{}, err
+		}
+		if err = c.checkQuorum(); err != nil {
+			return state{}, err
+		}
+		var v vm
+		if v, err = d.index.find(ctx, api, c, w); err != nil {
+			return state{}, err
+		}
+		if s, err = d.readVM(ctx, api, c, v, w); providers.KindOf(err) != fencing.NotFound {
+			break
+		}
+	}
+	return s, err
+}
+
+// readVM reads the identity and then the state of the machine that w selected.
+func (d *driver) readVM(ctx context.Context, api *client, c cluster, v vm, w selector) (state, error) {
+	if err := c.checkOnline(v); err != nil {
+		return state{}, err
+	}
+	k, err := api.config(ctx, v)
 	if err != nil {
 		return state{}, err
 	}
-	var v vm
-	if w.uuid != "" {
-		v, err = d.index.find(ctx, api, c, w)
-	} else {
-		v, err = c.find(w)
+	if k.Template != 0 || w.uuid != "" && !w.matches(k) {
+		d.index.forget(ctx, api, v)
+		return state{}, providers.Problemf(fencing.Failed, "virtual machine %d no longer matches %s; the next reading searches for the machine again", v.ID, w)
 	}
-	if err == nil {
-		err = c.checkOnline(v)
-	}
-	if err != nil {
-		return state{}, err
-	}
-	id, err := api.uuid(ctx, v)
-	if err != nil {
-		return state{}, err
-	}
-	if w.uuid != "" && !fencing.SameUUID(id, w.uuid) {
-		d.index.forget(api.who, v)
-		return state{}, providers.Problemf(fencing.Failed, "virtual machine %d no longer has %s; the next reading searches for the machine again", v.ID, w)
-	}
+	v.Name = cmp.Or(v.Name, k.Name)
 	s, err := api.state(ctx, v)
-	s.uuid = id
+	s.uuid, s.online = uuidOf(k.SMBIOS1), c.online
+	if power, _ := s.power(); err == nil && power == fencing.Off {
+		err = api.checkCopies(ctx, c, s)
+	}
 	return s, err
 }
 

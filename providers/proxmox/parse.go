@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,19 @@ type vm struct {
 	Template int    `json:"template"`
 	// Uptime is in seconds, and zero for a stopped machine.
 	Uptime int64 `json:"uptime"`
+	// Status may be minutes old. Like Name, Template and Uptime, it is lost when the host's statistics expire.
+	Status string `json:"status"`
+	// HA is the HA manager's state for the machine, or empty.
+	HA string `json:"hastate"`
+}
+
+// vmConfig is the relevant part of a virtual machine's configuration.
+type vmConfig struct {
+	Name     string `json:"name"`
+	SMBIOS1  string `json:"smbios1"`
+	Template int    `json:"template"`
+
+	readAt time.Time
 }
 
 // member is one entry of /cluster/status.
@@ -58,17 +72,6 @@ func parseCluster(members []member, vms []vm) (cluster, error) {
 	return c, nil
 }
 
-// find returns the only virtual machine with a VM ID or name. Names need not be unique.
-func (c cluster) find(w selector) (vm, error) {
-	var found []vm
-	for _, v := range c.vms {
-		if w.vmid != 0 && v.ID == w.vmid || w.name != "" && v.Name == w.name {
-			found = append(found, v)
-		}
-	}
-	return onlyMatch(found, w, len(c.vms))
-}
-
 func onlyMatch(found []vm, w selector, total int) (vm, error) {
 	switch len(found) {
 	case 0:
@@ -81,15 +84,42 @@ func onlyMatch(found []vm, w selector, total int) (vm, error) {
 
 const notFoundAdvice = "check that this is the right cluster and that the token has VM.Audit on the machine. Not found does not mean powered off"
 
-// checkOnline returns an error unless the cluster has quorum and the machine's node is online.
-func (c cluster) checkOnline(v vm) error {
-	switch {
-	case !c.quorate:
-		return providers.Problemf(fencing.Failed, "the Proxmox node that responded has lost quorum: its data may be stale, and the machines may be running elsewhere")
-	case !c.online[v.Node]:
-		return providers.Problemf(fencing.Unreachable, "the hypervisor %s is offline, but its machines may still be running: check by its BMC whether %s is off, or wait until HA has moved virtual machine %d", v.Node, v.Node, v.ID)
+// checkQuorum returns an error if the view may be stale.
+func (c cluster) checkQuorum() error {
+	if c.quorate {
+		return nil
 	}
-	return nil
+	return providers.Problemf(fencing.Failed, "the Proxmox node that responded has lost quorum: its data may be stale, and the machines may be running elsewhere")
+}
+
+// recoveredStates are the HA states from which HA restarts the machine of a failed host. None of them proves that it is off.
+var recoveredStates = []string{"started", "request_start", "request_start_balance", "migrate", "relocate", "fence", "recovery"}
+
+// checkOnline returns an error if the machine's host is offline.
+func (c cluster) checkOnline(v vm) error {
+	if c.online[v.Node] {
+		return nil
+	}
+	p := providers.LostHostf(fencing.Unreachable, "the host %s is offline, but its machines may still be running; ", v.Node)
+	if p.RestartExpected = slices.Contains(recoveredStates, v.HA); p.RestartExpected {
+		p.Text += fmt.Sprintf("HA has not restarted virtual machine %d yet (see `ha-manager status`)", v.ID)
+	} else {
+		p.Text += fmt.Sprintf("HA will not restart virtual machine %d", v.ID)
+	}
+	return p
+}
+
+// describeHosts adds to a what the loss of a host would mean for a machine that is selected by w.
+func (s state) describeHosts(a *fencing.Access, w selector) {
+	a.Hosts = len(s.online)
+	for _, online := range s.online {
+		if !online {
+			a.OfflineHosts++
+		}
+	}
+	if a.Hosts > 1 && w.vmid == 0 {
+		a.Foreseen = fmt.Sprintf("a new leader may not find the machine while any host is offline; set `system` to its VM ID, %d", s.vm.ID)
+	}
 }
 
 // state is a virtual machine's status according to its own node
@@ -104,6 +134,7 @@ type state struct {
 	} `json:"ha"`
 
 	vm                  vm
+	online              map[string]bool // as in cluster
 	uuid                string
 	askedAt, answeredAt time.Time
 	trustedUntil        time.Time

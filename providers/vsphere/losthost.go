@@ -1,6 +1,7 @@
 package vsphere
 
 import (
+	"context"
 	"sync"
 
 	"github.com/vmware/govmomi/vim25/types"
@@ -65,13 +66,47 @@ func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) (name string
 // a replica.
 func (v vm) checkRunsElsewhere() error {
 	if v.lostHost != "" {
-		return providers.Problemf(fencing.Unreachable, "%s is powered off in vCenter, but may still be running on the unreachable host %s. Only if you have "+
+		return providers.LostHostf(fencing.Unreachable, "%s is powered off in vCenter, but may still be running on the unreachable host %s. Only if you have "+
 			"verified that this host is off, run nodefence confirm-off or start the machine", v.name, v.lostHost)
 	}
 	for _, r := range v.replicas {
 		if power, _ := r.power(); power != fencing.Off {
 			return providers.Problemf(fencing.Ambiguous, "%s is powered off, but %s has the same BIOS UUID and is not off (%q): if the Node now runs "+
 				"there, set `system` to that machine's instance UUID", v.name, r.name, r.state)
+		}
+	}
+	return nil
+}
+
+// hostProblem describes a machine whose own host is out of contact.
+func (v vm) hostProblem() error {
+	p := providers.LostHostf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): %q is only the last known power state; ", v.name, v.describeHost(), v.state)
+	if p.RestartExpected = v.protected || v.failover; p.RestartExpected {
+		p.Text += "vSphere HA has not restarted the machine yet"
+	} else {
+		p.Text += "vSphere HA does not protect the machine"
+	}
+	return p
+}
+
+// addUnregistered adds to found the machines that were removed from vCenter while their last host is out of contact. They
+// may still be running there, so they are not missing.
+func (l *link) addUnregistered(ctx context.Context, uuids []string, found map[string]vm) error {
+	for _, uuid := range uuids {
+		ran := l.ran.host(uuid)
+		if _, ok := found[uuid]; ok || ran == noHost {
+			continue
+		}
+		objects, err := l.retrieve(ctx, nil, []types.ManagedObjectReference{ran})
+		if err != nil {
+			return err
+		}
+		h := parseObjects(objects).hosts[ran]
+		if h.connection == "" {
+			h = host{name: ran.Value, connection: "removed from vCenter"}
+		}
+		if h.connection != types.HostSystemConnectionStateConnected {
+			found[uuid] = vm{name: uuid, host: h, state: types.VirtualMachinePowerStatePoweredOn, connection: types.VirtualMachineConnectionStateDisconnected}
 		}
 	}
 	return nil

@@ -123,3 +123,16 @@ func TestReplica(t *testing.T) {
 	_ = machines[1].PowerOn("a failover")
 	want(t, "the replica has taken over", d.Read(t.Context(), named(original)), fencing.Unknown, fencing.Ambiguous, "node-2")
 }
+
+func TestUnregisteredFromALostHost(t *testing.T) {
+	s, machines := startVCenter(t)
+	d := driverFor(t, s, "1m")
+	host := s.Host("host-1", "connected")
+	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.Host = &host })
+	want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "host-1")
+	s.Host("host-1", "notResponding")
+	s.Delete(machines[0])
+	want(t, "removed from the inventory", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "host-1")
+	s.Host("host-1", "connected")
+	want(t, "the host is back without it", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.NotFound, "")
+}

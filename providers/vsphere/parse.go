@@ -178,7 +178,7 @@ func (v vm) checkConnected() error {
 		return providers.Problemf(fencing.Ambiguous, "%d virtual machines have the UUID %s, including %s. Remove copies and restored backups, or change "+
 			"their UUID. If a replica must keep it, set `system` to the instance UUID", v.matches, v.uuid, v.name)
 	case v.connection == types.VirtualMachineConnectionStateDisconnected:
-		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.describeHost(), v.state)
+		return v.hostProblem()
 	case v.connection != types.VirtualMachineConnectionStateConnected:
 		return providers.Problemf(fencing.Failed, "%s is %q in vCenter: "+stale, v.name, v.connection, v.state)
 	case v.unassigned && v.state == types.VirtualMachinePowerStatePoweredOff:
@@ -188,7 +188,7 @@ func (v vm) checkConnected() error {
 	case v.host.connection == "":
 		return providers.Problemf(fencing.Forbidden, "this account cannot see whether vCenter is connected to the host of %s: grant it the Read-only role on the hosts too", v.name)
 	case v.host.connection != types.HostSystemConnectionStateConnected:
-		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.describeHost(), v.state)
+		return v.hostProblem()
 	}
 	return nil
 }

@@ -24,6 +24,9 @@ func (l *link) lookup(ctx context.Context, uuids []string) (map[string]vm, error
 	if err := l.instances(ctx, uuids, found); err != nil {
 		return nil, err
 	}
+	if err := l.addUnregistered(ctx, uuids, found); err != nil {
+		return nil, err
+	}
 	for uuid, v := range found {
 		v.askedAt, v.answeredAt = asked, l.now()
 		found[uuid] = v

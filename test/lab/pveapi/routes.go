@@ -3,7 +3,6 @@ package pveapi
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -53,6 +52,9 @@ func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, 
 		config := object{"name": v.Name, "memory": "2048", "digest": "0"}
 		if v.UUID != "" {
 			config["smbios1"] = "uuid=" + v.UUID
+		}
+		if v.Template {
+			config["template"] = 1
 		}
 		return config, 0, ""
 	case "GET status/current":
@@ -115,25 +117,5 @@ func (s *Server) members() []object {
 		}
 		all = append(all, object{"type": "node", "id": "node/" + name, "name": name, "nodeid": i + 1, "online": online})
 	}
-	return all
-}
-
-// resources returns the guests as their nodes last broadcast them, so it includes those of offline nodes.
-func (s *Server) resources() []object {
-	all := []object{}
-	for _, v := range s.vms {
-		kind := "qemu"
-		if v.Container {
-			kind = "lxc"
-		}
-		template := 0
-		if v.Template {
-			template = 1
-		}
-		all = append(all, object{
-			"type": kind, "id": fmt.Sprintf("%s/%d", kind, v.ID), "vmid": v.ID, "name": v.Name, "node": v.Node, "status": v.Status, "template": template, "uptime": v.Uptime,
-		})
-	}
-	slices.SortFunc(all, func(a, b object) int { return a["vmid"].(int) - b["vmid"].(int) })
 	return all
 }

@@ -67,6 +67,7 @@ type Server struct {
 	mu         sync.Mutex
 	vms        map[int]VM
 	offline    map[string]bool
+	broadcasts map[string]broadcast // by node
 	standalone bool
 	quorumLost bool
 	calls      []Call
@@ -79,7 +80,7 @@ func Start(tokens ...Token) *Server { return StartOn(nil, tokens...) }
 
 // StartOn is like Start, but serves on l unless that is nil.
 func StartOn(l net.Listener, tokens ...Token) *Server {
-	s := &Server{tokens: tokens, vms: map[int]VM{}, offline: map[string]bool{}}
+	s := &Server{tokens: tokens, vms: map[int]VM{}, offline: map[string]bool{}, broadcasts: map[string]broadcast{}}
 	s.Workers, s.Connections = quota.NewQueue(workers), quota.NewQueue(maxConnections)
 	s.http = endpoint.NewServer(l, s)
 	s.http.Listener = newCappedListener(s.http.Listener, s.Connections)
@@ -118,13 +119,6 @@ func (s *Server) Delete(id int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.vms, id)
-}
-
-// Offline sets whether a cluster node is offline.
-func (s *Server) Offline(node string, offline bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.offline[node] = offline
 }
 
 // LoseQuorum sets whether the node that serves the API has lost quorum.

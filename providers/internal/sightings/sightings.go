@@ -1,0 +1,76 @@
+// Package sightings rules out lost hosts as the place where a stopped virtual machine may still be running.
+//
+// If a platform cannot say where a stopped machine last ran, any lost host makes its Off inconclusive. One dead host would
+// then disable fencing for every node. A host is ruled out only if all of these are true:
+//
+//   - The machine was seen running while every host was in contact, so it is not a replacement for one on a lost host.
+//   - The same run was seen after the host was lost, so the machine had not migrated there.
+//   - The machine has been read without a gap since, and the host has stayed lost.
+//
+// This never proves anything about the machines of the lost host.
+package sightings
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// maxGap is the longest time between two readings. In a longer gap, a host could return, take the machine and be lost again.
+const maxGap = time.Minute
+
+// Run identifies an uninterrupted stay of a machine on one host.
+type Run struct {
+	Host string
+	// ID distinguishes the runs on that host, if the platform numbers them.
+	ID int
+}
+
+type sighting struct {
+	run      Run
+	ruledOut []string
+	at       time.Time
+}
+
+// Log holds the latest sighting of each machine. The zero value is ready for concurrent use.
+type Log[Machine comparable] struct {
+	mu   sync.Mutex
+	seen map[Machine]sighting
+}
+
+// Running records that the machine was running while the hosts in lost were out of contact.
+func (l *Log[Machine]) Running(m Machine, run Run, lost []string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if last, known := l.seen[m]; len(lost) > 0 && (!known || last.run != run) {
+		delete(l.seen, m)
+		return
+	}
+	if l.seen == nil {
+		l.seen = map[Machine]sighting{}
+	}
+	l.seen[m] = sighting{run, lost, now}
+}
+
+// Stopped records that the machine was stopped while the hosts in lost were out of contact.
+func (l *Log[Machine]) Stopped(m Machine, lost []string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last := l.seen[m]
+	still := slices.DeleteFunc(slices.Clone(last.ruledOut), func(host string) bool { return !slices.Contains(lost, host) })
+	if len(still) == 0 || now.Sub(last.at) > maxGap {
+		delete(l.seen, m)
+		return
+	}
+	l.seen[m] = sighting{last.run, still, now}
+}
+
+// RuledOut returns the lost hosts that cannot be running the machine, and the machine's last run.
+func (l *Log[Machine]) RuledOut(m Machine, now time.Time) ([]string, Run) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if last := l.seen[m]; now.Sub(last.at) <= maxGap {
+		return last.ruledOut, last.run
+	}
+	return nil, Run{}
+}

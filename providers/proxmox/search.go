@@ -1,0 +1,162 @@
+package proxmox
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// maxLookups bounds the concurrent configuration requests of a search.
+const maxLookups = 8
+
+// index finds virtual machines by name or UUID. The cluster's list has no UUIDs, and its names come from statistics that
+// expire 5 minutes after a host last sent them. The index only selects a candidate: every reading verifies the UUID.
+type index struct {
+	// lock guards the maps. It is held during a search, so that others reuse its results.
+	lock    chan struct{}
+	configs map[indexKey]vmConfig
+	// resolved holds the VM ID that a selector matched when every other machine was ruled out.
+	resolved map[indexKey]int
+}
+
+type indexKey struct {
+	endpoint string
+	selector
+}
+
+func newIndex() *index {
+	return &index{lock: make(chan struct{}, 1), configs: map[indexKey]vmConfig{}, resolved: map[indexKey]int{}}
+}
+
+func (api *client) key(v vm) indexKey { return indexKey{api.who.host, selector{vmid: v.ID}} }
+
+// locked calls do while holding the lock.
+func (x *index) locked(ctx context.Context, do func() error) error {
+	select {
+	case x.lock <- struct{}{}:
+		defer func() { <-x.lock }()
+		return do()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// find returns the only virtual machine that matches w.
+func (x *index) find(ctx context.Context, api *client, c cluster, w selector) (v vm, err error) {
+	if w.vmid != 0 {
+		return onlyMatch(slices.DeleteFunc(slices.Clone(c.vms), func(v vm) bool { return v.ID != w.vmid }), w, len(c.vms))
+	}
+	began := api.now()
+	err = x.locked(ctx, func() error {
+		found, unknown, err := x.search(ctx, api, c, w, began)
+		if err == nil {
+			v, err = x.resolve(indexKey{api.who.host, w}, c, found, unknown)
+		}
+		return err
+	})
+	return v, err
+}
+
+// resolve chooses among the machines that match and those that may. A restored backup has the name and UUID of its original,
+// so a match counts only if every other machine is ruled out, now or in an earlier search with the same result.
+func (x *index) resolve(key indexKey, c cluster, found, unknown []vm) (vm, error) {
+	if len(unknown) == 0 || len(found) > 1 {
+		v, err := onlyMatch(found, key.selector, len(c.vms))
+		x.resolved[key] = v.ID
+		return v, err
+	}
+	for _, v := range slices.Concat(found, unknown) {
+		if v.ID == x.resolved[key] || !c.online[v.Node] && slices.Contains(found, v) {
+			return v, nil
+		}
+	}
+	return vm{}, providers.LostHostf(fencing.Unreachable, "the host %s is offline, so its virtual machine %d could not be ruled out as a match; set `system` to the VM ID to skip the search",
+		unknown[0].Node, unknown[0].ID)
+}
+
+// search returns the machines that match w, and those on offline hosts of which that is unknown.
+func (x *index) search(ctx context.Context, api *client, c cluster, w selector, began time.Time) (found, unknown []vm, err error) {
+	configs := make([]vmConfig, len(c.vms))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(maxLookups)
+	for i, v := range c.vms {
+		switch cached := x.configs[api.key(v)]; {
+		case w.name != "" && v.Name != "":
+			configs[i].Name = v.Name
+		case cached.current(v, began):
+			configs[i] = cached
+		case !c.online[v.Node]:
+			unknown = append(unknown, v)
+		default:
+			g.Go(func() (err error) {
+				configs[i], err = api.otherConfig(ctx, v)
+				return err
+			})
+		}
+	}
+	err = g.Wait()
+	for i, v := range c.vms {
+		if !configs[i].readAt.IsZero() {
+			x.configs[api.key(v)] = configs[i]
+		}
+		if w.matches(configs[i]) {
+			found = append(found, v)
+		}
+	}
+	return found, unknown, err
+}
+
+// current reports whether a cached configuration still applies. It expires when the machine starts, because a restored copy
+// may have taken the VM ID. Without statistics, the machine may have started at any time.
+func (k vmConfig) current(v vm, now time.Time) bool {
+	stopped := v.Name != "" && v.Uptime == 0
+	return !k.readAt.IsZero() && (stopped || k.readAt.After(now.Add(-time.Duration(v.Uptime)*time.Second)))
+}
+
+// matches reports whether the configuration has the selector's name or UUID.
+func (w selector) matches(k vmConfig) bool {
+	return k.Template == 0 && (w.name != "" && k.Name == w.name || w.uuid != "" && fencing.SameUUID(uuidOf(k.SMBIOS1), w.uuid))
+}
+
+// forget drops a configuration that has turned out to be stale.
+func (x *index) forget(ctx context.Context, api *client, v vm) {
+	_ = x.locked(ctx, func() error { // after a timeout, the next reading tries again
+		delete(x.configs, api.key(v))
+		return nil
+	})
+}
+
+// otherConfig is config for a machine that need not be the Node's, so its absence must not be reported as NotFound.
+func (api *client) otherConfig(ctx context.Context, v vm) (vmConfig, error) {
+	k, err := api.config(ctx, v)
+	if providers.KindOf(err) == fencing.NotFound {
+		err = providers.Problemf(fencing.Busy, "virtual machine %d was moved or deleted during the search", v.ID)
+	}
+	return k, err
+}
+
+// checkCopies returns an error if a restored backup of the stopped machine is running, because the Node may have moved there.
+// It considers only machines of the same name, so that selection by VM ID needs no search.
+func (api *client) checkCopies(ctx context.Context, c cluster, s state) error {
+	for _, v := range c.vms {
+		if v.ID == s.vm.ID || v.Name != s.vm.Name || v.Status != "running" {
+			continue
+		}
+		if !c.online[v.Node] {
+			return providers.Problemf(fencing.Ambiguous, "virtual machine %d is stopped, but %d has the same name and may be running on the offline host %s", s.vm.ID, v.ID, v.Node)
+		}
+		k, err := api.otherConfig(ctx, v)
+		if err != nil {
+			return err
+		}
+		if (selector{uuid: s.uuid}).matches(k) {
+			return providers.Problemf(fencing.Ambiguous, "virtual machine %d is stopped, but its copy %d is running with the same UUID: if the Node now runs there, set `system` to %[2]d", s.vm.ID, v.ID)
+		}
+	}
+	return nil
+}
