@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"strings"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -15,6 +17,7 @@ import (
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster,shortName=fmachine,categories=nodefence
 // +kubebuilder:metadata:annotations="helm.sh/resource-policy=keep"
+// +kubebuilder:metadata:annotations="argocd.argoproj.io/sync-options=Prune=false"
 // +kubebuilder:printcolumn:name="Fenceable",type=string,JSONPath=`.status.conditions[?(@.type=="Fenceable")].status`
 // +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Fenceable")].reason`
 // +kubebuilder:printcolumn:name="Since",type=date,JSONPath=`.status.conditions[?(@.type=="Fenceable")].lastTransitionTime`
@@ -210,6 +213,12 @@ type MachineRestarts struct {
 // Learned returns the recorded identifiers.
 func (p MachineProvider) Learned() fencing.Identity {
 	return fencing.Identity{UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID}
+}
+
+// HasAddress reports whether the record is of that address. It ignores the space before a system's name, which earlier
+// versions omitted.
+func (p MachineProvider) HasAddress(address string) bool {
+	return strings.ReplaceAll(p.Address, " ", "") == strings.ReplaceAll(address, " ", "")
 }
 
 // Provider returns the record of the named provider, or the zero value.

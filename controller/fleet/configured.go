@@ -82,7 +82,10 @@ func (f Configured) way(w *config.Way, view config.NodeView) Way {
 		return out
 	}
 	out.Expected, out.Driver, out.Address, out.Endpoint = m.Expected, w.Provider().Driver(), m.Address+m.System, m.Address
-	address := config.SameAddress(out.Address)
+	address := config.SameAddress(out.Address) // Path is a stored key, so it never gets the separator.
+	if m.System != "" && !strings.HasPrefix(m.System, "/") {
+		out.Address = m.Address + " " + m.System
+	}
 	out.Path = w.Provider().DriverName + " " + strings.TrimSpace(address)
 	if managed, ok := out.Driver.(providers.Managed); !out.Supply && !out.Watchdog && (!ok || managed.ManagedBy() == "") {
 		out.Host, _, _ = strings.Cut(address, " ")

@@ -33,12 +33,13 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 			s.Watchdog = watchdogCoverage(f.byProvider[w.Provider])
 		}
 		known := before.ForSource(w.Source)
-		if w.Usable() && known.Address != w.Address {
+		if w.Usable() && !known.HasAddress(w.Address) {
 			// The address changed. Only the identity still applies.
 			known = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address,
 				UUID: known.UUID, Serial: known.Serial, InstanceID: known.InstanceID, LearnedAt: known.LearnedAt}
 		}
 		if known.Provider != "" {
+			known.Address = cmp.Or(w.Address, known.Address)
 			known.Provider, known.Path = w.Provider, cmp.Or(w.Path, known.Path)
 			s.Providers = append(s.Providers, learn(known, w.Expected, f.byProvider[w.Provider], now))
 		}

@@ -44,7 +44,7 @@ func readRecorded(ctx context.Context, cl *cli.Cluster, pins []Pin) ([]Pin, erro
 // address at which it was made.
 func (p *Pin) useRecord(s v1alpha1.FencingMachineStatus) {
 	at := slices.IndexFunc(s.Providers, func(r v1alpha1.MachineProvider) bool {
-		return r.Provider == p.Provider && r.Address == p.machine.Address+p.machine.System
+		return r.Provider == p.Provider && r.HasAddress(p.machine.Address+p.machine.System)
 	})
 	fenceable := apimeta.FindStatusCondition(s.Conditions, memory.Fenceable)
 	if at < 0 || fenceable == nil {
