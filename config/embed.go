@@ -10,7 +10,7 @@ var Manifests embed.FS
 
 // Workload contains the manifests that run the controller, and a minimal configuration.
 //
-//go:embed deploy/deployment.yaml deploy/disruption.yaml deploy/service.yaml samples/observe.yaml
+//go:embed deploy/deployment.yaml deploy/disruption.yaml deploy/quota.yaml deploy/service.yaml samples/observe.yaml
 var Workload embed.FS
 
 // Agent is the manifest of the watchdog agent.

@@ -103,7 +103,11 @@ resources:
     cpu: 50m
     memory: 128Mi
 priorityClassName: system-cluster-critical
-nodeSelector: {}
+# Create the quotas without which GKE rejects pods of a system priority class. They limit nothing.
+resourceQuota:
+  enabled: true
+nodeSelector:
+  kubernetes.io/os: linux
 # Added to the rule that keeps the replicas on different nodes.
 affinity: {}
 # By default, the replicas are spread over zones where possible.

@@ -27,6 +27,8 @@ spec:
       enableServiceLinks: false
       # nodefence needs up to 8 s to finish its current work, give up the leader Lease and close connections.
       terminationGracePeriodSeconds: 15
+      nodeSelector:
+        kubernetes.io/os: linux
       affinity:
         podAntiAffinity:
           # Required rather than preferred, because replicas on the same node fail together.

@@ -8,4 +8,5 @@ resources:
 - ../samples
 - deployment.yaml
 - disruption.yaml
+- quota.yaml
 - service.yaml

@@ -1,12 +1,13 @@
 # The agent of the watchdog driver (docs/providers/watchdog.md). It arms only a watchdog that has passed its test.
 # Requires Kubernetes 1.30 or later.
 #
-# An agent needs the first four objects to disarm. Helm does not wait for pods to exit, so it must keep these objects.
+# An agent needs the first four objects to disarm. Helm and Argo CD do not wait for pods to exit, so they must keep these objects.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -18,6 +19,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -28,6 +30,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -48,6 +51,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -101,6 +105,21 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}
 subjects:
 - {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
+---
+# Outside kube-system, GKE admits a pod of a system priority class only if a quota covers that class. This one limits nothing.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+spec:
+  hard:
+    pods: 1G
+  scopeSelector:
+    matchExpressions:
+    - scopeName: PriorityClass
+      operator: In
+      values: [system-node-critical]
 ---
 apiVersion: apps/v1
 kind: DaemonSet

@@ -16,18 +16,16 @@ import (
 
 var yamlBlock = regexp.MustCompile("(?s)\n```yaml\n(.*?\n)```\n")
 
-// TestDocumented builds the examples in docs/install.md: a custom kustomization, and additional objects that some
-// clusters need.
+// TestDocumented builds the custom kustomization in docs/install.md.
 func TestDocumented(t *testing.T) {
 	page, err := os.ReadFile("testdata/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks := yamlBlock.FindAllStringSubmatch(string(page), -1)
-	if len(blocks) != 4 {
-		t.Fatalf("got %d YAML blocks, want 4", len(blocks))
+	if len(blocks) != 3 {
+		t.Fatalf("got %d YAML blocks, want 3", len(blocks))
 	}
-	find[corev1.ResourceQuota](t, parse(t, blocks[3][1]))
 
 	dir := t.TempDir()
 	if err := os.CopyFS(filepath.Join(dir, "config"), os.DirFS(config)); err != nil {

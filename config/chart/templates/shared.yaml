@@ -17,7 +17,9 @@ Helm never upgrades the contents of crds/.
   {{- $wanted := or $.Values.owners (ne (base $path) "owners.yaml") }}
   {{- if eq $object.kind "CustomResourceDefinition" }}
     {{- $wanted = dig "crds" "enabled" true $values }}
-    {{- if not (dig "crds" "keep" true $values) }}{{ $_ := unset $object.metadata.annotations "helm.sh/resource-policy" }}{{ end }}
+    {{- if not (dig "crds" "keep" true $values) }}
+      {{- $_ := set $object.metadata "annotations" (omit $object.metadata.annotations "helm.sh/resource-policy" "argocd.argoproj.io/sync-options") }}
+    {{- end }}
   {{- else if has $object.kind (list "PrometheusRule" "ServiceMonitor") }}
     {{- $_ := merge $object.metadata.labels (dig "alertLabels" dict $values) }}
   {{- else if eq $id "ServiceAccount/nodefence" }}

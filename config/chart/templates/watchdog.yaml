@@ -18,6 +18,8 @@ objects have their own namespace, regardless of the release namespace.
 {{- $_ = set $pod "imagePullSecrets" . }}
 {{- end }}
 {{- end }}
+{{- if or (ne $object.kind "ResourceQuota") (dig "resourceQuota" "enabled" true $.Values.AsMap) }}
 {{- include "nodefence.object" (list $ $object) }}
+{{- end }}
 {{- end }}
 {{- end }}

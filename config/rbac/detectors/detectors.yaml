@@ -5,6 +5,7 @@ kind: CustomResourceDefinition
 metadata:
   name: fencingremediations.nodefence.io
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
     nodefence.io/needed-for: detectors
 spec:
@@ -71,6 +72,7 @@ metadata:
     clusterctl.cluster.x-k8s.io: ""
     clusterctl.cluster.x-k8s.io/move: ""
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
     nodefence.io/needed-for: detectors
 spec:

@@ -9,9 +9,11 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
@@ -158,6 +160,9 @@ func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.
 	workload, err := fs.Glob(config.Workload, "deploy/*.yaml")
 	if err != nil {
 		return err
+	}
+	if f.namespace == metav1.NamespaceSystem { // It needs no quota, and one would also apply to the cluster's own pods.
+		workload = slices.DeleteFunc(workload, func(name string) bool { return name == "deploy/quota.yaml" })
 	}
 	return f.print(out, config.Workload, workload)
 }

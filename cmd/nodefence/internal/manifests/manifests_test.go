@@ -137,6 +137,14 @@ func TestUnpublishedImageIsReported(t *testing.T) {
 	}
 }
 
+func TestNoQuotaInKubeSystem(t *testing.T) {
+	for namespace, want := range map[string]bool{"fencing": true, "kube-system": false} {
+		if out, _, err := run("", "--all", "--namespace", namespace); err != nil || strings.Contains(out, "kind: ResourceQuota") != want {
+			t.Errorf("%s: got error %v, want none, and a quota: %t", namespace, err, want)
+		}
+	}
+}
+
 func TestImageFlag(t *testing.T) {
 	for image, valid := range map[string]bool{
 		"nodefence": true, "nodefence:Mine_1": true, "localhost:5000/a/b:v1.2.3-tools": true,

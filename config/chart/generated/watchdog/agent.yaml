@@ -4,6 +4,7 @@ kind: Namespace
 metadata:
   name: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -15,6 +16,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -25,6 +27,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -43,6 +46,7 @@ metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
@@ -92,6 +96,20 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}
 subjects:
 - {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
+---
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+spec:
+  hard:
+    pods: 1G
+  scopeSelector:
+    matchExpressions:
+    - scopeName: PriorityClass
+      operator: In
+      values: [system-node-critical]
 ---
 apiVersion: apps/v1
 kind: DaemonSet
