@@ -121,6 +121,10 @@ func TestCaptureWatch(t *testing.T) {
 	_, _, err = run(t, "check", "--capture", name)
 	r.must(err)
 
+	if out, errs, _ := watch("-", "1ms"); !json.Valid([]byte(out)) || !strings.Contains(errs, "not measured") {
+		t.Errorf("want only the capture on standard output, and the results on standard error\n%s%s", out, errs)
+	}
+
 	r.must(m.ForceOff("test"))
 	for want, args := range map[string][2]string{"--file": {name, "1h"}, "must be between": {name + "2", "-1s"}, "reports Off": {name + "2", "1h"}} {
 		if _, _, err := watch(args[0], args[1]); err == nil || !strings.Contains(err.Error(), want) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
@@ -43,6 +44,7 @@ func TestCommandsPage(t *testing.T) {
 	var want strings.Builder
 	root := newRootCommand()
 	index(&want, root)
+	fmt.Fprintf(&want, "\n### Common flags\n\nEach command below lists which of these flags it accepts.\n\n```\n%s```\n", commonFlags(root).FlagUsagesWrapped(120))
 	for _, g := range root.Groups() {
 		fmt.Fprintf(&want, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		eachInGroup(root, g, func(c *cobra.Command) { section(t, &want, c) })
@@ -53,6 +55,16 @@ func TestCommandsPage(t *testing.T) {
 		}
 	})
 	golden.Section(t, cliPage, cliBegin, cliEnd, want.String())
+}
+
+// commonFlags returns the flags that select a cluster and a user.
+func commonFlags(root *cobra.Command) *pflag.FlagSet {
+	common := pflag.NewFlagSet("", pflag.ContinueOnError)
+	status, _, _ := root.Find([]string{"status"})
+	for _, name := range []string{"as", "as-group", "context", "kubeconfig", "server", "server-ca"} {
+		common.AddFlag(status.Flag(name))
+	}
+	return common
 }
 
 // eachInGroup calls visit for the commands of a group and their subcommands.
@@ -89,7 +101,7 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	if c.HasSubCommands() {
 		return
 	}
-	block(c.UseLine() + "\n\n" + c.LocalFlags().FlagUsagesWrapped(120))
+	block(c.UseLine() + "\n\n" + ownFlags(c))
 	page.WriteString("Examples:\n\n")
 	block(c.Example)
 	if form := outputTypes[pathOf(c)]; form != nil {
@@ -100,6 +112,23 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 		page.WriteString("Sample output:\n\n")
 		block(goldenView(t, file))
 	}
+}
+
+// ownFlags describes a command's flags. It only names those that the page explains once, under "Common flags".
+func ownFlags(c *cobra.Command) string {
+	own, common := pflag.NewFlagSet("", pflag.ContinueOnError), commonFlags(c.Root())
+	var names []string
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if same := common.Lookup(f.Name); same != nil && same.Usage == f.Usage {
+			names = append(names, "--"+f.Name)
+		} else {
+			own.AddFlag(f)
+		}
+	})
+	if len(names) == 0 {
+		return own.FlagUsagesWrapped(120)
+	}
+	return own.FlagUsagesWrapped(120) + "      " + strings.Join(names, ", ")
 }
 
 // fieldsOf lists a type's fields as jq paths, with their types.

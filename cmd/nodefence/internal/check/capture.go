@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,8 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 	"github.com/nodefence/nodefence/providers/capture"
 )
+
+const defaultCaptureFile = "capture.json"
 
 type captureFlags struct {
 	cli.Access
@@ -69,7 +72,7 @@ With --watch: 2 if a setting is too short or was not measured.`,
 	f.addConfigFlags(cmd)
 	f.Access.AddClusterFlags(fl)
 	fl.StringVar(&f.provider, "provider", "", "provider to query, if the machine has several (default: the first)")
-	fl.StringVarP(&f.file, "file", "f", "capture.json", "output file; must not exist yet")
+	fl.StringVarP(&f.file, "file", "f", defaultCaptureFile, "output file, which must not exist yet, or - for standard output")
 	fl.DurationVar(&f.watch, "watch", 0, "keep reading for up to this long, and measure the machine's power cycle, boot and BMC restart")
 	return cmd
 }
@@ -114,12 +117,16 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	if len(c.Answers) == 0 {
 		return fmt.Errorf("no request was sent to the machine: %s", r.Failure.Message)
 	}
+	save, err := f.destination(out, errs)
+	if err != nil {
+		return fmt.Errorf("--file: %w", err)
+	}
+	name := f.file
+	if name == "-" {
+		name, out = "the capture", errs
+	}
 	var status error
 	if f.watch > 0 {
-		err := checkCreatable(f.file)
-		if err != nil {
-			return fmt.Errorf("--file: %w", err)
-		}
 		kubelet := func(ctx context.Context) (kubeletState, error) { return readKubelet(ctx, cl, node) }
 		report, err := machineWatch{a.Policy, m, w.Driver.Read, kubelet, out, errs}.run(ctx, r, f.watch)
 		if err != nil {
@@ -131,11 +138,14 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 			return err
 		}
 	}
-	if err := writeCapture(f.file, c); err != nil {
+	if save == nil {
+		return status
+	}
+	if err := writeCapture(save, c); err != nil {
 		return err
 	}
 	match, _ := m.Expected.Match(r.Identity)
-	fmt.Fprintf(out, "wrote %s with %d responses. Result: power %s, identity %s\n", f.file, len(c.Answers), r.Power, match)
+	fmt.Fprintf(out, "wrote %s with %d responses. Result: power %s, identity %s\n", name, len(c.Answers), r.Power, match)
 	if r.Failed() {
 		fmt.Fprintln(out, r.Failure.Message)
 	}
@@ -143,13 +153,27 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	return status
 }
 
-// checkCreatable returns an error if the file cannot be created, so that no measurement is lost.
-func checkCreatable(name string) error {
-	err := cli.CreateFile(name, nil, 0o600)
-	if err != nil {
-		return err
+// destination returns the function that saves the capture. It tries the file first, so that no measurement is lost.
+// A measurement is also useful without a file, so save is nil if it runs in a read-only directory, as in the controller's pod.
+func (f captureFlags) destination(out, errs io.Writer) (save func([]byte) error, err error) {
+	if f.file == "-" {
+		return func(text []byte) error {
+			_, err := out.Write(text)
+			return err
+		}, nil
 	}
-	return os.Remove(name)
+	save = func(text []byte) error { return cli.CreateFile(f.file, text, 0o600) }
+	const advice = "to save the capture, add --file - and redirect the output"
+	switch err := save(nil); {
+	case err == nil:
+		return save, os.Remove(f.file)
+	case !errors.Is(err, syscall.EROFS) && !errors.Is(err, os.ErrPermission):
+		return nil, err
+	case f.watch == 0 || f.file != defaultCaptureFile:
+		return nil, fmt.Errorf("%w; %s", err, advice)
+	}
+	cli.PrintWrapped(errs, "note: this directory is read-only, so the results are only printed; %s", advice)
+	return nil, nil
 }
 
 // managementPath returns the node's path through the named provider, or its first path if provider
@@ -187,7 +211,7 @@ func captureOptions(cfg *config.Configuration, provider string) (json.RawMessage
 	return nil, fmt.Errorf("the configuration has no provider %s", provider)
 }
 
-func writeCapture(name string, c *capture.Capture) error {
+func writeCapture(save func([]byte) error, c *capture.Capture) error {
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
@@ -195,7 +219,7 @@ func writeCapture(name string, c *capture.Capture) error {
 	if err := enc.Encode(c); err != nil {
 		return err
 	}
-	if err := cli.CreateFile(name, text.Bytes(), 0o600); err != nil {
+	if err := save(text.Bytes()); err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
 	return nil

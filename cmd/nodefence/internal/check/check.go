@@ -137,7 +137,7 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 	f.addConfigFlags(cmd)
 	f.Access.AddClusterFlags(fl) // --as has a different meaning here
 	fl.BoolVar(&f.fileOnly, "file-only", false, "only validate the file; do not contact the cluster or any machine")
-	fl.BoolVar(&f.strict, "strict", false, "treat an address that cannot work as an invalid configuration, instead of warning about it")
+	fl.BoolVar(&f.strict, "strict", false, "fail instead of warning if an address cannot work or the chart would reject a Helm value")
 	fl.BoolVar(&f.cluster, "cluster", false, "only check that the cluster has what nodefence needs; do not contact any machine")
 	fl.StringVar(&f.capture, "capture", "", "only evaluate this file, written by nodefence capture")
 	fl.StringVar(&f.account, "as", "", "with --cluster: user name of the controller, whose permissions are checked (default: the service account in nodefence's manifests)")
@@ -152,13 +152,14 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if problems := cfg.AddressDoubts(); f.strict && len(problems) > 0 {
+	problems := append(cfg.ValuesProblems(), cfg.AddressDoubts()...)
+	if f.strict && len(problems) > 0 {
 		err := &config.Error{Problems: problems}
 		fmt.Fprintf(errs, "configuration %s is not valid:\n%v\n", f.config, err)
 		return cli.Reported{Err: err}
 	}
 	fmt.Fprintf(errs, "configuration %s is valid\n", f.config)
-	for _, warning := range cfg.AddressDoubts() {
+	for _, warning := range problems {
 		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
 	for i := range cfg.Groups {

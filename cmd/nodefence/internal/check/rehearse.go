@@ -37,7 +37,8 @@ never power off).
 
 Nothing is changed: no power command is sent, and nothing is written to the API server. With the
 default settings, a rehearsal takes about 10 seconds, because it does not wait for the 30-second
-proof window. You need the controller's read permissions and the role nodefence-impact.
+proof window. You need the controller's read permissions. With the role nodefence-impact, the
+output also shows where the workloads could run.
 
 With -o scenario, it writes a scenario file, so that you can try other settings with nodefence
 simulate.
@@ -128,8 +129,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 	r.Warnings = append(r.Warnings, f.warnings(reading, cl, cfg)...)
 	s, err := kube.ReadSnapshot(reading, cl.API)
 	if apierrors.IsForbidden(err) {
-		fmt.Fprintf(errs, "warning: cannot determine where the workloads could run (this needs the role nodefence-impact): %v\n", err)
-		return r, nil
+		return r, nil // The analysis is optional, and the controller's account lacks its permissions by default.
 	}
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package onboard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 		return err
 	}
 	var chosen []config.Pin
+	var toAdd []Pin
 	for _, p := range fresh {
 		if !approved.has(p.Entry.Address, p.Entry.Fingerprint) {
 			cli.PrintWrapped(errs, "%s: %s", p.Node, NotAccepted)
@@ -46,11 +48,17 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 			continue
 		}
 		chosen = append(chosen, config.Pin{Way: p.way, Node: p.Node, Fingerprint: p.Entry.Fingerprint})
+		toAdd = append(toAdd, p)
 	}
 	if len(chosen) == 0 {
 		return status
 	}
-	if err := rewrite(f.config, cfg, chosen); err != nil {
+	text, err := cfg.WithPins(chosen)
+	if err != nil {
+		cli.PrintWrapped(errs, "%s was not changed: %v. Add these fingerprints yourself:", f.config, err)
+		return cmp.Or[error](printEntries(out, toAdd), cli.ExitStatus(cli.ExitFindings))
+	}
+	if err := rewrite(f.config, cfg, text); err != nil {
 		return fmt.Errorf("%s was not changed: %w", f.config, err)
 	}
 	cli.PrintWrapped(errs, "Pinned the certificates of %s in %s. Install the file again to apply them.", count(len(chosen), "1 machine", "%d machines"), f.config)
@@ -79,11 +87,7 @@ func (f pinFlags) acceptance(ctx context.Context, pins []Pin, in io.Reader, out,
 }
 
 // rewrite replaces the file atomically, unless someone has edited it while the operator was verifying fingerprints.
-func rewrite(name string, cfg *config.Configuration, pins []config.Pin) error {
-	text, err := cfg.WithPins(pins)
-	if err != nil {
-		return err
-	}
+func rewrite(name string, cfg *config.Configuration, text []byte) error {
 	now, err := config.LoadOnWorkstation(name, all.Registry())
 	if err != nil || now.Digest() != cfg.Digest() {
 		return errors.New("it was edited in the meantime; run the command again")
