@@ -74,6 +74,9 @@ func (f *leaseFeed) Replace(all []any, _ string) error {
 	for _, node := range f.c.memory.Renewals.Others(there) {
 		f.c.leaseGone(node)
 	}
+	if !f.HasSynced() {
+		f.c.memory.Nodes.Reconnected("", f.c.clock.Now())
+	}
 	f.synced.Store(true)
 	return nil
 }
@@ -81,10 +84,19 @@ func (f *leaseFeed) Replace(all []any, _ string) error {
 // Resync does nothing.
 func (f *leaseFeed) Resync() error { return nil }
 
+// minDisconnection is the shortest gap in a node's heartbeats that counts as an outage. A move to another API server, by the
+// kubelet or by this replica, causes a shorter one.
+const minDisconnection = 40 * time.Second
+
 // leaseChanged records a renewal. It queues the node only if a case is open or no reconcile is
 // planned, so that healthy nodes cost nothing.
 func (c *Controller) leaseChanged(node string, l fencing.LeaseFacts) {
-	c.memory.Renewals.Observe(node, l, c.clock.Now())
+	now := c.clock.Now()
+	// This comes first, so that no decision sees fewer unresponsive nodes without knowing that one has returned.
+	if last := c.memory.Renewals.Get(node); last.Exists && last.Late(now, minDisconnection) && !last.RenewedAt.Equal(l.RenewedAt) {
+		c.memory.Nodes.Reconnected(node, now)
+	}
+	c.memory.Renewals.Observe(node, l, now)
 	if kase, _ := c.memory.Cases.Get(node); kase.Open() || !c.memory.Planned.Has(node) {
 		c.queue.Add(node)
 	}

@@ -37,14 +37,15 @@ func (g Granted) matches(r Request, nodeUID string) bool {
 }
 
 // validRequest returns the newest verified request of a kind that is not void, expired or older
-// than the last heartbeat (S4). A power-off that names a boot is valid for that boot instead.
+// than the last heartbeat (S4). A power-off that names a boot is valid for that boot instead, until the node recovers.
 func (k *checker) validRequest(kind RequestKind) (Granted, bool) {
 	var newest Granted
 	found := false
 	for _, r := range k.granted {
 		current := r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)
 		if r.Kind == RequestPowerOff && r.LiveBootID != "" {
-			current = r.LiveBootID == k.o.Node.BootID
+			recovered := k.o.Node.Ready == ReadyTrue && !k.c.NotReadySince.IsZero() || k.c.ReadySince.After(r.GrantedAt)
+			current = r.LiveBootID == k.o.Node.BootID && !recovered
 		}
 		if r.Kind == kind && !r.Void && current && k.o.Now.Sub(r.At) <= RequestLasts {
 			newest = r

@@ -37,11 +37,15 @@ func (d *decider) holdForVerdict(settle time.Duration) {
 func (d *decider) holdAfter(settle time.Duration, r Reason, message string) {
 	v := d.c.Verdict
 	due := latest(v.Since, d.c.NotReadySince).Add(settle)
-	if !d.c.Held() {
+	unstable := max(settle, d.p.HoldAfter+3*d.p.Hold)
+	switch unseen := d.c.Boot.UnseenSince; {
+	case unseen.After(d.c.Hold.Since) && d.c.Held(): // The hold is about a machine that was on.
+		due = earliest(due, unseen.Add(unstable))
+	case !d.c.Held():
 		if d.c.Hold.Since.IsZero() {
 			d.c.Hold.Since = d.o.Now
 		}
-		due = earliest(due, d.c.Hold.Since.Add(max(settle, d.p.HoldAfter+3*d.p.Hold)))
+		due = earliest(due, d.c.Hold.Since.Add(unstable))
 	}
 	if d.o.Now.Before(due) {
 		d.wake(due)
@@ -72,6 +76,42 @@ func (d *decider) clearHold() {
 		d.note(Info, ReasonReleased, fmt.Sprintf("no longer held for %s", d.c.Hold.Reason))
 	}
 	d.c.Hold = Hold{}
+}
+
+// endLapsedHold ends a hold whose cause has ended, if the step has not replaced it. Some of these holds raise no alert of
+// their own, so one that stayed could hide the case indefinitely (S14).
+func (d *decider) endLapsedHold() {
+	if d.blocker == "" && d.holdLapsed() {
+		d.clearHold()
+	}
+}
+
+// holdLapsed reports whether the case is held for a condition of the cluster or the Node that is no longer true. A hold for
+// the verdict instead lasts until holdAfter replaces it, so that a flapping BMC causes one alert.
+func (d *decider) holdLapsed() bool {
+	switch n := &d.o.Node; d.c.Hold.Reason {
+	case ReasonStorm:
+		r, _ := d.storm()
+		return r == "" && (d.modeNow() != Fence || !d.inSharedOutage())
+	case ReasonPaused:
+		return n.Paused == ""
+	case ReasonClaimed:
+		claimed, _ := d.blockingClaim()
+		return claimed == ""
+	case ReasonCordoned:
+		return !n.Cordoned || !d.p.HoldCordoned
+	case ReasonForeignTaint:
+		return !n.Taint.Present
+	case ReasonOwnNode:
+		return !n.Host
+	case ReasonLeaseMissing:
+		return !d.o.Lease.RenewedAt.IsZero() && d.o.Lease.Exists
+	case ReasonNothingToMove, ReasonNothingLeaving:
+		return d.o.Workloads.Known && !d.empty()
+	case ReasonObserveOnly:
+		return d.modeNow() != Observe
+	}
+	return false
 }
 
 // lastAnnounced returns when the hold's reason was last announced within AlertEvery, or zero, so

@@ -123,6 +123,8 @@ func (d *decider) voidOutdatedRequests() {
 		switch {
 		case r.GrantedAt.After(d.o.Now), slices.Contains(d.o.Withdrawn, r.ID), acts && d.o.Node.Paused != "" && !d.c.Taint.on():
 			r.Void = true
+		case r.live() && d.c.ReadySince.After(r.GrantedAt): // The node has recovered.
+			r.Void = true
 		case r.Kind == RequestConfirmOff && d.c.agentVetoes(r.GrantedAt):
 			r.Void = true
 		case r.Kind == RequestConfirmOff && !r.Force:
@@ -179,6 +181,8 @@ func (d *decider) refuseOutdated(r Request) string {
 		return "the node is distrusted because its evidence was contradicted; nodefence takes no action until you run nodefence trust or delete the case"
 	case r.live() && r.LiveBootID != d.o.Node.BootID:
 		return "the node has rebooted since the request was made; check it again before you repeat the request"
+	case r.live() && d.c.ReadySince.After(latest(r.At, d.c.OpenedAt)):
+		return "the node has become Ready since the request was made; check it again before you repeat the request"
 	case !r.live() && d.leaseFresh():
 		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago, so the machine is running", l.Age(d.o.Now).Round(time.Second)) + r.liveHint()
 	case !r.live() && (saw && !r.LeaseRenewedAt.Equal(l.RenewedAt) || !saw && l.SeenAt.After(r.At)):

@@ -46,11 +46,9 @@ func (d *decider) trackSilence() {
 }
 
 func (d *decider) whyFullWait() string {
-	switch cl := &d.o.Cluster; {
-	case cl.Lately > 1, d.tooManyUnhealthy(), cl.StormSeenAt.After(d.c.failedAt()):
-		return "several nodes are unresponsive"
-	case d.c.Verdict.Kind.alive() && d.outageEnded():
-		return "the machine was off or its provider had an outage"
+	switch why, _ := d.interruption(); {
+	case why != "":
+		return why
 	case !d.p.PowerOffWhenSilent:
 	case d.o.Port.NotSilent != "":
 		return "the kubelet's port is not silent: " + Truncate(d.o.Port.NotSilent, MaxRawLength)

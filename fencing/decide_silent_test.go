@@ -41,14 +41,17 @@ func TestSilentHostNeedsEveryCondition(t *testing.T) {
 		"old probes": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Port.SilentSince, o.Port.SilentAt = at(-20), at(20)
 		}, false},
-		"one answer":        {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.NotSilent = "refused" }, false},
-		"another boot":      {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.VerifiedBootID = "boot-0" }, false},
-		"no reference":      {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.Reference = false }, false},
-		"a cordon":          {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Cordoned = true }, false},
-		"a shutdown":        {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.ShutdownAt = at(15) }, false},
-		"a restart":         {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.RestartedAt = at(20) }, false},
-		"a later heartbeat": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.RenewedAt = at(16) }, false},
-		"an earlier outage": {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Boot.FullWait = "an outage" }, false},
+		"one answer":                   {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.NotSilent = "refused" }, false},
+		"another boot":                 {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.VerifiedBootID = "boot-0" }, false},
+		"no reference":                 {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Port.Reference = false }, false},
+		"a cordon":                     {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Cordoned = true }, false},
+		"a shutdown":                   {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.ShutdownAt = at(15) }, false},
+		"a restart":                    {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.RestartedAt = at(20) }, false},
+		"a later heartbeat":            {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.RenewedAt = at(16) }, false},
+		"an earlier outage":            {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Boot.FullWait = "an outage" }, false},
+		"the end of a pause":           {func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Boot.Paused = true }, false},
+		"an unseen failure":            {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(0) }, false},
+		"an outage before the failure": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(-5) }, true},
 		"a second failed node": {func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			p.Budget.MaxConcurrent, o.Cluster.Lately = 2, 2
 		}, false},

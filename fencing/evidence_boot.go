@@ -50,7 +50,7 @@ const longestStart = 30 * time.Minute
 // would wait. Such a time may include maintenance or a hang, and then counts in full only if the boot before was as slow.
 func (d *decider) learnBootTime() string {
 	took := cmp.Or(d.backSince(), d.o.Now).Sub(d.c.Boot.From).Round(time.Second)
-	if took <= 0 || took > longestStart || !d.c.Boot.UnseenSince.IsZero() {
+	if took <= 0 || took > longestStart || !d.c.Boot.UnseenSince.IsZero() || d.c.Boot.Resumed && took < d.lastBootTime() {
 		return ""
 	}
 	d.started = took
@@ -121,7 +121,7 @@ func (d *decider) networkSuspectedUntil() (until time.Time, why string) {
 		until = earliest(until, at.Add(-detachMargin))
 		detach = "; Kubernetes will detach volumes by itself at " + clock(at)
 	}
-	return until, fmt.Sprintf("%d nodes became unresponsive together, and their machines are on or unreachable, which suggests a network failure; nodefence will not power them off before %s%s", n, clock(until), detach)
+	return until, fmt.Sprintf("%d nodes became unresponsive together, and their machines are on or unreachable, which suggests a network failure; while that lasts, nodefence will not power them off before %s%s", n, clock(until), detach)
 }
 
 // networkSuspected reports whether that assumption is blocking the power-off of a running machine.

@@ -151,6 +151,24 @@ func TestBootWait(t *testing.T) {
 				o.Cluster.NotReady = 8
 			}
 		}, 2300},
+		"a small outage": {func(s int, o *fencing.Observation) {
+			if s < 400 {
+				o.Cluster.NotReady, o.Cluster.Lately = 2, 2
+			}
+		}, 700},
+		"the other node failed long ago": {func(s int, o *fencing.Observation) {
+			o.Cluster.NotReady, o.Cluster.Lately = 2, 2-min(s/100, 1)
+		}, 315},
+		"another node returns":             {func(s int, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(float64(min(s/200, 1) * 200)) }, 500},
+		"another node returns every 200 s": {func(s int, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(float64(s / 200 * 200)) }, 915},
+		"a move to another API server":     {func(s int, o *fencing.Observation) { o.Cluster.RegainedAt = at(float64(min(s/200, 1) * 200)) }, 315},
+		"a stop that never ends":           {func(_ int, o *fencing.Observation) { o.Sources[0].Reading.Power = fencing.PoweringOff }, 315},
+		"restarts during a pause": {func(s int, o *fencing.Observation) {
+			if s < 2050 {
+				o.Node.Paused = "maintenance"
+			}
+			reset(o, min(s, 2000)/200*200)
+		}, 2650},
 		"an outage after a long pause": {func(s int, o *fencing.Observation) {
 			if s < 3000 {
 				o.Node.Paused = "maintenance"
@@ -183,6 +201,11 @@ func TestBootWait(t *testing.T) {
 			}
 			if got := fencing.Check(p, c, last, fencing.ActionPowerOff); len(got) != 0 {
 				t.Errorf("got the violations %v, want none", got)
+			}
+			returned := last
+			returned.Cluster.ReconnectedAt = last.Now
+			if len(fencing.Check(p, c, returned, fencing.ActionPowerOff)) == 0 {
+				t.Error("got no violation for a power-off just after another node returned, want S5")
 			}
 			c.Boot.From = c.Boot.From.Add(time.Second)
 			if len(fencing.Check(p, c, last, fencing.ActionPowerOff)) == 0 {

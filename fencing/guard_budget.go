@@ -95,6 +95,9 @@ type ClusterFacts struct {
 	// RegainedAt is when the connection to the API server was last restored, or zero if it was
 	// never lost.
 	RegainedAt time.Time `json:"RegainedAt"`
+	// ReconnectedAt is when this replica last saw heartbeats begin, or zero: at its own start, or when a node returned that had
+	// been unresponsive for no known reason. Either may be the end of an outage that other nodes have yet to recover from (S5).
+	ReconnectedAt time.Time `json:"ReconnectedAt,omitzero"`
 }
 
 // DomainFacts is the state of the node's failure domain.

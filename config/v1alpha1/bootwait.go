@@ -8,7 +8,7 @@ import (
 
 // BootWait times the wait before a power-off, in which the machine may be booting.
 type BootWait struct {
-	// When the current wait started. It starts again after a restart, an outage of the provider, or a storm.
+	// When the current wait started. It starts again after a restart, an outage or a pause.
 	// +optional
 	From *metav1.MicroTime `json:"from,omitempty"`
 	// How long the machine was seen on in earlier waits.
@@ -20,6 +20,12 @@ type BootWait struct {
 	// True while too many nodes are unresponsive.
 	// +optional
 	Storm bool `json:"storm,omitempty"`
+	// True while the node is paused.
+	// +optional
+	Paused bool `json:"paused,omitempty"`
+	// True if the current wait followed an outage or a pause.
+	// +optional
+	Resumed bool `json:"resumed,omitempty"`
 	// Why powerOff.whenSilent cannot skip the wait.
 	// +optional
 	FullWait string `json:"fullWait,omitempty"`
@@ -32,12 +38,14 @@ func fromBootWait(b fencing.BootWait) *BootWait {
 	if b == (fencing.BootWait{}) {
 		return nil
 	}
-	return &BootWait{From: micro(b.From), Spent: optionalDuration(b.Spent), UnseenSince: micro(b.UnseenSince), Storm: b.Storm, FullWait: b.FullWait, PowerOffAt: micro(b.PowerOffAt)}
+	return &BootWait{From: micro(b.From), Spent: optionalDuration(b.Spent), UnseenSince: micro(b.UnseenSince),
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, FullWait: b.FullWait, PowerOffAt: micro(b.PowerOffAt)}
 }
 
 func (b *BootWait) toBootWait() fencing.BootWait {
 	if b == nil {
 		return fencing.BootWait{}
 	}
-	return fencing.BootWait{From: timeOf(b.From), Spent: durationOf(b.Spent), UnseenSince: timeOf(b.UnseenSince), Storm: b.Storm, FullWait: b.FullWait, PowerOffAt: timeOf(b.PowerOffAt)}
+	return fencing.BootWait{From: timeOf(b.From), Spent: durationOf(b.Spent), UnseenSince: timeOf(b.UnseenSince),
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, FullWait: b.FullWait, PowerOffAt: timeOf(b.PowerOffAt)}
 }

@@ -25,6 +25,8 @@ type NodeHealth struct {
 	lately, unnoticed int
 	// troubled counts the nodes that are down or reported as off.
 	troubled int
+	// reconnected is fencing.ClusterFacts.ReconnectedAt.
+	reconnected time.Time
 }
 
 type nodeState struct {
@@ -173,6 +175,16 @@ func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	})
 }
 
+// Reconnected records that a node's heartbeats have resumed or, if name is empty, that this replica has begun to see
+// heartbeats. It ignores a node that was off, tainted or drained, whose return says nothing about other nodes.
+func (h *NodeHealth) Reconnected(name string, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s := h.nodes[name]; !s.explained && !s.tainted && !s.drained() {
+		h.reconnected = now
+	}
+}
+
 // MarkOff records that the node's machine reads Off, before its case knows that.
 func (h *NodeHealth) MarkOff(name string) { h.update(name, func(s *nodeState) { s.off = true }) }
 
@@ -281,6 +293,7 @@ func (h *NodeHealth) Cluster(node string) fencing.ClusterFacts {
 	cl := fencing.ClusterFacts{Counts: h.all, Domain: fencing.DomainFacts{Name: domain, Counts: h.byDomain[domain]}}
 	cl.Lately = h.lately
 	cl.Unnoticed = h.unnoticed
+	cl.ReconnectedAt = h.reconnected
 	return cl
 }
 

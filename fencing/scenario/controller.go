@@ -23,6 +23,8 @@ type controller struct {
 	lease      fencing.LeaseFacts // As last seen.
 	port       fencing.PortFacts
 	wake       time.Time
+	// reconnected is this node's part of fencing.ClusterFacts.ReconnectedAt.
+	reconnected time.Time
 	// waits is the case's entry in the budget's wait list, valid until waitsUntil.
 	waits      fencing.Waiting
 	waitsUntil time.Time
@@ -63,6 +65,9 @@ func (w *World) crash(back time.Duration) {
 		n.ctl.down = true
 		n.at(n.now.Add(back), "takeover", whileLeader(n.ctl.generation), func(n *World) {
 			n.ctl.down = false
+			if n.ctl.lease.SeenAt.IsZero() { // The new leader was not running as a standby.
+				n.ctl.reconnected = n.now
+			}
 			n.standby.takeOver()
 			n.resumeStormWatch()
 			n.reconcile()
@@ -84,8 +89,9 @@ func (w *World) wake(t time.Time) {
 
 // observe returns the controller's view of the world.
 func (w *World) observe() fencing.Observation {
+	lease := w.seenLease() // The cluster's facts depend on it.
 	o := fencing.Observation{
-		Now: w.now, Node: w.node, Port: w.ctl.port, Health: w.health, Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
+		Now: w.now, Lease: lease, Node: w.node, Port: w.ctl.port, Health: w.health, Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
 		PowerOff: w.ctl.powerOff, PowerOn: w.ctl.powerOn, Requests: w.requests, Orders: w.orders, Storage: w.storageFacts(),
 	}
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
@@ -99,7 +105,6 @@ func (w *World) observe() fencing.Observation {
 		}
 		o.Sources = append(o.Sources, s)
 	}
-	o.Lease = w.seenLease()
 	return o
 }
 
@@ -113,6 +118,9 @@ func (b *bmc) source(w *World) fencing.Source {
 func (w *World) seenLease() fencing.LeaseFacts {
 	if !w.lease.Exists {
 		return w.lease
+	}
+	if w.late() && !w.lease.RenewedAt.Equal(w.ctl.lease.RenewedAt) && !w.node.Taint.Present && !w.ctl.stored.Explained(w.node) {
+		w.ctl.reconnected = w.now
 	}
 	w.ctl.lease = w.ctl.lease.Next(w.lease, w.now)
 	return w.ctl.lease

@@ -117,6 +117,9 @@ func (w *World) clusterFacts() fencing.ClusterFacts {
 		if near {
 			n.countInto(&cl.Domain.Counts)
 		}
+		if n.ctl.reconnected.After(cl.ReconnectedAt) {
+			cl.ReconnectedAt = n.ctl.reconnected
+		}
 		if n == w {
 			continue
 		}

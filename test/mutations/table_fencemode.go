@@ -9,8 +9,8 @@ var ofFenceMode = []mutation{
 		{checkBudgetFile, "k.require(on >= needed ||", "k.require(true ||"},
 	}},
 	{"S5", "the wait for a boot doubles after a reset or shutdown", []edit{{bootWaitFile, "within *= 2", ""}, {checkBudgetFile, "needed *= 2", ""}}},
-	{"S5", "the wait for a boot starts again after an outage", []edit{{bootWaitFile, "case restarted || d.outageEnded():", "case restarted:"}}},
-	{"S5", "the wait for a boot starts again after a storm", []edit{{bootWaitFile, "b.From, b.Spent = d.o.Now, 0", ""}}},
+	{"S5", "the wait for a boot starts again after an outage", []edit{{bootWaitFile, "if ended.After(b.From) {", "if false && ended.After(b.From) {"}}},
+	{"S5", "the wait for a boot starts again after a storm", []edit{{"fencing/decide_interruption.go", "return shared, d.o.Now", "return shared, time.Time{}"}}},
 	{"S5", "a silent host must have answered in this boot, and a healthy node must answer now", []edit{
 		{"fencing/decide_silent.go", ", port.VerifiedBootID != n.BootID, !port.Reference:", ":"},
 		{"fencing/check_silent.go", " && port.VerifiedBootID == n.BootID && port.Reference", ""},
