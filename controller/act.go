@@ -47,7 +47,8 @@ func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 			c.survey.Within(node, 0) // The periodic check stores it for the next leader.
 		}
 	}
-	if seen.kase.State == fencing.Distrusted && dec.Case.State != fencing.Distrusted {
+	trusted := slices.ContainsFunc(dec.Case.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestTrust && r.GrantedAt.Equal(seen.Now) })
+	if (trusted || seen.kase.State == fencing.Distrusted) && dec.Case.State != fencing.Distrusted {
 		c.memory.Statements.Believe(node)
 	}
 	c.prober.NoteCase(&seen.kase, &dec.Case)

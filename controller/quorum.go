@@ -14,10 +14,12 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// healthy reports whether a node is Ready, sends heartbeats and is not tainted.
+// healthy reports whether a node is Ready, has not missed a heartbeat, is not tainted, and its machine does not read Off.
 func (c *Controller) healthy(n *corev1.Node) bool {
 	f := kube.NodeFacts(n)
-	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !c.memory.Renewals.Late(n.Name, c.clock.Now())
+	now, lease := c.clock.Now(), c.memory.Renewals.Get(n.Name)
+	late := lease.Exists && lease.Late(now, 0) || c.memory.Renewals.Late(n.Name, now)
+	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !late && !c.memory.Nodes.Standing(n.Name).Off
 }
 
 // addCachedQuorum adds the cached state of the control plane to o.

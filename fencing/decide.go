@@ -248,8 +248,10 @@ func (d *decider) step() {
 	case NoCase, Closed:
 	case Suspected:
 		d.stepSuspected()
+		d.endLapsedHold()
 	case PoweringOffMachine:
 		d.stepPoweringOff()
+		d.endLapsedHold()
 	case Tainting:
 		d.stepTainting()
 	case Tainted:

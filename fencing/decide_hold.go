@@ -79,9 +79,12 @@ func (d *decider) clearHold() {
 }
 
 // endLapsedHold ends a hold whose cause has ended, if the step has not replaced it. Some of these holds raise no alert of
-// their own, so one that stayed could hide the case indefinitely (S14).
+// their own, so one that stayed could hide the case indefinitely (S14). A warning waits for its replacement, so that the
+// alert does not resolve in between, but it is not repeated. An operator expects the end of a pause to show immediately.
 func (d *decider) endLapsedHold() {
-	if d.blocker == "" && d.holdLapsed() {
+	h := d.c.Hold
+	warns := h.Reason != ReasonPaused && h.Alert(d.o.Now).Severity > Info && d.o.Now.Before(h.AlertedAt.Add(d.p.AlertEvery))
+	if d.blocker == "" && !warns && d.holdLapsed() {
 		d.clearHold()
 	}
 }

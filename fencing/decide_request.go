@@ -68,6 +68,9 @@ func (d *decider) grant(r Request) {
 	}
 	d.answers = append(d.answers, Answer{Request: r.ID, Granted: true, Message: consequence[r.Kind]})
 	d.note(Warning, ReasonRequestGranted, r.describe())
+	if r.Kind == RequestTrust && d.c.State != Distrusted {
+		d.c.forgetContradictions()
+	}
 	if r.Kind == RequestPowerOff && !d.c.PowerOff.EndedAt.IsZero() {
 		d.c.PowerOff = PowerOffRecord{} // Restart the count of attempts.
 		if d.c.State == PoweringOffMachine {
@@ -298,7 +301,10 @@ func (d *decider) refuseRelease(r Request) string {
 }
 
 func (d *decider) refuseTrust(r Request) string {
-	if d.c.State != Distrusted {
+	contradicted := func(w Witness) bool {
+		return !w.WrongSince.IsZero() && w.WrongSince.Before(r.At) && (r.Provider == "" || r.Provider == w.Provider)
+	}
+	if d.c.State != Distrusted && (d.c.State != Suspected || !slices.ContainsFunc(d.c.Witnesses, contradicted)) {
 		return "none of the node's providers is distrusted"
 	}
 	if !d.o.Now.After(d.c.Verdict.Since) {
@@ -312,4 +318,13 @@ func (d *decider) refuseTrust(r Request) string {
 		names = append(names, d.c.Witnesses[i].Provider)
 	}
 	return fmt.Sprintf("%q is not one of the node's providers, which are: %s", r.Provider, strings.Join(names, ", "))
+}
+
+// forgetContradictions trusts the case's contradicted paths again. Only their later readings count towards a proof.
+func (c *Case) forgetContradictions() {
+	for i := range c.Witnesses {
+		if w := &c.Witnesses[i]; !w.WrongSince.IsZero() {
+			w.WrongSince, w.OffSince, w.Readings = time.Time{}, time.Time{}, nil
+		}
+	}
 }

@@ -86,6 +86,9 @@ func (d *decider) stepSuspected() {
 	case d.ourTaint():
 		d.seeTaint() // This comes first, so that the case cannot close with its taint on the Node.
 		return
+	case d.o.Node.Taint.Case != "" && d.c.untouched(): // This case may have been restored from a backup.
+		d.close(ReasonTaintAdopted, "the node has the taint of case "+d.o.Node.Taint.Case+", which takes over")
+		return
 	case d.othersTaint():
 		d.holdOthersTaint()
 		return

@@ -45,8 +45,13 @@ func (c *Case) onlyReadOff(sources []Source) bool {
 
 // doubtsStandby reports whether the source gives a reason not to count any of the standby's readings: one of them is not an
 // Off of the node's machine (S2, S3), the kubelet has renewed its Lease since (S4), or other machines read Off too. A path
-// with several such machines must be verified throughout the proof window, which a standby does not do (S6).
+// with several such machines must be verified throughout the proof window, which a standby does not do (S6). Nor does it
+// read a watchdog agent, whose renewals during that window would refute the proof (S11).
 func (d *decider) doubtsStandby(s Source) bool {
+	if s.Watchdog && s.Unaddressed == "" {
+		e, read := d.c.Witness(s.Provider).Newest()
+		return !read || e.Failed() || e.Watchdog.BootID != ""
+	}
 	return s.Neighbours.Off > 0 || slices.ContainsFunc(s.Standby, func(r *Reading) bool {
 		return !s.evidence(*r, nil).countsAsOff(d.p, s) || !d.o.Lease.Exists || !d.o.Lease.SeenAt.Before(r.AskedAt)
 	})

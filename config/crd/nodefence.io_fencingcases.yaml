@@ -3,6 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     controller-gen.kubebuilder.io/version: v0.23.0
     helm.sh/resource-policy: keep
   name: fencingcases.nodefence.io
@@ -151,17 +152,24 @@ spec:
                 properties:
                   from:
                     description: When the current wait started. It starts again after
-                      a restart, an outage of the provider, or a storm.
+                      a restart, an outage or a pause.
                     format: date-time
                     type: string
                   fullWait:
                     description: Why powerOff.whenSilent cannot skip the wait.
                     type: string
+                  paused:
+                    description: True while the node is paused.
+                    type: boolean
                   powerOffAt:
                     description: When nodefence last expected to power the machine
                       off.
                     format: date-time
                     type: string
+                  resumed:
+                    description: True if the current wait followed an outage or a
+                      pause.
+                    type: boolean
                   spent:
                     description: How long the machine was seen on in earlier waits.
                     type: string

@@ -54,7 +54,11 @@ func Handle[T any](informer cache.SharedIndexInformer, changed, deleted func(T))
 				changed(t)
 			}
 		},
-		UpdateFunc: func(_, o any) {
+		UpdateFunc: func(before, o any) {
+			// After a relist, an object that was deleted and recreated looks like an update.
+			if t, ok := before.(T); ok && uidOf(before) != uidOf(o) {
+				deleted(t)
+			}
 			if t, ok := o.(T); ok {
 				changed(t)
 			}
@@ -69,6 +73,14 @@ func Handle[T any](informer cache.SharedIndexInformer, changed, deleted func(T))
 		},
 	})
 	return err
+}
+
+// uidOf returns an object's UID, or "" if it has none.
+func uidOf(o any) string {
+	if m, ok := o.(metav1.Object); ok {
+		return string(m.GetUID())
+	}
+	return ""
 }
 
 // ByNode returns a node's cached objects.

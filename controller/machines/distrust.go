@@ -20,7 +20,7 @@ import (
 const (
 	// distrustEvery is how often an unsettled record is examined. Heartbeats and time settle it, without a reading.
 	distrustEvery = time.Second
-	// distrustKeptFor is how long an entry stays stored at least, which bounds the writes for a flapping BMC.
+	// distrustKeptFor is how long trouble stays stored at least, which bounds the writes for a flapping BMC.
 	distrustKeptFor = time.Minute
 	// maxDistrustBackoff bounds the pause after failed writes.
 	maxDistrustBackoff = 16 * time.Second
@@ -108,12 +108,12 @@ func (d *distrustPass) set(entry **metav1.Time, since time.Time, keep bool) {
 	}
 }
 
-// storeDistrust writes the entries that the FencingMachine lacks and, unless keep is set, clears the outdated ones.
+// storeDistrust writes the entries that the FencingMachine lacks, and clears the outdated ones. With keep, trouble stays.
 func (m *Store) storeDistrust(ctx context.Context, node string, keep bool) distrustPass {
 	defer m.lock(node)()
 	n, there := m.prober.Kube.Node(node)
 	known, stored := m.prober.Memory.Machines.Get(node)
-	if !there || m.suspended() || stored != nil && ownedByAnother(stored, n) {
+	if !there || m.suspended() {
 		return distrustPass{}
 	}
 	var written v1alpha1.FencingMachineStatus
@@ -151,7 +151,7 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 		if i < 0 || p.Path != "" && p.Path != w.Path { // Of another path's record, only the identity still applies.
 			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
-		pass.set(&p.WrongSince, wrong, keep)
+		pass.set(&p.WrongSince, wrong, false) // An outdated contradiction would block the next leader's failover.
 		pass.set(&p.TroubleSince, cmp.Or(h.AwayAt, m.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
 		if i >= 0 {
 			status.Providers[i] = p

@@ -21,6 +21,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/memory"
 )
 
 const (
@@ -133,6 +134,12 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
+	n, there := m.prober.Kube.Node(fm.Name)
+	if _, stored := m.prober.Memory.Machines.Get(fm.Name); there && stored != nil && ownedByAnother(stored, n) {
+		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
+		m.prober.Memory.Statements.Change(fm.Name, func(map[string]memory.Statement) {})
+		defer m.syncDistrust(fm.Name)
+	}
 	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		m.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
 		m.prober.Memory.Statements.BelieveChassis(fm.Name)
@@ -167,7 +174,9 @@ func (m *Store) lock(node string) (unlock func()) {
 func (m *Store) put(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
 	_, stored := m.prober.Memory.Machines.Get(n.Name)
 	m.prober.Memory.Machines.Put(n.Name, status, stored)
-	if stored != nil && ownedByAnother(stored, n) || m.suspended() {
+	// The object of an earlier Node is about to be garbage collected, so it is overwritten only with what cannot wait.
+	leftOver := stored != nil && ownedByAnother(stored, n) && stored.Status.NodeUID != status.NodeUID
+	if leftOver && !slices.ContainsFunc(status.Providers, distrusts) || m.suspended() {
 		return
 	}
 	if stored != nil && sameMachine(stored.Status, status) {

@@ -141,7 +141,8 @@ func (w *World) reconcile() {
 		return
 	}
 	w.countWrites(old, d)
-	if old.State == fencing.Distrusted && d.Case.State != fencing.Distrusted {
+	trusted := slices.ContainsFunc(d.Case.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestTrust && r.GrantedAt.Equal(w.now) })
+	if (trusted || old.State == fencing.Distrusted) && d.Case.State != fencing.Distrusted {
 		w.trustAgain()
 	}
 	w.checkDistrust(old, d.Case)

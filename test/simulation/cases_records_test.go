@@ -203,3 +203,33 @@ func TestUnreadableObjects(t *testing.T) {
 		})
 	}
 }
+
+// nodefence is reinstalled while a node is tainted. A backup tool recreates an earlier case of that node, without its status.
+func TestOutdatedCaseMakesWayForTheTaintsOwner(t *testing.T) {
+	withConfig(t, pathWatched, func(w *world) {
+		leader := w.startSettled()
+		w.hang("node-1")
+		w.run(70 * time.Second)
+		w.kubelets["node-1"].running = true
+		w.run(time.Minute)
+		earlier := w.newestCase("node-1").Name
+		w.crash("node-1")
+		w.run(time.Minute)
+		_ = leader.stop()
+		for _, u := range w.rawCases() {
+			w.remove(v1alpha1.FencingCases, "", u.GetName())
+			if u.GetName() == earlier { // The backup is older than the failure.
+				u = u.DeepCopy()
+				delete(u.Object, "status")
+				u.SetUID("")
+				w.create(v1alpha1.FencingCases, u)
+			}
+		}
+		w.startSettled()
+		w.boot("node-1")
+		w.run(10 * time.Minute)
+		if err := w.clean("node-1"); err != nil {
+			w.t.Errorf("%v\n%s", err, w.describe())
+		}
+	})
+}

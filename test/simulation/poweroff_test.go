@@ -184,3 +184,18 @@ func TestTinkerbellTimeoutPowersOff(t *testing.T) {
 		})
 	}
 }
+
+// Only the kubelet of node-1 has stopped, so its etcd member works. node-2 has just lost power when the wait ends (S7).
+func TestMemberThatReadsOffDoesNotCountForTheQuorum(t *testing.T) {
+	withConfig(t, shippedSettings("Fence")["init"], func(w *world) {
+		for _, n := range w.nodes {
+			controlPlaneMarkers["both"](w, n)
+		}
+		w.startSettled()
+		w.hang("node-1")
+		w.run(296 * time.Second)
+		w.crash("node-2")
+		w.run(time.Minute)
+		w.expectNotPoweredOff("node-1")
+	})
+}

@@ -479,3 +479,24 @@ func TestAlarmThatReturnsIsAnnouncedImmediately(t *testing.T) {
 		w.await(30*time.Second, "announced again", func() bool { return len(w.eventsOf("Node", "node-1", splitBrain)) > before })
 	})
 }
+
+// An instance is terminated, and its pods are cleaned up before its Node. That pages only if the Node stays.
+func TestMachineThatIsNotFoundPagesOnlyIfItsNodeStays(t *testing.T) {
+	for _, stays := range []bool{false, true} {
+		withShippedSettings(t, "Confirm", func(w *world) {
+			w.startSettled()
+			w.crash("node-2")
+			w.machine("node-2").set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.NotFound, Message: "no such instance"} })
+			w.run(time.Minute)
+			w.deletePods("node-2")
+			w.run(30 * time.Second)
+			if stays {
+				w.await(20*time.Second, "the alarm", func() bool { return w.heldFor("node-2") == splitBrain })
+				return
+			}
+			w.remove(nodesResource, "", "node-2")
+			w.run(2 * time.Minute)
+			w.expectNoCriticalAlert()
+		})
+	}
+}

@@ -173,3 +173,16 @@ func TestAgentThatDoesNotRenewCoversNothing(t *testing.T) {
 		}
 	})
 }
+
+// The kubelet stops, the BMC falsely reports Off, and the leader dies. The agent keeps renewing its Lease.
+func TestAgentVetoesAStandbysProof(t *testing.T) {
+	withWatchdogs(t, baseConfig+initSettings, func(c *watchdogCluster) {
+		tick := c.everySecond
+		c.everySecond = func() { tick(); c.hang("node-1") }
+		c.reportFalseOff(0, "node-1")
+		c.killLeader()
+		if c.until(2*time.Minute, func() bool { return c.tainted("node-1") }) {
+			c.t.Errorf("got a taint beside a live agent, want none\n%s", c.describe())
+		}
+	})
+}
