@@ -38,22 +38,20 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	}
 	g := cloudGuide(t, c, key)
 
-	const look, watch, role, within = "1. Generate and check the configuration", "2. Run the controller on your workstation", "3. Create an IAM role", "4. Deploy the controller"
+	const look, role, deploy, watch, enable = "1. Generate the configuration", "2. Create an IAM role", "3. Deploy the controller", "4. Stop an instance", "5. Enable failover"
 	g.until(ctx, t, g.blocks[look][0], instanceOf(0), instanceOf(1))
 	g.until(ctx, t, "kubectl get nodes", "node-1", awsNode)
-	g.step(ctx, t, look, 2)
-	mine := filepath.Join(g.dir, "nodefence.yaml")
-	g.useLoopbackAPI(t, mine, ec2)
-	g.step(ctx, t, look, 3)
+	g.step(ctx, t, look, 1)
+	g.useLoopbackAPI(t, filepath.Join(g.dir, "cluster", "values.yaml"), ec2)
+	g.run(ctx, t, "nodefence check cluster/values.yaml --file-only --strict")
 	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // The case of an empty node would be held for another reason.
 	_, err := c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
-	g.step(ctx, t, watch, 0)
-	stop := g.background(ctx, t, g.blocks[watch][1])
+	g.step(ctx, t, deploy, 0)
+	defer g.controller(ctx, t)()
 	nodes[awsNode].Kill()
 	ec2.Put(ec2api.Instance{ID: instanceOf(1), Zone: awsZone, State: "stopped", Launched: time.Now().Add(-time.Hour)})
-	g.until(ctx, t, strings.TrimSuffix(g.blocks[watch][3], " --watch"), awsNode, "ProvedOff", "ObserveOnly")
-	stop()
+	g.until(ctx, t, g.block(t, watch, 1), awsNode, "ProvedOff", "ObserveOnly")
 
 	g.step(ctx, t, role, 0)
 	policy, err := os.ReadFile(filepath.Join(g.dir, "policy.json"))
@@ -61,28 +59,24 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	if !json.Valid(policy) {
 		t.Errorf("the policy is not valid JSON: %s", policy)
 	}
-	observe, err := os.ReadFile(mine)
-	must(t, err)
-	must(t, os.WriteFile(mine, []byte(strings.Replace(string(observe), "mode: Observe", "mode: Confirm", 1)), 0o600))
-	g.step(ctx, t, within, 0)
-	defer g.controller(ctx, t)()
+	g.step(ctx, t, enable, 0)
+	g.mount(ctx, t)
 	g.until(ctx, t, "kubectl get fencingcases", awsNode, "Tainted")
 }
 
 func instanceOf(i int) string { return fmt.Sprintf("i-%017x", i+1) }
 
-// cloudGuide returns a guide for the page, in a copy of the source tree.
+// cloudGuide returns a guide for the page.
 func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
 	t.Helper()
 	root, err := controlplane.Root()
 	must(t, err)
-	dir := t.TempDir()
-	must(t, copyTree(dir, root))
-	env := append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"),
-		"AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
-	g := &guide{shell: shell{dir: dir, env: env}, cluster: c, placeholders: strings.NewReplacer(), blocks: shellBlocks(t, filepath.Join(dir, "docs", "installation", "amazon-ec2.md"))}
-	g.run(t.Context(), t, "make build")
-	return g
+	laptop := newWorkstation(t, c)
+	binary, err := controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
+	must(t, err)
+	must(t, os.Symlink(binary, filepath.Join(laptop.dir, "bin", "nodefence")))
+	laptop.env = append(laptop.env, "AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
+	return &guide{shell: laptop, cluster: c, placeholders: strings.NewReplacer(" --watch", ""), blocks: shellBlocks(t, filepath.Join(root, "docs", "installation", "amazon-ec2.md"))}
 }
 
 // useLoopbackAPI points a configuration file to the mock EC2 API.
@@ -93,6 +87,6 @@ func (g *guide) useLoopbackAPI(t *testing.T, configuration string, ec2 *ec2api.S
 	body, err := os.ReadFile(configuration)
 	must(t, err)
 	const driver = "  driver: aws\n"
-	there := fmt.Sprintf("%s  options: {endpoint: %q}\n  tls: {caFile: %q}\n", driver, ec2.URL(), ca)
+	there := fmt.Sprintf("%s    options: {endpoint: %q}\n    tls: {caFile: %q}\n", driver, ec2.URL(), ca)
 	must(t, os.WriteFile(configuration, []byte(strings.Replace(string(body), driver, there, 1)), 0o600))
 }

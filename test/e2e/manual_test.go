@@ -94,7 +94,7 @@ func newNewcomer(ctx context.Context, t *testing.T, w *story.World) *newcomer {
 	n.guide = guide{
 		shell: laptop, cluster: w.Cluster, namespace: "fencing", blocks: map[string][]string{}, typed: "adminpass\n",
 		placeholders: strings.NewReplacer(
-			"username=nodefence2", "username=admin", "username=nodefence", "username=admin", "https://hooks.slack.com/services/…", "generic+"+chat.URL, " --watch", "",
+			"username=nodefence2", "username=admin", "username=nodefence", "username=admin", "https://hooks.slack.com/services/…", "generic+"+chat.URL, " --watch 30m", " --watch=1s", " --watch", "",
 			"-n nodefence", "-n fencing", "namespace nodefence", "namespace fencing", "namespace: nodefence", "namespace: fencing", "namespace/nodefence", "namespace/fencing"),
 	}
 	n.until(ctx, t, "nodefence pin "+n.node.BMC.Address(), "connection refused")
@@ -140,19 +140,24 @@ func (n *newcomer) pin(ctx context.Context, t *testing.T) {
 }
 
 // execInPod stands in for kubectl exec, because the simulated kubelets run no containers.
-func (n *newcomer) execInPod(ctx context.Context, t *testing.T, block string) {
+func (n *newcomer) execInPod(ctx context.Context, t *testing.T, block string) string {
 	t.Helper()
 	command, found := strings.CutPrefix(block, "kubectl -n fencing exec deployment/nodefence -- /")
 	if !found {
 		t.Fatalf("got %q, want a command in the controller's pod", block)
 	}
-	n.pod().run(ctx, t, command+n.podFlags(ctx, t))
+	return n.pod().run(ctx, t, command+n.podFlags(ctx, t))
 }
 
 func (n *newcomer) inspect(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.awaitAllFenceable(ctx, t)
-	n.execInPod(ctx, t, n.block(t, "Rehearse a failure", 0))
+	if out := n.execInPod(ctx, t, n.block(t, "Rehearse a failure", 0)); strings.Contains(out, "forbidden") {
+		t.Error("rehearse reports a permission that the controller's account is not meant to have")
+	}
+	_, capture, _ := strings.Cut(n.block(t, "Measure the hardware", 0), " -- /")
+	const readOnly = `mount --bind -o ro . . && cd "$PWD" && ` // like the pod's root file system
+	n.pod().until(ctx, t, "unshare --mount sh -c '"+readOnly+capture+n.podFlags(ctx, t)+"'", "directory is read-only", "proof.holdDomain")
 	n.step(ctx, t, "Check that machines can be fenced", 0)
 }
 
@@ -202,6 +207,8 @@ func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	n.until(ctx, t, n.block(t, "Cut the power in Observe mode", 0), "ProvedOff", "ObserveOnly")
 	n.restorePower(ctx, t)
 
+	// The runbook's copy of the values must work in place of the original.
+	n.run(ctx, t, "mv cluster original && "+n.placeholders.Replace(shellBlocks(t, "../../docs/runbook.md")["Get the configuration file"][0]))
 	n.step(ctx, t, moving, 0)
 	n.reconfigure(ctx, t)
 	n.cutPower(ctx, t)

@@ -41,6 +41,9 @@ func TestReadme(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(g.dir, "values.yaml"), []byte(values), 0o600))
 	placeholders := strings.NewReplacer("=NAME", "=admin", "=PASSWORD", "=adminpass")
 	for _, command := range documentedCommands(t, readme, "## Try it on your cluster") {
+		if strings.HasPrefix(command, "kubectl wait") {
+			g.mount(ctx, t) // The kubelet delivers the upgraded configuration.
+		}
 		if strings.HasSuffix(command, "--watch") {
 			t.Cleanup(g.controller(ctx, t))
 			g.until(ctx, t, machineReasons, "node-1=Untrusted node-2=Untrusted node-3=Untrusted")
@@ -48,7 +51,6 @@ func TestReadme(t *testing.T) {
 		}
 		g.runInTerminal(ctx, t, placeholders.Replace(command), "yes\n")
 	}
-	g.mount(ctx, t)
 	g.until(ctx, t, machineReasons, "node-1=Ready node-2=Ready node-3=Ready")
 }
 

@@ -122,13 +122,13 @@ func TestPolicyUsesTheCaseAnnotation(t *testing.T) {
 	}
 }
 
-// TestIndexListsEveryPage checks that docs/README.md links to every page of docs/ and of the manual.
+// TestIndexListsEveryPage checks that docs/README.md links to every page. Drivers and decisions have their own indexes.
 func TestIndexListsEveryPage(t *testing.T) {
 	all := pages(t)
 	for name := range all {
 		dir := filepath.Dir(name)
 		// operations.md only keeps the anchors of old alerts working.
-		if dir != "docs" && dir != "docs/manual" || name == "docs/README.md" || name == "docs/operations.md" {
+		if dir == "." || dir == "docs/providers" || dir == "docs/development/decisions" || name == "docs/README.md" || name == "docs/operations.md" {
 			continue
 		}
 		if !strings.Contains(all["docs/README.md"], "]("+strings.TrimPrefix(name, "docs/")+")") {
