@@ -1,7 +1,7 @@
-// Package promises tests the current source against three released baselines: their commands,
+// Package promises tests the current source against four released baselines: their commands,
 // configurations, saved files, stored objects and exported Go names must keep working.
 //
-// testdata holds the baseline of commit 55991fe, and testdata/c2ee4c6 and testdata/9a4d9be the files
+// testdata holds the baseline of commit 55991fe, and its directories c2ee4c6, 9a4d9be and 49b2b6c6 the files
 // that differ at those commits. Do not update them: a failing test here is a compatibility break. Only the
 // correction of a wrong result removes a line, or adds a scenario to testdata/changed.txt.
 //

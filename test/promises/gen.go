@@ -139,9 +139,9 @@ func (w *writer) constant(full string, o *types.Const) {
 	}
 }
 
-// hidden reports whether a type refers to an unexported name, so that users cannot write it.
+// hidden reports whether a type refers to an unexported name or an internal package, so that users cannot write it.
 func (w *writer) hidden(t types.Type) bool {
-	return regexp.MustCompile(`(^|[^\w])\w+\.[a-z]\w*`).MatchString(w.name(t))
+	return regexp.MustCompile(`(^|[^\w])\w+\.[a-z]\w*`).MatchString(w.name(t)) || strings.Contains(t.String(), "/internal/")
 }
 
 // call adds a call with an argument of each parameter type, and assigns the results to typed variables.
