@@ -47,9 +47,9 @@ func TestPinInDocumentedGitOpsFiles(t *testing.T) {
 
 func TestStrictCheckOfHelmValues(t *testing.T) {
 	file := clitest.File(t, "values.yaml", "{notifications: [], "+oneLineValues("127.0.0.1")[1:])
-	for flag, want := range map[string]bool{"--strict": true, "--strict=false": false} {
-		if _, errs, err := run(t, "check", file, "--file-only", flag); (err != nil) != want || !strings.Contains(errs, "indent it under config") {
-			t.Errorf("%s: got error %v, want the misplaced key, and a failure: %t\n%s", flag, err, want, errs)
+	for flag, want := range map[string]int{"--strict": cli.ExitFindings, "--strict=false": 0} {
+		if _, errs, err := run(t, "check", file, "--file-only", flag); clitest.ExitStatus(err) != want || !strings.Contains(errs, "indent it under config") {
+			t.Errorf("%s: got error %v, want status %d and the misplaced key\n%s", flag, err, want, errs)
 		}
 	}
 }
