@@ -93,20 +93,25 @@ func TestReasonsPage(t *testing.T) {
 
 A reason names why nodefence reached a verdict, took an action or held (blocked) a case. The same name appears in logs,
 Events, metrics, notifications and the conditions of a FencingCase. If you are responding to an alert, start with the
-[runbook](runbook.md). The [glossary](glossary.md) defines the terms.
+[runbook](runbook.md). The [glossary](reference/glossary.md) defines the terms. A reason without "What to do" needs no action.
 
 In commands, replace NODE with the node's name, PROVIDER with the provider's name, FILE with your configuration file, and
 WHY with a note for the record.
 
 <!-- Generated from fencing/reasons_table.go. Regenerate with: go test ./fencing -run ReasonsPage -update -->
 `)
+	linkToRunbook := strings.NewReplacer("check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY",
+		"follow [the runbook](runbook.md#a-bmc-is-unreachable).")
 	for _, g := range groups {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g, "."))
 		rs := slices.Clone(reasons[g])
 		slices.Sort(rs)
 		for _, r := range rs {
 			text, _ := r.Text()
-			fmt.Fprintf(&b, "\n### %s\n%s %s\n\n*What to do:* %s\n", r, text.Sentence, text.Explanation, text.Remedy)
+			fmt.Fprintf(&b, "\n### %s\n%s %s\n", r, text.Sentence, text.Explanation)
+			if text.Remedy != "No action is needed." {
+				fmt.Fprintf(&b, "\n*What to do:* %s\n", linkToRunbook.Replace(text.Remedy))
+			}
 		}
 	}
 	golden.File(t, reasonsPage, b.String())

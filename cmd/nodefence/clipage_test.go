@@ -28,9 +28,11 @@ const (
 
 // sampleOutputs names the golden file with each command's sample output.
 var sampleOutputs = map[string]string{
-	"status": "status.txt", "explain": "explain-node-3.txt", "history": "history.txt", "replay": "replay-other.txt", "impact": "impact.txt",
-	"rehearse": "../../rehearsal/testdata/rehearsal.txt",
+	"status": "status.txt", "explain": "explain-node-3.txt", "history": "history.txt", "replay": "replay-other.txt",
 }
+
+// longOutputs names the golden files that the page links to instead.
+var longOutputs = map[string]string{"impact": "inspect/testdata/impact.txt", "rehearse": "rehearsal/testdata/rehearsal.txt"}
 
 // outputTypes are the types that -o json and -o yaml print.
 var outputTypes = map[string]reflect.Type{
@@ -107,6 +109,9 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	if form := outputTypes[pathOf(c)]; form != nil {
 		page.WriteString("JSON and YAML fields (capitalised types are defined by the FencingCase):\n\n")
 		block(strings.Join(fieldsOf(form, "."), "\n"))
+	}
+	if file := longOutputs[pathOf(c)]; file != "" {
+		fmt.Fprintf(page, "See the [sample output](../../controller/%s).\n", file)
 	}
 	if file := sampleOutputs[pathOf(c)]; file != "" {
 		page.WriteString("Sample output:\n\n")

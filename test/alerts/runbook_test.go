@@ -103,18 +103,14 @@ func severityOf(r fencing.Reason) fencing.Severity {
 func TestHoldTable(t *testing.T) {
 	cell := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
 	var want strings.Builder
-	want.WriteString("| Reason | Severity | Meaning | First step (the link has the rest) |\n|---|---|---|---|\n")
+	want.WriteString("| Reason | Severity | Meaning |\n|---|---|---|\n")
 	for _, r := range holdReasons(t) {
 		text, _ := r.Text()
 		if text.Sentence == "" || r.Remedy("") == "" {
 			t.Errorf("%s lacks a sentence or a remedy", r)
 		}
-		todo := r.FirstStep("")
-		if severityOf(r) == fencing.Critical {
-			todo = r.Remedy("")
-		}
-		fmt.Fprintf(&want, "| [%s](reasons.md#%s) | %s | %s | %s |\n", r, strings.ToLower(string(r)),
-			strings.ToLower(severityOf(r).String()), cell.Replace(text.Sentence), cell.Replace(todo))
+		fmt.Fprintf(&want, "| [%s](reasons.md#%s) | %s | %s |\n", r, strings.ToLower(string(r)),
+			strings.ToLower(severityOf(r).String()), cell.Replace(text.Sentence))
 	}
 	golden.Section(t, runbookPage, holdsBegin, holdsEnd, want.String())
 }
