@@ -118,14 +118,12 @@ func (g *guide) podFlags(ctx context.Context, t *testing.T) string {
 // background runs a command until stop is called.
 func (g *guide) background(ctx context.Context, t *testing.T, line string) (stop func()) {
 	t.Helper()
-	free := lockDefaultPort(line)
 	cmd, out := g.command(ctx, "exec "+line), &sharedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out
 	must(t, cmd.Start())
 	return func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // It may have exited already.
 		_ = cmd.Wait()
-		free()
 		t.Logf("$ %s\n%s", line, out)
 	}
 }

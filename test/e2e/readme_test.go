@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -70,18 +69,6 @@ func (r shell) command(ctx context.Context, line string) *exec.Cmd {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
-}
-
-// defaultPort serializes the controllers that listen on the default port.
-var defaultPort sync.Mutex
-
-// lockDefaultPort acquires defaultPort if the command needs it, and returns a function that unlocks it.
-func lockDefaultPort(line string) (free func()) {
-	if !strings.Contains(line, "nodefence controller") || strings.Contains(line, "--listen") {
-		return func() {}
-	}
-	defaultPort.Lock()
-	return defaultPort.Unlock
 }
 
 // documentedCommands returns the indented command lines in a section of a page, without their comments.
