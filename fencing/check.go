@@ -21,8 +21,8 @@ func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 // be the stored case. The observation's Node and Lease, and its Workloads for ActionPowerOn,
 // ActionUntaint and ActionDeleteNode, must come directly from the API server, not from a cache.
 //
-// Check deliberately duplicates Decide's logic, and proves Off from the readings instead of the
-// streak's count, so that a single bug cannot pass both.
+// Check is a second opinion: it derives the proof, the doubts about a path and the budget from the readings and the
+// observation. "How the rules are checked" in docs/safety.md lists what it shares with Decide.
 //
 //nolint:gocritic // by value on purpose, as Decide
 func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
@@ -139,6 +139,7 @@ func (k *checker) checkPowerOff() {
 	splitBrain := len(k.c.Exposure.Released) > 0 && k.c.ProvedOffAt.IsZero() && k.o.Node.Taint.Case != k.c.Name
 	k.require(!k.o.Node.Taint.Present || splitBrain, "S10", "the node already has an out-of-service taint")
 	k.requireNoStorm()
+	k.requireBudget()
 	if k.liveRequested() {
 		k.requireUntouched()
 		k.requireRoomForLive()

@@ -85,26 +85,16 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	if !k.offByUs(s, oldest) {
 		lacks.requirePathVerified(s, k.countedFrom(s, run), span)
 	}
-	away := latest(k.troubleAt(s, k.countedFrom(s, run)), k.failedBefore(k.c.Witness(s.Provider), oldest))
+	away := k.troubleAt(s, run)
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
 	lacks.requireAwake(s, k.c.Witness(s.Provider).AwakeSince, span, run)
-	wrong := k.c.Witness(s.Provider).WrongSince
+	wrong := k.contradictedSince(s)
 	lacks.require(wrong.IsZero(), "S6", "%s has reported the machine as off since %s, when it was running", s.Provider, wrong.UTC().Format(time.RFC3339))
 	lacks.require(k.agentRenewals(oldest.AnsweredAt) < aliveRenewals, "S11", "the watchdog agent has renewed its Lease twice since %s first reported Off", s.Provider)
 	renewed := k.c.Witness(s.Provider).Streak.LeaseRenewedAt
 	lacks.require(k.o.Lease.RenewedAt.Equal(renewed), "S4", "the Lease was renewed at %s, after the first Off reading", k.o.Lease.RenewedAt.UTC().Format(time.RFC3339))
 	return lacks.violations, run
-}
-
-// troubleAt returns when the source's BMC last had trouble: as recorded, or as another path to it has shown since then.
-func (k *checker) troubleAt(s Source, since time.Time) time.Time {
-	for _, other := range k.o.Sources {
-		if e, _ := k.newest(other); s.Host != "" && other.Host == s.Host && e.Failure.Kind != NoFailure && !e.Failure.Throttled && e.AnsweredAt.After(since) {
-			return e.AnsweredAt
-		}
-	}
-	return k.c.Witness(s.Provider).AwayAt
 }
 
 // requireAwake accepts a chassis that reports On only if it always does, and the BMC has not
@@ -239,15 +229,6 @@ func (k *checker) excused(w *Witness, i int) bool {
 	took := answered.Sub(all[first].AskedAt)
 	unknown := first == 0 || len(all) >= MaxReadings && first <= 2 // boundReadings keeps up to two old readings.
 	return took <= excusedWithin && took <= k.p.Freshness && (unknown || answered.Sub(all[first-1].AskedAt) <= shortestRestart)
-}
-
-// failedBefore returns when the reading that precedes oldest failed, unless that is excused or was a rate limit.
-func (k *checker) failedBefore(w *Witness, oldest *Evidence) time.Time {
-	i := slices.Index(w.Readings, oldest) - 1
-	if i < 0 || !w.Readings[i].Failed() || w.Readings[i].Failure.Throttled || k.excused(w, i) {
-		return time.Time{}
-	}
-	return w.Readings[i].AnsweredAt
 }
 
 // cleanOff reports whether the reading is a conclusive Off of the correct machine, with valid

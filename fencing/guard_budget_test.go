@@ -60,8 +60,8 @@ func TestDomainsInDecisions(t *testing.T) {
 			}
 			p, c, o := poweringOff(t)
 			p.Budget.PerDomain, o.Cluster.Domain = k.per, k.domain
-			if got := fencing.Check(p, c, o, fencing.ActionPowerOff); (len(got) > 0) != (k.want == fencing.ReasonStorm) {
-				t.Errorf("Check = %v, want a violation only in a storm", got)
+			if got := fencing.Check(p, c, o, fencing.ActionPowerOff); (len(got) > 0) != (k.want != "") {
+				t.Errorf("Check = %v, want a violation only if the case is held", got)
 			}
 		})
 	}

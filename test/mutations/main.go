@@ -30,13 +30,17 @@ func main() { os.Exit(status()) }
 func status() int {
 	only := flag.String("only", "", "run only the mutations whose rule and name match this regular expression")
 	all := flag.Bool("all", false, "run every test suite on each mutation, instead of stopping at the first that fails")
-	search := flag.Bool("search", false, "show which mutations the state search detects by itself, and which ones Check blocks when only Decide is mutated")
+	search := flag.Bool("search", false, "show which mutations the state search detects by itself")
+	alone := flag.Bool("alone", false, "disable each rule in Decide only, and require Check to refuse the action")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	try := func(dir string, chosen *regexp.Regexp) error { return run(ctx, dir, chosen, *all) }
 	if *search {
 		try = func(dir string, chosen *regexp.Regexp) error { return searched(ctx, dir, chosen) }
+	}
+	if *alone {
+		try = func(dir string, chosen *regexp.Regexp) error { return inDecideAlone(ctx, dir, chosen) }
 	}
 	if err := inCopy(*only, try); err != nil {
 		fmt.Fprintln(os.Stderr, "mutations:", err)

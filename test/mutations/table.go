@@ -43,9 +43,11 @@ var ofOne = []mutation{
 	}},
 	{"S1", "a failed reading requires the long proof window", []edit{
 		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
+		{"fencing/check_path.go", "if i < 0 ||", "if true ||"},
 	}},
 	{"S1", "a recent BMC restart requires the long proof window", []edit{
 		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < bmcWarmUp:", "false:"},
+		{"fencing/check_path.go", "up > 0 && up < bmcWarmUp", "false"},
 	}},
 	{"S2", "an On reading with an unproved identity blocks the proof", []edit{
 		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},

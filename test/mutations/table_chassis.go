@@ -6,6 +6,7 @@ const chassisFile = "fencing/evidence_history.go"
 var ofChassis = []mutation{
 	{"S1", "a failed reading before the case opened requires the long proof window", []edit{
 		{"fencing/evidence_history.go", ", AwayAt: s.AwayAt}", "}"},
+		{"fencing/check_path.go", "at := s.AwayAt", "var at time.Time"},
 	}},
 	{"S2", "a chassis that reports On is ignored only if it is known to always do so", []edit{
 		{chassisFile, "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},

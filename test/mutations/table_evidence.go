@@ -57,7 +57,7 @@ var ofEvidence = []mutation{
 	{"S1", "a possible BMC restart counts for all paths to that BMC", []edit{
 		{streakFile, "shared.AwayAt = at", "_ = at"},
 		{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"},
-		{proofFile, "other.Host == s.Host &&", "false &&"},
+		{"fencing/check_path.go", "other.Host == s.Host &&", "false &&"},
 	}},
 	{"S1", "a possible BMC restart before the case opened counts for all paths to that BMC", []edit{{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"}}},
 	{"S6", "machines that nodefence powered off count against maxUnhealthy", []edit{

@@ -4,6 +4,8 @@ package main
 var ofMany = []mutation{
 	{"S6", "the number of concurrent power-offs is limited", []edit{
 		{budgetFile, "case c.InAction >= maxInAction:", "case false:"},
+		{budgetFile, "case all.InAction+ahead >=", "case ahead >="},
+		{"fencing/check_budget.go", "maxConcurrent == 0 ||", "true ||"},
 	}},
 	{"S6", "a case counts against the budget while its write is unconfirmed", []edit{
 		{"controller/memory/cases.go", "n != node && perhapsInAction(writes, now)", "n != node && len(writes) < 0"},
@@ -70,6 +72,11 @@ var ofMany = []mutation{
 		{neighboursFile, "case !wrong.IsZero():", "case false:"},
 		{proofFile, "lacks.require(wrong.IsZero(),", "lacks.require(true || wrong.IsZero(),"},
 	}},
+	{"S6", "a contradiction from before the case counts", []edit{
+		{decideFile, "if !h.Wrong && !s.WrongSince.IsZero()", "if false"},
+		{"fencing/check_path.go", "if !s.WrongSince.IsZero()", "if false"},
+	}},
+	{"S1", "a late On outweighs the Off of an overlapping reading", []edit{{"controller/internal/overlap/overlap.go", "{first} // A late On", "{second} // A late On"}}},
 	{"S6", "a path that no healthy machine can verify requires the long proof window", []edit{
 		{streakFile, ", !own && (o.Cluster.Domain.allSilent()", ", false && (o.Cluster.Domain.allSilent()"},
 		{checkBudgetFile, "long := span >= k.p.HoldDomain", "long := true"},

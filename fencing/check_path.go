@@ -1,0 +1,65 @@
+package fencing
+
+import (
+	"slices"
+	"time"
+)
+
+// This file decides, for Check, whether a management path can be believed. It reads the readings and the observation's
+// record of the path. Decide's conclusions in the Witness can only add a doubt.
+
+// troubleAt returns when the source's BMC last had trouble that still requires the long proof window, or zero (S1). run is
+// the source's run of Off readings.
+func (k *checker) troubleAt(s Source, run []*Evidence) time.Time {
+	w, from := k.c.Witness(s.Provider), k.countedFrom(s, run)
+	for _, e := range run {
+		if up := e.Hints.Awake; up > 0 && up < bmcWarmUp && !e.AnsweredAt.Before(from) {
+			return e.AnsweredAt.Add(-up)
+		}
+	}
+	at := s.AwayAt
+	for _, other := range k.o.Sources {
+		if other.Provider == s.Provider || s.Host != "" && other.Host == s.Host {
+			at = latest(at, k.lastFailure(k.c.Witness(other.Provider)))
+		}
+	}
+	// Trouble ends with an On, or with a long window of Off readings. The history may be too short to show that window, but
+	// the case must have had the time for it.
+	outlasted := run[len(run)-1].AskedAt.Sub(latest(at, k.c.OpenedAt)) >= k.p.HoldDomain
+	if outlasted || k.showedPowerSince(s, at) {
+		at = time.Time{}
+	}
+	return latest(latest(at, w.AwayAt), k.failedAt(w, slices.Index(w.Readings, run[0])-1))
+}
+
+// contradictedSince returns since when the path has reported a running machine as off, or zero (S11).
+func (k *checker) contradictedSince(s Source) time.Time {
+	if !s.WrongSince.IsZero() && !k.showedPowerSince(s, s.WrongSince) {
+		return s.WrongSince
+	}
+	return k.c.Witness(s.Provider).WrongSince
+}
+
+// showedPowerSince reports whether the path has shown the correct machine with power since t.
+func (k *checker) showedPowerSince(s Source, t time.Time) bool {
+	return slices.ContainsFunc(k.c.Witness(s.Provider).Readings, func(e *Evidence) bool {
+		match, _ := s.Expected.Match(e.Identity)
+		return !e.Failed() && e.Power != Off && e.Power != Unknown && k.identityAccepted(s, match) && !e.AnsweredAt.Before(t)
+	})
+}
+
+// lastFailure returns the latest failedAt of a history, which may be nil.
+func (k *checker) lastFailure(w *Witness) (at time.Time) {
+	for i := 0; w != nil && i < len(w.Readings); i++ {
+		at = latest(at, k.failedAt(w, i))
+	}
+	return at
+}
+
+// failedAt returns when reading i failed, unless that is excused or was a rate limit.
+func (k *checker) failedAt(w *Witness, i int) time.Time {
+	if i < 0 || !w.Readings[i].Failed() || w.Readings[i].Failure.Throttled || k.excused(w, i) {
+		return time.Time{}
+	}
+	return w.Readings[i].AnsweredAt
+}
