@@ -180,7 +180,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "A host that may be running the virtual machine is unreachable.",
 		why:          "A dead host looks the same as an isolated one, whose guests may still be writing.",
 		first:        "Check the power and network of the host that the message names.",
-		unresponsive: "Only if that host is off, and the machine has not started elsewhere, run: nodefence confirm-off NODE --reason WHY",
+		unresponsive: "Only if that host is off, and the machine is not running on another host, run: nodefence confirm-off NODE --reason WHY",
 	}},
 	ReasonAwaitingHA: {infoOnce, perCase, alertWaits, waits, noRule, noRule, wording{
 		sentence: "The machine's host was lost, and the platform should restart the machine.",
