@@ -64,15 +64,7 @@ type transport struct {
 
 // RoundTrip sends a request.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	end := t.begin()
-	conn := t.current.Load()
-	response, err := conn.transport.RoundTrip(r)
-	if err != nil {
-		end()
-		return nil, conn.cause(err)
-	}
-	response.Body = body{response.Body, conn, end}
-	return response, nil
+	return t.current.Load().open(r, t.begin())
 }
 
 // WrappedRoundTripper lets client-go find the underlying transport.

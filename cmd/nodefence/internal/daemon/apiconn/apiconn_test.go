@@ -134,6 +134,21 @@ func TestInterruptedRequestsCanBeRetried(t *testing.T) {
 	}
 }
 
+func TestWatchFollowsTheChecksAfterGOAWAY(t *testing.T) {
+	goAway := func(w http.ResponseWriter, _ *http.Request) {
+		time.Sleep(100 * time.Millisecond) // Later checks then do not coincide with the data.
+		w.Header().Set("Connection", "close")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if lasted, _, err := watchFor(t, time.Minute, 100, goAway, ready); lasted > 5*time.Second || !utilnet.IsProbableEOF(err) {
+			t.Errorf("the watch ended after %s with %q, want it to be resumed within 5s", lasted, err)
+		}
+		if lasted, _, err := watchFor(t, 10*time.Second, 2*busyBytes, goAway, ready); lasted < 10*time.Second && errors.Is(err, net.ErrClosed) {
+			t.Errorf("a large list was ended after %s, want it to continue", lasted)
+		}
+	})
+}
+
 func TestStaysIfNoServerIsBetter(t *testing.T) {
 	const watched = 10 * time.Minute
 	const limited = 1 + attemptBurst + int(watched/attemptEvery)

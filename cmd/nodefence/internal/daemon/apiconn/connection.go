@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ type connection struct {
 	transport http.RoundTripper
 	readyz    string
 	received  atomic.Int64 // bytes
+	streams   sync.Map     // The keys are the open streams.
 	// close ends lifetime, which closes the sockets.
 	close    func()
 	lifetime context.Context
@@ -73,7 +75,7 @@ func (c *connection) check(ctx context.Context, timeout time.Duration) error {
 		return err
 	}
 	before := c.received.Load()
-	response, err := c.transport.RoundTrip(request)
+	response, socket, err := c.send(ctx, request)
 	switch {
 	case err == nil:
 	case ctx.Err() == nil:
@@ -86,6 +88,8 @@ func (c *connection) check(ctx context.Context, timeout time.Duration) error {
 	defer response.Body.Close()
 	if response.ProtoMajor == 1 {
 		_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // Otherwise the socket could not be reused.
+	} else {
+		c.endUncheckedStreams(socket)
 	}
 	if response.StatusCode >= http.StatusInternalServerError {
 		return fmt.Errorf("/readyz returned status %d", response.StatusCode)
@@ -111,23 +115,4 @@ func (s socket) Read(p []byte) (int, error) {
 func (s socket) Close() error {
 	s.untrack()
 	return s.Conn.Close()
-}
-
-// body is the body of a response on conn. It reports when it is closed.
-type body struct {
-	io.ReadCloser
-	conn   *connection
-	closed func()
-}
-
-// Read implements io.Reader.
-func (b body) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	return n, b.conn.cause(err)
-}
-
-// Close implements io.Closer.
-func (b body) Close() error {
-	b.closed()
-	return b.ReadCloser.Close()
 }
