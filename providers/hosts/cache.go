@@ -132,7 +132,8 @@ func notFound(err error) bool {
 }
 
 // systemLookup uses the default resolver. That also reports "no such host" if the query for the right search domain or address
-// family was lost, as happens when one of two DNS replicas is dead. A second, strict lookup tells the two apart.
+// family was lost or failed. That happens when one of two DNS replicas is dead, or NodeLocal DNSCache cannot reach any.
+// A second, strict lookup tells the two apart.
 func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	r := net.DefaultResolver
 	found, err := r.LookupNetIP(ctx, "ip", host)
@@ -141,7 +142,7 @@ func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	}
 	strict := net.Resolver{PreferGo: r.PreferGo, Dial: r.Dial, StrictErrors: true}
 	found, strictErr := strict.LookupNetIP(ctx, "ip", host)
-	if dns, ok := errors.AsType[*net.DNSError](strictErr); ok && !dns.IsTimeout {
+	if dns, ok := errors.AsType[*net.DNSError](strictErr); ok && !dns.Temporary() {
 		return nil, err
 	}
 	return found, strictErr

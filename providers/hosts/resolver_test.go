@@ -43,6 +43,8 @@ func TestOnlyAMissingNameIsNotFound(t *testing.T) {
 		"SERVFAIL":            {dnsmessage.RCodeServerFailure, dnsmessage.RCodeServerFailure, false},
 		"REFUSED":             {dnsmessage.RCodeRefused, dnsmessage.RCodeRefused, false},
 		"no response":         {lost, lost, false},
+		"the A query fails":   {dnsmessage.RCodeServerFailure, dnsmessage.RCodeNameError, false},
+		"only AAAA fails":     {dnsmessage.RCodeNameError, dnsmessage.RCodeServerFailure, false},
 		"the A query is lost": {lost, dnsmessage.RCodeSuccess, false},
 	} {
 		net.DefaultResolver = resolverWith(map[dnsmessage.Type]dnsmessage.RCode{dnsmessage.TypeA: c.a, dnsmessage.TypeAAAA: c.aaaa})
