@@ -197,6 +197,15 @@ func TestAgentLifecycle(t *testing.T) {
 			w.advance(time.Minute)
 			m.want("have changed", 0, 0)
 		},
+		"an upgrade that hashes the same settings differently": func(w *world, m *machine) {
+			for _, former := range []string{m.facts.Settings, "after kexec"} {
+				m.kill()
+				m.facts.Settings, m.facts.FormerSettings = "second", former
+				m.boot()
+				w.advance(time.Minute)
+				m.want("", 0, 0)
+			}
+		},
 		"another device": func(w *world, m *machine) {
 			m.kill()
 			m.identity = "other"

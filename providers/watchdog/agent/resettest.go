@@ -106,6 +106,10 @@ func (k *keeper) remember() error {
 	if err := k.Machine.Load(m); err != nil {
 		return err
 	}
+	if t := &m.Test; t.ID != "" && t.Settings != k.facts.Settings && t.Settings == k.facts.FormerSettings {
+		t.Settings = k.facts.Settings
+		_ = k.Machine.Save(*m) // On a full disk, the next start converts the test again.
+	}
 	before := *m
 	m.Seed = cmp.Or(m.Seed, rand.Text())
 	switch t := &m.Test; {

@@ -43,6 +43,8 @@ type Facts struct {
 	Timeout            time.Duration
 	// Virtual and Settings are those of protocol.Statement.
 	Virtual, Settings string
+	// FormerSettings is Settings as earlier versions computed it, from the whole kernel command line.
+	FormerSettings string
 	// Obstacle is the reason and remedy if the watchdog must not be armed. A check that cannot be
 	// made is an obstacle.
 	Obstacle string
@@ -50,9 +52,11 @@ type Facts struct {
 
 // Inspect returns the machine's current facts.
 func (l *Linux) Inspect() Facts {
+	commandLine := l.read(commandLineFile)
 	f := Facts{
 		BootID: l.read("proc/sys/kernel/random/boot_id"), SystemUUID: l.systemUUID(),
-		Device: l.Device, Timeout: l.Timeout, Virtual: l.virtual(), Settings: l.settings(),
+		Device: l.Device, Timeout: l.Timeout, Virtual: l.virtual(),
+		Settings: l.settings(withoutBootImage(commandLine)), FormerSettings: l.settings(commandLine),
 	}
 	if f.BootID == "" || f.SystemUUID == "" {
 		f.Obstacle = "cannot read the machine's boot ID or system UUID under " + l.Root + "; the agent must run as root with the host's files mounted"
@@ -156,17 +160,30 @@ func (l *Linux) class() string {
 	return "sys/class/watchdog/" + name + "/"
 }
 
-func (l *Linux) settings() string {
+const commandLineFile = "proc/cmdline"
+
+var bootImageWords = regexp.MustCompile(`(^|\s+)(BOOT_IMAGE|initrd|ostree)=\S*`)
+
+// withoutBootImage removes the words that only locate the boot image. They differ between a boot loader and kexec, and
+// between two deployments of one kernel.
+func withoutBootImage(commandLine string) string {
+	return strings.TrimSpace(bootImageWords.ReplaceAllString(commandLine, ""))
+}
+
+func (l *Linux) settings(commandLine string) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, l.Device, l.Timeout)
 	for _, pattern := range []string{
-		"proc/sys/kernel/osrelease", "proc/sys/kernel/version", "proc/cmdline",
+		"proc/sys/kernel/osrelease", "proc/sys/kernel/version", commandLineFile,
 		"sys/class/dmi/id/product_uuid", "sys/class/dmi/id/board_serial", "sys/class/dmi/id/bios_*", "sys/class/dmi/id/ec_firmware_release",
 		"sys/class/firmware-attributes/*/attributes/*[Ww]atch[Dd]og*/current_value",
 		l.class() + "identity", l.class() + "device/driver/module/parameters/*",
 	} {
 		for _, name := range l.glob(pattern) {
-			if base := filepath.Base(name); base != "timeout" && base != "heartbeat" { // some drivers reflect the agent's own timeout there
+			switch base := filepath.Base(name); {
+			case name == commandLineFile:
+				fmt.Fprintf(sum, "%s %q\n", name, commandLine)
+			case base != "timeout" && base != "heartbeat": // some drivers reflect the agent's own timeout there
 				fmt.Fprintf(sum, "%s %q\n", name, l.read(name))
 			}
 		}

@@ -128,6 +128,19 @@ func TestSettings(t *testing.T) {
 	}
 }
 
+func TestSettingsIgnoreTheBootImage(t *testing.T) {
+	plain := machine(t, files{commandLineFile: "ro quiet\n"}).Inspect()
+	for line, want := range map[string]bool{
+		"BOOT_IMAGE=/A/vmlinuz ro quiet": true, "ro ostree=/ostree/boot.1/rhcos/5f/0 quiet": true, `ro quiet initrd=\initrd.img`: true,
+		"BOOT_IMAGE=/A/vmlinuz ro quiet nowatchdog": false, "ro quiet rd.ostree=1": false,
+	} {
+		f := machine(t, files{commandLineFile: line}).Inspect()
+		if same := f.Settings == plain.Settings; same != want || f.FormerSettings == plain.FormerSettings {
+			t.Errorf("%q keeps the test valid: got %t, want %t, and another FormerSettings", line, same, want)
+		}
+	}
+}
+
 func TestOpenDoesNotWriteToARegularFile(t *testing.T) {
 	l := machine(t, nil)
 	if _, err := l.Open(); err == nil || l.read(l.Device) != "" {

@@ -113,7 +113,7 @@ func Unreliable(identity string) string {
 	case "Software Watchdog":
 		return "the device is the kernel's softdog, which hangs when the kernel hangs; load the driver of a hardware watchdog"
 	case "IPMI":
-		return "the device is the BMC's timer, which is lost when the BMC restarts or hangs; use the chipset's watchdog, such as --device=/dev/watchdog0"
+		return "the device is the BMC's timer, which is lost when the BMC restarts or hangs; use the chipset's watchdog from /sys/class/watchdog, usually --device=/dev/watchdog1"
 	}
 	return ""
 }
