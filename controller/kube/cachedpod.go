@@ -6,6 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 )
@@ -75,6 +77,12 @@ func ownerKind(p *corev1.Pod) string {
 func (c *cachedPod) GetObjectMeta() metav1.Object {
 	return &metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, ResourceVersion: c.version}
 }
+
+// GetObjectKind implements runtime.Object, so that a list can hold the pod.
+func (*cachedPod) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKind }
+
+// DeepCopyObject implements runtime.Object. A cachedPod is never modified.
+func (c *cachedPod) DeepCopyObject() runtime.Object { return c }
 
 // pod returns a Pod with all the fields that decisions use.
 func (c *cachedPod) pod() *corev1.Pod {

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/cache"
 
@@ -36,11 +37,16 @@ type Cluster struct {
 // NewCluster returns a Cluster whose caches are empty until Run is called.
 func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
 	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, Budgets: newBudgetList()}
-	k.Nodes = NewInformer(client, health.Track(&k.Watches, "Nodes", client.CoreV1().Nodes()), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
-	k.Pods = NewInformer(client, health.Track(&k.Watches, "Pods", client.CoreV1().Pods(metav1.NamespaceAll)), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims})
-	k.Attachments = NewInformer(client, health.Track(&k.Watches, "VolumeAttachments", client.StorageV1().VolumeAttachments()), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})
+	k.Nodes = NewInformer(client, sourceOf(k, "Nodes", client.CoreV1().Nodes(), trimNode), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
+	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims})
+	k.Attachments = NewInformer(client, sourceOf(k, "VolumeAttachments", client.StorageV1().VolumeAttachments(), trimAttachment), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})
 	k.claims = &claimWatch{SharedIndexInformer: NewInformer(client, client.CoordinationV1().Leases(ClaimNamespace), &coordinationv1.Lease{}, nil)}
 	return k
+}
+
+// sourceOf returns the source of a large cache. It trims its lists, and reports its failures to k.Watches.
+func sourceOf[L pagedList](k *Cluster, kind string, of collection[L], trim cache.TransformFunc) collection[runtime.Object] {
+	return trimmedCollection[L]{health.Track[L](&k.Watches, kind, of), kind, trim}
 }
 
 // Trim makes the caches drop unused fields, because they dominate memory use. Call it before Run.
