@@ -15,8 +15,8 @@ import (
 // roleIndex indexes nodes and pods by control plane component.
 const roleIndex = "role"
 
-// A power-off must not endanger these components (S7). kubeadm and RKE2 name their static pods
-// after them.
+// A power-off must not endanger these components (S7). kubeadm, OpenShift, RKE2 and Talos name their
+// static pods after them.
 const (
 	etcd      = "etcd"
 	apiServer = "kube-apiserver"
@@ -28,6 +28,17 @@ var roleLabels = map[string]string{
 	"node-role.kubernetes.io/master":        apiServer, // until Kubernetes 1.24
 	"node-role.kubernetes.io/controlplane":  apiServer, // RKE
 	"node-role.kubernetes.io/etcd":          etcd,      // K3s, RKE and RKE2, which can have dedicated etcd nodes
+	"node-role.kubernetes.io/arbiter":       etcd,      // OpenShift
+
+	"node.kubernetes.io/microk8s-controlplane": apiServer,
+}
+
+// namespacesOf returns the namespaces in which a component's static pods may be.
+func namespacesOf(component string) []string {
+	if component == etcd || component == apiServer {
+		return []string{metav1.NamespaceSystem, "openshift-" + component}
+	}
+	return []string{metav1.NamespaceSystem}
 }
 
 // rolesOf returns the components that a node's labels name.
@@ -53,11 +64,11 @@ func podRole(p *corev1.Pod) string {
 	if enablesFencing(p) {
 		return fencingDriver
 	}
-	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; !static || p.Namespace != metav1.NamespaceSystem {
+	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; !static {
 		return ""
 	}
 	for _, role := range []string{etcd, apiServer} {
-		if p.Name == role+"-"+p.Spec.NodeName {
+		if p.Name == role+"-"+p.Spec.NodeName && slices.Contains(namespacesOf(role), p.Namespace) {
 			return role
 		}
 	}

@@ -64,17 +64,20 @@ func (k *Cluster) addToCache(trim func(any) (any, error), add func(any) error, o
 // staticPods reads a component's static pods from the control plane nodes. It caches those that
 // decisions use.
 func (k *Cluster) staticPods(ctx context.Context, part string) (found []corev1.Pod, err error) {
-	for _, node := range slices.Sorted(maps.Keys(namesByRole(k.Nodes.GetIndexer(), apiServer))) {
-		p, err := k.Client.CoreV1().Pods(metav1.NamespaceSystem).Get(ctx, part+"-"+node, metav1.GetOptions{})
-		switch {
-		case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Node labels are the fallback.
-			continue
-		case err != nil:
-			return nil, fmt.Errorf("read pod %s-%s of the control plane: %w", part, node, err)
-		}
-		found = append(found, *p.DeepCopy())
-		if podRole(p) != "" {
-			k.addToCache(trimPod, k.Pods.GetIndexer().Add, p)
+	for _, node := range slices.Sorted(maps.Keys(k.ControlPlane().Nodes)) {
+		for _, namespace := range namespacesOf(part) {
+			p, err := k.Client.CoreV1().Pods(namespace).Get(ctx, part+"-"+node, metav1.GetOptions{})
+			switch {
+			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Node labels are the fallback.
+				continue
+			case err != nil:
+				return nil, fmt.Errorf("read pod %s-%s of the control plane: %w", part, node, err)
+			}
+			found = append(found, *p.DeepCopy())
+			if podRole(p) != "" {
+				k.addToCache(trimPod, k.Pods.GetIndexer().Add, p)
+			}
+			break
 		}
 	}
 	return found, nil
