@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/fresh"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
@@ -53,7 +54,7 @@ func (c *Controller) trySwitch(ctx context.Context, kase fencing.Case, deadline 
 	}
 	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), deadline)
 	defer cancel()
-	m, err := w.Resolve(ctx)
+	m, err := w.Resolve(fresh.WithCurrentSecrets(ctx))
 	if err != nil {
 		return err
 	}

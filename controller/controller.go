@@ -281,6 +281,7 @@ func (c *Controller) lead(ctx context.Context) {
 	}
 	workers.Go(func() { c.enqueueLateLeases(ctx) })
 	workers.Go(func() { c.survey.Run(ctx) })
+	workers.Go(func() { c.retryCorrectedLogins(ctx) })
 	workers.Go(func() { c.watchStorms(ctx) })
 	workers.Go(func() { c.enforceRetention(ctx) })
 	workers.Go(func() { c.workloads.Follow(ctx) })

@@ -16,7 +16,7 @@ import (
 type Configured struct {
 	// Store holds the current configuration.
 	Store *config.Store
-	// Secrets is read on demand, so that a rotation applies immediately.
+	// Secrets is read on demand, so that a rotation needs no reload.
 	Secrets config.SecretGetter
 }
 
@@ -90,6 +90,7 @@ func (f Configured) way(w *config.Way, view config.NodeView) Way {
 	if managed, ok := out.Driver.(providers.Managed); !out.Supply && !out.Watchdog && (!ok || managed.ManagedBy() == "") {
 		out.Host, _, _ = strings.Cut(address, " ")
 	}
+	out.CredentialsFrom = w.ProviderFor(view.Name).From
 	out.Revision = func() (string, string) { return w.Revision(view) }
 	out.Machine = func(ctx context.Context) (providers.Machine, error) {
 		var err error

@@ -50,6 +50,8 @@ type Way struct {
 	Driver providers.Driver
 	// Machine resolves the address and reads the credentials.
 	Machine func(context.Context) (providers.Machine, error)
+	// CredentialsFrom is where Machine reads them. It is zero if the driver finds its own.
+	CredentialsFrom config.CredentialSource
 	// Revision is config.Way.Revision for the node. It may be nil.
 	Revision func() (settings, credentials string)
 }

@@ -10,19 +10,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/internal/fresh"
 )
 
 const (
-	// secretFresh is how long a read is shared. It is shorter than any reading interval, so the
-	// next reading sees a rotated Secret.
-	secretFresh = time.Second
+	// secretFresh is how long a read is shared. secretCurrent applies instead to a caller that must see a rotation, such as
+	// one whose login was rejected.
+	secretFresh, secretCurrent = time.Minute, time.Second
 	// If the API server does not respond within secretWait, a cached Secret is used, up to
 	// secretMaxAge. It is slow when many machines fail, and proofs must not wait for it.
 	secretWait, secretMaxAge = time.Second, 10 * time.Minute
 )
 
-// SharedSecrets shares one read of a Secret among concurrent callers, because many machines use the
-// same credentials and may fail together.
+// SharedSecrets caches Secrets, because the power watch needs them every few seconds. Concurrent callers share one
+// read, because many machines use the same credentials and may fail together.
 type SharedSecrets struct {
 	from config.SecretGetter
 
@@ -52,7 +53,11 @@ func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map
 	case <-ctx.Done():
 		return nil, fmt.Errorf("read secret %s/%s: %w", namespace, name, ctx.Err())
 	}
-	if one.data != nil && time.Since(one.triedAt) < secretFresh {
+	maxAge := secretFresh
+	if fresh.WantsCurrentSecrets(ctx) {
+		maxAge = secretCurrent
+	}
+	if one.data != nil && time.Since(one.triedAt) < maxAge {
 		return one.data, nil
 	}
 	if one.data != nil && time.Since(one.readAt) <= secretMaxAge {

@@ -23,7 +23,6 @@ import (
 	"github.com/nodefence/nodefence/controller/tracing"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/hosts"
 )
 
 // Prober queries machines through their drivers, and records every reading.
@@ -166,11 +165,7 @@ func (a *Prober) Ask(ctx context.Context, w fleet.Way, read func(context.Context
 		r.Watchdog.EndedBy = a.Clock.At(r.Watchdog.EndedBy)
 		r.Hints.LastReset = r.Hints.LastReset.UTC().Truncate(time.Microsecond)
 	}()
-	m, err := w.Resolve(ctx)
-	if err != nil {
-		return fencing.Reading{Failure: fencing.Failure{Kind: fencing.Misconfigured, Message: providers.CleanRaw(err.Error())}}
-	}
-	return read(hosts.ForCall(ctx, !m.AllowUnproved), m)
+	return readWithCredentials(ctx, w, read)
 }
 
 // Hear adds a reading to the record of its path. Every reading passes through here, whichever part of the controller

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/fresh"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -88,7 +89,7 @@ type account struct {
 
 // pollAccounts compares the credentials that are due, and checks the machines whose credentials have changed. It sends no login.
 func (s *Survey) pollAccounts(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
+	ctx, cancel := context.WithTimeout(fresh.WithCurrentSecrets(ctx), kube.StoreDeadline)
 	defer cancel()
 	now := s.prober.Clock.Now()
 	changed := map[*account]bool{}
