@@ -62,14 +62,17 @@ func (c *Controller) revokeTaint(ctx context.Context, seen *observed, kase fenci
 		return nil
 	}
 	if seen.Node.Exists && !seen.Node.Taint.Present { // Otherwise the Node has changed already.
-		ctx, cancel := context.WithTimeout(kube.Urgently(ctx), kube.PatchDeadline)
-		defer cancel()
 		if err := term.Check(ctx); err != nil {
 			return err
 		}
 		for _, value := range []string{`"true"`, "null"} {
 			patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, withdrawnAnnotation, value)
-			_, err := c.kube.Client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: "nodefence"})
+			ctx, cancel := context.WithTimeout(kube.Urgently(ctx), c.actionDeadline(node))
+			err := c.timeWrite(ctx, node, func(ctx context.Context) error {
+				_, err := c.kube.Client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: "nodefence"})
+				return err
+			})
+			cancel()
 			if err != nil && !apierrors.IsNotFound(err) {
 				return fmt.Errorf("revoke the withdrawn taint of node %s: %w", node, err)
 			}

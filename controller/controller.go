@@ -140,6 +140,8 @@ type Controller struct {
 	kubelets      kubelet.Health
 	// pendingTaints holds the names of the nodes for which a taint's patch may still be in flight.
 	pendingTaints sync.Map
+	// slowWrites holds the names of the nodes whose changes get a longer deadline.
+	slowWrites sync.Map
 
 	// These are the input and the output of the self-check.
 	failures  health.Failures

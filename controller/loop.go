@@ -66,7 +66,7 @@ func (c *Controller) process(ctx context.Context, node string) {
 		return
 	}
 	defer c.latency.Turned(node)
-	ctx, cancel := context.WithTimeout(ctx, reconcileTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reconcileTimeout+2*c.actionDeadline(node))
 	defer cancel()
 	next, err := c.reconcile(ctx, node)
 	if errors.Is(err, errNoSlot) {
@@ -86,5 +86,5 @@ func (c *Controller) process(ctx context.Context, node string) {
 	}
 }
 
-// reconcileTimeout covers a few API calls. Machines are queried in the background.
-const reconcileTimeout = 20 * time.Second
+// reconcileTimeout covers a few API calls, apart from up to two changes of the node. Machines are queried in the background.
+const reconcileTimeout = 10 * time.Second

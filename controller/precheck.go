@@ -31,11 +31,17 @@ const maxPrechecks = 5
 // withPrecheck performs an irreversible action within the leader's lease, if the final safety check
 // allows it (S4, S8).
 func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
-	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
+	deadline := c.actionDeadline(kase.Node)
+	if err := c.election.MayAct(deadline); err != nil {
 		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
+	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
+	if deadline > kube.PatchDeadline {
+		var stop func()
+		ctx, stop = c.whilePermitted(ctx, kase, action)
+		defer stop()
+	}
 	var changed error
 	for range maxPrechecks {
 		n, err := c.precheck(ctx, kase, action)
@@ -51,7 +57,7 @@ func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action
 		if err != nil {
 			return err
 		}
-		changed = do(ctx, n)
+		changed = c.timeWrite(ctx, kase.Node, func(ctx context.Context) error { return do(ctx, n) })
 		if !errors.Is(changed, kube.ErrChanged) {
 			return changed
 		}

@@ -56,6 +56,7 @@ func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.memory.Renewals.Forget(n.Name)
 	c.workloads.Forget(n.Name)
 	c.kubelets.Forget(n.Name)
+	c.slowWrites.Delete(n.Name)
 	c.prober.Ports.Forget(n.Name)
 	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// PatchDeadline bounds the final safety check and the patch together.
+// PatchDeadline bounds the final safety check and the patch together. A patch that waits longer needs a new check.
 const PatchDeadline = 5 * time.Second
 
 // PatchOp is one operation of a JSON patch (RFC 6902).

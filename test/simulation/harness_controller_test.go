@@ -98,6 +98,8 @@ type process struct {
 	fault atomic.Pointer[serverFault]
 	// rejection is why it has rejected its configuration file.
 	rejection atomic.Pointer[string]
+	// webhookTimeout is how long each of its writes of a Node waits for an admission webhook. A cancelled write is dropped.
+	webhookTimeout atomic.Int64
 }
 
 // ending is how a process ends at a call.
@@ -353,6 +355,13 @@ func (p *process) endSoon(calls int, how ending) {
 
 // delayCall delays a call by its latency. A cancelled call still arrives.
 func (p *process) delayCall(ctx context.Context, c call, arrive func()) error {
+	if wait := time.Duration(p.webhookTimeout.Load()); wait > 0 && c.resource == "nodes" && c.writes() {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	if p.w.callLatency == nil {
 		return nil
 	}
