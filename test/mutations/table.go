@@ -215,7 +215,7 @@ var ofOne = []mutation{
 		{"fencing/check_guards.go", "k.require(q.APIServers > 0,", "k.require(true,"},
 	}},
 	{"S7", "static pods identify control plane nodes", []edit{
-		{"controller/kube/controlplane.go", "if p.Name == role+\"-\"+p.Spec.NodeName {", "if p.Name == role {"},
+		{"controller/kube/controlplane.go", "if p.Name == role+\"-\"+p.Spec.NodeName &&", "if p.Name == role &&"},
 	}},
 	{"S7", "the final safety check reads the control plane's state from the API server", []edit{
 		{precheckFile, "if err := c.addLiveQuorum(ctx, &o); err != nil {", "if c.addCachedQuorum(&o); err != nil {"},
