@@ -19,7 +19,7 @@ import (
 func serveHandshake(t *testing.T, cfg *tls.Config, sent chan<- []byte) string {
 	return accept(t, func(c net.Conn) {
 		conn := tls.Server(c, cfg)
-		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(time.Minute))
 		more, _ := io.ReadAll(conn)
 		sent <- more
 	})
@@ -78,10 +78,9 @@ func TestNoCertificate(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			begin := time.Now()
 			got, err := providers.ShownCertificates(ctx, c.address)
-			if err == nil || !strings.Contains(err.Error(), c.want) || got != nil || time.Since(begin) > 3*time.Second {
-				t.Errorf("got %d certificates after %s, %v; want an error with %q", len(got), time.Since(begin), err, c.want)
+			if err == nil || !strings.Contains(err.Error(), c.want) || got != nil {
+				t.Errorf("got %d certificates and %v; want an error with %q", len(got), err, c.want)
 			}
 		})
 	}

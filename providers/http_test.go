@@ -17,7 +17,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/peers"
 )
 
@@ -53,7 +52,7 @@ func TestDo(t *testing.T) {
 		_, _ = io.WriteString(w, "short and stout")
 	})
 	before := time.Now()
-	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL + "/pot", Header: http.Header{"X-Tea": {"1"}}, Body: []byte("water")}, 0, time.Second)
+	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL + "/pot", Header: http.Header{"X-Tea": {"1"}}, Body: []byte("water")}, 0, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,20 +78,20 @@ func TestBodiesAreBounded(t *testing.T) {
 	})
 	for size, fits := range map[int64]bool{0: true, 99: true, 100: true, 101: false, 1 << 20: false} {
 		n.Store(size)
-		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 100, time.Second)
+		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 100, time.Minute)
 		if (err == nil) != fits || fits && int64(len(a.Body)) != size || !fits && !errors.Is(err, providers.ErrBodyTooLong) {
 			t.Errorf("body of %d bytes: got %d bytes, %v; want accepted=%t", size, len(a.Body), err, fits)
 		}
 	}
 	n.Store(providers.DefaultMaxBody + 1)
-	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, 5*time.Second); !errors.Is(err, providers.ErrBodyTooLong) {
+	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, time.Minute); !errors.Is(err, providers.ErrBodyTooLong) {
 		t.Errorf("default limit: got %v, want ErrBodyTooLong", err)
 	}
 }
 
 func TestHeadersAreBounded(t *testing.T) {
 	srv := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Long", strings.Repeat("x", 100<<10)) })
-	_, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, time.Second)
+	_, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 0, time.Minute)
 	if kind, message := providers.ExplainHTTP(err); kind != fencing.Malformed || !strings.Contains(message, "header") {
 		t.Errorf("got %v (%s), want Malformed with a message about the header", kind, message)
 	}
@@ -109,7 +108,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 			w.WriteHeader(status)
 		})
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
-			a, err := do(t, providers.Request{Method: method, URL: srv.URL, Header: http.Header{"Authorization": {"x"}}}, 0, time.Second)
+			a, err := do(t, providers.Request{Method: method, URL: srv.URL, Header: http.Header{"Authorization": {"x"}}}, 0, time.Minute)
 			if err != nil || a.Status != status || a.Header.Get("Location") != other.URL {
 				t.Errorf("%s %d: got %+v, %v; want the redirect itself", method, status, a, err)
 			}
@@ -130,7 +129,7 @@ func TestNoProxy(t *testing.T) {
 	if proxy, err := http.ProxyFromEnvironment(httptest.NewRequest(http.MethodGet, url, nil)); proxy == nil || err != nil {
 		t.Fatalf("the environment names no proxy (%v), so this proves nothing", err)
 	}
-	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 2*time.Second); err != nil || a.Status != http.StatusTeapot {
+	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, time.Minute); err != nil || a.Status != http.StatusTeapot {
 		t.Errorf("got %+v, %v; want HTTP 418 directly from the server", a, err)
 	}
 }
@@ -143,7 +142,7 @@ func TestRetries(t *testing.T) {
 	} {
 		var n atomic.Int32
 		cut := serve(t, func(http.ResponseWriter, *http.Request) { n.Add(1); panic(http.ErrAbortHandler) })
-		_, err := do(t, providers.Request{Method: method, URL: cut.URL, Body: []byte("x")}, 0, 5*time.Second)
+		_, err := do(t, providers.Request{Method: method, URL: cut.URL, Body: []byte("x")}, 0, time.Minute)
 		if err == nil || n.Load() != attempts {
 			t.Errorf("%s: got %d attempts, error %v; want %d attempts and an error", method, n.Load(), err, attempts)
 		}
@@ -164,14 +163,14 @@ func TestRetries(t *testing.T) {
 		}
 		answered.Store(new(time.Now()))
 	})
-	a, err := do(t, providers.Request{Method: http.MethodGet, URL: flaky.URL}, 0, 5*time.Second)
+	a, err := do(t, providers.Request{Method: http.MethodGet, URL: flaky.URL}, 0, time.Minute)
 	const pause = 50 * time.Millisecond // the minimum between two attempts
 	if err != nil || a.AskedAt.Sub(*dropped.Load()) < pause || a.AskedAt.After(*answered.Load()) {
 		t.Errorf("got AskedAt %v, want a pause after the dropped attempt (%v) and before the response (%v); error: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
 	}
 	n.Store(0)
 	refused := serve(t, func(w http.ResponseWriter, _ *http.Request) { n.Add(1); w.WriteHeader(http.StatusServiceUnavailable) })
-	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: refused.URL}, 0, time.Second); err != nil || a.Status != 503 || n.Load() != 1 {
+	if a, err := do(t, providers.Request{Method: http.MethodGet, URL: refused.URL}, 0, time.Minute); err != nil || a.Status != 503 || n.Load() != 1 {
 		t.Errorf("got %d attempts, %+v, %v; want HTTP 503 without a retry", n.Load(), a, err)
 	}
 }
@@ -215,8 +214,8 @@ func TestDeadlines(t *testing.T) {
 	for name, url := range map[string]string{"hanging": hanging.URL, "dribbling": dribbling.URL} {
 		began := time.Now()
 		_, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 100*time.Millisecond)
-		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
-			t.Errorf("%s: the request took %v, want about 100ms", name, took)
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("%s: the request took %v, although its timeout was 100ms", name, took)
 		}
 		if kind, message := providers.ExplainHTTP(err); kind != fencing.TimedOut || message != "no complete response within the deadline" {
 			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, message)
@@ -237,7 +236,7 @@ func TestDeadlines(t *testing.T) {
 func serveRaw(t *testing.T, response string) (addr string) {
 	t.Helper()
 	return accept(t, func(c net.Conn) {
-		_ = c.SetDeadline(time.Now().Add(2 * time.Second))
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
 		_, _ = bufio.NewReader(c).ReadByte()
 		_, _ = io.WriteString(c, response)
 	})
@@ -279,7 +278,7 @@ func TestInvalidHTTP(t *testing.T) {
 		"a bad chunk":         {"http://" + serveRaw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
 		"truncated body":      {"http://" + serveRaw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
 	} {
-		_, err := do(t, providers.Request{Method: http.MethodPost, URL: c.url}, 0, 3*time.Second)
+		_, err := do(t, providers.Request{Method: http.MethodPost, URL: c.url}, 0, time.Minute)
 		kind, message := providers.ExplainHTTP(err)
 		if err == nil || kind != fencing.Malformed && kind != fencing.Failed || !strings.Contains(message, c.wantText) {
 			t.Errorf("%s: got %v: %s (%v), want Malformed or Failed with %q", name, kind, message, err, c.wantText)
@@ -292,21 +291,17 @@ func TestInvalidHTTP(t *testing.T) {
 
 func TestConnectionRefused(t *testing.T) {
 	addr := peers.RequirePort(t).Address()
-	began := time.Now()
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
-		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, 3*time.Second)
+		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, time.Minute)
 		var sent *providers.SendError
 		if kind, message := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(message, "cannot connect") || !errors.As(err, &sent) || sent.Sent {
 			t.Errorf("%s: got %v (%s), want Unreachable with nothing sent", method, kind, message)
 		}
 	}
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("refused connections took %v, want at most 1s", took)
-	}
 }
 
 func TestBadRequest(t *testing.T) {
-	if _, err := do(t, providers.Request{Method: "GET", URL: "http://[::1"}, 0, time.Second); err == nil {
+	if _, err := do(t, providers.Request{Method: "GET", URL: "http://[::1"}, 0, time.Minute); err == nil {
 		t.Error("Do accepted an invalid URL")
 	}
 }

@@ -23,11 +23,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 // These tests cover endpoints that violate the standards or support only some of their versions.
@@ -48,12 +49,12 @@ func TestUnrequestedCompression(t *testing.T) {
 		_, _ = w.Write(packed.Bytes())
 	})
 	for path, want := range map[string]int{"/packed": 1000, "/plain": 5} {
-		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL + path}, 1000, time.Second)
+		a, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL + path}, 1000, time.Minute)
 		if err != nil || len(a.Body) != want {
 			t.Errorf("%s: got %d bytes, %v; want %d bytes", path, len(a.Body), err, want)
 		}
 	}
-	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 999, time.Second); err == nil || !strings.Contains(err.Error(), "too long") {
+	if _, err := do(t, providers.Request{Method: http.MethodGet, URL: srv.URL}, 999, time.Minute); err == nil || !strings.Contains(err.Error(), "too long") {
 		t.Errorf("one byte too many: got %v, want an error about the length", err)
 	}
 }
@@ -63,7 +64,7 @@ func TestUnrequestedCompression(t *testing.T) {
 func TestRefusalsWithBrokenBodies(t *testing.T) {
 	const head = "HTTP/1.1 401 Unauthorized\r\nContent-Length: 900\r\n\r\n{"
 	for name, response := range map[string]string{"cut off": head, "too long": head + strings.Repeat("x", 899)} {
-		a, err := do(t, providers.Request{Method: http.MethodPost, URL: "http://" + serveRaw(t, response)}, 100, time.Second)
+		a, err := do(t, providers.Request{Method: http.MethodPost, URL: "http://" + serveRaw(t, response)}, 100, time.Minute)
 		if err != nil || a.Status != http.StatusUnauthorized {
 			t.Errorf("%s: got HTTP %d, %v; want HTTP 401", name, a.Status, err)
 		}
@@ -75,9 +76,9 @@ func TestRefusalsWithBrokenBodies(t *testing.T) {
 		<-r.Context().Done()
 	})
 	began := time.Now()
-	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL}, 0, 10*time.Second)
-	if err != nil || a.Status != http.StatusUnauthorized || time.Since(began) > 5*time.Second {
-		t.Errorf("never ending: got HTTP %d, %v after %s; want HTTP 401 within 5s", a.Status, err, time.Since(began))
+	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL}, 0, 2*time.Minute)
+	if err != nil || a.Status != http.StatusUnauthorized || time.Since(began) > time.Minute {
+		t.Errorf("never ending: got HTTP %d, %v after %s; want HTTP 401 before the deadline", a.Status, err, time.Since(began))
 	}
 }
 
@@ -103,7 +104,7 @@ func TestOnlyHTTP2(t *testing.T) {
 		t.Cleanup(srv.Close)
 		h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now)
 		defer h.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		for range 2 {
 			if a, err := h.Do(ctx, providers.Request{Method: method, URL: srv.URL, Body: []byte("{}")}); err != nil || string(a.Body) != "HTTP/2.0" {
@@ -113,70 +114,80 @@ func TestOnlyHTTP2(t *testing.T) {
 	}
 }
 
-// serveOncePerConnection starts a server that responds only to the first request on each connection.
-func serveOncePerConnection(t *testing.T) (url string) {
-	t.Helper()
-	return "http://" + accept(t, func(c net.Conn) {
-		from := bufio.NewReader(c)
-		if _, err := http.ReadRequest(from); err == nil {
-			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
-			_, _ = io.Copy(io.Discard, from)
+// serveOncePerConnection responds only to the first request on each connection.
+func serveOncePerConnection(l net.Listener) {
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return
 		}
-	})
+		go func() {
+			from := bufio.NewReader(c)
+			if _, err := http.ReadRequest(from); err == nil {
+				_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+				_, _ = io.Copy(io.Discard, from)
+			}
+		}()
+	}
 }
 
 // TestOneRequestForEachConnection checks that the client stops reusing connections after one timeout, and only for
 // the affected endpoint.
 func TestOneRequestForEachConnection(t *testing.T) {
-	var manners providers.Manners
-	countResponses := func(url string) (answered int) {
-		h := manners.HTTP(url, nil, 0, time.Now)
-		defer h.Close()
-		for range 3 {
-			ctx, cancel := context.WithTimeout(t.Context(), providertest.Patient(time.Second))
-			_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: url})
-			cancel()
-			if err != nil {
-				manners.Silent(url, h)
-				return answered
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		defer network.Close()
+		var manners providers.Manners
+		countResponses := func(url string) (answered int) {
+			h := manners.HTTP(url, nil, 0, time.Now).WithDial(network.Dial)
+			defer h.Close()
+			for range 3 {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: url})
+				cancel()
+				if err != nil {
+					manners.Silent(url, h)
+					return answered
+				}
+				answered++
 			}
-			answered++
+			return answered
 		}
-		return answered
-	}
-	odd := serveOncePerConnection(t)
-	if first, second := countResponses(odd), countResponses(odd); first != 1 || second != 3 {
-		t.Errorf("got %d responses, then %d; want 1, then 3", first, second)
-	}
-	var connections atomic.Int32
-	var hanging atomic.Bool
-	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if hanging.Load() {
-			<-r.Context().Done()
+		const odd, ordinary = "http://odd.test", "http://ordinary.test"
+		go serveOncePerConnection(network.Listen("odd.test:80"))
+		if first, second := countResponses(odd), countResponses(odd); first != 1 || second != 3 {
+			t.Errorf("got %d responses, then %d; want 1, then 3", first, second)
 		}
-	}))
-	srv.Config.ConnState = func(_ net.Conn, s http.ConnState) {
-		if s == http.StateNew {
-			connections.Add(1)
+		var connections atomic.Int32
+		var hanging atomic.Bool
+		srv := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if hanging.Load() {
+				<-r.Context().Done()
+			}
+		})}
+		srv.ConnState = func(_ net.Conn, s http.ConnState) {
+			if s == http.StateNew {
+				connections.Add(1)
+			}
 		}
-	}
-	srv.Start()
-	t.Cleanup(srv.Close)
-	wantReuse := func(name string) {
-		t.Helper()
-		connections.Store(0)
-		if n := countResponses(srv.URL); n != 3 || connections.Load() != 1 {
-			t.Errorf("%s: got %d responses over %d connections, want 3 over 1", name, n, connections.Load())
+		listener := network.Listen("ordinary.test:80")
+		go func() { _ = srv.Serve(listener) }()
+		wantReuse := func(name string) {
+			t.Helper()
+			connections.Store(0)
+			if n := countResponses(ordinary); n != 3 || connections.Load() != 1 {
+				t.Errorf("%s: got %d responses over %d connections, want 3 over 1", name, n, connections.Load())
+			}
 		}
-	}
-	wantReuse("ordinary endpoint")
-	// An endpoint that also hangs on a new connection would not benefit, so keep-alive stays enabled.
-	hanging.Store(true)
-	if n := countResponses(srv.URL); n != 0 {
-		t.Errorf("hanging endpoint: got %d responses, want none", n)
-	}
-	hanging.Store(false)
-	wantReuse("recovered endpoint")
+		wantReuse("ordinary endpoint")
+		// An endpoint that also hangs on a new connection would not benefit, so keep-alive stays enabled.
+		hanging.Store(true)
+		if n := countResponses(ordinary); n != 0 {
+			t.Errorf("hanging endpoint: got %d responses, want none", n)
+		}
+		hanging.Store(false)
+		wantReuse("recovered endpoint")
+	})
 }
 
 // TestRSAKeyExchange checks that RSA key exchange works only if it is allowed, and that the error names the

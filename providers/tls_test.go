@@ -73,7 +73,7 @@ func get(t *testing.T, cfg *tls.Config, url string) error {
 	t.Helper()
 	h := providers.NewHTTP(cfg, 0, time.Now)
 	defer h.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: url})
 	return err

@@ -48,7 +48,7 @@ var faults = []struct {
 	{"connection closed immediately", rf.CutAtOnce, fencing.Failed, "closed the connection"},
 	{"hangs", rf.HangForever, fencing.TimedOut, "no complete response"},
 	{"hangs after the login", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete response"},
-	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "no complete response"},
+	{"slow", rf.Slow(time.Minute), fencing.TimedOut, "no complete response"},
 	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
 	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "name and password"},
 	{"403", rf.Forbidden, fencing.Forbidden, "privilege"},
@@ -81,16 +81,19 @@ func TestFaults(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, gofish)
+			generous := s.Timeout
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 				labend.SetPower(s.Machines[0], truth)
 				s.Set(f.quirk)
-				s.Timeout = providertest.Patient(time.Second)
+				if f.kind == fencing.TimedOut {
+					s.Timeout = 500 * time.Millisecond
+				}
 				r := s.Read()
 				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
 					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
 				}
 				s.Clear()
-				s.Timeout = 5 * time.Second
+				s.Timeout = generous
 				if r := s.Read(); r.Failed() || r.Power != truth {
 					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
 				}
@@ -235,17 +238,18 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 // TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
 // first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
+	t.Parallel()
 	s := newFixture(t, gofish)
 	d, err := bmc.New(providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(gofish), Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Driver, s.Target.Address, s.Target.Fingerprint = d, providertest.OneRequestEach(t, s.URL()), ""
-	s.Timeout = 2 * time.Second // enough to get to the second request on a busy machine
+	s.Timeout = 10 * time.Second // generous, because the driver must get to its second request
 	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
-	s.Timeout = 5 * time.Second
+	s.Timeout = time.Minute
 	for range 3 {
 		if r := s.Read(); r.Power != fencing.On {
 			t.Errorf("later reading: got failure %v (%s), want On", r.Failure.Kind, r.Failure.Message)

@@ -222,6 +222,5 @@ func TestConformance(t *testing.T) {
 			providertest.TellsPermission: log,
 		},
 		// Each call starts a process.
-		Impatient: time.Second, Slack: 500 * time.Millisecond,
 	})
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
 
 const password = "pa$s 'w\"ord% 17"
@@ -70,7 +69,7 @@ func TestExitCodeAndStatusMustAgree(t *testing.T) {
 		"a missing privilege":    {"echo 'ERROR: Failed: The user does not have the correct privileges to do the requested action.' >&2; exit 1", fencing.Unknown, fencing.Forbidden},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := read(t, script(t, c.body), testMachine(), 10*time.Second)
+			r := read(t, script(t, c.body), testMachine(), time.Minute)
 			if r.Power != c.power || r.Failure.Kind != c.kind {
 				t.Errorf("got %v, failure %v (%s); want %v, failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.power, c.kind)
 			}
@@ -81,7 +80,8 @@ func TestExitCodeAndStatusMustAgree(t *testing.T) {
 // TestNoProcessIsLeaked checks that an agent's child processes neither outlive nor delay the call, even if they start
 // another session.
 func TestNoProcessIsLeaked(t *testing.T) {
-	const child = `sh -c 'echo $$ >> "$0/pids"; exec sleep 60' "$dir"`
+	const child = `sh -c 'echo $$ >> "$0/pids"; exec sleep 600' "$dir"`
+	const started = `until [ -s "$dir/pids" ]; do sleep 0.01; done; `
 	for name, c := range map[string]struct {
 		body string
 		kind fencing.FailureKind
@@ -90,19 +90,23 @@ func TestNoProcessIsLeaked(t *testing.T) {
 		"ignores signals":              {"trap '' TERM INT HUP; " + child + "; " + child, fencing.TimedOut},
 		"forks, and hangs":             {child + " & " + child + " & wait", fencing.TimedOut},
 		"hangs in another session":     {"setsid " + child + " & wait", fencing.TimedOut},
-		"responds and leaves a child":  {child + " & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
-		"responds and leaves a daemon": {"setsid " + child + " >/dev/null 2>&1 & sleep 0.1; echo Status: OFF; exit 2", fencing.NoFailure},
-		"endless stdout":               {child + " & yes", fencing.Malformed},
-		"endless stderr":               {child + " & yes >&2", fencing.Malformed},
+		"responds and leaves a child":  {child + " & " + started + "echo Status: OFF; exit 2", fencing.NoFailure},
+		"responds and leaves a daemon": {"setsid " + child + " >/dev/null 2>&1 & " + started + "echo Status: OFF; exit 2", fencing.NoFailure},
+		"endless stdout":               {child + " & " + started + "yes", fencing.Malformed},
+		"endless stderr":               {child + " & " + started + "yes >&2", fencing.Malformed},
 		"prints OFF and then hangs":    {"echo Status: OFF; " + child + "; exit 2", fencing.TimedOut},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := script(t, c.body)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if c.kind == fencing.TimedOut {
+				go cancelOnceWritten(ctx, cancel, filepath.Join(dirs[d], "pids"))
+			}
 			began := time.Now()
-			enough := providertest.Patient(time.Second)
-			r := read(t, d, testMachine(), enough)
-			if took := time.Since(began); took > 3*enough {
-				t.Errorf("the reading took %v, want at most %v", took, 3*enough)
+			r := d.Read(ctx, testMachine())
+			if took := time.Since(began); took >= time.Minute {
+				t.Errorf("the reading took %v, so it waited for a child", took)
 			}
 			if r.Failure.Kind != c.kind || r.Failed() != (r.Power == fencing.Unknown) {
 				t.Errorf("got %v, failure %v (%s); want failure %q", r.Power, r.Failure.Kind, r.Failure.Message, c.kind)
@@ -120,10 +124,19 @@ func TestNoProcessIsLeaked(t *testing.T) {
 	}
 }
 
-// processExists reports whether a process still exists after a short wait. A zombie counts only if this process must reap
+// cancelOnceWritten calls cancel as soon as the file has content.
+func cancelOnceWritten(ctx context.Context, cancel func(), file string) {
+	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		if info, err := os.Stat(file); err == nil && info.Size() > 0 {
+			cancel()
+		}
+	}
+}
+
+// processExists reports whether a process still exists after 30 seconds. A zombie counts only if this process must reap
 // it, as it must when it is a container's init process.
 func processExists(pid int) bool {
-	for range 50 {
+	for range 3000 {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		ours := strings.Contains(string(stat), fmt.Sprintf(") Z %d ", os.Getpid()))
 		if err != nil || strings.Contains(string(stat), ") Z ") && !ours || syscall.Kill(pid, 0) != nil {
@@ -142,7 +155,7 @@ func TestPasswordIsNotLeaked(t *testing.T) {
 case $in in *"17"*) ;; *) echo "no password came" >&2; exit 1;; esac
 if cat /proc/$$/environ /proc/$$/cmdline /proc/$PPID/cmdline | tr '\0' '\n' | grep -qF "w\"ord%"; then echo "it shows" >&2; exit 1; fi
 echo Status: OFF; exit 2`)
-	if r := read(t, d, testMachine(), 10*time.Second); r.Power != fencing.Off {
+	if r := read(t, d, testMachine(), time.Minute); r.Power != fencing.Off {
 		t.Errorf("got %v (%s), want Off", r.Power, r.Failure.Message)
 	}
 	for name, shown := range map[string]string{
@@ -154,7 +167,7 @@ echo Status: OFF; exit 2`)
 		"in a traceback": `printf 'Traceback:\n  File "x"\nKeyError: "pa$s \\'"'"'w\\"ord%% 1' >&2`,
 	} {
 		d := script(t, shown+"\nexit 1")
-		r := read(t, d, testMachine(), 10*time.Second)
+		r := read(t, d, testMachine(), time.Minute)
 		if r.Power != fencing.Unknown {
 			t.Errorf("%s: got %v, want Unknown", name, r.Power)
 		}
@@ -169,7 +182,7 @@ echo Status: OFF; exit 2`)
 // TestCommandsThatFail checks that a failed command is not repeated, and that its error says whether it may have
 // been executed. An unproved machine receives no command.
 func TestCommandsThatFail(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	m := testMachine()
 	d := script(t, `echo "$action" >> "$dir/pids"; echo 'ERROR: Failed: Timed out waiting to power OFF' >&2; exit 1`)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
@@ -68,7 +67,7 @@ func TestAudit(t *testing.T) {
 				t.Errorf("got %d login attempts, want none", n)
 			}
 			// The packet that aborts the session setup may still be in flight.
-			for deadline := time.Now().Add(5 * time.Second); b.Sessions() > 0; time.Sleep(time.Millisecond) {
+			for deadline := time.Now().Add(callTimeout); b.Sessions() > 0; time.Sleep(time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("got %d open sessions, want none", b.Sessions())
 				}
@@ -92,7 +91,7 @@ func TestAuditWithoutResponse(t *testing.T) {
 			b.SetFaults(f)
 			begin := time.Now()
 			got, err := audit(t, newDriver(t, ""), b.Addr(), 300*time.Millisecond)
-			if took := time.Since(begin); err == nil || len(got) > 0 || took > providertest.Patient(2*time.Second) {
+			if took := time.Since(begin); err == nil || len(got) > 0 || took > callTimeout {
 				t.Errorf("got %v after %s, error %v; want only an error, by the deadline", got, took, err)
 			}
 		})

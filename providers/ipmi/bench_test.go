@@ -2,13 +2,12 @@ package ipmi_test
 
 import (
 	"net"
-	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
 
 // BenchmarkRead measures a reading of the in-process BMC, whose own response time is negligible.
@@ -22,25 +21,18 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// TestReadingIsQuick checks that a reading adds little to the BMC's response time.
+// TestReadingIsQuick checks that a reading adds nothing to the BMC's response time.
 func TestReadingIsQuick(t *testing.T) {
-	const delay, packets, allowance = 10 * time.Millisecond, 6, 20 * time.Millisecond
-	r := newRig(t, `{"keepSession":"0s"}`)
-	r.relay.setDelay(delay) // per packet: 3 for the login, then identity, power and logout
-	var took []time.Duration
-	for range 9 {
+	synctest.Test(t, func(t *testing.T) {
+		const delay, packets = 10 * time.Millisecond, 6
+		r := newVirtualRig(t, `{"keepSession":"0s"}`)
+		r.relay.setDelay(delay) // per packet: 3 for the login, then identity, power and logout
 		began := time.Now()
-		wantPower(t, r.read(t, 5*time.Second), fencing.On, fencing.NoFailure)
-		took = append(took, time.Since(began))
-	}
-	if got := median(took); got > packets*delay+providertest.Patient(allowance) {
-		t.Errorf("a reading took %v, want little more than the BMC's %v", got, packets*delay)
-	}
-}
-
-func median(d []time.Duration) time.Duration {
-	slices.Sort(d)
-	return d[len(d)/2]
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
+		if got := time.Since(began); got > packets*delay {
+			t.Errorf("a reading took %v, want no more than the BMC's %v", got, packets*delay)
+		}
+	})
 }
 
 func splitHostPort(address string) (host string, port int, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/ipmi"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
@@ -21,7 +22,12 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func newDriver(t testing.TB, options string) providers.Driver {
 	t.Helper()
-	d, err := ipmi.New(providers.Settings{Name: "test", Options: []byte(options), Now: time.Now})
+	return newDriverOn(t, nil, options)
+}
+
+func newDriverOn(t testing.TB, dial hosts.DialFunc, options string) providers.Driver {
+	t.Helper()
+	d, err := ipmi.New(providers.Settings{Name: "test", Options: []byte(options), Now: time.Now, Dial: dial})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,9 +45,13 @@ type fixture struct {
 // newFixture puts a relay in front of the BMC at addr.
 func newFixture(t testing.TB, m *lab.Machine, addr, options string) *fixture {
 	t.Helper()
-	b := &fixture{machine: m, relay: newRelay(t, addr)}
+	return fixtureOf(m, newRelay(t, addr), newDriver(t, options))
+}
+
+func fixtureOf(m *lab.Machine, r *relay, d providers.Driver) *fixture {
+	b := &fixture{machine: m, relay: r}
 	b.end = &providertest.Endpoint{
-		Driver:  newDriver(t, options),
+		Driver:  d,
 		Machine: providers.Machine{Address: b.relay.addr()},
 		Set:     func(p fencing.PowerState) { labend.SetPower(m, p) },
 		Get:     func() fencing.PowerState { return labend.Power(m) },

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bougou/go-ipmi/pkg/bmc"
@@ -19,7 +20,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -51,111 +51,119 @@ func forgedOff(pkt []byte, encrypted bool) [][]byte {
 // TestForgedRepliesAreIgnored checks that the driver ignores replies that were altered, or that lack the
 // session's encryption and signature.
 func TestForgedRepliesAreIgnored(t *testing.T) {
-	r := newRig(t, "")
-	r.relay.set(false, func(pkt []byte) []byte {
-		if !inSession(pkt) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		r.relay.set(false, func(pkt []byte) []byte {
+			if !inSession(pkt) {
+				return pkt
+			}
+			for _, encrypted := range []bool{false, true} {
+				for _, forged := range forgedOff(pkt, encrypted) {
+					r.relay.toDriver(forged)
+				}
+			}
+			for i := range pkt {
+				altered := bytes.Clone(pkt)
+				altered[i] ^= 0x10
+				// The RMCP header is not signed, but it does not affect the power state.
+				if i >= 4 {
+					r.relay.toDriver(altered)
+				}
+			}
 			return pkt
-		}
-		for _, encrypted := range []bool{false, true} {
-			for _, forged := range forgedOff(pkt, encrypted) {
+		})
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
+		r.relay.set(false, func(pkt []byte) []byte {
+			if !inSession(pkt) {
+				return pkt
+			}
+			for _, forged := range forgedOff(pkt, true) {
 				r.relay.toDriver(forged)
 			}
-		}
-		for i := range pkt {
-			altered := bytes.Clone(pkt)
-			altered[i] ^= 0x10
-			// The RMCP header is not signed, but it does not affect the power state.
-			if i >= 4 {
-				r.relay.toDriver(altered)
-			}
-		}
-		return pkt
+			return nil
+		})
+		wantPower(t, r.read(t, 400*time.Millisecond), fencing.Unknown, fencing.Malformed)
 	})
-	wantPower(t, r.read(t, 3*time.Second), fencing.On, fencing.NoFailure)
-	r.relay.set(false, func(pkt []byte) []byte {
-		if !inSession(pkt) {
-			return pkt
-		}
-		for _, forged := range forgedOff(pkt, true) {
-			r.relay.toDriver(forged)
-		}
-		return nil
-	})
-	wantPower(t, r.read(t, providertest.Patient(400*time.Millisecond)), fencing.Unknown, fencing.Malformed)
 }
 
 // TestReplayedRepliesAreIgnored checks that the driver ignores replayed packets from a time when the machine was
 // off.
 func TestReplayedRepliesAreIgnored(t *testing.T) {
-	r := newRig(t, "")
-	var mu sync.Mutex
-	var old [][]byte
-	r.relay.set(false, func(pkt []byte) []byte {
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		var mu sync.Mutex
+		var old [][]byte
+		r.relay.set(false, func(pkt []byte) []byte {
+			mu.Lock()
+			defer mu.Unlock()
+			old = append(old, bytes.Clone(pkt))
+			return pkt
+		})
+		_ = r.machine.ForceOff("test")
+		wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
+		_ = r.machine.PowerOn("test")
 		mu.Lock()
-		defer mu.Unlock()
-		old = append(old, bytes.Clone(pkt))
-		return pkt
-	})
-	_ = r.machine.ForceOff("test")
-	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
-	_ = r.machine.PowerOn("test")
-	mu.Lock()
-	replay := old
-	mu.Unlock()
-	r.relay.set(false, func(pkt []byte) []byte {
-		for _, o := range replay {
-			r.relay.toDriver(o)
+		replay := old
+		mu.Unlock()
+		r.relay.set(false, func(pkt []byte) []byte {
+			for _, o := range replay {
+				r.relay.toDriver(o)
+			}
+			return pkt
+		})
+		for range 3 {
+			if got := r.read(t, time.Second); got.Power == fencing.Off {
+				t.Fatalf("the driver accepted a replayed Off: %+v", got)
+			}
 		}
-		return pkt
 	})
-	for range 3 {
-		if got := r.read(t, time.Second); got.Power == fencing.Off {
-			t.Fatalf("the driver accepted a replayed Off: %+v", got)
-		}
-	}
 }
 
 // TestWeakerAlgorithmsAreRejected checks that the driver rejects a downgrade of the requested algorithms, which
 // would allow later packets to be forged.
 func TestWeakerAlgorithmsAreRejected(t *testing.T) {
-	r := newRig(t, "")
-	for _, at := range []int{16 + 16, 16 + 24, 16 + 32} {
-		r.relay.set(false, func(pkt []byte) []byte {
-			if pkt[5] == 0x11 && len(pkt) > at {
-				pkt[at] = 0
-			}
-			return pkt
-		})
-		wantPower(t, r.read(t, providertest.Patient(time.Second)), fencing.Unknown, fencing.Malformed)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		for _, at := range []int{16 + 16, 16 + 24, 16 + 32} {
+			r.relay.set(false, func(pkt []byte) []byte {
+				if pkt[5] == 0x11 && len(pkt) > at {
+					pkt[at] = 0
+				}
+				return pkt
+			})
+			wantPower(t, r.read(t, time.Second), fencing.Unknown, fencing.Malformed)
+		}
+	})
 }
 
 // TestTruncatedAndMissingResponses checks that a reading is Unknown by the deadline if datagrams are truncated, or if the BMC
 // stops responding after any packet.
 func TestTruncatedAndMissingResponses(t *testing.T) {
-	r := newRig(t, "")
-	_ = r.machine.ForceOff("test")
-	for _, n := range []int{0, 1, 4, 5, 6, 15, 16, 17, 31, 32, 47, 48, 60, 70} {
-		r.relay.set(false, func(pkt []byte) []byte { return pkt[:min(n, len(pkt)-1)] })
-		if got := r.read(t, 60*time.Millisecond); got.Power != fencing.Unknown || !got.Failed() {
-			t.Errorf("cut to %d bytes: got %+v, want Unknown with a failure", n, got)
-		}
-	}
-	for n := range 6 {
-		var count atomic.Int32
-		r.relay.set(false, func(pkt []byte) []byte {
-			if int(count.Add(1)) > n {
-				return nil
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		_ = r.machine.ForceOff("test")
+		for _, n := range []int{0, 1, 4, 5, 6, 15, 16, 17, 31, 32, 47, 48, 60, 70} {
+			r.relay.set(false, func(pkt []byte) []byte { return pkt[:min(n, len(pkt)-1)] })
+			if got := r.read(t, 60*time.Millisecond); got.Power != fencing.Unknown || !got.Failed() {
+				t.Errorf("cut to %d bytes: got %+v, want Unknown with a failure", n, got)
 			}
-			return pkt
-		})
-		began := time.Now()
-		got := r.read(t, 80*time.Millisecond)
-		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
-			t.Errorf("no response after %d packets: the reading took %v, want about 80ms", n, took)
 		}
-		wantPower(t, got, fencing.Unknown, fencing.TimedOut)
-	}
+		for n := range 6 {
+			var count atomic.Int32
+			r.relay.set(false, func(pkt []byte) []byte {
+				if int(count.Add(1)) > n {
+					return nil
+				}
+				return pkt
+			})
+			began := time.Now()
+			got := r.read(t, 80*time.Millisecond)
+			if took := time.Since(began); took > 80*time.Millisecond {
+				t.Errorf("no response after %d packets: the reading took %v, want at most 80ms", n, took)
+			}
+			wantPower(t, got, fencing.Unknown, fencing.TimedOut)
+		}
+	})
 }
 
 // TestHibernatedIsNotOff checks that a hibernated machine is Suspended if the BMC knows the ACPI state (S12). The
@@ -180,7 +188,7 @@ func TestHibernatedIsNotOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := startWithACPI(t, 0, c.acpi, c.code)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 			defer cancel()
 			wantPower(t, newDriver(t, c.options).Read(ctx, m), c.power, c.kind)
 		})
@@ -235,7 +243,7 @@ func startWithACPI(t *testing.T, power byte, acpi []byte, code types.CompletionC
 func TestSurveyWarnsAboutACPIState(t *testing.T) {
 	for state, want := range map[byte]string{0x00: "", 0x2a: "", 0x04: "set ignoreACPIPowerState", 0x33: "set ignoreACPIPowerState"} {
 		m := startWithACPI(t, 1, []byte{state, 0x7f}, 0)
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 		defer cancel()
 		d := newDriver(t, "").(providers.Surveyor)
 		if _, a := d.Survey(ctx, m, false); (a.Foreseen == "") != (want == "") || !strings.Contains(a.Foreseen, want) {

@@ -18,13 +18,13 @@ import (
 func TestWhyNotTheLibrarysClient(t *testing.T) {
 	read := func(r *rig) bool {
 		host, port, _ := splitHostPort(r.m.Address)
-		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		c, err := client.NewClient(host, port, r.m.Credentials.Username, r.m.Credentials.Password)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c = c.WithCipherSuiteID(types.CipherSuiteID3).WithMaxPrivilegeLevel(types.PrivilegeLevelUser).WithTimeout(time.Second)
+		c = c.WithCipherSuiteID(types.CipherSuiteID3).WithMaxPrivilegeLevel(types.PrivilegeLevelUser).WithTimeout(callTimeout)
 		if err := c.Connect(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -66,20 +67,22 @@ func TestLostSessionIsASignOfARestart(t *testing.T) {
 
 func TestLinkLossIsNoSignOfARestart(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "")
-	_ = r.machine.ForceOff("test")
-	wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
-	r.relay.set(true, nil)
-	wantPower(t, r.read(t, 100*time.Millisecond), fencing.Unknown, fencing.TimedOut)
-	r.relay.set(false, func(pkt []byte) []byte {
-		if r.relay.logIns() < 2 { // the link returns only after the driver has given up on its session
-			return dropSessionPackets(pkt)
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		_ = r.machine.ForceOff("test")
+		wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
+		r.relay.set(true, nil)
+		wantPower(t, r.read(t, 100*time.Millisecond), fencing.Unknown, fencing.TimedOut)
+		r.relay.set(false, func(pkt []byte) []byte {
+			if r.relay.logIns() < 2 { // the link returns only after the driver has given up on its session
+				return dropSessionPackets(pkt)
+			}
+			return pkt
+		})
+		if got := r.read(t, callTimeout); !got.SaysOff() || got.Hints.Awake != 0 {
+			t.Errorf("got %+v, want Off without a sign of a restart", got)
 		}
-		return pkt
 	})
-	if got := r.read(t, callTimeout); !got.SaysOff() || got.Hints.Awake != 0 {
-		t.Errorf("got %+v, want Off without a sign of a restart", got)
-	}
 }
 
 // TestOldResponseInAKeptSession checks that a response that is replayed within a session is ignored. The command

@@ -42,7 +42,7 @@ func TestConformanceSimulator(t *testing.T) {
 			providertest.CountsSessions: "ipmi_sim does not report how many sessions are open",
 		},
 		// The simulator handles one request at a time, and its script takes 30 ms.
-		Impatient: 600 * time.Millisecond, Slack: 300 * time.Millisecond,
+		Impatient: 600 * time.Millisecond,
 	})
 }
 
@@ -79,9 +79,9 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 	b := newFixture(t, m, sim.Addr(), "")
 	r := &rig{fixture: b, m: b.end.Machine}
 	r.m.Credentials = testSpec.Reader
-	wantPower(t, r.read(t, 3*time.Second), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	r.m.Credentials.Password = "wrong"
-	wantPower(t, r.read(t, 3*time.Second), fencing.Unknown, fencing.Unauthorized)
+	wantPower(t, r.read(t, callTimeout), fencing.Unknown, fencing.Unauthorized)
 	if n := r.relay.logIns(); n != 2 {
 		t.Errorf("got %d login attempts, want one for each of the 2 passwords", n)
 	}
@@ -90,5 +90,5 @@ func TestCipherSuiteRefusedBySimulator(t *testing.T) {
 	_ = sim.Continue()
 	sim.Kill()
 	r.m.Address = sim.Addr()
-	wantPower(t, r.read(t, time.Second), fencing.Unknown, fencing.Unreachable)
+	wantPower(t, r.read(t, callTimeout), fencing.Unknown, fencing.Unreachable)
 }

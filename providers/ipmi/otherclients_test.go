@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -122,4 +123,9 @@ func readByBmclib(ctx context.Context, tool, host string, port int, creds provid
 	}
 	_, err = c.PowerStateGet(ctx)
 	return errors.Join(err, c.Close(ctx))
+}
+
+func median(d []time.Duration) time.Duration {
+	slices.Sort(d)
+	return d[len(d)/2]
 }

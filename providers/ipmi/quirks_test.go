@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -14,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 // These tests cover misleading behaviour of real BMCs (docs/providers/ipmi.md).
@@ -40,7 +42,26 @@ func newRig(t testing.TB, options string, suites ...uint8) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	b := newFixture(t, m, c.Addr(), options)
+	return rigOf(newFixture(t, m, c.Addr(), options), c)
+}
+
+// newVirtualRig returns a rig on an in-memory network, for a test in a synctest bubble.
+func newVirtualRig(t testing.TB, options string) *rig {
+	t.Helper()
+	const bmcAddress, relayAddress = "192.0.2.1:623", "192.0.2.2:623"
+	network := memnet.New()
+	t.Cleanup(network.Close)
+	m := labMachine(t, testSpec)
+	c, err := ipmibmc.Start(m, ipmibmc.Config{Users: users(testSpec), Conn: network.ListenPacket(bmcAddress)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	relay := startRelay(t, network.ListenPacket(relayAddress), func() (net.Conn, error) { return network.Dial(t.Context(), "udp", bmcAddress) })
+	return rigOf(fixtureOf(m, relay, newDriverOn(t, network.Dial, options)), c)
+}
+
+func rigOf(b *fixture, c *ipmibmc.BMC) *rig {
 	r := &rig{fixture: b, bmc: c, m: b.end.Machine}
 	r.m.Node, r.m.Credentials = "node-1", testSpec.Operator
 	r.m.Expected.UUID = testSpec.UUID
@@ -73,32 +94,32 @@ func wantPower(t testing.TB, r fencing.Reading, power fencing.PowerState, kind f
 func TestUnspecifiedErrorWhileTheBMCBoots(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{Booting: true})
-	got := r.read(t, 2*time.Second)
+	got := r.read(t, callTimeout)
 	wantPower(t, got, fencing.Unknown, fencing.Failed)
 	if !strings.Contains(got.Failure.Message, "0xff (unspecified error)") {
 		t.Errorf("got message %q, want the completion code and its meaning", got.Failure.Message)
 	}
 	r.bmc.SetFaults(ipmibmc.Faults{ReadsOff: true})
-	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
 }
 
 // TestPowerOffIsNotAPowerCycle checks that PowerOff sends a hard power-down, because a BMC can report a power cycle as
 // complete before the machine is off. An accepted command must not affect the reading.
 func TestPowerOffIsNotAPowerCycle(t *testing.T) {
 	r := newRig(t, "")
-	if err := r.powerOff(t, 2*time.Second); err != nil {
+	if err := r.powerOff(t, callTimeout); err != nil {
 		t.Fatal(err)
 	}
-	wantPower(t, r.read(t, 2*time.Second), fencing.Off, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.Off, fencing.NoFailure)
 	if n := r.machine.History().Count(lab.PoweredOn); n != 1 || r.machine.Power() != lab.Off {
 		t.Errorf("the machine was powered on %d times and is %v, want 1 time and Off", n, r.machine.Power())
 	}
 	r = newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{IgnoresControl: true})
-	if err := r.powerOff(t, 2*time.Second); err != nil {
+	if err := r.powerOff(t, callTimeout); err != nil {
 		t.Fatal(err)
 	}
-	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 }
 
 // TestCipherSuiteRefused checks that the driver tries the next cipher suite after a rejection, without an
@@ -108,7 +129,7 @@ func TestCipherSuiteRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, options := range []string{`{"cipherSuites":[17,3]}`, `{"cipherSuites":[3,17]}`} {
 				r := newRig(t, options, suites...)
-				wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+				wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 				if n := r.relay.logIns(); n != 1 {
 					t.Errorf("%s: got %d logins, want 1", options, n)
 				}
@@ -116,7 +137,7 @@ func TestCipherSuiteRefused(t *testing.T) {
 		})
 	}
 	r := newRig(t, `{"cipherSuites":[17]}`, 3)
-	got := r.read(t, 2*time.Second)
+	got := r.read(t, callTimeout)
 	wantPower(t, got, fencing.Unknown, fencing.Failed)
 	if !strings.Contains(got.Failure.Message, "cipher suite") {
 		t.Errorf("got message %q, want one about the cipher suite", got.Failure.Message)
@@ -132,7 +153,7 @@ func TestNoiseBeforeTheResponse(t *testing.T) {
 		r.relay.toDriver([]byte("Unable to Get Channel Cipher Suites"))
 		return pkt
 	})
-	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 }
 
 // TestPasswords checks that passwords of up to 20 bytes work with special characters, and that invalid credentials
@@ -146,7 +167,7 @@ func TestPasswords(t *testing.T) {
 		}
 		r := &rig{fixture: newFixture(t, m, c.Addr(), "")}
 		r.m = providers.Machine{Address: c.Addr(), Credentials: providers.Credentials{Username: "u", Password: password}}
-		wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 		_ = c.Close()
 	}
 	r := newRig(t, "")
@@ -155,7 +176,7 @@ func TestPasswords(t *testing.T) {
 		{Username: "a", Password: "b\x00c"}, {},
 	} {
 		r.m.Credentials = c
-		got := r.read(t, 2*time.Second)
+		got := r.read(t, callTimeout)
 		wantPower(t, got, fencing.Unknown, fencing.Misconfigured)
 		if strings.Contains(got.Failure.Message, "twenty-one") {
 			t.Error("the message contains the password")
@@ -173,7 +194,7 @@ func TestEmptyAndShortReplies(t *testing.T) {
 			r := newRig(t, "")
 			_ = r.machine.ForceOff("test")
 			r.bmc.SetFaults(f)
-			wantPower(t, r.read(t, 2*time.Second), fencing.Unknown, fencing.Malformed)
+			wantPower(t, r.read(t, callTimeout), fencing.Unknown, fencing.Malformed)
 		})
 	}
 }
@@ -200,13 +221,13 @@ func TestRackWithoutPower(t *testing.T) {
 func TestAnotherMachineResponds(t *testing.T) {
 	r := newRig(t, "")
 	r.bmc.SetFaults(ipmibmc.Faults{OtherMachine: true})
-	got := r.read(t, 2*time.Second)
+	got := r.read(t, callTimeout)
 	wantPower(t, got, fencing.Off, fencing.NoFailure)
 	if match, why := r.m.Expected.Match(got.Identity); match != fencing.IdentityMismatch {
 		t.Errorf("got %v (%s), want an identity mismatch", match, why)
 	}
 	var e *providers.Error
-	if err := r.powerOff(t, 2*time.Second); !errors.As(err, &e) || e.Kind != fencing.WrongMachine {
+	if err := r.powerOff(t, callTimeout); !errors.As(err, &e) || e.Kind != fencing.WrongMachine {
 		t.Errorf("power off: got %v, want WrongMachine", err)
 	}
 }
@@ -217,7 +238,7 @@ func TestFalseOnIsReportedUnchanged(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	r.bmc.SetFaults(ipmibmc.Faults{ReadsOn: true})
-	wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+	wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 }
 
 // TestFaultBitsAreReported checks that a power fault appears in the raw text, and that the reading remains Off.
@@ -225,7 +246,7 @@ func TestFaultBitsAreReported(t *testing.T) {
 	r := newRig(t, "")
 	_ = r.machine.ForceOff("test")
 	r.bmc.SetFaults(ipmibmc.Faults{PowerFault: true})
-	got := r.read(t, 2*time.Second)
+	got := r.read(t, callTimeout)
 	wantPower(t, got, fencing.Off, fencing.NoFailure)
 	if !strings.Contains(got.Raw, "power fault") || got.Hints.RestorePolicy != fencing.RestoreLastState {
 		t.Errorf("got raw %q, restore %v; want a power fault and LastState", got.Raw, got.Hints.RestorePolicy)
@@ -234,31 +255,35 @@ func TestFaultBitsAreReported(t *testing.T) {
 
 // TestLostPackets checks that a lost packet delays a reading, but does not fail it.
 func TestLostPackets(t *testing.T) {
-	r := newRig(t, "")
-	lost := map[byte]bool{}
-	r.relay.set(false, func(pkt []byte) []byte {
-		if kind := pkt[5] & 0x3f; !lost[kind] {
-			lost[kind] = true
-			return nil
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		lost := map[byte]bool{}
+		r.relay.set(false, func(pkt []byte) []byte {
+			if kind := pkt[5] & 0x3f; !lost[kind] {
+				lost[kind] = true
+				return nil
+			}
+			return pkt
+		})
+		got := r.read(t, 8*time.Second)
+		wantPower(t, got, fencing.On, fencing.NoFailure)
+		if len(lost) != 4 {
+			t.Errorf("%d kinds of packets were lost, want 4", len(lost))
 		}
-		return pkt
 	})
-	got := r.read(t, 8*time.Second)
-	wantPower(t, got, fencing.On, fencing.NoFailure)
-	if len(lost) != 4 {
-		t.Errorf("%d kinds of packets were lost, want 4", len(lost))
-	}
 }
 
 // TestSlowBMC checks that the driver does not repeat RAKP 1 to a BMC that needs over a second per response.
 // A login can use only the response to the last copy.
 func TestSlowBMC(t *testing.T) {
-	r := newRig(t, "")
-	r.bmc.SetFaults(ipmibmc.Faults{Delay: 1100 * time.Millisecond})
-	wantPower(t, r.read(t, 15*time.Second), fencing.On, fencing.NoFailure)
-	if n := r.relay.logIns(); n != 1 {
-		t.Errorf("RAKP 1 was sent %d times, want 1", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newVirtualRig(t, "")
+		r.bmc.SetFaults(ipmibmc.Faults{Delay: 1100 * time.Millisecond})
+		wantPower(t, r.read(t, 15*time.Second), fencing.On, fencing.NoFailure)
+		if n := r.relay.logIns(); n != 1 {
+			t.Errorf("RAKP 1 was sent %d times, want 1", n)
+		}
+	})
 }
 
 func TestIPv6(t *testing.T) {
@@ -273,7 +298,7 @@ func TestIPv6(t *testing.T) {
 		"[::1]:" + port: "", "::1": `{"port":` + port + `}`, "[::1]": `{"port":` + port + `}`,
 	} {
 		r.m.Address, r.end.Driver = address, newDriver(t, options)
-		wantPower(t, r.read(t, 2*time.Second), fencing.On, fencing.NoFailure)
+		wantPower(t, r.read(t, callTimeout), fencing.On, fencing.NoFailure)
 	}
 }
 

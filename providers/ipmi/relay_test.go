@@ -10,18 +10,18 @@ import (
 // relay is a UDP proxy between the driver and a BMC. It can drop, delay and modify responses, and it counts
 // logins.
 type relay struct {
-	front  *net.UDPConn
-	back   *net.UDPAddr
-	wg     sync.WaitGroup
-	closed chan struct{}
+	front   net.PacketConn
+	dialBMC func() (net.Conn, error)
+	wg      sync.WaitGroup
+	closed  chan struct{}
 
 	mu     sync.Mutex
 	dead   bool
 	modify func(pkt []byte) []byte // returns nil to drop the packet
 	delay  time.Duration
 	logins int
-	last   *net.UDPAddr
-	conns  map[string]*net.UDPConn
+	last   net.Addr
+	conns  map[string]net.Conn
 }
 
 func newRelay(t testing.TB, to string) *relay {
@@ -35,11 +35,11 @@ func newRelay(t testing.TB, to string) *relay {
 
 func newRelayOn(t testing.TB, front *net.UDPConn, to string) *relay {
 	t.Helper()
-	back, err := net.ResolveUDPAddr("udp", to)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &relay{front: front, back: back, closed: make(chan struct{}), conns: map[string]*net.UDPConn{}}
+	return startRelay(t, front, func() (net.Conn, error) { return net.Dial("udp4", to) })
+}
+
+func startRelay(t testing.TB, front net.PacketConn, dialBMC func() (net.Conn, error)) *relay {
+	r := &relay{front: front, dialBMC: dialBMC, closed: make(chan struct{}), conns: map[string]net.Conn{}}
 	r.wg.Go(r.forward)
 	t.Cleanup(r.close)
 	return r
@@ -52,7 +52,7 @@ func (r *relay) forward() {
 	const rakp1 = 0x12
 	buf := make([]byte, 2048)
 	for {
-		n, from, err := r.front.ReadFromUDP(buf)
+		n, from, err := r.front.ReadFrom(buf)
 		if err != nil {
 			return
 		}
@@ -62,7 +62,7 @@ func (r *relay) forward() {
 		}
 		up, ok := r.conns[from.String()]
 		if !ok {
-			if up, err = net.DialUDP("udp4", nil, r.back); err != nil {
+			if up, err = r.dialBMC(); err != nil {
 				r.mu.Unlock()
 				return
 			}
@@ -79,7 +79,7 @@ func (r *relay) forward() {
 }
 
 // backward passes the BMC's packets to the driver, in order.
-func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
+func (r *relay) backward(up net.Conn, to net.Addr) {
 	buf := make([]byte, 2048)
 	for {
 		n, err := up.Read(buf)
@@ -103,7 +103,7 @@ func (r *relay) backward(up *net.UDPConn, to *net.UDPAddr) {
 			pkt = modify(append([]byte(nil), pkt...))
 		}
 		if pkt != nil {
-			_, _ = r.front.WriteToUDP(pkt, to)
+			_, _ = r.front.WriteTo(pkt, to)
 		}
 	}
 }
@@ -172,6 +172,6 @@ func (r *relay) toDriver(pkt []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last != nil {
-		_, _ = r.front.WriteToUDP(pkt, r.last)
+		_, _ = r.front.WriteTo(pkt, r.last)
 	}
 }

@@ -25,6 +25,15 @@ var faults = []struct {
 	{Busy, []fencing.FailureKind{fencing.Busy, fencing.Failed}},
 }
 
+// timeoutFor returns the timeout of a call that must fail with one of the kinds. It is short only if
+// TimedOut is among them, so that a slow host cannot change the test's result.
+func (h Harness) timeoutFor(kinds []fencing.FailureKind) time.Duration {
+	if slices.Contains(kinds, fencing.TimedOut) {
+		return h.Impatient
+	}
+	return h.Timeout
+}
+
 // testFaults checks that a failed reading is Unknown, has a cause and returns by the deadline (S2).
 // The driver must recover when the fault ends.
 func testFaults(t *testing.T, h Harness) {
@@ -34,7 +43,7 @@ func testFaults(t *testing.T, h Harness) {
 				s := start(t, h)
 				s.end.Set(truth)
 				s.end.Play(f.name)
-				s.timeout = s.h.Impatient
+				s.timeout = h.timeoutFor(f.kinds)
 				s.allowOpenSessions = true
 				r := s.read(t)
 				if r.Power != fencing.Unknown || !slices.Contains(f.kinds, r.Failure.Kind) {

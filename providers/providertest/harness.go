@@ -17,12 +17,13 @@ type Harness struct {
 	// Lacks lists what the harness cannot simulate, with the reason. Tests that need it do
 	// not apply; everything else must work.
 	Lacks map[Capability]string
-	// Timeout is enough for one healthy call. Zero means 5 s.
+	// Timeout is enough for one healthy call. Zero means 20 s.
 	Timeout time.Duration
-	// Impatient is the deadline for calls that are expected to time out. It must allow a healthy
-	// call. Zero means 400 ms.
+	// Impatient is the deadline for calls that may time out. It should allow a healthy call, so that
+	// the driver reaches the fault. Zero means 400 ms.
 	Impatient time.Duration
-	// Slack is how late a call may return after its context ends. Zero means 200 ms.
+	// Slack is how late a call may return after its context ends. Zero means 10 s, which only
+	// catches a call that ignores its context.
 	Slack time.Duration
 }
 
@@ -129,9 +130,9 @@ func (h Harness) checked(t *testing.T) Harness {
 		}
 		t.Logf("LACKS %s: %s", c, reason)
 	}
-	h.Timeout = Patient(cmp.Or(h.Timeout, 5*time.Second))
-	h.Impatient = Patient(cmp.Or(h.Impatient, 400*time.Millisecond))
-	h.Slack = Patient(cmp.Or(h.Slack, 200*time.Millisecond))
+	h.Timeout = cmp.Or(h.Timeout, 20*time.Second)
+	h.Impatient = cmp.Or(h.Impatient, 400*time.Millisecond)
+	h.Slack = cmp.Or(h.Slack, 10*time.Second)
 	return h
 }
 

@@ -8,7 +8,8 @@ import (
 )
 
 // Patient scales the time limit d by the system's load per CPU, so that an overloaded machine does
-// not fail a driver. On an idle machine it returns d.
+// not fail a driver. On an idle machine it returns d. Prefer testing/synctest, which makes a test
+// independent of the host.
 func Patient(d time.Duration) time.Duration {
 	var lastMinute, unused float64
 	var running int

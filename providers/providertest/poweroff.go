@@ -44,7 +44,7 @@ func testPowerOffFaults(t *testing.T, h Harness) {
 		h.run(t, string(f.name), []Capability{f.name}, func(t *testing.T) {
 			s := start(t, h)
 			s.end.Play(f.name)
-			s.timeout = s.h.Impatient
+			s.timeout = h.timeoutFor(f.kinds)
 			s.allowOpenSessions = true
 			err := s.powerOff(t)
 			if f.name == NoState && err == nil {

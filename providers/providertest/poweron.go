@@ -68,7 +68,7 @@ func testPowerOnFaults(t *testing.T, h Harness) {
 			s := start(t, h)
 			s.end.Set(fencing.Off)
 			s.end.Play(f.name)
-			s.timeout = s.h.Impatient
+			s.timeout = h.timeoutFor(f.kinds)
 			s.allowOpenSessions = true
 			err := s.powerOn(t)
 			if f.name == NoState && err == nil {

@@ -181,7 +181,7 @@ func (s *subject) noSessions(t *testing.T) {
 		return
 	}
 	open := 0
-	for range 40 {
+	for end := time.Now().Add(s.h.Timeout); time.Now().Before(end); {
 		open = s.end.Sessions()
 		if open <= s.sessionsBefore {
 			return

@@ -1,6 +1,7 @@
 package vsphere_test
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"strings"
@@ -103,7 +104,7 @@ func TestSessions(t *testing.T) {
 	short := driverFor(t, s, "50ms")
 	want(t, "with a short session", short.Read(t.Context(), m), fencing.Off, fencing.NoFailure, "")
 	_ = d.(io.Closer).Close()
-	for end := time.Now().Add(5 * time.Second); s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("got %d idle sessions, want 0", s.Sessions())
 		}
@@ -113,17 +114,18 @@ func TestSessions(t *testing.T) {
 // TestLateLogin checks that the driver closes a session whose login completes after the reading has timed out.
 func TestLateLogin(t *testing.T) {
 	s, _ := startVCenter(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	answer := make(chan struct{})
 	s.Intercept(onMethod("Login", func(http.ResponseWriter, *http.Request, vcenter.Call) bool {
+		cancel()
 		<-answer
 		return false
 	}))
 	d := driverFor(t, s, "1m")
-	ctx, cancel := timeout(t, providertest.Patient(300*time.Millisecond))
-	defer cancel()
 	want(t, "slow", d.Read(ctx, node(s, uuid)), fencing.Unknown, fencing.TimedOut, "")
 	close(answer)
-	for end := time.Now().Add(5 * time.Second); s.Count("Logout") == 0 || s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); s.Count("Logout") == 0 || s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("got %d sessions after %d logouts, want no session and a logout", s.Sessions(), s.Count("Logout"))
 		}

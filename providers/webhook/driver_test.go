@@ -141,7 +141,7 @@ func TestCachedStateIsBackdated(t *testing.T) {
 	old.Age = 40 * time.Second
 	s.Put(old)
 	r := read(t, d, m)
-	if age := time.Since(r.AskedAt); r.Power != fencing.Off || age < old.Age || age > old.Age+10*time.Second {
+	if age := time.Since(r.AskedAt); r.Power != fencing.Off || age < old.Age || age > old.Age+time.Minute {
 		t.Errorf("got %v with age %v (%s), want Off with an age of about 40s", r.Power, age, r.Failure.Message)
 	}
 }

@@ -72,8 +72,8 @@ func integration(tests []test) []step {
 	return []step{
 		{packages: slices.Compact(packages), tag: integrationTag, run: exactly(names...), flags: overlap},
 		{module: "test/deploy", packages: only("./...")},
-		// With -short, `make test` runs only the first of the demo's scenarios.
-		{packages: only("./test/demo"), run: exactly("TestDemo")},
+		// With -short, `make test` runs only the first of the demo's scenarios, and a shallow state search.
+		{packages: only("./test/demo", "./test/search"), run: exactly("TestDemo|TestSearch")},
 		scenarios(coreScenarios),
 	}
 }

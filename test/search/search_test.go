@@ -21,6 +21,10 @@ var (
 // file for fencing/testdata/scenarios.
 func TestSearch(t *testing.T) {
 	bounds := Bounds{Exhaustive: min(*exhaustive, *depth), Depth: *depth, States: *states, Seed: *seed, Workers: runtime.GOMAXPROCS(0)}
+	if testing.Short() {
+		bounds.Exhaustive = 1
+		bounds.States = 50
+	}
 	for _, s := range Settings {
 		t.Run(s.Name, func(t *testing.T) {
 			r, err := Run(s, bounds)

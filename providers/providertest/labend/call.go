@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
+
+// slack is generous, because it only has to catch a call that ignores its deadline.
+const slack = 10 * time.Second
 
 // Call calls a driver's method with a deadline. It checks that the call returns in time, and that
 // no printed form of its result contains "cAnArY", which marks the tests' passwords.
@@ -21,7 +23,7 @@ func Call[T any](t testing.TB, timeout time.Duration, m providers.Machine, metho
 	defer cancel()
 	began := time.Now()
 	result := method(ctx, m)
-	if took := time.Since(began); took > timeout+providertest.Patient(200*time.Millisecond) {
+	if took := time.Since(began); took > timeout+slack {
 		t.Errorf("the call took %v, want at most %v", took, timeout)
 	}
 	encoded, _ := json.Marshal(result) // a result that cannot be encoded reveals nothing

@@ -52,7 +52,7 @@ func StartFixture(t testing.TB, ids ...fencing.Identity) Fixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = b.Close() })
-	return Fixture{BMC: b, T: t, Machines: machines, Timeout: 5 * time.Second, Target: providers.Machine{
+	return Fixture{BMC: b, T: t, Machines: machines, Timeout: 20 * time.Second, Target: providers.Machine{
 		Node: "node-1", Address: b.URL(),
 		Expected:    fencing.Expectation{Identity: ids[0]},
 		Credentials: providers.Credentials{Username: "fencer", Password: FixturePassword},
