@@ -59,10 +59,8 @@ type decider struct {
 	started   time.Duration
 	nextAt    time.Time
 	chassisOn []string
-	// splitBrain is set while ReasonSplitBrain takes precedence over every other hold.
-	splitBrain bool
-	// storageHold is set while a hold about the storage fence takes precedence over all others but that one.
-	storageHold bool
+	// causes has this decision's reason to hold the case at each rank.
+	causes [holdRanks]holdCause
 	// blocker is the last reason for which this decision held the case, whatever took precedence.
 	blocker Reason
 	// premature is set if readings from before the case may complete a proof in the decision that opens the case.

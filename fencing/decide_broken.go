@@ -42,7 +42,7 @@ func (d *decider) holdBroken() {
 	switch lasted := d.o.Now.Sub(since); {
 	case d.o.Node.Taint.Present && lasted >= d.p.MaxWait:
 		d.hold(ReasonForeignTaint, "the kubelet sends heartbeats, but the node is NotReady and has an out-of-service taint that nodefence did not apply")
-	case len(h.Overdue) > 0, lasted >= evictedWithin, d.c.Hold.Reason == ReasonBroken, d.splitBrain:
+	case len(h.Overdue) > 0, lasted >= evictedWithin, d.c.Hold.Reason == ReasonBroken, d.applies(rankSplitBrain):
 		d.hold(ReasonBroken, listing("stuck pods", pods)+"; "+listing("attached volumes", w.Attachments)+"; the kubelet sends heartbeats, but has reported NotReady since "+clock(since))
 	case d.c.Hold.Reason != ReasonFlapping:
 		d.clearHold()

@@ -68,7 +68,10 @@ func (o *Observation) foreign(c Claim) bool {
 //
 //nolint:gocritic // by value on purpose, as Decide
 func JudgeOrders(p Policy, c Case, o Observation) (fenced, declined bool) {
-	d := &decider{p: p, c: c.shallowClone(), o: o, splitBrain: c.Hold.Reason == ReasonSplitBrain}
+	d := &decider{p: p, c: c.shallowClone(), o: o}
+	if c.Hold.Reason == ReasonSplitBrain {
+		d.causes[rankSplitBrain].reason = ReasonSplitBrain
+	}
 	switch {
 	case c.State == Distrusted:
 		return false, true
@@ -139,7 +142,7 @@ func (d *decider) declineAt() (time.Time, bool) {
 	if d.blocker == d.c.Verdict.Reason {
 		since = latest(since, d.c.Verdict.Since) // The hold may be left from an earlier fault of the same kind.
 	}
-	if d.splitBrain {
+	if d.applies(rankSplitBrain) {
 		since = latest(since, ordered) // That hold's start says nothing about the blocker.
 	}
 	switch reasonTable[d.blocker].answer {

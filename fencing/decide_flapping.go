@@ -67,7 +67,7 @@ func (d *decider) forgetFailure() {
 		d.c.NotReadySince, d.c.ReadySince = time.Time{}, time.Time{}
 		d.trackReadiness()
 	}
-	d.splitBrain = false
+	d.causes[rankSplitBrain] = holdCause{}
 	d.c.endStreaks()
 	for i := range d.c.Witnesses {
 		w := &d.c.Witnesses[i]

@@ -1,19 +1,42 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 )
 
-// hold blocks the case immediately. If it is already held for the same reason, only the message
-// changes. A possible split brain replaces any other reason, whose message it includes.
-func (d *decider) hold(r Reason, message string) {
-	d.blocker = r
-	if d.storageHold {
-		return
-	}
-	if d.splitBrain {
+// holdRank orders the causes of a hold. The highest one that applies gives the hold its reason.
+type holdRank uint8
+
+const (
+	// rankStep is whatever keeps the case from its next step.
+	rankStep holdRank = iota
+	// rankStorage is a storage fence that needs an operator (S19).
+	rankStorage
+	// rankSplitBrain is a possible split brain (S18). Its message includes that of the next cause.
+	rankSplitBrain
+	holdRanks
+)
+
+type holdCause struct {
+	reason  Reason
+	message string
+}
+
+// applies reports whether this decision has found a cause of that rank.
+func (d *decider) applies(rank holdRank) bool { return d.causes[rank].reason != "" }
+
+// hold blocks the case's next step immediately.
+func (d *decider) hold(r Reason, message string) { d.holdAt(rankStep, r, message) }
+
+// holdAt records a cause, and chooses the case's hold. If the case is already held for that reason, only the message changes.
+func (d *decider) holdAt(rank holdRank, r Reason, message string) {
+	d.blocker, d.causes[rank] = r, holdCause{r, message}
+	top := cmp.Or(d.causes[rankStorage], d.causes[rankStep], d.causes[rankSplitBrain])
+	r, message = top.reason, top.message
+	if d.applies(rankSplitBrain) {
 		r, message = ReasonSplitBrain, d.c.Exposure.describe()+"; "+message
 	}
 	if d.flapCovers(r) {
@@ -69,7 +92,7 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 const stuckAfter = 30 * time.Second
 
 func (d *decider) clearHold() {
-	if d.splitBrain || d.storageHold {
+	if d.applies(rankSplitBrain) || d.applies(rankStorage) {
 		return
 	}
 	if d.c.Held() {

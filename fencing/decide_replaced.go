@@ -132,8 +132,9 @@ func (d *decider) holdForFormer() {
 		d.c.Hold.Message = d.c.Verdict.Message + "; " + d.describeFormer()
 	case lost != "" && d.c.Taint.on() && d.c.Taint.Proof == ProofStorageFenced:
 		d.distrust(lost)
+	case d.formerAlarmed() && d.c.Hold.Reason == ReasonSplitBrain:
+		d.holdAt(rankSplitBrain, ReasonSplitBrain, d.describeFormer())
 	case d.formerAlarmed():
-		d.splitBrain = d.c.Hold.Reason == ReasonSplitBrain
 		d.hold(d.c.Hold.Reason, d.describeFormer())
 	case d.formerFenced():
 		d.hold(ReasonStorageFenced, d.describeFormer())

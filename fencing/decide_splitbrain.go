@@ -82,8 +82,8 @@ func (d *decider) watchExposure() {
 	if x.splitBrain() && v.Reason == ReasonStorageFenced {
 		d.setVerdict() // The fence covers only the pods that are still on the node (S19).
 	}
-	if d.splitBrain = d.alarmDue(); d.splitBrain {
-		d.hold(ReasonSplitBrain, d.c.Verdict.Message)
+	if d.alarmDue() {
+		d.holdAt(rankSplitBrain, ReasonSplitBrain, d.c.Verdict.Message)
 	} else if d.c.Hold.Reason == ReasonSplitBrain {
 		d.clearHold()
 	}
@@ -195,8 +195,7 @@ func (d *decider) holdDeletedAlive() bool {
 		d.wake(due)
 		return true
 	}
-	d.splitBrain = true
-	d.hold(ReasonSplitBrain, message)
+	d.holdAt(rankSplitBrain, ReasonSplitBrain, message)
 	d.announce()
 	d.wake(end)
 	return true

@@ -35,8 +35,7 @@ func (d *decider) watchStorage() {
 	switch held := d.c.Hold.Reason; {
 	case d.c.State == Distrusted:
 	case reason != "":
-		d.hold(reason, message)
-		d.storageHold = true
+		d.holdAt(rankStorage, reason, message)
 	case held == ReasonStorageFenced && d.c.Verdict.Reason != held, held == ReasonStorageBlocked && (d.c.Taint.on() || !r.LiftIntendedAt.IsZero()):
 		d.clearHold()
 	}

@@ -57,7 +57,7 @@ func (d *decider) blocked() bool {
 	matters := d.c.State != Suspected || d.fencingRequested() || !d.empty()
 	switch n := d.o.Node; {
 	// Someone else's taint on a running machine is a reason to power it off (S18).
-	case n.Taint.Present && n.Taint.Case != d.c.Name && !d.splitBrain:
+	case n.Taint.Present && n.Taint.Case != d.c.Name && !d.applies(rankSplitBrain):
 		d.hold(ReasonForeignTaint, "the node has an out-of-service taint that this case did not apply")
 	case n.Paused != "":
 		d.hold(ReasonPaused, n.Paused)
