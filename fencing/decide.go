@@ -304,7 +304,7 @@ func (d *decider) dropFutureTimes() {
 		}
 		if kept < len(w.Readings) || w.Streak.LastAnswered.After(d.o.Now) {
 			w.Readings = w.Readings[:kept]
-			w.Streak = Streak{}
+			w.endStreak()
 			w.AwakeSince = time.Time{}
 		}
 		w.OffSince = earliest(w.OffSince, d.o.Now)

@@ -49,7 +49,8 @@ func (w *Witness) setRecord(h PathRecord) {
 	w.OffSince, w.OffBootID, w.AwayAt, w.Refusals, w.WrongSince = h.OffSince, h.BootID, h.AwayAt, h.Refusals, time.Time{}
 	w.Retry = h.Retry
 	if h.Wrong {
-		w.WrongSince, w.Streak = h.OffSince, Streak{}
+		w.WrongSince = h.OffSince
+		w.endStreak()
 	}
 }
 
@@ -166,7 +167,7 @@ func (c *Case) matchWitnesses(sources []Source) {
 
 func (c *Case) endStreaks() {
 	for i := range c.Witnesses {
-		c.Witnesses[i].Streak = Streak{}
+		c.Witnesses[i].endStreak()
 	}
 }
 

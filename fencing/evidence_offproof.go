@@ -108,7 +108,7 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	}
 	_, trouble := h.retryAfter(p, s, e)
 	if h.Retry.pending() && !trouble.IsZero() {
-		w.Streak = Streak{}
+		w.endStreak()
 	}
 	w.noteAwake(e)
 	c.noteChassis(w, e)
@@ -127,7 +127,7 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	if e.countsAsOff(p, s) && s.whyDistrusted(w) == "" && c.countsAfterPowerOff(r) {
 		w.extendStreak(p, o, answered, e)
 	} else if !w.Retry.pending() {
-		w.Streak = Streak{}
+		w.endStreak()
 	}
 	w.boundReadings()
 	// New trouble may be a restart, so the other paths' long window counts from here. Trouble that only continues must not
@@ -140,14 +140,22 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 func (c *Case) shareTrouble(sources []Source, s Source, at time.Time, begins bool) {
 	for _, other := range sources {
 		if !at.IsZero() && s.SameBMC(other) {
-			shared := c.witness(other)
-			shared.AwayAt = at
-			if begins {
-				shared.Streak = Streak{}
-			}
+			c.witness(other).noteTrouble(at, begins)
 		}
 	}
 }
+
+// noteTrouble records trouble that the path's newest reading does not show. PathRecord.after records the rest. New trouble
+// also restarts the proof.
+func (w *Witness) noteTrouble(at time.Time, begins bool) {
+	w.AwayAt = at
+	if begins {
+		w.endStreak()
+	}
+}
+
+// endStreak discards the proof in progress. Only extendStreak starts or lengthens one.
+func (w *Witness) endStreak() { w.Streak = Streak{} }
 
 // extendStreak adds a reading that counts as Off to the streak. A gap, a reset or a Lease renewal restarts the streak (S4).
 func (w *Witness) extendStreak(p Policy, o Observation, last, e Evidence) {
@@ -158,7 +166,7 @@ func (w *Witness) extendStreak(p Policy, o Observation, last, e Evidence) {
 	unbroken := same && r.AskedAt.Sub(w.Streak.LastAnswered) <= p.Freshness
 	renewed := w.Streak.Count > 0 && !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt)
 	if !unbroken || renewed {
-		w.Streak = Streak{}
+		w.endStreak()
 		if o.Lease.SeenAt.After(r.AnsweredAt) {
 			// The renewal may be newer than the reading, so the streak starts with the next reading
 			// (S4).
@@ -212,11 +220,11 @@ func (c *Case) compareAgain(p Policy, sources []Source) {
 				w.Readings[i] = &again
 			}
 			if !e.AnsweredAt.Before(w.Streak.First) && !e.countsAsOff(p, s) && !e.lost() {
-				w.Streak = Streak{}
+				w.endStreak()
 			}
 		}
 		if s.whyDistrusted(w) != "" {
-			w.Streak = Streak{}
+			w.endStreak()
 		}
 	}
 }

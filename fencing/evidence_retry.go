@@ -88,7 +88,8 @@ func (h PathRecord) retryAfter(p Policy, s Source, e Evidence) (_ Retry, trouble
 func (d *decider) expireRetries() {
 	for _, s := range d.o.Sources {
 		if w := d.c.Witness(s.Provider); w != nil && w.Retry.Overdue(d.o.Now) {
-			w.AwayAt, w.Retry, w.Streak = w.Retry.Since, Retry{}, Streak{}
+			w.noteTrouble(w.Retry.Since, true)
+			w.Retry = Retry{}
 			d.c.shareTrouble(d.o.Sources, s, w.AwayAt, true)
 		}
 	}

@@ -64,7 +64,7 @@ func (d *decider) noteStandbyTrouble() {
 		for _, r := range s.Standby {
 			for _, other := range d.o.Sources {
 				if at := r.TroubleAt(); !at.IsZero() && (other.Provider == s.Provider || s.SameBMC(other)) {
-					d.c.witness(other).AwayAt = at
+					d.c.witness(other).noteTrouble(at, false)
 				}
 			}
 		}

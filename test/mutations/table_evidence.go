@@ -55,7 +55,7 @@ var ofEvidence = []mutation{
 	{"S11", "a machine that is on after a manual confirmation eventually raises a critical alert", []edit{{recoveryFile, "if !d.c.unverified() ||", "if true ||"}}},
 	{"S1", "every failure except a rate limit requires the long proof window", []edit{{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case r.Failure.Kind == Unreachable, r.Failure.Kind == TimedOut:"}}},
 	{"S1", "a possible BMC restart counts for all paths to that BMC", []edit{
-		{streakFile, "shared.AwayAt = at", "_ = at"},
+		{streakFile, "c.witness(other).noteTrouble(at, begins)", "c.witness(other).noteTrouble(c.witness(other).AwayAt, begins)"},
 		{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"},
 		{"fencing/check_path.go", "other.Host == s.Host &&", "false &&"},
 	}},
