@@ -65,78 +65,78 @@ func (s *CaseState) UnmarshalText(text []byte) error {
 
 // Case is one incident on one node. It holds all the history that Decide needs, so that a new
 // leader can continue where the last one stopped (S9). Times are by the controller's clock unless
-// stated otherwise.
+// stated otherwise. case_lifetime.go explains the lifetime tags.
 type Case struct {
 	// Name, Node and NodeUID never change. A Node with another UID closes the case.
-	Name    string `json:"Name"`
-	Node    string `json:"Node"`
-	NodeUID string `json:"NodeUID"`
+	Name    string `json:"Name" lifetime:"case"`
+	Node    string `json:"Node" lifetime:"case"`
+	NodeUID string `json:"NodeUID" lifetime:"case"`
 	// BootID is the node's boot ID when the case opened. If the node returns with it, the machine
 	// was never off (S11). The case of a flapping node follows it to each new boot.
-	BootID string `json:"BootID"`
-	Group  string `json:"Group"`
+	BootID string `json:"BootID" lifetime:"boot"`
+	Group  string `json:"Group" lifetime:"case"`
 	// SystemUUID identifies the machine that ran that boot. It is empty if the Node reported none.
-	SystemUUID string `json:"SystemUUID,omitzero"`
+	SystemUUID string `json:"SystemUUID,omitzero" lifetime:"boot"`
 	// ReplacedAt is since when another machine has had the Node while the case waits for the former one (S18, S19), or zero.
-	ReplacedAt time.Time `json:"ReplacedAt,omitzero"`
+	ReplacedAt time.Time `json:"ReplacedAt,omitzero" lifetime:"failure"`
 
-	State CaseState `json:"State"`
+	State CaseState `json:"State" lifetime:"case"`
 	// Early is set from when the power watch opens the case until the node is unresponsive or the
 	// case leaves Suspected.
-	Early bool `json:"Early"`
+	Early bool `json:"Early" lifetime:"failure"`
 	// Live is set while the case stays open although the kubelet sends heartbeats. LiveChangedAt is when those heartbeats
 	// last stopped or resumed, or zero.
-	Live          bool      `json:"Live,omitzero"`
-	LiveChangedAt time.Time `json:"LiveChangedAt,omitzero"`
+	Live          bool      `json:"Live,omitzero" lifetime:"case"`
+	LiveChangedAt time.Time `json:"LiveChangedAt,omitzero" lifetime:"case"`
 	// Failures counts the failures in a row from which the node returned by itself, including those of earlier cases, up to
 	// the number that makes it flapping. It is zero in a closed case that added none.
-	Failures int `json:"Failures,omitzero"`
+	Failures int `json:"Failures,omitzero" lifetime:"case"`
 	// ClosedAt is set if and only if State is Closed.
-	OpenedAt time.Time `json:"OpenedAt"`
-	ClosedAt time.Time `json:"ClosedAt"`
+	OpenedAt time.Time `json:"OpenedAt" lifetime:"case"`
+	ClosedAt time.Time `json:"ClosedAt" lifetime:"case"`
 	// LeaseRenewedAt is the Lease's renewal time, by the kubelet's clock, when the case opened. Any
 	// other value in the Lease is a new heartbeat.
-	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
+	LeaseRenewedAt time.Time `json:"LeaseRenewedAt" lifetime:"case"`
 	// NotReadySince is when the node's current NotReady period was first seen, or zero.
-	NotReadySince time.Time `json:"NotReadySince"`
+	NotReadySince time.Time `json:"NotReadySince" lifetime:"boot"`
 	// ReadySince is when its current Ready period was first seen, or zero. At most one of the two
 	// is set.
-	ReadySince time.Time `json:"ReadySince"`
+	ReadySince time.Time `json:"ReadySince" lifetime:"boot"`
 	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with
 	// Ready=False, or zero.
-	SpeaksSince time.Time `json:"SpeaksSince"`
+	SpeaksSince time.Time `json:"SpeaksSince" lifetime:"failure"`
 	// ShutdownAt is when the kubelet was first seen to announce a graceful shutdown, or zero. It is
 	// never cleared.
-	ShutdownAt time.Time `json:"ShutdownAt"`
+	ShutdownAt time.Time `json:"ShutdownAt" lifetime:"failure"`
 	// RestartedAt is when the machine was last seen to restart, or zero. It outlasts the readings that
 	// showed the restart.
-	RestartedAt time.Time `json:"RestartedAt"`
-	Boot        BootWait  `json:"Boot,omitzero"`
+	RestartedAt time.Time `json:"RestartedAt" lifetime:"failure"`
+	Boot        BootWait  `json:"Boot,omitzero" lifetime:"failure"`
 	// ProvedOffAt is when the verdict first was Off, or zero. Any sign of life clears it, but a failed reading does not,
 	// so it permits nothing without a current proof.
-	ProvedOffAt time.Time `json:"ProvedOffAt"`
+	ProvedOffAt time.Time `json:"ProvedOffAt" lifetime:"failure"`
 
-	Verdict Verdict `json:"Verdict"`
-	Hold    Hold    `json:"Hold"`
+	Verdict Verdict `json:"Verdict" lifetime:"case"`
+	Hold    Hold    `json:"Hold" lifetime:"case"`
 	// Witnesses has at most one reading history per provider, in the order of their first use.
-	Witnesses []Witness      `json:"Witnesses"`
-	PowerOff  PowerOffRecord `json:"PowerOff"`
-	PowerOn   PowerOnRecord  `json:"PowerOn"`
-	Taint     TaintRecord    `json:"Taint"`
-	Storage   StorageRecord  `json:"Storage,omitzero"`
+	Witnesses []Witness      `json:"Witnesses" lifetime:"case"`
+	PowerOff  PowerOffRecord `json:"PowerOff" lifetime:"failure"`
+	PowerOn   PowerOnRecord  `json:"PowerOn" lifetime:"failure"`
+	Taint     TaintRecord    `json:"Taint" lifetime:"failure"`
+	Storage   StorageRecord  `json:"Storage,omitzero" lifetime:"failure"`
 	// Requests holds the newest granted requests, oldest first, and at most MaxRequests.
-	Requests []Granted `json:"Requests"`
+	Requests []Granted `json:"Requests" lifetime:"failure"`
 	// DeletionIntendedAt is when the deletion of the Node was first decided (S15), or zero.
-	DeletionIntendedAt time.Time `json:"DeletionIntendedAt"`
+	DeletionIntendedAt time.Time `json:"DeletionIntendedAt" lifetime:"failure"`
 	// Detach forecasts when Kubernetes will force-detach volumes (S16). It is zero while the node
 	// is Ready or tainted.
-	Detach Detach `json:"Detach"`
+	Detach Detach `json:"Detach" lifetime:"failure"`
 	// Exposure tracks what may still be running on the machine (S18).
-	Exposure Exposure `json:"Exposure"`
+	Exposure Exposure `json:"Exposure" lifetime:"failure"`
 	// Disruption records the affected workloads.
-	Disruption Disruption `json:"Disruption"`
+	Disruption Disruption `json:"Disruption" lifetime:"case"`
 	// Timeline is in order of insertion, and has at most MaxTimeline entries.
-	Timeline []Entry `json:"Timeline"`
+	Timeline []Entry `json:"Timeline" lifetime:"case"`
 }
 
 // Evidence is a reading and the result of comparing its identity with the Node's. The match is

@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -26,12 +25,9 @@ func (d *decider) recentFailures() int {
 
 // unplannedFailure reports whether the case shows a failure of this node alone that no maintenance explains.
 func (d *decider) unplannedFailure() bool {
-	has := func(r Reason) bool {
-		return slices.ContainsFunc(d.c.Timeline, func(e Entry) bool { return e.Reason == r })
-	}
 	n := &d.o.Node
 	planned := n.Draining() || n.Paused != "" || !d.c.ShutdownAt.IsZero()
-	return (has(ReasonNodeNotReady) || n.BootID != d.c.BootID) && !planned && !has(ReasonStorm)
+	return (d.c.noted(wholeCase, ReasonNodeNotReady) || n.BootID != d.c.BootID) && !planned && !d.c.noted(wholeCase, ReasonStorm)
 }
 
 // endFailure closes the case of a node that has returned or rebooted, unless the node is flapping.
@@ -57,16 +53,12 @@ func (d *decider) endFailure(closeCase func()) {
 // forgetFailure makes the case live, and moves it to the node's current boot. No evidence about the failure survives, because
 // it may be about another boot (S11). The records of the management paths do.
 func (d *decider) forgetFailure() {
-	old := d.c
-	d.c = Case{
-		Name: old.Name, Node: old.Node, NodeUID: old.NodeUID, BootID: d.o.Node.BootID, SystemUUID: d.o.Node.SystemUUID, Group: old.Group, State: Suspected, OpenedAt: old.OpenedAt,
-		Live: true, LiveChangedAt: d.o.Now, LeaseRenewedAt: old.LeaseRenewedAt, Failures: old.Failures, NotReadySince: old.NotReadySince, ReadySince: old.ReadySince,
-		Verdict: old.Verdict, Hold: old.Hold, Witnesses: old.Witnesses, Disruption: old.Disruption, Timeline: old.Timeline,
-	}
-	if old.BootID != d.c.BootID {
-		d.c.NotReadySince, d.c.ReadySince = time.Time{}, time.Time{}
+	d.c.forget(oneFailure)
+	if d.c.BootID != d.o.Node.BootID {
+		d.c.forget(oneBoot)
 		d.trackReadiness()
 	}
+	d.c.Live, d.c.LiveChangedAt, d.c.BootID, d.c.SystemUUID = true, d.o.Now, d.o.Node.BootID, d.o.Node.SystemUUID
 	d.causes[rankSplitBrain] = holdCause{}
 	d.c.endStreaks()
 	for i := range d.c.Witnesses {
