@@ -34,7 +34,7 @@ func (d *decider) watchEvictions() {
 		}
 	}
 	x.release(d.o.Now, "Kubernetes began to replace terminating pods", func(name string) bool { return slices.Contains(evicted, name) })
-	warned := slices.ContainsFunc(d.c.Timeline, func(e Entry) bool { return e.Reason == ReasonEvictionAhead })
+	warned := d.c.noted(oneFailure, ReasonEvictionAhead)
 	handled := d.c.State != Suspected || d.goingOff() || d.c.Verdict.proof() != NoProof || d.c.Verdict.Reason == ReasonNoReading
 	// In a larger outage Kubernetes slows or stops its evictions, and one alert covers all nodes (S14).
 	if len(ahead) == 0 || warned || handled || x.splitBrain() || d.c.Hold.ToldForAll() {

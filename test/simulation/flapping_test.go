@@ -1,8 +1,11 @@
 package simulation
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -108,5 +111,37 @@ func TestRebootsOfACordonedNodeAreNoFlapping(t *testing.T) {
 			flaps["panics after each boot"](w)
 		}
 		w.expectOpenWarnings(0)
+	})
+}
+
+// A node hangs and returns, gets a new Job, and then hangs for good. Operators must be warned before Kubernetes starts a
+// second copy of that Job (S18), however often the node has failed before.
+func TestEachFailureWarnsOfItsEvictions(t *testing.T) {
+	forEach(t, map[string]int{"after two hangs": 2, "after three hangs": 3}, func(w *world, hangs int) {
+		addJob := func(name string) {
+			w.ownedPod("node-1", name+"-x2x4k", "Job", name, nil)
+			w.changePod(name+"-x2x4k", func(p *corev1.Pod) {
+				p.Spec.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeUnreachable, Operator: corev1.TolerationOpExists, TolerationSeconds: new(int64(300))}}
+			})
+		}
+		w.deleteAttachments("node-1")
+		addJob("backup")
+		w.startSettled()
+		for range hangs {
+			w.hang("node-1")
+			w.run(270 * time.Second)
+			w.kubelets["node-1"].running = true
+			w.run(10 * time.Minute)
+		}
+		addJob("billing")
+		w.run(time.Minute)
+		w.hang("node-1")
+		w.run(330 * time.Second)
+		for _, e := range w.eventsOf("Node", "node-1", string(fencing.ReasonEvictionAhead)) {
+			if strings.Contains(e.message, "billing") {
+				return
+			}
+		}
+		w.t.Errorf("got no EvictionAhead warning that names the new Job, want one\n%s", w.describe())
 	})
 }
