@@ -48,6 +48,11 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 			if e.Match == IdentityMismatch && a.Foreseen != "" && !a.OfChassis {
 				v.Message += "; " + Truncate(a.Foreseen, MaxRawLength)
 			}
+			if advice := p.TimeoutAdvice(a.ReadTime); advice != "" {
+				v.Message += "; " + advice
+			} else if e.Failure.Kind == TimedOut || e.Failure.Kind == Malformed && e.AnsweredAt.Sub(e.AskedAt) > p.ReadTimeout*9/10 {
+				v.Message += fmt.Sprintf("; if it is only slow, raise proof.timeout (%s) and proof.freshness to the values that `nodefence check` names", p.ReadTimeout)
+			}
 			return Readiness{Reason: v.Reason, Message: v.Message}
 		}
 	}
@@ -63,6 +68,12 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
 		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, Truncate(a.Account, MaxRawLength))}
 	}
+	if advice := p.TimeoutAdvice(a.ReadTime); advice != "" {
+		if a.Foreseen != "" && !a.OfChassis {
+			advice += "; " + Truncate(a.Foreseen, MaxRawLength)
+		}
+		return Readiness{Reason: ReasonSetting, Warning: true, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, advice)}
+	}
 	if left := a.TrustedUntil.Sub(e.AnsweredAt); !a.TrustedUntil.IsZero() && left < p.WarnExpiry {
 		return Readiness{Reason: ReasonTrustEnds, Warning: true,
 			Message: fmt.Sprintf("the certificate of %s, or another in its chain, expires at %s", e.Address, a.TrustedUntil.UTC().Format(time.RFC3339))}
@@ -75,6 +86,25 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 			Message: fmt.Sprintf("the machine's latest boot took %s, so nodefence could power it off while it boots; raise powerOff.startWithin, which is %s", s.Starts.Took, p.StartWithin)}
 	}
 	return Readiness{}
+}
+
+// TimeoutAdvice names the settings for a machine whose readings take the given time, or returns "" if the policy allows
+// enough. The settings leave room for a new leader's first reading, which must also connect and log in.
+func (p Policy) TimeoutAdvice(reading time.Duration) string {
+	const step, longest = 5 * time.Second, time.Minute
+	if reading <= p.ReadTimeout*9/10 {
+		return ""
+	}
+	advice := fmt.Sprintf("a reading takes about %s, and proof.timeout is %s; ", reading.Round(100*time.Millisecond), p.ReadTimeout)
+	if reading > longest*9/10 {
+		return advice + "no setting allows enough time, so use another driver for this machine"
+	}
+	timeout := min((reading*5/3).Truncate(step)+step, longest)
+	advice += fmt.Sprintf("set proof.timeout to %s and proof.freshness to %s", timeout, max(p.Freshness, min(timeout+step, longest)))
+	if p.Mode == Fence && p.PowerOffTimeout < timeout {
+		advice += fmt.Sprintf("; a power-off may also need a powerOff.timeout of %s, and a --leader-lease that allows it", timeout)
+	}
+	return advice
 }
 
 // NeedsPowerOff reports whether the provider's account needs permission to power the machine off.
@@ -98,6 +128,8 @@ type Access struct {
 	// Strangers lists, separated by spaces, the other machines' systems at the same endpoint, so
 	// that one that later cannot be read does not make the address ambiguous.
 	Strangers string
+	// ReadTime estimates how long a reading takes once the machine is off. It may be known even if the reading timed out.
+	ReadTime time.Duration
 	// Hosts is the size of the cluster, if the path leads to one of several hosts that each report all machines.
 	// OfflineHosts counts those that the cluster has lost.
 	Hosts, OfflineHosts int

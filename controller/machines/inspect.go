@@ -67,7 +67,7 @@ func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy
 		if result, waiting := a.inspections.LoadAndDelete(pathOf{node, w.Provider}); waiting {
 			var found inspection
 			found.reading = a.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-				r, found.access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
+				r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 				return r
 			})
 			return found.reading, func() { result.(chan inspection) <- found }

@@ -301,6 +301,7 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 			if !complete {
 				return f, false
 			}
+			s.checkLogin(ctx, a.Policy, w, &found)
 			found.untrusted = untrustedCertificate(ctx, a.Policy, w, found.reading)
 		}
 		if ctx.Err() != nil {
@@ -333,7 +334,7 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 	defer cancel()
 	begin := s.prober.Clock.Now()
 	f.reading = s.prober.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-		r, f.access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
+		r, f.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	})
 	s.prober.Metrics.ObserveReading(f.reading, s.prober.Clock.Now().Sub(begin))

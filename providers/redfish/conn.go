@@ -19,7 +19,7 @@ import (
 // maxRedirects limits redirects within one endpoint. Some BMCs add or remove a trailing slash.
 const maxRedirects = 3
 
-// conn is a connection to one endpoint, and its session. It is used by one call at a time.
+// conn is a connection to one endpoint. It is used by one call at a time.
 type conn struct {
 	// base is the endpoint's scheme and authority.
 	base  string
@@ -32,15 +32,28 @@ type conn struct {
 	token, session string
 	// trustedUntil is the certificate's expiry, if that is verified.
 	trustedUntil time.Time
-	// logInAbandoned is set if a background login now owns the connection.
-	logInAbandoned bool
+	// responses counts the complete responses.
+	responses int
+	call
+}
+
+// call is the part of a conn that describes the current call.
+type call struct {
+	// reused is set if the call began with an open session or connection.
+	reused bool
+	// progress, if not nil, receives each response time. slowest is the longest of them.
+	progress func(time.Duration)
+	slowest  time.Duration
+	// loginTook is the response time of the call's login, or 0.
+	loginTook time.Duration
 	// broken is set after a request without a complete response.
 	broken bool
 	// commandSent is set if the current call may have executed a power command.
 	commandSent bool
 	// shared is set if the endpoint has several machines.
 	shared bool
-	proved cachedPath
+	// proved is the cached path, and provedBefore is its value when the call began.
+	proved, provedBefore cachedPath
 }
 
 // send sends one request and returns the response, whatever its status. It rejects every path
@@ -66,6 +79,12 @@ func (c *conn) send(ctx context.Context, method, path string, body []byte, heade
 		var lost *providers.SendError
 		p.Refused = errors.As(err, &lost) && !lost.Sent
 		return a, p
+	}
+	took := a.AnsweredAt.Sub(a.AskedAt)
+	c.responses++
+	c.slowest = max(c.slowest, took)
+	if c.progress != nil {
+		c.progress(took)
 	}
 	a.Body, c.trustedUntil = redfishapi.Readable(a.Body), a.TrustedUntil
 	return a, nil

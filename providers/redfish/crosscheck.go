@@ -1,8 +1,10 @@
 package redfish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -14,96 +16,164 @@ import (
 const (
 	// maxChassis limits the chassis that are read per system.
 	maxChassis = 2
-	// crossCheckTimeout keeps the cross-check, which can only veto, from making the reading stale.
-	crossCheckTimeout = 2 * time.Second
+	// onCheckTimeout keeps the chassis from delaying an On, which is valid without it. After a timeout,
+	// On readings skip the chassis for onCheckPause.
+	onCheckTimeout = 2 * time.Second
+	onCheckPause   = 5 * time.Minute
 )
 
-// crossCheck adds the chassis power state and the BMC's uptime to r. A BMC that has just restarted
-// may report a running machine as off (openbmc/openbmc#1164).
-//
-// To spare the BMC, only the second consecutive uncontradicted Off reads the uptime, and it skips
-// the chassis. A contradicted Off reads both, because some chassis always report On, and the uptime
-// is then the only safeguard.
-func (d *driver) crossCheck(ctx context.Context, c *conn, s *system, r *fencing.Reading) {
-	ctx, cancel := context.WithTimeout(ctx, crossCheckTimeout)
-	defer cancel()
-	off := s.Power == fencing.Off
-	if d.countOff(c.base, s.Path, off) == 2 && len(s.Managers) == 1 {
-		r.Hints.Awake = c.uptime(ctx, *s)
-		return
+// The remedies for a cross-check that keeps timing out.
+const (
+	chassisRemedy = "raise proof.timeout and proof.freshness, or set ignoreChassis if the chassis never responds"
+	uptimeRemedy  = "raise proof.timeout and proof.freshness, or restart the BMC if its Manager never responds"
+)
+
+// stage says what the next Off reading of a system cross-checks. To spare the BMC, each reads either the chassis or the
+// uptime. A stage ends only with a response, so that no proof can do without a slow check.
+type stage int
+
+const (
+	chassisThenUptime stage = iota
+	uptimeNext
+	chassisOnly
+)
+
+// checkState is what the driver remembers of a system's cross-checks.
+type checkState struct {
+	stage stage
+	// skipUntil is when On readings query the chassis again.
+	skipUntil time.Time
+}
+
+// updateChecks applies change to the state of a system, and returns the result.
+func (d *driver) updateChecks(c *conn, s *system, change func(*checkState)) checkState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.checks[c.base] == nil {
+		d.checks[c.base] = map[string]*checkState{}
 	}
-	if d.opts.IgnoreChassis || !off && s.Power != fencing.On {
-		return
-	}
-	r.Raw = providers.CleanRaw(c.redact(s.Raw + c.readChassis(ctx, s)))
-	onlyOn := true // every conflicting chassis reports On
-	for _, chassis := range s.chassis {
-		if conflict := chassis.Conflict(s.System); conflict != "" {
-			onlyOn = onlyOn && chassis.Power == fencing.On
-			if r.Hints.Conflict == "" {
-				r.Hints.Conflict = providers.CleanRaw(c.redact(conflict))
-			}
+	state := cmp.Or(d.checks[c.base][s.Path], &checkState{})
+	d.checks[c.base][s.Path] = state
+	change(state)
+	return *state
+}
+
+// startOver is the change for a system that is not known to be off.
+func startOver(state *checkState) { state.stage = chassisThenUptime }
+
+// suspectRestart makes the driver read the BMC's uptime again.
+func (d *driver) suspectRestart(base string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, state := range d.checks[base] {
+		if state.stage == chassisOnly {
+			startOver(state)
 		}
 	}
-	if off && r.Hints.Conflict != "" {
-		d.countOff(c.base, s.Path, false)
-		r.Hints.ChassisOn, r.Hints.Awake = onlyOn, c.uptime(ctx, *s)
-	}
 }
 
-// countOff records a reading and returns the number of consecutive Off readings.
-func (d *driver) countOff(base, path string, off bool) int {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !off {
-		delete(d.offCounts[base], path)
-		return 0
+// crossCheck adds the chassis power state or the BMC's uptime to r. A BMC that has just restarted may
+// report a running machine as off (openbmc/openbmc#1164), and is slowest then. An Off whose check gets no
+// response therefore fails (S2).
+func (d *driver) crossCheck(ctx context.Context, c *conn, s *system, r *fencing.Reading) error {
+	if s.Power == fencing.Off {
+		return d.crossCheckOff(ctx, c, s, r)
 	}
-	if d.offCounts[base] == nil {
-		d.offCounts[base] = map[string]int{}
+	if state := d.updateChecks(c, s, startOver); s.Power == fencing.On && !c.now().Before(state.skipUntil) {
+		ctx, cancel := context.WithTimeout(ctx, onCheckTimeout)
+		defer cancel()
+		if d.compareChassis(ctx, c, s, r) != nil {
+			d.updateChecks(c, s, func(state *checkState) { state.skipUntil = c.now().Add(onCheckPause) })
+		}
 	}
-	d.offCounts[base][path]++
-	return d.offCounts[base][path]
+	return nil
 }
 
-// resetOffCounts makes the driver read the uptime again, because the BMC may have restarted.
-func (d *driver) resetOffCounts(base string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.offCounts, base)
+func (d *driver) crossCheckOff(ctx context.Context, c *conn, s *system, r *fencing.Reading) (err error) {
+	current := d.updateChecks(c, s, func(*checkState) {}).stage
+	if current == uptimeNext && len(s.Managers) == 1 {
+		r.Hints.Awake, err = c.uptime(ctx, *s)
+	} else {
+		err = d.compareChassis(ctx, c, s, r)
+	}
+	if r.Hints.Conflict != "" {
+		// Some chassis always report On, and the uptime is then the only safeguard. A timeout leaves the conflict in
+		// place, because a failed reading could be excused.
+		d.updateChecks(c, s, startOver)
+		if err == nil {
+			r.Hints.Awake, err = c.uptime(ctx, *s)
+		}
+		r.Hints.ChassisOn = err == nil && s.conflictsOnlyWithOn()
+		if err != nil {
+			r.Hints.Conflict = providers.CleanRaw(r.Hints.Conflict + "; " + c.redact(err.Error()))
+		}
+		return nil
+	}
+	d.updateChecks(c, s, func(state *checkState) {
+		if err == nil && state.stage == current { // an overlapping reading may have changed the stage
+			state.stage = min(current+1, chassisOnly)
+		}
+	})
+	return err
 }
 
-// readChassis fills in s.chassis and returns a note for the record. It skips a chassis that cannot
-// be read, because many accounts and devices show none.
-func (c *conn) readChassis(ctx context.Context, s *system) (note string) {
+// conflictsOnlyWithOn reports whether every chassis that contradicts s reports On.
+func (s *system) conflictsOnlyWithOn() bool {
+	return !slices.ContainsFunc(s.chassis, func(c redfishdoc.Chassis) bool { return c.Conflict(s.System) != "" && c.Power != fencing.On })
+}
+
+// compareChassis fills in s.chassis, and adds their states and the first conflict to r. It returns an error if a
+// chassis does not respond. It skips one that is absent, forbidden or invalid, because many accounts and devices show none.
+func (d *driver) compareChassis(ctx context.Context, c *conn, s *system, r *fencing.Reading) (lost error) {
+	if d.opts.IgnoreChassis {
+		return nil
+	}
+	raw := s.Raw
 	for _, path := range s.Chassis[:min(len(s.Chassis), maxChassis)] {
 		a, err := c.get(ctx, path)
 		if err != nil {
-			note += fmt.Sprintf(" %s not read: %s", path, providers.KindOf(err))
+			raw += fmt.Sprintf(" %s not read: %s", path, providers.KindOf(err))
+			lost = cmp.Or(lost, unanswered(err, "the chassis", chassisRemedy))
 			continue
 		}
 		chassis, err := redfishdoc.ParseChassis(path, a.Body)
 		if err != nil {
-			note += fmt.Sprintf(" %s not understood", path)
+			raw += fmt.Sprintf(" %s not understood", path)
 			continue
 		}
 		s.chassis = append(s.chassis, chassis)
-		note += fmt.Sprintf(" %s PowerState=%q", path, chassis.PowerText)
+		raw += fmt.Sprintf(" %s PowerState=%q", path, chassis.PowerText)
+		r.Hints.Conflict = cmp.Or(r.Hints.Conflict, providers.CleanRaw(c.redact(chassis.Conflict(s.System))))
 	}
-	return note
+	r.Raw = providers.CleanRaw(c.redact(raw))
+	return lost
 }
 
-// uptime returns how long the system's BMC has been running, or 0 if that is unknown.
-func (c *conn) uptime(ctx context.Context, s system) time.Duration {
+// uptime returns how long the system's BMC has been running, or 0 if it does not report that. It returns an error if the
+// BMC does not respond.
+func (c *conn) uptime(ctx context.Context, s system) (time.Duration, error) {
 	if len(s.Managers) != 1 {
-		return 0
+		return 0, nil
 	}
 	a, err := c.get(ctx, s.Managers[0])
 	if err != nil {
-		return 0
+		return 0, unanswered(err, "the BMC's uptime", uptimeRemedy)
 	}
 	uptime, _ := redfishdoc.ParseUptime(s.Managers[0], a.Body)
-	return uptime
+	return uptime, nil
+}
+
+// unanswered returns the problem for a cross-check that got no response, or nil for any other error.
+func unanswered(err error, what, remedy string) error {
+	p := providers.ProblemOf(err)
+	if status := statusOf(err); status == http.StatusGatewayTimeout || status == http.StatusRequestTimeout {
+		p.Kind = fencing.TimedOut // the BMC's web server gave up first
+	}
+	if p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable {
+		return nil
+	}
+	p.Text = fmt.Sprintf("an Off does not count without a check of %s: %s; if this persists, %s", what, p.Text, remedy)
+	return p
 }
 
 // alwaysOnVendors have chassis that report On while their system is off: Cisco's UCS C-series, and

@@ -18,6 +18,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/logins"
+	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
@@ -32,30 +33,31 @@ var About = providers.About{
 // driver polls BMCs. It does not subscribe to events, because they prove nothing, each BMC would
 // have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
-	front providers.Front
-	dial  hosts.DialFunc
-	opts  options
-	tls   providers.TLS
-	// sessions keeps one session per machine, because a login costs two requests and a log entry.
-	// Readings use it sequentially, because many BMCs cannot handle concurrent requests.
-	sessions providers.Kept[sessionKey, *conn]
-	manners  providers.Manners
-	logins   *logins.Guard
+	front   providers.Front
+	dial    hosts.DialFunc
+	opts    options
+	tls     providers.TLS
+	manners providers.Manners
+	logins  *logins.Guard
+	logouts logouts.Queue
 	// ignoreChassisSet is true if the configuration sets ignoreChassis to either value.
 	ignoreChassisSet bool
 
-	// mu guards the following maps, which are keyed by the endpoint's base URL unless noted.
-	mu      sync.Mutex
-	roots   map[string]serviceRoot
-	members map[string]memberList
+	// mu guards the following fields. The maps are keyed by the endpoint's base URL unless noted.
+	mu     sync.Mutex
+	closed bool
+	// sessions has one session per machine, because a login costs two requests and a log entry.
+	sessions map[sessionKey]*session
+	roots    map[string]serviceRoot
+	members  map[string]memberList
 	// leaks has the time of the last login that opened a session without revealing its path.
 	leaks map[string]time.Time
 	// sessionless is set if the last login showed that only basic authentication can work.
 	sessionless map[string]bool
 	// accounts has the path of the account, by base URL and username.
 	accounts map[[2]string]string
-	// offCounts counts consecutive Off readings for each system path.
-	offCounts map[string]map[string]int
+	// checks has the state of the cross-checks for each system path.
+	checks map[string]map[string]*checkState
 }
 
 // New returns the driver for one provider entry.
@@ -69,28 +71,30 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	d := &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
-		logins: logins.ForBMCs(s.Now),
-		roots:  map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
-		members: map[string]memberList{}, offCounts: map[string]map[string]int{}, sessionless: map[string]bool{},
+		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
+		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
+		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},
 	}
 	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]
 	}
-	d.sessions.For, d.sessions.End = o.keep(), func(ctx context.Context, c *conn) { c.close(ctx) }
 	return d, nil
 }
 
 // Read returns the system's identity and power state, cross-checked with its chassis.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.readThen(ctx, m, func(context.Context, *conn, system) {})
+	return d.read(ctx, m, func(ctx context.Context, c *conn) (system, error) { return d.locate(ctx, c, m, false) }, d.crossCheck)
 }
 
-// readThen takes a reading. If that succeeds, it calls then in the same session.
-func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(context.Context, *conn, system)) fencing.Reading {
+// read takes a reading of the system that locate returns. If its power state is known, check completes the reading in the
+// same session.
+func (d *driver) read(ctx context.Context, m providers.Machine, locate func(context.Context, *conn) (system, error),
+	check func(context.Context, *conn, *system, *fencing.Reading) error,
+) fencing.Reading {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	var unknown error // an unknown power state fails the reading, but not the session
 	err := d.withSession(ctx, m, func(ctx context.Context, c *conn) error {
-		s, err := d.locate(ctx, c, m, false)
+		s, err := locate(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -106,9 +110,10 @@ func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(co
 			unknown = providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.Path, c.redact(s.PowerError))
 			return nil
 		}
-		d.crossCheck(ctx, c, &s, &r)
-		then(ctx, c, s)
-		return nil
+		if err = check(ctx, c, &s, &r); err != nil {
+			r.AnsweredAt = time.Time{} // the reading lasted until the failure
+		}
+		return err
 	})
 	if err == nil {
 		err = unknown

@@ -73,14 +73,6 @@ func (g gofishClient) PostWithHeaders(path string, payload any, headers map[stri
 	return response(a), nil
 }
 
-func (g gofishClient) Delete(path string) (*http.Response, error) {
-	a, err := g.conn.write(g.ctx, http.MethodDelete, path, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	return response(a), nil
-}
-
 func response(a providers.Answer) *http.Response {
 	return &http.Response{StatusCode: a.Status, Header: a.Header, Body: io.NopCloser(bytes.NewReader(a.Body))}
 }
@@ -90,6 +82,8 @@ func response(a providers.Answer) *http.Response {
 func (gofishClient) GetWithHeaders(string, map[string]string) (*http.Response, error) {
 	return nil, errors.ErrUnsupported
 }
+
+func (gofishClient) Delete(string) (*http.Response, error) { return nil, errors.ErrUnsupported }
 
 func (gofishClient) DeleteWithHeaders(string, map[string]string) (*http.Response, error) {
 	return nil, errors.ErrUnsupported

@@ -46,7 +46,7 @@ func TestGofishClientKeepsCredentialsOnTheEndpoint(t *testing.T) {
 		}
 		_, getErr := redfish.GetRole(ours.gofish(t.Context()), link)
 		_, postErr := redfish.CreateSession(ours.gofish(t.Context()), link, "user", "password")
-		deleteErr := redfish.DeleteSession(ours.gofish(t.Context()), link)
+		_, deleteErr := ours.write(t.Context(), http.MethodDelete, link, nil, nil)
 		if getErr == nil || postErr == nil || deleteErr == nil || leaks.Load() != 0 {
 			t.Errorf("%s: got %d leaks and errors %v, %v, %v; want no leak and 3 errors", link, leaks.Load(), getErr, postErr, deleteErr)
 		}

@@ -44,7 +44,7 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 		if path, err = systemPath(m.System); err != nil {
 			return system{}, providers.Problemf(fencing.Misconfigured, "system: %v", err)
 		}
-		c.shared = true // otherwise there is no need to set it per machine
+		defer func() { c.shared = len(d.lastMembers(c)) != 1 }()
 	}
 	if path != "" {
 		s, err := c.system(ctx, path)
@@ -64,7 +64,6 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 			return s, nil
 		}
 		if kind := providers.KindOf(err); c.broken && err != nil || kind == fencing.Unauthorized || kind == fencing.Busy {
-			c.proved = cachedPath{}
 			return system{}, err // a search would fail too
 		}
 	}

@@ -13,13 +13,14 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
 const (
-	// backgroundTimeout limits a login or logout that continues after its call has returned.
-	backgroundTimeout = 5 * time.Second
+	// loginGrace is how long a login continues after its call's deadline, because the BMC may still open the session.
+	loginGrace = 15 * time.Second
 	// leakBackoff is the pause after a leaked session. By then the session has expired, and the
 	// firmware may have been updated.
 	leakBackoff = time.Hour
@@ -36,8 +37,8 @@ type serviceRoot struct {
 	Links                   struct{ Sessions common.Link }
 }
 
-// root returns the endpoint's service root, which is cached until a call fails. That is safe,
-// because each resource that it leads to is verified.
+// root returns the endpoint's service root, which is cached until a call fails other than by
+// a timeout. That is safe, because each resource that it leads to is verified.
 func (d *driver) root(ctx context.Context, c *conn) (serviceRoot, error) {
 	d.mu.Lock()
 	r, ok := d.roots[c.base]
@@ -57,7 +58,7 @@ func (d *driver) root(ctx context.Context, c *conn) (serviceRoot, error) {
 	return r, nil
 }
 
-// logIn opens a session, unless ctx has ended.
+// logIn opens a session, unless ctx has ended. Once the login is sent, it may outlast ctx by loginGrace.
 func (d *driver) logIn(ctx context.Context, c *conn) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -83,8 +84,16 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 		return err
 	}
 	sessions, listed := redfishapi.LocalPath(root.Links.Sessions.String())
-	err = c.logIn(ctx, cmp.Or(sessions, redfishapi.Root+"SessionService/Sessions"))
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	end, _ := ctx.Deadline()
+	detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), end.Add(loginGrace))
+	defer cancel()
+	began := c.now()
+	err = c.createSession(detached, cmp.Or(sessions, redfishapi.Root+"SessionService/Sessions"))
 	if err == nil {
+		c.loginTook = c.now().Sub(began)
 		return nil
 	}
 	p := providers.ProblemOf(err)
@@ -112,32 +121,117 @@ func (d *driver) LacksSessions(address string) bool {
 	return err == nil && d.sessionless[base]
 }
 
-// logIn sends one login to path. If ctx ends first, the BMC may still open the session, so a
-// goroutine waits for the response and logs out.
-func (c *conn) logIn(ctx context.Context, path string) error {
-	end, _ := ctx.Deadline()
-	detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), end.Add(backgroundTimeout))
-	done := make(chan error)
-	abandoned := make(chan struct{})
-	background := *c
+// login is a login in the background.
+type login struct {
+	// deadline is that of the call that began it.
+	deadline time.Time
+	// done is closed once conn and err are final.
+	done chan struct{}
+	conn conn
+	err  error
+}
+
+func newLogin(ctx context.Context, c *conn) *login {
+	deadline, _ := ctx.Deadline()
+	return &login{deadline: deadline, done: make(chan struct{}), conn: *c}
+}
+
+// run logs in, unless maxUnclosed earlier sessions are still open, and waits for the result until ctx ends. Whenever the
+// login ends, it calls finish, which must keep or close the session.
+func (l *login) run(ctx context.Context, d *driver, maxUnclosed int, finish func()) error {
 	go func() {
-		defer cancel()
-		err := background.createSession(detached, path)
-		select {
-		case done <- err:
-		case <-abandoned:
-			background.logOut(detached)
+		defer close(l.done)
+		if l.err = d.logouts.Admit(ctx, l.conn.base, maxUnclosed); l.err == nil {
+			l.err = d.guarded(ctx, &l.conn, d.logIn)
 		}
+		finish()
 	}()
 	select {
-	case err := <-done:
-		c.token, c.session = background.token, background.session
-		return err
+	case <-l.done:
+		return l.err
 	case <-ctx.Done():
-		close(abandoned)
-		c.logInAbandoned = true
-		return providers.Problemf(fencing.TimedOut, "POST %s: no complete response to the login within the deadline", path)
+		return providers.Problemf(fencing.TimedOut, "login: no complete response within the deadline")
 	}
+}
+
+// open opens s over c. A session that opens after ctx has ended is kept long enough for the caller's retry.
+func (d *driver) open(ctx context.Context, s *session, c *conn) error {
+	l := newLogin(ctx, c)
+	keep := min(time.Until(l.deadline), d.opts.keep())
+	d.mu.Lock()
+	s.pending = l
+	if s.opened == nil && keep > 0 {
+		s.keepUntil = l.deadline.Add(loginGrace) // so that the next call finds the login
+	}
+	d.mu.Unlock()
+	err := l.run(ctx, d, logouts.MaxUnclosed, func() {
+		current := d.enter(s.key) // s may have ended
+		defer d.leave(ctx, current)
+		d.mu.Lock()
+		adopted := l.err == nil && current.opened == nil
+		if adopted {
+			current.opened, current.keepUntil = &l.conn, time.Now().Add(keep)
+		}
+		d.mu.Unlock()
+		if !adopted {
+			d.logOut(ctx, &l.conn)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	*c = l.conn
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s.authorize(c) // another login may have finished first
+	return nil
+}
+
+// awaitLogin waits for another call's login. If that call has given up, the login may be lost, so awaitLogin leaves half of
+// the time for a new one.
+func (d *driver) awaitLogin(ctx context.Context, s *session) {
+	d.mu.Lock()
+	l, open := s.pending, s.opened != nil
+	d.mu.Unlock()
+	if l == nil || open {
+		return
+	}
+	end, _ := ctx.Deadline()
+	select {
+	case <-l.done:
+	case <-time.After(max(time.Until(l.deadline), time.Until(end)/2)):
+	case <-ctx.Done():
+	}
+}
+
+// CheckLogin opens a second connection and session, and closes them again.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	return d.using(ctx, m, func(ctx context.Context, s *session) error {
+		d.mu.Lock()
+		reused := s.reused
+		d.mu.Unlock()
+		if !reused {
+			return nil
+		}
+		c, err := d.newConn(s.key.base, m)
+		if err != nil {
+			return err
+		}
+		if c.basic { // each reading tests the password, so only the connection is in doubt
+			defer c.http.Close()
+			_, err = c.get(ctx, common.DefaultServiceRoot)
+		} else {
+			l := newLogin(ctx, c)
+			err = l.run(ctx, d, 1, func() { d.logOut(ctx, &l.conn) })
+		}
+		if err != nil {
+			return c.withoutSecrets(err)
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		s.reconnect = true // the old connection would keep reporting the expiry of a certificate that was renewed
+		return nil
+	})
 }
 
 // createSession logs in. gofish also reports success without a token or a session path.
@@ -161,35 +255,18 @@ func (c *conn) createSession(ctx context.Context, path string) error {
 	return nil
 }
 
-// logOut closes the session and the connection. If the logout fails, the BMC expires the session.
-func (c *conn) logOut(ctx context.Context) {
-	if c.session != "" {
-		_ = redfish.DeleteSession(c.gofish(ctx), c.session)
-	}
-	c.http.Close()
-}
-
-// close logs out, even if ctx has ended. It waits briefly, so that the next call finds a free
-// session, and leaves a slow logout to finish in the background.
-func (c *conn) close(ctx context.Context) {
-	if c.logInAbandoned {
+// logOut closes c and its session, even if ctx has ended.
+func (d *driver) logOut(ctx context.Context, c *conn) {
+	if c.session == "" {
+		c.http.Close()
 		return
 	}
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), backgroundTimeout)
-	background := *c
-	go func() {
-		defer cancel()
-		background.logOut(detached)
-	}()
-	const minWait, maxWait = 100 * time.Millisecond, time.Second
-	wait := maxWait
-	if end, ok := ctx.Deadline(); ctx.Err() != nil {
-		wait = minWait
-	} else if ok {
-		wait = min(max(time.Until(end), minWait), maxWait)
-	}
-	select {
-	case <-detached.Done():
-	case <-time.After(wait):
-	}
+	ended := *c
+	ended.call = call{}
+	d.logouts.End(ctx, c.base, func(ctx context.Context) int {
+		attempt := ended // attempts may overlap
+		defer attempt.http.Close()
+		a, _ := attempt.write(ctx, http.MethodDelete, attempt.session, nil, nil)
+		return a.Status
+	})
 }

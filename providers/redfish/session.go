@@ -2,15 +2,11 @@ package redfish
 
 import (
 	"context"
-	"strings"
+	"sync"
 	"time"
 
-	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
-
-// logOutReserve is the most time that a call reserves for its logout, and at most a fifth of it.
-const logOutReserve = time.Second
 
 // sessionKey identifies the calls that share a session.
 type sessionKey struct {
@@ -18,153 +14,153 @@ type sessionKey struct {
 	creds                   providers.Credentials
 }
 
-// sessionFunc is the part of a call that needs a session.
-type sessionFunc func(context.Context, *conn) error
+// session is what the calls for one machine share. Each call has its own conn, so that a timeout ends only a connection.
+type session struct {
+	key   sessionKey
+	turns *turns
 
-// Close logs out of all sessions. The driver remains usable, but each later call logs in and out.
+	// driver.mu guards the following fields.
+
+	// users counts the calls in progress. expiry ends the session while there are none.
+	users  int
+	expiry *time.Timer
+	// keepUntil is when the session ends if no further call uses it.
+	keepUntil time.Time
+	// opened is the conn that logged in, or nil. It is never modified.
+	opened *conn
+	// pending is the latest login, which may have ended.
+	pending *login
+	// idle is the connection that the last call left, or nil. If reconnect is set, the next call replaces it.
+	idle      *conn
+	reconnect bool
+	proved    cachedPath
+	// reused is set if the last call did not have to log in or, with basic authentication, to connect.
+	reused bool
+}
+
+// Close logs out of all sessions. A session that is in use ends with its last call. The driver remains usable, but each
+// later call logs in and out.
 func (d *driver) Close() error {
-	d.sessions.Close()
+	var wg sync.WaitGroup
+	d.mu.Lock()
+	d.closed = true
+	for _, s := range d.sessions {
+		s.users++
+		wg.Go(func() { d.leave(context.Background(), s) })
+	}
+	d.mu.Unlock()
+	d.logouts.Flush()
+	wg.Wait()
 	return nil
 }
 
-// withSession runs do in the machine's session, after any earlier call has finished. The session is
-// then either kept or closed. do's context ends before ctx, to leave time for the logout.
-func (d *driver) withSession(ctx context.Context, m providers.Machine, do sessionFunc) error {
-	return d.run(ctx, m, do, d.sessions.Use)
-}
-
-// withSessionNow is like withSession, but opens a second session instead of waiting, so that a
-// command immediately follows the final safety check (S4, S5).
-func (d *driver) withSessionNow(ctx context.Context, m providers.Machine, do sessionFunc) error {
-	return d.run(ctx, m, do, func(ctx context.Context, key sessionKey, use func(*conn) *conn) error {
-		if !d.sessions.UseNow(ctx, key, use) {
-			if c := use(nil); c != nil {
-				c.close(ctx)
-			}
-		}
-		return nil
-	})
-}
-
-func (d *driver) run(ctx context.Context, m providers.Machine, do sessionFunc, acquire func(context.Context, sessionKey, func(*conn) *conn) error) error {
-	ctx, cancel := providers.Bounded(ctx)
-	defer cancel()
-	if ctx.Err() != nil {
-		return providers.Problemf(fencing.TimedOut, "nothing was sent: %v", ctx.Err())
-	}
-	base, err := parseAddress(m.Address, d.tls.Insecure)
-	if err != nil {
-		return providers.Problemf(fencing.Misconfigured, "%v", err)
-	}
-	if m.Credentials.Username == "" || m.Credentials.Password == "" {
-		return providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
-	}
-	end, _ := ctx.Deadline()
-	work, cancel := context.WithDeadline(ctx, end.Add(-min(time.Until(end)/5, logOutReserve)))
-	defer cancel()
-	waitErr := acquire(ctx, sessionKey{base, m.Node, m.Fingerprint, m.Credentials}, func(c *conn) *conn {
-		c, err = d.inSession(work, base, m, c, do)
-		if c == nil || c.reusable(err) {
-			return c
-		}
-		c.close(ctx)
-		return nil
-	})
-	if waitErr != nil {
-		return waitErr
-	}
-	return err
-}
-
-// inSession runs do on c, or in a new session if c is nil or has expired. It logs in at most once,
-// because BMCs lock accounts.
-func (d *driver) inSession(ctx context.Context, base string, m providers.Machine, c *conn, do sessionFunc) (*conn, error) {
-	if ctx.Err() != nil {
-		return c, providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier request to the same endpoint used up the deadline")
-	}
-	if c != nil {
-		c.commandSent = false
-		err := d.authenticated(ctx, c, do)
-		if !c.sessionExpired(ctx, err) {
-			return c, d.recordFailure(c, err)
-		}
-		d.resetOffCounts(base)
-		c.close(ctx)
-	}
-	cfg, err := d.tls.Config(m)
-	if err != nil {
-		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
-	}
-	c = &conn{base: base, http: d.manners.HTTP(base, cfg, d.opts.MaxBodyBytes, d.front.Now).WithDial(d.dial), now: d.front.Now, creds: m.Credentials, basic: d.opts.BasicAuth}
-	if !c.basic {
-		err = d.guarded(ctx, c, d.logIn)
-	}
-	if err == nil {
-		err = d.authenticated(ctx, c, do)
-	}
-	return c, d.recordFailure(c, err)
-}
-
-// authenticated runs do on an open conn. With basic authentication, each call is a login.
-func (d *driver) authenticated(ctx context.Context, c *conn, do sessionFunc) error {
-	if c.basic {
-		return d.guarded(ctx, c, do)
-	}
-	return do(ctx, c)
-}
-
-// guarded runs logIn, unless another rejection could lock the account.
-func (d *driver) guarded(ctx context.Context, c *conn, logIn sessionFunc) error {
-	return d.logins.Do(c.base, c.creds, func() error { return logIn(ctx, c) })
-}
-
-// recordFailure returns err without secrets. It drops the cached service root and the Off counts,
-// because the BMC may have restarted.
-func (d *driver) recordFailure(c *conn, err error) error {
-	if err == nil {
-		return nil
-	}
-	d.resetOffCounts(c.base)
+// enter returns the key's session, which stays until the caller calls leave.
+func (d *driver) enter(key sessionKey) *session {
 	d.mu.Lock()
-	delete(d.roots, c.base)
+	defer d.mu.Unlock()
+	s := d.sessions[key]
+	if s == nil {
+		s = &session{key: key, turns: newTurns()}
+		d.sessions[key] = s
+	}
+	s.users++
+	return s
+}
+
+// leave ends one use of s. The last user logs out, or schedules the logout.
+func (d *driver) leave(ctx context.Context, s *session) {
+	d.mu.Lock()
+	s.users--
+	if s.expiry != nil {
+		s.expiry.Stop()
+	}
+	left := time.Until(s.keepUntil)
+	ends := s.users == 0 && (left <= 0 || d.closed)
+	if ends {
+		delete(d.sessions, s.key)
+	} else if s.users == 0 {
+		s.expiry = time.AfterFunc(left, func() { d.leave(context.Background(), d.enter(s.key)) })
+	}
 	d.mu.Unlock()
-	p := providers.ProblemOf(err)
-	if p.Kind == fencing.TimedOut {
-		d.manners.Silent(c.base, c.http)
+	switch {
+	case !ends:
+	case s.idle != nil:
+		d.logOut(ctx, s.idle)
+	case s.opened != nil:
+		d.logOut(ctx, s.opened)
 	}
-	// A gap in the fixed advice would reveal a password such as "password".
-	if before, after, advised := strings.Cut(p.Text, advice[p.Kind]); advised {
-		p.Text = c.redact(before) + advice[p.Kind] + c.redact(after)
+}
+
+// checkOut returns a conn for one call. It has no token if the session is not open.
+func (d *driver) checkOut(s *session, m providers.Machine) (*conn, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s.reconnect {
+		s.closeIdle()
+	}
+	c := s.idle
+	s.idle, s.reconnect = nil, false
+	if c == nil {
+		var err error
+		if c, err = d.newConn(s.key.base, m); err != nil {
+			return nil, err
+		}
+	}
+	c.call = call{proved: s.proved, provedBefore: s.proved}
+	s.authorize(c)
+	return c, nil
+}
+
+// authorize gives c the session's token, if there is one.
+func (s *session) authorize(c *conn) {
+	if s.opened != nil {
+		c.token, c.session = s.opened.token, s.opened.session
+	}
+}
+
+// current reports whether c has the session's token, or needs none.
+func (s *session) current(c *conn) bool {
+	return c.basic || s.opened != nil && s.opened.token == c.token
+}
+
+func (s *session) closeIdle() {
+	if s.idle != nil {
+		s.idle.http.Close()
+		s.idle = nil
+	}
+}
+
+// checkIn takes back the conn of a call, and keeps the session for the given time.
+func (d *driver) checkIn(s *session, c *conn, keep time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !s.current(c) {
+		c.http.Close()
+		return
+	}
+	s.keepUntil, s.reused = time.Now().Add(keep), c.reused
+	if c.proved != c.provedBefore { // otherwise an overlapping call may know better
+		s.proved = c.proved
+	}
+	if c.broken || s.idle != nil {
+		c.http.Close()
+		return
+	}
+	s.idle = c
+}
+
+// discard logs out of c's session, unless another call has already done so. The next call logs in again.
+func (d *driver) discard(ctx context.Context, s *session, c *conn) {
+	d.mu.Lock()
+	current := s.current(c)
+	if current {
+		s.closeIdle()
+		s.opened, s.proved = nil, cachedPath{}
+	}
+	d.mu.Unlock()
+	if current {
+		d.logOut(ctx, c)
 	} else {
-		p.Text = c.redact(p.Text)
+		c.http.Close()
 	}
-	return p
-}
-
-// sessionExpired reports whether err means that the BMC has dropped the session or the connection,
-// so that the call can be repeated. That is never so if a command may have been executed.
-func (c *conn) sessionExpired(ctx context.Context, err error) bool {
-	if err == nil || c.commandSent || ctx.Err() != nil {
-		return false
-	}
-	switch providers.KindOf(err) {
-	case fencing.Unauthorized:
-		return !c.basic // otherwise the password itself was rejected
-	case fencing.Unreachable, fencing.Failed:
-		return c.broken
-	}
-	return false
-}
-
-// reusable reports whether to keep the session after a call that returned err. Machines that share
-// an endpoint keep none, because together they would use up its sessions.
-func (c *conn) reusable(err error) bool {
-	if c.broken || c.shared || c.session == "" && !c.basic {
-		return false
-	}
-	switch providers.KindOf(err) {
-	case fencing.NoFailure, fencing.Busy, fencing.Ambiguous, fencing.WrongMachine, fencing.TimedOut:
-		return true // a new session would not help
-	}
-	return false
 }

@@ -94,8 +94,8 @@ func TestHangsWhileOthersWait(t *testing.T) {
 	wg.Wait()
 	s.Clear()
 	wantPower(t, s.Read(), fencing.On)
-	if s.logIns() != 2 {
-		t.Errorf("got %d logins, want 2, because a session is not reused after a timeout", s.logIns())
+	if s.logIns() != 1 {
+		t.Errorf("got %d logins, want 1, because a timeout does not end the session", s.logIns())
 	}
 	s.close()
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // siblingTimeout limits the time for reading the siblings of a configured system, so that they
-// cannot make the reading stale.
+// cannot make the reading stale. A slow BMC gets longer, because slowness must not hide a shared identity.
 const siblingTimeout = 2 * time.Second
 
 // member is an entry of an endpoint's Systems collection that is, or may be, a ComputerSystem.
@@ -128,7 +128,7 @@ func (d *driver) siblings(ctx context.Context, c *conn, s system, refresh bool) 
 		return list.members
 	}
 	end, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(siblingTimeout, time.Until(end)/2))
+	ctx, cancel := context.WithTimeout(ctx, min(max(siblingTimeout, 3*c.slowest), time.Until(end)/2))
 	defer cancel()
 	paths, err := c.members(ctx, redfishapi.Root+"Systems")
 	if err != nil && known {
