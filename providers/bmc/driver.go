@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -25,7 +26,9 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/logins"
+	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
@@ -41,8 +44,10 @@ type driver struct {
 	front   providers.Front
 	opts    options
 	tls     providers.TLS
+	dial    hosts.DialFunc
 	manners providers.Manners
 	logins  *logins.Guard
+	logouts logouts.Queue
 }
 
 // New returns the driver for one provider entry.
@@ -62,7 +67,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 		_, err := o.endpoint(address)
 		return err
 	}
-	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, logins: logins.ForBMCs(s.Now)}, nil
+	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
+}
+
+// Close repeats the logouts that have failed. The driver remains usable.
+func (d *driver) Close() error {
+	d.logouts.Flush()
+	return nil
 }
 
 // result is the outcome of one call. The call's goroutine owns it until it finishes, so that a late
@@ -77,6 +88,8 @@ type result struct {
 	done   time.Time
 	// trusted is the expiry of the BMC's certificate.
 	trusted time.Time
+	// readTime is the value for fencing.Access.ReadTime.
+	readTime time.Duration
 }
 
 // Read logs in, reads the system's power state and serial number, and logs out.
@@ -100,14 +113,15 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 	}
 	if err != nil {
 		r.Failure = d.front.Fail(m, "read power state", err).Failure()
-		return r, fencing.Access{}
+		return r, fencing.Access{ReadTime: a.readTime}
 	}
+	began := r.AskedAt
 	r.AskedAt = a.asked
 	r.AnsweredAt = a.done
 	r.Power = a.power
 	r.Identity.Serial = a.serial
 	r.Raw = providers.CleanRaw(fmt.Sprintf("power state %q, serial %q", a.word, a.serial))
-	return r, fencing.Access{TrustedUntil: a.trusted}
+	return r, fencing.Access{TrustedUntil: a.trusted, ReadTime: a.done.Sub(began)}
 }
 
 // command is a bmclib power command and its target states.
@@ -200,15 +214,22 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 			}
 			done <- r
 		}()
-		try := func(driver string, left int) error {
+		try := func(driver string, left int) (err error) {
 			r.a = result{driver: driver}
 			x := newProxy(ctx, address, cfg, d)
-			defer x.close()
+			defer func() {
+				x.close()
+				if status, _ := x.lacksSessions(); status == http.StatusUnauthorized && providers.KindOf(err) == fencing.TimedOut {
+					err = problemf(fencing.Unauthorized, "login: HTTP 401; %s", advice[fencing.Unauthorized]) // a late rejection also counts towards a lockout
+				}
+			}()
 			active.Store(x)
 			s := newSession(x, driver, m, d)
 			return s.run(ctx, left, func(ctx context.Context) error { return f(ctx, s, &r.a) })
 		}
-		r.err = d.logins.Do(address, m.Credentials, func() error { return d.tryDrivers(ctx, try) })
+		if r.err = d.logouts.Admit(ctx, "https://"+address, logouts.MaxUnclosed); r.err == nil {
+			r.err = d.logins.Do(address, m.Credentials, func() error { return d.tryDrivers(ctx, try) })
+		}
 	}()
 	var r outcome
 	select {
@@ -217,12 +238,15 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	}
 	// bmclib's own timeout can fire just before ctx ends.
 	if x := active.Load(); x != nil && (ctx.Err() != nil || providers.KindOf(r.err) == fencing.TimedOut) {
-		d.manners.Silent(x.base, x.http)
+		r.a.readTime = x.readTime()
+		if !errors.Is(ctx.Err(), context.Canceled) {
+			d.manners.Silent(x.base, x.http)
+		}
 	}
 	if ctx.Err() == nil || r.err != nil {
 		return r.a, r.err
 	}
-	return result{}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
+	return result{readTime: r.a.readTime}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
 }
 
 // tryDrivers tries the configured drivers in order, until one supports the BMC.

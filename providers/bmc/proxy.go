@@ -17,13 +17,16 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
 const (
-	// logOutTimeout limits a logout, which may continue after the call has returned.
-	logOutTimeout = 500 * time.Millisecond
+	// loginGrace is how long a login continues after the call has ended, because the BMC may still open the session.
+	loginGrace = 15 * time.Second
+	// requestsPerReading counts the requests that bmclib needs to log in and read the power state.
+	requestsPerReading = 5
 	// maxBytes limits the responses of one call. providers.DefaultMaxBody limits each of them.
 	maxBytes = 32 << 20
 	// codeNoObject is the error code that replaces a response on which bmclib would panic.
@@ -40,11 +43,14 @@ var (
 // a document is null. The proxy sends its requests through providers.HTTP and filters the
 // responses.
 type proxy struct {
-	base string
-	http *providers.HTTP
+	base    string
+	http    *providers.HTTP
+	ctx     context.Context
+	logouts *logouts.Queue
+	// loggingIn waits for a login that is in flight.
+	loggingIn sync.WaitGroup
 
 	mu     sync.Mutex
-	ctx    context.Context // applies to new requests
 	pipes  map[net.Conn]bool
 	got    int
 	failed error // the first failure of a request
@@ -57,6 +63,11 @@ type proxy struct {
 	proved *redfishdoc.System
 	// loginStatus is the status of the response to the login, or 0.
 	loginStatus int
+	// token and session are the X-Auth-Token and the path of the open session.
+	token, session string
+	// responses counts the complete responses, and waited sums their response times.
+	responses int
+	waited    time.Duration
 	// trustedUntil is the certificate's expiry, if that is verified.
 	trustedUntil time.Time
 }
@@ -66,7 +77,7 @@ type proxy struct {
 func newProxy(ctx context.Context, address string, cfg *tls.Config, d *driver) *proxy {
 	base := "https://" + address
 	return &proxy{
-		ctx: ctx, base: base, http: d.manners.HTTP(base, cfg, 0, d.front.Now), pipes: map[net.Conn]bool{},
+		ctx: ctx, base: base, logouts: &d.logouts, http: d.manners.HTTP(base, cfg, 0, d.front.Now).WithDial(d.dial), pipes: map[net.Conn]bool{},
 	}
 }
 
@@ -132,15 +143,27 @@ func (x *proxy) serve(conn net.Conn) {
 	}
 }
 
-// forward sends a request to the BMC. After a request has failed, it sends only the logout, so that
+// forward sends a request to the BMC. After a request has failed, it sends nothing more, so that
 // an unreachable BMC is not queried dozens of times.
 func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error) {
-	x.mu.Lock()
+	if req.Method == http.MethodDelete { // close logs out, because bmclib gives up too early
+		return providers.Answer{Status: http.StatusNoContent, Header: http.Header{}}, nil
+	}
 	ctx := x.ctx
+	x.mu.Lock()
 	if req.Method == http.MethodPost && x.proved != nil && x.failed == nil {
 		x.failed = x.checkCommand(req.URL.EscapedPath())
 	}
-	over := x.closed || x.failed != nil && req.Method != http.MethodDelete
+	over := x.closed || x.failed != nil || ctx.Err() != nil
+	login := req.Method == http.MethodPost && x.proved == nil
+	if login && !over {
+		x.loggingIn.Add(1)
+		defer x.loggingIn.Done()
+		end, _ := ctx.Deadline()
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), end.Add(loginGrace))
+		defer cancel()
+	}
 	x.mu.Unlock()
 	if over {
 		return providers.Answer{}, errAborted
@@ -164,7 +187,7 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a, err = send(req.URL.RequestURI()) // 412 and 428 mean that nothing was done
 	}
 	if token := a.Header.Get("X-Auth-Token"); token != "" && req.Method == http.MethodPost {
-		// gofish knows a session only by its Location, and would otherwise leave it open.
+		// gofish knows a session only by its Location, which some BMCs omit.
 		a.Header.Set("Location", redfishapi.SessionPath(path, a.Header, a.Body))
 	}
 	a.Body = redfishapi.Readable(a.Body)
@@ -176,6 +199,13 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	defer x.mu.Unlock()
 	x.trustedUntil = a.TrustedUntil
 	x.got += len(a.Body)
+	if a.Status != 0 {
+		x.responses++
+		x.waited += a.AnsweredAt.Sub(a.AskedAt)
+	}
+	if token := a.Header.Get("X-Auth-Token"); login && token != "" {
+		x.token, x.session = token, a.Header.Get("Location")
+	}
 	if err == nil && x.got > maxBytes {
 		err = errTooMuchData
 	}
@@ -190,7 +220,7 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a.Status, a.Body = http.StatusBadGateway, noObject(req.URL.Path)
 	case isDocument:
 		a.Body = x.recordSystem(path, a.Body)
-	case req.Method == http.MethodPost && x.loginStatus == 0:
+	case login && x.loginStatus == 0:
 		x.loginStatus = a.Status
 	}
 	return a, nil
@@ -221,25 +251,40 @@ func noObject(path string) []byte {
 	return b
 }
 
-// extendForLogOut detaches the proxy from the call's context for logOutTimeout. It forwards only the
-// logout from then on, because a command that bmclib has abandoned may still be in a pipe.
-func (x *proxy) extendForLogOut() context.CancelFunc {
-	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
-	x.mu.Lock()
-	x.ctx, x.failed = ctx, errAborted
-	x.mu.Unlock()
-	return cancel
-}
-
-// close closes all connections.
+// close stops forwarding, because a command that bmclib has abandoned may still be in a pipe. It then logs out, even if the
+// call has ended.
 func (x *proxy) close() {
 	x.mu.Lock()
-	defer x.mu.Unlock()
 	x.closed = true
 	for c := range x.pipes {
 		_ = c.Close()
 	}
-	x.http.Close()
+	x.mu.Unlock()
+	x.loggingIn.Wait()
+	if x.session == "" {
+		x.http.Close()
+		return
+	}
+	x.logouts.End(x.ctx, x.base, x.logOut)
+}
+
+// logOut makes one attempt to close the session, and returns the response's status or 0.
+func (x *proxy) logOut(ctx context.Context) int {
+	defer x.http.Close()
+	r := providers.Request{Method: http.MethodDelete, URL: x.base + x.session, Header: http.Header{"Accept": {"application/json"}, "X-Auth-Token": {x.token}}}
+	a, _ := x.http.Do(ctx, r)
+	if to := redfishapi.Slash(x.base, x.session, a.Status, a.Header.Get("Location")); to != "" {
+		r.URL = x.base + to
+		a, _ = x.http.Do(ctx, r)
+	}
+	return a.Status
+}
+
+// readTime estimates the duration of a whole reading from the responses so far.
+func (x *proxy) readTime() time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return max(x.waited, x.waited*requestsPerReading/time.Duration(max(x.responses, 1)))
 }
 
 // failure returns the first transport error, or nil.

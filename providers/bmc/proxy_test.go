@@ -27,12 +27,10 @@ func TestOnlyTheLogOutOutlivesTheCall(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		x := newProxy(ctx, srv.Listener.Addr().String(), cfg, &driver{front: providers.Front{Now: time.Now}})
-		cancel = x.extendForLogOut()
 		_, err := x.forward(httptest.NewRequestWithContext(ctx, method, "/redfish/v1/x", nil), nil)
 		if (err == nil) != (method == http.MethodDelete) {
 			t.Errorf("%s: got %v, want only DELETE to succeed", method, err)
 		}
-		cancel()
 		x.close()
 	}
 }

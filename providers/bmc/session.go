@@ -41,14 +41,13 @@ type wrongVendorError struct{ text string }
 
 func (e *wrongVendorError) Error() string { return e.text }
 
-// run logs in, calls f and logs out. It calls the driver directly, because bmclib's client divides
+// run logs in and calls f. It calls the driver directly, because bmclib's client divides
 // the deadline among all drivers and runs them in goroutines, where a panic ends the process.
 func (s *session) run(ctx context.Context, left int, f func(context.Context) error) error {
 	opener, ok := s.driver.(lib.Opener)
 	if !ok {
 		return problemf(fencing.Failed, "bmclib has no driver %s", s.name)
 	}
-	defer s.close()
 	open := ctx
 	cancel := context.CancelFunc(func() {})
 	if d, ok := ctx.Deadline(); ok && left > 1 {
@@ -80,19 +79,6 @@ func (s *session) explainLogIn(ctx context.Context, err error) error {
 // isWrongVendor recognizes the openbmc driver's error, which has no exported value.
 func isWrongVendor(driver string, err error) bool {
 	return driver == "openbmc" && err.Error() == "not an OpenBMC device"
-}
-
-// close logs out, even if the call's context has ended.
-func (s *session) close() {
-	closer, ok := s.driver.(lib.Closer)
-	if !ok {
-		return
-	}
-	defer s.x.extendForLogOut()()
-	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
-	defer cancel()
-	defer func() { _ = recover() }() // some drivers panic if they were never opened
-	_ = closer.Close(ctx)
 }
 
 // power reads the system into a. bmclib's power state counts only if the strict parser agrees.

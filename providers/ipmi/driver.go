@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -37,6 +38,12 @@ type driver struct {
 	logins *logins.Guard
 	// links keeps one session per machine for readings, because BMCs log each login.
 	links providers.Kept[linkKey, *link]
+
+	mu sync.Mutex
+	// latencies has an entry for each address.
+	latencies map[string]*latency
+	// surveyLogins has the result of Survey's own login, until CheckLogin takes it.
+	surveyLogins map[linkKey]error
 }
 
 // New returns the driver for one provider entry.
@@ -49,6 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
 	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
+	d.latencies, d.surveyLogins = map[string]*latency{}, map[linkKey]error{}
 	d.links.For = o.keep()
 	d.links.End = func(ctx context.Context, l *link) { l.disconnect(ctx) }
 	return d, nil
@@ -56,9 +64,14 @@ func New(s providers.Settings) (providers.Driver, error) {
 
 // Read returns the machine's identity and power state.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
+	return d.readKept(ctx, m, d.observe)
+}
+
+// readKept returns the reading that observe takes in the machine's kept session.
+func (d *driver) readKept(ctx context.Context, m providers.Machine, observe func(context.Context, *session, *fencing.Reading) error) fencing.Reading {
 	return d.reading(m, func(r *fencing.Reading) error {
 		return d.withLink(ctx, m, func(ctx context.Context, l *link) error {
-			err := d.observe(ctx, l.session, r)
+			err := observe(ctx, l.session, r)
 			if r.Power == fencing.On {
 				l.restartedAfter = time.Time{} // the BMC knows the power state again
 			}
@@ -69,59 +82,6 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 			return err
 		})
 	})
-}
-
-// Survey is like Read, but logs in again, because an open session outlasts a changed password. If
-// powerOff is set, it tests the account by opening the session at the power-off privilege level.
-// Get User Access would be less reliable, because BMCs differ in what they permit and in who may
-// query it.
-func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (r fencing.Reading, a fencing.Access) {
-	read := func(level string) fencing.Reading {
-		return d.reading(m, func(r *fencing.Reading) error {
-			return d.withSession(ctx, m, level, func(ctx context.Context, s *session) error {
-				err := d.observe(ctx, s, r)
-				if match, _ := m.Expected.Match(r.Identity); match == fencing.IdentityMismatch {
-					a.Foreseen = s.mismatchAdvice()
-				} else if err == nil {
-					a.Foreseen = d.settingWarning(ctx, s, r.Power)
-				}
-				return err
-			})
-		})
-	}
-	if !powerOff {
-		r = read(d.opts.Privilege)
-		return r, a
-	}
-	r = read(d.opts.PowerOffPrivilege)
-	switch {
-	case r.Failure.Kind == fencing.Forbidden:
-		a.PowerOff = fencing.Denied
-		a.Account = r.Failure.Message
-		r = read(d.opts.Privilege)
-	case !r.Failed():
-		a.PowerOff = fencing.Permitted
-		a.Account = "level " + d.opts.PowerOffPrivilege
-	}
-	return r, a
-}
-
-// settingWarning returns the option to set if this BMC would respond slowly, or would report a
-// wrong state once the machine is off. Otherwise it returns "".
-func (d *driver) settingWarning(ctx context.Context, s *session, power fencing.PowerState) string {
-	if s.silent != 0 {
-		return fmt.Sprintf("the BMC does not respond to cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
-	}
-	if power != fencing.On || d.opts.IgnoreACPIPowerState {
-		return ""
-	}
-	switch state, err := s.acpi(ctx); {
-	case providers.KindOf(err) == fencing.Malformed:
-		return err.Error()
-	case err == nil && state.power == fencing.Suspended:
-		return fmt.Sprintf("the BMC reports ACPI %s for a running machine, and would also report it when the machine is off; set ignoreACPIPowerState", state.word)
-	}
-	return ""
 }
 
 // reading returns the reading that query fills in, or its failure.

@@ -61,7 +61,7 @@ func (d *driver) withLink(ctx context.Context, m providers.Machine, f func(conte
 		if err == nil {
 			err = f(ctx, l)
 		}
-		if l.session != nil && !l.session.reusable(began, err) {
+		if l.session != nil && !l.session.reusable(began, err) && !l.session.cutShort(ctx) {
 			l.disconnect(ctx)
 		}
 		return l
@@ -85,6 +85,11 @@ func (s *session) reusable(began time.Time, err error) bool {
 	return s.respondedAt.Before(began) // otherwise the error may be specific to this session
 }
 
+// cutShort reports whether ctx ended while the BMC was still responding. A slow BMC may need one reading for the login alone.
+func (s *session) cutShort(ctx context.Context) bool {
+	return contextErr(ctx) != nil && !s.unordered && time.Since(s.respondedAt) <= 2*s.socket.latency.patience()
+}
+
 // connect reads the identity in the link's session, or in a new one if the BMC does not respond.
 func (d *driver) connect(ctx context.Context, key linkKey, l *link) error {
 	if l.session != nil && time.Since(l.session.respondedAt) > d.links.For {
@@ -92,7 +97,7 @@ func (d *driver) connect(ctx context.Context, key linkKey, l *link) error {
 	}
 	if l.session != nil {
 		responded, err := d.resume(ctx, l.session, resumeTimeout)
-		if responded {
+		if responded || contextErr(ctx) != nil {
 			return err
 		}
 	}
@@ -113,12 +118,12 @@ func (d *driver) connect(ctx context.Context, key linkKey, l *link) error {
 	return d.identify(ctx, s)
 }
 
-// resume reads the identity in a kept session. It leaves most of ctx's time for a new login.
+// resume reads the identity in a kept session. Unless the BMC is slow, it leaves most of ctx's time for a new login.
 func (d *driver) resume(ctx context.Context, s *session, limit time.Duration) (responded bool, err error) {
 	end, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(limit, time.Until(end)/3))
+	ctx, cancel := context.WithTimeout(ctx, max(min(limit, time.Until(end)/3), s.socket.latency.patience()))
 	defer cancel()
-	s.resumed = true
+	s.resumed = s.responses >= 2
 	s.socket.retryWait = 0 // a lost packet must not slow down all later readings
 	before := s.responses
 	err = d.identify(ctx, s)
@@ -176,6 +181,7 @@ func (d *driver) logIn(ctx context.Context, key linkKey, level string) (s *sessi
 	if err != nil {
 		return nil, err
 	}
+	l.latency = d.latencyOf(key.address)
 	err = d.logins.Do(key.address, key.creds, func() (err error) {
 		s, err = openSession(ctx, l, key.creds, levels[level], d.opts.CipherSuites)
 		return err

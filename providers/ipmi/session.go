@@ -46,8 +46,8 @@ type session struct {
 	responses   int
 	respondedAt time.Time
 	bmcSeq      uint32
-	// unordered is set if the BMC does not number its packets. resumed is set from the second
-	// reading on, which requires that it does.
+	// unordered is set if the BMC does not number its packets. resumed is set in later readings,
+	// once two responses have shown that it does.
 	unordered, resumed bool
 }
 
@@ -102,7 +102,7 @@ func (s *session) propose(ctx context.Context, last bool) error {
 	if end, ok := ctx.Deadline(); ok && !last {
 		if left := time.Until(end); left > 2*probeTimeout {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, max(probeTimeout, left/4))
+			ctx, cancel = context.WithTimeout(ctx, max(probeTimeout, left/4, s.socket.latency.patience()))
 			defer cancel()
 		}
 	}
@@ -271,7 +271,7 @@ func (s *session) rakp34(ctx context.Context) error {
 	}
 	s.keys.k1 = k1
 	s.keys.k2 = k2
-	s.active = true
+	s.active, s.respondedAt = true, time.Now()
 	providers.Record(ctx, func() providers.Exchange {
 		return providers.Exchange{Question: "RAKP Message 2, GUID", Body: fmt.Appendf(nil, "00 % x", s.guid)}
 	})

@@ -29,6 +29,7 @@ type socket struct {
 	// BMC would be overloaded, and could never complete the login, which accepts only the response
 	// to the latest retransmission.
 	retryWait time.Duration
+	latency   *latency
 }
 
 func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, error) {
@@ -36,7 +37,7 @@ func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, er
 	if err != nil {
 		return nil, providers.Problemf(providers.ClassifyNetwork(err), "cannot reach the BMC; check the address and the network: %v", err)
 	}
-	return &socket{conn: conn}, nil
+	return &socket{conn: conn, latency: &latency{}}, nil
 }
 
 func (l *socket) close() { _ = l.conn.Close() }
@@ -56,7 +57,7 @@ func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte,
 	var lastIgnored error
 	ignored := 0
 	begin := time.Now()
-	for wait, sent := max(initialRetryWait, l.retryWait), 1; ; wait, sent = wait*3/2, sent+1 {
+	for wait, sent := max(initialRetryWait, l.retryWait, l.latency.patience()), 1; ; wait, sent = wait*3/2, sent+1 {
 		if contextErr(ctx) != nil {
 			return timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
 		}
@@ -83,6 +84,7 @@ func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte,
 			err = accept(buf[:n])
 			if !errors.Is(err, errUnrelated) {
 				l.retryWait = max(l.retryWait, time.Since(begin)*5/4)
+				l.latency.record(time.Since(begin))
 				return err
 			}
 			ignored++
