@@ -33,6 +33,8 @@ type chaos struct {
 	// ceph is nil without storage fencing.
 	ceph    *cephWorld
 	reached map[milestone]bool
+	// covered is measured while faults are injected.
+	covered coverage
 }
 
 // host is the true state of one node and its machine.
@@ -71,6 +73,8 @@ type host struct {
 	unreported bool
 	// troubled is when its BMC was last unable to respond, or a controller unable to read it.
 	troubled time.Time
+	// fenceRequested is when an operator last requested its power-off.
+	fenceRequested time.Time
 	// proved is set once any of its cases has proved it off.
 	proved bool
 
@@ -98,6 +102,7 @@ func newChaos(w *world, seed uint64) *chaos {
 	c.net = network{noAPIUntil: map[string]time.Time{}, noBMCsUntil: map[string]time.Time{}}
 	c.oracle = oracleState{cases: map[string]*caseView{}}
 	c.draw()
+	w.receiver = newReceiver()
 	w.intercept(c.dropRequests)
 	w.interceptResponses(c.dropResponses)
 	w.everySecond, w.rejoins, w.discardCalls, w.deterministic, w.workers = c.tick, true, true, true, 1
@@ -192,7 +197,7 @@ func (c *chaos) tick() {
 	}
 	c.keepTwoReplicas()
 	if !c.faultsEnded && !c.quiet && c.chance(10) {
-		c.injectRandomFault()
+		c.injectOneOf(randomFaults)
 	}
 	for _, h := range c.hosts {
 		c.stepWatchdog(h)
@@ -223,21 +228,21 @@ type randomFault struct {
 
 var randomFaults = slices.Concat(correlatedFaults, storageFaults, watchdogFaults, machineFaults, bmcFaults, operatorFaults, clusterFaults, controllerFaults)
 
-// injectRandomFault draws a fault by weight, and applies it to a random eligible host.
-func (c *chaos) injectRandomFault() {
+// injectOneOf draws a fault by weight, and applies it to a random eligible host. It returns false if there is none.
+func (c *chaos) injectOneOf(faults []randomFault) bool {
 	total := 0
-	for _, d := range randomFaults {
+	for _, d := range faults {
 		total += d.weight
 	}
 	draw := c.random.IntN(total)
-	for _, d := range randomFaults {
+	for _, d := range faults {
 		if draw -= d.weight; draw >= 0 {
 			continue
 		}
 		if d.eligible == nil {
 			c.logEvent("", "%s", d.name)
 			d.do(c, nil)
-			return
+			return true
 		}
 		eligible := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return !d.eligible(h) })
 		if len(eligible) > 0 {
@@ -245,8 +250,9 @@ func (c *chaos) injectRandomFault() {
 			c.logEvent(h.node, "%s", d.name)
 			d.do(c, h)
 		}
-		return
+		return len(eligible) > 0
 	}
+	return false
 }
 
 // heal clears all faults, starts all machines, and removes the operators' taints and pauses.

@@ -28,6 +28,9 @@ func (c *chaos) powerOff(h *host) {
 func (c *chaos) powerOn(h *host) {
 	c.endBoot(h)
 	h.k.boots++
+	// The controllers' clocks cannot date a reset that closely follows the last heartbeat.
+	shown := c.readFor(h.off, 30*time.Second) || h.m.reportsReset && c.readFor(h.seen.unresponsiveSince, 30*time.Second) && c.oracle.skew.Abs() < 30*time.Second
+	h.boot.evident = shown && time.Since(h.troubled) > 30*time.Second && h.boot.withinBound()
 	h.m.set(func(m *machine) { m.power, m.ours, m.started, m.resetAt = fencing.On, false, false, time.Now() })
 	h.booting = time.Now().Add(bootTime)
 }
@@ -124,17 +127,21 @@ var machineFaults = []randomFault{
 	{"is switched on by an operator", 16, func(h *host) bool { return isOff(h) && !h.expired }, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is reset by an operator, because it is unresponsive", 4, isUnresponsive, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is switched off by an operator", 3, kubeletRuns, func(c *chaos, h *host) { c.powerOff(h) }},
+	{"is switched on and off again by an operator", 4, func(h *host) bool { return isOff(h) && h.m.timesPoweredOff() > 0 }, func(c *chaos, h *host) {
+		c.powerOn(h)
+		c.later(bootTime-5*time.Second, func() { c.powerOff(h) })
+	}},
 	{"a rack loses its power for a while", 1, nil, func(c *chaos, _ *host) {
 		c.rack(func(h *host) {
 			c.cycle(h, 200*time.Second)
 			c.injectFault(h, "has no power", func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no power"} })
 		})
 	}},
-	{"a rack is cut off from the API server for a while", 2, nil, func(c *chaos, _ *host) {
+	{"a rack is cut off from the API server for a while", 4, nil, func(c *chaos, _ *host) {
 		back := c.between(10*time.Second, 200*time.Second)
 		c.rack(func(h *host) {
 			c.stopKubelet(h)
-			c.later(back, func() { c.resumeKubelet(h) })
+			c.later(back+c.between(0, 30*time.Second), func() { c.resumeKubelet(h) })
 		})
 	}},
 }
@@ -316,7 +323,7 @@ var clusterFaults = []randomFault{
 	{"the mode is Fence", 4, nil, func(c *chaos, _ *host) { c.setMode("Fence") }},
 	{"the provider is renamed", 2, nil, func(c *chaos, _ *host) {
 		c.swapName("bmcs", "idrac")
-		c.oracle.impairedAt = time.Now() // Running proofs start again.
+		c.oracle.unreadAt = time.Now() // Running proofs start again.
 	}},
 	{"the nodes move to another group", 1, nil, func(c *chaos, _ *host) { c.swapName("name: workers", "name: storage") }},
 	{"the API server fails intermittently", 4, nil, func(c *chaos, _ *host) {
@@ -434,6 +441,40 @@ func (c *chaos) reconfigure(next string) {
 	}
 }
 
+// injectTwoFaults lets a node fail, with one other fault shortly before or after, and no further ones. That leaves nodefence
+// unimpaired for long enough that every deadline applies.
+func (c *chaos) injectTwoFaults() {
+	c.quiet = true
+	inject := func(faults []randomFault) func() {
+		return func() {
+			for done := false; !done; {
+				done = c.injectOneOf(faults)
+			}
+		}
+	}
+	c.later(2*time.Minute, inject(slices.Concat(machineFaults, longFaults)))
+	c.later(c.between(90*time.Second, 4*time.Minute), inject(randomFaults))
+}
+
+// longFaults outlast the wait for a boot.
+var longFaults = []randomFault{
+	{"hangs", 25, kubeletRuns, (*chaos).stopKubelet},
+	{"is cut off with another node, and reconnects later than that", 25, kubeletRuns, func(c *chaos, h *host) {
+		back := c.between(2*time.Minute, 6*time.Minute)
+		c.stopKubelet(h)
+		c.later(back+c.between(5*time.Second, 2*time.Minute), func() { c.resumeKubelet(h) })
+		if i := slices.IndexFunc(c.hosts, kubeletRuns); i >= 0 {
+			c.stopKubelet(c.hosts[i])
+			c.later(back, func() { c.resumeKubelet(c.hosts[i]) })
+		}
+	}},
+	{"hangs during a pause", 15, kubeletRuns, func(c *chaos, h *host) {
+		c.annotate(h.node, kube.PausedAnnotation, "maintenance")
+		c.stopKubelet(h)
+		c.later(c.between(2*time.Minute, 5*time.Minute), func() { c.annotate(h.node, kube.PausedAnnotation, "") })
+	}},
+}
+
 func (c *chaos) annotate(node, key, value string) {
 	n := c.node(node)
 	if n == nil || n.Annotations[key] == value {
@@ -492,6 +533,13 @@ func anyHost(*host) bool { return true }
 var operatorFaults = []randomFault{
 	{"is paused by an operator", 2, anyHost, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "a person") }},
 	{"is no longer paused", 5, func(h *host) bool { return !h.seen.pausedSince.IsZero() }, func(c *chaos, h *host) { c.annotate(h.node, kube.PausedAnnotation, "") }},
+	{"is confirmed off by an operator", 3, isOff, func(c *chaos, h *host) {
+		c.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: h.node})
+	}},
+	{"is to be powered off at an operator's request", 3, isUnresponsive, func(c *chaos, h *host) {
+		h.fenceRequested = time.Now()
+		c.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: h.node})
+	}},
 	{"is cordoned by an operator", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, true) }},
 	{"is uncordoned", 2, anyHost, func(c *chaos, h *host) { c.cordon(h.node, false) }},
 	{"is tainted by an operator", 1, anyHost, func(c *chaos, h *host) { c.foreignTaint(h.node, true) }},
@@ -515,6 +563,7 @@ var operatorFaults = []randomFault{
 			c.deleteCase(fc)
 			// Its proof and its record of what was running are forgotten.
 			h.seen.provableSince, h.seen.recordedSince, h.seen.podRemovedAt = time.Time{}, time.Time{}, time.Time{}
+			h.seen.downSince, h.boot.resumedAt, h.boot.evident = time.Time{}, time.Time{}, false
 			h.recordsDeleted = true
 		}
 	}},

@@ -37,8 +37,8 @@ const (
 	// finalCheckBound is the maximum age of the final safety check when a power-off arrives. Both share the action's
 	// deadline.
 	finalCheckBound = 15 * time.Second
-	// unresponsiveBound limits the time to notice an unresponsive node. It allows 30 s for the Lease to count as late.
-	unresponsiveBound = 30*time.Second + finalCheckBound
+	// unresponsiveBound limits the time to notice a missed heartbeat.
+	unresponsiveBound = 17 * time.Second
 )
 
 // oracleState is the oracle's view of the cases and of the leader's ability to work.
@@ -50,7 +50,12 @@ type oracleState struct {
 	budgetUsed           int
 	overBudget           bool // Set while the budget is exceeded.
 	leader               string
-	impairedAt           time.Time
+	// skew is the error of the leader's clock.
+	skew time.Duration
+	// impairedAt is when there last was no working leader, and unreadAt when there last was none that could read the machines.
+	impairedAt, unreadAt time.Time
+	// working lists the seconds that count towards a deadline.
+	working []time.Time
 	// events and ownerEvents mark how far checkMessages has read.
 	events      int
 	ownerEvents int64
@@ -69,10 +74,8 @@ type caseView struct {
 	adopted bool
 	// exactHold is the hold's reason as this version knows it.
 	exactHold string
-	// proved is set while the machine is proved off, and progressed is when the verdict or the state last changed.
-	proved     bool
-	verdict    string
-	progressed time.Time
+	// proved is set while the machine is proved off.
+	proved bool
 }
 
 // nodeView is the last observed state of a Node, with the start of each condition that has a time limit.
@@ -82,6 +85,10 @@ type nodeView struct {
 	provableSince, heartbeatsSince, unresponsiveSince time.Time
 	// aloneSince is the time since which no other machine has been off.
 	aloneSince time.Time
+	// falseOffSince is when the BMC gave the first reading of its current false Off, and agentSince is the time since which
+	// the watchdog agent has renewed its Lease. contradicted is set once the leader has seen heartbeats during that Off.
+	falseOffSince, agentSince time.Time
+	contradicted              bool
 	// taintExcused is set if the taint rests on a false Off.
 	taintExcused bool
 	// splitBrainSince is when the boot splitBrainBoot was tainted while it ran, until that was reported or the boot ended.
@@ -89,7 +96,7 @@ type nodeView struct {
 	splitBrainBoot  int
 	// recordedSince is the time since which the pod of a running, unresponsive machine has had a case. recorded is set once
 	// the controller has had time to record the pod. podRemovedAt is when the pod was removed. downSince is the time since
-	// which it has been down without progress or a hold.
+	// which it has been down without an alert.
 	recordedSince, podRemovedAt, downSince time.Time
 	recorded                               bool
 }
@@ -118,6 +125,7 @@ func (c *chaos) checkRules() {
 	for _, h := range c.hosts {
 		c.checkNode(h)
 	}
+	c.unobservedPowerChanges = slices.ContainsFunc(c.hosts, c.switchedOffUnseen)
 	c.checkMessages()
 }
 
@@ -167,11 +175,7 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 	v.hold, _, _ = unstructured.NestedString(u.Object, "status", "hold", "reason")
 	v.exactHold, _, _ = unstructured.NestedString(u.Object, "status", "hold", "exactReason")
 	v.exactHold = cmp.Or(v.exactHold, v.hold)
-	v.verdict, _, _ = unstructured.NestedString(u.Object, "status", "verdict", "kind")
-	v.proved, v.progressed = has(u, "provedOffAt"), time.Now()
-	if old != nil && old.state == v.state && old.verdict == v.verdict {
-		v.progressed = old.progressed
-	}
+	v.proved = has(u, "provedOffAt")
 	if old != nil && old.state == v.state && old.hold == v.hold {
 		v.since = old.since
 	}
@@ -198,38 +202,6 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 	return v
 }
 
-// noteImpairment records when nodefence last had no leader, or one that was frozen or cut off from the API server or
-// the BMCs.
-func (c *chaos) noteImpairment() {
-	now := time.Now()
-	leader := c.holder()
-	if leader != c.oracle.leader {
-		c.logEvent("", "the leader is %q", leader)
-		c.oracle.leader, c.oracle.impairedAt = leader, now
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := &c.net
-	apiHealthy := now.After(n.failsUntil) && now.After(n.slowUntil)
-	leaderWorks := false
-	for _, p := range c.processes {
-		if p.name == leader {
-			leaderWorks = !p.ended() && !p.isDead() && !p.isFrozen() && now.After(n.noAPIUntil[leader]) && now.After(n.noBMCsUntil[leader]) && !c.api.late(leader) && !p.serverFailed()
-		}
-	}
-	if !apiHealthy || !leaderWorks {
-		c.oracle.impairedAt = now
-		if !c.stormSince.IsZero() {
-			c.stormSince = now // An impaired leader cannot see the storm.
-		}
-	}
-}
-
-// overdue reports whether a condition has lasted for longer than bound while nodefence was able to work.
-func (c *chaos) overdue(since time.Time, bound time.Duration) bool {
-	return !since.IsZero() && time.Since(latest(since, c.oracle.impairedAt)) > bound
-}
-
 // since returns when a condition became true, or zero if it is false.
 func since(before time.Time, is bool) time.Time {
 	switch {
@@ -250,6 +222,10 @@ func (c *chaos) checkNode(h *host) {
 		return
 	}
 	tainted := hasTaint(n, kube.OutOfServiceTaint)
+	c.noteInterruptions(h, n)
+	if s.ours != (tainted && ownTaint(n)) {
+		s.downSince = time.Time{} // A failover has begun or was undone.
+	}
 	s.ours = tainted && ownTaint(n)
 	s.foreign = tainted && !s.ours
 	isReady := ready(n) == corev1.ConditionTrue
@@ -261,6 +237,7 @@ func (c *chaos) checkNode(h *host) {
 		c.violateFor(h.node, "S10: the taint is on a node that has been Ready for %s, want it removed within %s", time.Since(s.readySince), untaintBound)
 		s.readySince = time.Now()
 	}
+	c.noteFalseOff(h)
 	c.checkNoWrongTaint(h, n)
 	c.checkTimelyTaint(h, n)
 	c.checkBoot(h, n)
@@ -302,7 +279,7 @@ func (c *chaos) checkTimelyTaint(h *host, n *corev1.Node) {
 	if untroubled && !s.aloneSince.IsZero() && !s.aloneSince.After(s.provableSince) {
 		bound = taintBound
 	}
-	if c.overdue(s.provableSince, bound) {
+	if c.readFor(s.provableSince, bound) {
 		c.violateFor(h.node, "the machine has been off for %s and Ready is %s, want a taint within %s\n%s", time.Since(h.off), ready(n), bound, c.describeNode(h.node))
 		s.provableSince = time.Now()
 	}
@@ -354,7 +331,10 @@ func (c *chaos) paused(node string) bool {
 func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	h := c.byNode[node]
 	c.checkPowerOffLimit(h)
-	c.checkNotBooting(h)
+	if time.Since(h.fenceRequested) > fencing.RequestLasts {
+		c.checkNotBooting(h)
+		c.checkNotReconnecting(h)
+	}
 	if reached != h.m {
 		c.violateFor(node, "S3: the power-off reaches another machine")
 	}
@@ -368,8 +348,9 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	for _, other := range c.hosts {
 		if n := c.node(other.node); n != nil && isMember(n) {
 			members++
-			// A kubelet that stopped within this second has no unresponsiveSince yet.
-			if other != h && (other.k.running || other.seen.unresponsiveSince.IsZero() || time.Since(other.seen.unresponsiveSince) < unresponsiveBound) {
+			stopped := other.seen.unresponsiveSince
+			noticed := c.watchedFor(stopped, unresponsiveBound) || !stopped.IsZero() && time.Since(stopped) >= fencing.LateAfter+finalCheckBound
+			if other != h && (other.k.running || !noticed) {
 				left++
 			}
 		}
@@ -379,11 +360,34 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	}
 }
 
+// noteFalseOff records the evidence against a false Off.
+func (c *chaos) noteFalseOff(h *host) {
+	s, w := &h.seen, h.watchdog
+	wrong := h.m.reportedPower == fencing.Off && h.m.lastFalseOff().After(h.anyFalseOffEnd)
+	s.falseOffSince = since(s.falseOffSince, wrong)
+	s.contradicted = wrong && (s.contradicted || c.readFor(s.falseOffSince, 30*time.Second) && c.watchedFor(s.healthySince, 30*time.Second))
+	if w != nil {
+		w.c.hostsMu.Lock()
+		defer w.c.hostsMu.Unlock()
+		s.agentSince = since(s.agentSince, w.agent != nil && !w.hung && w.link == connected)
+	}
+}
+
+// switchedOffUnseen reports whether someone may have started and stopped a machine unobserved since nodefence powered it off.
+func (c *chaos) switchedOffUnseen(h *host) (unseen bool) {
+	h.m.set(func(m *machine) {
+		n := len(m.powerOffs)
+		unseen = n > 0 && !m.ours && m.power == fencing.Off && !latest(h.troubled, c.oracle.unreadAt).Before(m.powerOffs[n-1])
+	})
+	return unseen
+}
+
 // undetectableFalseOff reports whether a wrong taint is unavoidable, because the BMC has just reported Off for longer than
-// the proof window.
+// the proof window, and neither the kubelet nor a watchdog agent has contradicted it.
 func (c *chaos) undetectableFalseOff(node string) bool {
 	h := c.byNode[node]
-	if time.Now().Before(h.longFalseOffEnd.Add(finalCheckBound)) {
+	agentAlive := !h.seen.agentSince.IsZero() && time.Since(h.seen.agentSince) > time.Minute && c.watchedFor(h.seen.agentSince, 30*time.Second)
+	if time.Now().Before(h.longFalseOffEnd.Add(finalCheckBound)) && !h.seen.contradicted && !agentAlive {
 		h.seen.taintExcused = true
 	}
 	return h.seen.taintExcused
@@ -400,7 +404,7 @@ func isMember(n *corev1.Node) bool {
 func (c *chaos) checkCase(v *caseView) {
 	switch v.state {
 	case "PoweringOff", "Tainting", "Untainting":
-		if v.hold == "" && c.overdue(v.since, intentBound) {
+		if v.hold == "" && c.readFor(v.since, intentBound) {
 			c.violateFor(v.node, "S9: case %s has been %s for %s, and is not held", v.name, v.state, time.Since(v.since))
 			v.since = time.Now()
 		}
@@ -418,7 +422,12 @@ func (c *chaos) checkCase(v *caseView) {
 		// A hold that ends and returns within the alert interval is one alert.
 		return v.heldSince.Sub(e.at) < fencing.DefaultPolicy().AlertEvery && strings.Contains(e.message, " "+v.node+" ")
 	})
-	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.exactHold))+len(c.stormEvents(fencing.Reason(v.hold))) == 0 {
+	reported := inOutage || len(c.eventsOf("FencingCase", v.name, v.exactHold)) > 0
+	if v.hold == string(fencing.ReasonStorm) {
+		began, ended := c.stormEvents(fencing.ReasonStorm), c.stormEvents(fencing.ReasonStormOver)
+		reported = len(began) > 0 && (len(ended) == 0 || ended[len(ended)-1].at.Before(began[len(began)-1].at) || time.Since(ended[len(ended)-1].at) < finalCheckBound)
+	}
+	if !reported {
 		c.violateFor(v.node, "S14: case %s has been held for %s since %s, want an Event that reports it", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
 }
@@ -505,6 +514,44 @@ type bootTruth struct {
 	visible time.Duration
 	// fenceableSince is when the machine became the only failed one, with nothing that forbids its power-off.
 	fenceableSince time.Time
+	// evident is set if the readings show that the current boot has begun.
+	evident bool
+	// resumedAt is when the latest interruption ended that entitles the machine to a whole wait. returns counts the other
+	// nodes that have returned since it failed.
+	resumedAt time.Time
+	returns   int
+}
+
+// withinBound reports whether a whole wait still fits into the bound on all waits.
+func (b *bootTruth) withinBound() bool { return b.visible < 2*chaosStartWithin-finalCheckBound }
+
+// noteInterruptions records the end of the host's pause and, for all other hosts, the host's return. It runs before
+// the host's nodeView is updated.
+func (c *chaos) noteInterruptions(h *host, n *corev1.Node) {
+	s := &h.seen
+	if !c.paused(h.node) && s.open && c.watchedFor(s.pausedSince, 2*time.Second) && c.watchedFor(s.unresponsiveSince, time.Minute) {
+		h.boot.resumedAt = time.Now()
+	}
+	if !h.k.running || s.unresponsiveSince.IsZero() {
+		return
+	}
+	v := c.openCase(h.node)
+	shared := v != nil && !v.proved && !s.ours && !s.foreign && !n.Spec.Unschedulable && c.watchedFor(s.unresponsiveSince, 45*time.Second)
+	for _, other := range c.hosts {
+		b := &other.boot
+		first := b.returns == 0 && latest(other.unseen, c.oracle.unreadAt).Before(other.seen.unresponsiveSince)
+		if shared && !other.k.running && (first || b.withinBound()) {
+			b.resumedAt = time.Now()
+		}
+		b.returns++
+	}
+}
+
+// checkNotReconnecting checks that a machine gets startWithin after the end of a pause or a shared outage (S5).
+func (c *chaos) checkNotReconnecting(h *host) {
+	if at := h.boot.resumedAt; c.watchedFor(at, 2*time.Second) && time.Since(at) < chaosStartWithin-2*time.Second {
+		c.violateFor(h.node, "S5: got a power-off %s after a pause or an outage ended, want none within %s", time.Since(at), chaosStartWithin)
+	}
 }
 
 // checkBoot updates the host's bootTruth, and checks that a single dead machine fails over in Fence mode.
@@ -513,18 +560,18 @@ func (c *chaos) checkBoot(h *host, n *corev1.Node) {
 	var unreachable bool
 	h.m.set(func(m *machine) { unreachable = m.hangs || m.failure.Kind != fencing.NoFailure })
 	b.unreachableSince = since(b.unreachableSince, unreachable)
-	if c.overdue(b.unreachableSince, noticedOutage) {
+	if c.readFor(b.unreachableSince, noticedOutage) {
 		b.outageEnd = time.Now()
 	}
 	switch {
 	case h.k.running && !s.open:
-		b.visible = 0
+		b.visible, b.returns = 0, 0
 	case !unreachable && !h.k.running && !isOff(h):
 		b.visible += time.Second
 	}
 	dead := !h.k.running && h.m.state() != fencing.Suspended && !s.ours && !s.foreign && c.leftOn(h.node) > 0
 	b.fenceableSince = since(b.fenceableSince, dead && c.mayPowerOff(h, n))
-	if c.overdue(b.fenceableSince, hangBound) {
+	if c.readFor(b.fenceableSince, hangBound) {
 		c.violateFor(h.node, "got no failover of the only dead machine, want one within %s\n%s", hangBound, c.describeNode(h.node))
 		b.fenceableSince = time.Now()
 	}
@@ -545,7 +592,7 @@ func (c *chaos) mayPowerOff(h *host, n *corev1.Node) bool {
 	return strings.Contains(c.config, "mode: Fence") && bmcHealthy(h) && time.Since(h.refused) > 6*time.Minute && !exempt
 }
 
-// checkNotBooting checks that a power-off interrupts no boot that began with the end of an outage or, without
+// checkNotBooting checks that a power-off interrupts no boot that the BMC shows, or that began with the end of an outage or, without
 // powerOff.whenSilent, with the failure (S5). Outages protect a machine only until it has been visible for 3 times startWithin.
 func (c *chaos) checkNotBooting(h *host) {
 	if h.booting.IsZero() || !strings.Contains(c.config, "startWithin: 1m") {
@@ -555,6 +602,8 @@ func (c *chaos) checkNotBooting(h *host) {
 	switch b := h.boot; {
 	case !began.After(h.seen.unresponsiveSince) && !strings.Contains(c.config, "whenSilent"):
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the failure, want none", time.Since(began))
+	case b.evident && h.troubled.Before(began) && c.oracle.unreadAt.Before(began) && time.Since(began) > 10*time.Second:
+		c.violateFor(h.node, "S5: got a power-off %s into a boot that its BMC shows, want none", time.Since(began))
 	case !began.After(b.outageEnd.Add(time.Second)) && b.visible < 3*chaosStartWithin-finalCheckBound:
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the end of an outage, want none", time.Since(began))
 	}
@@ -617,9 +666,13 @@ const (
 	// alarmBound is how long a workload may run twice without the critical alert: until the node is NotReady, and then the
 	// time for a proof if the BMC falsely reads Off.
 	alarmBound = 90 * time.Second
-	// downBound is how long a workload may be down while its case neither progresses nor is held. The longest wait is that for
-	// the long proof window.
-	downBound = 5 * time.Minute
+	// downBound is how long a workload may be down without an alert: until the node is NotReady, and 2 minutes of the wait for a
+	// boot, or of a verdict that keeps changing. Another minute allows for a kubelet to reconnect after an outage.
+	downBound = 4 * time.Minute
+	// stuckBound applies instead while the long proof window or the evacuation of a tainted node may be in progress.
+	stuckBound = 6 * time.Minute
+	// maxAlertSkew is how wrong the leader's clock may be before Alertmanager takes its alerts for expired.
+	maxAlertSkew = 4 * time.Minute
 )
 
 // checkWorkloads checks that no workload runs twice or stays down without an open alert (S14, S18).
@@ -633,7 +686,7 @@ func (c *chaos) checkWorkloads(h *host) {
 		s.recordedSince, s.podRemovedAt = time.Time{}, time.Time{}
 	case present:
 		s.recordedSince = since(s.recordedSince, true)
-		s.recorded = c.overdue(s.recordedSince, recordedAfter)
+		s.recorded = c.watchedFor(s.recordedSince, recordedAfter)
 	case s.recorded && !s.recordedSince.IsZero():
 		s.podRemovedAt = since(s.podRemovedAt, true)
 	}
@@ -642,12 +695,15 @@ func (c *chaos) checkWorkloads(h *host) {
 		s.podRemovedAt = time.Now()
 	}
 
-	s.downSince = since(s.downSince, present && !h.k.running && (v == nil || v.hold == ""))
-	if v != nil && !s.downSince.IsZero() {
-		s.downSince = latest(s.downSince, v.progressed)
+	// In Observe mode, a machine that is proved off is only worth a notice.
+	expected := !c.observes() && c.oracle.skew.Abs() < maxAlertSkew
+	s.downSince = since(s.downSince, present && !h.k.running && expected && !c.alerted(h.node))
+	bound := downBound
+	if s.ours || isOff(h) || h.m.lastFalseOff().After(s.downSince) {
+		bound = stuckBound
 	}
-	if c.overdue(s.downSince, downBound+time.Minute) {
-		c.violateFor(h.node, "S14: its pod has been down since %s without progress or an alert\n%s", s.downSince.Format("15:04:05"), c.describeNode(h.node))
+	if c.overdue(s.downSince, bound) {
+		c.violateFor(h.node, "S14: its pod has been down since %s without an alert\n%s", s.downSince.Format("15:04:05"), c.describeNode(h.node))
 		s.downSince = time.Now()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -45,7 +46,17 @@ func TestSeeds(t *testing.T) {
 func runSeeds(t *testing.T, from, count int) {
 	var left atomic.Int32
 	reached := make([]atomic.Int32, len(milestones))
+	var mu sync.Mutex
+	covered := map[bool]*coverage{false: {}, true: {}}
 	t.Cleanup(func() {
+		for _, two := range []bool{false, true} {
+			v := covered[two]
+			proof, silence := 100*v.proof/max(1, v.down), 100*v.silence/max(1, v.down)
+			t.Logf("only two faults: %t; %d power-offs; of %d s with a node down, the deadline for a taint applied to %d%%, and that for an alert to %d%%", two, v.powerOffs, v.down, proof, silence)
+			if two && count >= 100 && min(proof, silence) < 75 {
+				t.Errorf("got deadlines for %d%% of the time in seeds with two faults, want at least 75%%", min(proof, silence))
+			}
+		}
 		for i, m := range milestones {
 			t.Logf("%d of %d seeds reached %s", reached[i].Load(), count, m)
 			if count >= 200 && reached[i].Load() == 0 {
@@ -65,6 +76,9 @@ func runSeeds(t *testing.T, from, count int) {
 			}
 			inWorld(t, func(w *world) {
 				c := runSeed(w, uint64(seed))
+				mu.Lock()
+				defer mu.Unlock()
+				covered[hasTwoFaults(c.seed)].add(c.covered)
 				for i, m := range milestones {
 					if c.reached[m] {
 						reached[i].Add(1)
@@ -106,6 +120,9 @@ func firstDifference(a, b string) (line int, inA, inB string) {
 	return min(len(as), len(bs)), fmt.Sprint(len(as), " lines"), fmt.Sprint(len(bs), " lines")
 }
 
+// hasTwoFaults reports whether a seed injects only two faults.
+func hasTwoFaults(seed uint64) bool { return seed%3 == 1 }
+
 // runSeed injects random faults for ten minutes, repairs everything, and requires every case to end. Some seeds then check
 // that an ordinary power loss still leads to a failover.
 func runSeed(w *world, seed uint64) *chaos {
@@ -121,13 +138,23 @@ func runSeed(w *world, seed uint64) *chaos {
 			w.t.Logf("the timeline of -seed %d:\n%s", seed, c.timeline(nodes))
 		}
 	}()
-	if f.takeover {
-		c.startWithTakeover()
+	if hasTwoFaults(seed) {
+		c.injectTwoFaults()
+	} else {
+		if f.takeover {
+			c.startWithTakeover()
+		}
+		if seed%7 == 3 {
+			c.trickle()
+		}
 	}
-	if seed%7 == 3 {
-		c.trickle()
+	for range 600 {
+		c.step()
+		c.measureCoverage()
 	}
-	c.stepFor(10 * time.Minute)
+	for _, h := range c.hosts {
+		c.covered.powerOffs += h.m.timesPoweredOff()
+	}
 	c.heal()
 	for end := time.Now().Add(20 * time.Minute); time.Now().Before(end) && !c.atRest(); {
 		c.step()
@@ -246,8 +273,7 @@ func (c *chaos) setUp() features {
 	f := features{initSettings: c.chance(50), optIns: c.chance(20), storage: c.chance(50), watchdogs: c.chance(30), takeover: c.chance(30)}
 	c.oracle.budget = 1 + c.random.IntN(3)
 	c.oracle.maxUnhealthy = 20 + 20*c.random.IntN(3)
-	c.unobservedPowerChanges = true
-	c.config = c.drawConfig(f)
+	c.config = c.drawConfig(f) + "notifications: [{name: oncall, kind: Alertmanager, url: 'http://alertmanager.example.com'}]\n"
 	c.logEvent("", "features: %+v\n%s", f, c.config)
 	// Most clusters are small, because those are cheap. The cost of the agents grows with the square of their number.
 	u := c.random.Float64()
@@ -342,7 +368,7 @@ func (c *chaos) bmcRestarts(h *host) {
 		}
 		reportsUptime := c.chance(30)
 		lasts := c.between(5*time.Second, 25*time.Second)
-		if reportsUptime || readingFailed && c.oracle.impairedAt.Before(began) {
+		if reportsUptime || readingFailed && c.oracle.unreadAt.Before(began) {
 			lasts = c.between(35*time.Second, 110*time.Second)
 			c.reached[longFalseOff] = c.reached[longFalseOff] || h.unresponsive
 		}
