@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// renewals follows the renewals of the lease, by this process's clock. It has no influence on the election.
+// renewals follows the renewals of the lease, by this process's clock. It has no influence on who is elected.
 type renewals struct {
 	mu sync.Mutex
 	// holder and renewed identify the last renewal, and seen is when this process first saw it.
@@ -27,6 +27,8 @@ type renewals struct {
 	changed time.Time
 	// failure is why this process has failed to write the lease since then, or nil.
 	failure error
+	// failingSince is when the first of those failures occurred.
+	failingSince time.Time
 	// sent is when the write in progress began, or zero.
 	sent time.Time
 }
@@ -67,6 +69,12 @@ func (e *Election) noteWrite(sent time.Time) (done func(error)) {
 	return func(err error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		switch now := e.now(); {
+		case r.failure == nil:
+			r.failingSince = now
+		case err == nil && e.lost(r.failingSince, now):
+			e.regained.Store(&now) // The kubelets could not renew their Leases either, even if reads and watches worked.
+		}
 		r.sent, r.failure = time.Time{}, err
 		if err == nil {
 			r.changed = e.now()

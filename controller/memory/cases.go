@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -325,10 +326,10 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 		if c := &p.Case; c.Hold.ToldForAll() || c.State == fencing.Suspected && c.Hold.Reason != fencing.ReasonNothingToMove {
 			down = append(down, node)
 		}
-		switch h := p.Case.Hold; { // max picks the same message each time.
+		switch h := p.Case.Hold; { // min and max pick the same message each time.
 		case h.Reason == fencing.ReasonStorm:
 			seen.Holding++
-			seen.Why = max(seen.Why, h.Message)
+			seen.Why = min(cmp.Or(seen.Why, h.Message), h.Message) // The alert must announce the earliest power-off.
 		case h.ToldForAll():
 			seen.Waiting = append(seen.Waiting, node)
 			seen.WaitingFor = max(seen.WaitingFor, h.Message)
