@@ -142,6 +142,9 @@ func (w *world) start() *process {
 	p.config = config.NewStore(p.parse(w.config))
 	p.dumps = machines.NewDumps(metrics, nil)
 	p.hosts = w.dns.newCache()
+	if w.product != nil {
+		w.product.attach(p)
+	}
 	election := w.election
 	election.Namespace, election.Identity = electionNamespace, p.name
 	p.ctl, err = controller.NewRunner(controller.Settings{
@@ -167,7 +170,11 @@ func (w *world) start() *process {
 
 func (p *process) parse(text string) *config.Configuration {
 	p.w.t.Helper()
-	c, err := config.Parse([]byte(text), providers.Registry{driverName: func(providers.Settings) (providers.Driver, error) { return scriptedDriver{p}, nil }, "watchdog": p.newWatchdogDriver})
+	drivers := providers.Registry{driverName: func(providers.Settings) (providers.Driver, error) { return scriptedDriver{p}, nil }, "watchdog": p.newWatchdogDriver}
+	if p.w.product != nil {
+		drivers = p.w.product.drivers(p)
+	}
+	c, err := config.Parse([]byte(text), drivers)
 	if err != nil {
 		p.w.t.Fatal(err)
 	}

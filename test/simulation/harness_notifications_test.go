@@ -159,9 +159,16 @@ func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
 	events := &recorder{w: p.w}
 	return recordingNotifier{r: p.w.receiver, Notifier: notify.New(notify.Settings{
 		Channels: func() []config.Channel { return p.config.Load().Notifications }, Secrets: kube.SecretReader{Client: api},
-		Metrics: m, Log: log, Now: p.now, Connect: func(*tls.Config) notify.Connection { return connection{p} },
+		Metrics: m, Log: log, Now: p.now, Connect: p.connectChannel,
 		Trouble: func(_ bool, text string) { events.Event(nil, "Warning", "NotificationsFail", text) },
 	})}
+}
+
+func (p *process) connectChannel(cfg *tls.Config) notify.Connection {
+	if p.w.product == nil {
+		return connection{p}
+	}
+	return providers.NewHTTP(cfg, 0, p.now).WithDial(p.w.product.dialer(p).Dialer(true))
 }
 
 const teamChannel = "- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}\n"

@@ -114,6 +114,8 @@ type world struct {
 	deterministic bool
 	// receiver receives the notifications. It is nil if there are no channels.
 	receiver *receiver
+	// product, if set, replaces the scripted driver and the connection to the receiver.
+	product *product
 	// discardCalls disables the recording of calls and logs, which makes long simulations cheaper.
 	discardCalls bool
 

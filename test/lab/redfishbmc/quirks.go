@@ -40,6 +40,13 @@ type Quirk struct {
 // At returns the same quirk for another area.
 func (q Quirk) At(a Area) Quirk { q.area = a; return q }
 
+// When returns the same quirk, limited to the requests for which applies returns true. Calls may be concurrent.
+func (q Quirk) When(applies func() bool) Quirk {
+	answer := q.answer
+	q.answer = func(c *call) bool { return applies() && answer(c) }
+	return q
+}
+
 // Times returns the same quirk, limited to n requests.
 func (q Quirk) Times(n int64) Quirk {
 	answer := q.answer

@@ -1,0 +1,102 @@
+package simulation
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/inventory"
+	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/aws"
+	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/providers/ipmi"
+	"github.com/nodefence/nodefence/providers/proxmox"
+	"github.com/nodefence/nodefence/providers/redfish"
+	"github.com/nodefence/nodefence/providers/vsphere"
+)
+
+// account returns credentials in the form that the platform requires.
+func (p *product) account() providers.Credentials {
+	c := providers.Credentials{Username: "operator", Password: password}
+	switch p.platform {
+	case onIPMI:
+		c.Password = password[:20]
+	case onProxmox:
+		c.Username = "nodefence@pve!fencing"
+	}
+	return c
+}
+
+// drivers returns the real drivers, with a process's clock and network.
+func (p *product) drivers(of *process) providers.Registry {
+	registry := providers.Registry{}
+	for _, name := range setup.Drivers {
+		registry[name] = func(providers.Settings) (providers.Driver, error) { return nil, errors.ErrUnsupported }
+	}
+	for name, newDriver := range map[platform]providers.Factory{
+		onRedfish: redfish.New, onIPMI: ipmi.New, onProxmox: proxmox.New, onVSphere: vsphere.New, onEC2: aws.New,
+	} {
+		registry[string(name)] = func(s providers.Settings) (providers.Driver, error) {
+			s.Now, s.Dial = of.now, p.dialer(of)
+			if name == onEC2 {
+				s.Options, s.TLS.CA = []byte(`{"endpoint": "https://localhost"}`), p.ec2.CAPEM()
+			}
+			return newDriver(s)
+		}
+	}
+	return registry
+}
+
+// runInit takes the steps of nodefence init, with its default flags, and returns the configuration that it writes.
+func (p *product) runInit(entries []inventoryEntry) string {
+	var nodes []setup.Node
+	for _, name := range p.nodes {
+		n := p.node(name)
+		nodes = append(nodes, setup.Node{NodeView: config.NodeView{Name: name, Labels: n.Labels, ProviderID: n.Spec.ProviderID, SystemUUID: n.Status.NodeInfo.SystemUUID}})
+	}
+	var rows []inventory.Machine
+	for _, e := range entries {
+		if p.byName {
+			e.host = dnsName(e.host)
+		}
+		rows = append(rows, inventory.Machine{Address: e.host, Driver: string(p.platform), IPMI: p.platform == onIPMI})
+	}
+	endpoints, _ := setup.Gather(rows, nodes)
+	setup.Assign(endpoints, []setup.Account{{Name: "bmc"}})
+	for i, e := range endpoints {
+		e.Fingerprint = entries[i].fingerprint
+	}
+	workstation := &process{w: p.world, name: "workstation", hosts: hosts.NewCache(p.lookUp)}
+	visitor := setup.Visitor{Registry: p.drivers(workstation), Timeout: 20 * time.Second, Pause: time.Second, Accounts: map[string]providers.Credentials{"bmc": p.account()}}
+	machines := visitor.Visit(p.ctx, endpoints, nodes)
+	pairs := setup.Match(nodes, machines)
+	plan := setup.NewPlan(nodes, pairs, setup.Missing(nodes, endpoints, machines, pairs))
+	if len(plan.Missing) > 0 {
+		p.t.Fatalf("init found no machine for %+v; it left out %+v", plan.Missing, setup.Strays(nodes, endpoints, machines, pairs))
+	}
+	return plan.Draft(setup.Names{Namespace: electionNamespace, File: "nodefence.yaml"})
+}
+
+// configure returns init's configuration with the operator's changes: the mode and a channel. On EC2, an access key replaces
+// the pod's role.
+func (p *product) configure(entries []inventoryEntry) string {
+	p.changeSecret(func(s *corev1.Secret) {
+		s.Data["username"], s.Data["password"] = []byte(p.account().Username), []byte(p.account().Password)
+	})
+	mode := string(p.mode)
+	if p.mode == whenSilentMode {
+		mode = "Fence\n  powerOff: {whenSilent: true}"
+	}
+	text := strings.NewReplacer(
+		"  mode: Observe", "  mode: "+mode,
+		"  driver: aws\n", "  driver: aws\n  credentials: {secret: {namespace: nodefence, name: bmc}}\n",
+	).Replace(p.runInit(entries))
+	if p.edit != nil {
+		text = p.edit(text)
+	}
+	return text + "notifications:\n- {name: oncall, kind: Alertmanager, url: 'http://" + dnsName(alertmanagerHost) + "'}\n"
+}

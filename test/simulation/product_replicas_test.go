@@ -1,0 +1,217 @@
+package simulation
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/hosts"
+)
+
+// apiState is how the API server appears to a client.
+type apiState int
+
+const (
+	apiUp apiState = iota
+	// apiUnreachable leaves requests without a response, and ends the watches.
+	apiUnreachable
+	// apiWithoutEtcd fails requests after etcd's timeout. The watches stay open.
+	apiWithoutEtcd
+	// apiReadOnly rejects only writes, as etcd does when it is out of space.
+	apiReadOnly
+)
+
+func (p *product) apiState() apiState {
+	if p.apiFault == apiUp && !p.hasQuorum() {
+		return apiWithoutEtcd
+	}
+	return p.apiFault
+}
+
+// replicaPod is a pod of nodefence's Deployment.
+type replicaPod struct {
+	node string
+	// process is nil while the container is not running.
+	process *process
+	// boot is the boot of the node in which the kubelet last received the pod from the API server.
+	boot       int
+	restartsAt time.Time
+	backoff    time.Duration
+	// evicted is set once the Deployment has replaced the pod. The process runs until its kubelet learns of that.
+	evicted bool
+	// api is the state of its connection since apiSince.
+	api      apiState
+	apiSince time.Time
+}
+
+// installReplicas starts a leader and a standby. Their timers and those of the kubelets have random phases.
+func (p *product) installReplicas() {
+	for _, node := range p.nodes {
+		p.kubelets[node].renewed = time.Now().Add(-p.between(0, leasePeriod))
+		p.renewLease(node, p.kubelets[node].renewed)
+	}
+	nodes := []string{"node-3", "node-2"}
+	if p.leaderFails {
+		nodes = []string{"node-1", "node-3"}
+	}
+	for _, node := range nodes {
+		p.replicaPods = append(p.replicaPods, &replicaPod{node: node})
+		p.run(p.between(2*time.Second, 5*time.Second))
+		time.Sleep(p.between(0, time.Second))
+	}
+}
+
+// leaderNode returns the node on which the leader runs, or "".
+func (p *product) leaderNode() string {
+	for _, r := range p.replicaPods {
+		if r.process != nil && r.process.name == p.holder() {
+			return r.node
+		}
+	}
+	return ""
+}
+
+// stepReplicas does the work of the kubelets and of the Deployment.
+func (p *product) stepReplicas() {
+	p.intercept(nil)
+	if p.apiState() == apiReadOnly {
+		p.intercept(rejectWrites)
+	}
+	moves := p.apiServerFails && p.size == 3 && !p.servers["node-1"].online()
+	p.apiServerFails = p.apiServerFails && !moves
+	for _, r := range p.replicaPods {
+		p.stepContainer(r)
+		p.replaceReplica(r)
+		if r.process == nil {
+			continue
+		}
+		if moves {
+			r.process.failServer(serverFault{main: true, leases: true}, reconnectTime)
+		}
+		p.stepConnection(r)
+	}
+}
+
+func rejectWrites(c call) error {
+	if c.writes() {
+		return errTooBusy
+	}
+	return nil
+}
+
+func (p *product) stepContainer(r *replicaPod) {
+	s, k := p.servers[r.node], p.kubelets[r.node]
+	if k.running && !p.tainted(r.node) {
+		r.boot = k.boots
+	}
+	switch {
+	case !s.running():
+		p.killReplica(r)
+	case r.process == nil:
+		if !r.evicted && !s.kubeletStopped && !k.notReady && r.boot == k.boots && time.Now().After(r.restartsAt) {
+			p.startOn(r.node)
+		}
+	case r.process.ended():
+		go r.process.config.Load().Close()
+		r.process, r.restartsAt = nil, time.Now().Add(r.backoff)
+		r.backoff = min(max(10*time.Second, 2*r.backoff), 5*time.Minute) // CrashLoopBackOff
+	case r.evicted && k.running && !k.notReady:
+		r.process.cancel()
+	}
+}
+
+func (p *product) killReplica(r *replicaPod) {
+	if r.process == nil {
+		return
+	}
+	p.net.SetDown(r.process.name, true)
+	r.process.kill()
+	go r.process.config.Load().Close() // This only ends goroutines, because the process has no network.
+	r.process = nil
+}
+
+// replaceReplica moves a pod to a free node once its toleration of 30 s has expired, or its node is tainted or drained.
+func (p *product) replaceReplica(r *replicaPod) {
+	n := p.node(r.node)
+	stays := n != nil && !n.Spec.Unschedulable && !p.tainted(r.node) && time.Since(p.servers[r.node].readyAt) < 30*time.Second
+	if stays || r.evicted || p.nodeControllerDown {
+		return
+	}
+	for _, node := range p.nodes {
+		if p.schedulable(node) && p.replicaOn(node) == nil {
+			r.evicted = true
+			p.replicaPods = append(p.replicaPods, &replicaPod{node: node, restartsAt: time.Now().Add(5 * time.Second)})
+			return
+		}
+	}
+}
+
+func (p *product) replicaOn(node string) *replicaPod {
+	if i := slices.IndexFunc(p.replicaPods, func(r *replicaPod) bool { return r.node == node && !r.evicted }); i >= 0 {
+		return p.replicaPods[i]
+	}
+	return nil
+}
+
+// stepConnection applies the state of the network and of the API server to a replica.
+func (p *product) stepConnection(r *replicaPod) {
+	state, isolated := p.apiState(), p.servers[r.node].isolated
+	p.net.SetDown(r.process.name, isolated)
+	if isolated {
+		state = apiUnreachable
+	}
+	if state != r.api {
+		r.api, r.apiSince = state, time.Now()
+		r.process.fault.Store(nil)
+		p.api.delayWatches(r.process.name, time.Now())
+	}
+	switch state {
+	case apiUnreachable:
+		r.process.failServer(serverFault{main: true, leases: true}, reconnectTime)
+		if time.Since(r.apiSince) >= reconnectTime {
+			p.api.breakWatches(r.process.name, false)
+		}
+	case apiWithoutEtcd:
+		r.process.failServer(serverFault{main: true, leases: true, noEtcd: true}, time.Minute)
+	}
+}
+
+// attach connects a process that is about to start on w.host to the product's network.
+func (p *product) attach(started *process) {
+	r := p.replicaOn(p.host)
+	r.process, started.hosts = started, hosts.NewCache(p.lookUp)
+	p.stepConnection(r)
+}
+
+// dnsName returns the name of a host on the in-memory network.
+func dnsName(host string) string { return "ip-" + strings.ReplaceAll(host, ".", "-") + ".test" }
+
+// lookUp is the cluster's DNS.
+func (p *product) lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
+	if p.dns.down.Load() {
+		<-ctx.Done()
+		return nil, &net.DNSError{Name: name, Err: "i/o timeout", IsTimeout: true}
+	}
+	address, err := netip.ParseAddr(strings.NewReplacer("localhost", ec2Host, "ip-", "", ".test", "", "-", ".").Replace(name))
+	if err != nil {
+		return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
+	}
+	return []netip.Addr{address}, nil
+}
+
+// dialer returns a process's access to the in-memory network. Like hosts.Dial, it resolves names through the process's cache.
+func (p *product) dialer(from *process) hosts.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if host, port, _ := net.SplitHostPort(address); net.ParseIP(host) == nil {
+			found, err := from.hosts.Lookup(ctx, host)
+			if err != nil {
+				return nil, err
+			}
+			address = net.JoinHostPort(found[0].String(), port)
+		}
+		return p.net.DialFrom(ctx, from.name, network, address)
+	}
+}

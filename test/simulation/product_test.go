@@ -1,0 +1,269 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/memnet"
+)
+
+// fencingMode is what the operator selects after nodefence init.
+type fencingMode string
+
+const (
+	confirmMode    fencingMode = "Confirm"
+	fenceMode      fencingMode = "Fence"
+	whenSilentMode fencingMode = "whenSilent"
+)
+
+var fencingModes = []fencingMode{confirmMode, fenceMode, whenSilentMode}
+
+// site describes an installation. The zero value is three Redfish machines in Confirm mode.
+type site struct {
+	platform platform
+	mode     fencingMode
+	// size is the number of nodes. The last three also run the control plane.
+	size int
+	// leaderFails puts the leader on node-1, which is the node that fails. Otherwise it runs on node-3.
+	leaderFails bool
+	// apiServerFails connects the replicas to the API server of node-1, if that node has one.
+	apiServerFails bool
+	// byName lists the BMCs or hypervisors by their DNS names.
+	byName bool
+	// latency replaces the platform's usual time per request.
+	latency time.Duration
+	seed    uint64
+	// edit, if set, changes the configuration before the replicas start.
+	edit func(config string) string
+}
+
+// product is nodefence as users run it: the configuration that init writes, real drivers, two replicas and an Alertmanager
+// channel. Kubelets, the control plane and the replicas follow the state of the servers, so inject faults there, and not
+// with the world's crash, hang and boot.
+type product struct {
+	*world
+	site
+	simulators
+	random       *rand.Rand
+	net          *memnet.Network
+	servers      map[string]*server
+	replicaPods  []*replicaPod
+	alertmanager *alertLog
+	// apiFault is an injected failure of the whole control plane, and apiDownAt is when that last failed for any reason.
+	apiFault  apiState
+	apiDownAt time.Time
+	// observers are called every second.
+	observers []func()
+}
+
+// byTest is the actor of a test's own operations on a server. Any other power-off is attributed to nodefence.
+const byTest = "the test"
+
+// server is the true state of a node's machine.
+type server struct {
+	*lab.Machine
+	// isolated cuts the node off from the cluster's network. Its BMC is on another network.
+	isolated bool
+	// kubeletStopped stops only the kubelet.
+	kubeletStopped bool
+	// bootsUntil prolongs a boot.
+	bootsUntil time.Time
+
+	reconnectsAt, readyAt time.Time
+	workload              *corev1.Pod
+}
+
+// running reports whether the operating system is working.
+func (s *server) running() bool {
+	st := s.State()
+	return st.Progress == lab.BootOSRunning && !st.Hung && st.Power != lab.Suspended && time.Now().After(s.bootsUntil)
+}
+
+// online reports whether the operating system is working and has a network.
+func (s *server) online() bool { return s.running() && !s.isolated }
+
+// withProduct installs nodefence, lets it check every machine, and runs a scenario.
+func withProduct(t *testing.T, d site, scenario func(*product)) {
+	t.Helper()
+	d.platform, d.mode, d.size = cmp.Or(d.platform, onRedfish), cmp.Or(d.mode, confirmMode), cmp.Or(d.size, 3)
+	inWorld(t, func(w *world) {
+		p := &product{world: w, site: d, random: rand.New(rand.NewPCG(d.seed, 0)), net: memnet.New(), servers: map[string]*server{}}
+		w.product, w.discardCalls, w.receiver, w.dns = p, true, newReceiver(), &dnsServer{}
+		w.workers, w.maxReadings, w.everySecond = 8, 64, p.step
+		defer p.shutDown()
+		p.addServers()
+		p.startAlertmanager()
+		w.config = p.configure(p.startPlatform())
+		p.installReplicas()
+		w.await(20*time.Minute, "every machine checked", func() bool {
+			return !slices.ContainsFunc(w.nodes, func(node string) bool { return w.fenceable(node) == "" })
+		})
+		w.run(p.between(30*time.Second, 45*time.Second))
+		scenario(p)
+	})
+}
+
+func (p *product) shutDown() {
+	if p.t.Failed() || len(p.violations) > 0 {
+		p.t.Logf("\n%s%s", p.alertmanager, p.describe())
+	}
+	for _, r := range p.replicaPods {
+		p.killReplica(r)
+	}
+	p.net.Close()
+	for _, stop := range slices.Backward(p.stops) {
+		stop()
+	}
+	time.Sleep(time.Hour) // Lets the drivers' sessions expire.
+}
+
+// between draws a duration from the seed.
+func (p *product) between(shortest, longest time.Duration) time.Duration {
+	return shortest + time.Duration(p.random.Int64N(int64(longest-shortest)+1))
+}
+
+func (p *product) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// addServers creates machines that have been running for a day, each with its own boot time.
+func (p *product) addServers() {
+	p.addNodes(p.size)
+	p.publishKubeletPorts()
+	for _, node := range p.nodes {
+		boot := p.between(20*time.Second, 100*time.Second)
+		if slices.Contains(bareMetal, p.platform) {
+			boot = p.between(time.Minute, 4*time.Minute)
+		}
+		m := lab.New(lab.Config{Name: node, UUID: lab.MustUUID(uuidOf(node)), BootTime: boot, ShutdownTime: 20 * time.Second, Running: true})
+		p.stops = append(p.stops, m.Close)
+		p.bindVolume(node)
+		p.servers[node] = &server{Machine: m, workload: p.workloadOf(node)}
+	}
+	for _, node := range p.controlPlane() {
+		p.label(node, "node-role.kubernetes.io/control-plane", "")
+	}
+	time.Sleep(24 * time.Hour)
+}
+
+func (p *product) controlPlane() []string { return p.nodes[p.size-3:] }
+
+func (p *product) hasQuorum() bool {
+	members := slices.DeleteFunc(slices.Clone(p.controlPlane()), func(node string) bool { return !p.servers[node].online() })
+	return len(members) >= 2
+}
+
+// step derives the state of the cluster from that of the servers.
+func (p *product) step() {
+	if p.syncPlatform != nil {
+		p.syncPlatform()
+	}
+	if p.apiState() != apiUp {
+		p.apiDownAt = time.Now()
+	}
+	// The controller manager restarts after an outage, and gives every node a new grace period.
+	p.nodeControllerDown = time.Since(p.apiDownAt) < gracePeriod
+	for _, node := range p.nodes {
+		p.stepKubelet(node)
+		p.stepWorkload(node)
+	}
+	p.stepReplicas()
+	p.deliverWatches()
+	for _, observe := range p.observers {
+		observe()
+	}
+}
+
+func (p *product) stepKubelet(node string) {
+	// A kubelet's request times out after 10 s, and it retries its Lease with a back-off of up to 7 s.
+	const maxReconnect = 17 * time.Second
+	s, k := p.servers[node], p.kubelets[node]
+	if s.isolated || p.apiState() != apiUp {
+		s.reconnectsAt = time.Now().Add(p.between(time.Second, maxReconnect))
+	}
+	k.boots, k.running = s.State().Boots, s.running() && !s.kubeletStopped && time.Now().After(s.reconnectsAt)
+	p.machine(node).set(func(m *machine) {
+		m.power, m.port = fencing.On, nil
+		if s.Power() == lab.Off {
+			m.power = fencing.Off
+		}
+		if !s.online() {
+			m.port = errDropped
+		} else if s.kubeletStopped {
+			m.port = syscall.ECONNREFUSED
+		}
+	})
+	if n := p.node(node); n != nil && ready(n) == corev1.ConditionTrue {
+		s.readyAt = time.Now()
+	}
+}
+
+// stepWorkload evicts the pod of a node that has been NotReady for 5 minutes, and gives a recovered node a new one.
+func (p *product) stepWorkload(node string) {
+	s, pod := p.servers[node], p.workloadOf(node)
+	switch {
+	case pod != nil && pod.DeletionTimestamp == nil && time.Since(s.readyAt) > 5*time.Minute && !p.nodeControllerDown:
+		p.terminate(node)
+	case !p.schedulable(node):
+	case pod == nil:
+		p.deleteAttachments(node)
+		p.addWorkload(node)
+		p.changePod(s.workload.Name, func(pod *corev1.Pod) { pod.Spec, pod.Status = s.workload.Spec, s.workload.Status })
+	case pod.DeletionTimestamp != nil:
+		p.stopWorkload(node)
+	}
+}
+
+// stopWorkload ends a node's pod as a working kubelet does.
+func (p *product) stopWorkload(node string) {
+	p.changePod("db-"+node, func(pod *corev1.Pod) {
+		stopped := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
+		pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{stopped}}
+	})
+	p.deletePods(node)
+	p.deleteAttachments(node)
+}
+
+// workloadOf returns the pod with a volume that is bound to the node, or nil.
+func (p *product) workloadOf(node string) *corev1.Pod {
+	o, _ := p.api.get(podsResource, "default", "db-"+node) // The only error is "not found".
+	pod, _ := o.(*corev1.Pod)
+	return pod
+}
+
+// schedulable reports whether a new pod would run on the node.
+func (p *product) schedulable(node string) bool {
+	n, k := p.node(node), p.kubelets[node]
+	return n != nil && k.running && !k.notReady && ready(n) == corev1.ConditionTrue && !n.Spec.Unschedulable && !p.tainted(node)
+}
+
+// repair ends every fault of a node's server, and starts or resets the server if necessary.
+func (p *product) repair(node string) {
+	s := p.servers[node]
+	s.isolated, s.kubeletStopped, p.kubelets[node].notReady = false, false, false
+	if s.State().Hung {
+		p.must(s.Reset(byTest))
+	}
+	p.must(s.PowerOn(byTest))
+}
+
+// timeFailover cuts a machine's power, and returns the time until its node is tainted.
+func (p *product) timeFailover(node string, limit time.Duration) time.Duration {
+	p.t.Helper()
+	began := time.Now()
+	p.must(p.servers[node].ForceOff(byTest))
+	p.await(limit, fmt.Sprintf("%s tainted after its power loss at %s", node, began.Format(time.TimeOnly)), func() bool { return p.tainted(node) })
+	return time.Since(began)
+}
