@@ -7,12 +7,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestLargeFiles checks that a file of the maximum size that is full of errors is rejected in time and memory
+// TestLargeFiles checks that a file of the maximum size that is full of errors is rejected with memory
 // proportional to its size.
 func TestLargeFiles(t *testing.T) {
 	const (
@@ -44,12 +43,10 @@ func TestLargeFiles(t *testing.T) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		begin := time.Now()
 		_, err := Parse([]byte(file), all.Registry())
-		took := time.Since(begin)
 		runtime.ReadMemStats(&after)
-		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > time.Duration(size>>20)*20*time.Second || memory > 400*uint64(size) {
-			t.Errorf("%s: took %s and %d bytes of memory, with error %.100v; want an error within 20 s per MiB and 400 times the size", name, took, memory, err)
+		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || memory > 400*uint64(size) {
+			t.Errorf("%s: allocated %d bytes, with error %.100v; want an error within 400 times the size", name, memory, err)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (o *watched) stop() {
 	o.cancel()
 	select {
 	case <-o.done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		o.t.Fatal("Run did not return after its context was cancelled")
 	}
 }
@@ -77,7 +77,7 @@ func (o *watched) next() callback {
 	select {
 	case s := <-o.calls:
 		return s
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		o.t.Fatal("got no callback within 10 s")
 		return callback{}
 	}

@@ -43,7 +43,7 @@ func TestInitBadBMCs(t *testing.T) {
 	good := r.redfish(r.node("good"))
 	list += "good," + good.Addr() + "\n"
 
-	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", list), "--account", r.account("bmc"), "--timeout", "2s", "-o", "json")
+	out, errs, err := r.init("--inventory", clitest.File(t, "list.csv", list), "--account", r.account("bmc"), "--timeout", "10s", "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings {
 		t.Fatalf("got error %v, want findings\n%s", err, errs)
 	}
@@ -144,7 +144,7 @@ func TestInitSendsNothingFirst(t *testing.T) {
 	other := r.redfish(r.node("other"))
 	old := r.ipmi(r.node("old"))
 	list := clitest.File(t, "list.txt", "mine "+mine.Addr()+"\nother "+other.Addr()+"\nold "+old.Addr()+"\n")
-	args := []string{"init", "--kubeconfig", r.kubeconfig, "--inventory", list, "--account", r.account("bmc"), "--timeout", "2s"}
+	args := []string{"init", "--kubeconfig", r.kubeconfig, "--inventory", list, "--account", r.account("bmc"), "--timeout", "1m"}
 	out, errs, err := run(t, args...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "No password was sent yet") || len(mine.Requests())+len(other.Requests()) != 0 {
 		t.Errorf("got error %v and %d requests, want findings and no request\n%s", err, len(mine.Requests())+len(other.Requests()), errs)

@@ -238,7 +238,7 @@ func TestInitIPMIAndProxmox(t *testing.T) {
 	pve.Put(pveapi.VM{ID: 100, Name: "some-vm", Node: "pve-1", UUID: virtual.UUID().String(), Uptime: 3600, Status: "running", QMP: "running"})
 	list := clitest.File(t, "list.csv", "name,bmc,type,account\nold,"+old.Addr()+",,\nweb,"+web.Addr()+",,\n,"+pve.Addr()+",Proxmox VE,pve\n")
 	account := clitest.File(t, "pve.yaml", "username: "+token.ID+"\npassword: "+token.Secret+"\n")
-	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "3s"}
+	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "20s"}
 	_, errs, err := r.init(args...)
 	if output := strings.Join(strings.Fields(errs), " "); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(output, "no certificate was found at one address in the scanned ranges") {
 		t.Errorf("got error %v, want findings that count the unused address\n%s", err, errs)

@@ -42,7 +42,7 @@ groups:
   provider: bmcs
   mode: MODE
   machine: {nodes: {node-1: {address: "ADDRESS"}}}
-  proof: {interval: 100ms, timeout: 500ms}
+  proof: {interval: 100ms, timeout: 10s}
 `
 )
 
@@ -191,6 +191,13 @@ func TestRehearse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := newRehearsalCluster(t, k.mode, k.quirks...)
+			if k.power == "Unreachable" { // Only a timeout that must expire may be short.
+				text, err := os.ReadFile(h.config)
+				if err != nil {
+					t.Fatal(err)
+				}
+				h.config = clitest.File(t, "nodefence.yaml", strings.Replace(string(text), "timeout: 10s", "timeout: 500ms", 1))
+			}
 			out, errs, err := h.rehearse(t, "node-1", "-o", "json")
 			var got rehearsal.Rehearsal
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Stories) != 2 {

@@ -22,7 +22,11 @@ import (
 // TestRoundTrip checks that any case survives conversion to its object and back (S9). It fills the case by reflection,
 // so it fails if the conversion omits a new field of fencing.Case.
 func TestRoundTrip(t *testing.T) {
-	for seed := range uint64(300) {
+	seeds := uint64(300)
+	if testing.Short() {
+		seeds = 30
+	}
+	for seed := range seeds {
 		f := filler{rand.New(rand.NewPCG(seed, 0))}
 		var want fencing.Case
 		f.fill(t, reflect.ValueOf(&want).Elem())

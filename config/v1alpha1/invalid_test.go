@@ -85,24 +85,26 @@ func TestWrongTypes(t *testing.T) {
 // contain an Off (S2).
 func TestNothingBecomesOff(t *testing.T) {
 	junk := []any{nil, "", "Bogus", "off", 0.0, -1.0, 2.0, 1e300, true, []any{}, []any{nil}, map[string]any{}, map[string]any{"kind": "bogus"}}
-	tried := 0
-	for seed := range uint64(1) {
-		visit(onObject(t, seed), func(at func(o map[string]any) (parent any, key any)) {
-			for _, value := range append(junk, absent{}) {
-				o := onObject(t, seed)
-				parent, key := at(o)
-				change(parent, key, value)
-				tried++
-				got, err := decode(t, o)
-				if err != nil {
-					continue
-				}
-				if off := findOff(got); off != "" {
-					t.Errorf("%v set to %#v: %s, want no Off", key, value, off)
-				}
-			}
-		})
+	if testing.Short() {
+		junk = []any{"", "off"}
 	}
+	tried := 0
+	o := onObject(t, 0)
+	visit(onObject(t, 0), func(at func(o map[string]any) (parent any, key any)) {
+		parent, key := at(o)
+		defer change(parent, key, step(parent, key))
+		for _, value := range append(junk, absent{}) {
+			change(parent, key, value)
+			tried++
+			got, err := decode(t, o)
+			if err != nil {
+				continue
+			}
+			if off := findOff(got); off != "" {
+				t.Errorf("%v set to %#v: %s, want no Off", key, value, off)
+			}
+		}
+	})
 	if tried < 900 {
 		t.Errorf("tried %d changes, want at least 900", tried)
 	}
@@ -114,11 +116,11 @@ func TestUnknownFieldsAreIgnored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := fullObject(t, 7)
 	visit(fullObject(t, 7), func(at func(o map[string]any) (parent any, key any)) {
-		o := fullObject(t, 7)
 		parent, key := at(o)
 		m, ok := parent.(map[string]any)
-		if !ok {
+		if !ok || m["foreign"] != nil {
 			return
 		}
 		m["Power"], m["powerstate"], m["foreign"] = "Off", "Off", map[string]any{"power": "Off"}

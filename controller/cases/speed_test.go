@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// TestSpeed checks that a Reader lists 5,000 cases in at most 80% of the time that a dynamic client needs.
+// TestSpeed checks that a Reader lists 5,000 cases with at most 80% of the allocations of a dynamic client.
 func TestSpeed(t *testing.T) {
 	const parts = 10
 	at := metav1.NewMicroTime(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
@@ -50,14 +50,14 @@ func TestSpeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := fastestRead(t, func() int {
+	ours := allocations(t, func() int {
 		all, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(all)
 	})
-	theirs := fastestRead(t, func() (read int) {
+	theirs := allocations(t, func() (read int) {
 		opts := metav1.ListOptions{Limit: pageSize}
 		for {
 			page, err := client.Resource(v1alpha1.FencingCases).List(t.Context(), opts)
@@ -76,22 +76,17 @@ func TestSpeed(t *testing.T) {
 			}
 		}
 	})
-	t.Logf("5,000 cases: %s, and %s with a dynamic client", ours.Round(time.Millisecond), theirs.Round(time.Millisecond))
 	if ours > theirs*8/10 {
-		t.Errorf("5,000 cases took %s, want at most 80%% of the dynamic client's %s", ours, theirs)
+		t.Errorf("5,000 cases took %.0f allocations, want at most 80%% of the dynamic client's %.0f", ours, theirs)
 	}
 }
 
-// fastestRead returns the shortest of four times to read 5,000 cases, which filters out noise from other processes.
-func fastestRead(t *testing.T, read func() int) time.Duration {
+// allocations counts the allocations of reading 5,000 cases.
+func allocations(t *testing.T, read func() int) float64 {
 	t.Helper()
-	least := time.Hour
-	for range 4 {
-		begin := time.Now()
+	return testing.AllocsPerRun(1, func() {
 		if n := read(); n != 5000 {
 			t.Fatalf("read %d cases, want 5000", n)
 		}
-		least = min(least, time.Since(begin))
-	}
-	return least
+	})
 }

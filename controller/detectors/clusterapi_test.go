@@ -3,14 +3,15 @@ package detectors
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 func TestBadResponsesFromManagementCluster(t *testing.T) {
@@ -27,19 +28,24 @@ func TestBadResponsesFromManagementCluster(t *testing.T) {
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Content-Type", "application/json")
-				serve(w, r)
-			}))
-			defer server.Close()
-			m, err := NewManagement(&rest.Config{Host: server.URL}, "fleet", "shop")
-			if err != nil {
-				t.Fatal(err)
-			}
-			b := &Book{Clock: clock.New(time.Now), Management: m}
-			if all, err := b.readManagement(t.Context()); len(all) > 0 || err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("got %d remediations and error %v, want none and %q", len(all), err, want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				network := memnet.New()
+				defer network.Close()
+				listener := network.Listen("api.test:80")
+				handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					w.Header().Set("Content-Type", "application/json")
+					serve(w, r)
+				})
+				go func() { _ = http.Serve(listener, handler) }()
+				m, err := NewManagement(&rest.Config{Host: "http://api.test", Transport: &http.Transport{DialContext: network.Dial}}, "fleet", "shop")
+				if err != nil {
+					t.Fatal(err)
+				}
+				b := &Book{Clock: clock.New(time.Now), Management: m}
+				if all, err := b.readManagement(t.Context()); len(all) > 0 || err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("got %d remediations and error %v, want none and %q", len(all), err, want)
+				}
+			})
 		})
 	}
 }

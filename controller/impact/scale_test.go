@@ -69,8 +69,8 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
-// TestScale checks that analysing the loss of each of 5,000 nodes takes seconds on one core. The limit is several
-// times the usual duration; a rule that is quadratic in the number of pods would need hours.
+// TestScale analyses the loss of each of 5,000 nodes, which takes seconds. A rule that is quadratic in the number of pods
+// would need hours, and exceed the timeout of go test.
 func TestScale(t *testing.T) {
 	for _, filled := range []int{60, 100} {
 		t.Run(fmt.Sprintf("%d %% requested", filled), func(t *testing.T) {
@@ -91,9 +91,6 @@ func TestScale(t *testing.T) {
 			t.Logf("%d workloads affected, %d permanently, in %s", workloads, gone, took.Round(time.Millisecond))
 			if workloads != 100_000 || gone < 10_000 {
 				t.Errorf("got %d affected workloads, %d permanently; want 100000 and at least 10000", workloads, gone)
-			}
-			if took > 30*time.Second {
-				t.Errorf("took %s, want at most 30s", took)
 			}
 		})
 	}

@@ -30,7 +30,7 @@ func TestDumpsOfTheRealSender(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), sender, "-p", port, "-f", "ipv4", "-c", "1", "127.0.0.1").CombinedOutput(); err != nil {
 		t.Fatalf("fence_kdump_send: %v: %s", err, out)
 	}
-	for end := time.Now().Add(10 * time.Second); d.SeenFrom(nodeAt("127.0.0.1")).IsZero(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); d.SeenFrom(nodeAt("127.0.0.1")).IsZero(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("the message was not received")
 		}

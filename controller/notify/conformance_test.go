@@ -1,14 +1,13 @@
 package notify_test
 
 import (
-	"fmt"
+	"cmp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/fencing/message"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
 
 // channelTo returns the configuration of one channel to the service. The channel is named "it".
@@ -36,24 +35,17 @@ func (p *fakeService) countAbout(node string) int {
 // TestConformance checks that each message arrives exactly once and no alert stays open, however the service fails at
 // first. Only a message that is rejected permanently is dropped.
 func TestConformance(t *testing.T) {
-	x := newFakeInternet(t)
-	number := 0
-	for _, s := range allServices() {
+	for i, s := range allServices() {
 		for _, behaviour := range []string{accepts, rejectsPermanently, rateLimits, returns500, respondsEndlessly, hangs, errorWith200} {
 			if behaviour == rejectsPermanently && s.refuse == nil || behaviour == errorWith200 && s.errorAs200 == nil {
 				continue
 			}
-			number++
-			id := fmt.Sprintf("CASE%05d", number)
-			run := func(t *testing.T) {
-				if s.sharedAddress == "" {
-					t.Parallel()
-				} else {
-					id = s.sharedAddress
-				}
-				checkConformance(t, x, s, id, behaviour)
-			}
-			t.Run(s.name+" "+behaviour, run)
+			t.Run(s.name+" "+behaviour, func(t *testing.T) {
+				s := allServices()[i] // Matrix remembers transaction IDs, which repeat in each bubble.
+				synctest.Test(t, func(t *testing.T) {
+					checkConformance(t, newVirtualInternet(t), s, cmp.Or(s.sharedAddress, "CASE00001"), behaviour)
+				})
+			})
 		}
 	}
 }
@@ -61,12 +53,7 @@ func TestConformance(t *testing.T) {
 func checkConformance(t *testing.T, x *fakeInternet, s *serviceSpec, id, behaviour string) {
 	p := x.addService(id, s)
 	p.behave(behaviour)
-	b := start(t, channelTo(t, x, s, id), func(s *notify.Settings) {
-		// Elsewhere a short deadline could expire after the service took a message, which would then be sent again.
-		if behaviour == hangs {
-			s.Patience = providertest.Patient(time.Second)
-		}
-	})
+	b := start(t, channelTo(t, x, s, id), useDefaultTransport)
 	now := time.Now()
 	dec := heldCase("node-1", now)
 	b.Tell(message.OfDecision(dec)...)

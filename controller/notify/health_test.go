@@ -108,11 +108,10 @@ func TestPartlyReached(t *testing.T) {
 // TestRecoveryIsDetectedWithEmptyQueue checks that a channel's recovery is detected even if all of its queued messages have
 // expired. A chat is notified of the recovery; a pager opens no alert.
 func TestRecoveryIsDetectedWithEmptyQueue(t *testing.T) {
-	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *fakeService, channel string) {
-		t.Parallel()
+	eachService(t, func(s *serviceSpec) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p virtual) {
 		p.behave(returns500)
 		clock := &offsetClock{}
-		b := start(t, channel, clock.use)
+		b := start(t, p.channel, clock.use, useDefaultTransport)
 		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 		awaitOutage(t, b)
 		if p.spec.name != "Alertmanager" {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/fencing/message"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
 
 // email is a message that the mail server has accepted.
@@ -234,7 +233,8 @@ func TestMailLogin(t *testing.T) {
 // TestMailServers checks that each valid recipient eventually gets the email exactly once, however the server fails.
 func TestMailServers(t *testing.T) {
 	const a, gone, b = "a@example.com", "gone@example.com", "b@example.com"
-	timeout := providertest.Patient(time.Second).Round(time.Second)
+	// Only the servers that must exceed the timeout get a short one.
+	const short = time.Second
 	for name, tt := range map[string]struct {
 		server *mailbox
 		// heals makes the server accept everything after the first failed delivery.
@@ -246,7 +246,7 @@ func TestMailServers(t *testing.T) {
 		"rejects one recipient":           {server: &mailbox{codes: map[string]string{gone: "550 5.1.1 user unknown"}}, want: a + " " + b, said: "notifications to channel \"mail\" are not reaching every recipient: the mail server rejected the message with code 550"},
 		"defers one recipient":            {server: &mailbox{codes: map[string]string{gone: "450 4.2.1 try again later"}}, heals: true, want: a + " " + b + " " + gone, said: "rejected the message with code 450"},
 		"defers the text":                 {server: &mailbox{codes: map[string]string{"": "451 4.3.0 local error"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 451"},
-		"scans slowly":                    {server: &mailbox{scan: 4 * timeout}, want: a + " " + gone + " " + b},
+		"scans slowly":                    {server: &mailbox{scan: 4 * short}, want: a + " " + gone + " " + b},
 		"hangs":                           {server: &mailbox{silent: 1}, want: a + " " + gone + " " + b, said: "timed out waiting"},
 		"sends an endless greeting":       {server: &mailbox{chatty: 1}, want: a + " " + gone + " " + b, said: `notifications to channel "mail" are failing`},
 		"rejects all recipients at first": {server: &mailbox{codes: map[string]string{a: "550 no", gone: "550 no", b: "550 no"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 550"},
@@ -254,6 +254,10 @@ func TestMailServers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := tt.server
+			timeout := time.Minute
+			if m.scan > 0 || m.silent > 0 {
+				timeout = short
+			}
 			bench := start(t, serveMail(t, m, a+","+gone+","+b+"&timeout="+timeout.String()), func(s *notify.Settings) { s.Patience = timeout })
 			bench.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 			if tt.heals {

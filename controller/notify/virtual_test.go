@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -41,6 +42,60 @@ func (m inMemory) Do(ctx context.Context, r providers.Request) (providers.Answer
 }
 
 func (inMemory) Close() {}
+
+// newVirtualInternet is like newFakeInternet, for a synctest bubble. Unlike inMemory, it carries real HTTP over pipes, so
+// a response can be endless.
+func newVirtualInternet(t *testing.T) *fakeInternet {
+	x := &fakeInternet{fakes: map[string]*fakeService{}, plain: &httptest.Server{URL: "http://service.test"}}
+	listener := make(pipeListener)
+	server := &http.Server{Handler: x}
+	go func() { _ = server.Serve(listener) }()
+	before := http.DefaultTransport
+	http.DefaultTransport = &http.Transport{DialContext: listener.dial, DialTLSContext: listener.dial}
+	t.Cleanup(func() {
+		http.DefaultTransport = before
+		synctest.Wait()
+		_ = server.Close()
+	})
+	return x
+}
+
+// pipeListener accepts the connections of its dial method.
+type pipeListener chan net.Conn
+
+func (l pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+	client, server := net.Pipe()
+	l <- server
+	return client, nil
+}
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	if conn, open := <-l; open {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (l pipeListener) Close() error {
+	close(l)
+	return nil
+}
+
+func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+// useDefaultTransport makes every kind of channel connect to a virtual internet.
+func useDefaultTransport(s *notify.Settings) {
+	s.Connect = func(*tls.Config) notify.Connection { return overDefaultTransport{} }
+}
+
+// overDefaultTransport is a connection with the product's size limit.
+type overDefaultTransport struct{}
+
+func (overDefaultTransport) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+	return sender.Do(ctx, notify.Bounded{Next: http.DefaultTransport, Most: providers.DefaultMaxBody}, r)
+}
+
+func (overDefaultTransport) Close() {}
 
 // virtual is one channel to a fake service that enforces its vendor's rate limit, in virtual time.
 type virtual struct {

@@ -25,6 +25,7 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 // apiServer is a fake API server that serves individual cases and the tables of cases and machines. If misbehave is
@@ -135,11 +136,26 @@ func newSite(t *testing.T, api *apiServer, nodes ...Node) *site {
 	t.Helper()
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
+	return newSiteAt(t, &rest.Config{Host: server.URL}, api, nodes)
+}
+
+// newVirtualSite is like newSite, for a synctest bubble, where a slow host cannot make readTimeout expire.
+func newVirtualSite(t *testing.T, api *apiServer, nodes ...Node) *site {
+	t.Helper()
+	network := memnet.New()
+	t.Cleanup(network.Close)
+	listener := network.Listen("api.test:80")
+	go func() { _ = http.Serve(listener, api) }()
+	return newSiteAt(t, &rest.Config{Host: "http://api.test", Transport: &http.Transport{DialContext: network.Dial}}, api, nodes)
+}
+
+func newSiteAt(t *testing.T, cluster *rest.Config, api *apiServer, nodes []Node) *site {
+	t.Helper()
 	core, logs := observer.New(zap.DebugLevel)
 	outages := func(context.Context) ([]message.Outage, error) { return api.outages, nil }
 	fragile := func(context.Context) (impact.Fragile, error) { return api.fragile, nil }
 	h, err := New(Options{Nodes: func() []Node { return nodes }, Outages: outages, Problems: func(context.Context) ([]message.View, error) { return api.problems, nil },
-		Fragile: fragile, Cluster: &rest.Config{Host: server.URL}, Log: zap.New(core)})
+		Fragile: fragile, Cluster: cluster, Log: zap.New(core)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -86,22 +87,24 @@ func TestOnlyTheNamespaceThatWasReviewed(t *testing.T) {
 // TestNamespaceAmongManyCases checks that only the cases that affect the namespace are read in full, and each only
 // once.
 func TestNamespaceAmongManyCases(t *testing.T) {
-	api := &apiServer{}
-	for i := range 5000 {
-		c := openCase(fmt.Sprintf("node-%d", i))
-		c.Status.State = "Closed"
-		addWorkload(c, fmt.Sprint("team-", i%500), "db", time.Minute)
-		api.cases = append(api.cases, c)
-	}
-	s := newSite(t, api)
-	for range 3 {
-		if status, body := s.get(t, "/namespaces/team-7"); status != http.StatusOK || strings.Count(body, `<th scope="row">`) != 10 {
-			t.Fatalf("got status %d, want 200 and 10 rows: %s", status, body)
+	synctest.Test(t, func(t *testing.T) {
+		api := &apiServer{}
+		for i := range 5000 {
+			c := openCase(fmt.Sprintf("node-%d", i))
+			c.Status.State = "Closed"
+			addWorkload(c, fmt.Sprint("team-", i%500), "db", time.Minute)
+			api.cases = append(api.cases, c)
 		}
-	}
-	if asked := api.requests.Load(); asked != 10+10 {
-		t.Errorf("got %d API requests, want 10 for the list and 10 for the cases", asked)
-	}
+		s := newVirtualSite(t, api)
+		for range 3 {
+			if status, body := s.get(t, "/namespaces/team-7"); status != http.StatusOK || strings.Count(body, `<th scope="row">`) != 10 {
+				t.Fatalf("got status %d, want 200 and 10 rows: %s", status, body)
+			}
+		}
+		if asked := api.requests.Load(); asked != 10+10 {
+			t.Errorf("got %d API requests, want 10 for the list and 10 for the cases", asked)
+		}
+	})
 }
 
 // TestEarlierCases covers cases from earlier versions, which list workloads in Disruption and have no Namespaces

@@ -1,12 +1,14 @@
 package page
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -151,22 +153,23 @@ func TestManyCases(t *testing.T) {
 	}
 }
 
-// TestLargeOutage checks that the overview stays small and loads in time when 5,000 nodes fail.
+// TestLargeOutage checks that the overview stays small and needs few API requests when 5,000 nodes fail.
 func TestLargeOutage(t *testing.T) {
-	const lost = 5000
-	api := &apiServer{machines: map[string]string{}}
-	nodes := make([]Node, 0, lost)
-	for i := range lost {
-		name := fmt.Sprintf("node-%d", i)
-		api.cases = append(api.cases, openCase(name))
-		nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%5)))
-	}
-	begin := time.Now()
-	status, body := newSite(t, api, nodes...).get(t, "/fleet")
-	if took := time.Since(begin); status != http.StatusOK || len(body) > 64<<10 || took > readTimeout {
-		t.Errorf("got status %d and %d bytes after %s, want 200 and at most 64 KiB within %s", status, len(body), took, readTimeout)
-	}
-	contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
+	synctest.Test(t, func(t *testing.T) {
+		const lost = 5000
+		api := &apiServer{machines: map[string]string{}}
+		nodes := make([]Node, 0, lost)
+		for i := range lost {
+			name := fmt.Sprintf("node-%d", i)
+			api.cases = append(api.cases, openCase(name))
+			nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%5)))
+		}
+		status, body := newVirtualSite(t, api, nodes...).get(t, "/fleet")
+		if status != http.StatusOK || len(body) > 64<<10 || api.requests.Load() > lost/50 {
+			t.Errorf("got status %d and %d bytes after %d API requests, want 200 and at most 64 KiB after at most %d", status, len(body), api.requests.Load(), lost/50)
+		}
+		contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
+	})
 }
 
 // TestAPIServerFails checks that an API server failure results in status 502, and that only the log has the details.
@@ -204,19 +207,24 @@ func TestAPIServerFails(t *testing.T) {
 
 // TestClientDisconnects checks that a hanging API request is cancelled when the client disconnects.
 func TestClientDisconnects(t *testing.T) {
+	ctx, disconnect := context.WithCancel(t.Context())
+	defer disconnect()
 	var first sync.Once
 	gone := make(chan struct{})
-	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done(); first.Do(func() { close(gone) }) }})
+	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) {
+		disconnect()
+		<-r.Context().Done()
+		first.Do(func() { close(gone) })
+	}})
 	server := httptest.NewServer(s)
 	defer server.Close()
-	client := &http.Client{Timeout: 100 * time.Millisecond}
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"/fleet", http.NoBody)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/fleet", http.NoBody)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if res, err := client.Do(r); err == nil {
+	if res, err := server.Client().Do(r); err == nil {
 		_ = res.Body.Close()
-		t.Error("got a response, want a timeout")
+		t.Error("got a response, want a cancellation")
 	}
 	<-gone
 }

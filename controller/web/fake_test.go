@@ -114,8 +114,11 @@ func serve(t *testing.T, o Options) *testSite {
 	if s.Site, err = Listen(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
+	if g, ok := s.handler.(*Gate); ok && g.Reviewer != nil {
+		g.Reviewer.deadline = time.Minute
+	}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the certificate verifies nothing
-	s.client = &http.Client{Transport: transport, Timeout: 10 * time.Second}
+	s.client = &http.Client{Transport: transport, Timeout: time.Minute}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ctx) }()

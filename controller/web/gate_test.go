@@ -132,16 +132,17 @@ func TestReviewFailsClosed(t *testing.T) {
 	for name, misbehave := range misbehaviour {
 		t.Run(name, func(t *testing.T) {
 			s := serve(t, Options{Address: ":0", Pages: promhttp.HandlerFor(reg, promhttp.HandlerOpts{})})
-			if strings.HasPrefix(name, "hangs") {
+			hangs := strings.HasPrefix(name, "hangs")
+			if hangs {
 				reviewer(t, s).deadline = time.Second
 			}
 			s.api.misbehave = misbehave
 			status, body := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
-			if status != http.StatusServiceUnavailable || s.api.reviews.Load() == 0 {
+			if status != http.StatusServiceUnavailable || !hangs && s.api.reviews.Load() == 0 {
 				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.reviews.Load(), body)
 			}
 			s.api.misbehave = nil
-			reviewer(t, s).deadline = reviewDeadline
+			reviewer(t, s).deadline = time.Minute
 			status, metrics := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusOK || !strings.Contains(metrics, "rest_client_requests_total") {
 				t.Errorf("after recovery: got status %d, want 200 with the client metrics: %s", status, metrics)

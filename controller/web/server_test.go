@@ -148,7 +148,7 @@ func TestOneClientCannotTakeAllConnections(t *testing.T) {
 	from := func(address string) *net.Dialer {
 		return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 	}
-	kubelet := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: from("127.0.0.2").DialContext}}
+	kubelet := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: from("127.0.0.2").DialContext}}
 	probe := func() {
 		t.Helper()
 		res, err := kubelet.Get(s.url("/healthz"))
@@ -173,7 +173,11 @@ func TestOneClientCannotTakeAllConnections(t *testing.T) {
 	}
 	probe()
 	for i, open := range map[int]bool{0: false, len(held) - 1: true} {
-		_ = held[i].SetReadDeadline(time.Now().Add(300 * time.Millisecond))
+		wait := time.Minute
+		if open {
+			wait = 300 * time.Millisecond
+		}
+		_ = held[i].SetReadDeadline(time.Now().Add(wait))
 		_, err := held[i].Read(make([]byte, 1))
 		if timedOut := errors.Is(err, os.ErrDeadlineExceeded); timedOut != open {
 			t.Errorf("connection %d: got read error %v, want open: %t", i, err, open)
@@ -181,11 +185,12 @@ func TestOneClientCannotTakeAllConnections(t *testing.T) {
 	}
 }
 
-// TestServeEnds checks that shutdown finishes promptly despite requests in flight, and leaks no goroutine.
+// TestServeEnds checks that shutdown finishes despite requests in flight, and leaks no goroutine.
 func TestServeEnds(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
-	for name, most := range map[string]time.Duration{"/metrics": time.Second, "/healthz": shutdownGrace + time.Second} {
+	const most = 15 * shutdownGrace
+	for _, name := range []string{"/metrics", "/healthz"} {
 		arrived, release := make(chan struct{}, 2), make(chan struct{})
 		s := serve(t, Options{Address: ":0", Pages: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 			arrived <- struct{}{}

@@ -5,12 +5,14 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/vsphere"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 	"github.com/nodefence/nodefence/test/lab/vcenter"
 )
 
@@ -55,8 +57,12 @@ func TestBacklog(t *testing.T) {
 }
 
 func TestLockout(t *testing.T) {
-	s, _ := startVCenter(t)
-	drivertest.Lockout{API: s, New: vsphere.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}}, Machine: node(s, uuid)}.Run(t)
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		defer network.Close()
+		s, _ := startVCenterOn(t, network.Listen("127.0.0.1:443"))
+		drivertest.Lockout{API: s, New: vsphere.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Dial: network.Dial}, Machine: node(s, uuid)}.Run(t)
+	})
 }
 
 // TestOverloadKeepsTheSession checks that the driver does not give up a session that it could not replace.

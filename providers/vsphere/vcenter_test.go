@@ -3,6 +3,7 @@ package vsphere_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -30,13 +31,18 @@ var account = vcenter.Account{Name: "nodefence@vsphere.local", Password: "exampl
 // startVCenter starts a simulated vCenter with a running machine for uuid, and one for each of uuids.
 func startVCenter(t *testing.T, uuids ...string) (*vcenter.Server, []*lab.Machine) {
 	t.Helper()
+	return startVCenterOn(t, nil, uuids...)
+}
+
+func startVCenterOn(t *testing.T, l net.Listener, uuids ...string) (*vcenter.Server, []*lab.Machine) {
+	t.Helper()
 	var machines []*lab.Machine
 	for i, id := range append([]string{uuid}, uuids...) {
 		m := lab.New(lab.Config{Name: fmt.Sprintf("node-%d", i+1), UUID: lab.MustUUID(id), Running: true})
 		t.Cleanup(m.Close)
 		machines = append(machines, m)
 	}
-	s, err := vcenter.Start(vcenter.Config{Machines: machines, Accounts: []vcenter.Account{account}})
+	s, err := vcenter.Start(vcenter.Config{Machines: machines, Accounts: []vcenter.Account{account}, Listener: l})
 	if err != nil {
 		t.Fatal(err)
 	}

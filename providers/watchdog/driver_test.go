@@ -29,11 +29,14 @@ type leaseResponse struct {
 	// behind is how much earlier than the others this agent has renewed.
 	behind   time.Duration
 	override http.HandlerFunc
+	// giveUp ends the reading, as its deadline would.
+	giveUp func()
 }
 
 // readAll reads x every 5 simulated seconds, until its boot is proved to have ended or 2 minutes have passed.
 func readAll(t *testing.T, options string, change func(*leaseResponse)) (r fencing.Reading, second int64) {
 	var now atomic.Int64
+	var giveUp atomic.Value // cancels the current reading
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method != http.MethodGet || req.URL.Query().Has("resourceVersion") {
 			t.Errorf("got %s %s, want a GET that bypasses the watch cache", req.Method, req.URL)
@@ -43,6 +46,7 @@ func readAll(t *testing.T, options string, change func(*leaseResponse)) (r fenci
 			Version: protocol.Version, Sequence: uint64(now.Load() / 5), BootID: "boot", SystemUUID: "uuid", Self: protocol.Peer{Node: node}, Armed: true, Limit: 10, Timeout: 10,
 			Peers: []protocol.Peer{{Node: "a"}, {Node: "b"}}, Settings: "s", Test: protocol.Test{ID: "1", Settings: "s", ResetWithin: 11},
 		}}
+		a.giveUp = giveUp.Load().(context.CancelFunc)
 		change(&a)
 		w.Header().Set("Content-Type", "application/json")
 		if a.override != nil {
@@ -67,7 +71,8 @@ users: [{name: u, user: {token: secret-token}}]`, server.URL, ca)}}
 		t.Error("PowerOff or PowerOn succeeded, want errors from both")
 	}
 	for ; ; now.Add(5) {
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		giveUp.Store(cancel)
 		r = d.Read(ctx, m)
 		cancel()
 		if r.Power != fencing.Unknown || strings.Contains(fmt.Sprint(r), "secret-token") {
@@ -94,7 +99,10 @@ func TestRead(t *testing.T) {
 	behind := func(a *leaseResponse) { a.behind = time.Minute }
 	missing := func(a *leaseResponse) { a.override = http.NotFound }
 	hangs := func(a *leaseResponse) {
-		a.override = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+		a.override = func(_ http.ResponseWriter, r *http.Request) {
+			a.giveUp()
+			<-r.Context().Done()
+		}
 	}
 	dies := func(a *leaseResponse) {
 		a.override = func(w http.ResponseWriter, _ *http.Request) {

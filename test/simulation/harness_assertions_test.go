@@ -335,21 +335,28 @@ func (w *world) fenceable(node string) string {
 }
 
 // machineWrites counts the writes of FencingMachines since the beginning, except those that only record a later check.
-func (w *world) machineWrites() (n int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (w *world) machineWrites() int { return w.machineWriteCounter()() }
+
+// machineWriteCounter returns a function like machineWrites for polling, which examines each call only once.
+func (w *world) machineWriteCounter() func() int {
 	times := regexp.MustCompile(`(checkedAt|provedAt):[^ \]]+`)
 	last := map[string]string{}
-	for _, c := range w.recordedCalls() {
-		if u, ok := c.object.(*unstructured.Unstructured); ok && c.resource == "fencingmachines" {
-			before, status := last[c.name], fmt.Sprint(u.Object["status"])
-			if status == before || times.ReplaceAllString(status, "") != times.ReplaceAllString(before, "") {
-				n++
+	var n, seen int
+	return func() int {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, c := range w.recordedCalls()[seen:] {
+			seen++
+			if u, ok := c.object.(*unstructured.Unstructured); ok && c.resource == "fencingmachines" {
+				before, status := last[c.name], fmt.Sprint(u.Object["status"])
+				if status == before || times.ReplaceAllString(status, "") != times.ReplaceAllString(before, "") {
+					n++
+				}
+				last[c.name] = status
 			}
-			last[c.name] = status
 		}
+		return n
 	}
-	return n
 }
 
 func (w *world) holdMessage(node string) string {

@@ -239,9 +239,10 @@ func TestManyMachinesChange(t *testing.T) {
 		for _, n := range w.nodes {
 			w.machine(n).set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: time.Now().String()} })
 		}
-		before, peak := w.machineWrites(), 0
+		writes := w.machineWriteCounter()
+		before, peak := writes(), 0
 		w.until(10*time.Minute, func() bool {
-			now := w.machineWrites()
+			now := writes()
 			peak, before = max(peak, now-before), now
 			return false
 		})

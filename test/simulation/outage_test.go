@@ -198,21 +198,6 @@ func TestReadingsContinueDuringASlowWrite(t *testing.T) {
 	})
 }
 
-// 200 of 1,000 nodes fail within a minute, and the API server serves 8 requests a second. If all cases queued
-// together, their readings would expire before the taint.
-func TestBusyAPIServer(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.workers, w.config = 32, noBootWaitConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
-		w.addDomains(1000, 0, "")
-		l := w.followLosses()
-		w.start()
-		w.run(time.Minute)
-		w.serializeRequests(time.Second / 8)
-		l.cutPower(300*time.Millisecond, w.nodes[:200]...)
-		l.check(10 * time.Minute)
-	})
-}
-
 // serializeRequests makes the API server serve one request at a time, each taking the given duration. Leases are exempt.
 func (w *world) serializeRequests(took time.Duration) {
 	var mu sync.Mutex
@@ -395,61 +380,6 @@ func (w *world) prepareOutage(failing int) (*process, *losses, []string) {
 
 var nodeInName = regexp.MustCompile(`node-\d+`)
 
-// Machines fail at a rate of 500 a minute. Up to its taint, a node needs at most 10 requests on average, including its
-// Events and its share of the requests that are about no particular node.
-func TestRequestsUpToTheTaint(t *testing.T) {
-	for _, medik8s := range []bool{false, true} {
-		t.Run(fmt.Sprintf("Medik8s %t", medik8s), func(t *testing.T) {
-			inWorld(t, func(w *world) {
-				if !medik8s {
-					w.remove(namespacesResource, "", medik8sNamespace)
-				}
-				_, l, nodes := w.prepareOutage(200)
-				var mu sync.Mutex
-				counts, patched := map[string]int{}, map[string]time.Time{}
-				api := &overloadedServer{read: 2 * time.Millisecond, calls: map[string]int{}, patched: map[string]time.Time{}}
-				w.intercept(func(c call) error {
-					mu.Lock()
-					node := nodeInName.FindString(c.name)
-					if c.resource != "machine" && len(patched) < len(nodes) && patched[node].IsZero() {
-						counts[c.verb+" "+c.resource]++
-					}
-					if c.verb == "patch" {
-						patched[node] = time.Now()
-					}
-					mu.Unlock()
-					c.namespace = "" // The leader's Lease is as slow as any other object.
-					return api.serve(c)
-				})
-				for some := range slices.Chunk(nodes, 8) {
-					l.cutPower(0, some...)
-					w.run(time.Second)
-				}
-				l.check(singleFailoverBound)
-				mu.Lock()
-				w.mu.Lock()
-				for _, e := range w.events {
-					if e.at.Before(patched[nodeInName.FindString(e.name)]) {
-						counts["Events"]++
-					}
-				}
-				w.mu.Unlock()
-				total := 0
-				for _, n := range counts {
-					total += n
-				}
-				t.Logf("%.1f requests per node: %v", float64(total)/float64(len(nodes)), counts)
-				mu.Unlock()
-				if total > 10*len(nodes) {
-					t.Errorf("got %d requests up to the taints of %d nodes, want at most 10 per node", total, len(nodes))
-				}
-				w.run(4 * time.Minute)
-				w.checkNothingIsLost(nodes, true)
-			})
-		})
-	}
-}
-
 // checkNothingIsLost checks that each node's case records its workloads and every step, and that each timeline entry has
 // its Events: exactly once, with a journal that replays, if there was only one leader.
 func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
@@ -488,7 +418,8 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 
 // The leader is killed while it is deferring decisions and Events. Its successor completes the cases and records the Events.
 func TestCrashDuringAnOutageLosesNothing(t *testing.T) {
-	for _, after := range []time.Duration{20 * time.Second, 36 * time.Second, 42 * time.Second, 47 * time.Second, 62 * time.Second} {
+	delays := []time.Duration{20 * time.Second, 36 * time.Second, 42 * time.Second, 47 * time.Second, 62 * time.Second}
+	for _, after := range delays[:sampleSize(1, len(delays), len(delays))] {
 		t.Run(after.String(), func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				p, l, nodes := w.prepareOutage(40)

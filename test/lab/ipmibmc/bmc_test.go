@@ -39,12 +39,17 @@ func start(t *testing.T, cfg ipmibmc.Config) (*lab.Machine, *ipmibmc.BMC) {
 // connect opens a session with go-ipmi's client.
 func connect(t *testing.T, b *ipmibmc.BMC, user, pass string, priv types.PrivilegeLevel, suite types.CipherSuiteID) (*client.Client, error) {
 	t.Helper()
+	return connectWithin(t, time.Minute, b, user, pass, priv, suite)
+}
+
+func connectWithin(t *testing.T, timeout time.Duration, b *ipmibmc.BMC, user, pass string, priv types.PrivilegeLevel, suite types.CipherSuiteID) (*client.Client, error) {
+	t.Helper()
 	c, err := client.NewClient(b.Host(), b.Port(), user, pass)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c = c.WithCipherSuiteID(suite).WithMaxPrivilegeLevel(priv).WithTimeout(300 * time.Millisecond).WithRetry(1)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	c = c.WithCipherSuiteID(suite).WithMaxPrivilegeLevel(priv).WithTimeout(timeout).WithRetry(1)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	if err := c.Connect(ctx); err != nil {
 		_ = c.Close(ctx)
@@ -60,11 +65,16 @@ func connect(t *testing.T, b *ipmibmc.BMC, user, pass string, priv types.Privile
 
 func read(t *testing.T, b *ipmibmc.BMC) (*chassis.GetChassisStatusResponse, error) {
 	t.Helper()
-	c, err := connect(t, b, "admin", "adminpass", types.PrivilegeLevelAdministrator, types.CipherSuiteID3)
+	return readWithin(t, time.Minute, b)
+}
+
+func readWithin(t *testing.T, timeout time.Duration, b *ipmibmc.BMC) (*chassis.GetChassisStatusResponse, error) {
+	t.Helper()
+	c, err := connectWithin(t, timeout, b, "admin", "adminpass", types.PrivilegeLevelAdministrator, types.CipherSuiteID3)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	return c.GetChassisStatus(ctx)
 }
@@ -144,7 +154,7 @@ func TestControl(t *testing.T) {
 	if got, err := read(t, b); err != nil || got.PowerIsOn {
 		t.Errorf("during a power cycle: got %+v, %v; want power off", got, err)
 	}
-	for end := time.Now().Add(5 * time.Second); m.Power() != lab.On && time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); m.Power() != lab.On && time.Now().Before(end); {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if got, err := read(t, b); err != nil || !got.PowerIsOn || !got.LastPowerOnByCommand {
@@ -169,7 +179,7 @@ func TestFaultsThatCauseErrors(t *testing.T) {
 			t.Parallel()
 			_, b := start(t, ipmibmc.Config{})
 			b.SetFaults(f)
-			if got, err := read(t, b); err == nil {
+			if got, err := readWithin(t, 300*time.Millisecond, b); err == nil {
 				t.Errorf("got status %+v, want an error", got)
 			}
 			b.SetFaults(ipmibmc.Faults{})
@@ -192,7 +202,7 @@ func TestFalseReadings(t *testing.T) {
 		t.Errorf("ReadsOn: got %+v, %v; want power on", got, err)
 	}
 	_ = m.PowerLoss("test")
-	if got, err := read(t, b); err == nil {
+	if got, err := readWithin(t, 300*time.Millisecond, b); err == nil {
 		t.Errorf("without mains power: got status %+v, want an error", got)
 	}
 }

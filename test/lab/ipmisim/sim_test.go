@@ -88,7 +88,7 @@ func TestPowerStateFollowsMachine(t *testing.T) {
 func TestPowerCycleHasOffPeriod(t *testing.T) {
 	m, s := start(t)
 	admin(t, s, "power", "cycle")
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for m.History().Count(lab.PoweredOn) < 2 && time.Now().Before(deadline) {
 		time.Sleep(20 * time.Millisecond)
 	}

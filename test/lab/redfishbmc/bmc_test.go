@@ -52,7 +52,7 @@ func serve(t *testing.T, m *lab.Machine, cfg rf.Config) *fixture {
 		}
 	})
 	return &fixture{BMC: b, m: m, client: &http.Client{
-		Transport: tr, Timeout: 5 * time.Second,
+		Transport: tr, Timeout: time.Minute,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
@@ -66,7 +66,7 @@ type response struct {
 }
 
 func (b *fixture) request(method, path, user string, body any, header ...string) response {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	data, _ := json.Marshal(body)
 	r, err := http.NewRequestWithContext(ctx, method, b.URL()+path, bytes.NewReader(data))

@@ -88,9 +88,9 @@ func TestLeaseClientLeavesADeadAPIServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	powerLoss()
-	for lost := time.Now(); read() != nil; time.Sleep(100 * time.Millisecond) {
-		if time.Since(lost) > 10*time.Second {
-			t.Fatal("10 s after the power loss, the Lease client still uses its connection to the dead API server")
+	for failed := 1; read() != nil; failed++ {
+		if failed > 2 {
+			t.Fatal("after three requests, the Lease client still uses its connection to the dead API server")
 		}
 	}
 }

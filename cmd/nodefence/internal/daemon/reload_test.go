@@ -49,7 +49,7 @@ func TestReload(t *testing.T) {
 				t.Errorf("event %q, want %q", e, want)
 			}
 			return e
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("no event %s", want)
 			return ""
 		}
@@ -76,7 +76,7 @@ func TestReload(t *testing.T) {
 	next("Normal ConfigurationChanged")
 	select {
 	case <-requeued:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("the nodes were not requeued")
 	}
 	if got := r.store.Load().Provider("bmcs").From.Secret.Name; got != "second" {

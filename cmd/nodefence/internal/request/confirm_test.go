@@ -146,7 +146,7 @@ func TestConfirmOutdated(t *testing.T) {
 func TestConfirmFails(t *testing.T) {
 	r := newRack(t)
 	r.forbidden["dead-1"], r.unanswered["dead-2"] = true, true
-	out, _, err := clitest.Run(t, newConfirmOffCommand(), append(rack12, r.kubeconfig, "--yes", "--timeout", "2s")...)
+	out, _, err := clitest.Run(t, newConfirmOffCommand(), append(rack12, r.kubeconfig, "--yes", "--timeout", "10s")...)
 	if clitest.ExitStatus(err) != cli.ExitFailure || !matches(`dead-1: not submitted: create the request: .*\n`, out) || !matches(`dead-2: no response: request confirmoff-\d is still pending`, out) ||
 		!strings.Contains(out, "dead-3: granted") || !strings.HasSuffix(out, "\n1 granted, 1 pending, 1 not submitted\n") {
 		t.Errorf("got error %v, want a failure with 1 granted, 1 pending and 1 not submitted\n%s", err, out)
