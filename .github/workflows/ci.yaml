@@ -1,4 +1,4 @@
-# Runs .ci/run for every push to a branch and for every pull request.
+# Runs .ci/run and the vulnerability check for every push to a branch and for every pull request.
 name: ci
 on:
   push:
@@ -25,4 +25,8 @@ jobs:
         fetch-depth: 0 # the compatibility tests build earlier commits
         persist-credentials: false
     - run: git config --global --add safe.directory "$PWD"
+    - uses: ./.github/actions/cache
+      with:
+        name: ci
     - run: .ci/run
+    - run: make vulncheck

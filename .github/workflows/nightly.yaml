@@ -46,6 +46,10 @@ jobs:
         # TestVersions builds an earlier commit.
         fetch-depth: 0
     - run: git config --global --add safe.directory "$PWD"
+    - uses: ./.github/actions/cache
+      with:
+        # The other jobs reuse what the workflow ci has compiled, because a repository's cache space is limited.
+        name: ${{ endsWith(matrix.targets, '=race') && 'race' || 'ci' }}
     - name: Install Helm, which Debian does not package
       if: endsWith(matrix.targets, '=installations') || endsWith(matrix.targets, '=guides')
       run: go install helm.sh/helm/v4/cmd/helm@v4.3.0
