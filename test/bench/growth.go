@@ -7,14 +7,32 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// measureGrowth measures idle controllers concurrently, each in a simulated cluster of a different
-// size.
+const (
+	growthPodsEach = 30
+	// initWatch is the proof.watch that nodefence init writes.
+	initWatch = 5 * time.Second
+	// firstCheckPace is the time per machine of a new leader's first check, which precedes the steady state.
+	firstCheckPace = time.Second / 8
+)
+
+// growthClusters returns each size without and with the power watch, and the last one without streaming lists too.
+func growthClusters(sizes []int) (all []story.FakeClusterOptions) {
+	for _, nodes := range sizes {
+		for _, watch := range []time.Duration{0, initWatch} {
+			all = append(all, story.FakeClusterOptions{Nodes: nodes, PodsEach: growthPodsEach, Watch: watch})
+		}
+	}
+	return append(all, story.FakeClusterOptions{Nodes: sizes[len(sizes)-1], PodsEach: growthPodsEach, NoStreamingLists: true})
+}
+
+// measureGrowth measures idle controllers concurrently, each in a simulated cluster of its own.
 func measureGrowth(ctx context.Context, o options) (result, error) {
 	var sizes []int
 	for size := range strings.SplitSeq(o.Sizes, ",") {
@@ -24,31 +42,31 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		}
 		sizes = append(sizes, nodes)
 	}
-	fleet, err := story.NewFakeFleet(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), PodsEach: o.Pods, Domains: o.Domains}, os.Stderr)
+	fleet, err := story.NewFakeFleet(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), Domains: o.Domains}, os.Stderr)
 	if err != nil {
 		return result{}, err
 	}
 	defer fleet.Close()
-	r := result{rows: make([]row, len(sizes))}
+	clusters := growthClusters(sizes)
+	r := result{rows: make([]row, len(clusters))}
 	g, ctx := errgroup.WithContext(ctx)
-	for i, nodes := range sizes {
+	for i, cluster := range clusters {
 		one := o
-		one.Nodes = nodes
-		if i < len(sizes)-1 {
+		if i != len(clusters)-2 {
 			one.Profile = ""
 		}
-		g.Go(func() (err error) { r.rows[i], err = measureFakeCluster(ctx, fleet, one); return err })
+		g.Go(func() (err error) { r.rows[i], err = measureFakeCluster(ctx, fleet, cluster, one); return err })
 	}
 	return r, g.Wait()
 }
 
-func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, o options) (row, error) {
-	cluster, err := fleet.StartCluster(o.Nodes, o.controllerFlags()...)
+func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.FakeClusterOptions, o options) (row, error) {
+	cluster, err := fleet.StartCluster(c, o.controllerFlags()...)
 	if err != nil {
 		return row{}, err
 	}
 	defer cluster.Close()
-	if err := wait(ctx, settled); err != nil {
+	if err := wait(ctx, settled+time.Duration(c.Nodes)*firstCheckPace); err != nil {
 		return row{}, err
 	}
 	before, err := cluster.Footprint()
@@ -63,8 +81,15 @@ func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, o options) 
 	if err != nil {
 		return row{}, err
 	}
+	what := fmt.Sprintf("%d nodes, %d pods", c.Nodes, c.Nodes*c.PodsEach)
+	if c.Watch > 0 {
+		what += ", power watch"
+	}
+	if c.NoStreamingLists {
+		what += ", no streaming lists"
+	}
 	return row{
-		what:    fmt.Sprintf("%d nodes", o.Nodes),
+		what:    what,
 		value:   fmt.Sprintf("%.1f %%, %s", 100*(after.CPU-before.CPU).Seconds()/o.Watched.Seconds(), megabytes(after.Resident)),
 		details: megabytes(after.Anonymous) + " anonymous; peak " + megabytes(after.Peak),
 	}, cluster.Idle()

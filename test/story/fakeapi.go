@@ -30,7 +30,7 @@ import (
 // (https://kubernetes.io/docs/reference/using-api/api-concepts/, "Streaming lists" and "Protobuf encoding").
 type fakeAPI struct {
 	source *FakeFleet
-	size   int
+	FakeClusterOptions
 	// unexpected is the first request that matched no route.
 	unexpected atomic.Pointer[string]
 	// surveys is set once the controller has read the BMC credentials.
@@ -72,10 +72,10 @@ func (a *fakeAPI) routes() http.Handler {
 	mux.HandleFunc("PUT "+leases+"nodefence/leases/{name}", echo)
 	mux.Handle("GET "+leases+"nodefence/leases", a.collection(&coordinationv1.Lease{}, 0, nil))
 	mux.HandleFunc("GET "+leases+"kube-node-lease/leases", a.renewals)
-	mux.Handle("GET /api/v1/nodes", a.collection(&corev1.Node{}, a.size, a.node))
-	mux.Handle("GET /api/v1/pods", a.collection(&corev1.Pod{}, a.size*a.source.podsEach, a.pod))
+	mux.Handle("GET /api/v1/nodes", a.collection(&corev1.Node{}, a.Nodes, a.node))
+	mux.Handle("GET /api/v1/pods", a.collection(&corev1.Pod{}, a.Nodes*a.PodsEach, a.pod))
 	mux.Handle("GET /apis/storage.k8s.io/v1/volumeattachments", a.collection(&storagev1.VolumeAttachment{}, 0, nil))
-	mux.Handle("GET "+ours+"fencingmachines", a.collection(ofKind("FencingMachine"), a.size, a.machine))
+	mux.Handle("GET "+ours+"fencingmachines", a.collection(ofKind("FencingMachine"), a.Nodes, a.machine))
 	mux.Handle("GET "+ours+"fencingcases", a.collection(ofKind("FencingCase"), 0, nil))
 	mux.Handle("GET "+ours+"fencingrequests", a.collection(ofKind("FencingRequest"), 0, nil))
 	mux.Handle("GET "+ours+"namespaces/nodefence/fencingremediations", a.collection(ofKind("FencingRemediation"), 0, nil))
@@ -121,20 +121,19 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-// collection serves count objects, which never change. Only an empty one can be listed without a watch.
+// collection serves count objects, which never change.
 func (a *fakeAPI) collection(empty apiObject, count int, object func(int) apiObject) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if count == 0 && !r.URL.Query().Has("watch") {
-			writeJSON(w, metav1.List{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}})
+		if a.serveList(w, r, empty, count, object) {
 			return
 		}
-		a.watch(w, empty, count, object)
+		a.watch(w, r, empty, count, object)
 		<-r.Context().Done()
 	}
 }
 
-// watch sends the initial objects, and returns a function that sends further events.
-func (a *fakeAPI) watch(w http.ResponseWriter, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
+// watch sends the initial objects of a streaming list, and returns a function that sends further events.
+func (a *fakeAPI) watch(w http.ResponseWriter, r *http.Request, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
 	encode := eventEncoder(w, empty)
 	send = func(kind watch.EventType, o apiObject) {
 		o.SetResourceVersion(strconv.FormatInt(a.versions.Add(1), 10))
@@ -142,6 +141,10 @@ func (a *fakeAPI) watch(w http.ResponseWriter, empty apiObject, count int, objec
 		if kind != watch.Added {
 			_ = http.NewResponseController(w).Flush()
 		}
+	}
+	if !r.URL.Query().Has("sendInitialEvents") {
+		_ = http.NewResponseController(w).Flush()
+		return send
 	}
 	for i := range count {
 		send(watch.Added, object(i))
@@ -169,11 +172,14 @@ func eventEncoder(w http.ResponseWriter, of apiObject) func(*watch.Event) error 
 
 // renewals serves the nodes' Leases, and renews one after the other, each in a write of its own.
 func (a *fakeAPI) renewals(w http.ResponseWriter, r *http.Request) {
-	send := a.watch(w, &coordinationv1.Lease{}, a.size, a.lease)
+	if a.serveList(w, r, &coordinationv1.Lease{}, a.Nodes, a.lease) {
+		return
+	}
+	send := a.watch(w, r, &coordinationv1.Lease{}, a.Nodes, a.lease)
 	due := time.Now()
 	for i := 0; r.Context().Err() == nil; i++ {
-		send(watch.Modified, a.lease(i%a.size))
-		due = due.Add(renewEvery / time.Duration(a.size))
+		send(watch.Modified, a.lease(i%a.Nodes))
+		due = due.Add(renewEvery / time.Duration(a.Nodes))
 		time.Sleep(time.Until(due))
 	}
 }
@@ -205,11 +211,13 @@ func (a *fakeAPI) lease(i int) apiObject {
 }
 
 func (a *fakeAPI) pod(i int) apiObject {
-	p := a.source.fleet.nodes[i%a.size].pod(i / a.size)
+	p := a.source.fleet.nodes[i%a.Nodes].pod(i / a.Nodes)
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute, TolerationSeconds: ptr.To[int64](300)})
 	}
-	return stored(i, p)
+	stored(i, p)
+	fillPod(p)
+	return p
 }
 
 // machine returns the i-th node's FencingMachine, as the periodic check would record it.

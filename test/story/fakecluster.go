@@ -21,10 +21,9 @@ import (
 type FakeFleet struct {
 	program string
 	// built is the binary's temporary directory, if NewFakeFleet built it.
-	built    string
-	fleet    Fleet
-	nodes    []*corev1.Node
-	podsEach int
+	built string
+	fleet Fleet
+	nodes []*corev1.Node
 }
 
 const (
@@ -38,7 +37,7 @@ const (
 
 // NewFakeFleet starts the BMCs. If program is empty, it builds nodefence from the working tree.
 func NewFakeFleet(ctx context.Context, program string, o FleetOptions, progress io.Writer) (s *FakeFleet, err error) {
-	s = &FakeFleet{podsEach: o.PodsEach}
+	s = new(FakeFleet)
 	if program == "" {
 		s.program, err = buildNodefence(ctx, progress)
 		s.built = filepath.Dir(s.program)
@@ -86,26 +85,35 @@ providers:
 - {name: fleet, driver: ipmi, credentials: {secret: {namespace: nodefence, name: bmc}}}
 - {name: unread, driver: ipmi, credentials: {secret: {namespace: nodefence, name: bmc}}}
 groups:
-- {name: fleet, selector: {matchLabels: {%[1]s: "true"}}, provider: fleet, machine: {annotation: %[2]s}, survey: {every: %[3]s}}
+- {name: fleet, selector: {matchLabels: {%[1]s: "true"}}, provider: fleet, machine: {annotation: %[2]s}, survey: {every: %[3]s}, proof: {watch: %[4]s}}
 - {name: unread, selector: {matchLabels: {%[1]s: unread}}, provider: unread, machine: {annotation: %[2]s}, survey: {every: 0s}}
 `
 
-// StartCluster starts a controller for the given number of nodes. All are healthy and already have a FencingMachine.
-func (s *FakeFleet) StartCluster(nodes int, flags ...string) (*FakeCluster, error) {
+// FakeClusterOptions configure a FakeCluster.
+type FakeClusterOptions struct {
+	Nodes, PodsEach int
+	// Watch is proof.watch.
+	Watch time.Duration
+	// NoStreamingLists makes the API server behave like Kubernetes 1.33, or 1.31 and earlier.
+	NoStreamingLists bool
+}
+
+// StartCluster starts a controller. All its nodes are healthy and already have a FencingMachine.
+func (s *FakeFleet) StartCluster(o FakeClusterOptions, flags ...string) (*FakeCluster, error) {
 	dir, err := os.MkdirTemp("", "nodefence-played-")
 	if err != nil {
 		return nil, err
 	}
-	p := &FakeCluster{dir: dir, api: &fakeAPI{source: s, size: nodes}}
+	p := &FakeCluster{dir: dir, api: &fakeAPI{source: s, FakeClusterOptions: o}}
 	p.server = httptest.NewUnstartedServer(p.api.routes())
 	p.server.EnableHTTP2 = true
 	p.server.StartTLS()
 	cluster := &rest.Config{Host: p.server.URL, BearerToken: "played"}
 	cluster.CAFile = filepath.Join(dir, "ca.crt")
-	every := defaultSurveyEvery * time.Duration(min(nodes, maxBMCs)) / time.Duration(nodes)
+	every := defaultSurveyEvery * time.Duration(min(o.Nodes, maxBMCs)) / time.Duration(o.Nodes)
 	err = errors.Join(
 		os.WriteFile(cluster.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.server.Certificate().Raw}), 0o600),
-		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, fakeClusterConfig, fleetLabel, fleetAddress, every), 0o600),
+		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, fakeClusterConfig, fleetLabel, fleetAddress, every, o.Watch), 0o600),
 		controlplane.WriteKubeconfig(cluster, filepath.Join(dir, "kubeconfig")))
 	if err == nil {
 		p.nodefence, err = controlplane.StartProcess(dir, "nodefence", nil, s.program, append([]string{"controller",
@@ -125,10 +133,10 @@ func (p *FakeCluster) Footprint() (Footprint, error) { return footprint(p.nodefe
 // controller.
 func (p *FakeCluster) Idle() error {
 	if call := p.api.unexpected.Load(); call != nil {
-		return fmt.Errorf("the controller for %d simulated nodes is not idle: it requested %s", p.api.size, *call)
+		return fmt.Errorf("the controller for %d simulated nodes is not idle: it requested %s", p.api.Nodes, *call)
 	}
 	if !p.api.surveys.Load() {
-		return fmt.Errorf("the controller for %d simulated nodes has not queried any machine", p.api.size)
+		return fmt.Errorf("the controller for %d simulated nodes has not queried any machine", p.api.Nodes)
 	}
 	return nil
 }
