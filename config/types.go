@@ -68,8 +68,8 @@ type Provider struct {
 	tls      providers.TLS
 }
 
-// CredentialSource is the source of credentials. Set exactly one field. nodefence reads the credentials each time
-// it needs them, so you can rotate them without a restart.
+// CredentialSource is the source of credentials. Set exactly one field. nodefence caches a Secret for a minute
+// at a time, so you can rotate them without a restart.
 type CredentialSource struct {
 	// Secret is a Secret with the keys `username` and `password`. For some providers it has the key `kubeconfig`
 	// instead. Default: none.
