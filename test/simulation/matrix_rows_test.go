@@ -13,7 +13,7 @@ import (
 )
 
 func matrixRows() []faultRow {
-	return slices.Concat(powerRows, hangRows, networkRows, outageRows, maintenanceRows, cloudRows)
+	return slices.Concat(powerRows, hangRows, networkRows, outageRows, maintenanceRows, cloudRows, hostRows)
 }
 
 // minutes returns a range for faultRow.lasts.

@@ -1,0 +1,233 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+)
+
+// These faults hit the first of three hypervisor hosts, which runs node-1 and, in a cluster of six, node-4.
+
+var hypervisorPlatforms = []platform{onProxmox, onVSphere}
+
+var hostRows = []faultRow{{
+	name: "dead-host", title: "A hypervisor host dies, and nothing restarts its guests", platforms: hypervisorPlatforms,
+	inject: func(p *product) { p.killHost(withoutHA) }, lasts: minutes(2.5, 8), repair: (*product).repairHost,
+	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn Restarted"},
+	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+}, {
+	name: "isolated-host", title: "A hypervisor host loses its network", platforms: hypervisorPlatforms,
+	inject: (*product).isolateHost, lasts: minutes(2.5, 8), repair: (*product).repairHost,
+	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn"},
+	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+}, {
+	name: "migration", title: "Guests migrate, and their former host shuts down", platforms: hypervisorPlatforms,
+	inject: (*product).evacuateHost, lasts: minutes(1, 6), repair: (*product).repairHost,
+	confirm: pagesNobody,
+}, {
+	name: "platform-restart", title: "A hypervisor host dies, and HA restarts its guests", platforms: hypervisorPlatforms,
+	inject: func(p *product) { p.killHost(withHA); p.scheduleHARestart() }, lasts: minutes(5.5, 6.5), repair: (*product).repairHost,
+	confirm: expectation{waits, 6 * time.Minute, ""},
+}}
+
+const withHA, withoutHA = true, false
+
+func (p *product) hostName(n int) string {
+	if p.platform == onProxmox {
+		return fmt.Sprint("pve-", n)
+	}
+	return fmt.Sprint("esxi-", n)
+}
+
+// firstHostGuests returns the nodes that start on the first host.
+func (p *product) firstHostGuests() []string {
+	return slices.DeleteFunc(slices.Clone(p.nodes), func(node string) bool { return numberOf(node)%3 != 1 })
+}
+
+// placeGuests moves the first host's guests to the nth host, and sets whether HA manages them.
+func (p *product) placeGuests(n int, ha bool) {
+	for _, node := range p.firstHostGuests() {
+		if p.platform == onVSphere {
+			p.vcenter.Place(p.servers[node].Machine, p.hostName(n), ha)
+			continue
+		}
+		vm := p.proxmox.Get(vmID(node))
+		vm.Node, vm.HA = p.hostName(n), ""
+		if ha {
+			vm.HA = "started"
+		}
+		p.proxmox.Put(vm)
+	}
+}
+
+// setHostLost disconnects the first host from its platform, or reconnects it. On Proxmox, it is also the first management path.
+func (p *product) setHostLost(lost bool) {
+	if p.platform == onVSphere {
+		p.vcenter.LoseHost(p.hostName(1), lost)
+		return
+	}
+	p.proxmox.Offline(p.hostName(1), lost)
+	p.net.SetDown(managementHost(1), lost)
+}
+
+// loseHost lets the power watch see the guests on the first host, and then disconnects that host.
+func (p *product) loseHost(ha bool) {
+	p.placeGuests(1, ha)
+	p.run(15 * time.Second)
+	p.setHostLost(true)
+}
+
+func (p *product) killHost(ha bool) {
+	p.loseHost(ha)
+	for _, node := range p.firstHostGuests() {
+		p.must(p.servers[node].ForceOff(byTest))
+	}
+}
+
+func (p *product) isolateHost() {
+	p.loseHost(withoutHA)
+	for _, node := range p.firstHostGuests() {
+		p.servers[node].isolated = true
+	}
+}
+
+// evacuateHost migrates the guests live, which pauses each for a moment, and shuts the host down.
+func (p *product) evacuateHost() {
+	p.placeGuests(1, withoutHA)
+	p.run(15 * time.Second)
+	for _, node := range p.firstHostGuests() {
+		p.must(p.servers[node].Suspend(byTest))
+		p.run(time.Second)
+		p.must(p.servers[node].Resume(byTest))
+	}
+	p.placeGuests(2, withoutHA)
+	p.setHostLost(true)
+}
+
+// scheduleHARestart starts the guests on the second host. Proxmox first waits for the host's lock to expire. The delay on
+// vSphere is an assumption.
+func (p *product) scheduleHARestart() {
+	at := time.Now().Add(p.between(2*time.Minute, 3*time.Minute))
+	if p.platform == onVSphere {
+		at = time.Now().Add(p.between(30*time.Second, 2*time.Minute))
+	}
+	p.observers = append(p.observers, func() {
+		if at.IsZero() || time.Now().Before(at) {
+			return
+		}
+		at = time.Time{}
+		for _, node := range p.firstHostGuests() {
+			p.repair(node)
+		}
+		p.placeGuests(2, withHA)
+	})
+}
+
+// repairHost brings the host back, with its guests and without HA, which would also undo a later power loss.
+func (p *product) repairHost() {
+	p.repairAll()
+	if p.syncPlatform != nil {
+		p.syncPlatform()
+	}
+	p.setHostLost(false)
+	p.placeGuests(1, withoutHA)
+}
+
+// onHypervisors runs a scenario on each platform.
+func onHypervisors(t *testing.T, d site, scenario func(*product)) {
+	t.Parallel()
+	for _, on := range hypervisorPlatforms {
+		d := d
+		d.platform = on
+		t.Run(string(on), func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, d, scenario)
+		})
+	}
+}
+
+// awaitHostAlert waits for a page about the node that names the host and the way out.
+func (p *product) awaitHostAlert(node string, within time.Duration) {
+	p.t.Helper()
+	p.await(within, "an alert that names the host of "+node, func() bool {
+		return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool {
+			text := fmt.Sprint(a.Annotations)
+			return a.pages() && a.Labels["reason"] == "HostUnreachable" && strings.Contains(text, p.hostName(1)) && strings.Contains(text, "confirm-off "+node)
+		})
+	})
+}
+
+func TestOperatorConfirmsAllGuestsOfADeadHost(t *testing.T) {
+	onHypervisors(t, site{size: 6}, func(p *product) {
+		o := p.newOracle(expectation{alerts: "HostUnreachable"}, func(finding string) { p.t.Error(finding) })
+		p.killHost(withoutHA)
+		for _, node := range p.firstHostGuests() {
+			p.awaitHostAlert(node, holdAlert)
+		}
+		for _, node := range p.firstHostGuests() {
+			p.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: node})
+		}
+		p.await(30*time.Second, "both workloads failed over", func() bool { return p.leftOn("node-1")+p.leftOn("node-4") == 0 })
+		p.repairHost()
+		o.awaitRecovery(clearTime)
+	})
+}
+
+func TestStorageFenceCoversAnIsolatedHost(t *testing.T) {
+	fenceStorage := func(text string) string {
+		return strings.Replace(text, "  proof:\n", "  proof:\n    storageFence: [rbd]\n", 1)
+	}
+	onHypervisors(t, site{edit: fenceStorage}, func(p *product) {
+		for _, node := range p.nodes {
+			p.remove(pvsResource, "", "pv-"+node)
+		}
+		ceph := newCeph(p.world)
+		p.observers, p.taintExcused = append(p.observers, ceph.step), ceph.blocked
+		p.await(20*time.Minute, "the storage address of node-1 recorded", func() bool { s := ceph.storageOf("node-1"); return s != nil && len(s.Clients) > 0 })
+		p.isolateHost()
+		p.await(90*time.Second, "blocklisted and failed over", func() bool { return ceph.blocked("node-1") && p.leftOn("node-1") == 0 })
+		p.must(p.victim().ForceOff(byTest))
+		p.repairHost()
+		ceph.awaitClean(5 * time.Minute)
+	})
+}
+
+func TestPlatformThatFailsToRestartIsReported(t *testing.T) {
+	onHypervisors(t, site{mode: fenceMode}, func(p *product) {
+		p.killHost(withHA)
+		p.run(5 * time.Minute)
+		if held := p.newestCase("node-1").Status.Hold; held == nil || held.Why() != "AwaitingHA" || slices.ContainsFunc(p.alertmanager.all(), receivedAlert.pages) {
+			p.t.Errorf("got the hold %+v, want AwaitingHA and no page", held)
+		}
+		p.awaitHostAlert("node-1", time.Minute)
+	})
+}
+
+// The new leader has seen no machine, and Proxmox drops the names of the dead host's machines after 5 minutes.
+func TestOtherHostsStayFenceableWithoutTheLeadersHost(t *testing.T) {
+	onHypervisors(t, site{size: 6, leaderFails: true}, func(p *product) {
+		p.killHost(withoutHA)
+		p.run(6 * time.Minute)
+		for _, a := range p.alertmanager.all() {
+			if a.pages() && !slices.Contains(p.firstHostGuests(), a.Labels["node"]) {
+				p.t.Errorf("got %s, want pages only about the dead host's nodes", a)
+			}
+		}
+		p.timeFailover("node-2", usualFailover+p.takeoverAfter("node-2"))
+	})
+}
+
+func TestNodeDeletedFromAnIsolatedHostRaisesTheAlarm(t *testing.T) {
+	onHypervisors(t, site{}, func(p *product) {
+		p.isolateHost()
+		p.run(6 * time.Minute)
+		p.remove(nodesResource, "", "node-1")
+		p.await(time.Minute, "a split-brain alert", func() bool {
+			return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["reason"] == "PossibleSplitBrain" })
+		})
+	})
+}
