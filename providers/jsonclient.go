@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/providers/internal/keepalive"
 )
 
 // ErrNoJSON is the cause when a response is truncated or does not come from the API. SDKs treat
@@ -23,7 +24,7 @@ const maxJSON = 16 << 20
 // bounded in size. Redirects are not followed, because they could leak credentials. Like the SDKs,
 // it uses the proxy from the environment.
 func NewJSONClient(cfg *tls.Config) *http.Client {
-	t := http.DefaultTransport.(*http.Transport).Clone()
+	t := keepalive.Configure(http.DefaultTransport.(*http.Transport).Clone())
 	t.TLSClientConfig = cfg
 	t.DialContext = hosts.Dialer(hosts.Verifies(cfg))
 	return &http.Client{
@@ -33,6 +34,9 @@ func NewJSONClient(cfg *tls.Config) *http.Client {
 }
 
 type wholeJSON struct{ *http.Transport }
+
+// Unwrap returns the underlying transport.
+func (w wholeJSON) Unwrap() *http.Transport { return w.Transport }
 
 // RoundTrip sends one request.
 func (w wholeJSON) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -19,6 +19,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/keepalive"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -32,10 +34,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
-	opts  options
-	api   *api
-	batch *providers.Batch[access, string, instance]
+	front  providers.Front
+	opts   options
+	api    *api
+	batch  *providers.Batch[access, string, instance]
+	trials *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -52,7 +55,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA, s.Dial), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
+		batch:  &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
+		trials: logins.NewTrials(s, New),
 	}, nil
 }
 
@@ -72,6 +76,7 @@ func loginClient(ca []byte, dial hosts.DialFunc) *awshttp.BuildableClient {
 
 func httpClient(cfg *tls.Config, dial hosts.DialFunc) *awshttp.BuildableClient {
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+		keepalive.Configure(t)
 		t.TLSClientConfig = cfg
 		t.DialContext = dial.Dialer(hosts.Verifies(cfg))
 	})
@@ -144,6 +149,12 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	}
 	_, acc, _ := d.locate(m) // the reading has validated m
 	return r, permission(d.api.stop(ctx, acc, i.id, true))
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	_, acc, _ := d.locate(m) // the reading has validated m
+	return d.trials.Check(ctx, acc.region, m)
 }
 
 // permission interprets the result of a dry run.

@@ -39,7 +39,7 @@ type api struct {
 	opts   options
 	send   policy.Transporter
 	now    func() time.Time
-	logins *logins
+	logins *loginCache
 	// budget is per subscription, and machineBudget per machine.
 	budget, machineBudget *providers.Budget
 }

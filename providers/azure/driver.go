@@ -12,6 +12,8 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -26,10 +28,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
-	opts  options
-	api   *api
-	batch *providers.Batch[scaleSet, string, memberResult]
+	front  providers.Front
+	opts   options
+	api    *api
+	batch  *providers.Batch[scaleSet, string, memberResult]
+	trials *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -45,15 +48,16 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	send := providers.NewJSONClient(cfg)
+	send := cloudapi.NewJSONClient(cfg, s.Dial)
 	a := &api{
-		opts: o, send: send, now: s.Now, logins: &logins{opts: o, send: send, known: map[string]*login{}},
+		opts: o, send: send, now: s.Now, logins: &loginCache{opts: o, send: send, known: map[string]*login{}},
 		budget:        &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst},
 		machineBudget: &providers.Budget{PerSecond: machineReadsPerSecond, Burst: machineBurst},
 	}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Most: 1000},
+		batch:  &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Most: 1000},
+		trials: logins.NewTrials(s, New),
 	}, nil
 }
 
@@ -137,6 +141,11 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + action}
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	return d.trials.Check(ctx, "", m)
 }
 
 const hibernationMessage = "hibernation is enabled, so a power-off cannot be distinguished from hibernation: deallocate the machine manually, or disable hibernation"

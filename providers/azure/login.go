@@ -34,8 +34,8 @@ type login struct {
 	token  azcore.AccessToken
 }
 
-// logins contains the login of each identity in use, by username.
-type logins struct {
+// loginCache contains the login of each identity in use, by username.
+type loginCache struct {
 	opts options
 	send policy.Transporter
 
@@ -44,7 +44,7 @@ type logins struct {
 }
 
 // of returns the login for c. A changed secret gets a new login.
-func (l *logins) of(c providers.Credentials) *login {
+func (l *loginCache) of(c providers.Credentials) *login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known := l.known[c.Username]; known != nil && known.secret == c.Password {
@@ -64,7 +64,7 @@ func (l *logins) of(c providers.Credentials) *login {
 }
 
 // ambient returns the SDK's default credential chain.
-func (l *logins) ambient(o policy.ClientOptions) (azcore.TokenCredential, error) {
+func (l *loginCache) ambient(o policy.ClientOptions) (azcore.TokenCredential, error) {
 	return azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
 		ClientOptions: o, TenantID: l.opts.Tenant, DisableInstanceDiscovery: l.opts.Authority != "",
 	})

@@ -36,7 +36,7 @@ func newAPI(o options, client *http.Client, now func() time.Time) *api {
 	return &api{
 		rest: &rest{
 			endpoint: cmp.Or(o.Endpoint, publicEndpoint), client: client, now: now,
-			logins: &logins{client: client, known: map[string]*login{}},
+			logins: &loginCache{client: client, known: map[string]*login{}},
 		},
 		budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst},
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -25,9 +27,10 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
-	api   *api
-	batch *providers.Batch[zone, string, instance]
+	front  providers.Front
+	api    *api
+	batch  *providers.Batch[zone, string, instance]
+	trials *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -43,10 +46,11 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	a := newAPI(o, providers.NewJSONClient(cfg), s.Now)
+	a := newAPI(o, cloudapi.NewJSONClient(cfg, s.Dial), s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
-		batch: &providers.Batch[zone, string, instance]{Ask: a.find, Most: maxBatch},
+		batch:  &providers.Batch[zone, string, instance]{Ask: a.find, Most: maxBatch},
+		trials: logins.NewTrials(s, New),
 	}, nil
 }
 
@@ -115,6 +119,11 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{PowerOff: fencing.Permitted, Account: "has " + stopPermission}
 	}
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + stopPermission}
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	return d.trials.Check(ctx, "", m)
 }
 
 const localSSDMessage = "it has a local SSD, and stopping it requires a decision on whether to discard that data: stop it manually"

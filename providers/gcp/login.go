@@ -29,8 +29,8 @@ type login struct {
 	creds     *auth.Credentials
 }
 
-// logins contains the login of each identity in use, by username.
-type logins struct {
+// loginCache contains the login of each identity in use, by username.
+type loginCache struct {
 	client *http.Client
 
 	mu    sync.Mutex
@@ -38,7 +38,7 @@ type logins struct {
 }
 
 // of returns the login for c. A changed key gets a new login.
-func (l *logins) of(c providers.Credentials) *login {
+func (l *loginCache) of(c providers.Credentials) *login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known := l.known[c.Username]; known != nil && known.key == c.Password {

@@ -22,7 +22,7 @@ type rest struct {
 	endpoint string
 	client   *http.Client
 	now      func() time.Time
-	logins   *logins
+	logins   *loginCache
 }
 
 // resource contains the requested fields of an instance.

@@ -2,7 +2,6 @@ package hetzner
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net/http"
 	"time"
@@ -38,9 +37,9 @@ type cloud struct {
 	transport *http.Transport
 }
 
-func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
+func newCloud(endpoint string, transport *http.Transport, now func() time.Time) *cloud {
 	budget := &providers.Budget{PerSecond: callsPerSecond, Burst: callBurst}
-	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: cloudapi.NewTransport(cfg)}
+	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: transport}
 }
 
 // get sends a GET within the rate limit. It returns when the successful request was sent.

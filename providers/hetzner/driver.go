@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -27,10 +28,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
-	cloud *cloud
-	robot *robot
-	batch *providers.Batch[providers.Credentials, int64, server]
+	front  providers.Front
+	cloud  *cloud
+	robot  *robot
+	batch  *providers.Batch[providers.Credentials, int64, server]
+	trials *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -43,12 +45,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	c := newCloud(o.CloudURL, cfg, s.Now)
+	c := newCloud(o.CloudURL, cloudapi.NewTransport(cfg, s.Dial), s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
 		batch: &providers.Batch[providers.Credentials, int64, server]{
 			Ask: c.servers, Most: maxBatch,
 		},
+		trials: logins.NewTrials(s, New),
 	}, nil
 }
 
@@ -101,6 +104,14 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: dedicatedMessage}
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	if p, _ := parseAddress(m.Address); p.dedicated {
+		return nil // each reading connects and logs in
+	}
+	return d.trials.Check(ctx, "", m)
 }
 
 // dedicatedMessage explains why dedicated servers are not powered off: without a proof, that would

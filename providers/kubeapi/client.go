@@ -75,7 +75,7 @@ func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
 	}
 	// A private HTTP/1.1 transport, so that a hung request blocks only its own connection.
 	t := &http.Transport{
-		TLSClientConfig: tlsConfig, Proxy: http.ProxyFromEnvironment, DisableCompression: true, DialContext: hosts.Dialer(hosts.Verifies(tlsConfig)),
+		TLSClientConfig: tlsConfig, Proxy: http.ProxyFromEnvironment, DisableCompression: true, DialContext: hosts.DialFunc(cfg.Dial).Dialer(hosts.Verifies(tlsConfig)),
 		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
 	}
 	if cfg.Proxy != nil {
@@ -218,7 +218,8 @@ func (c *Client) permission(ctx context.Context, what authorizationv1.ResourceAt
 
 // Clients caches the client for the current credentials, to reuse its connections.
 type Clients struct {
-	now func() time.Time
+	dial hosts.DialFunc
+	now  func() time.Time
 
 	mu      sync.Mutex
 	creds   providers.Credentials
@@ -230,7 +231,7 @@ func NewClients(s providers.Settings) (*Clients, error) {
 	if s.TLS.Insecure || s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 {
 		return nil, errors.New("tls: is not used by this driver, because the kubeconfig specifies how to verify the API server")
 	}
-	return &Clients{now: s.Now}, nil
+	return &Clients{dial: s.Dial, now: s.Now}, nil
 }
 
 // Get returns the client for a kubeconfig, or for the pod's ServiceAccount if creds is empty.
@@ -244,6 +245,7 @@ func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	cfg.Dial = c.dial
 	made, err := newClient(cfg, c.now)
 	if err != nil {
 		// The cause may quote the kubeconfig.

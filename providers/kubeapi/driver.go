@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -81,6 +82,7 @@ type Driver struct {
 	front    providers.Front
 	api      API
 	clients  *Clients
+	trials   *logins.Trials
 }
 
 // New returns a driver. name is also the scheme of its provider IDs, and prefixes are as for
@@ -96,7 +98,8 @@ func New(name string, s providers.Settings, api API, prefixes ...string) (*Drive
 	}
 	return &Driver{
 		name: name, prefixes: prefixes, api: api, clients: clients,
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
+		front:  providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
+		trials: logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) { return New(name, s, api, prefixes...) }),
 	}, nil
 }
 
@@ -175,6 +178,11 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("cannot %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
 	}
 	return r, fencing.Access{}
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *Driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	return d.trials.Check(ctx, "", m)
 }
 
 func (d *Driver) checkProofPermissions(ctx context.Context, c *Client, at Name) error {

@@ -2,7 +2,6 @@ package openstack
 
 import (
 	"context"
-	"crypto/tls"
 	"net/http"
 	"sync"
 	"time"
@@ -51,10 +50,10 @@ type api struct {
 	sessions map[providers.Credentials]*sessionSlot
 }
 
-func newAPI(o options, cfg *tls.Config, insecure bool, now func() time.Time) *api {
+func newAPI(o options, transport *http.Transport, insecure bool, now func() time.Time) *api {
 	return &api{
 		opts: o, insecure: insecure, now: now, sessions: map[providers.Credentials]*sessionSlot{},
-		transport: cloudapi.NewTransport(cfg),
+		transport: transport,
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -30,6 +31,7 @@ type driver struct {
 	api         *api
 	lastHealthy lastHealthy
 	batch       *providers.Batch[access, string, server]
+	trials      *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -42,10 +44,11 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	a := newAPI(o, cfg, s.TLS.Insecure, s.Now)
+	a := newAPI(o, cloudapi.NewTransport(cfg, s.Dial), s.TLS.Insecure, s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[access, string, server]{Ask: a.servers, Divides: mayAffectSome, Most: maxBatch},
+		batch:  &providers.Batch[access, string, server]{Ask: a.servers, Divides: mayAffectSome, Most: maxBatch},
+		trials: logins.NewTrials(s, New),
 	}, nil
 }
 
@@ -133,6 +136,12 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{Foreseen: "the application credential has only the reader role, with which most clouds refuse to stop a server; create one with --role member --role reader"}
 	}
 	return r, fencing.Access{}
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	_, acc, _ := d.locate(m) // the reading has validated m
+	return d.trials.Check(ctx, acc.region, m)
 }
 
 // PowerOff stops the server. Nova always attempts a graceful shutdown first, and cuts the power

@@ -16,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
@@ -32,6 +33,7 @@ type driver struct {
 	tls      providers.TLS
 	sessions *sessions
 	batch    *providers.Batch[access, string, vm]
+	trials   *logins.Trials
 }
 
 // New returns the driver for a provider. It sends no request.
@@ -46,6 +48,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, s.Dial, o.keep(), s.Now)}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Most: maxMachines}
+	d.trials = logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) {
+		trial, err := New(s)
+		if err == nil {
+			trial.(*driver).sessions.logins = d.sessions.logins // both obey the same pauses
+		}
+		return trial, err
+	})
 	return d, nil
 }
 
@@ -117,6 +126,12 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return err
 	})
 	return r, a
+}
+
+// CheckLogin reads the machine with a new connection and login.
+func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
+	who, _, _ := d.locate(m) // the reading has validated m
+	return d.trials.Check(ctx, who.host, m)
 }
 
 // PowerOff stops the machine without a guest shutdown.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vmware/govmomi/vim25"
@@ -58,6 +59,8 @@ type session struct {
 
 	// abandon cancels the steps before the login.
 	abandon context.CancelFunc
+	// loginSent is set once those steps are complete.
+	loginSent atomic.Bool
 
 	users int
 	idle  *time.Timer // the pending logout
@@ -89,15 +92,16 @@ func (s *sessions) once(ctx context.Context, who access, do func(*link) error) (
 	select {
 	case <-e.ready:
 	case <-ctx.Done():
+		broken = !e.loginSent.Load() // the next call waits for a slow login instead of starting over
 		return kept, ctx.Err()
 	}
 	if e.err != nil {
 		return kept, e.err
 	}
 	err = do(e.link)
-	if broken = err != nil && !reusable(err); broken && ctx.Err() != nil {
+	if broken = err != nil && !reusable(err); broken && (ctx.Err() != nil || providers.KindOf(err) == fencing.Unreachable) {
 		// The connections may be dead, or vCenter's queue may be full. In that case a logout would
-		// time out too, and vCenter may have no room for another session.
+		// fail too, and vCenter may have no room for another session.
 		e.link.soapTransport.CloseIdleConnections()
 		broken = false
 	}
@@ -137,6 +141,7 @@ func (s *sessions) run(waited context.Context, e *session) {
 			if err := l.loadServiceContent(waited); err != nil {
 				return err
 			}
+			e.loginSent.Store(true)
 			return l.logIn(e.who.creds)
 		})
 	}
@@ -232,7 +237,7 @@ func (s *sessions) close() {
 	s.mu.Lock()
 	for _, e := range s.open {
 		s.end(e)
-		if e.users == 0 {
+		if e.users == 0 && e.link != nil { // otherwise run or the last user logs out
 			go s.logOut(e)
 		}
 	}

@@ -9,18 +9,26 @@ import (
 
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/providers/internal/keepalive"
 )
 
 // maxBody bounds one response. A page of a list has up to 500 machines of a few kilobytes each.
 const maxBody = 16 << 20
 
 // NewTransport returns a transport that uses the proxy from the environment.
-func NewTransport(cfg *tls.Config) *http.Transport {
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true, DialContext: hosts.Dialer(hosts.Verifies(cfg)),
-		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
+func NewTransport(cfg *tls.Config, dial hosts.DialFunc) *http.Transport {
+	return keepalive.Configure(&http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true, DialContext: dial.Dialer(hosts.Verifies(cfg)),
+		MaxIdleConnsPerHost: 8, MaxResponseHeaderBytes: 64 << 10,
 		DisableCompression: true, // prevents decompression bombs
-	}
+	})
+}
+
+// NewJSONClient is like providers.NewJSONClient, but connects with dial.
+func NewJSONClient(cfg *tls.Config, dial hosts.DialFunc) *http.Client {
+	c := providers.NewJSONClient(cfg)
+	c.Transport.(interface{ Unwrap() *http.Transport }).Unwrap().DialContext = dial.Dialer(hosts.Verifies(cfg))
+	return c
 }
 
 // Stamper sends the requests of one call. It stores when the latest was sent, and bounds the response.

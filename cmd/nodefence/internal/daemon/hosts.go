@@ -11,5 +11,6 @@ import (
 var rememberChannelAddresses = sync.OnceFunc(func() {
 	if t, ok := http.DefaultTransport.(*http.Transport); ok {
 		t.DialContext = hosts.Dialer(true)
+		t.DisableKeepAlives = true // A kept connection may have been dropped silently.
 	}
 })

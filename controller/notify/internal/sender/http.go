@@ -22,7 +22,7 @@ const (
 	MaxRetryAfter = 5 * time.Minute
 )
 
-// Bounded is an HTTP transport that limits the size of each response.
+// Bounded is an HTTP transport that limits the size of each response, and keeps no connection.
 type Bounded struct {
 	// Next makes the requests. The default is http.DefaultTransport, which uses the environment's proxy.
 	Next http.RoundTripper
@@ -34,6 +34,8 @@ type Bounded struct {
 func (b Bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("Accept-Encoding", "identity") // A small response must not expand to a large one.
+	// Messages are rare, and a kept HTTP/2 connection that was silently dropped would swallow them for 15 minutes.
+	r.Close = true
 	resp, err := cmp.Or(b.Next, http.DefaultTransport).RoundTrip(r)
 	if err != nil {
 		return nil, err
