@@ -43,6 +43,7 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *observed, 
 		return seen, "no group in the configuration selects the node, or the node does not exist"
 	}
 	seen.Requests = requests
+	c.prober.ShowPermissions(&seen.Observation, &seen.kase, seen.assignment)
 	seen.Storage = c.storage.Observe(&seen.Observation, &seen.assignment.Policy, &seen.kase)
 	return seen, ""
 }

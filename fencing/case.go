@@ -152,6 +152,8 @@ type Hold struct {
 	// Reason is empty if the case is not held.
 	Reason  Reason `json:"Reason"`
 	Message string `json:"Message"`
+	// Remedy, if not empty, replaces the reason's general remedy. Read it through Case.Remedy.
+	Remedy string `json:"Remedy,omitzero"`
 	// Since is when the hold began. Without a Reason, it is when the case began to wait for a
 	// stable verdict, or zero.
 	Since time.Time `json:"Since"`
@@ -264,7 +266,7 @@ func (c Case) InAction() bool {
 	case PoweringOffMachine:
 		return true
 	}
-	return c.PowerOff.Attempts > 0 && c.Moving()
+	return c.sentPowerOff() && c.Moving()
 }
 
 // Moving reports whether a failover is in progress: from the first intent until the workloads have
@@ -295,7 +297,7 @@ func (c Case) Explained(n NodeFacts) bool {
 // PoweredOff reports whether nodefence may have powered the machine off in this case. Such a machine counts against
 // Budget.MaxUnhealthy until its node is back or deleted (S6). So does one with an adopted taint, whose history is lost.
 func (c Case) PoweredOff() bool {
-	return c.Open() && (c.PowerOff.Attempts > 0 || c.Taint.on() && c.Taint.IntendedAt.IsZero())
+	return c.Open() && (c.sentPowerOff() || c.Taint.on() && c.Taint.IntendedAt.IsZero())
 }
 
 // Clone returns a deep copy of the case.

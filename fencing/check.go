@@ -98,6 +98,15 @@ func (a readingAge) String() string {
 	return time.Duration(a).Truncate(time.Millisecond).String() + " old"
 }
 
+// lastRenewal describes the age of the Lease, without presenting the first sight of it as a heartbeat.
+func (k *checker) lastRenewal() string {
+	age := max(0, k.o.Lease.Age(k.o.Now)).Truncate(time.Millisecond).String()
+	if k.o.Lease.undated() {
+		return "it is unknown when the Lease was renewed, because this controller first saw it only " + age + " ago"
+	}
+	return "the Lease was renewed " + age + " ago"
+}
+
 func (k *checker) checkTaint() {
 	k.require(k.mode(Confirm), "S5", "mode %s does not allow tainting", k.p.Mode)
 	k.require(k.c.State == Tainting && !k.c.Taint.IntendedAt.IsZero(), "S9", "the intent to taint is not stored (state %s)", k.c.State)
@@ -150,8 +159,8 @@ func (k *checker) checkPowerOff() {
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
 	waited := immediate || k.ordered(silent)
 	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
-	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
-	if !immediate {
+	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "%s", k.lastRenewal())
+	if !immediate && !k.repeatsStop() {
 		k.requireStarted()
 	}
 	k.requireNoDump()

@@ -124,6 +124,12 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"Suspended", "S5", "reads Suspended", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Readings[last].Power = fencing.Suspended
 		}},
+		violation{"suspended according to another provider", "S12", "is suspended", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Verdict.Kind = fencing.VerdictSuspended
+		}},
+		violation{"the supply of a suspended machine", "S12", "only cuts its supply", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			c.Witnesses[0].Readings[last].Power, o.Sources[0].Supply = fencing.Suspended, true
+		}},
 		violation{"Unknown", "S5", "reads Unknown", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Readings[last].Power = fencing.Unknown
 		}},

@@ -8,7 +8,7 @@ func (k *checker) checkNotReady() {
 	k.require(k.c.State == Suspected, "S9", "the case is %s", k.c.State)
 	k.require(n.Ready == ReadyTrue, "S4", "the node's Ready condition is %s", n.Ready)
 	k.requireUntouched()
-	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
+	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "%s", k.lastRenewal())
 	k.requireCurrentView()
 	k.require(!n.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", n.BootID, k.c.BootID)

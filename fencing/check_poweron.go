@@ -12,7 +12,7 @@ func (k *checker) checkPowerOn() {
 	k.require(k.c.State == Tainted && !on.IntendedAt.IsZero() && on.EndedAt.IsZero(), "S9", "the intent to power on is not stored (state %s)", k.c.State)
 	k.require(on.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", on.Attempts, k.p.PowerOffAttempts)
 	k.requireUnresponsive()
-	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
+	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "%s", k.lastRenewal())
 	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S5", "the node does not have this case's taint")
 	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 	for _, r := range k.c.Requests {

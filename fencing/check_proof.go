@@ -265,7 +265,9 @@ func (k *checker) requireSeen() {
 	match, why := s.Expected.Match(e.Identity)
 	k.require(k.identityAccepted(s, match), "S3", "%s", why)
 	k.require(!e.Failed(), "S5", "the latest reading failed: %s", e.Failure.Kind)
-	k.require(e.Power == On || e.Power.Transitional(), "S5", "the machine reads %s", e.Power)
+	r, asked := k.validRequest(RequestPowerOff)
+	k.require(e.Power == On || e.Power.Transitional() || e.Power == Suspended && asked && r.Force, "S5", "the machine reads %s", e.Power)
+	k.requireSuspensionSeen(s, e.Power)
 	age := k.o.Now.Sub(e.AskedAt)
 	k.require(age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S5", "the latest reading is %s", readingAge(age))
 	for _, other := range k.o.Sources {
@@ -274,4 +276,20 @@ func (k *checker) requireSeen() {
 			k.require(match != IdentityMismatch, "S3", "%s: %s", other.Provider, why)
 		}
 	}
+}
+
+// requireSuspensionSeen forbids powering off a suspended machine through a source that cannot tell whether saved memory would
+// survive: a supply, or one that reports another state (S12).
+func (k *checker) requireSuspensionSeen(by Source, reads PowerState) {
+	k.require(k.c.Verdict.Kind != VerdictSuspended || reads == Suspended, "S12", "the machine is suspended, but %s reads %s", by.Provider, reads)
+	for _, s := range k.o.Sources {
+		e, _ := k.c.Witness(s.Provider).lastPowerReading()
+		k.require(!by.Supply || e.Power != Suspended, "S12", "%s last reported the machine as suspended, and %s only cuts its supply", s.Provider, by.Provider)
+	}
+}
+
+// repeatsStop reports whether the command repeats one that has left the machine powering off, so that it interrupts no boot (S5).
+func (k *checker) repeatsStop() bool {
+	e, _ := k.c.Witness(k.c.PowerOff.Provider).Newest()
+	return k.c.PowerOff.Attempts > 1 && e.Power == PoweringOff
 }

@@ -14,7 +14,7 @@ func (k *checker) checkFenceStorage() {
 	k.require(k.c.State == Suspected || k.c.State == PoweringOffMachine, "S9", "the case is %s", k.c.State)
 	k.requireUnresponsive()
 	k.requireCurrentView()
-	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
+	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "%s", k.lastRenewal())
 	k.require(r.DetachedAt.IsZero(), "S19", "a CSI driver may have blocked the node already, and would lift the fence")
 	covers := k.requireCovered()
 	for _, f := range r.Fences {
@@ -44,7 +44,7 @@ func (k *checker) requireFencedBoot() {
 // fences that they need.
 func (k *checker) requireCovered() []StorageTarget {
 	l, covers := k.o.Lease, k.o.Storage.Coverage
-	k.require(l.RenewedAt.Equal(k.c.LeaseRenewedAt) || l.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", l.Age(k.o.Now))
+	k.require(l.RenewedAt.Equal(k.c.LeaseRenewedAt) || l.Late(k.o.Now, k.p.SuspectAfter), "S4", "%s", k.lastRenewal())
 	k.require(len(k.c.Exposure.Released) == 0, "S18", "%s", listing("workloads that left the node without a proof", k.c.Exposure.Released))
 	if covers == nil {
 		k.require(false, "S19", "the node's pods and volumes have not been inspected")

@@ -14,7 +14,7 @@ func (k *checker) requireBootEnded(s Source) {
 	k.require(age >= 0 && age <= k.p.Freshness, "S17", "%s: the latest reading is %s, and the maximum age is %s", s.Provider, readingAge(age), k.p.Freshness)
 	match, why := s.Expected.Match(e.Identity)
 	k.require(k.identityAccepted(s, match), "S3", "%s: %s", s.Provider, why)
-	k.require(k.o.Lease.Age(k.o.Now) >= w.Bound, "S4", "the kubelet renewed its Lease %s ago, within the bound of %s", k.o.Lease.Age(k.o.Now), w.Bound)
+	k.require(k.o.Lease.Age(k.o.Now) >= w.Bound, "S4", "%s, within the bound of %s", k.lastRenewal(), w.Bound)
 	k.require(!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound)), "S11", "the kubelet kept sending heartbeats for more than the bound of %s after the agent stopped", w.Bound)
 	for _, other := range k.o.Sources {
 		if !other.Watchdog && !other.Supply && other.Unaddressed == "" {

@@ -162,6 +162,7 @@ func (d *decider) announce() {
 	if h.Reason == "" {
 		return
 	}
+	d.advise()
 	d.shareAlert()
 	if h.AlertedAt.IsZero() && reasonTable[h.Reason].severity != critical { // A critical hold that returns is news.
 		h.AlertedAt = d.lastAnnounced()

@@ -111,19 +111,10 @@ func (d *decider) protectedByHeartbeats() bool {
 	return (d.c.Live || d.heartbeatsResumed()) && !d.liveRequested()
 }
 
-// answerWaits reports whether a request despite heartbeats must wait for a fresh reading, or for the first observation of the
-// case that it has opened.
-func (d *decider) answerWaits(r Request) bool {
-	e, _ := d.c.Deciding()
-	stale := d.c.Verdict.Reason == ReasonNoReading || d.o.Now.Sub(e.AskedAt) > d.p.Freshness
-	waited := d.o.Now.Sub(latest(r.At, d.c.OpenedAt)).Abs()
-	return r.live() && (d.o.Now.Equal(d.c.OpenedAt) || stale && waited < d.p.ReadTimeout+d.p.ReadInterval)
-}
-
 func (d *decider) powerOffLive() {
 	switch k := d.c.Verdict.Kind; {
 	case d.blocked(), d.heldByStorm(), k == VerdictOff:
-	case k == Running, k == Rebooting:
+	case d.stoppable():
 		d.considerPowerOff()
 	default:
 		d.holdWhileUnproved()

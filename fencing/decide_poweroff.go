@@ -12,6 +12,9 @@ func (d *decider) considerPowerOff() {
 	if d.protectedByHeartbeats() && d.returning() {
 		return
 	}
+	if !d.protectedByHeartbeats() && d.givesUp() {
+		return
+	}
 	if d.modeNow() != Fence || d.protectedByHeartbeats() {
 		d.holdWhileAlive()
 		return
@@ -82,11 +85,13 @@ func (d *decider) powerOffNow() {
 	if d.waitsForDump() {
 		return
 	}
+	if d.waitsWhileBusy() {
+		return
+	}
 	s, found, spent := d.powerOffSource()
 	switch {
 	case spent:
-		d.c.State = Suspected // This frees the budget.
-		d.hold(ReasonPowerOffFailed, d.attemptsFailed(d.c.PowerOff))
+		d.holdOutsideBudget()
 		return
 	case !found:
 		d.wake(d.c.Verdict.Since.Add(d.p.HoldAfter))
@@ -128,23 +133,34 @@ func (d *decider) powerOffForbidden(s Source) (Reason, string) {
 	return d.overBudget()
 }
 
+// intendPowerOff records the next attempt. A retry through the same provider is no news: it notifies nobody, and the alert
+// about the earlier attempts continues.
 func (d *decider) intendPowerOff(s Source) {
-	d.clearHold()
+	last := d.c.PowerOff
+	retry := last.Provider == s.Provider
+	if !retry || d.c.Hold.Reason != ReasonPowerOffFailed {
+		d.clearHold()
+	}
 	d.c.State = PoweringOffMachine
 	d.c.endStreaks()
 	for i := range d.c.Witnesses {
 		d.c.Witnesses[i].FirstOffAt = time.Time{}
 	}
-	attempts := 1
-	if d.c.PowerOff.Provider == s.Provider {
-		attempts = d.c.PowerOff.Attempts + 1
+	attempts, severity := 1, Warning
+	switch {
+	case retry && last.busy():
+		attempts, severity = last.Attempts, Info
+	case retry:
+		attempts, severity = last.Attempts+1, Info
+	case last.denied() && !s.Supply: // Several paths often share one account.
+		severity = Info
 	}
 	d.c.PowerOff = PowerOffRecord{Provider: s.Provider, Attempts: attempts, IntendedAt: d.o.Now}
 	why := "the node has been NotReady since " + timeOfDay(d.c.NotReadySince)
 	if d.liveRequested() {
 		why = "an operator has requested a power-off despite heartbeats"
 	}
-	d.note(Warning, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and %s%s",
+	d.note(severity, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and %s%s",
 		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, why, d.describeOrders()+d.describeSilence()))
 	d.actions = append(d.actions, Action{Kind: ActionPowerOff, Provider: s.Provider})
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
@@ -161,9 +177,12 @@ func (d *decider) absorbPowerOff() {
 	po.Failure = r.Failure
 	if r.Failure.Kind == NoFailure {
 		d.note(Info, ReasonPowerOffAccepted, fmt.Sprintf("attempt %d was accepted; only later readings count as proof", r.Attempt))
+		if d.c.Hold.Reason == ReasonPowerOffFailed && !d.c.stopUnfinished() {
+			d.clearHold()
+		}
 		return
 	}
-	d.note(Warning, ReasonPowerOffRefused, fmt.Sprintf("attempt %d: %s: %s", r.Attempt, r.Failure.Kind, r.Failure.Message))
+	d.note(Info, ReasonPowerOffRefused, fmt.Sprintf("attempt %d: %s: %s", r.Attempt, r.Failure.Kind, r.Failure.Message))
 }
 
 // stepPoweringOff waits for proof that the power-off worked.
@@ -199,7 +218,8 @@ func (d *decider) stepPoweringOff() {
 		d.wake(d.leaseLate())
 	case v.proof() != NoProof:
 		d.considerTaint()
-	case v.Kind == Running, v.Kind == Rebooting:
+	case d.givesUp():
+	case d.stoppable():
 		d.retryPowerOff()
 	case d.c.Live, !d.considerStorageFence():
 		d.holdWhileUnproved()
@@ -211,35 +231,6 @@ func (d *decider) stepPoweringOff() {
 // at a time (S6).
 const outcomeWithin = 10 * time.Minute
 
-// retryPowerOff repeats a power-off that has not stopped the machine.
-func (d *decider) retryPowerOff() {
-	po := d.c.PowerOff
-	e, _ := d.c.Deciding()
-	due := latest(po.EndedAt.Add(d.p.PowerOffRetry), d.graceEnds())
-	if _, asked := d.c.validRequest(RequestPowerOff, d.o); !asked {
-		due = latest(due, d.startsUntil()) // The machine may have restarted, and a new leader has only just seen the Lease.
-	}
-	if d.o.Now.Before(due) || !e.AskedAt.After(po.EndedAt) {
-		d.reportWait(po.EndedAt, due)
-		return
-	}
-	if d.modeNow() != Fence || d.protectedByHeartbeats() || d.heldByStorm() {
-		d.c.State = Suspected // A power-off is no longer allowed.
-		d.wake(d.o.Now.Add(retryAction))
-		return
-	}
-	d.powerOffNow()
-}
-
-// attemptsFailed describes power-off or power-on attempts that had no effect.
-func (d *decider) attemptsFailed(po PowerOffRecord) string {
-	message := fmt.Sprintf("%d attempts through %s had no effect: %s", po.Attempts, po.Provider, d.c.Verdict.Message)
-	if po.Failure.Kind != NoFailure {
-		message += "; last error: " + po.Failure.Message
-	}
-	return message
-}
-
 // powerOffFrom returns the index of the first source that the next power-off may use, or -1 if none
 // is left. It moves past the last attempt's source once that has used up its attempts or failed
 // permanently.
@@ -248,7 +239,10 @@ func (c Case) powerOffFrom(p Policy, sources []Source) int {
 	if last < 0 {
 		return slices.IndexFunc(sources, Source.canSwitch)
 	}
-	used := c.PowerOff.Attempts >= p.PowerOffAttempts
+	if c.keepsMemory() {
+		return -1
+	}
+	used := c.PowerOff.Attempts >= p.PowerOffAttempts && !c.PowerOff.busy() || c.PowerOff.denied()
 	if used || c.PowerOff.Failure.Kind.lasting() {
 		if next := slices.IndexFunc(sources[last+1:], Source.canSwitch); next >= 0 {
 			return last + 1 + next
@@ -307,19 +301,44 @@ func (d *decider) powerOffSource() (s Source, found, spent bool) {
 	}
 	lasts := !d.o.Now.Before(d.c.Verdict.Since.Add(d.p.HoldAfter))
 	for i, s := range d.o.Sources[from:] {
-		if !s.canSwitch() {
+		if !s.canSwitch() || s.Supply && d.sparesSupply(s) {
 			continue
 		}
 		e, ok := d.c.Witness(s.Provider).Newest()
 		fresh := ok && d.o.Now.Sub(e.AskedAt) <= d.p.Freshness
-		if fresh && e.hasPower() && (i == 0 || lasts) {
+		if fresh && d.permitsStop(e) && (i == 0 || lasts) {
 			return s, true, false
 		}
-		if !ok || e.hasPower() {
+		if !ok || d.permitsStop(e) {
 			return Source{}, false, false // Wait for this source's next reading.
 		}
 	}
 	return Source{}, false, false
+}
+
+// stoppable reports whether the verdict permits a power-off. A suspended machine needs a forced request, because a full
+// datastore pauses many guests at once, and they can all resume (S12).
+func (d *decider) stoppable() bool {
+	k := d.c.Verdict.Kind
+	r, asked := d.c.validRequest(RequestPowerOff, d.o)
+	return k == Running || k == Rebooting || k == VerdictSuspended && asked && r.Force
+}
+
+// permitsStop reports whether the source of a reading may send the command. A suspended machine is left to a driver that sees
+// the suspension, because no other would refuse if saved memory could survive (S12).
+func (d *decider) permitsStop(e Evidence) bool {
+	if d.c.Verdict.Kind == VerdictSuspended {
+		return !e.Failed() && e.Power == Suspended
+	}
+	return e.hasPower()
+}
+
+// sparesSupply reports whether a supply must stay on, because another source last found the machine busy or suspended.
+func (d *decider) sparesSupply(supply Source) bool {
+	return d.c.PowerOff.busy() && d.c.PowerOff.Provider != supply.Provider || slices.ContainsFunc(d.o.Sources, func(s Source) bool {
+		e, _ := d.c.Witness(s.Provider).lastPowerReading()
+		return e.Power == Suspended
+	})
 }
 
 // dumpFresh is how long a crash dump report stays valid. Senders repeat it every 10 s, and packets

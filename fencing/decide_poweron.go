@@ -108,7 +108,7 @@ func (d *decider) seenOn(s Source) bool {
 // holdIfOffByUnknown holds the case if nodefence should restart the machine, but cannot tell who
 // powered it off. The leader that sent the command may have stopped before the next reading.
 func (d *decider) holdIfOffByUnknown() {
-	if d.p.Recover == PowerOnAgain && d.p.Mode == Fence && d.c.Verdict.Kind == VerdictOff && d.c.PowerOff.Attempts > 0 && d.c.PowerOn.Attempts == 0 {
+	if d.p.Recover == PowerOnAgain && d.p.Mode == Fence && d.c.Verdict.Kind == VerdictOff && d.c.sentPowerOff() && d.c.PowerOn.Attempts == 0 {
 		d.hold(ReasonOffByWhom, "the machine went off during or after nodefence's power-off, but no reading confirmed it in time")
 		return
 	}

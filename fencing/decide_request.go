@@ -16,6 +16,7 @@ func (d *decider) answerRequests() (granted bool) {
 			continue
 		}
 		if d.answerWaits(r) {
+			d.wake(d.o.Now.Add(retryAction))
 			continue
 		}
 		if why := d.refusal(r); why != "" {
@@ -27,6 +28,23 @@ func (d *decider) answerRequests() (granted bool) {
 		granted = true
 	}
 	return granted
+}
+
+// answerWaits reports whether the answer to a request depends on something that will be known in a few seconds.
+func (d *decider) answerWaits(r Request) bool {
+	patient := d.o.Now.Sub(latest(r.At, d.c.OpenedAt)).Abs() < d.p.ReadTimeout+d.p.ReadInterval
+	deniedEarlier := func(s Source) bool { return !s.DeniedAt.IsZero() && s.DeniedAt.Before(r.At) }
+	switch {
+	case r.Kind == RequestRelease, r.Kind == RequestTrust:
+		return false
+	case r.Kind == RequestPowerOff && patient && slices.ContainsFunc(d.o.Sources, deniedEarlier):
+		return true // The operator may have just granted the privilege, so the controller is checking it again.
+	case r.live(): // It needs a fresh reading, and the first observation of a case that it has opened.
+		e, _ := d.c.Deciding()
+		stale := d.c.Verdict.Reason == ReasonNoReading || d.o.Now.Sub(e.AskedAt) > d.p.Freshness
+		return d.o.Now.Equal(d.c.OpenedAt) || stale && patient
+	}
+	return d.leaseFresh() && d.o.Lease.undated() // Either a heartbeat arrives, or the Lease becomes late.
 }
 
 // consequence is the default answer to each kind of granted request.
@@ -188,6 +206,8 @@ func (d *decider) refuseOutdated(r Request) string {
 		return "the node has become Ready since the request was made; check it again before you repeat the request"
 	case !r.live() && d.leaseFresh():
 		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago, so the machine is running", l.Age(d.o.Now).Round(time.Second)) + r.liveHint()
+	case !r.live() && !saw && l.undated() && l.SeenAt.After(r.At):
+		return "nodefence cannot tell whether the kubelet has sent a heartbeat since the request was made, because the controller has restarted; check the machine again before you repeat the request"
 	case !r.live() && (saw && !r.LeaseRenewedAt.Equal(l.RenewedAt) || !saw && l.SeenAt.After(r.At)):
 		return "the node's kubelet has renewed its Lease since the request was made; check the machine again before you repeat the request"
 	case d.o.Node.Ready == ReadyTrue && d.c.State != Suspected:
@@ -266,10 +286,14 @@ func (d *decider) refusePowerOff(r Request) string {
 		return "a power-off is already in progress"
 	case d.p.Mode == Observe && !r.Force:
 		return "the group's mode is Observe; --force overrides this"
-	case v.Kind == Rebooting && !r.Force:
-		return "the machine is restarting and may recover by itself: " + v.Message + "; --force overrides this"
-	case v.Kind != Running && v.Kind != Rebooting:
+	case !v.Kind.alive():
 		return "no provider reports the machine as on: " + v.Message
+	case d.whyNoPowerOff() != "":
+		return d.whyNoPowerOff() + "; power the machine off yourself, or correct that and repeat the request"
+	case v.Kind == Rebooting && !d.c.stopUnfinished() && !r.Force:
+		return "the machine is restarting and may recover by itself: " + v.Message + "; --force overrides this"
+	case v.Kind == VerdictSuspended && !r.Force:
+		return "the machine is suspended, and may recover if you resume it; --force overrides this"
 	}
 	return ""
 }

@@ -115,10 +115,11 @@ func (d *decider) stepSuspected() {
 	case v.proof() != NoProof:
 		d.considerTaint()
 	case v.Kind.alive() && d.awaitsPlatform():
-	case v.Kind == Running, v.Kind == Rebooting:
+	case d.stoppable():
 		if !d.heldByStorm() {
 			d.considerPowerOff()
 		}
+	case d.givesUp():
 	case !d.considerStorageFence() && !d.awaitsPlatform():
 		d.holdWhileUnproved()
 	}

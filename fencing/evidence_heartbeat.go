@@ -48,6 +48,9 @@ func (l LeaseFacts) Next(read LeaseFacts, now time.Time) LeaseFacts {
 	return read
 }
 
+// undated reports whether this leader has only found the last renewal, and not seen it happen. It may be of any age.
+func (l LeaseFacts) undated() bool { return l.Tracked && l.Sent[0].IsZero() }
+
 // renewalsSince returns how many of the kept renewals were sent after t.
 func (l LeaseFacts) renewalsSince(t time.Time) (n int) {
 	for !t.IsZero() && n < len(l.Sent) && l.Sent[n].After(t) {

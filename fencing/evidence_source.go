@@ -26,6 +26,10 @@ type Source struct {
 	Watchdog bool `json:"Watchdog"`
 	// ReadOnly is set if the provider must never switch the machine.
 	ReadOnly bool `json:"ReadOnly"`
+	// DeniedAt is when the provider last reported that it would reject a power-off, or zero. DeniedWhy is Access.Account of
+	// that report, if it is known.
+	DeniedAt  time.Time `json:"DeniedAt,omitzero"`
+	DeniedWhy string    `json:"DeniedWhy,omitzero"`
 	// Unaddressed, if not empty, says why this path cannot be used.
 	Unaddressed string `json:"Unaddressed"`
 	// Reading is the newest reading since the last decision, or nil.

@@ -91,10 +91,17 @@ type wording struct {
 	then string
 	// unresponsive ends the remedy with advice that applies only to an unresponsive node.
 	unresponsive string
+	// fence ends the remedy with a command that requests a power-off. A case omits it if it would not work.
+	fence string
+}
+
+func (w wording) remedy(node string) string {
+	return sentences(node, w.first, w.then, w.unresponsive, w.fence)
 }
 
 const (
-	nothingToDo = "No action is needed."
+	nothingToDo      = "No action is needed."
+	continuesWhenOff = "nodefence continues automatically once it is off."
 	// confirmManually is the way out of a case in which no provider can prove the machine off.
 	confirmManually = "To fail over now, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY"
 )
@@ -129,8 +136,7 @@ func (r Reason) Impact() string { return reasonTable[r].impact }
 
 // Remedy returns what an operator can do about the reason. Its commands name the node, or NODE if node is empty.
 func (r Reason) Remedy(node string) string {
-	w := reasonTable[r]
-	return sentences(node, w.first, w.then, w.unresponsive)
+	return reasonTable[r].remedy(node)
 }
 
 // Mend returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.

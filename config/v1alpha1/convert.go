@@ -50,7 +50,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	case "":
 		s.WaitingSince = micro(h.Since)
 	default:
-		s.Hold = &Hold{Message: h.Message, Remedy: h.Reason.Remedy(c.Node), Since: micro(h.Since), AlertedAt: micro(h.AlertedAt), Shared: h.Shared, AloneSince: micro(h.AloneSince)}
+		s.Hold = &Hold{Message: h.Message, Remedy: c.Remedy(h.Reason), Since: micro(h.Since), AlertedAt: micro(h.AlertedAt), Shared: h.Shared, AloneSince: micro(h.AloneSince)}
 		s.Hold.Reason, s.Hold.ExactReason = storedReason(h.Reason)
 	}
 	s.PowerOff, s.PowerOn = fromPower(c.PowerOff), fromPower(fencing.PowerOffRecord(c.PowerOn))
@@ -167,6 +167,9 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	c.Hold.Since = timeOf(s.WaitingSince)
 	if h := s.Hold; h != nil {
 		c.Hold = fencing.Hold{Reason: exactReason(r.requiredReason("status.hold.reason", h.Reason), h.ExactReason), Message: h.Message, Since: timeOf(h.Since), AlertedAt: timeOf(h.AlertedAt), Shared: h.Shared, AloneSince: timeOf(h.AloneSince)}
+		if h.Remedy != c.Hold.Reason.Remedy(c.Node) {
+			c.Hold.Remedy = h.Remedy
+		}
 	}
 	c.PowerOff, c.PowerOn = r.power("status.powerOff", s.PowerOff), fencing.PowerOnRecord(r.power("status.powerOn", s.PowerOn))
 	if t := s.Taint; t != nil {

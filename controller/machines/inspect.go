@@ -59,7 +59,7 @@ func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, 
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
-// askOrInspect takes a reading, and extends it if Inspect is waiting. A case's reading is never extended, because that takes
+// askOrInspect takes a reading, and extends it if Inspect is waiting. Inspect never extends a case's reading, because that takes
 // longer. Call deliver once the reading is recorded.
 func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.Way) (_ fencing.Reading, deliver func()) {
 	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
@@ -73,5 +73,5 @@ func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy
 			return found.reading, func() { result.(chan inspection) <- found }
 		}
 	}
-	return a.Ask(ctx, w, w.Driver.Read), func() {}
+	return a.askAndTest(ctx, node, w), func() {}
 }

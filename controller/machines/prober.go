@@ -49,6 +49,7 @@ type Prober struct {
 	Sooner func(node string, within time.Duration)
 	// inspections has a channel for each path at which Inspect is waiting. batching has the providers that batch readings.
 	inspections, batching *sync.Map
+	permissions           *permissions
 }
 
 // SurveyAgain is the delay before a failed periodic check is repeated. Only the second failure is
@@ -58,6 +59,7 @@ const SurveyAgain = time.Minute
 // New returns a Prober with the given limits on concurrent queries, in total and per network.
 func New(a Prober, limit, perNetwork int) *Prober {
 	a.inspections, a.batching = &sync.Map{}, &sync.Map{}
+	a.permissions = &permissions{byNode: map[string]map[string]*permission{}}
 	a.gate = NewGate(limit, perNetwork)
 	a.Neighbours = newNeighbours(&a, limit, perNetwork)
 	if a.Records == nil {

@@ -18,11 +18,14 @@ type remedy struct {
 // command matches a remedy's last command. The text before it offers alternatives.
 var command = regexp.MustCompile(`^(.*): ((?:nodefence|kubectl) .+?)(?:([;,.] .*)|\.)?$`)
 
-// remedyOf returns a reason's remedy, or the stored text if this version does not know the reason.
+// remedyOf returns the remedy that a case has stored, or else the reason's. It offers no command for an unknown reason.
 func remedyOf(why, node, stored string) remedy {
 	words := fencing.Reason(why).Remedy(node)
 	if words == "" {
 		return remedy{Before: stored}
+	}
+	if strings.HasPrefix(stored, fencing.Reason(why).FirstStep(node)) { // Otherwise another version worded it.
+		words = stored
 	}
 	found := command.FindStringSubmatch(words)
 	if found == nil || strings.HasPrefix(found[3], ", kubectl ") { // a list of commands cannot be copied as one
@@ -43,7 +46,7 @@ func sentence(s string) string {
 func remedyFor(fc *v1alpha1.FencingCase, why string) remedy {
 	s := &fc.Status
 	stored := ""
-	if s.Hold != nil {
+	if s.Hold != nil && s.Hold.Why() == why {
 		stored = s.Hold.Remedy
 	}
 	r := remedyOf(why, fc.Spec.NodeName, stored)

@@ -70,7 +70,7 @@ func eventType(s fencing.Severity) string {
 
 // Alert reports an alert about a case, with its remedy (S14).
 func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
-	e.Message += ". " + e.Reason.Remedy(kase.Node)
+	e.Message += ". " + kase.Remedy(e.Reason)
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),
 		zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
 	p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()

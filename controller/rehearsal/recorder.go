@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,7 +103,7 @@ func (rec *recorder) end() {
 	if !c.Held() {
 		h.Reason, h.Message = c.Verdict.Reason, c.Verdict.Message
 	}
-	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: h.Reason.Remedy(rec.before.Node.Name), Detach: rec.detach()}
+	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: cmp.Or(h.Remedy, h.Reason.Remedy(rec.before.Node.Name)), Detach: rec.detach()}
 }
 
 // detach describes what Kubernetes does with the volumes if nobody intervenes.

@@ -133,6 +133,9 @@ func (n Notice) View(cluster string) View {
 		}
 	default:
 		c := n.Case
+		if c.Held() {
+			v.Remedy = c.Remedy(n.Entry.Reason)
+		}
 		v.Case, v.State, v.Command = c.Name, c.State.String(), "nodefence explain "+n.Node
 		v.Verdict, v.Affected = c.Verdict.Kind.String(), affected(c.Disruption)
 		if e := oneLine(c.Verdict.Message); e != v.Message {

@@ -20,6 +20,7 @@ var notInKey = map[string]string{
 	"Node": constant, "Group": constant, "ClosedAt": onlyReported, "Disruption": onlyReported,
 	"Timeline":        "it only suppresses repeated messages",
 	"Verdict.Message": onlyReported,
+	"Hold.Remedy":     onlyReported,
 	"Hold.Message":    onlyReported,
 
 	"Witnesses.Provider": constant, "Witnesses.Path": constant, "Witnesses.Streak.Provider": constant,

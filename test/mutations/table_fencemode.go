@@ -4,6 +4,15 @@ const bootWaitFile = "fencing/decide_bootwait.go"
 
 // ofFenceMode covers when a running machine may be powered off.
 var ofFenceMode = []mutation{
+	{"S12", "only a forced request stops a suspended machine", []edit{
+		{powerOffFile, "k == VerdictSuspended && asked && r.Force", "k == VerdictSuspended || asked && r.Force"},
+		{proofFile, "e.Power == Suspended && asked && r.Force", "e.Power == Suspended || asked && r.Force"},
+	}},
+	{"S12", "the supply of a suspended machine stays on", []edit{
+		{powerOffFile, "return e.Power == Suspended", "return false && e.Power == Suspended"},
+		{proofFile, "k.require(!by.Supply ||", "k.require(true ||"},
+	}},
+	{"S5", "the supply of a busy machine stays on", []edit{{powerOffFile, "d.c.PowerOff.Provider != supply.Provider", "false"}}},
 	{"S5", "a power-off waits for a possible boot", []edit{
 		{bootWaitFile, "within := d.startWithin()", "within := time.Duration(0)"},
 		{checkBudgetFile, "k.require(on >= needed ||", "k.require(true ||"},

@@ -49,7 +49,7 @@ var ofMany = []mutation{
 	}},
 	{"S6", "a storm blocks power-offs", []edit{
 		{stepsFile, "if !d.heldByStorm() {\n\t\t\td.considerPowerOff()", "if true {\n\t\t\td.considerPowerOff()"},
-		{powerOffFile, "|| d.protectedByHeartbeats() || d.heldByStorm() {", "|| d.protectedByHeartbeats() {"},
+		{"fencing/decide_poweroff_retry.go", "|| d.protectedByHeartbeats() || d.heldByStorm() {", "|| d.protectedByHeartbeats() {"},
 		{checkFile, "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
 	}},
 	{"S6", "no action starts while the cluster state is unknown", []edit{
@@ -95,7 +95,7 @@ var ofMany = []mutation{
 		{powerOffFile, "case d.blocked(), !d.o.Now.Before(over):", "case d.blocked():"},
 	}},
 	{"S6", "a power-off counts against the budget until the workloads have left", []edit{
-		{caseFile, "return c.PowerOff.Attempts > 0 && c.Moving()", "return false"},
+		{caseFile, "return c.sentPowerOff() && c.Moving()", "return false"},
 	}},
 	{"S6", "a node that reads Off counts towards a storm until it is proved off", []edit{
 		{caseFile, "return c.Open() && (c.Verdict.Kind == VerdictOff ||", "return c.Open() && (c.readsOff() ||"},

@@ -131,7 +131,7 @@ func (w *world) checkPowerOff(pm providers.Machine) {
 	w.checkNoStorm("a power-off", pm.Node)
 	fc := w.newestCase(pm.Node)
 	done := 0 // for this case, by this provider
-	for _, at := range w.machineAt(pm.Address).poweredOffAt() {
+	for _, at := range w.machineAt(pm.Address).attemptedAt() {
 		if fc != nil && at.After(fc.CreationTimestamp.Time) {
 			done++
 		}

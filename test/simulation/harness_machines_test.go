@@ -60,6 +60,8 @@ type machine struct {
 
 	readings  int
 	powerOffs []time.Time
+	// foundBusy has the powerOffs that were rejected as Busy.
+	foundBusy []time.Time
 	// ours is set while the machine is off because nodefence powered it off.
 	ours bool
 	// started is set after a power-on, until the machine boots in the next second.
@@ -95,6 +97,13 @@ func (m *machine) poweredOffAt() []time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.powerOffs)
+}
+
+// attemptedAt returns the times of the power-offs that use up an attempt.
+func (m *machine) attemptedAt() []time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.powerOffs), func(at time.Time) bool { return slices.Contains(m.foundBusy, at) })
 }
 
 func (m *machine) timesPoweredOff() int {
@@ -241,14 +250,19 @@ func (d scriptedDriver) PowerOff(ctx context.Context, pm providers.Machine) erro
 	if w.onPowerOff != nil {
 		w.onPowerOff(pm.Node, m)
 	}
-	m.set(func(m *machine) { m.powerOffs = append(m.powerOffs, time.Now()) })
+	sent := time.Now()
+	m.set(func(m *machine) { m.powerOffs = append(m.powerOffs, sent) })
 	if m.ignoresContext {
 		time.Sleep(m.latency)
 	} else if !m.wait(ctx) {
 		return ctx.Err()
 	}
 	if m.powerOffErr != nil {
-		return m.powerOffErr(pm)
+		err := m.powerOffErr(pm)
+		if err != nil && providers.FailureOf(err).Kind == fencing.Busy {
+			m.set(func(m *machine) { m.foundBusy = append(m.foundBusy, sent) })
+		}
+		return err
 	}
 	m.set(func(m *machine) {
 		if !m.ignoresCommands && m.power != fencing.Off {

@@ -244,3 +244,23 @@ func TestRetire(t *testing.T) {
 		}
 	})
 }
+
+// TestRequestWaitsForANewControllerToDateTheLease checks that the first sight of a Lease does not count as a heartbeat, and
+// that a real heartbeat during the wait does.
+func TestRequestWaitsForANewControllerToDateTheLease(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]string{"stays off": "Granted", "returns": "Refused"}, func(w *world, want string) {
+		p := w.startSettled()
+		w.crashWithBMC("node-1")
+		w.run(2 * time.Minute)
+		if err := p.stop(); err != nil {
+			w.t.Fatal(err)
+		}
+		w.start()
+		w.run(6 * time.Second)
+		if want == "Refused" {
+			w.scheduleIn(2*time.Second, func() { w.boot("node-1") })
+		}
+		w.expectAnswer(v1alpha1.FencingRequestSpec{Action: "ConfirmOff"}, want)
+	})
+}

@@ -1,0 +1,84 @@
+package fencing
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Remedy returns what an operator can do about a reason in this case. For the reason of its hold, that omits the commands
+// that would not work.
+func (c Case) Remedy(r Reason) string {
+	if r == c.Hold.Reason && c.Hold.Remedy != "" {
+		return c.Hold.Remedy
+	}
+	return r.Remedy(c.Node)
+}
+
+// advise sets Hold.Remedy if the reason's general remedy does not fit the case.
+func (d *decider) advise() {
+	h := &d.c.Hold
+	w := reasonTable[h.Reason].wording
+	if w.fence != "" {
+		if why := d.whyNoPowerOff(); why != "" {
+			w.fence = "nodefence cannot power it off, because " + why + "."
+		} else if !d.fenceWorks() {
+			w.fence = ""
+		}
+	}
+	confirms := w.unresponsive == confirmManually || h.Reason == ReasonHostUnreachable
+	switch {
+	case confirms && d.c.Taint.on():
+		w.unresponsive = ""
+	case d.modeNow() != Observe:
+	case confirms && d.o.Unaddressed != "": // The mode may only be the fallback for a node without a usable group.
+		w.unresponsive += ". Add --force, because the node is in mode Observe."
+	case confirms:
+		w.unresponsive = onlyObserves
+	case w.then == continuesWhenOff:
+		w.then = onlyObserves
+	}
+	if d.powerOffUndone() {
+		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
+	}
+	h.Remedy = ""
+	if w != reasonTable[h.Reason].wording {
+		h.Remedy = w.remedy(d.c.Node)
+	}
+}
+
+const onlyObserves = "The group's mode is Observe, so nodefence will not fail over the node's workloads."
+
+// fenceWorks reports whether the command in the hold's wording.fence would be granted, and not be blocked by the quorum.
+func (d *decider) fenceWorks() bool {
+	reason := d.c.Hold.Reason
+	if reason == ReasonBroken || reason == ReasonFlapping { // Their command waits for a fresh verdict.
+		return d.p.Mode != Observe && d.quorum() == ""
+	}
+	r := Request{Kind: RequestPowerOff, Force: reason == ReasonSuspended}
+	return !d.protectedByHeartbeats() && d.refusePowerOff(r) == "" && d.quorum() == ""
+}
+
+// whyNoPowerOff returns why every provider is known to reject a power-off, or "". If one has denied it, another that does not
+// respond is no alternative.
+func (d *decider) whyNoPowerOff() (why string) {
+	if !slices.ContainsFunc(d.o.Sources, Source.canSwitch) {
+		return "none of the node's providers is configured to power off"
+	}
+	for _, s := range d.o.Sources {
+		switch e, _ := d.c.Witness(s.Provider).Newest(); {
+		case !s.canSwitch():
+		case !s.DeniedAt.IsZero():
+			why = cmp.Or(why, s.Provider+" does not permit a power-off ("+cmp.Or(s.DeniedWhy, "according to the periodic check")+")")
+		case !e.Failed():
+			return ""
+		}
+	}
+	return why
+}
+
+// powerOffUndone reports whether the machine went off after nodefence's command, and started again before it was proved off.
+func (d *decider) powerOffUndone() bool {
+	po := d.c.PowerOff
+	w := d.c.Witness(po.Provider)
+	return w != nil && !w.FirstOffAt.IsZero() && po.Failure.Kind == NoFailure && d.c.Verdict.Kind.alive() && d.c.Taint.AppliedAt.IsZero()
+}
