@@ -11,4 +11,6 @@
 // parse.go, yaml.go and decode.go (parsing), validate*.go, lookup.go, management_path.go and
 // credentials.go (queries), and watch.go (reload). The reference in docs/configuration.md is
 // generated from the types.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package config

@@ -28,4 +28,6 @@
 //
 // A machine that is still running may first be powered off, by act_power.go. A new leader continues
 // the open cases in resume.go, with any readings that it took in internal/standby.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package controller

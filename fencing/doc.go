@@ -28,4 +28,7 @@
 // Outside that path, explain.go lists the rules that apply to a case, readiness.go judges healthy
 // machines, disruption.go records the affected workloads, and degraded.go decides on draining nodes
 // that still run.
+//
+// [Decide], [Check] and the types that they use are meant for other programs. The remaining names
+// serve the controller's implementation.
 package fencing

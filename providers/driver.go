@@ -4,6 +4,8 @@
 // It contains nothing vendor-specific. Each driver has its own package below this one, and imports
 // no other driver. A driver converts a response to a fencing.Reading and makes no decisions;
 // package fencing does.
+//
+// This package is meant for authors of drivers. Start with the example of [Driver].
 package providers
 
 import (

@@ -3,6 +3,8 @@
 //
 // The manifests are the only list of required objects and permissions, so a new file in config/crd
 // or config/rbac is checked without a change here.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package installation
 
 import (

@@ -7,6 +7,8 @@
 //
 // Inventories often contain passwords. Errors, notes and reasons therefore quote no value, except one that was
 // identified as a name or an address.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package inventory
 
 import (

@@ -5,6 +5,8 @@
 //
 // +kubebuilder:object:generate=true
 // +groupName=nodefence.io
+//
+// This package is meant for programs that read cases or make requests.
 package v1alpha1
 
 import (

@@ -1,4 +1,6 @@
 // Package clock provides a clock that ignores changes to the system time.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package clock
 
 import "time"

@@ -1,5 +1,7 @@
 // Package detectors reads and updates FencingRemediations, through which Medik8s' NodeHealthCheck
 // and Cluster API's MachineHealthCheck request fencing. Package fencing decides on the requests.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package detectors
 
 import (

@@ -1,6 +1,8 @@
 // Package election elects the one controller that may act, and tracks how long its lease is certain
 // to last (S8). A leader that loses the lease exits and is restarted. A leader whose own node is
 // unresponsive yields.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package election
 
 import (

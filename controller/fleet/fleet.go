@@ -1,4 +1,6 @@
 // Package fleet assigns each node its policy and the management paths to its machine.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package fleet
 
 import (

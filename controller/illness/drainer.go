@@ -1,5 +1,7 @@
 // Package illness reports, cordons and drains degraded nodes, as fencing.Illness.Treat decides. The
 // reconcile loop never waits for it.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package illness
 
 import (

@@ -7,4 +7,6 @@
 // filter. Decision 27 explains why it does not use the scheduler itself.
 //
 // The package does no I/O and reads no clock.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package impact

@@ -4,4 +4,6 @@
 //
 // The package does no I/O. Objects may come from another version or have been edited, so views
 // tolerate missing fields and show unknown values unchanged.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package inspect

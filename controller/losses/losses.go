@@ -1,6 +1,8 @@
 // Package losses periodically finds the workloads that would not survive the loss of one node. The
 // leader runs the analysis of package impact on temporary lists, and stores the result for the web
 // pages of all replicas.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package losses
 
 import (

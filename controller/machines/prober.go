@@ -1,5 +1,7 @@
 // Package machines queries machines in the background: for a case, as references for their
 // neighbours (S6), and for the periodic check. It stores what it learns for the next leader.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package machines
 
 import (

@@ -1,5 +1,7 @@
 // Package memory holds the leader's state about nodes, machines and cases. It does no I/O, so
 // decisions never wait for it.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package memory
 
 // Memory groups the leader's state.

@@ -1,4 +1,6 @@
 // Package metrics defines the controller's Prometheus metrics. docs/reference/metrics.md describes each.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package metrics
 
 import (

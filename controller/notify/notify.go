@@ -5,6 +5,8 @@
 // destination.go selects; each service has a package under internal. Alertmanager instead receives
 // the current set of alerts (conditions.go, alertmanager.go). health.go tracks failing channels,
 // and handover.go and record.go pass the state to the next leader. noleader.go reports that there is none.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package notify
 
 import (

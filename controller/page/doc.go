@@ -4,4 +4,6 @@
 // A page needs no script, external resource or mouse. Its data comes from the API server
 // (source.go), so that all replicas agree, and is joined with the replica's cached Nodes
 // (fleet.go).
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package page

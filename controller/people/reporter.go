@@ -1,4 +1,6 @@
 // Package people reports decisions to operators and workload owners.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package people
 
 import (

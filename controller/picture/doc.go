@@ -2,4 +2,6 @@
 //
 // It knows nothing about cases (see package inspect), does no I/O and reads no clock. All labels
 // are escaped.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package picture

@@ -1,5 +1,7 @@
 // Package queue schedules reconciles. Decisions run concurrently, while writes are limited to what
 // the API server can handle, most urgent first.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package queue
 
 import (

@@ -1,5 +1,7 @@
 // Package requests reads and answers operators' FencingRequests. Package fencing decides on them,
 // except for pauses, which apply directly in each reconcile and final safety check.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package requests
 
 import (

@@ -1,5 +1,7 @@
 // Package survey runs the periodic check of healthy nodes' machines, so that operators learn about
 // an unfenceable node before it fails (S14). No case waits for it.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package survey
 
 import (

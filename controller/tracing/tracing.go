@@ -3,6 +3,8 @@
 //
 // A case may outlive its leader, so the trace ID derives from the case's name. Every leader adds to
 // the same trace, and the root span is sent when the case closes.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package tracing
 
 import (

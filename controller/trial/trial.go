@@ -1,5 +1,7 @@
 // Package trial implements nodefence watchdog test. It orders a node's agent to let its watchdog
 // reset the machine.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package trial
 
 import (

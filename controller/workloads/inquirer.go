@@ -1,5 +1,7 @@
 // Package workloads finds the volumes, pod owners and PodDisruptionBudgets of an unresponsive node,
 // and tracks their failover. Its queries run in the background, so no case waits for them.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package workloads
 
 import (

@@ -6,4 +6,6 @@
 // The JSON tags of Decision and of the types it contains define the format.
 //
 // The package makes no decisions, does no I/O and reads no clock.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package journal

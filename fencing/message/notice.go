@@ -1,6 +1,8 @@
 // Package message turns decisions into notifications that are short enough for a phone. notice.go
 // derives notices from a decision, view.go words them, and template.go renders them. Like package
 // fencing, it is pure: routing and delivery happen elsewhere.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package message
 
 import (

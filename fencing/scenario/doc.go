@@ -4,4 +4,6 @@
 //
 // The package makes no fencing decisions, but safety.go checks them against the real state of the
 // machine. It has no third-party dependencies, because the nodefence binary includes it.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package scenario

@@ -1,4 +1,6 @@
 // Package all is the only registry of drivers.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package all
 
 import (

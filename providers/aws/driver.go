@@ -1,6 +1,8 @@
 // Package aws reads, stops and starts EC2 instances through github.com/aws/aws-sdk-go-v2. It never
 // terminates or reboots one. The pure functions in parse.go and errors.go interpret EC2's
 // responses.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package aws
 
 import (

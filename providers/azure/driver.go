@@ -1,6 +1,8 @@
 // Package azure reads Azure virtual machines and scale set instances, and powers them off and on,
 // through the Azure SDK for Go. It never deletes, restarts or hibernates one. The pure functions in
 // parse.go and errors.go interpret Azure's responses.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package azure
 
 import (

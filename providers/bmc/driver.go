@@ -7,6 +7,8 @@
 // exactly and discards late responses.
 //
 // The package does not evaluate readings and implements no protocol of its own.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package bmc
 
 import (

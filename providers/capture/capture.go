@@ -2,6 +2,8 @@
 // or a test can repeat the reading without the machine.
 //
 // The package does not derive a power state from the responses. The driver itself reads the replay.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package capture
 
 import (

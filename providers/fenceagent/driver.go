@@ -3,6 +3,8 @@
 // code (https://github.com/ClusterLabs/fence-agents/blob/main/doc/FenceAgentAPI.md).
 //
 // The package implements no device protocol and never uses the reboot action.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package fenceagent
 
 import (

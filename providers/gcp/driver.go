@@ -1,6 +1,8 @@
 // Package gcp reads, stops and starts Compute Engine instances through Google's REST API. It never
 // deletes, resets or suspends one. Google's library handles only the login (decision 25). The pure
 // functions in parse.go interpret the states.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package gcp
 
 import (

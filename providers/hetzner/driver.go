@@ -2,6 +2,8 @@
 // github.com/hetznercloud/hcloud-go/v2, and reads dedicated servers through Robot. It never
 // deletes, rebuilds, resets or reboots one. The pure functions in parse.go and errors.go interpret
 // Hetzner's responses.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package hetzner
 
 import (

@@ -6,6 +6,8 @@
 // (docs/development/decisions/0001-ipmi-session-protocol.md).
 //
 // The package does not evaluate readings, retry across calls or limit the request rate.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package ipmi
 
 import (

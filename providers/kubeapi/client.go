@@ -1,5 +1,7 @@
 // Package kubeapi contains the code shared by drivers that read an operator's Kubernetes objects,
 // possibly in another cluster. Each driver implements API for its operator.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package kubeapi
 
 import (

@@ -2,6 +2,8 @@
 // It never deletes or restarts a machine.
 //
 // parse.go and launcher.go interpret the objects in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package kubevirt
 
 import (

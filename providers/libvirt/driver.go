@@ -3,6 +3,8 @@
 //
 // rpc.go implements the wire protocol, and session.go the calls. parse.go and errors.go interpret
 // replies in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package libvirt
 
 import (

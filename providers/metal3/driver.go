@@ -2,6 +2,8 @@
 // and on. It never provisions, deprovisions or deletes a host.
 //
 // parse.go interprets the objects in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package metal3
 
 import (

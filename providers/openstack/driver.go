@@ -1,6 +1,8 @@
 // Package openstack reads, stops and starts Nova servers through
 // github.com/gophercloud/gophercloud/v2. It never deletes, rebuilds or reboots one. The pure
 // functions in parse.go and errors.go interpret Nova's responses.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package openstack
 
 import (

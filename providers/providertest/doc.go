@@ -8,4 +8,6 @@
 // Harness.Lacks lists what a harness cannot simulate. The log repeats the reasons, so that a
 // skipped test does not look like a passing one. Vendor-specific tests belong in the driver's own
 // package.
+//
+// This package is meant for authors of drivers.
 package providertest

@@ -2,6 +2,8 @@
 // never deletes, migrates or restarts a machine.
 //
 // parse.go and errors.go interpret responses in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package proxmox
 
 import (

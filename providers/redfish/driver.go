@@ -6,6 +6,8 @@
 // costs data (docs/development/decisions/0003-redfish-driver-uses-gofish.md).
 //
 // The package does not evaluate readings or retry across calls.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package redfish
 
 import (

@@ -1,5 +1,7 @@
 // Package redfishapi defines the meaning of Redfish power states, errors and paths for the drivers
 // that use Redfish. It sends no requests.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package redfishapi
 
 import (

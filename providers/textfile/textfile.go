@@ -1,6 +1,8 @@
 // Package textfile reads files that users provide, within a size limit. It accepts UTF-8 with or
 // without a byte order mark, and the UTF-16 that Notepad and Windows PowerShell write. It does not
 // interpret the text.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package textfile
 
 import (

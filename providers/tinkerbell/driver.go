@@ -3,6 +3,8 @@
 //
 // refresh.go obtains a current power state, job.go runs power actions, and parse.go interprets the
 // objects in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package tinkerbell
 
 import (

@@ -3,6 +3,8 @@
 //
 // It uses github.com/vmware/govmomi over the bounded transport in link.go. parse.go and errors.go
 // interpret responses in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package vsphere
 
 import (

@@ -1,5 +1,7 @@
 // Package watchdog is the driver that proves from an agent's Lease that the machine's watchdog has
 // ended a boot. Package protocol has the rules, and package agent the program on the node.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package watchdog
 
 import (

@@ -1,5 +1,7 @@
 // Package webhook is the driver for a user's own HTTPS endpoint. It uses the signed JSON protocol
 // of docs/providers/webhook.md, which protocol.go implements in pure functions.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package webhook
 
 import (

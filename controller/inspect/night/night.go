@@ -1,4 +1,6 @@
 // Package night is a test fixture: a cluster with the stored cases of several failure scenarios.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package night
 
 import (

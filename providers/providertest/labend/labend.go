@@ -1,4 +1,6 @@
 // Package labend adapts the lab's machines and Redfish service to the drivers' tests.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package labend
 
 import (

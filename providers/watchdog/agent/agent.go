@@ -5,6 +5,8 @@
 // and answers pleas (two loops), excuse.go watches pleading peers, and discovery.go finds peers and
 // inspects the machine. No loop waits for another, so a slow disk or API server does not delay a
 // feed.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package agent
 
 import (

@@ -1,5 +1,7 @@
 // Package host gives an agent access to its Linux machine's watchdog, and detects conditions that
 // would invalidate a proof.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package host
 
 import (

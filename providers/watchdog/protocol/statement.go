@@ -3,6 +3,8 @@
 // other.
 //
 // It does no I/O and reads no clock.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
 package protocol
 
 import (
