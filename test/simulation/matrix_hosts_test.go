@@ -221,6 +221,16 @@ func TestOtherHostsStayFenceableWithoutTheLeadersHost(t *testing.T) {
 	})
 }
 
+func TestHungGuestIsFencedWhileAnotherHostIsDown(t *testing.T) {
+	onHypervisors(t, site{mode: fenceMode}, func(p *product) {
+		o := p.newOracle(fencesAfterAll, func(finding string) { p.t.Error(finding) })
+		p.evacuateHost()
+		p.run(time.Minute)
+		p.hangKernel()
+		o.awaitFailover(fencesAfterAll.deadline)
+	})
+}
+
 func TestNodeDeletedFromAnIsolatedHostRaisesTheAlarm(t *testing.T) {
 	onHypervisors(t, site{}, func(p *product) {
 		p.isolateHost()
