@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -22,6 +23,9 @@ type Visitor struct {
 	Accounts       map[string]providers.Credentials
 	// Tell, if set, is called after each endpoint was queried. Calls may be concurrent.
 	Tell func(*Endpoint)
+	// Timed, if set, is called after each query with the time that a reading needs, or 0 if that is unknown. Calls may be
+	// concurrent.
+	Timed func(*Endpoint, time.Duration)
 }
 
 // Machine is a machine that was read at an endpoint.
@@ -284,5 +288,22 @@ func (v Visitor) query(ctx context.Context, d providers.Driver, e *Endpoint, m p
 		m.Fingerprint = e.certificate()
 	}
 	m.Credentials = v.Accounts[e.Account]
-	return d.Read(ctx, m)
+	began := time.Now()
+	var r fencing.Reading
+	var a fencing.Access
+	if e.shared() {
+		r = d.Read(ctx, m)
+	} else {
+		r, a = providers.Inspect(ctx, d, m, false) // a BMC needs more requests once its machine is off
+	}
+	if !r.Failed() {
+		a.ReadTime = cmp.Or(a.ReadTime, time.Since(began))
+	}
+	if v.Timed != nil {
+		v.Timed(e, a.ReadTime)
+	}
+	if r.Failure.Kind == fencing.TimedOut {
+		r.Failure.Message += "; if it is only slow, raise --timeout, and init will name the proof.timeout that it needs"
+	}
+	return r
 }

@@ -133,7 +133,7 @@ func (d *driver) compareChassis(ctx context.Context, c *conn, s *system, r *fenc
 		a, err := c.get(ctx, path)
 		if err != nil {
 			raw += fmt.Sprintf(" %s not read: %s", path, providers.KindOf(err))
-			lost = cmp.Or(lost, unanswered(err, "the chassis", chassisRemedy))
+			lost = cmp.Or(lost, unanswered(a, err, "the chassis", chassisRemedy))
 			continue
 		}
 		chassis, err := redfishdoc.ParseChassis(path, a.Body)
@@ -150,26 +150,29 @@ func (d *driver) compareChassis(ctx context.Context, c *conn, s *system, r *fenc
 }
 
 // uptime returns how long the system's BMC has been running, or 0 if it does not report that. It returns an error if the
-// BMC does not respond.
+// BMC does not respond, or is not ready.
 func (c *conn) uptime(ctx context.Context, s system) (time.Duration, error) {
 	if len(s.Managers) != 1 {
 		return 0, nil
 	}
 	a, err := c.get(ctx, s.Managers[0])
+	if providers.KindOf(err) == fencing.Busy {
+		return 0, err // the BMC may still be starting
+	}
 	if err != nil {
-		return 0, unanswered(err, "the BMC's uptime", uptimeRemedy)
+		return 0, unanswered(a, err, "the BMC's uptime", uptimeRemedy)
 	}
 	uptime, _ := redfishdoc.ParseUptime(s.Managers[0], a.Body)
 	return uptime, nil
 }
 
 // unanswered returns the problem for a cross-check that got no response, or nil for any other error.
-func unanswered(err error, what, remedy string) error {
+func unanswered(a providers.Answer, err error, what, remedy string) error {
 	p := providers.ProblemOf(err)
-	if status := statusOf(err); status == http.StatusGatewayTimeout || status == http.StatusRequestTimeout {
+	switch {
+	case a.Status == http.StatusGatewayTimeout, a.Status == http.StatusRequestTimeout, a.Status == 0 && p.Kind == fencing.Failed:
 		p.Kind = fencing.TimedOut // the BMC's web server gave up first
-	}
-	if p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable {
+	case p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable:
 		return nil
 	}
 	p.Text = fmt.Sprintf("an Off does not count without a check of %s: %s; if this persists, %s", what, p.Text, remedy)

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -57,7 +58,7 @@ func (r *Result) warn(w fencing.Readiness) {
 	}
 }
 
-// checkNode queries a node's machine once through one provider.
+// checkNode queries a node's machine through one provider.
 func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) Result {
 	r := Result{Node: n.Name, Group: p.Group, Mode: p.Mode.String(), Provider: w.Provider}
 	if w.Unaddressed != "" {
@@ -73,16 +74,35 @@ func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Wa
 		r.Reason, r.Message = string(fencing.ReasonMisconfigured), providers.CleanRaw(err.Error())
 		return r
 	}
-	r.read(readCtx, n, p, w, m)
+	r.read(ctx, n, p, w, m)
 	r.findWeaknesses(ctx, p, w, m)
 	return r
 }
 
-// read takes one reading and records it in r.
-func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, m providers.Machine) {
+// slowFactor is how much longer than proof.timeout the check waits for a machine that has timed out.
+const slowFactor = 4
+
+// inspectWithin takes one reading and times it. It needs no trial login, because the command's drivers are new.
+func inspectWithin(ctx context.Context, timeout time.Duration, p fencing.Policy, w fleet.Way, m providers.Machine) (fencing.Reading, fencing.Access, time.Duration) {
 	begin := time.Now()
-	reading, access := providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
-	r.Milliseconds = max(1, time.Since(begin).Milliseconds())
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	reading, access := providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
+	return reading, access, time.Since(begin)
+}
+
+// read takes a reading and records it in r.
+func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, m providers.Machine) {
+	reading, access, took := inspectWithin(ctx, p.ReadTimeout, p, w, m)
+	patience := min(slowFactor*p.ReadTimeout, time.Minute)
+	if reading.Failure.Kind == fencing.TimedOut || took >= p.ReadTimeout {
+		// A second reading distinguishes a slow machine from an unreachable one, and measures it.
+		reading, access, took = inspectWithin(ctx, patience, p, w, m)
+		if !reading.Failed() {
+			access.ReadTime = cmp.Or(access.ReadTime, took)
+		}
+	}
+	r.Milliseconds = max(1, took.Milliseconds())
 	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Said(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
 	r.access = access
 	if !access.TrustedUntil.IsZero() {
@@ -92,10 +112,15 @@ func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w f
 	if judged.Reason == fencing.ReasonOffWhileReady && !kube.IsReady(n) {
 		judged = fencing.Readiness{} // Off is plausible for a node that is not Ready
 	}
-	r.Fenceable, r.Reason = judged.Ready(), string(judged.Reason)
+	r.Fenceable, r.Reason = judged.Ready() && access.ReadTime <= p.ReadTimeout, string(judged.Reason)
 	if reading.Failed() {
 		r.Failure = reading.Failure.Kind.String()
 		r.Message = reading.Failure.Message
+		if advice := p.TimeoutAdvice(access.ReadTime); advice != "" {
+			r.Message += "; " + advice
+		} else if reading.Failure.Kind == fencing.TimedOut {
+			r.Message += fmt.Sprintf("; a proof.timeout of %s would not have been enough either", patience)
+		}
 		r.Reachable = reading.Failure.Kind != fencing.Unreachable && reading.Failure.Kind != fencing.TimedOut
 		return
 	}

@@ -28,7 +28,7 @@ func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.W
 		return
 	}
 	// In this mode, the controller never checks whether the account can do more than read.
-	if _, access := providers.Survey(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
+	if _, access := providers.Inspect(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
 		r.Weaknesses = append(r.Weaknesses, providers.Weakness{
 			Name:    "MoreThanNeeded",
 			Message: fmt.Sprintf("the account can power off the machine, which nodefence does not need here (mode %s); anyone who obtains the credentials could do so", p.Mode),

@@ -8,23 +8,38 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/fencing"
 )
 
-// visit reads the machines whose certificates were accepted.
+// visit reads the machines whose certificates were accepted, and warns about slow ones.
 func (i *initRun) visit(ctx context.Context) []setup.Machine {
 	progress := startProgress(i.errs, i.endpoints, i.pause, time.Now())
 	if progress.total == 0 {
 		return nil
 	}
-	defer progress.stop()
 	v := setup.Visitor{Registry: i.registry, Timeout: i.timeout, Pause: i.pause, Accounts: i.credentials, Tell: func(e *setup.Endpoint) { progress.done(e, time.Now()) }}
-	return v.Visit(ctx, i.endpoints, i.cluster.nodes)
+	var mu sync.Mutex
+	slowest := map[*setup.Endpoint]time.Duration{}
+	v.Timed = func(e *setup.Endpoint, took time.Duration) {
+		mu.Lock()
+		defer mu.Unlock()
+		slowest[e] = max(slowest[e], took)
+	}
+	machines := v.Visit(ctx, i.endpoints, i.cluster.nodes)
+	progress.stop()
+	for _, e := range i.endpoints {
+		if advice := fencing.DefaultPolicy().TimeoutAdvice(slowest[e]); advice != "" {
+			i.printf("warning: %s responds slowly, which can delay or prevent a failover: %s", e.Address, advice)
+		}
+	}
+	return machines
 }
 
 // strays returns the addresses that lead to no node's machine. It only counts the addresses of a
