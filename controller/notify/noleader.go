@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,7 +22,13 @@ const (
 	// slowElectionAfter applies instead if no request fails. After an outage, a restarted replica must first fill its caches,
 	// and then wait for the Lease to expire.
 	slowElectionAfter = 2 * noLeaderAfter
+	// A replica that is stopped during its warning looks for a leader for lastSearchTime, and allows resolutionTime for the
+	// delivery. Both fit into the pod's grace period.
+	lastSearchTime, resolutionTime = 8 * time.Second, 3 * time.Second
 )
+
+// ErrWatchContinues is the cause with which to cancel WatchLeader if the process will call it again.
+var ErrWatchContinues = errors.New("the replica continues to watch the leader")
 
 // leaderState is what WatchLeader keeps from one call to the next.
 type leaderState struct {
@@ -36,8 +43,8 @@ type leaderState struct {
 // WatchLeader warns the channels while no replica renews the leader's Lease, until ctx ends (S14). That is the only
 // notification that needs no leadership (S8). Every replica uses the same alert.
 //
-// renewed returns when this replica last saw a renewal, or zero. obstacle returns why it cannot acquire the Lease, or nil. Calls
-// of WatchLeader must not overlap, and each continues where the last one ended.
+// renewed returns when this replica last saw a renewal, or zero. obstacle returns why it cannot acquire the Lease, or nil, and
+// needs a timeout of its own. Calls must not overlap, and each continues where the last one ended.
 func (n *Notifier) WatchLeader(ctx context.Context, replica string, renewed func() time.Time, obstacle func(context.Context) error) {
 	var copying sync.WaitGroup
 	defer copying.Wait()
@@ -73,6 +80,23 @@ func (n *Notifier) WatchLeader(ctx context.Context, replica string, renewed func
 		}
 		alert.maintain(now)
 	}
+	if !s.warned.IsZero() && !errors.Is(context.Cause(ctx), ErrWatchContinues) {
+		alert.resolveBeforeExit(ctx, func() bool { return renewed().After(s.seen) }, obstacle)
+	}
+}
+
+// resolveBeforeExit resolves the warning if its cause is just ending. A replica that was cut off has usually been evicted, and
+// is stopped as soon as its node reconnects. If it only reaches the API server, it does not announce that there is a leader.
+func (a *leaderAlert) resolveBeforeExit(ctx context.Context, renewed func() bool, obstacle func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSearchTime)
+	defer cancel()
+	reached := false
+	for !renewed() && sleep(ctx, time.Second) {
+		reached = obstacle(ctx) == nil || reached
+	}
+	if reached || renewed() {
+		a.tell(ctx, message.OfController(fencing.ReasonNoLeader, "", a.of.s.Now()), !renewed())
+	}
 }
 
 // noLeaderNotice states only what the replica has observed, because it may merely be cut off from a working leader.
@@ -91,6 +115,8 @@ type leaderAlert struct {
 	sender *Notifier
 	stop   func()
 	last   message.Notice
+	// raised is set once it has sent the warning.
+	raised bool
 }
 
 // tell queues a notice. A quiet one changes the state of the alert, but sends no message to a chat.
@@ -99,7 +125,7 @@ func (a *leaderAlert) tell(ctx context.Context, notice message.Notice, quiet boo
 		a.open(ctx)
 	}
 	notice.Quiet = quiet
-	a.last = notice
+	a.last, a.raised = notice, a.raised || !notice.Over
 	a.sender.Tell(notice)
 }
 
@@ -109,7 +135,7 @@ func (a *leaderAlert) open(ctx context.Context) {
 	s.Channels, s.Trouble = a.channels, func(bool, string) {}
 	s.Metrics, _ = NewMetrics(prometheus.NewRegistry()) // An empty registry has no conflicts.
 	a.sender = &Notifier{s: s}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	wait := a.sender.Begin(ctx)
 	a.stop = func() { cancel(); wait() }
 }
@@ -118,7 +144,7 @@ func (a *leaderAlert) open(ctx context.Context) {
 func (a *leaderAlert) channels() (wanting []config.Channel) {
 	for _, ch := range a.of.s.Channels() {
 		if ch.Began(message.OfController(fencing.ReasonNoLeader, "", time.Time{})) {
-			ch.Notices = []message.Kind{message.Controller}
+			ch.Notices, ch.GroupWait.Duration = []message.Kind{message.Controller}, 0
 			wanting = append(wanting, ch)
 		}
 	}
@@ -138,10 +164,14 @@ func (a *leaderAlert) maintain(now time.Time) {
 }
 
 func (a *leaderAlert) close() {
-	if a.sender != nil {
-		a.stop()
-		a.sender = nil
+	if a.sender == nil {
+		return
 	}
+	if a.raised && a.last.Over {
+		time.Sleep(resolutionTime - a.of.s.Now().Sub(a.last.Entry.At))
+	}
+	a.stop()
+	a.sender = nil
 }
 
 // delivered reports whether no channel has anything to send or to retry.

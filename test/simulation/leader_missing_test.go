@@ -82,6 +82,19 @@ func TestIsolatedStandbyOnlyWarns(t *testing.T) {
 	})
 }
 
+func TestEvictedStandbyResolvesItsWarning(t *testing.T) {
+	withShippedSettings(t, "Confirm", func(w *world) {
+		_, standby := w.startLeaderAndStandby()
+		w.failAPICalls(func(c call) bool { return c.process == standby.name })
+		w.api.breakWatches(standby.name, false)
+		w.await(2*time.Minute, "warned that there is no leader", w.warnsOfNoLeader)
+		w.intercept(nil)
+		standby.cancel()
+		w.await(10*time.Second, "the standby's exit", standby.ended)
+		w.expectAlerts("NoLeader", 0)
+	})
+}
+
 // A restarted replica needs over 90 s in total, because it backs off and then waits for the Lease to expire.
 func TestSlowElectionAfterAnAPIRestartIsNotReported(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -39,19 +38,15 @@ func awaitServer(ctx context.Context, cl *cli.Cluster, notifier *notify.Notifier
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var failure atomic.Pointer[error]
-	failure.Store(new(error))
-	watching.Go(func() {
-		notifier.WatchLeader(ctx, replica, func() time.Time { return time.Time{} }, func(context.Context) error { return *failure.Load() })
-	})
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(notify.ErrWatchContinues)
+	probe := *cl // Both goroutines set Server.
+	watching.Go(func() { notifier.WatchLeader(ctx, replica, func() time.Time { return time.Time{} }, probe.ReadVersion) })
 	for {
 		err := cl.ReadVersion(ctx)
 		if err == nil {
 			return nil
 		}
-		failure.Store(&err)
 		log.Warn("waiting for the API server", zap.Error(err))
 		select {
 		case <-ctx.Done():

@@ -103,6 +103,12 @@ func TestPodWaitsForTheAPIServer(t *testing.T) {
 			t.Errorf("got %v, want the cancellation", err)
 		}
 	})
+	t.Run("and resolves its warning if it is stopped as the outage ends", func(t *testing.T) {
+		alerts, _ := startDuringOutage(t, http.StatusServiceUnavailable, 5*time.Minute+2*time.Second)
+		if want := `"endsAt":"2000-01-01T00:05:08Z"}]`; !strings.HasSuffix(alerts, want) {
+			t.Errorf("got the alerts %s, want the last to have %s", alerts, want)
+		}
+	})
 	t.Run("but not for a missing kubeconfig", func(t *testing.T) {
 		if _, err := newCluster(&cli.Access{Kubeconfig: filepath.Join(t.TempDir(), "missing")}); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("got %v, want a missing file", err)
