@@ -15,7 +15,9 @@ func (d *decider) awaitsPlatform() bool {
 	v := d.c.Verdict
 	waiting := d.c.Hold.Reason == ReasonAwaitingHA
 	expected := waiting || slices.ContainsFunc(d.c.Witnesses, func(w Witness) bool {
-		return w.any(func(e *Evidence) bool { return e.Failure.RestartExpected })
+		return w.any(func(e *Evidence) bool {
+			return e.Failure.RestartExpected || e.Hints.HostFailover && v.Kind == Rebooting
+		})
 	})
 	e, _ := d.c.Deciding()
 	possible := v.Kind == Running || v.Kind == Rebooting || v.Kind == Unverifiable && e.Failed() && !e.Failure.Kind.lasting()

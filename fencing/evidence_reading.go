@@ -48,6 +48,9 @@ type Hints struct {
 	// ChassisOn is set if the only conflict is a chassis that reports On. Source.ChassisOn then
 	// cancels the conflict.
 	ChassisOn bool `json:"ChassisOn"`
+	// HostFailover is set if the platform's HA protects the machine, and its cluster has lost a host. A restart is then
+	// probably HA's, even if no reading saw the machine on that host.
+	HostFailover bool `json:"HostFailover,omitzero"`
 }
 
 // RestorePolicy is what a machine does when mains power returns (IPMI 2.0

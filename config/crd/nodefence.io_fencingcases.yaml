@@ -1178,6 +1178,10 @@ spec:
                             required:
                             - kind
                             type: object
+                          hostFailover:
+                            description: True if HA protects the machine, and its
+                              cluster has lost a host.
+                            type: boolean
                           identity:
                             description: 'Whether those identifiers match the Node:
                               Unproved, Proved or Mismatch.'

@@ -160,6 +160,9 @@ type Reading struct {
 	// True if the only conflict with an Off reading is a chassis that reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
+	// True if HA protects the machine, and its cluster has lost a host.
+	// +optional
+	HostFailover bool `json:"hostFailover,omitempty"`
 	// What the watchdog driver read. If this is set, power is Unknown.
 	// +optional
 	Watchdog *Watchdog `json:"watchdog,omitempty"`

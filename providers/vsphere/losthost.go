@@ -37,6 +37,7 @@ func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
 			p.at = map[string]types.ManagedObjectReference{}
 		}
 		p.at[uuid] = v.on
+		v.degraded = read.unreachableNear(v, noHost) != ""
 		return v
 	}
 	v.lostHost = read.lostHost(v, p.host(uuid))
@@ -45,13 +46,18 @@ func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
 
 // lostHost returns the name of an unreachable host that may still be running v, or "". ran is v's
 // last known host. It is unknown after a restart of nodefence, so every host of the cluster counts.
-func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) (name string) {
+func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) string {
 	if v.clean || ran != noHost && ran == v.on {
 		return "" // it stopped cleanly, or has not moved
 	}
 	if _, there := i.hosts[ran]; ran != noHost && !there {
 		return ran.Value // the host was removed from vCenter
 	}
+	return i.unreachableNear(v, ran)
+}
+
+// unreachableNear returns the name of an unreachable host that is ran or is in v's cluster, or "".
+func (i inventory) unreachableNear(v vm, ran types.ManagedObjectReference) (name string) {
 	cluster := i.hosts[v.on].cluster
 	for ref, h := range i.hosts {
 		near := ref == ran || cluster != noHost && h.cluster == cluster

@@ -51,6 +51,8 @@ type vm struct {
 	failover bool
 	// protected is set if vSphere HA would restart the machine after a host failure.
 	protected bool
+	// degraded is set if a running machine's cluster has an unreachable host.
+	degraded bool
 	// doing lists the unfinished tasks.
 	doing []string
 	// matches counts the machines with the UUID that was searched for.
@@ -245,7 +247,8 @@ func permission(privileges []types.EntityPrivilege, ref types.ManagedObjectRefer
 func (v vm) reading() providers.Said {
 	power, doubt := v.power()
 	return providers.Said{
-		Identity: v.identity(), Power: power, Doubt: doubt, Hints: fencing.Hints{LastReset: v.booted}, Raw: v.raw(), AskedAt: v.askedAt, AnsweredAt: v.answeredAt,
+		Identity: v.identity(), Power: power, Doubt: doubt, Raw: v.raw(), AskedAt: v.askedAt, AnsweredAt: v.answeredAt,
+		Hints: fencing.Hints{LastReset: v.booted, HostFailover: v.failover || v.protected && v.degraded},
 	}
 }
 

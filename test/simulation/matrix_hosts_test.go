@@ -196,6 +196,21 @@ func TestStorageFenceCoversAnIsolatedHost(t *testing.T) {
 	})
 }
 
+// vSphere HA can restart the guests before any reading has seen them on the lost host.
+func TestQuickPlatformRestartPagesNobody(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onVSphere, size: 6, mode: fenceMode}, func(p *product) {
+		o := p.newOracle(pagesNobody, func(finding string) { p.t.Error(finding) })
+		p.killHost(withHA)
+		for _, node := range p.firstHostGuests() {
+			p.repair(node)
+			p.servers[node].bootsUntil = time.Now().Add(3 * time.Minute)
+		}
+		p.placeGuests(2, withHA)
+		o.awaitRecovery(clearTime)
+	})
+}
+
 func TestPlatformThatFailsToRestartIsReported(t *testing.T) {
 	onHypervisors(t, site{mode: fenceMode}, func(p *product) {
 		p.killHost(withHA)
