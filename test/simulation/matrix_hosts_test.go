@@ -22,8 +22,8 @@ var hostRows = []faultRow{{
 }, {
 	name: "isolated-host", title: "A hypervisor host loses its network", platforms: hypervisorPlatforms,
 	inject: (*product).isolateHost, lasts: minutes(2.5, 8), repair: (*product).repairHost,
-	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn"},
-	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn NoLeader"},
+	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm NoLeader"},
 }, {
 	name: "migration", title: "Guests migrate, and their former host shuts down", platforms: hypervisorPlatforms,
 	inject: (*product).evacuateHost, lasts: minutes(1, 6), repair: (*product).repairHost,
