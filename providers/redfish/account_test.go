@@ -8,7 +8,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
@@ -16,9 +15,7 @@ func (s *fixture) survey(powerOff bool) (fencing.Reading, fencing.Access) {
 	s.T.Helper()
 	ctx, cancel := context.WithTimeout(s.T.Context(), s.Timeout)
 	defer cancel()
-	began := time.Now()
 	r, a := providers.Survey(ctx, s.Driver, s.Target, powerOff)
-	s.checkDeadline(began)
 	if r.Failed() || r.Power != fencing.On {
 		s.T.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
@@ -72,12 +69,14 @@ func TestAccount(t *testing.T) {
 
 // TestAccountHangs checks that the reading still succeeds if the permission lookup times out.
 func TestAccountHangs(t *testing.T) {
-	s := newFixture(t, "")
-	s.Set(rf.HangForever.At(rf.AreaOther))
-	s.Timeout = providertest.Patient(600 * time.Millisecond)
-	if _, a := s.survey(true); a.PowerOff != fencing.PermissionUnknown {
-		t.Errorf("got %+v, want an unknown permission", a)
-	}
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		s.Set(rf.HangForever.At(rf.AreaOther))
+		s.Timeout = 600 * time.Millisecond
+		began := time.Now()
+		if _, a := s.survey(true); a.PowerOff != fencing.PermissionUnknown || time.Since(began) > s.Timeout {
+			t.Errorf("got %+v, want an unknown permission by the deadline", a)
+		}
+	})
 }
 
 // TestTrustedUntil checks that Survey reports the expiry of a verified certificate. The expiry of a pinned

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -83,20 +82,21 @@ func TestAnOffCostsFewRequests(t *testing.T) {
 	}
 }
 
-// TestReadingIsQuick checks that a reading adds little to the BMC's response time.
+// TestReadingIsQuick checks that a reading adds nothing to the BMC's response time.
 func TestReadingIsQuick(t *testing.T) {
-	const delay, requests, allowance = 20 * time.Millisecond, 5, 60 * time.Millisecond
-	s := newFixture(t, loggingOut)
-	s.Read()
-	s.Set(rf.Slow(delay))
-	var took []time.Duration
-	for range 9 {
-		began := time.Now()
-		wantPower(t, s.Read(), fencing.On)
-		took = append(took, time.Since(began))
-	}
-	slices.Sort(took)
-	if got := took[len(took)/2]; got > requests*delay+providertest.Patient(allowance) {
-		t.Errorf("a reading took %v, want little more than the BMC's %v", got, requests*delay)
-	}
+	const delay, requests = 20 * time.Millisecond, 5
+	inVirtualTime(t, loggingOut, func(t *testing.T, s *virtualFixture) {
+		s.Read()
+		s.Set(rf.Slow(delay))
+		var took []time.Duration
+		for range 9 {
+			began := time.Now()
+			wantPower(t, s.Read(), fencing.On)
+			took = append(took, time.Since(began))
+		}
+		slices.Sort(took)
+		if got := took[len(took)/2]; got > requests*delay {
+			t.Errorf("a reading took %v, want no more than the BMC's %v", got, requests*delay)
+		}
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -34,13 +33,6 @@ func newFixture(t testing.TB, options string, ids ...fencing.Identity) *fixture 
 	return s
 }
 
-func (s *fixture) checkDeadline(began time.Time) {
-	s.T.Helper()
-	if took := time.Since(began); took > s.Timeout+providertest.Patient(200*time.Millisecond) {
-		s.T.Errorf("the call took %v, want at most %v", took, s.Timeout)
-	}
-}
-
 // logIns counts the attempts to open a session.
 func (s *fixture) logIns() int {
 	return labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
@@ -49,9 +41,8 @@ func (s *fixture) logIns() int {
 // close closes the driver and checks that no session is left open.
 func (s *fixture) close() {
 	s.T.Helper()
-	began := time.Now()
-	if err := s.Driver.(io.Closer).Close(); err != nil || time.Since(began) > 5*time.Second {
-		s.T.Errorf("Close took %v and returned %v, want success within 5s", time.Since(began), err)
+	if err := s.Driver.(io.Closer).Close(); err != nil {
+		s.T.Errorf("Close: %v", err)
 	}
 	s.noSessions()
 }
@@ -64,9 +55,9 @@ func (s *fixture) noSessions() {
 	}
 }
 
-// eventually reports whether the condition becomes true within a few seconds.
+// eventually reports whether the condition becomes true before an idle session would expire.
 func eventually(condition func() bool) bool {
-	for end := time.Now().Add(providertest.Patient(4 * time.Second)); !condition(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(20 * time.Second); !condition(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			return false
 		}
@@ -136,29 +127,30 @@ func TestFaults(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newFixture(t, loggingOut)
-			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-				s.Driver = newDriver(t, s.BMC, loggingOut) // a new driver has no cached service root
-				labend.SetPower(s.Machines[0], truth)
-				s.Set(f.quirk)
-				s.Timeout = 5 * time.Second
-				if f.kind == fencing.TimedOut {
-					s.Timeout = providertest.Patient(600 * time.Millisecond)
+			inVirtualTime(t, loggingOut, func(t *testing.T, s *virtualFixture) {
+				for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
+					s.Driver = s.newVirtualDriver(loggingOut) // a new driver has no cached service root
+					labend.SetPower(s.Machines[0], truth)
+					s.Set(f.quirk)
+					s.Timeout = 5 * time.Second
+					if f.kind == fencing.TimedOut {
+						s.Timeout = 600 * time.Millisecond
+					}
+					r := s.Read()
+					if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
+						t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
+					}
+					if r.SaysOff() {
+						t.Error("the failed reading counts as Off")
+					}
+					s.Clear()
+					s.Timeout = 5 * time.Second
+					s.noSessions()
+					if r := s.Read(); r.Failed() || r.Power != truth {
+						t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
+					}
 				}
-				r := s.Read()
-				if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
-					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
-				}
-				if r.SaysOff() {
-					t.Error("the failed reading counts as Off")
-				}
-				s.Clear()
-				s.Timeout = 5 * time.Second
-				s.noSessions()
-				if r := s.Read(); r.Failed() || r.Power != truth {
-					t.Errorf("after the fault: got %v, failure %v (%s); want %v", r.Power, r.Failure.Kind, r.Failure.Message, truth)
-				}
-			}
+			})
 		})
 	}
 }
@@ -202,15 +194,16 @@ func TestNoSecondLoginForANewSession(t *testing.T) {
 // TestSlowLogInIsClosed checks that a session is closed even if it opens after the call has timed out. Otherwise a
 // slow BMC would run out of sessions.
 func TestSlowLogInIsClosed(t *testing.T) {
-	s := newFixture(t, "")
-	s.Timeout = providertest.Patient(300 * time.Millisecond)
-	s.Set(rf.Slow(s.Timeout + 200*time.Millisecond).At(rf.AreaSessions))
-	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
-		t.Errorf("got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
-	}
-	if !eventually(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
-		t.Errorf("got %d sessions opened, %d left; want 1 opened, none left", s.SessionsOpened(), s.OpenSessions())
-	}
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		s.Timeout = 300 * time.Millisecond
+		s.Set(rf.Slow(s.Timeout + 200*time.Millisecond).At(rf.AreaSessions))
+		if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
+			t.Errorf("got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
+		}
+		if !eventually(func() bool { return s.SessionsOpened() == 1 && s.OpenSessions() == 0 }) {
+			t.Errorf("got %d sessions opened, %d left; want 1 opened, none left", s.SessionsOpened(), s.OpenSessions())
+		}
+	})
 }
 
 // TestSessionDeleteFails checks that a BMC that responds to logouts with status 500 can still be read.

@@ -55,49 +55,51 @@ func TestKeptSession(t *testing.T) {
 
 // TestRequestsAreSerialized checks that concurrent readings are serialized in one session.
 func TestRequestsAreSerialized(t *testing.T) {
-	s := newFixture(t, "")
-	s.Set(rf.Slow(5 * time.Millisecond))
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() { wantPower(t, s.Read(), fencing.On) })
-	}
-	wg.Wait()
-	if s.MostAtOnce() != 1 || s.logIns() != 1 {
-		t.Errorf("got %d concurrent requests and %d logins, want 1 of each", s.MostAtOnce(), s.logIns())
-	}
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		s.Set(rf.Slow(5 * time.Millisecond))
+		var wg sync.WaitGroup
+		for range 8 {
+			wg.Go(func() { wantPower(t, s.Read(), fencing.On) })
+		}
+		wg.Wait()
+		if s.MostAtOnce() != 1 || s.logIns() != 1 {
+			t.Errorf("got %d concurrent requests and %d logins, want 1 of each", s.MostAtOnce(), s.logIns())
+		}
+	})
 }
 
 // TestHangsWhileOthersWait checks that a caller that is queued behind a hanging request returns by its own
 // deadline, with an explanation.
 func TestHangsWhileOthersWait(t *testing.T) {
-	s := newFixture(t, "")
-	wantPower(t, s.Read(), fencing.On)
-	s.Set(rf.HangForever.At(rf.AreaSystem))
-	var wg sync.WaitGroup
-	ask := func(timeout time.Duration, wantText string) {
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		defer cancel()
-		began := time.Now()
-		r := s.Driver.Read(ctx, s.Target)
-		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, wantText) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
-			t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, wantText)
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		wantPower(t, s.Read(), fencing.On)
+		s.Set(rf.HangForever.At(rf.AreaSystem))
+		var wg sync.WaitGroup
+		ask := func(timeout time.Duration, wantText string) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			began := time.Now()
+			r := s.Driver.Read(ctx, s.Target)
+			if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, wantText) || time.Since(began) > timeout+200*time.Millisecond {
+				t.Errorf("after %v with a timeout of %v: got %v (%s), want TimedOut with %q by the deadline", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message, wantText)
+			}
 		}
-	}
-	before := len(s.Requests())
-	wg.Go(func() { ask(3*time.Second, "GET /redfish/v1/Systems/1") })
-	for len(s.Requests()) == before {
-		time.Sleep(time.Millisecond)
-	}
-	for range 3 {
-		wg.Go(func() { ask(300*time.Millisecond, "an earlier request to the same endpoint") })
-	}
-	wg.Wait()
-	s.Clear()
-	wantPower(t, s.Read(), fencing.On)
-	if s.logIns() != 1 {
-		t.Errorf("got %d logins, want 1, because a timeout does not end the session", s.logIns())
-	}
-	s.close()
+		before := len(s.Requests())
+		wg.Go(func() { ask(3*time.Second, "GET /redfish/v1/Systems/1") })
+		for len(s.Requests()) == before {
+			time.Sleep(time.Millisecond)
+		}
+		for range 3 {
+			wg.Go(func() { ask(300*time.Millisecond, "an earlier request to the same endpoint") })
+		}
+		wg.Wait()
+		s.Clear()
+		wantPower(t, s.Read(), fencing.On)
+		if s.logIns() != 1 {
+			t.Errorf("got %d logins, want 1, because a timeout does not end the session", s.logIns())
+		}
+		s.close()
+	})
 }
 
 // TestLoginAfterSessionLoss checks that a reading logs in again, once, if the BMC has lost its session. AskedAt must
@@ -202,21 +204,22 @@ func TestSessionLimit(t *testing.T) {
 
 // TestPasswordIsRotated checks that a new password opens a new session, and that the old session expires.
 func TestPasswordIsRotated(t *testing.T) {
-	s := newFixture(t, `{"keepSession":"2s"}`)
-	wantPower(t, s.Read(), fencing.On)
-	s.SetPassword("fencer", password+"2")
-	s.Target.Credentials.Password += "2"
-	wantPower(t, s.Read(), fencing.On)
-	if s.logIns() != 2 || s.OpenSessions() != 2 {
-		t.Errorf("got %d logins, %d sessions; want 2 of each", s.logIns(), s.OpenSessions())
-	}
-	for end := time.Now().Add(5 * time.Second); s.OpenSessions() > 1 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	inVirtualTime(t, `{"keepSession":"2s"}`, func(t *testing.T, s *virtualFixture) {
 		wantPower(t, s.Read(), fencing.On)
-	}
-	if s.logIns() != 2 || s.OpenSessions() != 1 {
-		t.Errorf("after the old session expired: got %d logins and %d sessions, want 2 and 1", s.logIns(), s.OpenSessions())
-	}
-	s.close()
+		s.SetPassword("fencer", password+"2")
+		s.Target.Credentials.Password += "2"
+		wantPower(t, s.Read(), fencing.On)
+		if s.logIns() != 2 || s.OpenSessions() != 2 {
+			t.Errorf("got %d logins, %d sessions; want 2 of each", s.logIns(), s.OpenSessions())
+		}
+		for end := time.Now().Add(5 * time.Second); s.OpenSessions() > 1 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+			wantPower(t, s.Read(), fencing.On)
+		}
+		if s.logIns() != 2 || s.OpenSessions() != 1 {
+			t.Errorf("after the old session expired: got %d logins and %d sessions, want 2 and 1", s.logIns(), s.OpenSessions())
+		}
+		s.close()
+	})
 }
 
 // TestFaultsInAKeptSession checks that each fault results in the correct state or the expected failure, causes at
@@ -225,28 +228,29 @@ func TestFaultsInAKeptSession(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newFixture(t, "")
-			labend.SetPower(s.Machines[0], fencing.Off)
-			wantPower(t, s.Read(), fencing.Off)
-			labend.SetPower(s.Machines[0], fencing.On)
-			s.Set(f.quirk)
-			if f.kind == fencing.TimedOut {
-				s.Timeout = providertest.Patient(600 * time.Millisecond)
-			}
-			before := s.logIns()
-			if r := s.Read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
-				t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
-			}
-			if n := s.logIns() - before; n > 1 {
-				t.Errorf("got %d logins, want at most 1", n)
-			}
-			s.Clear()
-			s.Timeout = 5 * time.Second
-			wantPower(t, s.Read(), fencing.On)
-			_ = s.Driver.(io.Closer).Close()
-			if opened, left := s.SessionsOpened(), s.logOuts(); opened != left {
-				t.Errorf("got %d sessions and %d logouts, want one logout for each session", opened, left)
-			}
+			inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+				labend.SetPower(s.Machines[0], fencing.Off)
+				wantPower(t, s.Read(), fencing.Off)
+				labend.SetPower(s.Machines[0], fencing.On)
+				s.Set(f.quirk)
+				if f.kind == fencing.TimedOut {
+					s.Timeout = 600 * time.Millisecond
+				}
+				before := s.logIns()
+				if r := s.Read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
+					t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
+				}
+				if n := s.logIns() - before; n > 1 {
+					t.Errorf("got %d logins, want at most 1", n)
+				}
+				s.Clear()
+				s.Timeout = 5 * time.Second
+				wantPower(t, s.Read(), fencing.On)
+				_ = s.Driver.(io.Closer).Close()
+				if opened, left := s.SessionsOpened(), s.logOuts(); opened != left {
+					t.Errorf("got %d sessions and %d logouts, want one logout for each session", opened, left)
+				}
+			})
 		})
 	}
 }
@@ -265,24 +269,25 @@ func (s *fixture) logOuts() int {
 // TestCommandDoesNotWaitForAReading checks that a hanging reading does not delay a command, which must directly follow
 // the final safety check.
 func TestCommandDoesNotWaitForAReading(t *testing.T) {
-	s := newFixture(t, "")
-	wantPower(t, s.Read(), fencing.On)
-	before := len(s.Requests())
-	s.Set(rf.HangForever.At(rf.AreaSystem).Times(1))
-	var reading sync.WaitGroup
-	reading.Go(func() { s.Read() })
-	for len(s.Requests()) == before {
-		time.Sleep(time.Millisecond)
-	}
-	began := time.Now()
-	if err := s.PowerOff(); err != nil || labend.Power(s.Machines[0]) != fencing.Off {
-		t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.Machines[0]))
-	}
-	if took := time.Since(began); took > s.Timeout/2 {
-		t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.Timeout)
-	}
-	reading.Wait()
-	s.close()
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		wantPower(t, s.Read(), fencing.On)
+		before := len(s.Requests())
+		s.Set(rf.HangForever.At(rf.AreaSystem).Times(1))
+		var reading sync.WaitGroup
+		reading.Go(func() { s.Read() })
+		for len(s.Requests()) == before {
+			time.Sleep(time.Millisecond)
+		}
+		began := time.Now()
+		if err := s.PowerOff(); err != nil || labend.Power(s.Machines[0]) != fencing.Off {
+			t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.Machines[0]))
+		}
+		if took := time.Since(began); took > s.Timeout/2 {
+			t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.Timeout)
+		}
+		reading.Wait()
+		s.close()
+	})
 }
 
 // TestManyMachinesBehindOneAddress checks that machines behind one BMC are read concurrently, and keep no sessions
@@ -295,7 +300,6 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 	}
 	s := newFixture(t, "", ids...)
 	s.Set(rf.Slow(20 * time.Millisecond))
-	began := time.Now()
 	var all sync.WaitGroup
 	for i, id := range ids {
 		m := s.Target
@@ -307,8 +311,8 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if took, serialized := time.Since(began), machines*machines*20*time.Millisecond; took > serialized {
-		t.Errorf("the readings took %v, want less than if they were serialized (%v)", took, serialized)
+	if s.MostAtOnce() < 2 {
+		t.Error("the readings were serialized, want them to be concurrent")
 	}
 	s.noSessions()
 }

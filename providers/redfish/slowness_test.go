@@ -16,8 +16,14 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// inVirtualTime runs test with a fixture on an in-memory network, and the default proof.timeout.
-func inVirtualTime(t *testing.T, options string, test func(*testing.T, *fixture)) {
+// virtualFixture is a fixture on an in-memory network.
+type virtualFixture struct {
+	fixture
+	network *memnet.Network
+}
+
+// inVirtualTime runs test with a virtualFixture and the default proof.timeout.
+func inVirtualTime(t *testing.T, options string, test func(*testing.T, *virtualFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // the driver takes the year 2000 for an unset clock
@@ -29,17 +35,22 @@ func inVirtualTime(t *testing.T, options string, test func(*testing.T, *fixture)
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = b.Close(); m.Close(); network.Close(); time.Sleep(time.Minute) })
-		s := &fixture{Fixture: labend.Fixture{BMC: b, T: t, Machines: []*lab.Machine{m}, Timeout: fencing.DefaultPolicy().ReadTimeout, Target: providers.Machine{
+		s := &virtualFixture{network: network}
+		s.Fixture = labend.Fixture{BMC: b, T: t, Machines: []*lab.Machine{m}, Timeout: fencing.DefaultPolicy().ReadTimeout, Target: providers.Machine{
 			Node: "node-1", Address: b.URL(), Credentials: providers.Credentials{Username: "fencer", Password: password},
 			Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid, Serial: serial}},
-		}}}
-		s.Driver = newFrom(t, providers.Settings{Name: "rack-1", Options: []byte(options), TLS: providers.TLS{CA: b.CAPEM()}, Now: time.Now, Dial: network.Dial})
+		}}
+		s.Driver = s.newVirtualDriver(options)
 		test(t, s)
 	})
 }
 
+func (s *virtualFixture) newVirtualDriver(options string) providers.Driver {
+	return newFrom(s.T, providers.Settings{Name: "rack-1", Options: []byte(options), TLS: providers.TLS{CA: s.CAPEM()}, Now: time.Now, Dial: s.network.Dial})
+}
+
 func TestSlowCrossCheckContradictsAFalseOff(t *testing.T) {
-	inVirtualTime(t, "", func(t *testing.T, s *fixture) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 		s.Set(rf.Slow(3 * time.Second).At(rf.AreaChassis | rf.AreaManager))
 		wantPower(t, s.Read(), fencing.On)
 		s.RestartBMC(0, time.Hour)
@@ -56,7 +67,7 @@ func TestSlowCrossCheckContradictsAFalseOff(t *testing.T) {
 
 func TestUnansweredCrossCheckFailsOnlyAnOff(t *testing.T) {
 	for area, remedy := range map[rf.Area]string{rf.AreaChassis: "ignoreChassis", rf.AreaManager: "restart the BMC"} {
-		inVirtualTime(t, "", func(t *testing.T, s *fixture) {
+		inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 			s.Set(rf.HangForever.At(area))
 			wantPower(t, s.Read(), fencing.On)
 			if _, a := s.survey(false); !strings.Contains(a.Foreseen, remedy) || a.OfChassis {
@@ -81,7 +92,7 @@ func TestUnansweredCrossCheckFailsOnlyAnOff(t *testing.T) {
 }
 
 func TestReadingOvertakesALostRequest(t *testing.T) {
-	inVirtualTime(t, "", func(t *testing.T, s *fixture) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 		wantPower(t, s.Read(), fencing.On)
 		s.Set(rf.HangForever.Times(1))
 		stuck, cancel := context.WithCancel(t.Context())
@@ -99,7 +110,7 @@ func TestReadingOvertakesALostRequest(t *testing.T) {
 }
 
 func TestReadingDoesNotOvertakeASlowRequest(t *testing.T) {
-	inVirtualTime(t, "", func(t *testing.T, s *fixture) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 		labend.SetPower(s.Machines[0], fencing.Off)
 		s.Set(rf.Slow(2 * time.Second))
 		s.Timeout = 15 * time.Second
@@ -116,7 +127,7 @@ func TestReadingDoesNotOvertakeASlowRequest(t *testing.T) {
 
 func TestLateLoginServesTheNextReading(t *testing.T) {
 	for _, pause := range []time.Duration{0, 5 * time.Second} {
-		inVirtualTime(t, "", func(t *testing.T, s *fixture) {
+		inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 			s.Set(rf.Slow(10 * time.Second).At(rf.AreaSessions))
 			wantPower(t, s.Read(), fencing.Unknown)
 			time.Sleep(pause)
@@ -129,7 +140,7 @@ func TestLateLoginServesTheNextReading(t *testing.T) {
 }
 
 func TestFailingLogoutsLeaveSessionsForOthers(t *testing.T) {
-	inVirtualTime(t, loggingOut, func(t *testing.T, s *fixture) {
+	inVirtualTime(t, loggingOut, func(t *testing.T, s *virtualFixture) {
 		s.Set(rf.SessionDeleteFails)
 		for range 10 {
 			s.Read()
@@ -145,7 +156,7 @@ func TestFailingLogoutsLeaveSessionsForOthers(t *testing.T) {
 
 func TestSurveyFindsAReplacedCertificate(t *testing.T) {
 	for _, options := range []string{"", `{"basicAuth":true}`} {
-		inVirtualTime(t, options, func(t *testing.T, s *fixture) {
+		inVirtualTime(t, options, func(t *testing.T, s *virtualFixture) {
 			wantPower(t, s.Read(), fencing.On)
 			if err := s.SetCertificate(rf.CertSelfSigned); err != nil {
 				t.Fatal(err)
