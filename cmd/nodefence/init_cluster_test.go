@@ -32,6 +32,9 @@ func TestInitObjects(t *testing.T) {
 	if got := r.addresses(r.parsed(out)); got != want || !strings.Contains(out, `system: "/redfish/v1/Systems/1"`) || !strings.Contains(out, "serial: SN-metal") {
 		t.Errorf("got %q, want %q with the system path and serial number in\n%s", got, want, out)
 	}
+	if !strings.Contains(errs, "Metal3 restarts") {
+		t.Errorf("want a note that Metal3 undoes a power-off, got:\n%s", errs)
+	}
 }
 
 // object serves a list with one object at path.

@@ -59,8 +59,8 @@ func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, 
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
-// askOrInspect takes a reading, and extends it if Inspect is waiting. Inspect never extends a case's reading, because that takes
-// longer. Call deliver once the reading is recorded.
+// askOrInspect takes a reading, and extends it if Inspect is waiting. Inspect never extends a case's reading, because
+// that takes longer. Call deliver once the reading is recorded.
 func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.Way) (_ fencing.Reading, deliver func()) {
 	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
 	if kase, _ := a.Memory.Cases.Get(node); !kase.Open() {

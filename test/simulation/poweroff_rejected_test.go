@@ -108,6 +108,19 @@ func TestStuckStopIsRepeatedAndReported(t *testing.T) {
 	})
 }
 
+// TestUndonePowerOffIsExplained covers Metal3, which starts a host again while its spec.online is true.
+func TestUndonePowerOffIsExplained(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Fence", func(w *world) {
+		w.startAndHang()
+		m := w.machine("node-1")
+		w.await(10*time.Minute, "a power-off", func() bool { return m.timesPoweredOff() > 0 })
+		w.run(8 * time.Second)
+		m.set(func(m *machine) { m.power = fencing.On })
+		w.await(3*time.Minute, "an alert that explains the restart", func() bool { return strings.Contains(w.receiver.allBodies(), "Something started the machine") })
+	})
+}
+
 func TestFenceFinishesSomeoneElsesStop(t *testing.T) {
 	t.Parallel()
 	withShippedSettings(t, "Confirm", func(w *world) {

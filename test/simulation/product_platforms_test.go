@@ -71,12 +71,16 @@ func (p *product) addEndpoint(host string, port int, roundTrip time.Duration) st
 }
 
 func (p *product) startRedfish() (entries []inventoryEntry) {
+	role := redfishbmc.Operator
+	if p.readOnly {
+		role = redfishbmc.ReadOnly
+	}
 	p.redfish = map[string]*redfishbmc.BMC{}
 	for i, node := range p.nodes {
 		host := managementHost(i + 1)
 		b, err := redfishbmc.Start(redfishbmc.Config{
 			Systems:  []redfishbmc.System{{Machine: p.servers[node].Machine}},
-			Accounts: []redfishbmc.Account{{Name: "operator", Password: password, Role: redfishbmc.Operator}},
+			Accounts: []redfishbmc.Account{{Name: "operator", Password: password, Role: role}},
 			Listener: p.net.Listen(p.addEndpoint(host, 443, 0)),
 		})
 		p.must(err)
@@ -88,11 +92,15 @@ func (p *product) startRedfish() (entries []inventoryEntry) {
 }
 
 func (p *product) startIPMI() (entries []inventoryEntry) {
+	privilege := ipmibmc.Operator
+	if p.readOnly {
+		privilege = ipmibmc.ReadOnly
+	}
 	p.ipmi = map[string]*ipmibmc.BMC{}
 	for i, node := range p.nodes {
 		host := managementHost(i + 1)
 		b, err := ipmibmc.Start(p.servers[node].Machine, ipmibmc.Config{
-			Users: []ipmibmc.User{{Name: "operator", Password: p.account().Password, Privilege: ipmibmc.Operator}},
+			Users: []ipmibmc.User{{Name: "operator", Password: p.account().Password, Privilege: privilege}},
 			Conn:  p.net.ListenPacket(p.addEndpoint(host, 623, cmp.Or(p.latency, 50*time.Millisecond))),
 		})
 		p.must(err)
@@ -110,7 +118,7 @@ func (p *product) startProxmox() (entries []inventoryEntry) {
 	address := func(n int) string {
 		return p.addEndpoint(managementHost(n), 8006, cmp.Or(p.latency, 20*time.Millisecond))
 	}
-	p.proxmox = pveapi.StartOn(p.net.Listen(address(1), address(2), address(3)), pveapi.Token{ID: p.account().Username, Secret: password})
+	p.proxmox = pveapi.StartOn(p.net.Listen(address(1), address(2), address(3)), pveapi.Token{ID: p.account().Username, Secret: password, ReadOnly: p.readOnly})
 	p.stops = append(p.stops, p.proxmox.Close)
 	for i, node := range p.nodes {
 		p.proxmox.Put(pveapi.VM{ID: vmID(node), Name: node, Node: fmt.Sprintf("pve-%d", i%3+1), UUID: uuidOf(node)})
@@ -129,7 +137,7 @@ func (p *product) startProxmox() (entries []inventoryEntry) {
 
 func (p *product) startVSphere() []inventoryEntry {
 	cfg := vcenter.Config{
-		Accounts: []vcenter.Account{{Name: "operator", Password: password}},
+		Accounts: []vcenter.Account{{Name: "operator", Password: password, ReadOnly: p.readOnly}},
 		Listener: p.net.Listen(p.addEndpoint(managementHost(1), 443, cmp.Or(p.latency, 50*time.Millisecond))),
 	}
 	for _, node := range p.nodes {
@@ -146,7 +154,7 @@ func instanceID(node string) string { return fmt.Sprintf("i-0123456789abcde%02d"
 // startEC2 returns no inventory, because init uses the Nodes' provider IDs.
 func (p *product) startEC2() []inventoryEntry {
 	const zone = "eu-west-1a"
-	p.ec2 = ec2api.StartOn(p.net.Listen(p.addEndpoint(ec2Host, 443, cmp.Or(p.latency, 100*time.Millisecond))), ec2api.Key{ID: "operator", Secret: password})
+	p.ec2 = ec2api.StartOn(p.net.Listen(p.addEndpoint(ec2Host, 443, cmp.Or(p.latency, 100*time.Millisecond))), ec2api.Key{ID: "operator", Secret: password, ReadOnly: p.readOnly})
 	p.stops = append(p.stops, p.ec2.Close)
 	for _, node := range p.nodes {
 		p.ec2.Put(ec2api.Instance{ID: instanceID(node), Zone: zone})

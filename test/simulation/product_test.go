@@ -39,6 +39,8 @@ type site struct {
 	apiServerFails bool
 	// byName lists the BMCs or hypervisors by their DNS names.
 	byName bool
+	// readOnly gives nodefence an account that cannot control the power, as the manual recommends outside Fence mode.
+	readOnly bool
 	// latency replaces the platform's usual time per request.
 	latency time.Duration
 	seed    uint64

@@ -59,8 +59,12 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 			s.indexMachine(m)
 		}
 	}
-	for _, host := range s.list(ctx, bareMetalHosts) {
+	hosts := s.list(ctx, bareMetalHosts)
+	for _, host := range hosts {
 		s.bareMetalHost(host)
+	}
+	if len(hosts) > 0 {
+		s.notes = append(s.notes, "Metal3 restarts a host that was powered off through its BMC; before you use Fence mode, make the metal3 driver the first management path (see docs/providers/metal3.md)")
 	}
 	if hardware := s.list(ctx, tinkHardware); len(hardware) > 0 {
 		s.tinkerbell(hardware, s.list(ctx, tinkMachines))

@@ -97,11 +97,12 @@ the budget, storms, the quorum and other fencers' claims still apply.
 
 --force overrides all of the following:
 
-  - the refusal to power off a machine that is restarting
+  - the refusal to power off a machine that is restarting or suspended, unless its saved memory
+    could survive
   - the power-off budget and storms
   - the quorum check for control plane nodes`+forceOverrides,
 			`  nodefence fence node-3 --reason "kernel hang, no response on the console"`,
-			forceSummary+"the power-off budget, storms, control plane quorum, and a restart in progress"),
+			forceSummary+"the power-off budget, storms, control plane quorum, a restart and a suspension"),
 		newNodeCommand("Release", "release NODE", "Remove nodefence's out-of-service taint from a node now",
 			`Remove nodefence's out-of-service taint from a Ready node, even though some of the pods or
 volumes that had to leave are still on it.
