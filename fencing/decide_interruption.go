@@ -47,10 +47,11 @@ func (d *decider) interruption() (why string, ended time.Time) {
 	return "", time.Time{}
 }
 
-// inSharedOutage reports whether so many nodes are unresponsive that power-offs are blocked (S6).
+// inSharedOutage reports whether so many nodes are unresponsive that power-offs are blocked (S6). Only a storm blocks
+// the retries of one that has begun.
 func (d *decider) inSharedOutage() bool {
 	until, _ := d.networkSuspectedUntil()
-	return !d.c.Taint.on() && (d.tooManyUnhealthy() || d.o.Now.Before(until))
+	return !d.c.Taint.on() && (d.tooManyUnhealthy() || d.c.State != PoweringOffMachine && d.o.Now.Before(until))
 }
 
 // tooManyUnhealthy reports whether the cluster or the node's failure domain exceeds its limit.

@@ -214,3 +214,11 @@ func TestBootWait(t *testing.T) {
 		})
 	}
 }
+
+// Check must agree with a retry that Decide allows, because a refusal uses up an attempt.
+func TestSmallOutageDoesNotBlockARetry(t *testing.T) {
+	out := execCommands(t, scenario.New(), "policy mode=Fence", "poweroff ignored=true", "machine hangs", "run until=PoweringOff", "cluster lately=1", "run 2m")
+	if strings.Contains(out, "refused PowerOff") || strings.Count(out, "PowerOffAccepted") < 2 {
+		t.Errorf("got no accepted retry, want one:\n%s", out)
+	}
+}

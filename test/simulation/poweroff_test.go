@@ -193,7 +193,9 @@ func TestMemberThatReadsOffDoesNotCountForTheQuorum(t *testing.T) {
 		}
 		w.startSettled()
 		w.hang("node-1")
-		w.run(296 * time.Second)
+		w.run(3 * time.Minute)
+		w.run(time.Until(w.newestCase("node-1").Status.BootWait.PowerOffAt.Time) - 8*time.Second)
+		w.renewLease("node-2", time.Now())
 		w.crash("node-2")
 		w.run(time.Minute)
 		w.expectNotPoweredOff("node-1")
