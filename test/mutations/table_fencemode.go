@@ -37,6 +37,17 @@ var ofFenceMode = []mutation{
 		{"fencing/decide_poweroff.go", "case v.proof() != NoProof && d.c.Live:", "case false:"},
 		{"fencing/check.go", "k.requireHeartbeatsStopped()", ""},
 	}},
+	{"S5", "the wait for a boot starts again when another node returns", []edit{{"controller/watch_leases.go", "c.memory.Nodes.Reconnected(node, now)", ""}}},
+	{"S5", "a pause clears the time spent waiting for a boot", []edit{{bootWaitFile, "if b.Paused {", "if false {"}}},
+	{"S5", "a silent host needs a replica that saw the heartbeats stop", []edit{{"controller/watch_leases.go", "if !f.HasSynced() {", "if false {"}}},
+	{"S5", "a request despite heartbeats lapses when the node recovers", []edit{
+		{"fencing/decide_request.go", "r.live() && d.c.ReadySince.After(r.GrantedAt)", "false"},
+		{"fencing/check_requests.go", "&& !recovered", "&& (true || recovered)"},
+	}},
+	{"S14", "a hold ends when its cause ends", []edit{{"fencing/decide_hold.go", "&& d.holdLapsed()", "&& false"}}},
+	{"S7", "a member that reads Off does not count for the quorum", []edit{{"controller/quorum.go", " && !c.memory.Nodes.Standing(n.Name).Off", ""}}},
+	{"S11", "a standby's readings do not bypass the watchdog agent", []edit{{"fencing/evidence_standby.go", `if s.Watchdog && s.Unaddressed == "" {`, "if false {"}}},
+	{"S1", "the trouble of a recreated Node is stored", []edit{{"controller/machines/store.go", " && !slices.ContainsFunc(status.Providers, distrusts) ||", " ||"}}},
 	{"S5", "the wait for a boot ends in a boot loop", []edit{{bootWaitFile, " - d.c.Boot.Spent", ""}}},
 	{"S5", "the wait for a boot is at most doubled by a slow boot", []edit{{startsFile, "*3/2), 2*d.p.StartWithin)", "*3/2), 20*d.p.StartWithin)"}}},
 }

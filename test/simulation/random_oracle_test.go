@@ -548,15 +548,14 @@ func (c *chaos) noteInterruptions(h *host, n *corev1.Node) {
 // notePauseEnd records the end of a pause that the leader has seen.
 func (c *chaos) notePauseEnd(h *host) {
 	if s := &h.seen; !c.paused(h.node) && s.open && c.watchedFor(s.pausedSince, 2*time.Second) && c.watchedFor(s.unresponsiveSince, time.Minute) {
-		h.boot.resumedAt = time.Now().Add(-time.Second) // No power-off can have been in flight.
+		h.boot.resumedAt = time.Now()
 	}
 }
 
 // checkNotReconnecting checks that a machine gets startWithin after the end of a pause or a shared outage (S5).
 func (c *chaos) checkNotReconnecting(h *host) {
-	const inFlight = 50 * time.Millisecond // From the final safety check to the command, for an unimpaired leader.
-	c.notePauseEnd(h)
-	if at := h.boot.resumedAt; time.Since(at) > inFlight && c.watchedFor(c.begun, finalCheckBound) && time.Since(at) < chaosStartWithin-2*time.Second {
+	c.notePauseEnd(h) // It may have ended within this step.
+	if at := h.boot.resumedAt; c.watchedFor(c.begun, finalCheckBound) && time.Since(at) < chaosStartWithin-2*time.Second {
 		c.violateFor(h.node, "S5: got a power-off %s after a pause or an outage ended, want none within %s", time.Since(at), chaosStartWithin)
 	}
 }

@@ -272,6 +272,9 @@ type features struct {
 func (c *chaos) setUp() features {
 	f := features{initSettings: c.chance(50), optIns: c.chance(20), storage: c.chance(50), watchdogs: c.chance(30), takeover: c.chance(30)}
 	c.oracle.budget = 1 + c.random.IntN(3)
+	if hasTwoFaults(c.seed) {
+		c.oracle.budget = 1 // The default, with which two failed nodes suggest a network failure.
+	}
 	c.oracle.maxUnhealthy = 20 + 20*c.random.IntN(3)
 	c.config = c.drawConfig(f) + "notifications: [{name: oncall, kind: Alertmanager, url: 'http://alertmanager.example.com'}]\n"
 	c.logEvent("", "features: %+v\n%s", f, c.config)
