@@ -355,7 +355,7 @@ func (d *decider) waitsForDump() bool {
 		return false
 	}
 	// After the dump, the machine gets the usual time to restart.
-	until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)
+	until := earliest(seen.Add(dumpFresh+max(d.p.PowerOffAfter, d.startWithin())), latestOff)
 	if !d.o.Now.Before(until) {
 		return false
 	}

@@ -238,7 +238,7 @@ func output(ctx context.Context, dir string, s suite) (failed string, out []byte
 
 // copyTree copies the files that the suites need.
 func copyTree(to, from string) error {
-	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/golden", "test/internal", "test/lab", "test/mutations", "test/peers", "test/search", "test/simulation"} {
+	for _, part := range []string{"go.mod", "go.sum", "README.md", "fencing", "providers", "config", "controller", "docs", "test/golden", "test/internal", "test/lab", "test/mutations", "test/peers", "test/search", "test/simulation"} {
 		err := filepath.WalkDir(filepath.Join(from, part), func(path string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -146,7 +146,7 @@ var ofOne = []mutation{
 		{checkFile, "	k.requireNoDump()\n", ""},
 	}},
 	{"S5", "the wait for a crash dump is limited", []edit{
-		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
+		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+max(d.p.PowerOffAfter, d.startWithin())), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
 	}},
 	{"S5", "a pause blocks taints and power-offs", []edit{
 		{stepsFile, "case n.Paused != \"\":", "case false:"},
