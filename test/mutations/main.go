@@ -117,6 +117,7 @@ var suites = []suite{
 	{"watchdog tests", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
 	{"driver tests", []string{"./providers/hosts", "./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-short"}},
 	{"lost host tests", []string{"./providers/proxmox", "./providers/libvirt", "./providers/kubevirt", "-run", "StatisticsExpire|RunningCopy|DeadHost|Harvester"}},
+	{"Redfish cross-check tests", []string{"./providers/redfish", "-run", "CrossCheck"}},
 	{"IPMI session tests", []string{"./providers/ipmi", "-run", "KeptSession|LostSession"}},
 	{"notification tests", []string{"./fencing/message", "./controller/notify", "-short"}},
 	{"controller tests", []string{"./controller", "./controller/memory", "./controller/internal/fresh", "./controller/internal/storage", "./test/simulation", "-short", "-skip", "TestSeeds"}},
