@@ -39,7 +39,7 @@ var ofEvidence = []mutation{
 	{"S11", "two providers at one address are separate management paths", []edit{{"controller/fleet/configured.go", `way.Path += " " + way.Provider`, ""}}},
 	{"S11", "a contradiction is stored even if the periodic check is disabled", []edit{ // Either place suffices.
 		{surveyFile, "if stored != nil || contradicted() {", "if stored != nil {"},
-		{distrustFile, "pass.set(&p.WrongSince, wrong, keep)", "if a.Policy.SurveyEvery > 0 { pass.set(&p.WrongSince, wrong, keep) }"},
+		{distrustFile, "pass.set(&p.WrongSince, wrong, false)", "if a.Policy.SurveyEvery > 0 { pass.set(&p.WrongSince, wrong, keep) }"},
 	}},
 	{"S11", "a reset time in the future does not count as a restart", []edit{{"fencing/evidence_boot.go", "case reset.Before(e.AnsweredAt.Add(resetLag)):", "default:"}}},
 	{"S11", "renewals sent before the leader's term do not count", []edit{{"controller/memory/renewals.go", "if sent.Before(w.termBegan) {", "if sent.IsZero() {"}}},
