@@ -27,7 +27,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if match, _ := m.Expected.Match(r.Identity); match == fencing.IdentityMismatch {
 			a.Foreseen = s.mismatchAdvice()
 		} else if err == nil {
-			a.Foreseen = d.settingWarning(ctx, s, r.Power)
+			a.Foreseen = d.settingWarning(ctx, key.address, s, r.Power)
 		}
 		return err
 	}
@@ -109,9 +109,28 @@ func (d *driver) tryLogin(ctx context.Context, key linkKey, level string) error 
 	return err
 }
 
+// answersSuite repeats the proposal that went unanswered when s was opened, and reports whether the BMC responds now. The
+// first one may have been lost at the end of an outage.
+func (d *driver) answersSuite(ctx context.Context, address string, s *session) bool {
+	ctx, cancel := context.WithTimeout(ctx, max(probeTimeout, d.latencyOf(address).patience()))
+	defer cancel()
+	l, err := dial(ctx, d.dial, address)
+	if err != nil {
+		return false
+	}
+	defer l.close()
+	probe := &session{socket: l, level: s.level}
+	probe.keys.suite = suites[s.silent]
+	err = probe.request(ctx)
+	return err == nil || refusesSuite(err)
+}
+
 // settingWarning returns the option to set if this BMC would respond slowly, or would report a
 // wrong state once the machine is off. Otherwise it returns "".
-func (d *driver) settingWarning(ctx context.Context, s *session, power fencing.PowerState) string {
+func (d *driver) settingWarning(ctx context.Context, address string, s *session, power fencing.PowerState) string {
+	if s.silent != 0 && d.answersSuite(ctx, address, s) {
+		s.silent = 0
+	}
 	if s.silent != 0 {
 		return fmt.Sprintf("the BMC does not respond to cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
 	}
