@@ -5,7 +5,7 @@ package setup
 // powerWatches holds each driver's proof.watch and its cost.
 var powerWatches = map[string]struct{ every, cost string }{
 	"redfish":   {"5s", "two requests to each BMC, in a session that stays open"},
-	"ipmi":      {"10s", "two requests to each BMC, in a session that stays open"},
+	"ipmi":      {"5s", "two requests to each BMC, in a session that stays open"},
 	"vsphere":   {"5s", "one request to vCenter for up to 200 machines"},
 	"proxmox":   {"10s", "requests to Proxmox VE"},
 	"nutanix":   {"10s", "three calls to Prism Central for up to 20 machines"},
