@@ -20,6 +20,7 @@ jobs:
         - nightly PART=long
         - nightly PART=simulations
         - nightly PART=seeds
+        - nightly PART=matrix
         - nightly PART=searches
         - nightly PART=agent
         - nightly PART=watchdog

@@ -9,22 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
-	"github.com/nodefence/nodefence/fencing"
 )
-
-// The container runtime hangs. The kubelet renews its Lease and reports NotReady. Kubernetes evicts the pods after
-// 5 minutes, but they cannot terminate, so the StatefulSet stays down.
-func TestPodsStuckOnANotReadyNodeAreReported(t *testing.T) {
-	withInitSettings(t, "Fence", 6, func(w *world) {
-		w.kubelets["node-1"].notReady = true
-		w.run(5 * time.Minute)
-		w.terminate("node-1")
-		w.run(25 * time.Minute)
-		if !w.tainted("node-1") && !w.operatorsWarned("node-1", fencing.Warning) {
-			w.t.Errorf("got %d cases after 30 minutes of NotReady with terminating pods, want a failover or a warning", len(w.cases()))
-		}
-	})
-}
 
 // The container runtime hangs. The kubelet reports NotReady and renews its Lease, but cannot stop the containers. Someone
 // applies the taint, so Kubernetes force-deletes the pods and detaches their volumes (S14, S18).

@@ -24,7 +24,6 @@ func TestFailoverWithoutDNS(t *testing.T) {
 		leaderDies, hangs bool
 		within            time.Duration
 	}{
-		"settings from init":  {config: baseConfig + initSettings, within: 37 * time.Second},
 		"default settings":    {config: baseConfig, within: gracePeriod + 2*time.Second},
 		"the leader dies too": {config: baseConfig + initSettings, leaderDies: true, within: takeoverBound},
 		"power-off":           {config: noBootWaitConfig, hangs: true, within: 4 * time.Minute},

@@ -22,6 +22,20 @@
 // The other files contain the tests by topic, and the helpers that only they use. The random_* files form one test
 // suite, and so do the routine_* files.
 //
+// # The assembled product
+//
+// withProduct replaces the scripted driver and the handwritten configuration with what users run. TestFaultMatrix injects
+// single faults into it.
+//
+//	product_test.go               servers, and the kubelets and workloads that follow them
+//	product_init_test.go          the configuration from nodefence init, and the real drivers
+//	product_platforms_test.go     BMCs, hypervisors and EC2 on an in-memory network
+//	product_replicas_test.go      the Deployment, and each replica's connections
+//	product_alertmanager_test.go  the alerts that on-call receives
+//	matrix_rows_test.go           the faults, with their outcomes, deadlines and permitted alerts
+//	matrix_oracle_test.go         the rules by which a run is judged
+//	matrix_cover_test.go          the choice of platforms, modes and clusters
+//
 // # Random faults
 //
 // Each seed of TestSeeds (random_test.go) draws 3 to 50 nodes and a combination of storage fencing, watchdog agents

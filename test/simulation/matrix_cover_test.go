@@ -63,42 +63,41 @@ func (c pairCover) addBest(cells ...matrixRun) (matrixRun, bool) {
 	return best, len(pairs) > 0
 }
 
-// platformCost ranks the simulators by CPU time. Among equally useful runs, the sample takes the cheapest.
-var platformCost = map[platform]int{onRedfish: 1, onVSphere: 2, onProxmox: 2}
+// cost estimates a run's relative CPU time. It is negligible on IPMI and EC2.
+func (r matrixRun) cost() int {
+	return r.size * map[platform]int{onRedfish: 1, onVSphere: 2, onProxmox: 4}[r.platform]
+}
 
-// coverMatrix returns a sample with each fault in each mode, which covers the other dimensions pairwise. The further runs also
-// pair each fault with every platform.
-func coverMatrix(rows []faultRow, seed uint64) (sample, further []matrixRun) {
+// coverMatrix returns runs that cover every pair of values. A sample pairs each fault with every mode, but with at most three
+// platforms and any size, and prefers cheap runs.
+func coverMatrix(seed uint64, sample bool) (runs []matrixRun) {
 	random, covered := rand.New(rand.NewPCG(seed, 0)), pairCover{}
-	shuffled := func(row faultRow) []matrixRun {
+	for _, row := range matrixRows() {
 		cells := row.cells()
 		random.Shuffle(len(cells), func(i, j int) { cells[i], cells[j] = cells[j], cells[i] })
-		return cells
-	}
-	for _, row := range rows {
-		for _, i := range random.Perm(len(fencingModes)) {
-			cells := slices.DeleteFunc(shuffled(row), func(r matrixRun) bool { return r.mode != fencingModes[i] })
-			slices.SortStableFunc(cells, func(a, b matrixRun) int { return platformCost[a.platform] - platformCost[b.platform] })
+		if !sample {
+			for run, ok := covered.addBest(cells...); ok; run, ok = covered.addBest(cells...) {
+				runs = append(runs, run)
+			}
+			continue
+		}
+		covered[[2]string{"nodes=3", row.name}], covered[[2]string{"nodes=6", row.name}] = true, true
+		slices.SortStableFunc(cells, func(a, b matrixRun) int { return a.cost() - b.cost() })
+		for len(cells) > 0 {
 			run, _ := covered.addBest(cells...)
-			sample = append(sample, run)
+			runs = append(runs, run)
+			cells = slices.DeleteFunc(cells, func(r matrixRun) bool { return r.mode == run.mode })
 		}
 	}
-	for _, row := range rows {
-		cells := shuffled(row)
-		for run, ok := covered.addBest(cells...); ok; run, ok = covered.addBest(cells...) {
-			further = append(further, run)
-		}
-	}
-	return sample, further
+	return runs
 }
 
 func TestMatrixCoversAllPairs(t *testing.T) {
-	sample, further := coverMatrix(matrixRows(), *matrixSeed)
 	inSample, inRound := pairCover{}, pairCover{}
-	for _, r := range sample {
+	for _, r := range coverMatrix(1, true) {
 		inSample.addBest(r)
 	}
-	for _, r := range slices.Concat(sample, further) {
+	for _, r := range coverMatrix(1, false) {
 		inRound.addBest(r)
 	}
 	for _, row := range matrixRows() {

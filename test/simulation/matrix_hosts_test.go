@@ -238,11 +238,11 @@ func TestOtherHostsStayFenceableWithoutTheLeadersHost(t *testing.T) {
 
 func TestHungGuestIsFencedWhileAnotherHostIsDown(t *testing.T) {
 	onHypervisors(t, site{mode: fenceMode}, func(p *product) {
-		o := p.newOracle(fencesAfterAll, func(finding string) { p.t.Error(finding) })
+		o := p.newOracle(fencesAfterWait, func(finding string) { p.t.Error(finding) })
 		p.evacuateHost()
 		p.run(time.Minute)
 		p.hangKernel()
-		o.awaitFailover(fencesAfterAll.deadline)
+		o.awaitFailover(fencesAfterWait.deadline)
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -54,7 +56,7 @@ func (o *userOracle) observe() {
 	alerts := o.alertmanager.all()
 	for _, node := range o.nodes {
 		s, before := o.servers[node], o.last[node]
-		now := nodeTruth{State: s.State(), tainted: o.tainted(node)}
+		now := nodeTruth{State: s.State(), tainted: o.outOfService(node)}
 		now.failed = now.Hung || s.isolated || s.kubeletStopped
 		if now.tainted && !before.tainted {
 			o.judgeTaint(node, now)
@@ -74,13 +76,18 @@ func (o *userOracle) observe() {
 	}
 }
 
+func (o *userOracle) outOfService(node string) bool {
+	n := o.node(node)
+	return n != nil && hasTaint(n, corev1.TaintNodeOutOfService)
+}
+
 func (o *userOracle) judgeTaint(node string, now nodeTruth) {
 	if now.Power != lab.Off && o.node(node).Status.NodeInfo.BootID == bootID(node, now.Boots) {
 		o.fail("the running boot of %s was tainted", node)
 	}
 }
 
-var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|power[^.;]* (?:until|before)) (\d\d:\d\d:\d\d)`)
+var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will not power[^.;]* before) (\d\d:\d\d:\d\d)`)
 
 func (o *userOracle) judgePowerOff(node string, before nodeTruth, alerts []receivedAlert) {
 	o.powerOffs++
@@ -108,7 +115,9 @@ func (a receivedAlert) concerns(node string) bool {
 }
 
 func (o *userOracle) judgeSilence(node string, problem bool, alerts []receivedAlert) {
-	reported := slices.ContainsFunc(alerts, func(a receivedAlert) bool { return a.firing() && a.pages() && a.concerns(node) })
+	// Once on-call has been paged, a hold that needs no action may replace the warning.
+	paged := slices.ContainsFunc(alerts, func(a receivedAlert) bool { return a.pages() && a.concerns(node) })
+	reported := paged && slices.ContainsFunc(alerts, func(a receivedAlert) bool { return a.firing() && a.concerns(node) })
 	switch {
 	case !problem || reported || o.maxSilence == 0:
 		o.coveredAt[node] = time.Now()
@@ -147,7 +156,7 @@ func (o *userOracle) awaitRecovery(within time.Duration) {
 
 func (o *userOracle) leftovers() (left []string) {
 	for _, node := range o.nodes {
-		if o.tainted(node) {
+		if o.outOfService(node) {
 			left = append(left, "the taint of "+node)
 		}
 	}

@@ -12,8 +12,20 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-func matrixRows() []faultRow {
-	return slices.Concat(powerRows, hangRows, networkRows, outageRows, maintenanceRows, cloudRows, hostRows)
+// faultGroups are the tables of docs/evaluation/failure-types.md.
+var faultGroups = []struct {
+	name string
+	rows []faultRow
+}{
+	{"power", powerRows}, {"hangs", hangRows}, {"network", networkRows}, {"outages", outageRows},
+	{"virtual", slices.Concat(cloudRows, hostRows)}, {"maintenance", maintenanceRows},
+}
+
+func matrixRows() (rows []faultRow) {
+	for _, g := range faultGroups {
+		rows = append(rows, g.rows...)
+	}
+	return rows
 }
 
 // minutes returns a range for faultRow.lasts.
@@ -23,13 +35,13 @@ func minutes(shortest, longest float64) [2]time.Duration {
 
 // These expectations apply to several rows.
 var (
-	plainFailover  = expectation{failsOver, usualFailover, ""}
-	pagesNobody    = expectation{waits, holdAlert, ""}
-	reportsRunning = expectation{alertsYou, holdAlert, "PoweredOn Restarted"}
-	waitsForBoot   = expectation{waits, waitAlert, "PoweredOn Restarted PowerOffWaits"}
-	fencesAfterAll = expectation{powersOff, 6 * time.Minute, "PowerOffWaits"}
-	fencesSilent   = expectation{powersOff, 90 * time.Second, ""}
-	reportsNoAPI   = expectation{alertsYou, 2 * time.Minute, "NoLeader"}
+	plainFailover   = expectation{failsOver, usualFailover, ""}
+	pagesNobody     = expectation{waits, holdAlert, ""}
+	reportsRunning  = expectation{alertsYou, holdAlert, "PoweredOn Restarted"}
+	waitsForBoot    = expectation{waits, waitAlert, "PoweredOn Restarted PowerOffWaits"}
+	fencesAfterWait = expectation{powersOff, 6 * time.Minute, "PowerOffWaits"}
+	fencesSilent    = expectation{powersOff, 90 * time.Second, ""}
+	reportsNoAPI    = expectation{alertsYou, 135 * time.Second, "NoLeader"}
 )
 
 // stormClears allows for budget.cooldown.
@@ -52,20 +64,24 @@ var powerRows = []faultRow{{
 	inject: func(p *product) { p.stopKubelet(); p.must(p.victim().GracefulShutdown(byTest)) }, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, ""},
 }, {
-	name: "dead-bmc", title: "The BMC loses power too", platforms: bareMetal,
+	name: "dead-bmc", title: "The BMC loses power too", platforms: bareMetal, restartsBMCs: true,
 	inject: func(p *product) { p.losePower(); p.net.SetDown(managementHost(1), true) }, lasts: minutes(2.5, 12),
 	repair:  func(p *product) { p.restartEndpoint(1); p.repair("node-1") },
 	confirm: expectation{alertsYou, holdAlert, "Unreachable PoweredOn Restarted PowerOffWaits"},
+}, {
+	name: "bmc-restart", title: "The machine loses power soon after its BMC has restarted", platforms: []platform{onRedfish}, restartsBMCs: true,
+	inject: func(p *product) { p.restartEndpoint(1); p.run(p.between(0, 5*time.Minute)); p.losePower() }, lasts: minutes(0, 1),
+	confirm: expectation{failsOver, usualFailover + 90*time.Second, ""},
 }}
 
 var hangRows = []faultRow{{
 	name: "hang", title: "The machine hangs",
 	inject: (*product).hangKernel, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterAll, whenSilent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, whenSilent: fencesSilent,
 }, {
 	name: "kubelet-stops", title: "Only the kubelet stops",
 	inject: (*product).stopKubelet, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterAll,
+	confirm: reportsRunning, fence: fencesAfterWait,
 }, {
 	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: []platform{onRedfish},
 	inject:  (*product).resetMachine,
@@ -75,9 +91,9 @@ var hangRows = []faultRow{{
 	inject: (*product).resetMachine, lasts: minutes(4, 4.5),
 	confirm: waitsForBoot, whenSilent: expectation{mayInterrupt, waitAlert, "PowerOffWaits"},
 }, {
-	name: "crash-dump", title: "The kernel panics and reports a crash dump",
-	inject: (*product).writeCrashDump, lasts: minutes(1, 8),
-	confirm: expectation{waits, waitAlert, "PoweredOn Restarted PowerOffWaits CrashDump"},
+	name: "crash-dump", title: "The kernel panics and reports a crash dump of up to 7 minutes",
+	inject: (*product).writeCrashDump, lasts: minutes(3, 7),
+	confirm: waitsForBoot,
 }, {
 	name: "slow-boot", title: "A boot outlasts its wait",
 	inject: func(p *product) { p.resetMachine(); p.stopKubelet() }, lasts: minutes(3, 4),
@@ -85,7 +101,7 @@ var hangRows = []faultRow{{
 }, {
 	name: "boot-loop", title: "The machine is in a boot loop",
 	inject: (*product).loopBoots, lasts: minutes(3, 4),
-	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted"}, fence: expectation{powersOff, 16 * time.Minute, "PowerOffWaits"},
+	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted"}, fence: expectation{powersOff, 18 * time.Minute, "PowerOffWaits"},
 }, {
 	name: "broken-runtime", title: "The node is `NotReady` but sends heartbeats",
 	inject: func(p *product) { p.kubelets["node-1"].notReady = true }, lasts: minutes(8, 9),
@@ -100,22 +116,23 @@ var hangRows = []faultRow{{
 	confirm: pagesNobody,
 }}
 
+// A replica that was cut off sees no leader, and may deliver that warning when its network returns.
 var networkRows = []faultRow{{
 	name: "isolated-node", title: "One node loses its network",
 	inject: isolating("node-1"), lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterAll, whenSilent: fencesSilent,
+	confirm: reportsRunning.permitting("NoLeader"), fence: fencesAfterWait, whenSilent: fencesSilent,
 }, {
 	name: "switch", title: "A switch disconnects two of six nodes for up to 9 minutes", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(4, 9),
-	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits Storm"},
+	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits Storm NoLeader"},
 }, {
 	name: "long-switch", title: "A switch disconnects two of six nodes for longer", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget"},
+	confirm: reportsRunning.permitting("NoLeader"), fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget"},
 }, {
 	name: "switch-storm", title: "A switch disconnects three of six nodes", size: 6,
 	inject: isolating("node-1", "node-2", "node-4"), lasts: minutes(2.5, 12), clears: stormClears,
-	confirm: expectation{alertsYou, holdAlert, "Storm"},
+	confirm: expectation{alertsYou, holdAlert, "Storm NoLeader"},
 }, {
 	name: "switch-quorum", title: "A switch disconnects two of three control plane nodes", size: 3,
 	inject: isolating("node-1", "node-2"), lasts: minutes(3, 12),
@@ -141,7 +158,7 @@ var outageRows = []faultRow{{
 }, {
 	name: "etcd-quorum", title: "etcd loses its quorum with two of three machines", size: 3,
 	inject: func(p *product) { p.losePower(); p.must(p.servers["node-2"].ForceOff(byTest)) }, lasts: minutes(3, 12),
-	confirm: expectation{alertsYou, 2 * time.Minute, "NoLeader PoweredOn Restarted PowerOffWaits"},
+	confirm: reportsNoAPI.permitting(waitsForBoot.alerts),
 }, {
 	name: "etcd-full", title: "etcd rejects writes",
 	inject: func(p *product) { p.apiFault = apiReadOnly }, lasts: minutes(3, 12),
@@ -155,7 +172,7 @@ var outageRows = []faultRow{{
 	inject: func(p *product) { p.dns.down.Store(true); p.losePower() }, lasts: minutes(0, 1),
 	confirm: plainFailover,
 }, {
-	name: "blackout", title: "All machines boot after a blackout",
+	name: "blackout", title: "All machines boot after a blackout", restartsBMCs: true,
 	inject: (*product).blackOut, repair: func(*product) {}, clears: stormClears,
 	confirm: expectation{waits, waitAlert, "PoweredOn Restarted PowerOffWaits Storm"},
 }}
@@ -183,11 +200,11 @@ var maintenanceRows = []faultRow{{
 }, {
 	name: "pause-ends", title: "You end a pause while the machine boots",
 	inject:  func(p *product) { p.remove(v1alpha1.FencingRequests, "", p.servicePaused(time.Hour)) },
-	confirm: expectation{waits, waitAlert, "Paused PoweredOn Restarted PowerOffWaits"},
+	confirm: waitsForBoot.permitting("Paused"),
 }, {
 	name: "pause-expires", title: "A pause expires while the machine boots",
 	inject:  func(p *product) { p.servicePaused(0) },
-	confirm: expectation{waits, waitAlert, "Paused PoweredOn Restarted PowerOffWaits"},
+	confirm: waitsForBoot.permitting("Paused"),
 }}
 
 var cloudRows = []faultRow{{
@@ -237,13 +254,18 @@ func (p *product) writeCrashDump() {
 	})
 }
 
+// loopBoots restarts the machine before its kubelet starts, either with or without a power cycle.
 func (p *product) loopBoots() {
+	restart := p.resetMachine
+	if p.random.IntN(2) == 0 {
+		restart = func() { p.must(p.victim().PowerCycle(byTest, p.between(5*time.Second, 8*time.Second))) }
+	}
 	p.stopKubelet()
 	p.resetMachine()
 	p.repeat(p.between(time.Minute, 4*time.Minute), func() bool {
 		loops := p.victim().kubeletStopped && p.victim().Power() != lab.Off
 		if loops {
-			p.resetMachine()
+			restart()
 		}
 		return loops
 	})

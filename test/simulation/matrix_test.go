@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	matrixSeed   = flag.Uint64("matrix-seed", 1, "seed of the first round of the fault matrix")
+	matrixSeed   = flag.Uint64("matrix-seed", 1, "seed of the first round of the fault matrix; 0 for a fresh one")
 	matrixRounds = flag.Uint64("matrix-rounds", 0, "number of rounds of the whole fault matrix, with consecutive seeds; 0 for a sample")
 )
 
@@ -41,6 +41,12 @@ type expectation struct {
 	alerts string
 }
 
+// permitting returns e with further permitted alerts.
+func (e expectation) permitting(alerts string) expectation {
+	e.alerts += " " + alerts
+	return e
+}
+
 func (e expectation) permits(a receivedAlert) bool {
 	return slices.Contains(strings.Fields(e.alerts), strings.TrimPrefix(a.Labels["severity"]+":"+a.Labels["reason"], "warning:"))
 }
@@ -61,6 +67,8 @@ type faultRow struct {
 	repair func(*product)
 	// clears replaces clearTime.
 	clears time.Duration
+	// restartsBMCs delays the final power loss until the usual proof window applies again. The row bmc-restart covers the time before.
+	restartsBMCs bool
 	// fence defaults to confirm, and whenSilent to fence.
 	confirm, fence, whenSilent expectation
 }
@@ -77,7 +85,7 @@ func (r faultRow) expects(mode fencingMode) expectation {
 
 const (
 	// usualFailover is the time from a power loss until the pod and its volume have left the node.
-	usualFailover = 55 * time.Second
+	usualFailover = 50 * time.Second
 	// takeoverTime is how long a standby needs to replace a dead leader.
 	takeoverTime = 45 * time.Second
 	// holdAlert is when a case that cannot proceed is reported, and waitAlert is when a wait for a boot is.
@@ -86,25 +94,27 @@ const (
 	clearTime = 2 * time.Minute
 )
 
-// TestFaultMatrix runs single faults on the assembled product. To repeat a run, pass its seed as -matrix-seed and its name as -run,
-// with -matrix-rounds 1.
+// TestFaultMatrix runs single faults on the assembled product. To repeat a nightly run, pass its name as -run and its seed as
+// -matrix-seed, with -matrix-rounds 1.
 func TestFaultMatrix(t *testing.T) {
 	t.Parallel()
+	first := cmp.Or(*matrixSeed, uint64(time.Now().Unix()))
 	for round := range max(1, *matrixRounds) {
-		seed := *matrixSeed + round
-		runs, more := coverMatrix(matrixRows(), seed)
-		if *matrixRounds > 0 {
-			runs = append(runs, more...)
-		}
-		for _, r := range runs {
+		seed := first + round
+		for _, r := range coverMatrix(seed, *matrixRounds == 0) {
 			t.Run(fmt.Sprintf("%s/seed=%d", r, seed), func(t *testing.T) {
 				t.Parallel()
 				r.seed = seed<<32 | uint64(crc32.ChecksumIEEE([]byte(r.String())))
 				r.byName, r.apiServerFails = r.row.byName, (r.seed+seed)%3 == 0
-				withProduct(t, r.site, func(p *product) { p.runFault(r.row, func(finding string) { p.t.Error(finding) }) })
+				withProduct(t, r.site, func(p *product) { p.checkFault(r.row) })
 			})
 		}
 	}
+}
+
+// checkFault fails the test for each finding of runFault.
+func (p *product) checkFault(row faultRow) {
+	p.runFault(row, func(finding string) { p.t.Error(finding) })
 }
 
 // runFault runs a fault and its recovery, followed by a plain power loss.
@@ -125,12 +135,16 @@ func (p *product) runFault(row faultRow, report func(finding string)) {
 	if row.repair == nil {
 		row.repair = (*product).repairAll
 	}
+	repaired := time.Now()
 	row.repair(p)
 	o.awaitRecovery(cmp.Or(row.clears, clearTime))
 	if len(o.findings) > 0 {
 		return
 	}
 
+	if row.restartsBMCs && p.platform == onRedfish {
+		p.run(time.Until(repaired.Add(10 * time.Minute)))
+	}
 	p.run(p.between(time.Minute, 75*time.Second))
 	nodes := slices.DeleteFunc(slices.Clone(p.nodes), func(node string) bool { return p.node(node) == nil })
 	node := nodes[p.random.IntN(2)*p.random.IntN(len(nodes))] // More often than not, the same node fails again.

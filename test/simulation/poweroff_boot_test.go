@@ -73,25 +73,6 @@ func TestRackIsNotPoweredOffWhileItBootsAfterAnOutage(t *testing.T) {
 	})
 }
 
-// A faulty machine power-cycles itself every 3 minutes and never reaches its kubelet. The time allowed for booting must
-// not start again with every cycle.
-func TestBootLoopEndsInAFailover(t *testing.T) {
-	withInitSettings(t, "Fence", 6, func(w *world) {
-		m := w.machine("node-1")
-		for range 15 {
-			w.crash("node-1")
-			w.run(8 * time.Second)
-			if m.timesPoweredOff() == 0 {
-				m.set(func(m *machine) { m.power = fencing.On })
-			}
-			if w.until(172*time.Second, func() bool { return w.tainted("node-1") }) {
-				return
-			}
-		}
-		w.t.Errorf("got no failover after 45 minutes, want one; the machine is %s, and the case is held for %q: %s", m.state(), w.heldFor("node-1"), w.holdMessage("node-1"))
-	})
-}
-
 // A drained node is away for a 25-minute firmware update. That is not its boot time, as three later reboots show.
 func TestMaintenanceDoesNotDelayLaterFailovers(t *testing.T) {
 	withInitSettings(t, "Fence", 6, func(w *world) {
@@ -139,24 +120,6 @@ func TestMaintenanceIsNotLearnedAsBootTime(t *testing.T) {
 		if took := time.Since(hung); took > 11*time.Minute {
 			w.t.Errorf("powered off after %s, want at most 11 minutes; there were %d alerts and %d warning Events\n%s", took, alerts, warnings, w.describe())
 		}
-	})
-}
-
-// A machine with failed memory never finishes its self-test, and cycles its power every 4 minutes.
-func TestBootLoopFailsOver(t *testing.T) {
-	withShippedSettings(t, "Fence", func(w *world) {
-		w.startSettled()
-		m := w.machine("node-1")
-		for range 15 {
-			if m.timesPoweredOff() > 0 {
-				return
-			}
-			w.crash("node-1")
-			w.run(6 * time.Second)
-			m.set(func(m *machine) { m.power = fencing.On })
-			w.run(234 * time.Second)
-		}
-		w.t.Errorf("got no power-off after an hour, want one; held for %q: %s", w.heldFor("node-1"), w.holdMessage("node-1"))
 	})
 }
 
@@ -318,23 +281,6 @@ func (w *world) startCrashDump(node string, takes time.Duration) {
 			w.sendDumpPacket(node)
 		}
 	}
-}
-
-// The power-off waits until the dump is written; then the machine restarts by itself.
-func TestCrashDump(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.config = noBootWaitConfig
-		w.start()
-		w.run(30 * time.Second)
-		w.startCrashDump("node-1", 5*time.Minute)
-		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonCrashDump) })
-		w.run(4 * time.Minute)
-		w.boot("node-1")
-		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
-		if n := w.machine("node-1").timesPoweredOff(); n != 0 {
-			t.Errorf("got %d power-offs, want none: %s", n, w.describe())
-		}
-	})
 }
 
 // Endless crash dump messages delay the power-off only by powerOff.dumpWait.

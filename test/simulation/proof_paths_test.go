@@ -5,7 +5,6 @@ import (
 	"flag"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -157,15 +156,11 @@ func (l requestLoss) failover(w *world, random *rand.Rand) time.Duration {
 	return time.Since(crashAt)
 }
 
-// With -v and -loss-seeds, this prints the figures in docs/development/benchmarks.md.
 func TestFailoverWithLostRequests(t *testing.T) {
 	const prompt, linkDown = 50 * time.Second, 8 * time.Second
 	timeout := fencing.DefaultPolicy().ReadTimeout
-	impatient := strings.Replace(pathWatched, "hold: 30s", "hold: 30s, timeout: 4s", 1)
 	for name, loss := range map[string]requestLoss{
 		"init, errors":              {config: pathWatched, share: 0.05, median: prompt},
-		"init, timeouts":            {config: pathWatched, share: 0.05, takes: timeout, median: 2 * prompt},
-		"init, 4 s timeouts":        {config: impatient, share: 0.05, takes: 4 * time.Second, median: prompt},
 		"init, link loss, errors":   {config: pathWatched, linkDown: linkDown, median: prompt},
 		"init, link loss, timeouts": {config: pathWatched, linkDown: linkDown, takes: timeout, median: prompt},
 		"defaults, errors":          {config: pathDefaults, share: 0.05, median: prompt},

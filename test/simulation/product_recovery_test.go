@@ -1,0 +1,35 @@
+package simulation
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// These tests pin faults that only some seeds of the matrix reach.
+
+// IPMI does not report the reset that follows a dump.
+func TestMachineMayBootAfterItsCrashDump(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, mode: fenceMode}, func(p *product) {
+		bootSlowly := func(p *product) { p.resetMachine(); p.victim().bootsUntil = time.Now().Add(4 * time.Minute) }
+		p.checkFault(faultRow{inject: (*product).writeCrashDump, lasts: minutes(5, 5), repair: bootSlowly, confirm: waitsForBoot})
+	})
+}
+
+// The network returns between the proposals of two cipher suites. The BMCs return one second apart, to cover every phase.
+func TestOutageIsNotMistakenForAnIgnoredCipherSuite(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, size: 10}, func(p *product) {
+		p.setManagementDown(true)
+		p.run(30 * time.Second)
+		for _, host := range p.managementHosts {
+			p.net.SetDown(host, false)
+			p.run(time.Second)
+		}
+		p.run(20 * time.Minute)
+		if slices.ContainsFunc(p.alertmanager.all(), receivedAlert.pages) {
+			p.t.Error("got a page, want none")
+		}
+	})
+}
