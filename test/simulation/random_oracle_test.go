@@ -533,8 +533,7 @@ func (c *chaos) noteInterruptions(h *host, n *corev1.Node) {
 	if !h.k.running || s.unresponsiveSince.IsZero() {
 		return
 	}
-	v := c.openCase(h.node)
-	shared := v != nil && !v.proved && !s.ours && !s.foreign && !n.Spec.Unschedulable && c.watchedFor(s.unresponsiveSince, 45*time.Second)
+	shared := !h.proved && !s.ours && !s.foreign && !n.Spec.Unschedulable && c.watchedFor(s.unresponsiveSince, 45*time.Second)
 	for _, other := range c.hosts {
 		b := &other.boot
 		first := b.returns == 0 && latest(other.unseen, c.oracle.unreadAt).Before(other.seen.unresponsiveSince)
