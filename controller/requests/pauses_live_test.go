@@ -37,6 +37,7 @@ func TestLivePauses(t *testing.T) {
 			go look()
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if asked != 2 {
 			t.Errorf("got %d API requests, want 2", asked)
 		}

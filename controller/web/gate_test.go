@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -136,12 +137,15 @@ func TestReviewFailsClosed(t *testing.T) {
 			if hangs {
 				reviewer(t, s).deadline = time.Second
 			}
-			s.api.misbehave = misbehave
+			var recovered atomic.Bool
+			s.api.misbehave = func(w http.ResponseWriter, r *http.Request, kind, token string) bool {
+				return !recovered.Load() && misbehave(w, r, kind, token)
+			}
 			status, body := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusServiceUnavailable || !hangs && s.api.reviews.Load() == 0 {
 				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.reviews.Load(), body)
 			}
-			s.api.misbehave = nil
+			recovered.Store(true)
 			reviewer(t, s).deadline = time.Minute
 			status, metrics := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusOK || !strings.Contains(metrics, "rest_client_requests_total") {

@@ -112,7 +112,10 @@ func parts(tests []test) []part {
 		{"race", []step{
 			// The detector slows the simulation about tenfold. The seeds mix all features and faults.
 			{packages: simulation, race: true, run: "^TestSeeds$|Standby|Leader", flags: "-short"},
-			{packages: only("./controller/...", "./cmd/nodefence/internal/daemon/...", "./providers/..."), race: true, flags: "-short " + overlap},
+			{
+				packages: only("./controller/...", "./cmd/nodefence/internal/daemon/...", "./providers/..."), race: true, flags: "-short " + overlap,
+				skip: exactly("TestPictureOfEveryScenario|TestArbitraryPictures|TestModel"), // These are slow, pure computations.
+			},
 		}},
 		{"fuzz", fuzz(tests)},
 	}

@@ -71,7 +71,7 @@ func TestRememberedAddressOfAnotherMachine(t *testing.T) {
 				w.dns.empty.Store(c.nameRemoved)
 				w.run(11 * time.Minute)
 				w.dns.down.Store(true)
-				w.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: c.uuid}
+				w.redirectBMC("node-1", &machine{power: fencing.Off, uuid: c.uuid})
 				w.hang("node-1")
 				w.run(5 * time.Minute)
 				if got := w.describe(); w.tainted("node-1") || !strings.Contains(got, c.want) {

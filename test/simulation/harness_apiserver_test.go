@@ -138,8 +138,9 @@ func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchTyp
 }
 
 // List returns the objects that match the field selector.
-func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (list L, err error) {
-	_, err = t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
+func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (L, error) {
+	var list, none L
+	_, err := t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
 		field, value, _ := strings.Cut(opts.FieldSelector, "=")
 		node := ""
 		if field == "spec.nodeName" {
@@ -155,7 +156,10 @@ func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (list L,
 		list = t.listOf(fmt.Sprint(version), items)
 		return nil, nil
 	})
-	return list, err
+	if err != nil {
+		return none, err // A call that timed out may still be executed, and write list.
+	}
+	return list, nil
 }
 
 // actionOf returns the action of a FencingRequest.
@@ -166,12 +170,16 @@ func actionOf(o object) string {
 }
 
 // Watch streams changes.
-func (t table[T, L]) Watch(ctx context.Context, opts metav1.ListOptions) (w watch.Interface, err error) {
-	_, err = t.p.callAPI(ctx, t.call("watch", ""), func() (object, error) {
+func (t table[T, L]) Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
+	var w watch.Interface
+	_, err := t.p.callAPI(ctx, t.call("watch", ""), func() (_ object, err error) {
 		w, err = t.p.w.api.watchFrom(t.p.name, t.resource, t.ns, opts.ResourceVersion)
 		return nil, err
 	})
-	return w, err
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
 }
 
 // client is a process's connection to the API server.

@@ -101,7 +101,8 @@ type world struct {
 	// taintExcused, if set, reports whether a taint on the running machine is no violation.
 	taintExcused func(node string) bool
 	// cabling redirects BMC addresses to other machines.
-	cabling map[string]*machine
+	cabling   map[string]*machine
+	cablingMu sync.Mutex
 	// dns, if set, resolves the addresses of the machines.
 	dns *dnsServer
 	// tracer, if set, traces the processes that start next.
@@ -206,10 +207,20 @@ func (w *world) printLogs() {
 	}
 }
 
+// redirectBMC makes the address of a node's BMC lead to m, or to the node's own machine if m is nil.
+func (w *world) redirectBMC(node string, m *machine) {
+	w.cablingMu.Lock()
+	defer w.cablingMu.Unlock()
+	w.cabling[addressOf(node)] = m
+}
+
 // machineAt returns the machine that responds at an address.
 func (w *world) machineAt(address string) *machine {
-	if m := w.cabling[address]; m != nil {
-		return m
+	w.cablingMu.Lock()
+	redirected := w.cabling[address]
+	w.cablingMu.Unlock()
+	if redirected != nil {
+		return redirected
 	}
 	return w.machines[address]
 }

@@ -151,13 +151,13 @@ func TestStandbyRejectsAFalseOff(t *testing.T) {
 			r.hang("node-1")
 		}},
 		"another machine at the address": {baseConfig + initSettings, func(r *replicas) {
-			r.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: uuidOf("node-9"), latency: 50 * time.Millisecond}
+			r.redirectBMC("node-1", &machine{power: fencing.Off, uuid: uuidOf("node-9"), latency: 50 * time.Millisecond})
 			r.hang("node-1")
 		}},
 		"a machine other than the recorded one": {surveying("1m") + initSettings, func(r *replicas) {
 			r.run(2 * time.Minute)
 			r.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.SystemUUID = uuidOf("node-9") })
-			r.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: uuidOf("node-9"), latency: 50 * time.Millisecond}
+			r.redirectBMC("node-1", &machine{power: fencing.Off, uuid: uuidOf("node-9"), latency: 50 * time.Millisecond})
 			r.hang("node-1")
 		}},
 		// The proof is complete at the takeover, before the node counts as unresponsive.

@@ -277,17 +277,19 @@ func TestWrongMachineResponds(t *testing.T) {
 		reason fencing.Reason
 	}{
 		"swapped BMCs": {baseConfig, func(w *world) {
-			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
+			w.redirectBMC("node-1", w.machine("node-2"))
+			w.redirectBMC("node-2", w.machine("node-1"))
 		}, fencing.ReasonWrongMachine},
 		"swapped BMCs in Fence mode": {noBootWaitConfig, func(w *world) {
-			w.cabling[addressOf("node-1")], w.cabling[addressOf("node-2")] = w.machine("node-2"), w.machine("node-1")
+			w.redirectBMC("node-1", w.machine("node-2"))
+			w.redirectBMC("node-2", w.machine("node-1"))
 		}, fencing.ReasonWrongMachine},
 		"one address leads to a spare machine": {noBootWaitConfig, func(w *world) {
-			w.cabling[addressOf("node-1")] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: time.Second}
+			w.redirectBMC("node-1", &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: time.Second})
 		}, fencing.ReasonWrongMachine},
 		"the failed machine has the UUID of the running one": {noBootWaitConfig, func(w *world) {
 			w.machine("node-2").set(func(m *machine) { m.uuid = uuidOf("node-1") })
-			w.cabling[addressOf("node-1")] = w.machine("node-3")
+			w.redirectBMC("node-1", w.machine("node-3"))
 		}, fencing.ReasonWrongMachine},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -316,7 +318,7 @@ func TestOneMachineRespondsForAChassis(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.addDomains(20, 5, zoneLabel)
 		for _, node := range w.nodes[1:5] {
-			w.cabling[addressOf(node)] = w.machine("node-1")
+			w.redirectBMC(node, w.machine("node-1"))
 		}
 		w.start()
 		w.run(40 * time.Second)

@@ -182,7 +182,7 @@ func (c *chaos) repairBMC(h *host) {
 	if h.m.reportedPower == fencing.Off {
 		h.anyFalseOffEnd = time.Now()
 	}
-	delete(c.cabling, addressOf(h.node))
+	c.redirectBMC(h.node, nil)
 	h.m.set(func(m *machine) {
 		m.failure, m.hangs, m.ignoresCommands, m.latency = fencing.Failure{}, false, false, 50*time.Millisecond+m.latency%time.Millisecond
 		m.reportedPower, m.reportedUntil = fencing.Unknown, time.Time{}
@@ -202,7 +202,8 @@ func (c *chaos) swapBMCs(h *host) {
 	}
 	c.logEvent(other.node, "has the address of the BMC of %s", h.node)
 	h.bmcFault, other.bmcFault, h.other, other.other = "exchanged", "exchanged", other, h
-	c.cabling[addressOf(h.node)], c.cabling[addressOf(other.node)] = other.m, h.m
+	c.redirectBMC(h.node, other.m)
+	c.redirectBMC(other.node, h.m)
 }
 
 var bmcFaults = []randomFault{
@@ -232,7 +233,7 @@ var bmcFaults = []randomFault{
 	}},
 	{"its BMC's address leads to an unrelated machine, which is off", 2, bmcHealthy, func(c *chaos, h *host) {
 		h.bmcFault = "unrelated machine"
-		c.cabling[addressOf(h.node)] = &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: 50 * time.Millisecond}
+		c.redirectBMC(h.node, &machine{power: fencing.Off, uuid: uuidOf("node-99"), latency: 50 * time.Millisecond})
 	}},
 	{"its BMC's address is exchanged with another's", 3, bmcHealthy, func(c *chaos, h *host) { c.swapBMCs(h) }},
 	{"its BMC recovers", 20, func(h *host) bool { return !bmcHealthy(h) }, func(c *chaos, h *host) { c.repairBMC(h) }},
