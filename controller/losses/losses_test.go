@@ -17,9 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/kubetest"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -30,7 +30,7 @@ func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		every := time.Duration(0)
 		reads := 0
-		leases := fake.NewClientset().CoordinationV1().Leases("nodefence")
+		leases := kubetest.New(t).CoordinationV1().Leases("nodefence")
 		metric := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fragile"}, nil)
 		lead := func(during time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), during)
@@ -70,7 +70,7 @@ func TestWatch(t *testing.T) {
 // TestLeaderExportsMetric checks that the leader exports the number of fragile workloads, even if the previous leader computed it.
 func TestLeaderExportsMetric(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leases := fake.NewClientset().CoordinationV1().Leases("nodefence")
+		leases := kubetest.New(t).CoordinationV1().Leases("nodefence")
 		for range 2 {
 			metric := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fragile"}, nil)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -104,7 +104,7 @@ func TestFailure(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Minute)
 				defer cancel()
 				Watch{
-					Every: func() time.Duration { return 20 * time.Minute }, Leases: fake.NewClientset().CoordinationV1().Leases("nodefence"),
+					Every: func() time.Duration { return 20 * time.Minute }, Leases: kubetest.New(t).CoordinationV1().Leases("nodefence"),
 					Metric: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fragile"}, nil), Log: zap.New(core),
 					Read: func(context.Context) (*impact.Snapshot, error) { return nil, c.err },
 				}.Run(ctx)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/controller/notify"
@@ -193,29 +194,31 @@ func TestNextLeaderAndMachines(t *testing.T) {
 // TestRecordFits checks that the record of 1,500 alerts fits into an annotation, and that the next leader can resolve
 // them all. A corrupt record is read as having no outages.
 func TestRecordFits(t *testing.T) {
-	x := newFakeInternet(t)
-	s := pagerDuty()
-	p := x.addService("RECORDFIT", s)
-	b := start(t, channelTo(t, x, s, "RECORDFIT"))
-	const most = 1500
-	for i := range most {
-		b.Tell(message.OfDecision(heldCase(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
-		if i%500 == 499 {
-			await(t, "the alerts are open", func() bool { _, opened := p.open(); return opened == i+1 })
+	synctest.Test(t, func(t *testing.T) {
+		x := newVirtualInternet(t)
+		s := pagerDuty()
+		p := x.addService("RECORDFIT", s)
+		b := start(t, channelTo(t, x, s, "RECORDFIT"))
+		const most = 1500
+		for i := range most {
+			b.Tell(message.OfDecision(heldCase(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
+			if i%500 == 499 {
+				await(t, "the alerts are open", func() bool { _, opened := p.open(); return opened == i+1 })
+			}
 		}
-	}
-	if size := len(b.Record()); size > 200<<10 || size < 5<<10 {
-		t.Errorf("the record has %d bytes, want 5 to 200 KiB", size)
-	}
-	record := b.Record()
-	b.end()
-	next := start(t, channelTo(t, x, s, "RECORDFIT"))
-	next.Resume(record)
-	next.Settle(func(string) bool { return false }, func(string) bool { return true })
-	await(t, "all alerts are resolved", func() bool { open, _ := p.open(); return len(open) == 0 })
-	for _, broken := range []string{"", "{}", "H4sIAAAA", string(record[:len(record)/2]), strings.Repeat("A", 1<<20)} {
-		if got := notify.Outages([]byte(broken)); len(got) > 0 {
-			t.Errorf("corrupt record %.20q: got outages %v, want none", broken, got)
+		if size := len(b.Record()); size > 200<<10 || size < 5<<10 {
+			t.Errorf("the record has %d bytes, want 5 to 200 KiB", size)
 		}
-	}
+		record := b.Record()
+		b.end()
+		next := start(t, channelTo(t, x, s, "RECORDFIT"))
+		next.Resume(record)
+		next.Settle(func(string) bool { return false }, func(string) bool { return true })
+		await(t, "all alerts are resolved", func() bool { open, _ := p.open(); return len(open) == 0 })
+		for _, broken := range []string{"", "{}", "H4sIAAAA", string(record[:len(record)/2]), strings.Repeat("A", 1<<20)} {
+			if got := notify.Outages([]byte(broken)); len(got) > 0 {
+				t.Errorf("corrupt record %.20q: got outages %v, want none", broken, got)
+			}
+		}
+	})
 }

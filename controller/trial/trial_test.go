@@ -14,10 +14,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/utils/ptr"
 
+	"github.com/nodefence/nodefence/controller/internal/kubetest"
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
@@ -75,7 +75,7 @@ func TestRefusals(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld()
 			c.change(w)
-			client := fake.NewClientset(&w.nodes[0], &w.nodes[1], &w.nodes[2], &w.leases[0], &w.leases[1], &w.leases[2], &w.pod)
+			client := kubetest.New(t, &w.nodes[0], &w.nodes[1], &w.nodes[2], &w.leases[0], &w.leases[1], &w.leases[2], &w.pod)
 			client.PrependReactor("create", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 				return true, nil, apierrors.NewTooManyRequests("the disruption budget says no", 0)
 			})

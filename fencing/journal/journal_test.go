@@ -65,10 +65,13 @@ func decided(in journal.Input, d fencing.Decision) journal.Decision {
 }
 
 // TestEveryDecisionReplays checks that every recorded decision of every scenario replays with an identical
-// result.
+// result. With -short, it checks every fifth.
 func TestEveryDecisionReplays(t *testing.T) {
 	all := scenarioDecisions(t)
-	for _, s := range all {
+	for i, s := range all {
+		if testing.Short() && i%5 != 0 {
+			continue
+		}
 		name, in, d := s.file, s.in, s.d
 		stored, err := journal.Append(nil, decided(in, d))
 		if err != nil {

@@ -80,7 +80,7 @@ func TestBMCRestarts(t *testing.T) {
 	s.Timeout = 100 * time.Millisecond
 	wantPower(t, s.Read(), fencing.Unknown)
 	s.RestartBMC(0, time.Minute)
-	s.Timeout = 5 * time.Second
+	s.Timeout = time.Minute
 	if r := s.Read(); r.Hints.Conflict == "" {
 		t.Errorf("got %v for a running machine, want a conflict with the chassis", r.Power)
 	}

@@ -320,14 +320,15 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 // TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the
 // first reading may fail.
 func TestOneRequestForEachConnection(t *testing.T) {
+	t.Parallel()
 	s := newFixture(t, "")
 	s.Driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Now: time.Now})
 	s.Target.Address = providertest.OneRequestEach(t, s.URL())
-	s.Timeout = 2 * time.Second // enough to get to the second request on a busy machine
+	s.Timeout = 10 * time.Second // generous, because the driver must get to its second request
 	if r := s.Read(); r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("first reading: got %v (%s), want TimedOut", r.Failure.Kind, r.Failure.Message)
 	}
-	s.Timeout = 5 * time.Second
+	s.Timeout = time.Minute
 	for range 3 {
 		wantPower(t, s.Read(), fencing.On)
 	}

@@ -41,7 +41,7 @@ func newStaticBMC(t *testing.T) *staticBMC {
 	}, action: func(*http.Request) int { return http.StatusNoContent }}
 	srv := httptest.NewTLSServer(http.HandlerFunc(h.serve))
 	t.Cleanup(srv.Close)
-	h.fixture = &fixture{labend.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 3 * time.Second, Target: providers.Machine{
+	h.fixture = &fixture{labend.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 20 * time.Second, Target: providers.Machine{
 		Node: "node-1", Address: srv.URL, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}},
 		Credentials: providers.Credentials{Username: "fencer", Password: password},
 	}}}

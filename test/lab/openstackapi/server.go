@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -68,7 +69,8 @@ func Start(credentials ...Credential) *Cloud {
 		credentials: credentials, regions: []string{"RegionOne"}, servers: map[string]*Server{},
 		tokens: map[string]token{}, life: time.Hour, perPage: 1000,
 	}
-	c.http = httptest.NewTLSServer(c)
+	c.http = endpoint.NewServer(endpoint.Loopback(), c)
+	c.http.StartTLS()
 	return c
 }
 

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -74,7 +75,7 @@ type Server struct {
 // Start starts a Prism Central.
 func Start(records Records, accounts ...Account) *Server {
 	s := &Server{accounts: accounts, records: records}
-	s.http = httptest.NewUnstartedServer(s.admit(s.routes()))
+	s.http = endpoint.NewServer(endpoint.Loopback(), s.admit(s.routes()))
 	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()
 	return s

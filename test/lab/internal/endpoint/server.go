@@ -14,15 +14,19 @@ import (
 	"time"
 )
 
+// Loopback listens on a free loopback port, so that NewServer can use its cheap handshake there too.
+func Loopback() net.Listener { return httptest.NewUnstartedServer(nil).Listener }
+
 // NewServer returns an unstarted server on l, or on a free loopback port if l is nil. On l, it uses the cheapest TLS
-// handshake, because a simulation in virtual time makes thousands. That certificate is self-signed, for localhost.
+// handshake, because a simulation in virtual time makes thousands. That certificate is self-signed, for localhost,
+// and the same for all servers.
 func NewServer(l net.Listener, h http.Handler) *httptest.Server {
 	if l == nil {
 		return httptest.NewUnstartedServer(h)
 	}
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), NotAfter: time.Now().AddDate(5, 0, 0), IsCA: true, BasicConstraintsValid: true,
+		SerialNumber: big.NewInt(1), NotAfter: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC), IsCA: true, BasicConstraintsValid: true,
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
