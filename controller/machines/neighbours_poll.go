@@ -103,14 +103,32 @@ func (h *Neighbours) prepareRead(ctx context.Context, node, provider string) fun
 		return nil
 	}
 	leave := h.gate.Enter(ctx, w.Address)
-	if ctx.Err() != nil || !h.prober.Memory.Mailbox.BeginReading(node, provider) {
+	if ctx.Err() != nil {
 		leave()
 		return nil
 	}
 	return func() {
 		defer leave()
-		h.read(ctx, n, a, w)
+		if h.beginReading(ctx, node, provider) {
+			h.read(ctx, n, a, w)
+		}
 	}
+}
+
+// beginReading waits briefly for a reading in progress, which began too early to count for the round. The power watch reads a
+// server's machines together, so skipping them would leave the path unverified.
+func (h *Neighbours) beginReading(ctx context.Context, node, provider string) bool {
+	const maxWait, retryEvery = 2 * time.Second, 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	for !h.prober.Memory.Mailbox.BeginReading(node, provider) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(retryEvery):
+		}
+	}
+	return true
 }
 
 func (h *Neighbours) read(ctx context.Context, n *corev1.Node, a fleet.Assignment, w fleet.Way) {

@@ -33,3 +33,14 @@ func TestOutageIsNotMistakenForAnIgnoredCipherSuite(t *testing.T) {
 		}
 	})
 }
+
+// With this seed, the reference machines are due just as the power watch is reading them. The order varies between runs.
+func TestPowerWatchDoesNotDisplaceReferenceReadings(t *testing.T) {
+	t.Parallel()
+	for range 10 {
+		withProduct(t, site{platform: onEC2, mode: fenceMode, size: 6, seed: 7724114712520282078}, func(p *product) {
+			p.announceShutdown()
+			p.await(63*time.Second, "tainted", func() bool { return p.tainted("node-1") })
+		})
+	}
+}
