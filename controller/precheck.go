@@ -125,7 +125,7 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	if action == fencing.ActionNotReady && kube.ReadyStatus(n) == fencing.ReadyUnknown {
 		return nil, errAlreadyDone
 	}
-	o := fencing.Observation{Node: kube.NodeFacts(n), Lease: l.lease, Workloads: l.workloads, Asked: l.granted, Orders: l.orders, Storage: storage}
+	o := fencing.Observation{Node: kube.NodeFacts(n), Workloads: l.workloads, Asked: l.granted, Orders: l.orders, Storage: storage}
 	o.Node.DumpSeenAt = c.clock.At(c.dumps.SeenFrom(n))
 	o.Node.Host = kase.Node == c.ownNode
 	o.Node.Claims = append(o.Node.Claims, l.claims...)
@@ -134,7 +134,9 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	o.Unaddressed = a.Problem
 	o.Port = c.prober.Ports.Facts(&kase)
 	o.Cluster = c.clusterFacts(kase.Node)
+	o.Lease = c.memory.Renewals.Get(kase.Node) // Only the history of renewals shows whether they contradict a path.
 	c.prober.Neighbours.Show(&o)
+	o.Lease = l.lease
 	if action == fencing.ActionPowerOff {
 		if err := c.addLiveQuorum(ctx, &o); err != nil {
 			return nil, fmt.Errorf("final safety check before %s: %w", action, err)

@@ -57,7 +57,7 @@ var ofEvidence = []mutation{
 	{"S1", "a possible BMC restart counts for all paths to that BMC", []edit{
 		{streakFile, "c.witness(other).noteTrouble(at, begins)", "c.witness(other).noteTrouble(c.witness(other).AwayAt, begins)"},
 		{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"},
-		{"fencing/check_path.go", "other.Host == s.Host &&", "false &&"},
+		{"fencing/check_path.go", "other.Host == s.Host", "false"},
 	}},
 	{"S1", "a possible BMC restart before the case opened counts for all paths to that BMC", []edit{{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"}}},
 	{"S6", "machines that nodefence powered off count against maxUnhealthy", []edit{
