@@ -129,13 +129,22 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 	return &metav1.ObjectMeta{Name: s.Name, UID: s.UID, ResourceVersion: s.version}
 }
 
+// distrustOutlivesNode reports whether the stored FencingMachine distrusts a path, and its Node has since been recreated.
+func (m *Store) distrustOutlivesNode(node string) bool {
+	_, stored := m.prober.Memory.Machines.Get(node)
+	if stored == nil || !slices.ContainsFunc(stored.Status.Providers, distrusts) {
+		return false
+	}
+	n, there := m.prober.Kube.Node(node)
+	return there && ownedByAnother(stored, n)
+}
+
 // deleted forgets a machine and reads it again immediately. Operators delete the object after
 // replacing hardware.
 func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
-	n, there := m.prober.Kube.Node(fm.Name)
-	if _, stored := m.prober.Memory.Machines.Get(fm.Name); there && stored != nil && ownedByAnother(stored, n) {
+	if m.distrustOutlivesNode(fm.Name) {
 		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
 		m.prober.Memory.Statements.Change(fm.Name, func(map[string]memory.Statement) {})
 		defer m.syncDistrust(fm.Name)
