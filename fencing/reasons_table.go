@@ -182,7 +182,7 @@ var reasonTable = map[Reason]reasonRow{
 		first:        "Check the power and network of the host that the message names.",
 		unresponsive: "Only if that host is off, and the machine is not running on another host, run: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonAwaitingHA: {infoOnce, perCase, alertWaits, waits, noRule, noRule, wording{
+	ReasonAwaitingHA: {infoOnce, perCase, alertHeld, waits, noRule, noRule, wording{
 		sentence: "The machine's host was lost, and the platform should restart the machine.",
 		why:      "nodefence waits until the node has been NotReady for 5 minutes, and then alerts you.",
 		first:    "Wait for the platform's high availability (HA) to bring the node back.",

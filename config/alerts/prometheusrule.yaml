@@ -64,8 +64,8 @@ spec:
     # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld
       expr: |
-        max by (reason) (nodefence_held_cases{severity="Warning", reason!~"AwaitingHA|Budget|ClaimedByAnother|Cordoned|Paused"}) > 0
-        or max by (reason) (max_over_time(nodefence_held_cases{severity="Warning", reason!~"AwaitingHA|Budget|ClaimedByAnother|Cordoned|Paused"}[15m])) > 0
+        max by (reason) (nodefence_held_cases{severity="Warning", reason!~"Budget|ClaimedByAnother|Cordoned|Paused"}) > 0
+        or max by (reason) (max_over_time(nodefence_held_cases{severity="Warning", reason!~"Budget|ClaimedByAnother|Cordoned|Paused"}[15m])) > 0
           and on (reason) ALERTS{alertname="NodefenceCaseHeld", alertstate="firing", severity="warning"}
           and on () max_over_time(nodefence_leading[15m]) unless on () nodefence_leading * nodefence_leading offset 1m == 1
       for: 1m
@@ -90,8 +90,8 @@ spec:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - alert: NodefenceCaseWaits
       expr: |
-        time() - min by (reason) (nodefence_oldest_hold_timestamp_seconds{reason=~"AwaitingHA|Budget|ClaimedByAnother|Cordoned|Paused"}) > 1800
-        or time() - min by (reason) (max_over_time(nodefence_oldest_hold_timestamp_seconds{reason=~"AwaitingHA|Budget|ClaimedByAnother|Cordoned|Paused"}[15m])) > 1800
+        time() - min by (reason) (nodefence_oldest_hold_timestamp_seconds{reason=~"Budget|ClaimedByAnother|Cordoned|Paused"}) > 1800
+        or time() - min by (reason) (max_over_time(nodefence_oldest_hold_timestamp_seconds{reason=~"Budget|ClaimedByAnother|Cordoned|Paused"}[15m])) > 1800
           and on (reason) ALERTS{alertname="NodefenceCaseWaits", alertstate="firing", severity="warning"}
           and on () max_over_time(nodefence_leading[15m]) unless on () nodefence_leading * nodefence_leading offset 1m == 1
       labels: {severity: warning}
