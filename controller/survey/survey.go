@@ -66,7 +66,9 @@ type surveyed struct {
 	repeat   bool
 	result   fencing.Readiness
 	failures int // consecutive
-	alerted  time.Time
+	// alerted is when the open alert was last sent, and alertedFor is its reason.
+	alerted    time.Time
+	alertedFor fencing.Reason
 	// claimedSince is when the checks began to find another controller's claim, or zero.
 	claimedSince time.Time
 	// settings is a hash of the settings on which the check depends, and accounts are its sources of credentials.
@@ -464,14 +466,17 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, result fencing.Readine
 		report = !k.alerted.IsZero()
 		k.alerted = time.Time{}
 	} else {
+		if result.Reason == fencing.ReasonOffWhileReady && before.Reason != result.Reason {
+			k.failures = 0 // The machine may just have lost power, so an unrelated failure confirms nothing.
+		}
 		k.failures++
 		if k.failures == 1 {
 			wait = min(machines.SurveyAgain, wait)
 		}
-		changed := !k.alerted.IsZero() && before.Reason != result.Reason
+		changed := !k.alerted.IsZero() && k.alertedFor != result.Reason
 		if k.failures > 1 && (k.alerted.IsZero() || changed || now.Sub(k.alerted) >= surveyAlertEvery) {
 			report = true
-			k.alerted = now
+			k.alerted, k.alertedFor = now, result.Reason
 		}
 	}
 	k.reschedule(now, wait)

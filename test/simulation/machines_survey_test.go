@@ -449,3 +449,21 @@ func TestEmptyNotReadyNodeIsSurveyed(t *testing.T) {
 		}
 	})
 }
+
+// A check that coincides with a power loss reads Off while the node is still Ready. An earlier problem must not confirm that.
+func TestPowerLossDuringACheckIsNotAFalseOff(t *testing.T) {
+	withConfig(t, surveying("1m")+channels, func(w *world) {
+		w.receiver = newReceiver()
+		w.setReachable("node-1", false)
+		w.start()
+		w.run(3 * time.Minute)
+		w.once(readsFirstMachine, func() error {
+			w.machine("node-1").set(func(m *machine) { m.power, m.failure = fencing.Off, fencing.Failure{} })
+			return nil
+		})
+		w.await(5*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		if active, ended := w.receiver.alerts("OffWhileReady"); active+ended > 0 {
+			w.t.Error("got an OffWhileReady alert, want none")
+		}
+	})
+}
