@@ -42,7 +42,9 @@ type Log[Machine comparable] struct {
 func (l *Log[Machine]) Running(m Machine, run Run, lost []string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if last, known := l.seen[m]; len(lost) > 0 && (!known || last.run != run) {
+	last, known := l.seen[m]
+	// Without an ID, a gap could hide a migration to a host that was then lost, and a restart on the first host.
+	if same := known && last.run == run && (run.ID != 0 || now.Sub(last.at) <= maxGap); len(lost) > 0 && !same {
 		delete(l.seen, m)
 		return
 	}
