@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	// resultValidFor is how long a successful or rejected login stands for all machines of an account.
+	// resultValidFor is how long a successful or repeatedly rejected login stands for all machines of an account.
 	resultValidFor = 5 * time.Minute
 	// failureValidFor applies to other failures. It ends before the periodic check confirms a failure.
 	failureValidFor = 30 * time.Second
+	// rememberedFor is how long an expired result is kept, to recognise a repeated rejection.
+	rememberedFor = time.Hour
 )
 
 // loginFailures are the failures that a new connection or login can cause.
@@ -43,7 +45,11 @@ type trial struct {
 	done       chan struct{}
 	err        error
 	validUntil time.Time
+	// afterRejection is set if the previous trial was rejected. A single rejection may be a brief fault of the sign-on service.
+	afterRejection bool
 }
+
+func (t *trial) expired(now time.Time) bool { return !t.validUntil.IsZero() && now.After(t.validUntil) }
 
 // NewTrials returns the Trials of a new driver, which factory has created from s.
 func NewTrials(s providers.Settings, factory providers.Factory) *Trials {
@@ -60,10 +66,11 @@ func (t *Trials) Check(ctx context.Context, endpoint string, m providers.Machine
 		return nil // the driver's own login is recent
 	}
 	t.mu.Lock()
-	maps.DeleteFunc(t.latest, func(_ trialKey, old *trial) bool { return !old.validUntil.IsZero() && now.After(old.validUntil) })
-	shared, found := t.latest[key]
+	maps.DeleteFunc(t.latest, func(_ trialKey, old *trial) bool { return old.expired(now.Add(-rememberedFor)) })
+	shared := t.latest[key]
+	found := shared != nil && !shared.expired(now)
 	if !found {
-		shared = &trial{done: make(chan struct{})}
+		shared = &trial{done: make(chan struct{}), afterRejection: shared != nil && providers.KindOf(shared.err) == fencing.Unauthorized}
 		t.latest[key] = shared
 	}
 	t.mu.Unlock()
@@ -101,7 +108,7 @@ func (t *Trials) run(ctx context.Context, result *trial, m providers.Machine) {
 	if slices.Contains(loginFailures, f.Kind) && !f.HostLost {
 		result.err = &providers.Problem{Kind: f.Kind, Text: f.Message, Throttled: f.Throttled}
 	}
-	if f.Kind == fencing.NoFailure || f.Kind == fencing.Unauthorized || f.Throttled {
+	if f.Kind == fencing.NoFailure || f.Kind == fencing.Unauthorized && result.afterRejection || f.Throttled {
 		validFor = resultValidFor
 	}
 }
