@@ -25,6 +25,7 @@ const maxJSON = 16 << 20
 // it uses the proxy from the environment.
 func NewJSONClient(cfg *tls.Config) *http.Client {
 	t := keepalive.Configure(http.DefaultTransport.(*http.Transport).Clone())
+	t.DisableKeepAlives = false // The daemon disables them only for notifications.
 	t.TLSClientConfig = cfg
 	t.DialContext = hosts.Dialer(hosts.Verifies(cfg))
 	return &http.Client{

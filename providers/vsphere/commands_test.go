@@ -113,6 +113,7 @@ func TestSessions(t *testing.T) {
 
 // TestLateLogin checks that the driver closes a session whose login completes after the reading has timed out.
 func TestLateLogin(t *testing.T) {
+	t.Parallel()
 	s, _ := startVCenter(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

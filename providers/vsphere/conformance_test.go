@@ -1,7 +1,6 @@
 package vsphere_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -115,8 +114,4 @@ func TestConformance(t *testing.T) { conformance(t, "0s", map[providertest.Capab
 
 func TestConformanceWithKeptSessions(t *testing.T) {
 	conformance(t, "1m", map[providertest.Capability]string{providertest.CountsSessions: "the driver deliberately keeps sessions open; TestSessions counts them"})
-}
-
-func timeout(t *testing.T, d time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(t.Context(), d)
 }

@@ -130,6 +130,9 @@ func (s *sessions) acquire(ctx context.Context, who access) (e *session, kept bo
 	return e, false
 }
 
+// lateLoginKept is how long a session that opens after its caller has given up waits for the retry.
+const lateLoginKept = 6 * time.Second
+
 // run logs in. A login that was sent continues without callers, because it may open a session that
 // must be closed.
 func (s *sessions) run(waited context.Context, e *session) {
@@ -154,7 +157,7 @@ func (s *sessions) run(waited context.Context, e *session) {
 	e.err = err
 	close(e.ready)
 	if e.users == 0 {
-		s.retire(e, 0)
+		s.retireUnused(e, min(s.keep, lateLoginKept))
 	}
 }
 
@@ -175,10 +178,15 @@ func (s *sessions) release(e *session, broken bool) {
 		e.abandon()
 		return // run retires it
 	}
+	s.retireUnused(e, s.keep)
+}
+
+// retireUnused keeps a session without users for the next call, unless it has ended. s.mu must be held.
+func (s *sessions) retireUnused(e *session, keep time.Duration) {
 	if e.ended {
 		s.retire(e, 0)
 	} else {
-		s.retire(e, s.keep)
+		s.retire(e, keep)
 	}
 }
 
