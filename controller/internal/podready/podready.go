@@ -29,6 +29,8 @@ const (
 	retryAfter = 15 * time.Second
 	// probeTimeout bounds the only call that precedes the taint. An admission webhook for pods may have run on the dead node.
 	probeTimeout = time.Second
+	// markTimeout outlasts such a webhook if it fails open after its default timeout of 10 seconds.
+	markTimeout = 15 * time.Second
 )
 
 // Marker sets the Ready condition of pods to False.
@@ -91,7 +93,7 @@ func (m *Marker) markAll(ctx context.Context, node string) (last error) {
 		if err := term.Check(ctx); err != nil {
 			return err
 		}
-		err := m.mark(ctx, pod, kube.PatchDeadline)
+		err := m.mark(ctx, pod, markTimeout)
 		if err != nil {
 			last = err
 		}
