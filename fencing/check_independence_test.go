@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// The case holds Decide's conclusion that all is well. Check must find the doubt in the readings or the observation.
+// The case has Decide's conclusion that the proof is complete. Check must find the doubt in the readings or the observation.
 func TestCheckDerivesTheDoubtsAboutAPath(t *testing.T) {
 	failure := &fencing.Evidence{Reading: fencing.Reading{AskedAt: at(1), AnsweredAt: at(2), Failure: fencing.Failure{Kind: fencing.Unreachable}}}
 	for _, v := range []violation{

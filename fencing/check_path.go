@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file decides, for Check, whether a management path can be believed. It reads the readings and the observation's
+// This file decides, for Check, whether a management path can be trusted. It reads the readings and the observation's
 // record of the path. Decide's conclusions in the Witness can only add a doubt.
 
 // troubleAt returns when the source's BMC last had trouble that still requires the long proof window, or zero (S1). run is
