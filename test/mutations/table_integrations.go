@@ -9,7 +9,7 @@ var ofIntegrations = []mutation{
 	{"S3", "a UUID that another Redfish system shares is ignored", []edit{{"providers/internal/redfishdoc/identity.go", "if fencing.SameUUID(id.UUID, s.Identity.UUID) {", "if false {"}}},
 	{"S3", "a Proxmox machine on an offline host is not replaced by its copy", []edit{{"providers/proxmox/search.go", "len(unknown) == 0 || len(found) > 1", "true"}}},
 	{"S2", "Harvester's taint does not declare a host off", []edit{{"providers/kubevirt/parse.go", "!n.harvester()", "true"}}},
-	{"S2", "a machine that started after a host was lost may still run there", []edit{{"providers/internal/sightings/sightings.go", "!known || last.run != run", "!known && last.run != run"}}},
+	{"S2", "a machine that started after a host was lost may still run there", []edit{{"providers/internal/sightings/sightings.go", "known && last.run == run", "!known || last.run == run"}}},
 	{"S3", "a Nutanix machine's preserved ID must match the Node's", []edit{{"providers/nutanix/parse.go", "v.preservedID() == expected.InstanceID", `v.preservedID() != ""`}}},
 	{"S2", "PowerState Off does not count if the legacy Power field disagrees", []edit{{"providers/internal/redfishdoc/system.go", `old != "" && old != "Off"`, "false"}}},
 	{"S2", "an Off fails if its cross-check gets no response", []edit{{"providers/redfish/crosscheck.go", "case p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable:", "default:"}}},
