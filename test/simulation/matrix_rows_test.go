@@ -254,10 +254,11 @@ func (p *product) writeCrashDump() {
 	})
 }
 
-// loopBoots restarts the machine before its kubelet starts, either with or without a power cycle.
+// loopBoots restarts the machine before its kubelet starts, with or without a power cycle. A guest that reboots never
+// stops its virtual machine.
 func (p *product) loopBoots() {
 	restart := p.resetMachine
-	if p.random.IntN(2) == 0 {
+	if p.random.IntN(2) == 0 && (p.platform == onRedfish || p.platform == onIPMI) {
 		restart = func() { p.must(p.victim().PowerCycle(byTest, p.between(5*time.Second, 8*time.Second))) }
 	}
 	p.stopKubelet()

@@ -62,10 +62,10 @@ func TestLateOnRestartsTheProof(t *testing.T) {
 		w.crash("node-1")
 		before := m.timesRead()
 		w.beforeEachReading(func(m *machine, n int) {
-			if m.latency = 0; n == 7 {
+			if m.latency, m.reportedPower = 0, fencing.Unknown; n == 7 {
 				m.latency = 7 * time.Second
 				time.AfterFunc(m.latency-time.Millisecond, func() {
-					m.set(func(m *machine) { m.reportedPower, m.reportedUntil = fencing.On, time.Now().Add(2*time.Millisecond) })
+					m.set(func(m *machine) { m.reportedPower = fencing.On })
 				})
 			}
 		})
