@@ -3,6 +3,7 @@ package drivertest
 import (
 	"context"
 	"crypto/tls"
+	"encoding/pem"
 	"errors"
 	"io"
 	"log"
@@ -21,7 +22,7 @@ import (
 
 // OldConnection is the conformance test for a driver that keeps connections or tokens. It runs in virtual time.
 type OldConnection struct {
-	// API is served with HTTP/2 and httptest's certificate, at every address that the driver dials.
+	// API is served with HTTP/2 and a trusted certificate, at every address that the driver dials.
 	API      http.Handler
 	New      providers.Factory
 	Settings providers.Settings
@@ -67,6 +68,7 @@ func (o OldConnection) Run(t *testing.T) {
 		server.StartTLS()
 		defer func() { network.Close(); time.Sleep(time.Minute) }()
 		o.Settings.Now = time.Now
+		o.Settings.TLS.CA = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 		o.Settings.Dial = func(ctx context.Context, kind, _ string) (net.Conn, error) { return network.Dial(ctx, kind, "api:443") }
 		d, err := o.New(o.Settings)
 		if err != nil {

@@ -50,7 +50,6 @@ func connectToService(t *testing.T, handler http.HandlerFunc) (cl *cli.Cluster, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET}}
 	return cl, func() {
 		time.Sleep(500 * time.Millisecond) // The server must have nothing left to retransmit.
 		for c := range conns.Range {
@@ -59,7 +58,8 @@ func connectToService(t *testing.T, handler http.HandlerFunc) (cl *cli.Cluster, 
 				t.Fatal(err)
 			}
 			_ = raw.Control(func(fd uintptr) { // This fails only if the connection is closed.
-				if err := unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll); err != nil {
+				// No packet has this TTL. Unlike a socket filter, the option never needs privileges.
+				if err := unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255); err != nil {
 					t.Fatal(err)
 				}
 			})
