@@ -18,7 +18,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 	s.Put(ec2api.Instance{ID: id, Zone: zone, State: "running"})
 	drivertest.OldConnection{
 		API: s, New: aws.New, Network: func() drivertest.Network { return memnet.New() },
-		Settings: providers.Settings{Options: fmt.Appendf(nil, `{"endpoint": %q}`, s.URL())},
+		Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Options: fmt.Appendf(nil, `{"endpoint": %q}`, s.URL())},
 		Machine:  providers.Machine{Address: "aws:///" + zone + "/" + id, Credentials: providers.Credentials{Username: "fencer", Password: "secret"}},
 	}.Run(t)
 }

@@ -19,7 +19,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 	s.Put(m)
 	drivertest.OldConnection{
 		API: s, New: azure.New, Network: func() drivertest.Network { return memnet.New() }, LoginPath: "/token",
-		Settings: providers.Settings{Options: fmt.Appendf(nil, `{"endpoint": %q, "authority": %[1]q, "tenant": %q}`, s.URL(), azureapi.Tenant)},
+		Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Options: fmt.Appendf(nil, `{"endpoint": %q, "authority": %[1]q, "tenant": %q}`, s.URL(), azureapi.Tenant)},
 		Machine:  providers.Machine{Address: "azure://" + m.ID(), Credentials: providers.Credentials{Username: "fencer", Password: "secret"}},
 	}.Run(t)
 }

@@ -20,7 +20,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 	s.Put(gceapi.Instance{Name: "node-1", ID: 7, Status: "RUNNING"})
 	drivertest.OldConnection{
 		API: s, New: gcp.New, Network: func() drivertest.Network { return memnet.New() }, LoginPath: "/token",
-		Settings: providers.Settings{Options: fmt.Appendf(nil, `{"endpoint": %q}`, s.URL())},
+		Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Options: fmt.Appendf(nil, `{"endpoint": %q}`, s.URL())},
 		Machine:  providers.Machine{Address: address("node-1"), Credentials: s.credentials(creds)},
 	}.Run(t)
 }

@@ -17,7 +17,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 	s.Put(hetznerapi.Server{ID: 7, Status: "running"})
 	drivertest.OldConnection{
 		API: s, New: hetzner.New, Network: func() drivertest.Network { return memnet.New() },
-		Settings: providers.Settings{Options: fmt.Appendf(nil, `{"cloudURL": %q, "robotURL": %q}`, s.CloudURL(), s.RobotURL())},
+		Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Options: fmt.Appendf(nil, `{"cloudURL": %q, "robotURL": %q}`, s.CloudURL(), s.RobotURL())},
 		Machine:  providers.Machine{Address: "hcloud://7", Credentials: providers.Credentials{Username: "fencer", Password: "secret"}},
 	}.Run(t)
 }

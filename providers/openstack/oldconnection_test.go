@@ -20,7 +20,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 	s.Put(server)
 	drivertest.OldConnection{
 		API: s, New: openstack.New, Network: func() drivertest.Network { return memnet.New() }, LoginPath: "/tokens",
-		Settings: providers.Settings{Options: fmt.Appendf(nil, `{"authURL": %q}`, s.AuthURL())},
+		Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Options: fmt.Appendf(nil, `{"authURL": %q}`, s.AuthURL())},
 		Machine:  providers.Machine{Address: "openstack:///" + server.ID, Credentials: providers.Credentials{Username: "fencer", Password: "secret"}},
 	}.Run(t)
 }

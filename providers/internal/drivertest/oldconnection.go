@@ -68,7 +68,9 @@ func (o OldConnection) Run(t *testing.T) {
 		server.StartTLS()
 		defer func() { network.Close(); time.Sleep(time.Minute) }()
 		o.Settings.Now = time.Now
-		o.Settings.TLS.CA = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+		if len(o.Settings.TLS.CA) > 0 { // otherwise a kubeconfig says what to trust
+			o.Settings.TLS.CA = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+		}
 		o.Settings.Dial = func(ctx context.Context, kind, _ string) (net.Conn, error) { return network.Dial(ctx, kind, "api:443") }
 		d, err := o.New(o.Settings)
 		if err != nil {
