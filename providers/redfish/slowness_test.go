@@ -59,7 +59,7 @@ func TestSlowCrossCheckContradictsAFalseOff(t *testing.T) {
 			t.Errorf("got %+v, want a conflict and a short uptime", r)
 		}
 		s.Add(rf.HangForever.At(rf.AreaManager))
-		if r := s.Read(); r.Hints.Conflict == "" || r.SaysOff() {
+		if r := s.Read(); r.Hints.Conflict == "" || r.SaysOff() || r.Hints.ChassisOn {
 			t.Errorf("without the uptime: got %+v, want a conflict that never counts as Off", r)
 		}
 	})
