@@ -103,7 +103,7 @@ func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercl
 	}
 }
 
-// servers queries servers by ID, and omits those that do not exist.
+// servers queries servers by ID, and omits those that it does not find.
 func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string]server, error) {
 	// Log in first, so that a wrong secret is sent once and not for each server.
 	err := throttle.Do(ctx, &a.budget, acc.account(), func() error {

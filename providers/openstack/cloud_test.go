@@ -230,13 +230,13 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 		wg.Wait()
 	}
 	readAll(ids)
-	if got := strings.Count(calls(c), "list"); got < 4 || got > 8 || strings.Contains(calls(c), "show") {
-		t.Errorf("got calls %q for 31 machines, want 4 to 8 lists and no show", calls(c))
+	if got := strings.Count(calls(c), "list"); got < 4 || got > 8 || strings.Count(calls(c), "show") != 1 {
+		t.Errorf("got calls %q for 31 machines, want 4 to 8 lists, and a show for the missing one", calls(c))
 	}
 	before := len(c.Calls())
 	readAll(ids[:3])
-	if got := c.Calls()[before:]; len(got) != 7 || got[0].Name != "show" { // Each stopped server also needs its action history.
-		t.Errorf("got calls %+v for 4 machines, want 7 that start with show", got)
+	if got := c.Calls()[before:]; len(got) != 8 || got[0].Name != "show" { // Each stopped server also needs its action history, and the missing one is confirmed.
+		t.Errorf("got calls %+v for 4 machines, want 8 that start with show", got)
 	}
 	// Part of the cloud is down, so Nova fails every list, and every request for a server in that part.
 	c.Intercept(exceptLogin(func(w http.ResponseWriter, _ *http.Request, call openstackapi.Call) bool {
@@ -255,6 +255,26 @@ func TestConcurrentReadsAreBatched(t *testing.T) {
 		})
 	}
 	wg.Wait()
+}
+
+// A machine that is not found counts as terminated when its Node is deleted, and then raises no split-brain alert.
+func TestServerInADownCellIsNotMissing(t *testing.T) {
+	for _, servers := range []int{1, 4, 30} {
+		c := project(t)
+		d := newDriver(t, c, "")
+		openstack.GatherLong(d)
+		var wg sync.WaitGroup
+		for n := range servers {
+			s := openstackapi.Server{ID: fmt.Sprintf("6ba7b810-9dad-41d1-80b4-1000000000%02d", n), VM: "stopped", Power: 4, CellDown: n%2 == 0}
+			c.Put(s)
+			wg.Go(func() {
+				if r := d.Read(t.Context(), machine(s.ID)); r.SaysOff() == s.CellDown || (r.Failure.Kind == fencing.Failed) != s.CellDown {
+					t.Errorf("server %d of %d: got %s with failure %s, want Failed in the down cell, and Off in the other", n, servers, r.Power, r.Failure.Kind)
+				}
+			})
+		}
+		wg.Wait()
+	}
 }
 
 // TestTokens checks that the driver reuses a token until it expires or is revoked, and repeats a command that was

@@ -105,8 +105,9 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	}
 	s, err := get(ctx, acc, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
-		// Nova omits the servers of other projects.
-		err = providers.Problemf(fencing.NotFound, "Nova has no server %s: %s", p.id, notFoundAdvice)
+		// A list also omits the servers of a cell that is down. Only a request for the server itself tells them from
+		// deleted ones: it fails with status 500 instead of 404 (_get_instance_from_cell in nova/compute/api.py).
+		s, err = d.api.get(ctx, acc, p.id)
 	}
 	return s, acc, err
 }

@@ -18,6 +18,9 @@ type Server struct {
 	Power    int
 	// Host is the state of nova-compute on its host; UP when empty.
 	Host string
+	// CellDown is set if the database of the server's cell is unreachable. Before microversion 2.69, lists then omit the
+	// server, and requests for it fail.
+	CellDown bool
 	// Locked servers can be stopped by administrators only.
 	Locked bool
 	// Evacuated is when the server was evacuated from an unreachable host.
@@ -68,6 +71,8 @@ func (c *Cloud) nova(r *http.Request, call Call) (int, any, *fault) {
 		return c.list(r.URL.Query(), who.of)
 	case s == nil:
 		return 0, nil, &fault{http.StatusNotFound, "itemNotFound", "Instance " + call.ID + " could not be found."}
+	case s.CellDown:
+		return 0, nil, &fault{http.StatusInternalServerError, "computeFault", "Unexpected API Error."}
 	case call.Name == "actions":
 		return http.StatusOK, map[string]any{"instanceActions": s.actions()}, nil
 	case call.Name == "show":
@@ -83,16 +88,17 @@ func (c *Cloud) list(query url.Values, who Credential) (int, any, *fault) {
 	if err != nil || limit > c.perPage {
 		limit = c.perPage
 	}
+	order := slices.DeleteFunc(slices.Clone(c.order), func(id string) bool { return c.servers[id].CellDown })
 	from := 0
 	if marker := query.Get("marker"); marker != "" {
-		from = slices.Index(c.order, marker) + 1
+		from = slices.Index(order, marker) + 1
 		if from == 0 {
 			return 0, nil, &fault{http.StatusBadRequest, "badRequest", "marker [" + marker + "] not found"}
 		}
 	}
-	to := min(from+limit, len(c.order))
+	to := min(from+limit, len(order))
 	servers := []any{}
-	for _, id := range c.order[from:to] {
+	for _, id := range order[from:to] {
 		servers = append(servers, c.servers[id].observe(who))
 	}
 	out := map[string]any{"servers": servers}
