@@ -54,7 +54,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &o); err != nil {
 		return nil, err
 	}
-	d, err := kubeapi.New(name, s, api{o})
+	d, err := kubeapi.New(name, s, api{o, &lastSeen{sightings: map[kubeapi.Name]sighting{}}})
 	if err != nil {
 		return nil, err
 	}
@@ -65,14 +65,17 @@ func New(s providers.Settings) (providers.Driver, error) {
 // period, during which checkNodes cannot detect it.
 func (driver) LeastHold() time.Duration { return time.Minute }
 
-type api struct{ opts options }
+type api struct {
+	opts options
+	seen *lastSeen
+}
 
 // Find reads the virtual machine, its instance and the host nodes.
 func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	var v vm
 	if err := c.Get(ctx, machines, at.Namespace, at.Object, &v); err != nil {
 		if kubeapi.IsNotFound(err) && !a.opts.TrustNodes { // a deleted machine keeps running on an isolated host node
-			if doubt, listErr := checkNodes(ctx, c, fencing.Off, nil); doubt != nil || listErr != nil {
+			if doubt, listErr := checkNodes(ctx, c, sighting{}); doubt != nil || listErr != nil {
 				return kubeapi.Machine{Doubt: doubt}, listErr
 			}
 		}
@@ -92,8 +95,12 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 			return m, err // without an instance, the node check suffices if pods are forbidden
 		}
 	}
-	if m.Doubt == nil && !a.opts.TrustNodes {
-		m.Doubt, err = checkNodes(ctx, c, m.Power, i)
+	switch {
+	case m.Doubt != nil, a.opts.TrustNodes:
+	case m.Power == fencing.Off:
+		m.Doubt, err = checkNodes(ctx, c, a.seen.get(at, v))
+	case i != nil && i.Status.NodeName != "":
+		m.Doubt, err = a.checkHost(ctx, c, at, v, i)
 	}
 	return m, err
 }
@@ -125,34 +132,35 @@ func launcherPower(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fen
 	return p, err
 }
 
-// checkNodes returns a Problem if an unresponsive host node makes the state unreliable. After a pod
-// is force-deleted, its instance fails and disappears while the machine may still be running. Off
-// therefore requires every host node to be responsive or declared off.
-func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi) (*providers.Problem, error) {
-	if p != fencing.Off {
-		if i == nil || i.Status.NodeName == "" {
-			return nil, nil
-		}
-		var n node
-		err := c.Get(ctx, nodes, "", i.Status.NodeName, &n)
-		if kubeapi.IsNotFound(err) {
-			return providers.Problemf(fencing.Failed, "the machine's host node %s no longer exists, so its state is unknown", i.Status.NodeName), nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if why := n.unresponsive(c.Now()); why != "" {
-			return providers.LostHostf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
-		}
-		return nil, nil
+// checkHost returns a Problem if the instance's host node is unresponsive, so that its status is unreliable.
+func (a api) checkHost(ctx context.Context, c *kubeapi.Client, at kubeapi.Name, v vm, i *vmi) (*providers.Problem, error) {
+	var n node
+	err := c.Get(ctx, nodes, "", i.Status.NodeName, &n)
+	if kubeapi.IsNotFound(err) {
+		return providers.Problemf(fencing.Failed, "the machine's host node %s no longer exists, so its state is unknown", i.Status.NodeName), nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	if why := n.unresponsive(c.Now()); why != "" {
+		a.seen.set(at, sighting{})
+		return providers.LostHostf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
+	}
+	a.seen.set(at, sight(v, i, n, c.Now()))
+	return nil, nil
+}
+
+// checkNodes returns a Problem if a stopped machine may be running on an unresponsive host node. After a pod is
+// force-deleted, its instance fails and disappears while the machine may still be running. Off therefore requires every
+// host node to be responsive, declared off, or ruled out by the last sighting.
+func checkNodes(ctx context.Context, c *kubeapi.Client, last sighting) (*providers.Problem, error) {
 	var found *providers.Problem
 	err := c.List(ctx, nodes, "", virtNodeLabel, func(o *unstructured.Unstructured) error {
 		var n node
 		if err := kubeapi.Decode("node "+o.GetName(), o, &n); err != nil {
 			return err
 		}
-		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && found == nil {
+		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && !last.rulesOut(n) && found == nil {
 			found = providers.LostHostf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s=%s:NoExecute to it",
 				o.GetName(), why, outOfService, shutdownValue)
 		}

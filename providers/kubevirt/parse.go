@@ -16,6 +16,7 @@ import (
 type vm struct {
 	Metadata struct {
 		Name string `json:"name"`
+		UID  string `json:"uid"`
 	} `json:"metadata"`
 	Spec struct {
 		RunStrategy string `json:"runStrategy"`
@@ -38,6 +39,7 @@ type vm struct {
 type vmi struct {
 	Metadata struct {
 		UID               string `json:"uid"`
+		CreationTimestamp string `json:"creationTimestamp"`
 		DeletionTimestamp string `json:"deletionTimestamp"`
 	} `json:"metadata"`
 	Spec struct {
@@ -50,9 +52,10 @@ type vmi struct {
 		NodeName   string      `json:"nodeName"`
 		Conditions []condition `json:"conditions"`
 		Migration  struct {
-			Completed bool `json:"completed"`
-			Failed    bool `json:"failed"`
-			Target    struct {
+			Completed  bool   `json:"completed"`
+			Failed     bool   `json:"failed"`
+			TargetNode string `json:"targetNode"`
+			Target     struct {
 				UID string `json:"virtualMachineInstanceUID"`
 			} `json:"targetState"`
 		} `json:"migrationState"`
@@ -70,8 +73,9 @@ type DomainSpec struct {
 }
 
 type condition struct {
-	Type   string `json:"type"`
-	Status string `json:"status"`
+	Type               string `json:"type"`
+	Status             string `json:"status"`
+	LastTransitionTime string `json:"lastTransitionTime"`
 }
 
 // forceStopping reports whether the instance is being deleted without a grace period.
@@ -201,6 +205,7 @@ func raw(v vm, i *vmi) string {
 // node is a Node of the cluster that runs the machines.
 type node struct {
 	Metadata struct {
+		Name        string            `json:"name"`
 		Labels      map[string]string `json:"labels"`
 		Annotations map[string]string `json:"annotations"`
 	} `json:"metadata"`
@@ -228,15 +233,18 @@ const (
 	shutdownValue = "nodeshutdown"
 )
 
-// unresponsive returns why the node's reports may be stale, or "".
-func (n node) unresponsive(now time.Time) string {
-	ready := "missing"
+func (n node) ready() condition {
 	for _, c := range n.Status.Conditions {
 		if c.Type == "Ready" {
-			ready = c.Status
+			return c
 		}
 	}
-	if ready != "True" {
+	return condition{Status: "missing"}
+}
+
+// unresponsive returns why the node's reports may be stale, or "".
+func (n node) unresponsive(now time.Time) string {
+	if ready := n.ready().Status; ready != "True" {
 		return "its Ready condition is " + ready
 	}
 	text, ok := n.Metadata.Annotations[heartbeat]
