@@ -1,6 +1,7 @@
 package fencing_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +39,10 @@ func TestCheckCrashDump(t *testing.T) {
 	o.Node.DumpSeenAt = o.Now.Add(-p.PowerOffAfter - 30*time.Second)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
 		t.Errorf("an old crash dump message: got the violations %v, want none", got)
+	}
+	p.StartWithin = p.PowerOffAfter + time.Second
+	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 1 || !strings.Contains(got[0].Message, "crash dump") {
+		t.Errorf("during the boot after a crash dump: got the violations %v, want one about the dump", got)
 	}
 }
 

@@ -140,6 +140,6 @@ func (k *checker) requireQuorum() {
 func (k *checker) requireNoDump() {
 	_, asked := k.validRequest(RequestPowerOff)
 	silent := k.o.Now.Sub(k.c.NotReadySince)
-	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+k.p.PowerOffAfter
+	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+max(k.p.PowerOffAfter, k.p.StartWithin)
 	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)
 }
