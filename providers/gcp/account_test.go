@@ -250,6 +250,14 @@ func TestCommands(t *testing.T) {
 				return c.Name == "start"
 			})
 		}, fencing.Busy, "get start get"},
+		"during another operation": {false, func(s *gceapi.Server, _ *providers.Machine) {
+			s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
+				if c.Name == "stop" {
+					gceapi.WriteError(w, http.StatusBadRequest, "resourceNotReady", "The resource is not ready.")
+				}
+				return c.Name == "stop"
+			})
+		}, fencing.Busy, "get stop get"},
 		"unproved": {false, func(_ *gceapi.Server, m *providers.Machine) { m.Expected = fencing.Expectation{} }, fencing.Ambiguous, "get"},
 		"unproved, and allowed": {false, func(_ *gceapi.Server, m *providers.Machine) {
 			m.Expected, m.AllowUnproved = fencing.Expectation{}, true

@@ -36,7 +36,8 @@ func TestFirstHourInTheCloud(t *testing.T) {
 		nodes[name], err = c.StartNode(ctx, controlplane.NodeOptions{Name: name, BootID: "boot-of-" + name, ProviderID: "aws:///" + awsZone + "/" + id, LeaseDuration: 12 * time.Second})
 		must(t, err)
 	}
-	g := cloudGuide(t, c, key)
+	g, _ := installationGuide(t, c, "amazon-ec2.md")
+	g.env = append(g.env, "AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
 
 	const look, role, deploy, watch, enable = "1. Generate the configuration", "2. Create an IAM role", "3. Deploy the controller", "4. Stop an instance", "5. Enable failover"
 	g.until(ctx, t, g.blocks[look][0], instanceOf(0), instanceOf(1))
@@ -65,19 +66,6 @@ func TestFirstHourInTheCloud(t *testing.T) {
 }
 
 func instanceOf(i int) string { return fmt.Sprintf("i-%017x", i+1) }
-
-// cloudGuide returns a guide for the page.
-func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
-	t.Helper()
-	root, err := controlplane.Root()
-	must(t, err)
-	laptop := newWorkstation(t, c)
-	binary, err := controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
-	must(t, err)
-	must(t, os.Symlink(binary, filepath.Join(laptop.dir, "bin", "nodefence")))
-	laptop.env = append(laptop.env, "AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
-	return &guide{shell: laptop, cluster: c, placeholders: strings.NewReplacer(" --watch", ""), blocks: shellBlocks(t, filepath.Join(root, "docs", "installation", "amazon-ec2.md"))}
-}
 
 // useLoopbackAPI points a configuration file to the mock EC2 API.
 func (g *guide) useLoopbackAPI(t *testing.T, configuration string, ec2 *ec2api.Server) {

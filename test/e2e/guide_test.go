@@ -33,6 +33,22 @@ type guide struct {
 	used []string
 }
 
+// installationGuide returns a guide for a page in docs/installation, and the page's text.
+func installationGuide(t *testing.T, c *controlplane.Cluster, name string) (*guide, string) {
+	t.Helper()
+	root, err := controlplane.Root()
+	must(t, err)
+	laptop := newWorkstation(t, c)
+	binary, err := controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
+	must(t, err)
+	must(t, os.Symlink(binary, filepath.Join(laptop.dir, "bin", "nodefence")))
+	page := filepath.Join(root, "docs", "installation", name)
+	text, err := os.ReadFile(page)
+	must(t, err)
+	// No pod runs here, so Helm must not wait for one.
+	return &guide{shell: laptop, cluster: c, placeholders: strings.NewReplacer(" --watch", "", " --wait", ""), blocks: shellBlocks(t, page)}, string(text)
+}
+
 // block returns the i-th block of a step, with its placeholders replaced.
 func (g *guide) block(t *testing.T, step string, i int) string {
 	t.Helper()

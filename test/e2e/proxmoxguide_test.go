@@ -1,0 +1,76 @@
+//go:build integration
+
+package e2e
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/lab/pveapi"
+)
+
+// TestProxmoxGuide runs the commands in docs/installation/proxmox.md on a real control plane, with three mock Proxmox VE
+// hosts on loopback. It changes the mock instead of running pveum and qm.
+func TestProxmoxGuide(t *testing.T) {
+	t.Parallel()
+	ctx, c := bareCluster(t, 15*time.Minute, controlplane.Options{NodeMonitorGracePeriod: 20 * time.Second, NodeMonitorPeriod: time.Second})
+	g, page := installationGuide(t, c, "proxmox.md")
+	pve := pveapi.Start(pveapi.Token{ID: "nodefence@pve!fence", Secret: "SECRET", ReadOnly: true})
+	t.Cleanup(pve.Close)
+	start := func(vm pveapi.VM) *controlplane.NodeAgent {
+		pve.Put(vm)
+		node, err := c.StartNode(ctx, controlplane.NodeOptions{Name: vm.Name, SystemUUID: vm.UUID, BootID: uuid.NewString(), LeaseDuration: 12 * time.Second})
+		must(t, err)
+		return node
+	}
+	reachable := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://")}
+	var vm pveapi.VM // The last machine is the one that fails.
+	var node *controlplane.NodeAgent
+	for i := 1; i <= 3; i++ {
+		host := httptest.NewTLSServer(pve)
+		t.Cleanup(host.Close)
+		reachable = append(reachable, host.Listener.Addr().String())
+		page = strings.ReplaceAll(page, fmt.Sprint("10.0.0.1", i), reachable[i])
+		vm = pveapi.VM{ID: 100 + i, Name: fmt.Sprint("node-", i), Node: fmt.Sprint("pve-", i), UUID: uuid.NewString(), Uptime: 3600, Status: "running"}
+		node = start(vm)
+	}
+	g.network = isolatedNetwork(t, reachable...)
+	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
+		_, block, _ := strings.Cut(page, "```"+language+"\n")
+		block, _, _ = strings.Cut(block, "```")
+		must(t, os.WriteFile(filepath.Join(g.dir, file), []byte(block), 0o600))
+	}
+	g.until(ctx, t, "kubectl get nodes", "node-1", "node-2", "node-3")
+	g.run(ctx, t, "kubectl label nodes --all node-role.kubernetes.io/control-plane=")
+	must(t, c.CreateStatefulSet(ctx, "default", "db", vm.Name))
+	_, err := c.WaitRunning(ctx, "default", "db-0", "")
+	must(t, err)
+
+	g.runInTerminal(ctx, t, g.block(t, "2. Generate the values", 0), "yes\n")
+	g.step(ctx, t, "3. Deploy the controller", 0)
+	defer g.controller(ctx, t)()
+	g.until(ctx, t, "kubectl wait fencingmachines --all --for=condition=Fenceable", "node-1 condition met", "node-2 condition met", "node-3 condition met")
+
+	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Confirm/' values.yaml")
+	g.step(ctx, t, "4. Test a failover", 0)
+	g.mount(ctx, t)
+	g.until(ctx, t, "kubectl get fencingmachine "+vm.Name, "Confirm")
+	node.Kill()
+	stopped := vm
+	stopped.Status, stopped.Uptime = "stopped", 0
+	pve.Put(stopped)
+	g.until(ctx, t, "kubectl get fencingcases", vm.Name, "Tainted")
+	_, err = c.WaitRunning(ctx, "default", "db-0", vm.Name)
+	must(t, err)
+	vm.Uptime = 1
+	start(vm)
+	g.until(ctx, t, "kubectl get node "+vm.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
+}
