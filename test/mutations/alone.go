@@ -10,8 +10,8 @@ import (
 
 // aloneSuites pass each of Decide's actions to Check. The scenarios also know the machine's true state.
 var aloneSuites = []suite{
-	{"scenarios", []string{"./fencing", "-run", "^TestScenarios$", "-failfast=false"}},
-	{"property-based tests", []string{"./fencing", "-run", "^TestRandomEventSequences$", "-rapid.shrinktime=0", "-rapid.nofailfile"}},
+	{"scenarios", []string{"./fencing", "-test.run", "^TestScenarios$", "-test.failfast=false"}},
+	{"property-based tests", []string{"./fencing", "-test.run", "^TestRandomEventSequences$", "-rapid.shrinktime=0", "-rapid.nofailfile"}},
 }
 
 var (
@@ -21,22 +21,34 @@ var (
 	harm = regexp.MustCompile(`(?m)^\s*\+.* WRONG +(.*)`)
 )
 
-// inDecideAlone disables each rule that both Decide and Check implement in Decide only. It returns an error unless Check
-// then refuses an action, and no scenario breaks a safety rule.
-func inDecideAlone(ctx context.Context, dir string, chosen *regexp.Regexp) error {
-	fmt.Println("| Rule | Disabled in Decide | Result |\n|---|---|---|")
-	var failed []string
-	for _, m := range mutations {
+// decideHalves returns the mutations that edit both Decide and Check, without their edits to Check.
+func decideHalves(list []mutation) (halves []mutation) {
+	for _, m := range list {
 		edits := slices.DeleteFunc(slices.Clone(m.edits), func(e edit) bool { return strings.HasPrefix(e.file, "fencing/check") })
-		if len(edits) == 0 || len(edits) == len(m.edits) || !chosen.MatchString(m.rule+" "+m.what) {
-			continue
+		if len(edits) > 0 && len(edits) < len(m.edits) {
+			halves = append(halves, mutation{m.rule, m.what, edits})
 		}
-		result, stopped, err := tryAlone(ctx, dir, edits)
+	}
+	return halves
+}
+
+// inDecideAlone returns an error unless, for each mutant, Check refuses an action, and no scenario breaks a safety rule.
+func inDecideAlone(ctx context.Context, unmutated build, halves []mutant) error {
+	if len(halves) == 0 {
+		return nil
+	}
+	if err := checkBaseline(ctx, unmutated, aloneSuites); err != nil {
+		return err
+	}
+	fmt.Println("\n| Rule | Disabled in Decide | Result |\n|---|---|---|")
+	var failed []string
+	for _, m := range halves {
+		result, stopped, err := m.tryAlone(ctx)
 		if err != nil {
-			result = err.Error()
+			return fmt.Errorf("%s: %w", m.name(), err)
 		}
 		if !stopped {
-			failed = append(failed, m.rule+" "+m.what)
+			failed = append(failed, m.name())
 		}
 		fmt.Printf("| %s | %s | %s |\n", m.rule, m.what, result)
 	}
@@ -46,22 +58,17 @@ func inDecideAlone(ctx context.Context, dir string, chosen *regexp.Regexp) error
 	return nil
 }
 
-func tryAlone(ctx context.Context, dir string, edits []edit) (result string, stopped bool, err error) {
-	undo, err := plant(dir, edits)
-	defer undo()
-	if err != nil {
-		return "", false, err
-	}
+func (m mutant) tryAlone(ctx context.Context) (result string, stopped bool, _ error) {
 	for _, s := range aloneSuites {
-		_, out, err := output(ctx, dir, s)
+		_, out, err := m.test(ctx, s)
 		if err != nil {
 			return "", false, err
 		}
-		if m := harm.FindSubmatch(out); m != nil {
-			return fmt.Sprintf("**violation of %s**", m[1]), false, nil
+		if found := harm.FindSubmatch(out); found != nil {
+			return fmt.Sprintf("**violation of %s**", found[1]), false, nil
 		}
-		if m := refusal.FindSubmatch(out); m != nil {
-			return fmt.Sprintf("Check refuses %s under %s", m[1], m[2]), true, nil
+		if found := refusal.FindSubmatch(out); found != nil {
+			return fmt.Sprintf("Check refuses %s under %s", found[1], found[2]), true, nil
 		}
 	}
 	return "**Check refuses nothing**", false, nil

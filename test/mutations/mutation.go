@@ -7,6 +7,8 @@ type mutation struct {
 	edits      []edit
 }
 
+func (m mutation) name() string { return m.rule + " " + m.what }
+
 // edit replaces old with new in a file, which must contain old exactly once.
 type edit struct{ file, old, new string }
 

@@ -19,7 +19,7 @@ func recordedTests(dir string) (map[string]suite, error) {
 	if err != nil {
 		return nil, err
 	}
-	sources, err := testSources(dir)
+	texts, err := testSources(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -30,12 +30,11 @@ func recordedTests(dir string) (map[string]suite, error) {
 		if i < 0 {
 			continue
 		}
-		// Linking the suite's other packages would take longer than running the test.
 		args := slices.DeleteFunc(slices.Clone(suites[i].args), func(arg string) bool {
-			return isPackage(arg) && !bytes.Contains(sources[arg], []byte("\nfunc "+testName+"("))
+			return isPackage(arg) && !bytes.Contains(texts[arg], []byte("\nfunc "+testName+"("))
 		})
 		if slices.ContainsFunc(args, isPackage) {
-			recorded[rule+" "+check] = suite{suiteName, append(args, "-run", "^"+testName+"$")}
+			recorded[rule+" "+check] = suite{suiteName, append(args, "-test.run", "^"+testName+"$")}
 		}
 	}
 	return recorded, nil
@@ -45,10 +44,10 @@ func isPackage(arg string) bool { return strings.HasPrefix(arg, "./") }
 
 // testSources returns the concatenated test files of each package in the suites.
 func testSources(dir string) (map[string][]byte, error) {
-	sources := map[string][]byte{}
+	texts := map[string][]byte{}
 	for _, s := range suites {
 		for _, arg := range s.args {
-			if !isPackage(arg) || sources[arg] != nil {
+			if !isPackage(arg) || texts[arg] != nil {
 				continue
 			}
 			files, err := filepath.Glob(filepath.Join(dir, arg, "*_test.go"))
@@ -60,9 +59,9 @@ func testSources(dir string) (map[string][]byte, error) {
 				if err != nil {
 					return nil, err
 				}
-				sources[arg] = append(sources[arg], body...)
+				texts[arg] = append(texts[arg], body...)
 			}
 		}
 	}
-	return sources, nil
+	return texts, nil
 }

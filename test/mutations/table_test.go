@@ -1,9 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/nodefence/nodefence/test/controlplane"
@@ -17,15 +14,8 @@ func TestTableIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range mutations {
-		for _, e := range m.edits {
-			body, err := os.ReadFile(filepath.Join(root, e.file))
-			if err != nil {
-				t.Errorf("%s, %s: %v", m.rule, m.what, err)
-				continue
-			}
-			if n := bytes.Count(body, []byte(e.old)); n != 1 {
-				t.Errorf("%s, %s: %s has %d matches for %q, want 1", m.rule, m.what, e.file, n, e.old)
-			}
+		if _, err := edited(root, m.edits); err != nil {
+			t.Errorf("%s: %v", m.name(), err)
 		}
 	}
 }
@@ -42,7 +32,7 @@ func TestEveryMutationHasAResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range mutations {
-		name := m.rule + " " + m.what
+		name := m.name()
 		if _, ok := recorded[name]; !ok {
 			t.Errorf("results.md names no existing test; add the row from: go run ./test/mutations -only %q", name)
 		}
