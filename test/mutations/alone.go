@@ -10,29 +10,49 @@ import (
 
 // aloneSuites pass each of Decide's actions to Check. The scenarios also know the machine's true state.
 var aloneSuites = []suite{
-	{"scenarios", []string{"./fencing", "-test.run", "^TestScenarios$", "-test.failfast=false"}},
+	{"scenarios", []string{"./fencing", "-test.run", "^(TestScenarios|TestObstacles)$", "-test.failfast=false"}},
 	{"property-based tests", []string{"./fencing", "-test.run", "^TestRandomEventSequences$", "-rapid.shrinktime=0", "-rapid.nofailfile"}},
 }
 
 var (
 	// refusal matches an action that Check refuses only because of the mutation, and the rule that it cites.
 	refusal = regexp.MustCompile(`(?m)(?:^\s*\+.* refused|Check refuses) (\w+)[^:]*: \[?(S\d+)`)
-	// harm matches a new violation of a safety rule in a scenario's transcript.
-	harm = regexp.MustCompile(`(?m)^\s*\+.* WRONG +(.*)`)
+	// harm matches a new violation of a safety rule.
+	harm = regexp.MustCompile(`(?m)(?:^\s*\+.* WRONG|Decide and Check permit) +(.*)`)
+	// aboutAlerts matches the violations that are a false or missing alert. Check guards only actions.
+	aboutAlerts = regexp.MustCompile(`^S(11|14|16|18):`)
 )
 
-// decideHalves returns the mutations that edit both Decide and Check, without their edits to Check.
+// alsoInCheck names the mutations that edit only Decide, although Check has the rule too.
+var alsoInCheck = []string{
+	"S1 every failure except a rate limit requires the long proof window",
+	"S2 a lost request needs an answer within 10 s",
+	"S2 a lost request needs a recent answer before it",
+	"S2 a lost request is not excused if its retry gets an error response",
+	"S5 the wait for a boot starts again after an outage",
+	"S6 each failure domain has its own budget",
+	"S6 Ready nodes that are still tainted count against maxUnhealthy",
+	"S10 the taint stays until ceph-csi's cooldown ends",
+	"S11 a blocklisted node stays tainted until it reboots",
+	"S11 a live agent vetoes an Off",
+	"S11 a live agent vetoes a confirmation",
+	"S19 a storage fence must cover all workloads",
+	"S19 the storage fence is lifted before the taint is removed",
+	"S19 another machine's boot lifts no fence",
+}
+
+// decideHalves returns the mutations of rules that both Decide and Check implement, without their edits to Check.
 func decideHalves(list []mutation) (halves []mutation) {
 	for _, m := range list {
 		edits := slices.DeleteFunc(slices.Clone(m.edits), func(e edit) bool { return strings.HasPrefix(e.file, "fencing/check") })
-		if len(edits) > 0 && len(edits) < len(m.edits) {
+		if len(edits) > 0 && len(edits) < len(m.edits) || slices.Contains(alsoInCheck, m.name()) {
 			halves = append(halves, mutation{m.rule, m.what, edits})
 		}
 	}
 	return halves
 }
 
-// inDecideAlone returns an error unless, for each mutant, Check refuses an action, and no scenario breaks a safety rule.
+// inDecideAlone returns an error unless, for each mutant, Check refuses an action, and no unsafe action gets through.
 func inDecideAlone(ctx context.Context, unmutated build, halves []mutant) error {
 	if len(halves) == 0 {
 		return nil
@@ -64,8 +84,10 @@ func (m mutant) tryAlone(ctx context.Context) (result string, stopped bool, _ er
 		if err != nil {
 			return "", false, err
 		}
-		if found := harm.FindSubmatch(out); found != nil {
-			return fmt.Sprintf("**violation of %s**", found[1]), false, nil
+		for _, found := range harm.FindAllSubmatch(out, -1) {
+			if !aboutAlerts.Match(found[1]) {
+				return fmt.Sprintf("**%s**", found[1]), false, nil
+			}
 		}
 		if found := refusal.FindSubmatch(out); found != nil {
 			return fmt.Sprintf("Check refuses %s under %s", found[1], found[2]), true, nil

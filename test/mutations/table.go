@@ -50,7 +50,7 @@ var ofOne = []mutation{
 		{"fencing/check_path.go", "up > 0 && up < bmcWarmUp", "false"},
 	}},
 	{"S2", "an On reading with an unproved identity blocks the proof", []edit{
-		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},
+		{"fencing/evidence_source.go", "!s.Supply && e.Match != IdentityMismatch", "!s.Supply && e.Match == IdentityProved"},
 		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(inconclusive || !k.identityAccepted(other, match) ||"},
 	}},
 	{"S3", "an address that two Nodes share requires a proved identity", []edit{
@@ -71,6 +71,7 @@ var ofOne = []mutation{
 	}},
 	{"S2", "a failed reading does not count as Off", []edit{
 		{"fencing/evidence_reading.go", "!r.Failed() && ", ""},
+		{streakFile, "answered, _ := w.lastPowerReading()", "answered := last"},
 		{proofFile, "e.Power == Off && e.Failure.Kind == NoFailure &&", "e.Power == Off &&"},
 		{verdictFile, "if !e.Failed() && (e.Power != Unknown ||", "if (e.Power != Unknown ||"},
 	}},
@@ -83,6 +84,7 @@ var ofOne = []mutation{
 		{"fencing/evidence_reading.go", " && r.Hints.Conflict == \"\"", ""},
 		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
+		{"fencing/evidence_source.go", " || e.Hints.Conflict != \"\"", ""},
 	}},
 	{"S2", "providers that disagree block the proof", []edit{
 		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
@@ -177,7 +179,7 @@ var ofOne = []mutation{
 		{checkOnFile, "k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt),", "k.require(true || w == nil || shown > 0,"},
 	}},
 	{"S5", "a power-on waits until the workloads have left", []edit{
-		{"fencing/decide_tainted.go", "	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():\n\t\td.holdWhileStuck()\n", ""},
+		{"fencing/decide_tainted.go", "d.holdWhileStuck()", "d.considerPowerOn(); d.holdWhileStuck()"},
 		{powerOnFile, "&& d.o.Workloads.Gone() ", ""},
 		{checkOnFile, "k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true || t.EvacuatedAt.IsZero(),"},
 	}},
@@ -241,7 +243,7 @@ var ofOne = []mutation{
 		{checkFile, "k.require(ready >= k.p.StableFor,", "k.require(true,"},
 	}},
 	{"S10", "the node must have rebooted before the taint is removed", []edit{
-		{recoveryFile, "return d.c.boot() != \"\" && d.o.Node.BootID != \"\" && d.c.boot() != d.o.Node.BootID", "return true"},
+		{recoveryFile, " && d.c.proof().rules().obsolete(d)", ""},
 		{checkFile, "k.require(k.c.BootID != \"\" && n.BootID != \"\" && n.BootID != k.c.boot(),", "k.require(true,"},
 	}},
 	{"S10", "the workloads must have left before the taint is removed", []edit{
@@ -349,7 +351,7 @@ var ofOne = []mutation{
 		{"fencing/check_requests.go", `k.require(k.p.Mode != Observe, "S5",`, `k.require(true, "S5",`},
 	}},
 	{"S15", "a Node is deleted only after its workloads have left", []edit{
-		{"fencing/decide_tainted.go", "case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():", "case false:"},
+		{"fencing/decide_tainted.go", "d.holdWhileStuck()", "d.considerDeletion(); d.holdWhileStuck()"},
 		{"fencing/decide_retire.go", "if !d.o.Workloads.Gone() || !d.o.Node.NotReady() {", "if !d.o.Node.NotReady() {"},
 		{checkRequestsFile, "k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true,"},
 	}},

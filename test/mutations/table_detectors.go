@@ -4,6 +4,7 @@ package main
 var ofDetectors = []mutation{
 	{"S5", "a detector's request does not shorten the grace period of a rebooting machine", []edit{
 		{"fencing/decide_detector.go", "d.c.Verdict.Kind != Running || len", "len"},
+		{bootWaitFile, "d.c.RestartedAt.Add(d.p.PowerOffAfter)", "d.c.RestartedAt.Add(d.powerOffAfter())"},
 		{"fencing/check_guards.go", "return asks && k.c.Verdict.Kind == Running", "return asks"},
 	}},
 	{"S5", "a detector's request from before the case does not skip the grace period", []edit{

@@ -18,10 +18,12 @@ var ofMany = []mutation{
 	}},
 	{"S6", "too many unresponsive nodes in the cluster are a storm", []edit{
 		{stormFile, "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit && false {"},
+		{budgetFile, "case unhealthy > maxUnhealthy:", "case false:"},
 		{checkBudgetFile, "k.require(withinLimit(cl.Counts,", "k.require(true || withinLimit(cl.Counts,"},
 	}},
 	{"S6", "too many unresponsive nodes in a failure domain are a storm", []edit{
 		{stormFile, "cl.Domain.Name != \"\" && n > limit {", "cl.Domain.Name != \"\" && n > limit && false {"},
+		{budgetFile, "case unhealthy > maxUnhealthy:", "case false:"},
 		{checkBudgetFile, "if cl.Domain.Name == \"\" {", "if true {"},
 	}},
 	{"S6", "a cooldown follows a storm", []edit{
@@ -70,6 +72,7 @@ var ofMany = []mutation{
 	}},
 	{"S6", "a path that reported Off while the node was healthy is not trusted", []edit{
 		{neighboursFile, "case !wrong.IsZero():", "case false:"},
+		{"fencing/evidence_history.go", "w.WrongSince = h.OffSince\n\t\tw.endStreak()", "w.WrongSince = h.OffSince"},
 		{proofFile, "lacks.require(wrong.IsZero(),", "lacks.require(true || wrong.IsZero(),"},
 	}},
 	{"S6", "a contradiction from before the case counts", []edit{

@@ -23,6 +23,11 @@ var ofStorage = []mutation{
 	{"S19", "the client addresses are incomplete without the earlier reports of the boot", []edit{{addressesFile, "union(cidrs, r.cidrs)", "r.cidrs"}}},
 	{"S19", "a BMC that responds with an error causes no storage fence", []edit{{storageFenceFile, `(s.Host == "" || `, "(true || "}, {storageCheckFile, `k.require(s.Host == "" || `, "k.require(true || "}}},
 	{"S19", "a single Off reading does not lift a storage fence", []edit{{storageVerdictFile, "c.State == Tainted && c.Taint.Proof == ProofStorageFenced", "false"}}},
+	{"S19", "lifting a storage fence before a reboot requires a proof", []edit{
+		{storageVerdictFile, "c.State == Tainted && c.Taint.Proof == ProofStorageFenced", "false"},
+		{storageLiftFile, "v := d.verdictForDeletion();", "v := d.c.Verdict;"},
+		{storageCheckFile, "k.requireProof()", ""},
+	}},
 	{"S11", "an Off proof lifts a storage fence only once the node is NotReady", []edit{{storageLiftFile, "case d.o.Node.Ready == ReadyTrue:", "case false:"}}},
 	{"S19", "the storage fence is lifted before the taint is removed", []edit{{storageLiftFile, "if r.Stands() || r.blockedByDriver()", "if r.blockedByDriver()"}}},
 	{"S19", "a storage fence that is lifted early is a contradiction", []edit{{storageVerdictFile, "intended.Seen && (", "false && ("}}},

@@ -31,6 +31,11 @@ func TestEveryMutationHasAResult(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, name := range alsoInCheck {
+		if _, ok := recorded[name]; !ok {
+			t.Errorf("alsoInCheck names %q, which is not a mutation", name)
+		}
+	}
 	for _, m := range mutations {
 		name := m.name()
 		if _, ok := recorded[name]; !ok {
