@@ -35,7 +35,7 @@ func TestInterrupted(t *testing.T) {
 		{"demo during a scenario", "demo", realDemo, "node-1 loses power", syscall.SIGTERM},
 		{"demo killed during a scenario", "demo", realDemo, "node-1 loses power", syscall.SIGKILL},
 		{"embedded demo during a scenario", "demo", nil, "node-1 loses power", syscall.SIGINT},
-		{"tests", "runtests", []string{"./test/controlplane"}, "Compiling the tests", syscall.SIGINT},
+		{"tests", "runtests", nil, "Compiling the tests", syscall.SIGINT},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			interrupt(t, c.command, c.args, c.when, c.signal)
