@@ -57,7 +57,7 @@ func checkInstalled(t *testing.T, binary string, want buildInfo) {
 		}
 	}
 	out := output(t, "../..", []string{"NODEFENCE_TEST_BUILT=" + binary},
-		"go", "test", "./test/e2e", "-vet=off", "-v", "-count=1", "-timeout=60m", "-run=^TestFastLane$")
+		"go", "test", "-tags=integration", "./test/e2e", "-vet=off", "-v", "-count=1", "-timeout=60m", "-run=^TestFastLane$")
 	if !strings.Contains(out, "--- PASS: TestFastLane") {
 		t.Errorf("the failover did not run:\n%s", out)
 	}
