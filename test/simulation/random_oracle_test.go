@@ -76,6 +76,8 @@ type caseView struct {
 	exactHold string
 	// proved is set while the machine is proved off.
 	proved bool
+	// provedByProvider is set while the verdict is ProvedOff.
+	provedByProvider bool
 }
 
 // nodeView is the last observed state of a Node, with the start of each condition that has a time limit.
@@ -99,6 +101,8 @@ type nodeView struct {
 	// which it has been down without an alert.
 	recordedSince, podRemovedAt, downSince time.Time
 	recorded                               bool
+	// provedOff is set from a provider's proof until the next heartbeat or the end of the case.
+	provedOff bool
 }
 
 // checkRules checks the safety rules. It runs every second.
@@ -176,6 +180,8 @@ func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView
 	v.exactHold, _, _ = unstructured.NestedString(u.Object, "status", "hold", "exactReason")
 	v.exactHold = cmp.Or(v.exactHold, v.hold)
 	v.proved = has(u, "provedOffAt")
+	reason, _, _ := unstructured.NestedString(u.Object, "status", "verdict", "reason")
+	v.provedByProvider = reason == string(fencing.ReasonProvedOff)
 	if old != nil && old.state == v.state && old.hold == v.hold {
 		v.since = old.since
 	}
@@ -424,12 +430,28 @@ func (c *chaos) checkCase(v *caseView) {
 	})
 	reported := inOutage || len(c.eventsOf("FencingCase", v.name, v.exactHold)) > 0
 	if v.hold == string(fencing.ReasonStorm) {
-		began, ended := c.stormEvents(fencing.ReasonStorm), c.stormEvents(fencing.ReasonStormOver)
-		reported = len(began) > 0 && (len(ended) == 0 || ended[len(ended)-1].at.Before(began[len(began)-1].at) || time.Since(ended[len(ended)-1].at) < finalCheckBound)
+		reported = c.stormReported()
 	}
 	if !reported {
 		c.violateFor(v.node, "S14: case %s has been held for %s since %s, want an Event that reports it", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
+}
+
+// stormReported reports whether a storm has been announced and has not ended, or only just. It goes by the order of the
+// Events, because one storm can end and the next begin at the same virtual time.
+func (c *chaos) stormReported() (reported bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.events {
+		switch {
+		case e.kind != "Namespace":
+		case e.reason == string(fencing.ReasonStorm):
+			reported = true
+		case e.reason == string(fencing.ReasonStormOver) && time.Since(e.at) >= finalCheckBound:
+			reported = false
+		}
+	}
+	return reported
 }
 
 // checkDistrust checks that a distrusted BMC really reported a running machine as off (S11).
@@ -685,9 +707,11 @@ func (c *chaos) checkWorkloads(h *host) {
 	s := &h.seen
 	v := c.openCase(h.node)
 	present := c.hasPod("db-" + h.node)
+	// S18 ends with the proof. If that rested on a long false Off, the On after it looks like the return of the power.
+	s.provedOff = v != nil && !h.k.running && (s.provedOff || v.provedByProvider)
 	// checkSplitBrainAlert covers workloads that leave under nodefence's own taint.
 	switch {
-	case v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.bootIsRunning():
+	case v == nil || v.proved || s.provedOff || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.bootIsRunning():
 		s.recordedSince, s.podRemovedAt = time.Time{}, time.Time{}
 	case present:
 		s.recordedSince = since(s.recordedSince, true)
