@@ -22,9 +22,9 @@ const (
 	// slowElectionAfter applies instead if no request fails. After an outage, a restarted replica must first fill its caches,
 	// and then wait for the Lease to expire.
 	slowElectionAfter = 2 * noLeaderAfter
-	// A replica that is stopped during its warning looks for a leader for up to lastSearchTime. The rest of exitTime, which
-	// fits into the pod's grace period, is for the resolution. That may have to wait for a request that is still connecting.
-	lastSearchTime, exitTime = 8 * time.Second, 11 * time.Second
+	// A replica that is stopped during its warning looks for a leader for lastSearchTime, and allows resolutionTime for the
+	// delivery. Both fit into the pod's grace period.
+	lastSearchTime, resolutionTime = 8 * time.Second, 3 * time.Second
 )
 
 // ErrWatchContinues is the cause with which to cancel WatchLeader if the process will call it again.
@@ -80,12 +80,8 @@ func (n *Notifier) WatchLeader(ctx context.Context, replica string, renewed func
 		}
 		alert.maintain(now)
 	}
-	stopped := n.s.Now()
 	if !s.warned.IsZero() && !errors.Is(context.Cause(ctx), ErrWatchContinues) {
 		alert.resolveBeforeExit(ctx, func() bool { return renewed().After(s.seen) }, obstacle)
-	}
-	if alert.raised && alert.last.Over {
-		time.Sleep(exitTime - n.s.Now().Sub(earliest(stopped, alert.last.Entry.At)))
 	}
 }
 
@@ -170,6 +166,9 @@ func (a *leaderAlert) maintain(now time.Time) {
 func (a *leaderAlert) close() {
 	if a.sender == nil {
 		return
+	}
+	if a.raised && a.last.Over {
+		time.Sleep(resolutionTime - a.of.s.Now().Sub(a.last.Entry.At))
 	}
 	a.stop()
 	a.sender = nil

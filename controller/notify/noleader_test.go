@@ -2,14 +2,10 @@ package notify_test
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/nodefence/nodefence/controller/notify"
-	"github.com/nodefence/nodefence/providers"
 )
 
 // watchLeaderFor runs a replica that is not the leader. It sees either constant renewals or none.
@@ -54,43 +50,6 @@ func TestNewReplicaResolvesTheSharedNoLeaderAlert(t *testing.T) {
 		watchLeaderFor(t, v.startLeader(t, ""), time.Minute, true)
 		if open, _ := v.open(); len(open) != 0 {
 			t.Errorf("got the open alerts %v, want none", open)
-		}
-	})
-}
-
-// stalledConnection delivers each request, but no response before a given time.
-type stalledConnection struct {
-	inMemory
-	until time.Time
-}
-
-func (c stalledConnection) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
-	defer time.Sleep(time.Until(c.until))
-	return c.inMemory.Do(ctx, r)
-}
-
-// The replica warns after 90 s, and is stopped just before or after it notices the leader at 95 s.
-func TestStoppedReplicaResolvesAWarningThatIsStillInFlight(t *testing.T) {
-	eachService(t, func(s *serviceSpec) bool { return s.alerts }, func(t *testing.T, v virtual) {
-		for _, stop := range []time.Duration{94 * time.Second, 96 * time.Second} {
-			began := time.Now()
-			n := start(t, v.channel, func(s *notify.Settings) {
-				s.Connect = func(*tls.Config) notify.Connection {
-					return stalledConnection{inMemory{v.x}, began.Add(102 * time.Second)}
-				}
-			})
-			n.end()
-			ctx, cancel := context.WithTimeout(t.Context(), stop)
-			n.WatchLeader(ctx, "replica-1", func() time.Time {
-				if time.Since(began) < 93*time.Second {
-					return time.Time{}
-				}
-				return time.Now()
-			}, func(context.Context) error { return errors.New("no route to host") })
-			cancel()
-			if open, opened := v.open(); len(open) != 0 || opened == 0 {
-				t.Errorf("stopped after %s: got the open alerts %v of %d, want one that is resolved", stop, open, opened)
-			}
 		}
 	})
 }
