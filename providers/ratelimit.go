@@ -39,7 +39,7 @@ func (b *Budget) Take(ctx context.Context, name string) error {
 		patience = max(patience, time.Until(deadline))
 	}
 	for limit := time.Now().Add(patience); ; {
-		token, delay := b.reserve(name)
+		token, delay := b.reserve(name, limit)
 		err := awaitBudget(ctx, delay, limit)
 		switch {
 		case err != nil:
@@ -75,8 +75,8 @@ func awaitBudget(ctx context.Context, delay time.Duration, limit time.Time) erro
 }
 
 // reserve returns a token and the time until it is valid. During a pause it returns no token and the rest of the
-// pause, so that the waiting requests are paced when it ends.
-func (b *Budget) reserve(name string) (*rate.Reservation, time.Duration) {
+// pause, so that the waiting requests are paced when it ends. Nor does it return a token that would become valid after limit.
+func (b *Budget) reserve(name string, limit time.Time) (*rate.Reservation, time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.account(name)
@@ -84,7 +84,12 @@ func (b *Budget) reserve(name string) (*rate.Reservation, time.Duration) {
 		return nil, pause
 	}
 	token := a.calls.Reserve()
-	return token, token.Delay()
+	delay := token.Delay()
+	if delay > time.Until(limit) {
+		token.Cancel() // This needs the lock, because the limiter refunds only its latest reservation.
+		return nil, delay
+	}
+	return token, delay
 }
 
 func (b *Budget) paused(name string) bool {

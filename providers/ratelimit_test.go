@@ -3,6 +3,8 @@ package providers_test
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,6 +58,31 @@ func TestBudgetExhausted(t *testing.T) {
 		defer cancel()
 		if err := b.Take(ctx, "a"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("past the deadline: got %v, want DeadlineExceeded", err)
+		}
+	})
+}
+
+// In a large outage, many readings are rejected at the same time. If each cost a token, none would be sent again.
+func TestRejectedRequestsUseNoBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &providers.Budget{PerSecond: 0.125, Burst: 1}
+		for round := range 10 {
+			var callers sync.WaitGroup
+			var admitted atomic.Int32
+			for range 50 {
+				callers.Go(func() {
+					for range 200 {
+						if b.Take(t.Context(), "a") == nil {
+							admitted.Add(1)
+						}
+					}
+				})
+			}
+			callers.Wait()
+			if got := admitted.Load(); got != 1 {
+				t.Fatalf("round %d: got %d requests, want 1", round, got)
+			}
+			time.Sleep(8 * time.Second)
 		}
 	})
 }

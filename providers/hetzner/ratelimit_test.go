@@ -65,8 +65,8 @@ func TestRobotOutage(t *testing.T) {
 		}
 		cases.Wait()
 	})
-	if h.Throttled() > 0 || len(h.Calls()) < 300 { // The count depends on the order in which the goroutines run.
-		t.Errorf("Robot rejected %d of %d requests, want 0 of at least 300", h.Throttled(), len(h.Calls()))
+	if h.Throttled() > 0 || len(h.Calls()) < 400 {
+		t.Errorf("Robot rejected %d of %d requests, want 0 of at least 400", h.Throttled(), len(h.Calls()))
 	}
 }
 
