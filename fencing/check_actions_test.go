@@ -36,6 +36,7 @@ func TestCheckCrashDump(t *testing.T) {
 			t.Errorf("wait %s: got the violations %v, want allowed = %t", wait, got, allowed)
 		}
 	}
+	p.DumpWait = time.Hour
 	o.Node.DumpSeenAt = o.Now.Add(-p.PowerOffAfter - 30*time.Second)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
 		t.Errorf("an old crash dump message: got the violations %v, want none", got)
