@@ -55,6 +55,7 @@ func (w *worker) syncAlerts(ctx context.Context) {
 	backoff := retries()
 	for {
 		var err error
+		generation := w.generation.Load()
 		alerts := w.wantedAlerts(w.s.Now())
 		if failing, _ := w.health.get(); len(alerts) > 0 || failing != nil {
 			err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
@@ -68,6 +69,7 @@ func (w *worker) syncAlerts(ctx context.Context) {
 			continue
 		}
 		w.markFired(alerts)
+		w.synced.Store(generation)
 		backoff = retries()
 		select {
 		case <-ctx.Done():

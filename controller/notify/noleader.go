@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/fencing"
@@ -22,9 +23,10 @@ const (
 	// slowElectionAfter applies instead if no request fails. After an outage, a restarted replica must first fill its caches,
 	// and then wait for the Lease to expire.
 	slowElectionAfter = 2 * noLeaderAfter
-	// A replica that is stopped during its warning looks for a leader for lastSearchTime, and allows resolutionTime for the
-	// delivery. Both fit into the pod's grace period.
-	lastSearchTime, resolutionTime = 8 * time.Second, 3 * time.Second
+	// A replica that is stopped during its warning looks for a leader for up to lastSearchTime. It may use the rest of
+	// exitTime, which fits into the pod's grace period, to deliver the resolution.
+	lastSearchTime, exitTime = 8 * time.Second, 11 * time.Second
+	deliveryCheckEvery       = 100 * time.Millisecond
 )
 
 // ErrWatchContinues is the cause with which to cancel WatchLeader if the process will call it again.
@@ -80,9 +82,11 @@ func (n *Notifier) WatchLeader(ctx context.Context, replica string, renewed func
 		}
 		alert.maintain(now)
 	}
+	stopped := n.s.Now()
 	if !s.warned.IsZero() && !errors.Is(context.Cause(ctx), ErrWatchContinues) {
 		alert.resolveBeforeExit(ctx, func() bool { return renewed().After(s.seen) }, obstacle)
 	}
+	alert.awaitResolution(ctx, stopped)
 }
 
 // resolveBeforeExit resolves the warning if its cause is just ending. A replica that was cut off has usually been evicted, and
@@ -97,6 +101,18 @@ func (a *leaderAlert) resolveBeforeExit(ctx context.Context, renewed func() bool
 	if reached || renewed() {
 		a.tell(ctx, message.OfController(fencing.ReasonNoLeader, "", a.of.s.Now()), !renewed())
 	}
+}
+
+// awaitResolution delays the exit while a recent resolution is undelivered. After a partition, it may be queued behind the
+// warning, whose connection attempt succeeds only with its next retransmission.
+func (a *leaderAlert) awaitResolution(ctx context.Context, stopped time.Time) {
+	if a.sender == nil || !a.raised || !a.last.Over {
+		return
+	}
+	left := exitTime - a.of.s.Now().Sub(earliest(stopped, a.last.Entry.At))
+	_ = wait.PollUntilContextTimeout(context.WithoutCancel(ctx), deliveryCheckEvery, left, true, func(context.Context) (bool, error) {
+		return a.sender.delivered(), nil
+	})
 }
 
 // noLeaderNotice states only what the replica has observed, because it may merely be cut off from a working leader.
@@ -136,8 +152,8 @@ func (a *leaderAlert) open(ctx context.Context) {
 	s.Metrics, _ = NewMetrics(prometheus.NewRegistry()) // An empty registry has no conflicts.
 	a.sender = &Notifier{s: s}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	wait := a.sender.Begin(ctx)
-	a.stop = func() { cancel(); wait() }
+	ended := a.sender.Begin(ctx)
+	a.stop = func() { cancel(); ended() }
 }
 
 // channels returns the channels that want the warning, restricted to notices of its kind.
@@ -167,9 +183,6 @@ func (a *leaderAlert) close() {
 	if a.sender == nil {
 		return
 	}
-	if a.raised && a.last.Over {
-		time.Sleep(resolutionTime - a.of.s.Now().Sub(a.last.Entry.At))
-	}
 	a.stop()
 	a.sender = nil
 }
@@ -179,7 +192,7 @@ func (n *Notifier) delivered() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, w := range n.workers {
-		if failing, _ := w.health.get(); !w.queue.empty() || failing != nil && w.ch.Kind == config.Alertmanager {
+		if !w.queue.empty() || w.ch.Kind == config.Alertmanager && w.synced.Load() < w.generation.Load() {
 			return false
 		}
 	}

@@ -3,6 +3,7 @@ package notify_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -52,4 +53,57 @@ func TestNewReplicaResolvesTheSharedNoLeaderAlert(t *testing.T) {
 			t.Errorf("got the open alerts %v, want none", open)
 		}
 	})
+}
+
+// stalledTransport delivers each request, but no response before a given time.
+type stalledTransport struct {
+	inMemory
+	until time.Time
+}
+
+func (s stalledTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := s.inMemory.RoundTrip(r)
+	select {
+	case <-time.After(time.Until(s.until)):
+		return response, err
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+}
+
+// The replica warns after 90 s. A leader appears at 93 s, which a running replica notices at 95 s.
+func TestStoppedReplicaWaitsOnlyForAPendingResolution(t *testing.T) {
+	for _, c := range []struct {
+		name                    string
+		stop, response, exitsBy time.Duration
+		wantOpen                int
+	}{
+		{"prompt service", 94 * time.Second, 0, 95 * time.Second, 0},
+		{"warning in flight, leader not yet noticed", 94 * time.Second, 102 * time.Second, 103 * time.Second, 0},
+		{"warning in flight, leader noticed", 96 * time.Second, 102 * time.Second, 103 * time.Second, 0},
+		{"no response", 93 * time.Second, time.Hour, 104 * time.Second, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			eachService(t, func(s *serviceSpec) bool { return s.alerts }, func(t *testing.T, v virtual) {
+				began := time.Now()
+				http.DefaultTransport = stalledTransport{inMemory{v.x}, began.Add(c.response)}
+				n := start(t, v.channel, useDefaultTransport)
+				n.end()
+				ctx, cancel := context.WithTimeout(t.Context(), c.stop)
+				defer cancel()
+				n.WatchLeader(ctx, "replica-1", func() time.Time {
+					if time.Since(began) < 93*time.Second {
+						return time.Time{}
+					}
+					return time.Now()
+				}, func(context.Context) error { return errors.New("no route to host") })
+				if open, opened := v.open(); len(open) != c.wantOpen || opened == 0 {
+					t.Errorf("got the open alerts %v of %d, want %d of 1", open, opened, c.wantOpen)
+				}
+				if took := time.Since(began); took > c.exitsBy {
+					t.Errorf("the replica exited after %s, want at most %s", took, c.exitsBy)
+				}
+			})
+		})
+	}
 }

@@ -35,7 +35,9 @@ type worker struct {
 	conditions *conditions
 	*channelState
 	wakes chan struct{}
-	stop  context.CancelFunc
+	// generation counts the calls of wake, and synced is the last generation whose alerts Alertmanager has accepted.
+	generation, synced atomic.Uint64
+	stop               context.CancelFunc
 	// stopped is closed when run returns.
 	stopped chan struct{}
 	// removed is set if the worker must resolve its alerts before it stops.
@@ -70,7 +72,10 @@ func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
 	}}
 }
 
-func (w *worker) wake() { trySend(w.wakes) }
+func (w *worker) wake() {
+	w.generation.Add(1)
+	trySend(w.wakes)
+}
 
 // trySend puts an element into c unless it has one.
 func trySend(c chan<- struct{}) {
