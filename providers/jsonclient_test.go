@@ -52,3 +52,28 @@ func TestJSONClient(t *testing.T) {
 		}
 	}
 }
+
+// The daemon disables keep-alives in the default transport. A cloud's readings must not each need a TLS handshake.
+func TestJSONClientReusesConnections(t *testing.T) {
+	before := http.DefaultTransport
+	http.DefaultTransport = &http.Transport{DisableKeepAlives: true}
+	defer func() { http.DefaultTransport = before }()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Close {
+			t.Error("got a request with Connection: close, want a persistent connection")
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+	defer s.Close()
+	c := providers.NewJSONClient(nil)
+	defer c.CloseIdleConnections()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := c.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+}

@@ -20,7 +20,9 @@ import (
 const invalidLoginFault = `<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"><Body><Fault>` +
 	`<faultcode>ServerFaultCode</faultcode><detail><InvalidLoginFault xmlns="urn:vim25" xsi:type="InvalidLogin"/></detail></Fault></Body></Envelope>`
 
-func TestConformanceOfOldSessions(t *testing.T) {
+// inVirtualTime runs a test with a vCenter that has one running machine, and a driver that keeps its sessions.
+func inVirtualTime(t *testing.T, test func(*testing.T, *vcenter.Server, providers.Driver)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
 		defer network.Close()
@@ -36,6 +38,28 @@ func TestConformanceOfOldSessions(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer d.(io.Closer).Close()
+		test(t, s, d)
+	})
+}
+
+// If every login outlasts a reading, only the session of an earlier reading can succeed.
+func TestLateLoginServesTheNextReading(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, s *vcenter.Server, d providers.Driver) {
+		timeout := fencing.DefaultPolicy().ReadTimeout
+		read := func() fencing.Reading {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			return d.Read(ctx, node(s, uuid))
+		}
+		s.Intercept(onMethod("Login", drivertest.Delay[vcenter.Call](timeout+time.Second, nil)))
+		want(t, "during the login", read(), fencing.Unknown, fencing.TimedOut, "")
+		time.Sleep(5 * time.Second)
+		want(t, "after the login", read(), fencing.On, fencing.NoFailure, "")
+	})
+}
+
+func TestConformanceOfOldSessions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, s *vcenter.Server, d providers.Driver) {
 		check := func(when string, power fencing.PowerState, failure fencing.FailureKind, logins int) fencing.Access {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(t.Context(), fencing.DefaultPolicy().ReadTimeout)

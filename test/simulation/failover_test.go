@@ -281,6 +281,14 @@ func TestPodsOfADeadNodeAreNotReady(t *testing.T) {
 	}
 }
 
+func TestPodsAreMarkedBehindADeadWebhookThatFailsOpen(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.startWithReadyPods(initSettings).podWebhookTimeout.Store(int64(10 * time.Second))
+		w.crash("node-1")
+		w.await(2*time.Minute, "without Ready pods", func() bool { return w.countReadyPods("node-1") == 0 })
+	})
+}
+
 func TestPodsOfARunningMachineAreLeftToKubernetes(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.startWithReadyPods(initSettings)

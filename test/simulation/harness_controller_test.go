@@ -100,6 +100,8 @@ type process struct {
 	rejection atomic.Pointer[string]
 	// webhookTimeout is how long each of its writes of a Node waits for an admission webhook. A cancelled write is dropped.
 	webhookTimeout atomic.Int64
+	// podWebhookTimeout is the same for Pods.
+	podWebhookTimeout atomic.Int64
 }
 
 // ending is how a process ends at a call.
@@ -362,7 +364,8 @@ func (p *process) endSoon(calls int, how ending) {
 
 // delayCall delays a call by its latency. A cancelled call still arrives.
 func (p *process) delayCall(ctx context.Context, c call, arrive func()) error {
-	if wait := time.Duration(p.webhookTimeout.Load()); wait > 0 && c.resource == "nodes" && c.writes() {
+	webhooks := map[string]int64{"nodes": p.webhookTimeout.Load(), "pods": p.podWebhookTimeout.Load()}
+	if wait := time.Duration(webhooks[c.resource]); wait > 0 && c.writes() {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
