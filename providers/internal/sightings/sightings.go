@@ -43,8 +43,9 @@ func (l *Log[Machine]) Running(m Machine, run Run, lost []string, now time.Time)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	last, known := l.seen[m]
-	// Without an ID, a gap could hide a migration to a host that was then lost, and a restart on the first host.
-	if same := known && last.run == run && (run.ID != 0 || now.Sub(last.at) <= maxGap); len(lost) > 0 && !same {
+	// A gap could hide a migration to a host that was then lost, and a restart on the first host. After a reboot of that
+	// host, even the ID can be the same.
+	if same := known && last.run == run && now.Sub(last.at) <= maxGap; len(lost) > 0 && !same {
 		delete(l.seen, m)
 		return
 	}

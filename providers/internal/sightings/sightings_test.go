@@ -13,7 +13,7 @@ func TestOnlyAnUninterruptedRunRulesOutALostHost(t *testing.T) {
 	}{
 		"watched throughout":       {Run{Host: "a"}, Run{Host: "a"}, maxGap, true},
 		"a gap without a run's ID": {Run{Host: "a"}, Run{Host: "a"}, 2 * maxGap, false},
-		"a gap with the same ID":   {Run{"a", 7}, Run{"a", 7}, 2 * maxGap, true},
+		"a gap with the same ID":   {Run{"a", 7}, Run{"a", 7}, 2 * maxGap, false},
 		"restarted":                {Run{"a", 7}, Run{"a", 8}, time.Second, false},
 		"moved off the lost host":  {Run{Host: "b"}, Run{Host: "a"}, time.Second, false},
 	} {
