@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/kubevirt"
 )
 
@@ -32,88 +33,149 @@ func TestDeletedMachineIsNotMissingWhileAHostIsLost(t *testing.T) {
 	}
 }
 
-// hostLoss describes a KubeVirt cluster in which the node "lost" has failed. Each time is in minutes before now, and 0 omits it.
+// hostLoss is a KubeVirt cluster at the time of one reading. Each time is a minute of the test, and 0 omits it.
 type hostLoss struct {
-	// created, host and migration describe the machine's instance. hostHeartbeat is that of the node "healthy".
-	created, hostHeartbeat int
-	host, migration        string
-	// ready, transition and heartbeat describe the node "lost".
-	ready                 string
+	now        int
+	machineUID string
+	// These fields describe the machine's instance. It has none if host is empty.
+	host, migration   string
+	created, migrated int
+	// hostHeartbeat is that of the node "healthy".
+	hostHeartbeat int
+	// These fields describe the node "lost".
+	ready, nodeUID        string
 	transition, heartbeat int
-	// unseen is set if the driver has not read the running machine, and recreated if the stopped machine is another object.
-	unseen, recreated bool
+	listForbidden         bool
 }
 
+func minute(n int) time.Time { return time.Date(2026, 1, 1, 0, n, 0, 0, time.UTC) }
+
 // object returns the JSON fields of the object at a path, or "" to leave it to apiServer.
-func (h hostLoss) object(at string, stopped bool) string {
-	ago := func(minutes int) string {
-		if minutes == 0 {
+func (h hostLoss) object(at string) string {
+	text := func(n int) string {
+		if n == 0 {
 			return ""
 		}
-		return time.Now().Add(-time.Duration(minutes) * time.Minute).Format(time.RFC3339)
+		return minute(n).Format(time.RFC3339)
 	}
-	const node = `"metadata": {"name": %q, "annotations": {"kubevirt.io/heartbeat": %q}}, "status": {"conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}`
+	const node = `"metadata": {"name": %q, "uid": %q, "annotations": {"kubevirt.io/heartbeat": %q}}, "status": {"conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}`
 	nodes := map[string]string{
-		"healthy": fmt.Sprintf(node, "healthy", ago(h.hostHeartbeat), "True", ago(600)),
-		"lost":    fmt.Sprintf(node, "lost", ago(h.heartbeat), h.ready, ago(h.transition)),
+		"healthy": fmt.Sprintf(node, "healthy", "", text(h.hostHeartbeat), "True", text(1)),
+		"lost":    fmt.Sprintf(node, "lost", h.nodeUID, text(h.heartbeat), h.ready, text(h.transition)),
 	}
 	switch {
 	case strings.HasSuffix(at, "/nodes"):
 		return fmt.Sprintf(`"items": [{%s}, {%s}]`, nodes["healthy"], nodes["lost"])
 	case strings.Contains(at, "/virtualmachines/"):
-		return fmt.Sprintf(`"metadata": {"uid": "%t"}, "spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "Stopped"}`, stopped && h.recreated)
-	case strings.Contains(at, "/virtualmachineinstances/") && !stopped:
-		return fmt.Sprintf(`"metadata": {"creationTimestamp": %q}, "status": {"phase": "Running", "nodeName": %q, "migrationState": {%s}}`, ago(h.created), h.host, h.migration)
+		return fmt.Sprintf(`"metadata": {"uid": "m%s"}, "spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "Stopped"}`, h.machineUID)
+	case strings.Contains(at, "/virtualmachineinstances/") && h.host != "":
+		return fmt.Sprintf(`"metadata": {"creationTimestamp": %q}, "status": {"phase": "Running", "nodeName": %q, "migrationState": {%s "startTimestamp": %q}}`,
+			text(h.created), h.host, h.migration, text(h.migrated))
 	}
 	return nodes[path.Base(at)]
 }
 
-// A new driver, like that of a leader that took over from one on the dead host, reads a machine before and after it stops.
+// readInTurn has one driver read the machine in each state that has a time. It returns the last reading, and how often the
+// driver listed the nodes.
+func readInTurn(t *testing.T, states ...hostLoss) (last fencing.Reading, lists int32) {
+	t.Helper()
+	var current atomic.Pointer[hostLoss]
+	var listed atomic.Int32
+	current.Store(&states[0])
+	s := startServer(t, false, func(w http.ResponseWriter, r, _ *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/nodes") {
+			listed.Add(1)
+			if current.Load().listForbidden {
+				w.WriteHeader(http.StatusForbidden)
+				return true
+			}
+		}
+		fields := current.Load().object(r.URL.Path)
+		if fields != "" {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Object", %s}`, fields)
+		}
+		return fields != ""
+	})
+	d, err := kubevirt.New(providers.Settings{Now: func() time.Time { return minute(current.Load().now) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range states {
+		if h.now == 0 {
+			continue
+		}
+		current.Store(&h)
+		if last = d.Read(t.Context(), s.machine(1)); (last.Power == fencing.On) != (h.host == "healthy") {
+			t.Fatalf("minute %d: got %s (%s), want On only on the healthy host", h.now, last.Power, last.Failure.Message)
+		}
+	}
+	return last, listed.Load()
+}
+
+// lossReadings are three readings: before a host is lost, afterwards, and after the machine has stopped.
+type lossReadings struct{ before, after, stopped hostLoss }
+
+// unrelatedLoss has the machine start in minute 10, and another host fail in minute 50.
+func unrelatedLoss() lossReadings {
+	return lossReadings{
+		before:  hostLoss{now: 49, hostHeartbeat: 49, host: "healthy", created: 10, ready: "True", transition: 1, heartbeat: 49},
+		after:   hostLoss{now: 60, hostHeartbeat: 59, host: "healthy", created: 10, ready: "Unknown", transition: 50, heartbeat: 49},
+		stopped: hostLoss{now: 70, hostHeartbeat: 69, ready: "Unknown", transition: 50, heartbeat: 49},
+	}
+}
+
 func TestDeadHostBlocksOnlyTheMachinesThatMayRunThere(t *testing.T) {
+	migration := func(began int, fields string) func(*lossReadings) {
+		return func(r *lossReadings) { r.after.migrated, r.after.migration = began, fields+"," }
+	}
+	const completed = `"targetNode": "healthy", "completed": true`
 	for name, tc := range map[string]struct {
-		change func(*hostLoss)
+		change func(*lossReadings)
 		off    bool
 	}{
-		"on another host throughout":     {func(*hostLoss) {}, true},
-		"migrated away in time":          {func(h *hostLoss) { h.migration = `"sourceNode": "lost", "targetNode": "healthy", "completed": true` }, true},
-		"on the lost host":               {func(h *hostLoss) { h.host = "lost" }, false},
-		"never seen running":             {func(h *hostLoss) { h.unseen = true }, false},
-		"another machine of that name":   {func(h *hostLoss) { h.recreated = true }, false},
-		"started after the loss":         {func(h *hostLoss) { h.created = 5 }, false},
-		"started just before the loss":   {func(h *hostLoss) { h.created = 12 }, false},
-		"migrating to the lost host":     {func(h *hostLoss) { h.migration = `"targetNode": "lost"` }, false},
-		"failed migration":               {func(h *hostLoss) { h.migration = `"targetNode": "lost", "completed": true, "failed": true` }, false},
-		"lost after the last reading":    {func(h *hostLoss) { h.transition = -5 }, false},
-		"virt-handler is still running":  {func(h *hostLoss) { h.heartbeat = -5 }, false},
-		"the kubelet is still running":   {func(h *hostLoss) { h.ready = "False" }, false},
-		"the lost host's clock is ahead": {func(h *hostLoss) { h.created, h.heartbeat = 9, 4 }, false},
-		"the own host's clock is ahead":  {func(h *hostLoss) { h.transition, h.hostHeartbeat = -5, -60 }, false},
-		"no creation time":               {func(h *hostLoss) { h.created = 0 }, false},
-		"no transition time":             {func(h *hostLoss) { h.transition = 0 }, false},
-		"no heartbeat":                   {func(h *hostLoss) { h.heartbeat = 0 }, false},
+		"on another host throughout":          {func(*lossReadings) {}, true},
+		"migrated away in time":               {migration(40, completed), true},
+		"the host had recovered in time":      {func(r *lossReadings) { r.before.transition = 46 }, true},
+		"the host reconnected briefly":        {func(r *lossReadings) { r.before.transition = 47 }, false},
+		"it reconnected between readings":     {func(r *lossReadings) { r.before.ready = "Unknown" }, false},
+		"it was last steady before the start": {func(r *lossReadings) { r.before.now, r.before.created, r.before.heartbeat = 9, 1, 9 }, false},
+		"a new leader":                        {func(r *lossReadings) { r.before.now = 0 }, false},
+		"the nodes could not be listed":       {func(r *lossReadings) { r.before.listForbidden = true }, false},
+		"on the lost host":                    {func(r *lossReadings) { r.after.host = "lost" }, false},
+		"not seen since the loss":             {func(r *lossReadings) { r.after.now = 0 }, false},
+		"another machine of that name":        {func(r *lossReadings) { r.stopped.machineUID = "2" }, false},
+		"another node of that name":           {func(r *lossReadings) { r.stopped.nodeUID = "2" }, false},
+		"started after the loss":              {func(r *lossReadings) { r.after.created = 55 }, false},
+		"started just before the loss":        {func(r *lossReadings) { r.after.created = 47 }, false},
+		"migrating to the lost host":          {migration(40, `"targetNode": "lost"`), false},
+		"failed migration":                    {migration(40, `"targetNode": "lost", "completed": true, "failed": true`), false},
+		"a retry may hide a failed migration": {migration(55, completed), false},
+		"a retry that has not begun":          {migration(0, `"targetNode": "third"`), false},
+		"lost again after the last reading":   {func(r *lossReadings) { r.stopped.transition = 65 }, false},
+		"virt-handler outlived the kubelet":   {func(r *lossReadings) { r.stopped.heartbeat = 58 }, false},
+		"the kubelet is still running":        {func(r *lossReadings) { r.stopped.ready = "False" }, false},
+		"the lost host's clock is ahead":      {func(r *lossReadings) { r.after.created, r.before.heartbeat = 47, 55 }, false},
+		"the own host's clock is ahead":       {func(r *lossReadings) { r.stopped.transition, r.after.hostHeartbeat = 65, 120 }, false},
+		"the control plane's clock is behind": {func(r *lossReadings) { r.stopped.transition, r.stopped.heartbeat = 11, 11 }, false},
+		"no creation time":                    {func(r *lossReadings) { r.after.created = 0 }, false},
+		"no time of becoming Ready":           {func(r *lossReadings) { r.before.transition = 0 }, false},
+		"no time of the loss":                 {func(r *lossReadings) { r.stopped.transition = 0 }, false},
+		"no heartbeat":                        {func(r *lossReadings) { r.stopped.heartbeat = 0 }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := hostLoss{created: 60, host: "healthy", hostHeartbeat: 1, ready: "Unknown", transition: 10, heartbeat: 11}
-			tc.change(&h)
-			var stopped atomic.Bool
-			s := startServer(t, false, func(w http.ResponseWriter, r, _ *http.Request) bool {
-				fields := h.object(r.URL.Path, stopped.Load())
-				if fields != "" {
-					w.Header().Set("Content-Type", "application/json")
-					fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Object", %s}`, fields)
-				}
-				return fields != ""
-			})
-			d := newDriver(t, kubevirt.New, "{}")
-			if !h.unseen {
-				if r := d.Read(t.Context(), s.machine(1)); (r.Power == fencing.On) != (h.host == "healthy") {
-					t.Fatalf("while running: got %s (%s), want On only on the healthy host", r.Power, r.Failure.Message)
-				}
-			}
-			stopped.Store(true)
-			if r := d.Read(t.Context(), s.machine(1)); r.SaysOff() != tc.off || strings.Contains(r.Failure.Message, "host node lost") == tc.off {
+			loss := unrelatedLoss()
+			tc.change(&loss)
+			if r, _ := readInTurn(t, loss.before, loss.after, loss.stopped); r.SaysOff() != tc.off || strings.Contains(r.Failure.Message, "host node lost") == tc.off {
 				t.Errorf("got %s (%s); want Off: %t, and otherwise the name of the lost host", r.Power, r.Failure.Message, tc.off)
 			}
 		})
+	}
+}
+
+func TestReadingsOfRunningMachinesShareOneNodeList(t *testing.T) {
+	loss := unrelatedLoss()
+	if _, lists := readInTurn(t, loss.before, loss.before, loss.before, loss.after, loss.after); lists != 2 {
+		t.Errorf("got %d lists of the nodes for readings at two times, want 2", lists)
 	}
 }

@@ -54,7 +54,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &o); err != nil {
 		return nil, err
 	}
-	d, err := kubeapi.New(name, s, api{o, &lastSeen{sightings: map[kubeapi.Name]sighting{}}})
+	d, err := kubeapi.New(name, s, api{o, newLastSeen()})
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 	var v vm
 	if err := c.Get(ctx, machines, at.Namespace, at.Object, &v); err != nil {
 		if kubeapi.IsNotFound(err) && !a.opts.TrustNodes { // a deleted machine keeps running on an isolated host node
-			if doubt, listErr := checkNodes(ctx, c, sighting{}); doubt != nil || listErr != nil {
+			if doubt, listErr := checkNodes(ctx, c, func(node) bool { return false }); doubt != nil || listErr != nil {
 				return kubeapi.Machine{Doubt: doubt}, listErr
 			}
 		}
@@ -98,7 +98,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 	switch {
 	case m.Doubt != nil, a.opts.TrustNodes:
 	case m.Power == fencing.Off:
-		m.Doubt, err = checkNodes(ctx, c, a.seen.get(at, v))
+		m.Doubt, err = checkNodes(ctx, c, func(n node) bool { return a.seen.rulesOut(at, v, n) })
 	case i != nil && i.Status.NodeName != "":
 		m.Doubt, err = a.checkHost(ctx, c, at, v, i)
 	}
@@ -147,26 +147,33 @@ func (a api) checkHost(ctx context.Context, c *kubeapi.Client, at kubeapi.Name, 
 		return providers.LostHostf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
 	}
 	a.seen.set(at, sight(v, i, n, c.Now()))
+	a.seen.observeNodes(ctx, c)
 	return nil, nil
 }
 
 // checkNodes returns a Problem if a stopped machine may be running on an unresponsive host node. After a pod is
 // force-deleted, its instance fails and disappears while the machine may still be running. Off therefore requires every
-// host node to be responsive, declared off, or ruled out by the last sighting.
-func checkNodes(ctx context.Context, c *kubeapi.Client, last sighting) (*providers.Problem, error) {
+// host node to be responsive, declared off, or ruled out.
+func checkNodes(ctx context.Context, c *kubeapi.Client, ruledOut func(node) bool) (*providers.Problem, error) {
 	var found *providers.Problem
-	err := c.List(ctx, nodes, "", virtNodeLabel, func(o *unstructured.Unstructured) error {
+	err := eachHostNode(ctx, c, func(n node) {
+		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && !ruledOut(n) && found == nil {
+			found = providers.LostHostf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s=%s:NoExecute to it",
+				n.Metadata.Name, why, outOfService, shutdownValue)
+		}
+	})
+	return found, err
+}
+
+func eachHostNode(ctx context.Context, c *kubeapi.Client, visit func(node)) error {
+	return c.List(ctx, nodes, "", virtNodeLabel, func(o *unstructured.Unstructured) error {
 		var n node
 		if err := kubeapi.Decode("node "+o.GetName(), o, &n); err != nil {
 			return err
 		}
-		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && !last.rulesOut(n) && found == nil {
-			found = providers.LostHostf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s=%s:NoExecute to it",
-				o.GetName(), why, outOfService, shutdownValue)
-		}
+		visit(n)
 		return nil
 	})
-	return found, err
 }
 
 // PowerOffNeeds implements kubeapi.API.

@@ -1,6 +1,7 @@
 package kubevirt
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -11,7 +12,16 @@ import (
 // file rules out the nodes that cannot have the machine. It compares the objects' timestamps, because package sightings
 // would need a list of all nodes for each reading of a running machine.
 
-// sighting is a period for which one instance of a machine existed. At its end, the instance was on a responsive host node.
+const (
+	// cleanupTime is how long a node must be in contact for its kubelet to stop a force-deleted pod. It also outlasts the delay
+	// until the loss of a node is noticed.
+	cleanupTime = 3 * time.Minute
+	// At most one reading of a running machine per listEvery also lists the host nodes, for up to listTimeout.
+	listEvery, listTimeout = time.Minute, 2 * time.Second
+)
+
+// sighting is a period in which a machine had one instance, and began no migration. At its end, the instance was on a
+// responsive host node.
 type sighting struct {
 	machineUID  string
 	from, until time.Time
@@ -21,26 +31,24 @@ type sighting struct {
 
 // sight returns what an instance on a responsive host node shows. Its status is only as recent as that node's heartbeat.
 func sight(v vm, i *vmi, host node, now time.Time) sighting {
-	s := sighting{machineUID: v.Metadata.UID, from: timestamp(i.Metadata.CreationTimestamp), until: timestamp(host.Metadata.Annotations[heartbeat])}
-	if now.Before(s.until) {
-		s.until = now
+	s := sighting{machineUID: v.Metadata.UID, from: timestamp(i.Metadata.CreationTimestamp), until: host.lastHeartbeat(now)}
+	m := i.Status.Migration
+	// A migration overwrites the status of the previous one, which may have left a copy on any node.
+	if began := timestamp(m.StartTimestamp); m.TargetNode != "" && (began.IsZero() || began.After(s.from)) {
+		s.from = began
 	}
-	if m := i.Status.Migration; !m.Completed || m.Failed {
+	if !m.Completed || m.Failed {
 		s.target = m.TargetNode
 	}
 	return s
 }
 
-// rulesOut reports whether a node was lost during the sighting, and has stayed lost. The instance then neither replaced one
-// on that node, nor moved there. Both the node's clock and the control plane's must date the loss within the sighting.
-func (s sighting) rulesOut(lost node) bool {
-	during := func(text string) bool {
-		// The margin lets the node stop an earlier instance, and covers the delay until its loss is noticed.
-		t := timestamp(text)
-		return !s.from.IsZero() && t.After(s.from.Add(maxHeartbeatAge)) && t.Before(s.until)
+// lastHeartbeat is never after now, even if the node's clock is ahead.
+func (n node) lastHeartbeat(now time.Time) time.Time {
+	if t := timestamp(n.Metadata.Annotations[heartbeat]); t.Before(now) {
+		return t
 	}
-	ready := lost.ready()
-	return ready.Status == "Unknown" && during(ready.LastTransitionTime) && during(lost.Metadata.Annotations[heartbeat]) && lost.Metadata.Name != s.target
+	return now
 }
 
 // timestamp returns zero if text is not a valid time.
@@ -49,10 +57,22 @@ func timestamp(text string) time.Time {
 	return t
 }
 
-// lastSeen holds the latest sighting of each machine.
+type nodeID struct{ name, uid string }
+
+func (n node) id() nodeID { return nodeID{n.Metadata.Name, n.Metadata.UID} }
+
+// lastSeen holds what earlier readings showed.
 type lastSeen struct {
 	mu        sync.Mutex
 	sightings map[kubeapi.Name]sighting
+	// steadyAt is the last time at which each node had been Ready for cleanupTime. It must be observed, because a lost
+	// node's timestamps do not show whether it had only just reconnected.
+	steadyAt map[nodeID]time.Time
+	listedAt time.Time
+}
+
+func newLastSeen() *lastSeen {
+	return &lastSeen{sightings: map[kubeapi.Name]sighting{}, steadyAt: map[nodeID]time.Time{}}
 }
 
 func (l *lastSeen) set(at kubeapi.Name, s sighting) {
@@ -61,12 +81,47 @@ func (l *lastSeen) set(at kubeapi.Name, s sighting) {
 	l.sightings[at] = s
 }
 
-// get returns the zero sighting, which rules nothing out, unless it is about the machine v.
-func (l *lastSeen) get(at kubeapi.Name, v vm) sighting {
+// observeNodes updates steadyAt if that is due. It ignores errors, because a node that was not observed is not ruled out.
+func (l *lastSeen) observeNodes(ctx context.Context, c *kubeapi.Client) {
+	now := c.Now()
+	if !l.claimList(now) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	_ = eachHostNode(ctx, c, func(n node) {
+		since, until := timestamp(n.ready().LastTransitionTime), n.lastHeartbeat(now)
+		if n.unresponsive(now) == "" && !since.IsZero() && until.Sub(since) >= cleanupTime {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.steadyAt[n.id()] = until
+		}
+	})
+}
+
+// claimList returns true once per listEvery.
+func (l *lastSeen) claimList(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s := l.sightings[at]; s.machineUID == v.Metadata.UID {
-		return s
+	if now.Sub(l.listedAt) < listEvery {
+		return false
 	}
-	return sighting{}
+	l.listedAt = now
+	return true
+}
+
+// rulesOut reports whether a lost node cannot be running the machine v. During the machine's last sighting, the node must
+// have had the time to stop any earlier copy, and then have been lost for good, so that it received no later one.
+func (l *lastSeen) rulesOut(at kubeapi.Name, v vm, lost node) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.sightings[at]
+	if s.from.IsZero() || s.machineUID != v.Metadata.UID || s.target == lost.Metadata.Name {
+		return false
+	}
+	ready := lost.ready()
+	beat, lostAt := timestamp(lost.Metadata.Annotations[heartbeat]), timestamp(ready.LastTransitionTime)
+	cleanedUp := l.steadyAt[lost.id()].Sub(s.from) >= cleanupTime && lostAt.Sub(s.from) >= cleanupTime
+	stayedLost := ready.Status == "Unknown" && !beat.IsZero() && !beat.After(lostAt) && lostAt.Before(s.until)
+	return cleanedUp && stayedLost
 }

@@ -52,10 +52,11 @@ type vmi struct {
 		NodeName   string      `json:"nodeName"`
 		Conditions []condition `json:"conditions"`
 		Migration  struct {
-			Completed  bool   `json:"completed"`
-			Failed     bool   `json:"failed"`
-			TargetNode string `json:"targetNode"`
-			Target     struct {
+			Completed      bool   `json:"completed"`
+			Failed         bool   `json:"failed"`
+			TargetNode     string `json:"targetNode"`
+			StartTimestamp string `json:"startTimestamp"`
+			Target         struct {
 				UID string `json:"virtualMachineInstanceUID"`
 			} `json:"targetState"`
 		} `json:"migrationState"`
@@ -206,6 +207,7 @@ func raw(v vm, i *vmi) string {
 type node struct {
 	Metadata struct {
 		Name        string            `json:"name"`
+		UID         string            `json:"uid"`
 		Labels      map[string]string `json:"labels"`
 		Annotations map[string]string `json:"annotations"`
 	} `json:"metadata"`
