@@ -85,7 +85,7 @@ func (b *Budget) reserve(name string, limit time.Time) (*rate.Reservation, time.
 	}
 	token := a.calls.Reserve()
 	delay := token.Delay()
-	if delay > time.Until(limit) {
+	if delay > 0 && delay > time.Until(limit) {
 		token.Cancel() // This needs the lock, because the limiter refunds only its latest reservation.
 		return nil, delay
 	}

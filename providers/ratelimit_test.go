@@ -86,3 +86,21 @@ func TestRejectedRequestsUseNoBudget(t *testing.T) {
 		}
 	})
 }
+
+// lateContext makes a waiting caller wake up 2 seconds later, as on a busy host.
+type lateContext struct{ context.Context }
+
+func (lateContext) Done() <-chan struct{} {
+	time.Sleep(2 * time.Second)
+	return nil
+}
+
+func TestBudgetAdmitsACallerThatWakesUpLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &providers.Budget{}
+		b.Rest("a", time.Second)
+		if err := b.Take(lateContext{t.Context()}, "a"); err != nil {
+			t.Errorf("got %v after the pause, want no error", err)
+		}
+	})
+}
