@@ -51,6 +51,9 @@ type reading struct {
 	askedAt time.Time
 }
 
+// IsReading reports whether the client serves a reading, rather than a power command.
+func (c *Client) IsReading() bool { return c.reading != nil }
+
 // send makes one call. As part of a reading, it waits out a rate limit.
 func (c *Client) send(ctx context.Context, what string, call func() error) error {
 	if c.reading == nil {

@@ -40,12 +40,15 @@ type hostLoss struct {
 	// These fields describe the machine's instance. It has none if host is empty.
 	host, migration   string
 	created, migrated int
+	graceSeconds      int
 	// hostHeartbeat is that of the node "healthy".
 	hostHeartbeat int
 	// These fields describe the node "lost".
 	ready, nodeUID        string
 	transition, heartbeat int
 	listForbidden         bool
+	// powerOff replaces the reading with a command.
+	powerOff bool
 }
 
 func minute(n int) time.Time { return time.Date(2026, 1, 1, 0, n, 0, 0, time.UTC) }
@@ -69,8 +72,8 @@ func (h hostLoss) object(at string) string {
 	case strings.Contains(at, "/virtualmachines/"):
 		return fmt.Sprintf(`"metadata": {"uid": "m%s"}, "spec": {"runStrategy": "Manual"}, "status": {"printableStatus": "Stopped"}`, h.machineUID)
 	case strings.Contains(at, "/virtualmachineinstances/") && h.host != "":
-		return fmt.Sprintf(`"metadata": {"creationTimestamp": %q}, "status": {"phase": "Running", "nodeName": %q, "migrationState": {%s "startTimestamp": %q}}`,
-			text(h.created), h.host, h.migration, text(h.migrated))
+		return fmt.Sprintf(`"metadata": {"creationTimestamp": %q}, "spec": {"terminationGracePeriodSeconds": %d}, "status": {"phase": "Running", "nodeName": %q, "migrationState": {%s "startTimestamp": %q}}`,
+			text(h.created), h.graceSeconds, h.host, h.migration, text(h.migrated))
 	}
 	return nodes[path.Base(at)]
 }
@@ -106,7 +109,11 @@ func readInTurn(t *testing.T, states ...hostLoss) (last fencing.Reading, lists i
 			continue
 		}
 		current.Store(&h)
-		if last = d.Read(t.Context(), s.machine(1)); (last.Power == fencing.On) != (h.host == "healthy") {
+		if h.powerOff {
+			if err := d.PowerOff(t.Context(), s.machine(1)); err != nil {
+				t.Fatal(err)
+			}
+		} else if last = d.Read(t.Context(), s.machine(1)); (last.Power == fencing.On) != (h.host == "healthy") {
 			t.Fatalf("minute %d: got %s (%s), want On only on the healthy host", h.now, last.Power, last.Failure.Message)
 		}
 	}
@@ -140,6 +147,9 @@ func TestDeadHostBlocksOnlyTheMachinesThatMayRunThere(t *testing.T) {
 		"the host reconnected briefly":        {func(r *lossReadings) { r.before.transition = 47 }, false},
 		"it reconnected between readings":     {func(r *lossReadings) { r.before.ready = "Unknown" }, false},
 		"it was last steady before the start": {func(r *lossReadings) { r.before.now, r.before.created, r.before.heartbeat = 9, 1, 9 }, false},
+		"the grace period has passed":         {func(r *lossReadings) { r.after.graceSeconds = 1800 }, true},
+		"a copy may still be shutting down":   {func(r *lossReadings) { r.after.graceSeconds, r.before.transition = 1800, 40 }, false},
+		"a stop has reset the grace period":   {func(r *lossReadings) { r.before.graceSeconds = 3600 }, false},
 		"a new leader":                        {func(r *lossReadings) { r.before.now = 0 }, false},
 		"the nodes could not be listed":       {func(r *lossReadings) { r.before.listForbidden = true }, false},
 		"on the lost host":                    {func(r *lossReadings) { r.after.host = "lost" }, false},
@@ -177,5 +187,14 @@ func TestReadingsOfRunningMachinesShareOneNodeList(t *testing.T) {
 	loss := unrelatedLoss()
 	if _, lists := readInTurn(t, loss.before, loss.before, loss.before, loss.after, loss.after); lists != 2 {
 		t.Errorf("got %d lists of the nodes for readings at two times, want 2", lists)
+	}
+}
+
+// A slow list would separate the final safety check from the command (S5).
+func TestPowerOffDoesNotListTheNodes(t *testing.T) {
+	running := unrelatedLoss().before
+	running.powerOff = true
+	if _, lists := readInTurn(t, running); lists != 0 {
+		t.Errorf("got %d lists of the nodes, want none", lists)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
@@ -13,25 +15,36 @@ import (
 // would need a list of all nodes for each reading of a running machine.
 
 const (
-	// cleanupTime is how long a node must be in contact for its kubelet to stop a force-deleted pod. It also outlasts the delay
-	// until the loss of a node is noticed.
+	// cleanupTime is how long a node must be in contact for its kubelet to begin to stop a force-deleted pod. It also outlasts
+	// the delay until the loss of a node is noticed.
 	cleanupTime = 3 * time.Minute
+	// launcherGrace is what KubeVirt adds to an instance's termination grace period for its pod
+	// (pkg/virt-controller/services/template.go).
+	launcherGrace       = 30 * time.Second
+	defaultGraceSeconds = 30
 	// At most one reading of a running machine per listEvery also lists the host nodes, for up to listTimeout.
 	listEvery, listTimeout = time.Minute, 2 * time.Second
 )
 
+type period struct{ from, until time.Time }
+
 // sighting is a period in which a machine had one instance, and began no migration. At its end, the instance was on a
 // responsive host node.
 type sighting struct {
-	machineUID  string
-	from, until time.Time
+	period
+	machineUID string
+	// graceSeconds is the longest termination grace period that the machine has had. A forced stop sets the instance's to 0.
+	graceSeconds int64
 	// target is the destination of an unfinished or failed migration, which may have a running copy.
 	target string
 }
 
 // sight returns what an instance on a responsive host node shows. Its status is only as recent as that node's heartbeat.
 func sight(v vm, i *vmi, host node, now time.Time) sighting {
-	s := sighting{machineUID: v.Metadata.UID, from: timestamp(i.Metadata.CreationTimestamp), until: host.lastHeartbeat(now)}
+	s := sighting{
+		period:     period{timestamp(i.Metadata.CreationTimestamp), host.lastHeartbeat(now)},
+		machineUID: v.Metadata.UID, graceSeconds: ptr.Deref(i.Spec.GracePeriod, defaultGraceSeconds),
+	}
 	m := i.Status.Migration
 	// A migration overwrites the status of the previous one, which may have left a copy on any node.
 	if began := timestamp(m.StartTimestamp); m.TargetNode != "" && (began.IsZero() || began.After(s.from)) {
@@ -65,26 +78,27 @@ func (n node) id() nodeID { return nodeID{n.Metadata.Name, n.Metadata.UID} }
 type lastSeen struct {
 	mu        sync.Mutex
 	sightings map[kubeapi.Name]sighting
-	// steadyAt is the last time at which each node had been Ready for cleanupTime. It must be observed, because a lost
+	// steady is the last period of at least cleanupTime in which each node was Ready. It must be observed, because a lost
 	// node's timestamps do not show whether it had only just reconnected.
-	steadyAt map[nodeID]time.Time
+	steady   map[nodeID]period
 	listedAt time.Time
 }
 
 func newLastSeen() *lastSeen {
-	return &lastSeen{sightings: map[kubeapi.Name]sighting{}, steadyAt: map[nodeID]time.Time{}}
+	return &lastSeen{sightings: map[kubeapi.Name]sighting{}, steady: map[nodeID]period{}}
 }
 
 func (l *lastSeen) set(at kubeapi.Name, s sighting) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	s.graceSeconds = max(s.graceSeconds, l.sightings[at].graceSeconds)
 	l.sightings[at] = s
 }
 
-// observeNodes updates steadyAt if that is due. It ignores errors, because a node that was not observed is not ruled out.
+// observeNodes updates steady if that is due. It ignores errors, because a node that was not observed is not ruled out.
 func (l *lastSeen) observeNodes(ctx context.Context, c *kubeapi.Client) {
 	now := c.Now()
-	if !l.claimList(now) {
+	if !c.IsReading() || !l.claimList(now) { // A power command must not wait for the list (S5).
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -94,7 +108,7 @@ func (l *lastSeen) observeNodes(ctx context.Context, c *kubeapi.Client) {
 		if n.unresponsive(now) == "" && !since.IsZero() && until.Sub(since) >= cleanupTime {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.steadyAt[n.id()] = until
+			l.steady[n.id()] = period{since, until}
 		}
 	})
 }
@@ -121,7 +135,11 @@ func (l *lastSeen) rulesOut(at kubeapi.Name, v vm, lost node) bool {
 	}
 	ready := lost.ready()
 	beat, lostAt := timestamp(lost.Metadata.Annotations[heartbeat]), timestamp(ready.LastTransitionTime)
-	cleanedUp := l.steadyAt[lost.id()].Sub(s.from) >= cleanupTime && lostAt.Sub(s.from) >= cleanupTime
+	steady := l.steady[lost.id()]
+	informed := steady.until.Sub(s.from) >= cleanupTime && lostAt.Sub(s.from) >= cleanupTime
+	// Once the kubelet has begun to stop a pod, it does not need the API server to finish.
+	stoppingFor := min(s.until.Sub(s.from), s.until.Sub(steady.from)) - cleanupTime
+	cleanedUp := informed && (stoppingFor-launcherGrace).Seconds() >= float64(s.graceSeconds)
 	stayedLost := ready.Status == "Unknown" && !beat.IsZero() && !beat.After(lostAt) && lostAt.Before(s.until)
 	return cleanedUp && stayedLost
 }

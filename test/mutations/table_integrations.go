@@ -10,7 +10,7 @@ var ofIntegrations = []mutation{
 	{"S3", "a Proxmox machine on an offline host is not replaced by its copy", []edit{{"providers/proxmox/search.go", "len(unknown) == 0 || len(found) > 1", "true"}}},
 	{"S2", "Harvester's taint does not declare a host off", []edit{{"providers/kubevirt/parse.go", "!n.harvester()", "true"}}},
 	{"S2", "a machine that started after a host was lost may still run there", []edit{{"providers/internal/sightings/sightings.go", "known && last.run == run", "!known || last.run == run"}}},
-	{"S2", "a KubeVirt instance may have replaced one on a lost host", []edit{{"providers/kubevirt/losthost.go", "l.steadyAt[lost.id()].Sub(s.from) >= cleanupTime && ", ""}}},
+	{"S2", "a KubeVirt instance may have replaced one on a lost host", []edit{{"providers/kubevirt/losthost.go", "steady.until.Sub(s.from) >= cleanupTime && ", ""}}},
 	{"S2", "a KubeVirt instance may have moved to a host that was lost later", []edit{{"providers/kubevirt/losthost.go", " && lostAt.Before(s.until)", ""}}},
 	{"S18", "a server in a down Nova cell is not missing", []edit{{"providers/openstack/driver.go", "s, err = d.api.get(ctx, acc, p.id)", "err = providers.Problemf(fencing.NotFound, notFoundAdvice)"}}},
 	{"S3", "a Nutanix machine's preserved ID must match the Node's", []edit{{"providers/nutanix/parse.go", "v.preservedID() == expected.InstanceID", `v.preservedID() != ""`}}},
