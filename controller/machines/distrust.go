@@ -162,6 +162,17 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 	return status, pass
 }
 
+// withTroubleOf returns status with the trouble that current has for the same paths.
+func withTroubleOf(current, status v1alpha1.FencingMachineStatus) v1alpha1.FencingMachineStatus {
+	status.Providers = slices.Clone(status.Providers)
+	for i, p := range status.Providers {
+		if known := current.Provider(p.Provider); current.NodeUID == status.NodeUID && known.Path == p.Path {
+			status.Providers[i].TroubleSince = known.TroubleSince
+		}
+	}
+	return status
+}
+
 // overdueRetry returns when a request to the source's BMC failed that can no longer be excused, or zero.
 func (m *Store) overdueRetry(node string, sources []fencing.Source, s fencing.Source) time.Time {
 	for _, other := range sources {

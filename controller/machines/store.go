@@ -161,10 +161,12 @@ func (m *Store) deleted(fm *machineStub) {
 func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
 	defer m.lock(n.Name)()
 	before, _ := m.prober.Memory.Machines.Get(n.Name)
-	m.put(ctx, n, status)
 	if slices.ContainsFunc(before.Providers, distrusts) || slices.ContainsFunc(status.Providers, distrusts) {
-		m.syncDistrust(n.Name) // The paths' records may have changed since status was computed.
+		// The paths' records may have changed since status was computed.
+		status, _ = m.withDistrust(n, withTroubleOf(before, status), true)
+		defer m.syncDistrust(n.Name)
 	}
+	m.put(ctx, n, status)
 }
 
 // lock waits until nothing else is changing the node's record.

@@ -16,7 +16,10 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
 )
 
 // TestDeletedBeforeWriteReturns covers a user who deletes a FencingMachine just after a write, so that the watch event
@@ -57,6 +60,43 @@ func TestDeletedBeforeWriteReturns(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+// onePath is a fleet in which every node has the same path.
+type onePath struct {
+	fleet.Fleet
+	way fleet.Way
+}
+
+func (f onePath) Assign(*corev1.Node) fleet.Assignment {
+	return fleet.Assignment{Managed: true, Ways: []fleet.Way{f.way}}
+}
+
+// A periodic check computes its status before it holds the node's lock. It must not undo what was stored meanwhile.
+func TestPeriodicCheckKeepsNewerDistrust(t *testing.T) {
+	since := &metav1.Time{Time: time.Unix(1e9, 0).UTC()}
+	for name, tc := range map[string]struct{ computed, current v1alpha1.MachineProvider }{
+		"trouble began":         {current: v1alpha1.MachineProvider{TroubleSince: since}},
+		"trouble ended":         {computed: v1alpha1.MachineProvider{TroubleSince: since}},
+		"a contradiction began": {current: v1alpha1.MachineProvider{WrongSince: since}},
+		"a contradiction ended": {computed: v1alpha1.MachineProvider{WrongSince: since}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			way := fleet.Way{Source: fencing.Source{Provider: "bmcs", Path: "path"}, Driver: struct{ providers.Driver }{}}
+			way.Machine = func(context.Context) (providers.Machine, error) { return providers.Machine{}, nil }
+			status := func(p v1alpha1.MachineProvider) v1alpha1.FencingMachineStatus {
+				p.Provider, p.Path = way.Provider, way.Path
+				return v1alpha1.FencingMachineStatus{NodeUID: "node", Providers: []v1alpha1.MachineProvider{p}}
+			}
+			p := New(Prober{Clock: clock.New(time.Now), Records: fake.NewSimpleDynamicClient(runtime.NewScheme()), Fleet: onePath{way: way},
+				Memory: memory.New(func(string) (string, bool) { return "node", true }), Log: zap.NewNop()}, 1, 1)
+			p.Memory.Machines.Put("a", status(tc.current), nil)
+			p.Store.Note(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "node"}}, status(tc.computed))
+			if _, stored := p.Memory.Machines.Get("a"); stored == nil || !sameMachine(stored.Status, status(tc.current)) {
+				t.Errorf("got the object %+v, want the provider %+v", stored, tc.current)
+			}
 		})
 	}
 }
