@@ -27,6 +27,11 @@ func (m *Machine) powerOn(by string) error {
 // ForceOff cuts the power immediately. If the machine is already off, ForceOff only cancels a pending power cycle.
 func (m *Machine) ForceOff(by string) error {
 	return m.do(func() error {
+		m.mu.Lock()
+		if m.st.Power == Off && m.timer != nil {
+			m.st.LastOffBy = by // The machine would have started again, as in a power cycle.
+		}
+		m.mu.Unlock()
 		m.cancelStep()
 		if m.Power() != Off {
 			m.powerDown(by)

@@ -61,7 +61,7 @@ func (o *userOracle) observe() {
 		if now.tainted && !before.tainted {
 			o.judgeTaint(node, now)
 		}
-		if now.Power == lab.Off && before.Power != lab.Off && now.LastOffBy != byTest {
+		if now.Power == lab.Off && now.LastOffBy != byTest && (before.Power != lab.Off || before.LastOffBy == byTest) {
 			o.judgePowerOff(node, before, alerts)
 		}
 		o.last[node] = now
