@@ -24,17 +24,36 @@ func (k *checker) addNewReadings() {
 	for _, s := range k.o.Sources {
 		for _, r := range s.newReadings() {
 			w := k.c.witness(s)
-			if n := len(w.Readings); n > 0 && !r.AskedAt.After(w.Readings[n-1].AskedAt) {
-				continue
-			}
 			e := Evidence{Reading: *r}
 			if s.ChassisOn && r.Hints.ChassisOn {
 				e.Hints.Conflict = "" // requireAwake applies a stricter test instead.
 			}
 			e.Match, e.MatchReason = s.Expected.Match(e.Identity)
-			w.Readings = append(w.Readings, &e)
+			switch last, ok := k.newest(s); {
+			case !ok || e.AskedAt.After(last.AskedAt):
+				w.Readings = append(w.Readings, &e)
+			case e.AnsweredAt.After(last.AnsweredAt) && !k.cleanOff(s, &e):
+				k.discardRefutedRuns(s, &e)
+			}
 		}
 	}
+}
+
+// discardRefutedRuns handles a backdated response that is not a conclusive Off. It refutes its own path's run of Off readings,
+// and any other run during which it reports power (S2).
+func (k *checker) discardRefutedRuns(s Source, e *Evidence) {
+	for i, w := range k.c.Witnesses {
+		if w.Provider == s.Provider || k.showsPower(s, e) && e.AskedAt.After(w.Streak.First) {
+			k.c.Witnesses[i].Streak = Streak{}
+		}
+	}
+}
+
+// showsPower reports whether the reading shows power for what may be the node's machine.
+func (k *checker) showsPower(s Source, e *Evidence) bool {
+	inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
+	match, _ := s.Expected.Match(e.Identity)
+	return !inconclusive && match != IdentityMismatch && !s.Supply
 }
 
 // requireProof requires a proof of Off from the readings (S1 to S4): by every provider, or by one
@@ -134,9 +153,7 @@ func (k *checker) requireNoDisagreement(s Source, oldest *Evidence) {
 			continue
 		}
 		for _, e := range w.Readings {
-			inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
-			match, _ := other.Expected.Match(e.Identity)
-			k.require(inconclusive || match == IdentityMismatch || !e.AskedAt.After(oldest.AnsweredAt), "S2",
+			k.require(!k.showsPower(other, e) || !e.AskedAt.After(oldest.AnsweredAt), "S2",
 				"%s reported %s after %s first reported Off", other.Provider, strings.TrimSpace(e.Power.String()+" "+e.Hints.Conflict), s.Provider)
 		}
 		run := k.offRun(other)

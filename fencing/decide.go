@@ -214,6 +214,7 @@ func (d *decider) absorbReadings() (falseOff string) {
 		}
 		w.setRecord(h)
 	}
+	d.c.endRefutedStreaks(d.o.Sources)
 	d.c.applyAgentVeto()
 	d.expireRetries()
 	return falseOff

@@ -97,10 +97,14 @@ func (w *Witness) offByUs(p Policy, po PowerOffRecord) bool {
 func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	w := c.witness(s)
 	last, ok := w.Newest()
-	if ok && !r.AskedAt.After(last.AskedAt) {
-		return // The reading is a duplicate, or out of order.
-	}
 	e := s.evidence(r, w.Readings)
+	if ok && !r.AskedAt.After(last.AskedAt) {
+		// The reading is a duplicate, or a new response with a cached state. That cannot be the current state, but it is a doubt.
+		if r.AnsweredAt.After(last.AnsweredAt) && !e.countsAsOff(p, s) {
+			w.endStreak()
+		}
+		return
+	}
 	answered, _ := w.lastPowerReading()
 	h := w.record()
 	if last.conclusive(p, s) && !w.AwakeSince.IsZero() { // Otherwise its time may be by another leader's clock.
@@ -134,6 +138,20 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	// restart it, or one broken protocol would block the proof for ever.
 	begins := h.Retry.pending() || ok && (last.TroubleAt().IsZero() || r.Failed() && !last.Failed())
 	c.shareTrouble(o.Sources, s, trouble, begins)
+}
+
+// endRefutedStreaks ends each streak during which another path's new reading reports power (S2). absorbReading misses that if
+// the reading is backdated, or if the streak's own readings were still queued.
+func (c *Case) endRefutedStreaks(sources []Source) {
+	for _, s := range sources {
+		for _, r := range s.newReadings() {
+			for i := range c.Witnesses {
+				if w := &c.Witnesses[i]; w.Provider != s.Provider && r.AskedAt.After(w.Streak.First) && s.reportsPower(s.evidence(*r, nil)) {
+					w.endStreak()
+				}
+			}
+		}
+	}
 }
 
 // shareTrouble records a source's trouble for the other paths to its BMC.

@@ -51,7 +51,7 @@ var ofOne = []mutation{
 	}},
 	{"S2", "an On reading with an unproved identity blocks the proof", []edit{
 		{"fencing/evidence_source.go", "!s.Supply && e.Match != IdentityMismatch", "!s.Supply && e.Match == IdentityProved"},
-		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(inconclusive || !k.identityAccepted(other, match) ||"},
+		{proofFile, "!inconclusive && match != IdentityMismatch", "!inconclusive && k.identityAccepted(s, match)"},
 	}},
 	{"S3", "an address that two Nodes share requires a proved identity", []edit{
 		{"fencing/evidence_source.go", "m == IdentityUnproved && !s.Shared &&", "m == IdentityUnproved &&"},
@@ -89,7 +89,17 @@ var ofOne = []mutation{
 	{"S2", "providers that disagree block the proof", []edit{
 		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
 		{combineFile, "if v, found := disagreement(vs); found {", "if v, found := disagreement(vs); found && false {"},
-		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(true || inconclusive || match == IdentityMismatch ||"},
+		{streakFile, "w.Provider != s.Provider && r.AskedAt", "false && r.AskedAt"},
+		{proofFile, "k.require(!k.showsPower(other, e) ||", "k.require(true ||"},
+	}},
+	{"S2", "a backdated On restarts the proof", []edit{
+		{streakFile, "if r.AnsweredAt.After(last.AnsweredAt) &&", "if false &&"},
+	}},
+	{"S2", "a backdated or queued On restarts another path's proof", []edit{
+		{streakFile, "w.Provider != s.Provider && r.AskedAt", "false && r.AskedAt"},
+	}},
+	{"S2", "the final safety check includes a backdated On", []edit{
+		{proofFile, "k.discardRefutedRuns(s, &e)", ""},
 	}},
 	{"S2", "every provider must prove Off if the group requires all", []edit{
 		{combineFile, "if c.State == Tainted {", "if c.State == Tainted || how == CombineAll {"},

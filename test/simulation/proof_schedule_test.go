@@ -57,19 +57,22 @@ func TestProofDuration(t *testing.T) {
 // The reading that would complete the proof stalls, and reports On after its retry has reported Off.
 func TestLateOnRestartsTheProof(t *testing.T) {
 	withConfig(t, shippedSettings("Confirm")["init"], func(w *world) {
-		m := w.machine("node-1")
 		w.startSettled()
 		w.crash("node-1")
-		before := m.timesRead()
+		var windowEnd time.Time
+		var late atomic.Int32 // A proof's number of readings varies, so they are counted from the end of its window.
 		w.beforeEachReading(func(m *machine, n int) {
-			if m.latency, m.reportedPower = 0, fencing.Unknown; n == 7 {
+			if n == 1 {
+				windowEnd = time.Now().Add(proofWindow)
+			}
+			if m.latency, m.reportedPower = 0, fencing.Unknown; !time.Now().Before(windowEnd) && late.Add(1) == 1 {
 				m.latency = 7 * time.Second
 				time.AfterFunc(m.latency-time.Millisecond, func() {
 					m.set(func(m *machine) { m.reportedPower = fencing.On })
 				})
 			}
 		})
-		w.await(38*time.Second, "the overlapping reading", func() bool { return m.timesRead()-before >= 8 })
+		w.await(36*time.Second, "the overlapping reading", func() bool { return late.Load() >= 2 })
 		w.run(30 * time.Second)
 		if w.tainted("node-1") {
 			w.t.Errorf("the node was tainted less than a proof window after an On\n%s", w.describe())
