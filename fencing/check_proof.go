@@ -39,20 +39,20 @@ func (k *checker) addNewReadings() {
 	}
 }
 
-// discardRefutedRuns handles a backdated response that is not a conclusive Off. It refutes its own path's run of Off readings,
-// and any other run during which it reports power (S2).
+// discardRefutedRuns handles a backdated response that is not a conclusive Off. It refutes a run of Off readings during
+// which it is dated, if that is its own path's run or it reports power (S2).
 func (k *checker) discardRefutedRuns(s Source, e *Evidence) {
 	for i, w := range k.c.Witnesses {
-		if w.Provider == s.Provider || k.showsPower(s, e) && e.AskedAt.After(w.Streak.First) {
+		if w.Provider == s.Provider && !e.AskedAt.Before(w.Streak.First) || k.showsPower(s, &e.Reading) && e.AskedAt.After(w.Streak.First) {
 			k.c.Witnesses[i].Streak = Streak{}
 		}
 	}
 }
 
 // showsPower reports whether the reading shows power for what may be the node's machine.
-func (k *checker) showsPower(s Source, e *Evidence) bool {
-	inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
-	match, _ := s.Expected.Match(e.Identity)
+func (k *checker) showsPower(s Source, r *Reading) bool {
+	inconclusive := r.Failed() || (r.Power == Unknown || r.Power == Off) && r.Hints.Conflict == ""
+	match, _ := s.Expected.Match(r.Identity)
 	return !inconclusive && match != IdentityMismatch && !s.Supply
 }
 
@@ -153,7 +153,7 @@ func (k *checker) requireNoDisagreement(s Source, oldest *Evidence) {
 			continue
 		}
 		for _, e := range w.Readings {
-			k.require(!k.showsPower(other, e) || !e.AskedAt.After(oldest.AnsweredAt), "S2",
+			k.require(!k.showsPower(other, &e.Reading) || !e.AskedAt.After(oldest.AnsweredAt), "S2",
 				"%s reported %s after %s first reported Off", other.Provider, strings.TrimSpace(e.Power.String()+" "+e.Hints.Conflict), s.Provider)
 		}
 		run := k.offRun(other)

@@ -91,20 +91,10 @@ func (k *checker) confirmedOff() bool {
 }
 
 func (k *checker) aliveSince(t time.Time) bool {
-	for _, s := range k.o.Sources {
-		w := k.c.Witness(s.Provider)
-		if w == nil || s.Supply {
-			continue
-		}
-		for _, e := range w.Readings {
-			match, _ := s.Expected.Match(e.Identity)
-			said := e.Power != Off && e.Power != Unknown || e.Hints.Conflict != ""
-			if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {
+		alive := func(r *Reading) bool { return k.showsPower(s, r) && r.AskedAt.After(t) }
+		return slices.ContainsFunc(s.newReadings(), alive) || k.c.Witness(s.Provider).any(func(e *Evidence) bool { return alive(&e.Reading) })
+	})
 }
 
 // releaseRequested reports whether an operator requested the removal of the taint, from a Ready

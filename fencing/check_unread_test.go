@@ -45,6 +45,7 @@ func TestBackdatedReadings(t *testing.T) {
 		"Off":                               {provider: "bmc", asked: 44, power: fencing.Off, proof: true},
 		"On":                                {provider: "bmc", asked: 44, power: fencing.On},
 		"On with the newest reading's time": {provider: "bmc", asked: 50, power: fencing.On},
+		"On before the proof":               {provider: "bmc", asked: 10, power: fencing.On, proof: true},
 		"PoweringOn":                        {provider: "bmc", asked: 44, power: fencing.PoweringOn},
 		"Suspended":                         {provider: "bmc", asked: 44, power: fencing.Suspended},
 		"a failure": {provider: "bmc", asked: 44,
@@ -125,6 +126,43 @@ func TestQueuedOnRefutesAnotherPath(t *testing.T) {
 					t.Errorf("%s first, %s dated %v: got %s (%s)", sources[0].Provider, power, asked, v.Kind, v.Message)
 				}
 			}
+		}
+	}
+}
+
+// TestBackdatedOnVoidsAConfirmation checks that an On from after a manual confirmation counts, although a failed reading is
+// dated later (S2).
+func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
+	p := policy()
+	failed := func(asked float64) fencing.Reading {
+		r := reading(asked, fencing.Unknown)
+		r.Failure.Kind = fencing.Unreachable
+		return r
+	}
+	requests := []fencing.Request{{Kind: fencing.RequestConfirmOff, Name: "r", ID: "1", LeaseRenewedAt: at(0), NodeUID: "uid-1", By: "operator", Why: "unplugged", At: at(50)}}
+	c := feed(p, fencing.Case{}, failed(40), failed(45))
+	c = decide(p, c, 50, func(o *fencing.Observation) { o.Requests, o.Asked = requests, requests }).Case
+	c = feed(p, c, failed(55))
+	for asked, valid := range map[float64]bool{1: true, 54: false} {
+		o, on := unresponsive(56), reading(asked, fencing.On)
+		on.AnsweredAt, o.Sources[0].Reading, o.Asked = o.Now, &on, requests
+		taints, refused := has(fencing.Decide(p, c, o), fencing.ActionTaint), fencing.Check(p, c, o, fencing.ActionTaint)
+		if taints != valid || (len(refused) == 0) != valid {
+			t.Errorf("On dated %v: got taint %t and the violations %v, want taint %t", asked, taints, refused, valid)
+		}
+	}
+}
+
+// TestBackdatedOnRestoresNoTrust checks that only a current On clears a path's trouble and contradiction (S1, S6).
+func TestBackdatedOnRestoresNoTrust(t *testing.T) {
+	o := unresponsive(100)
+	h := fencing.PathRecord{Power: fencing.Off, AskedAt: at(90), OffSince: at(50), Wrong: true, AwayAt: at(45)}
+	for _, asked := range []float64{10, 11, 95} {
+		on := reading(asked, fencing.On)
+		on.AnsweredAt = o.Now
+		h = h.After(policy(), o.Sources[0], on, o.Node, o.Lease)
+		if old := asked < 90; h.Wrong != old || h.AwayAt.IsZero() == old {
+			t.Errorf("On dated %v: got %+v, want distrust: %t", asked, h, old)
 		}
 	}
 }

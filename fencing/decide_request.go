@@ -152,7 +152,11 @@ func (d *decider) voidOutdatedRequests() {
 			// Check every reading since the grant: one that was attributed to another machine may
 			// match after the Node has changed.
 			r.Void = r.Void || slices.ContainsFunc(d.o.Sources, func(s Source) bool {
-				return d.c.Witness(s.Provider).any(func(e *Evidence) bool { return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt) })
+				refutes := func(e *Evidence) bool { return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt) }
+				return d.c.Witness(s.Provider).any(refutes) || slices.ContainsFunc(s.newReadings(), func(r *Reading) bool {
+					e := s.evidence(*r, nil) // A backdated reading is not stored.
+					return refutes(&e)
+				})
 			})
 		case r.Kind == RequestPowerOff && d.c.State == Suspected, r.live() && d.c.Verdict.Reason == ReasonRestarted:
 			// A machine that has restarted since may no longer be hung.

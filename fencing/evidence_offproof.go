@@ -99,8 +99,8 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	last, ok := w.Newest()
 	e := s.evidence(r, w.Readings)
 	if ok && !r.AskedAt.After(last.AskedAt) {
-		// The reading is a duplicate, or a new response with a cached state. That cannot be the current state, but it is a doubt.
-		if r.AnsweredAt.After(last.AnsweredAt) && !e.countsAsOff(p, s) {
+		// The reading is a duplicate, or a new response with a cached state. That is not stored, but may refute the streak.
+		if r.AnsweredAt.After(last.AnsweredAt) && !r.AskedAt.Before(w.Streak.First) && !e.countsAsOff(p, s) {
 			w.endStreak()
 		}
 		return

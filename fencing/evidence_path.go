@@ -28,6 +28,9 @@ type PathRecord struct {
 
 // After returns the record updated with a reading by the source.
 func (h PathRecord) After(p Policy, s Source, r Reading, n NodeFacts, l LeaseFacts) PathRecord {
+	if r.Power == On && !r.Failed() && r.AskedAt.Before(h.AskedAt) && r.AnsweredAt.After(h.AskedAt) {
+		return h // A cached On must not clear what a newer reading has shown.
+	}
 	return h.after(p, s, s.evidence(r, nil), n, h.inferSent(l))
 }
 

@@ -51,7 +51,9 @@ type Prober struct {
 	Sooner func(node string, within time.Duration)
 	// inspections has a channel for each path at which Inspect is waiting. batching has the providers that batch readings.
 	inspections, batching *sync.Map
-	permissions           *permissions
+	// pauses has a channel for each path that has just returned a cached state. It is closed when the path may be read again.
+	pauses      *sync.Map
+	permissions *permissions
 }
 
 // SurveyAgain is the delay before a failed periodic check is repeated. Only the second failure is
@@ -60,7 +62,7 @@ const SurveyAgain = time.Minute
 
 // New returns a Prober with the given limits on concurrent queries, in total and per network.
 func New(a Prober, limit, perNetwork int) *Prober {
-	a.inspections, a.batching = &sync.Map{}, &sync.Map{}
+	a.inspections, a.batching, a.pauses = &sync.Map{}, &sync.Map{}, &sync.Map{}
 	a.permissions = &permissions{byNode: map[string]map[string]*permission{}}
 	a.gate = NewGate(limit, perNetwork)
 	a.Neighbours = newNeighbours(&a, limit, perNetwork)
@@ -109,9 +111,11 @@ func (a *Prober) continueProof(node, provider string, last time.Time) {
 // readOnce takes one reading, or two if it stalls during a proof. It puts them in the mailbox, queues the node and returns
 // the newest.
 func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
+	path := pathOf{node, w.Provider}
+	a.awaitPause(ctx, path)
 	defer a.gate.Enter(ctx, w.Address)()
-	deliveries := make(chan func(), 2)
-	readings := overlap.Read(ctx, p, a.lastInProof(node, w.Provider), a.Clock.Now(), func(ctx context.Context) fencing.Reading {
+	deliveries, started := make(chan func(), 2), a.Clock.Now()
+	readings := overlap.Read(ctx, p, a.lastInProof(node, w.Provider), started, func(ctx context.Context) fencing.Reading {
 		ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 		defer cancel()
 		begin := a.Clock.Now()
@@ -123,6 +127,9 @@ func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w 
 		return r
 	})
 	close(deliveries)
+	if readings[len(readings)-1].AskedAt.Before(started) {
+		a.pause(path)
+	}
 	kase, _ := a.Memory.Cases.Get(node)
 	for _, r := range readings {
 		if n, there := a.Kube.Node(node); there {

@@ -72,10 +72,11 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if err != nil {
 			return said, err
 		}
-		// A cached state is dated by when the endpoint read it.
-		said = providers.Said{Identity: a.identity(), Raw: a.raw, AskedAt: web.AskedAt.Add(-a.age()), AnsweredAt: web.AnsweredAt}
+		said = providers.Said{Identity: a.identity(), Raw: a.raw, AskedAt: web.AskedAt, AnsweredAt: web.AnsweredAt}
 		said.Power, said.Doubt = a.state()
 		if said.Doubt == nil {
+			// A cached state is dated by when the endpoint read it. A failure is always current.
+			said.AskedAt = web.AskedAt.Add(-a.age())
 			access.TrustedUntil = web.TrustedUntil
 			if powerOff {
 				access.PowerOff, access.Account = a.permission()

@@ -144,6 +144,12 @@ func TestCachedStateIsBackdated(t *testing.T) {
 	if age := time.Since(r.AskedAt); r.Power != fencing.Off || age < old.Age || age > old.Age+time.Minute {
 		t.Errorf("got %v with age %v (%s), want Off with an age of about 40s", r.Power, age, r.Failure.Message)
 	}
+	old.Power = "Unknown"
+	s.Put(old)
+	before := time.Now()
+	if r = read(t, d, m); !r.Failed() || r.AskedAt.Before(before) {
+		t.Errorf("got %v dated %v, want a failure that is not backdated", r.Power, r.AskedAt)
+	}
 }
 
 // TestMovedMachine checks that a command does not affect a machine that replaces the original after the identity

@@ -90,7 +90,7 @@ var ofOne = []mutation{
 		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
 		{combineFile, "if v, found := disagreement(vs); found {", "if v, found := disagreement(vs); found && false {"},
 		{streakFile, "w.Provider != s.Provider && r.AskedAt", "false && r.AskedAt"},
-		{proofFile, "k.require(!k.showsPower(other, e) ||", "k.require(true ||"},
+		{proofFile, "k.require(!k.showsPower(other, &e.Reading) ||", "k.require(true ||"},
 	}},
 	{"S2", "a backdated On restarts the proof", []edit{
 		{streakFile, "if r.AnsweredAt.After(last.AnsweredAt) &&", "if false &&"},
@@ -316,7 +316,7 @@ var ofOne = []mutation{
 	{"S2", "a provider that reports power overrides a manual confirmation", []edit{
 		{"fencing/decide_request.go", "return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt)", "return s.reportsPower(*e) && false"},
 		{manualFile, "v.contradictsOff() && !r.Force {", "false {"},
-		{checkRequestsFile, "if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {", "if said && match == IdentityMismatch && false {"},
+		{checkRequestsFile, "k.showsPower(s, r) && r.AskedAt.After(t)", "false"},
 	}},
 	{"S2", "a manual confirmation is refused if a provider recently reported power", []edit{
 		{"fencing/decide_request.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow", "ok && s.reportsPower(e) && false"},

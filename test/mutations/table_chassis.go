@@ -34,7 +34,8 @@ var ofChassis = []mutation{
 	{"S2", "a chassis that reports On blocks the proof on every management path", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, "e.Hints.ChassisOn && v.source.ChassisOn"},
 		{streakFile, "if s.reportsPower(e) {", "if s.provesPower(p, e) {"},
-		{proofFile, `e.Power == Off && e.Hints.Conflict == ""`, "e.Power == Off"},
+		{streakFile, "s.reportsPower(s.evidence(*r, nil))", "s.reportsPower(s.evidence(*r, nil)) && r.Power != Off"},
+		{proofFile, `r.Power == Off) && r.Hints.Conflict == ""`, "r.Power == Off)"},
 	}},
 	{"S2", "the minimum BMC uptime also applies to proofs from other management paths", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, `e.Hints.Conflict != ""`},

@@ -31,6 +31,8 @@ type machine struct {
 	access fencing.Access
 	// latency is how long a reading or a power-off takes.
 	latency time.Duration
+	// age backdates the readings, as a webhook's cache does.
+	age time.Duration
 	// hangs makes the BMC accept requests and never respond.
 	hangs bool
 	// failure, if set, is the result of every reading.
@@ -169,6 +171,7 @@ func (m *machine) respond(r *fencing.Reading, pm providers.Machine) {
 		r.Raw = m.raw(pm)
 	}
 	if !r.Failed() {
+		r.AskedAt = r.AskedAt.Add(-m.age)
 		r.Power, r.Identity = m.power, fencing.Identity{UUID: m.uuid, Serial: m.serial}
 		if m.reportedPower != fencing.Unknown && (m.reportedUntil.IsZero() || time.Now().Before(m.reportedUntil)) {
 			r.Power = m.reportedPower

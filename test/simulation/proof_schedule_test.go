@@ -80,3 +80,27 @@ func TestLateOnRestartsTheProof(t *testing.T) {
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
+
+// A cached state may be older than the read interval when it arrives, so that the next reading is always due.
+func TestCachedStateIsNotPolledInALoop(t *testing.T) {
+	for _, age := range []time.Duration{time.Second, 6 * time.Second, time.Minute} {
+		t.Run(age.String(), func(t *testing.T) {
+			withConfig(t, shippedSettings("Confirm")["init"], func(w *world) {
+				m := w.machine("node-1")
+				m.set(func(m *machine) { m.age, m.latency = age, 50*time.Millisecond })
+				w.startSettled()
+				for _, phase := range []string{"healthy", "off"} {
+					before := m.timesRead()
+					w.run(time.Minute)
+					if n := m.timesRead() - before; n > 65 {
+						w.t.Errorf("%s: got %d readings in a minute, want about one per second at most", phase, n)
+					}
+					w.crash("node-1")
+				}
+				if want := age < fencing.DefaultPolicy().Freshness; w.tainted("node-1") != want {
+					w.t.Errorf("want a taint: %t\n%s", want, w.describe())
+				}
+			})
+		})
+	}
+}

@@ -70,6 +70,8 @@ func patience(p fencing.Policy, last fencing.Reading, now time.Time) (wait time.
 // merge returns two overlapping readings as a sequence.
 func merge(first, second fencing.Reading) []fencing.Reading {
 	switch {
+	case second.AskedAt.Before(first.AskedAt) && !first.Failed() && !first.SaysOff():
+		return []fencing.Reading{first} // A cached state must not replace a newer sign of power.
 	case !second.AskedAt.After(first.AskedAt):
 		// Both waited for the same credentials or the same batch.
 		if !second.Failed() && !plainOff(second) && (first.Failed() || plainOff(first) || !second.SaysOff()) {

@@ -79,3 +79,15 @@ func (s response) read(ctx context.Context, p fencing.Policy) fencing.Reading {
 	r.AnsweredAt = time.Now()
 	return r
 }
+
+// A cached state must not replace a newer sign of power, in either order.
+func TestMergeKeepsTheNewerOn(t *testing.T) {
+	now := time.Now()
+	fresh := fencing.Reading{Power: fencing.On, AskedAt: now, AnsweredAt: now}
+	cached := fencing.Reading{Power: fencing.On, AskedAt: now.Add(-time.Minute), AnsweredAt: now}
+	for _, got := range [][]fencing.Reading{merge(fresh, cached), merge(cached, fresh)} {
+		if !got[len(got)-1].AskedAt.Equal(now) {
+			t.Errorf("got %+v, want the fresh reading last", got)
+		}
+	}
+}
