@@ -139,6 +139,11 @@ func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchTyp
 
 // List returns the objects that match the field selector.
 func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (L, error) {
+	if opts.ResourceVersion == "0" && opts.Limit > 0 {
+		// If an informer's first list took no time, it would race with WaitForCacheSync. The controller would then sometimes
+		// start one poll earlier, which changes every schedule that is derived from the time.
+		time.Sleep(time.Nanosecond)
+	}
 	var list, none L
 	_, err := t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
 		field, value, _ := strings.Cut(opts.FieldSelector, "=")
