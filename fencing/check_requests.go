@@ -93,7 +93,9 @@ func (k *checker) confirmedOff() bool {
 func (k *checker) aliveSince(t time.Time) bool {
 	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {
 		alive := func(r *Reading) bool { return k.showsPower(s, r) && r.AskedAt.After(t) }
-		return slices.ContainsFunc(s.newReadings(), alive) || k.c.Witness(s.Provider).any(func(e *Evidence) bool { return alive(&e.Reading) })
+		// The history lacks backdated readings. Only it can judge an Off, whose chassis may always report On.
+		unstored := slices.ContainsFunc(s.newReadings(), func(r *Reading) bool { return r.Power != Off && alive(r) })
+		return unstored || k.c.Witness(s.Provider).any(func(e *Evidence) bool { return alive(&e.Reading) })
 	})
 }
 

@@ -151,6 +151,13 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 			t.Errorf("On dated %v: got taint %t and the violations %v, want taint %t", asked, taints, refused, valid)
 		}
 	}
+
+	o, off := unresponsive(57), reading(56, fencing.Off)
+	off.Hints.Conflict, off.Hints.ChassisOn = "its chassis reports On", true
+	o.Sources[0].Reading, o.Sources[0].ChassisOn, o.Asked = &off, true, requests
+	if refused := fencing.Check(p, c, o, fencing.ActionTaint); len(refused) > 0 || !has(fencing.Decide(p, c, o), fencing.ActionTaint) {
+		t.Errorf("a chassis that always reports On: got the violations %v, want a taint", refused)
+	}
 }
 
 // TestBackdatedOnRestoresNoTrust checks that only a current On clears a path's trouble and contradiction (S1, S6).
