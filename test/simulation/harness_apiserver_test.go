@@ -142,7 +142,10 @@ func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (L, erro
 	if opts.ResourceVersion == "0" && opts.Limit > 0 {
 		// If an informer's first list took no time, it would race with WaitForCacheSync. The controller would then sometimes
 		// start one poll earlier, which changes every schedule that is derived from the time.
-		time.Sleep(time.Nanosecond)
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Nanosecond):
+		}
 	}
 	var list, none L
 	_, err := t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
