@@ -47,7 +47,7 @@ func (w *Way) minHold() time.Duration {
 	if w.provider == nil {
 		return 0
 	}
-	if h, ok := w.provider.driver.(providers.Holder); ok {
+	if h, ok := w.provider.driver.(providers.MinProofWindow); ok {
 		return h.LeastHold()
 	}
 	return 0

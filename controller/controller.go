@@ -126,7 +126,7 @@ type Controller struct {
 	gateMayBeOff  bool
 	running       sync.WaitGroup
 	queue         queue.Nodes
-	slots         *queue.Places
+	slots         *queue.Slots
 	latency       *queue.Pacer
 	workloads     *workloads.Inquirer
 	storms        *stormWatch
@@ -134,8 +134,8 @@ type Controller struct {
 	dumps         *machines.Dumps
 	leaseFeed     *leaseFeed
 	caseWatch     cache.SharedIndexInformer
-	requests      *requests.Book
-	detectors     *detectors.Book
+	requests      *requests.Cache
+	detectors     *detectors.Tracker
 	drainer       *illness.Drainer
 	kubelets      kubelet.Health
 	// pendingTaints holds the names of the nodes for which a taint's patch may still be in flight.
@@ -181,7 +181,7 @@ func New(s Settings) (*Controller, error) {
 	}
 	c.reporter = people.New(people.Reporter{Clock: now, Log: s.Log, Again: retryLog, Events: c.guard.Events(s.Events), Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})
 	enqueue := func(node string) { c.queue.Add(node) }
-	c.slots = queue.NewPlaces(max(1, s.Workers), enqueue)
+	c.slots = queue.NewSlots(max(1, s.Workers), enqueue)
 	c.latency = queue.NewPacer(now.Now, func(own time.Duration) { s.Metrics.OwnSeconds.Observe(own.Seconds()) }, c.slots.Answered)
 	c.queue = queue.New(c.latency.Due, s.Metrics.Queue)
 	c.prober = machines.New(machines.Prober{Clock: now, Kube: cluster, Records: s.Machines, Fleet: s.Fleet, Memory: known, Metrics: s.Metrics, Tracer: s.Tracer, Log: s.Log, Again: retryLog,
@@ -196,11 +196,11 @@ func New(s Settings) (*Controller, error) {
 	c.workloads = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: retryLog, Wake: enqueue, Background: c.background})
 	c.pods = &podready.Marker{Clock: now, Kube: cluster, Reporter: c.reporter, Log: retryLog}
 	c.owners = &people.Owners{Teller: c.reporter, Kube: cluster, Losses: c.workloads.Losses, Write: s.OwnerEvents}
-	c.requests, err = requests.New(&requests.Book{Clock: now, Kube: cluster, Fleet: s.Fleet, People: c.reporter, Log: s.Log, Again: retryLog, Wake: c.enqueue})
+	c.requests, err = requests.New(&requests.Cache{Clock: now, Kube: cluster, Fleet: s.Fleet, People: c.reporter, Log: s.Log, Again: retryLog, Wake: c.enqueue})
 	if err != nil {
 		return nil, fmt.Errorf("watch the requests: %w", err)
 	}
-	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: retryLog, Wake: enqueue, Management: s.Management, Node: cluster.Node})
+	c.detectors, err = detectors.New(&detectors.Tracker{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: retryLog, Wake: enqueue, Management: s.Management, Node: cluster.Node})
 	if err != nil {
 		return nil, fmt.Errorf("watch detectors: %w", err)
 	}

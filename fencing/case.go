@@ -282,9 +282,9 @@ func (c Case) Moving() bool {
 	return false
 }
 
-// CalledOff reports whether the machine reads Off, proved or not, or the case's taint is on the
+// ReportedOff reports whether the machine reads Off, proved or not, or the case's taint is on the
 // Node.
-func (c Case) CalledOff() bool { return c.Open() && (c.readsOff() || c.Taint.on()) }
+func (c Case) ReportedOff() bool { return c.Open() && (c.readsOff() || c.Taint.on()) }
 
 // Explained reports whether the node's failure does not suggest a network problem: its machine is
 // proved off, or it was empty and drained or shut down (S6). A storage fence explains nothing.

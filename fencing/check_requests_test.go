@@ -22,7 +22,7 @@ func confirmedOff(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observati
 	c = fencing.Decide(p, c, o).Case
 	wantState(t, c, fencing.Tainting)
 	o = unresponsive(61.2)
-	o.Asked = c.Words()
+	o.Asked = c.Authorizations()
 	return p, c, o
 }
 
@@ -34,7 +34,7 @@ func TestCheckVerifiesRequests(t *testing.T) {
 	}
 	asked := func(change func(*fencing.Request)) func(*fencing.Policy, *fencing.Case, *fencing.Observation) {
 		return func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Asked = c.Words()
+			o.Asked = c.Authorizations()
 			change(&o.Asked[0])
 		}
 	}
@@ -46,7 +46,7 @@ func TestCheckVerifiesRequests(t *testing.T) {
 		{"about another Node", "S4", "no such request", asked(func(r *fencing.Request) { r.NodeUID = "uid-2" })},
 		{"before the latest heartbeat", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
 		{"without force", "S4", "(forced)", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Asked = c.Words()
+			o.Asked = c.Authorizations()
 			c.Requests[0].Force = true
 		}},
 		{"expired", "S1", "does not show the correct machine as off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
@@ -61,8 +61,8 @@ func TestWithdrawn(t *testing.T) {
 	o := unresponsive(62)
 	o.Withdrawn = []string{"1"}
 	d := fencing.Decide(p, c, o)
-	if d.Case.State != fencing.Suspected || has(d, fencing.ActionTaint) || len(d.Case.Words()) != 0 {
-		t.Errorf("got the state %s, actions %+v and requests %+v; want Suspected without a taint or a request", d.Case.State, d.Actions, d.Case.Words())
+	if d.Case.State != fencing.Suspected || has(d, fencing.ActionTaint) || len(d.Case.Authorizations()) != 0 {
+		t.Errorf("got the state %s, actions %+v and requests %+v; want Suspected without a taint or a request", d.Case.State, d.Actions, d.Case.Authorizations())
 	}
 }
 
@@ -118,7 +118,7 @@ func TestCheckDeletionIsWanted(t *testing.T) {
 		unwanted, is bool
 	}{
 		"by nobody":                {true, unwanted(p, c, nil)},
-		"by an operator":           {false, unwanted(p, retired, retired.Words())},
+		"by an operator":           {false, unwanted(p, retired, retired.Authorizations())},
 		"by a forged request":      {true, unwanted(p, retired, nil)},
 		"by the policy":            {false, unwanted(soon, c, nil)},
 		"by the policy, but later": {true, unwanted(late, c, nil)},

@@ -15,7 +15,7 @@ func TestOnlyAConfirmationLiftsAnotherMachinesFence(t *testing.T) {
 		t.Helper()
 		o.Now = o.Now.Add(time.Second)
 		d := fencing.Decide(p, c, o)
-		c, o.Asked = d.Case, d.Case.Words()
+		c, o.Asked = d.Case, d.Case.Authorizations()
 		violations := fencing.Check(p, c, o, fencing.ActionLiftStorage)
 		if got := has(d, fencing.ActionLiftStorage); got != want || (len(violations) == 0) != want {
 			t.Errorf("%s: got lift %t and violations %v, want lift %t", when, got, violations, want)

@@ -55,8 +55,8 @@ const (
 // Marked reports whether the Node has nodefence's mark.
 func (c Cordon) Marked() bool { return c >= OurCordon }
 
-// Patient describes one node's health.
-type Patient struct {
+// DrainCandidate describes one node's health.
+type DrainCandidate struct {
 	Node     NodeFacts
 	Lease    LeaseFacts
 	Orders   []Order
@@ -68,8 +68,8 @@ type Patient struct {
 	CordonSent bool
 }
 
-// Census summarises the health of all nodes, which limits drains (S6).
-type Census struct {
+// HealthCounts summarises the health of all nodes, which limits drains (S6).
+type HealthCounts struct {
 	Now time.Time
 	// Budget is the cluster's, and Storm is Storm.On.
 	Budget Budget
@@ -81,7 +81,7 @@ type Census struct {
 }
 
 // Count adds a node of a group.
-func (c *Census) Count(group string, p Patient) {
+func (c *HealthCounts) Count(group string, p DrainCandidate) {
 	if c.nodes == 0 {
 		c.cordoned = map[string]bool{}
 		c.hasRoom = map[string]bool{}
@@ -99,20 +99,20 @@ func (c *Census) Count(group string, p Patient) {
 }
 
 // Cordons records that nodefence cordons a node. Call Count first.
-func (c *Census) Cordons(node string) { c.cordoned[node] = true }
+func (c *HealthCounts) Cordons(node string) { c.cordoned[node] = true }
 
 // Up reports whether the node is Ready, untainted and sending heartbeats. Any other node is left to
 // its case.
-func (p Patient) Up(now time.Time) bool {
+func (p DrainCandidate) Up(now time.Time) bool {
 	return p.Node.Ready == ReadyTrue && !p.Node.Taint.Present && p.Lease.Exists && !p.Lease.Late(now, LateAfter)
 }
 
-// Treatment is an action on a degraded node.
-type Treatment uint8
+// DrainAction is an action on a degraded node.
+type DrainAction uint8
 
 // The treatments. The zero value is none.
 const (
-	NoTreatment Treatment = iota
+	NoTreatment DrainAction = iota
 	// SetCordon cordons and marks the node in one step (S9).
 	SetCordon
 	// EvictPods evicts the node's pods, as far as their disruption budgets allow.
@@ -123,33 +123,33 @@ const (
 	EndCordon
 )
 
-// Care is the action to take on a node, and its status afterwards. An empty Reason means that there
+// DrainDecision is the action to take on a node, and its status afterwards. An empty Reason means that there
 // is nothing new to report.
-type Care struct {
-	Do      Treatment
+type DrainDecision struct {
+	Do      DrainAction
 	Reason  Reason
 	Message string
 }
 
 // Treat decides what to do about one node. Its state is stored on the Node, so every leader decides
 // the same.
-func (i Illness) Treat(p Patient, c Census) Care {
+func (i Illness) Treat(p DrainCandidate, c HealthCounts) DrainDecision {
 	sign := p.sign(c.Now)
 	well := len(i.Signs) == 0 || len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnwellAt) >= i.WellFor
 	hands := i.handsOff(p)
 	switch {
 	case p.Cordon.Marked() && hands != "":
-		return Care{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + hands}
+		return DrainDecision{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + hands}
 	case p.Cordon.Marked() && (well || !i.Drain):
-		return Care{Do: EndCordon}
+		return DrainDecision{Do: EndCordon}
 	case well:
-		return Care{Reason: ReasonWell, Message: "the node has none of the conditions in its group's illness.signs"}
+		return DrainDecision{Reason: ReasonWell, Message: "the node has none of the conditions in its group's illness.signs"}
 	case p.Cordon == LiftedCordon:
-		return Care{Do: YieldCordon}
+		return DrainDecision{Do: YieldCordon}
 	case sign == "" && p.Cordon == OurCordon:
-		return Care{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", i.WellFor)}
+		return DrainDecision{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", i.WellFor)}
 	case sign == "":
-		return Care{}
+		return DrainDecision{}
 	case hands != "":
 		return notDrained(sign, hands)
 	}
@@ -157,17 +157,17 @@ func (i Illness) Treat(p Patient, c Census) Care {
 		return notDrained(sign, why)
 	}
 	if p.Cordon == OurCordon {
-		return Care{Do: EvictPods, Reason: ReasonIllCordoned, Message: sign}
+		return DrainDecision{Do: EvictPods, Reason: ReasonIllCordoned, Message: sign}
 	}
-	return Care{Do: SetCordon, Reason: ReasonIllCordoned, Message: sign}
+	return DrainDecision{Do: SetCordon, Reason: ReasonIllCordoned, Message: sign}
 }
 
-func notDrained(sign, why string) Care {
-	return Care{Reason: ReasonIll, Message: sign + "; no pods are being evicted, because " + why}
+func notDrained(sign, why string) DrainDecision {
+	return DrainDecision{Reason: ReasonIll, Message: sign + "; no pods are being evicted, because " + why}
 }
 
 // sign describes the first symptom that has lasted long enough, or returns "".
-func (p Patient) sign(now time.Time) string {
+func (p DrainCandidate) sign(now time.Time) string {
 	for _, s := range p.Symptoms {
 		if now.Sub(s.Since) >= s.For {
 			return fmt.Sprintf("%s has been %s for %s or longer", s.Condition, s.Status, s.For)
@@ -178,7 +178,7 @@ func (p Patient) sign(now time.Time) string {
 
 // handsOff returns why the node must not be changed at all, or "". A claimant may rely on the
 // node's cordon (S8).
-func (i Illness) handsOff(p Patient) string {
+func (i Illness) handsOff(p DrainCandidate) string {
 	if i.Mode == Observe {
 		return "the mode is Observe"
 	}
@@ -192,7 +192,7 @@ func (i Illness) handsOff(p Patient) string {
 }
 
 // noDrain returns why a drain may neither start nor continue, or "".
-func (i Illness) noDrain(p Patient, c Census) string {
+func (i Illness) noDrain(p DrainCandidate, c HealthCounts) string {
 	others := len(c.cordoned)
 	if c.cordoned[p.Node.Name] {
 		others--
@@ -226,8 +226,8 @@ const (
 	drainWithin = 10 * time.Minute
 )
 
-// Resident is a pod on a degraded node that could run elsewhere.
-type Resident struct {
+// MovablePod is a pod on a degraded node that could run elsewhere.
+type MovablePod struct {
 	CreatedAt time.Time
 	// Owned is set if a controller would replace the pod, and Leaving if it is terminating.
 	Owned, Leaving bool
@@ -235,12 +235,12 @@ type Resident struct {
 
 // Evicted reports whether to evict the pod. A pod without an owner would be lost, and one that was
 // scheduled despite the cordon would come back.
-func (r Resident) Evicted(cordonedAt time.Time) bool {
+func (r MovablePod) Evicted(cordonedAt time.Time) bool {
 	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(cordonLag))
 }
 
 // Left returns the drain's status, given the remaining pods and the time since the cordon (S14).
-func (c Care) Left(pods []string, after time.Duration) Care {
+func (c DrainDecision) Left(pods []string, after time.Duration) DrainDecision {
 	if len(pods) > 0 && after >= drainWithin {
 		c.Reason = ReasonIllDrainStuck
 		c.Message += "; " + listing("remaining pods", pods)

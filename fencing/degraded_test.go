@@ -12,9 +12,9 @@ import (
 // degradedGroup is five nodes in one group. The first has been degraded for exactly the required time.
 type degradedGroup struct {
 	fencing.Illness
-	*fencing.Patient
-	census      fencing.Census
-	nodes       [5]fencing.Patient
+	*fencing.DrainCandidate
+	census      fencing.HealthCounts
+	nodes       [5]fencing.DrainCandidate
 	othersGroup string
 }
 
@@ -22,12 +22,12 @@ func newDegradedGroup() *degradedGroup {
 	sign := fencing.Sign{Condition: "KernelDeadlock", Status: "True", For: time.Minute}
 	w := &degradedGroup{
 		Illness: fencing.Illness{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
-		census:  fencing.Census{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
+		census:  fencing.HealthCounts{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
 	}
 	for i := range w.nodes {
-		w.nodes[i] = fencing.Patient{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnwellAt: at(0)}
+		w.nodes[i] = fencing.DrainCandidate{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnwellAt: at(0)}
 	}
-	w.Patient = &w.nodes[0]
+	w.DrainCandidate = &w.nodes[0]
 	w.Symptoms = []fencing.Symptom{{Sign: sign, Since: at(0)}}
 	return w
 }
@@ -40,7 +40,7 @@ func TestTreat(t *testing.T) {
 		change func(*degradedGroup)
 		// The expected treatments without a cordon, with our cordon and with a lifted one, and the expected message without a
 		// cordon.
-		free, ours, lifted fencing.Treatment
+		free, ours, lifted fencing.DrainAction
 		message            string
 	}{
 		{"degraded", func(*degradedGroup) {}, set, evict, yield, "KernelDeadlock has been True"},
@@ -71,17 +71,17 @@ func TestTreat(t *testing.T) {
 		if overruled == yield {
 			overruled = none
 		}
-		for cordon, want := range map[fencing.Cordon]fencing.Treatment{
+		for cordon, want := range map[fencing.Cordon]fencing.DrainAction{
 			fencing.NoCordon: c.free, fencing.OurCordon: c.ours, fencing.LiftedCordon: c.lifted, fencing.OverruledCordon: overruled, fencing.OthersCordon: none,
 		} {
 			w := newDegradedGroup()
 			w.Cordon = cordon
 			c.change(w)
-			w.census.Count(w.Group, *w.Patient)
+			w.census.Count(w.Group, *w.DrainCandidate)
 			for _, p := range w.nodes[1:] {
 				w.census.Count(w.othersGroup, p)
 			}
-			got := w.Treat(*w.Patient, w.census)
+			got := w.Treat(*w.DrainCandidate, w.census)
 			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.message) || (got.Reason == "") != (c.message == "")) {
 				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
 			}
@@ -90,7 +90,7 @@ func TestTreat(t *testing.T) {
 }
 
 func TestEvictedPods(t *testing.T) {
-	for r, want := range map[fencing.Resident]bool{
+	for r, want := range map[fencing.MovablePod]bool{
 		{Owned: true, CreatedAt: at(59)}: true,
 		{Owned: true, CreatedAt: at(60)}: false,
 		{Owned: true, Leaving: true}:     false,

@@ -39,3 +39,38 @@ func (c *Case) inferSent(l LeaseFacts) LeaseFacts {
 	}
 	return l
 }
+
+// Patient is the former name of DrainCandidate.
+//
+// Deprecated: use DrainCandidate.
+type Patient = DrainCandidate
+
+// Census is the former name of HealthCounts.
+//
+// Deprecated: use HealthCounts.
+type Census = HealthCounts
+
+// Treatment is the former name of DrainAction.
+//
+// Deprecated: use DrainAction.
+type Treatment = DrainAction
+
+// Care is the former name of DrainDecision.
+//
+// Deprecated: use DrainDecision.
+type Care = DrainDecision
+
+// Resident is the former name of MovablePod.
+//
+// Deprecated: use MovablePod.
+type Resident = MovablePod
+
+// Words is the former name of Authorizations.
+//
+// Deprecated: use Authorizations.
+func (c Case) Words() []Request { return c.Authorizations() }
+
+// CalledOff is the former name of ReportedOff.
+//
+// Deprecated: use ReportedOff.
+func (c Case) CalledOff() bool { return c.ReportedOff() }

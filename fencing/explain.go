@@ -44,13 +44,13 @@ var rulesOfTaint = []taintRule{
 	{"S8", "no other controller acts", func(Policy, Case, Observation) string { return "no claim by another controller blocks the case" }},
 	{"S10", "there is no foreign taint", func(Policy, Case, Observation) string { return "the node has no other out-of-service taint" }},
 	{"S11", "the evidence is consistent", func(_ Policy, c Case, _ Observation) string {
-		if !c.CalledOff() && c.Verdict.Kind != VerdictOff {
+		if !c.ReportedOff() && c.Verdict.Kind != VerdictOff {
 			return ""
 		}
 		return "nothing contradicts the evidence"
 	}},
 	{"S12", "the machine is not suspended", func(_ Policy, c Case, _ Observation) string {
-		if c.Verdict.Kind != VerdictOff && !c.CalledOff() {
+		if c.Verdict.Kind != VerdictOff && !c.ReportedOff() {
 			return ""
 		}
 		return latestReading(c)

@@ -40,7 +40,7 @@ type Observation struct {
 	Orders []Order `json:"Orders"`
 	// Withdrawn lists the IDs of granted requests that have been deleted.
 	Withdrawn []string `json:"Withdrawn"`
-	// Asked holds the requests of Case.Words as re-read from the API server. Only Check uses it.
+	// Asked holds the requests of Case.Authorizations as re-read from the API server. Only Check uses it.
 	Asked []Request `json:"Asked"`
 	// PowerOn is the result of the intended power-on, or nil.
 	PowerOn *PowerOnResult `json:"PowerOn"`

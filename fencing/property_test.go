@@ -153,7 +153,7 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 	stormy := o.Cluster.NotReady > 4 || o.Now.Before(o.Cluster.StormSeenAt.Add(s.p.Budget.Cooldown))
 	staleView := o.Cluster.Unnoticed > 4 || o.Now.Before(o.Cluster.RegainedAt.Add(30*time.Second))
 	_, forced, _ := s.h.overrides(s.p, o)
-	o.Asked = d.Case.Words()
+	o.Asked = d.Case.Authorizations()
 	for _, a := range d.Actions {
 		if got := fencing.Check(s.p, d.Case, o, a.Kind); len(got) > 0 && mutates(a.Kind) {
 			t.Fatalf("(xi) Check refuses %s although nothing has changed: %v", a.Kind, got)
@@ -270,7 +270,7 @@ func (s *stream) checkFinalSafety(d fencing.Decision) {
 	if s.seldom("back meanwhile") {
 		o.Node.Ready = fencing.ReadyTrue
 	}
-	o.Asked = c.Words()
+	o.Asked = c.Authorizations()
 	if got := fencing.Check(s.p, c, o, fencing.ActionTaint); len(got) == 0 && !s.h.mayTaint(s.p, o) {
 		s.t.Fatalf("(iii) Check passes a taint that the oracle refuses; from %s", &s.h)
 	}
@@ -283,7 +283,7 @@ func mutates(a fencing.ActionKind) bool {
 
 // carryOut applies the decided actions that pass Check.
 func (s *stream) carryOut(d fencing.Decision) {
-	s.o.Asked = d.Case.Words()
+	s.o.Asked = d.Case.Authorizations()
 	for _, a := range d.Actions {
 		if !mutates(a.Kind) || len(fencing.Check(s.p, d.Case, s.o, a.Kind)) > 0 || s.seldom("lost") {
 			continue

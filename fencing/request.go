@@ -104,15 +104,15 @@ func (g Granted) valid(o Observation) bool {
 // authorizes reports whether an action may rest on the request.
 func (g Granted) authorizes() bool { return !g.Void && g.Kind != RequestTrust }
 
-// Words returns the granted requests that an action may rest on. The final safety check must find
+// Authorizations returns the granted requests that an action may rest on. The final safety check must find
 // them on the API server again (S4).
-func (c Case) Words() (words []Request) {
+func (c Case) Authorizations() (requests []Request) {
 	for _, g := range c.Requests {
 		if g.authorizes() {
-			words = append(words, g.Request)
+			requests = append(requests, g.Request)
 		}
 	}
-	return words
+	return requests
 }
 
 // Answer is the response to a Request.

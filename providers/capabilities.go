@@ -27,16 +27,16 @@ type Namer interface {
 	InstanceID(providerID string) string
 }
 
-// Managed is a driver that queries one server about many machines, instead of each machine's BMC.
+// SharedServer is a driver that queries one server about many machines, instead of each machine's BMC.
 // Such a server can be wrong about all of them at once (S6).
-type Managed interface {
+type SharedServer interface {
 	// ManagedBy returns that server's name for messages.
 	ManagedBy() string
 }
 
-// Holder is a driver whose machines can read Off temporarily, because the platform restarts them or
+// MinProofWindow is a driver whose machines can read Off temporarily, because the platform restarts them or
 // its records lag.
-type Holder interface {
+type MinProofWindow interface {
 	// LeastHold returns the minimum proof window (S1). A longer proof.hold takes precedence. It
 	// does not apply after nodefence's own power-off.
 	LeastHold() time.Duration

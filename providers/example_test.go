@@ -12,12 +12,12 @@ import (
 
 // exampleDriver controls one machine in memory. A real driver calls the vendor's API in query and in Send.
 type exampleDriver struct {
-	front providers.Front
+	front providers.Adapter
 	state atomic.Value
 }
 
-func (d *exampleDriver) query(context.Context) (providers.Said, error) {
-	said := providers.Said{Identity: fencing.Identity{Serial: "9YJ4L62"}, AskedAt: d.front.Now()}
+func (d *exampleDriver) query(context.Context) (providers.PowerReport, error) {
+	said := providers.PowerReport{Identity: fencing.Identity{Serial: "9YJ4L62"}, AskedAt: d.front.Now()}
 	switch state := d.state.Load(); state {
 	case "running":
 		said.Power = fencing.On
@@ -58,7 +58,7 @@ func (d *exampleDriver) command(ctx context.Context, m providers.Machine, op str
 
 // A driver powers off only the machine that the caller expects. Package providertest checks the rest of the contract.
 func ExampleDriver() {
-	d := &exampleDriver{front: providers.Front{Provider: "lab", Driver: "example", Now: time.Now, Address: func(string) error { return nil }}}
+	d := &exampleDriver{front: providers.Adapter{Provider: "lab", Driver: "example", Now: time.Now, Address: func(string) error { return nil }}}
 	d.state.Store("running")
 
 	var driver providers.Driver = d

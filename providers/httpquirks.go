@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Manners remembers which endpoints need workarounds for nonstandard HTTP behaviour. The zero value
+// HTTPQuirks remembers which endpoints need workarounds for nonstandard HTTP behaviour. The zero value
 // is ready to use.
-type Manners struct {
+type HTTPQuirks struct {
 	mu sync.Mutex
 	// noKeepAliveUntil records, by endpoint, until when each request uses a new connection.
 	noKeepAliveUntil map[string]time.Time
@@ -21,7 +21,7 @@ type Manners struct {
 const noKeepAliveFor = time.Hour
 
 // HTTP is like NewHTTP, but applies the endpoint's workarounds.
-func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
+func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	h := NewHTTP(cfg, maxBody, now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -31,7 +31,7 @@ func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func
 
 // Silent records that an endpoint timed out. It disables keep-alive, because some endpoints respond
 // only to the first request of a connection, or enables it again if a new connection timed out too.
-func (m *Manners) Silent(endpoint string, h *HTTP) {
+func (m *HTTPQuirks) Silent(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !h.unanswered.Load() && !h.stalled.Load() {

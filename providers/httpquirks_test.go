@@ -137,7 +137,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
 		defer network.Close()
-		var manners providers.Manners
+		var manners providers.HTTPQuirks
 		countResponses := func(url string) (answered int) {
 			h := manners.HTTP(url, nil, 0, time.Now).WithDial(network.Dial)
 			defer h.Close()

@@ -64,11 +64,11 @@ func TestSwitch(t *testing.T) {
 	}
 }
 
-// TestFrontRead checks that only a conclusive result reads Off, and that the reading keeps the time of the
+// TestAdapterRead checks that only a conclusive result reads Off, and that the reading keeps the time of the
 // driver's request.
-func TestFrontRead(t *testing.T) {
+func TestAdapterRead(t *testing.T) {
 	now := time.Unix(1000, 0)
-	f := providers.Front{
+	f := providers.Adapter{
 		Provider: "p", Driver: "d", Now: func() time.Time { return now },
 		Address: func(a string) error {
 			if a != "good" {
@@ -77,9 +77,9 @@ func TestFrontRead(t *testing.T) {
 			return nil
 		},
 	}
-	said := providers.Said{Power: fencing.Off, Identity: fencing.Identity{UUID: "u"}, AskedAt: now.Add(-time.Minute), AnsweredAt: now}
-	read := func(address string, s providers.Said, err error) fencing.Reading {
-		return f.Read(t.Context(), providers.Machine{Address: address}, func(ctx context.Context) (providers.Said, error) {
+	said := providers.PowerReport{Power: fencing.Off, Identity: fencing.Identity{UUID: "u"}, AskedAt: now.Add(-time.Minute), AnsweredAt: now}
+	read := func(address string, s providers.PowerReport, err error) fencing.Reading {
+		return f.Read(t.Context(), providers.Machine{Address: address}, func(ctx context.Context) (providers.PowerReport, error) {
 			if _, ok := ctx.Deadline(); !ok {
 				t.Error("the context has no deadline")
 			}
@@ -96,7 +96,7 @@ func TestFrontRead(t *testing.T) {
 	if r := read("good", said, nil); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Failed || r.Identity != said.Identity {
 		t.Errorf("inconclusive Off: got %+v, want Unknown and Failed with the identity", r)
 	}
-	if r := read("good", providers.Said{}, nil); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Malformed {
+	if r := read("good", providers.PowerReport{}, nil); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Malformed {
 		t.Errorf("empty result: got %+v, want Unknown and Malformed", r)
 	}
 }

@@ -13,9 +13,9 @@ import (
 // closeTimeout is how long Close waits for values that are in use.
 const closeTimeout = 3 * time.Second
 
-// Kept caches one value per key, such as a session, between a driver's calls. One caller at a time
+// SessionCache caches one value per key, such as a session, between a driver's calls. One caller at a time
 // uses a value. The zero value of T means that nothing is cached.
-type Kept[K, T comparable] struct {
+type SessionCache[K, T comparable] struct {
 	// For is how long an unused value is cached. Zero means for one call only.
 	For time.Duration
 	// End is called once for each evicted value. It must return by its context's deadline, or
@@ -35,13 +35,13 @@ type slot[T any] struct {
 	// idle evicts open, but not before due, because a timer can fire while it is being stopped.
 	idle *time.Timer
 	due  time.Time
-	// users counts the callers that hold or wait for lock. Kept.mu guards it.
+	// users counts the callers that hold or wait for lock. SessionCache.mu guards it.
 	users int
 }
 
 // Use locks the key, calls do with the cached or zero value, and caches the result. It returns an
 // error, without calling do, if ctx ends first.
-func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
+func (k *SessionCache[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
@@ -54,7 +54,7 @@ func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 }
 
 // UseNow is like Use, but does not wait for the lock. It reports whether it called do.
-func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
+func (k *SessionCache[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
@@ -67,7 +67,7 @@ func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 }
 
 // useLocked calls do and then unlocks the slot.
-func (k *Kept[K, T]) useLocked(ctx context.Context, key K, p *slot[T], do func(T) T) {
+func (k *SessionCache[K, T]) useLocked(ctx context.Context, key K, p *slot[T], do func(T) T) {
 	defer func() { <-p.lock }()
 	if p.idle != nil {
 		p.idle.Stop()
@@ -85,13 +85,13 @@ func (k *Kept[K, T]) useLocked(ctx context.Context, key K, p *slot[T], do func(T
 	}
 }
 
-func (k *Kept[K, T]) retains() bool {
+func (k *SessionCache[K, T]) retains() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.For > 0 && !k.closed
 }
 
-func (k *Kept[K, T]) enter(key K) *slot[T] {
+func (k *SessionCache[K, T]) enter(key K) *slot[T] {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	p := k.slots[key]
@@ -107,7 +107,7 @@ func (k *Kept[K, T]) enter(key K) *slot[T] {
 }
 
 // leave deletes an empty slot with its last user, because keys change, for example with a password.
-func (k *Kept[K, T]) leave(key K, p *slot[T]) {
+func (k *SessionCache[K, T]) leave(key K, p *slot[T]) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var zero T
@@ -118,7 +118,7 @@ func (k *Kept[K, T]) leave(key K, p *slot[T]) {
 }
 
 // expire evicts the key's value if it has been idle for long enough.
-func (k *Kept[K, T]) expire(key K) {
+func (k *SessionCache[K, T]) expire(key K) {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
@@ -136,7 +136,7 @@ func (k *Kept[K, T]) expire(key K) {
 
 // Close evicts all values, and waits up to closeTimeout for those in use. Afterwards, values are
 // cached for one call only.
-func (k *Kept[K, T]) Close() {
+func (k *SessionCache[K, T]) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	k.mu.Lock()

@@ -14,7 +14,7 @@ import (
 
 // cacheFixture opens numbered sessions, and records when each one ends.
 type cacheFixture struct {
-	kept   Kept[string, int]
+	kept   SessionCache[string, int]
 	mu     sync.Mutex
 	opened int
 	ended  map[int]time.Duration
@@ -58,8 +58,8 @@ func (r *cacheFixture) use(ctx context.Context, key string, duration time.Durati
 	return n, err
 }
 
-// TestKept checks that each key has one session, which ends after the idle time.
-func TestKept(t *testing.T) {
+// TestSessionCache checks that each key has one session, which ends after the idle time.
+func TestSessionCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newCacheFixture(10 * time.Second)
 		for range 5 {
@@ -89,9 +89,9 @@ func TestKept(t *testing.T) {
 	})
 }
 
-// TestKeptWaits checks that one caller uses a session at a time, and that the others wait only until their own
+// TestSessionCacheWaits checks that one caller uses a session at a time, and that the others wait only until their own
 // deadlines.
-func TestKeptWaits(t *testing.T) {
+func TestSessionCacheWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newCacheFixture(0)
 		var wg sync.WaitGroup
@@ -117,8 +117,8 @@ func TestKeptWaits(t *testing.T) {
 	})
 }
 
-// TestKeptCloses checks that Close waits only briefly for a session in use, and that the session still ends later.
-func TestKeptCloses(t *testing.T) {
+// TestSessionCacheCloses checks that Close waits only briefly for a session in use, and that the session still ends later.
+func TestSessionCacheCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, began := newCacheFixture(time.Hour), time.Now()
 		var wg sync.WaitGroup

@@ -46,7 +46,7 @@ func CheckLogin(ctx context.Context, d Driver, m Machine, r fencing.Reading, a f
 		return r, a
 	}
 	const op = "readings still work, but a new leader could not connect and log in"
-	switch failure := (Front{}).Fail(m, op, err).Failure(); {
+	switch failure := (Adapter{}).Fail(m, op, err).Failure(); {
 	case failure.Throttled:
 	case failure.Kind == fencing.Busy:
 		a.Foreseen, a.OfChassis = CleanRaw(failure.Message+"; keep one session free for each replica"), false

@@ -36,7 +36,7 @@ var longOutputs = map[string]string{"impact": "inspect/testdata/impact.txt", "re
 
 // outputTypes are the types that -o json and -o yaml print.
 var outputTypes = map[string]reflect.Type{
-	"status": reflect.TypeFor[view.ClusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
+	"status": reflect.TypeFor[view.ClusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.ClosedCase](),
 	"report": reflect.TypeFor[inspect.Report](), "impact": reflect.TypeFor[impact.Loss](), "replay": reflect.TypeFor[[]inspect.Replayed](),
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
 }

@@ -90,7 +90,7 @@ type machineRequest struct {
 }
 
 // pollManagement reads and updates the management cluster's requests until ctx ends.
-func (b *Book) pollManagement(ctx context.Context) {
+func (b *Tracker) pollManagement(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	var warned time.Time
@@ -122,7 +122,7 @@ func (b *Book) pollManagement(ctx context.Context) {
 
 // readManagement returns the requests that it could read, and the first error. It needs no lock,
 // because its only caller is the only writer of b.machineRequests.
-func (b *Book) readManagement(ctx context.Context) (all []machineRequest, failed error) {
+func (b *Tracker) readManagement(ctx context.Context) (all []machineRequest, failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	m := b.Management
@@ -155,16 +155,16 @@ func (b *Book) readManagement(ctx context.Context) (all []machineRequest, failed
 	return all, failed
 }
 
-func (b *Book) mismatch(a machineRequest) string {
+func (b *Tracker) mismatch(a machineRequest) string {
 	n, _ := b.Node(a.machine.node)
 	return a.machine.mismatch(b.Management.Cluster, n)
 }
 
-func (b *Book) fresh(a machineRequest) bool { return b.Clock.Now().Sub(a.lastRead) < validFor }
+func (b *Tracker) fresh(a machineRequest) bool { return b.Clock.Now().Sub(a.lastRead) < validFor }
 
 // updateManagement writes the conditions. It sets no finalizer, which would be stuck if the cluster
 // were deleted with nodefence in it.
-func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
+func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	for _, a := range all {
@@ -185,7 +185,7 @@ func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withM
 }
 
 // managementOrders returns Cluster API's last polled requests for a node.
-func (b *Book) managementOrders(node string) (orders []fencing.Order) {
+func (b *Tracker) managementOrders(node string) (orders []fencing.Order) {
 	b.mu.Lock()
 	all := b.machineRequests
 	b.mu.Unlock()

@@ -41,7 +41,7 @@ func TestBadResponsesFromManagementCluster(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				b := &Book{Clock: clock.New(time.Now), Management: m}
+				b := &Tracker{Clock: clock.New(time.Now), Management: m}
 				if all, err := b.readManagement(t.Context()); len(all) > 0 || err == nil || !strings.Contains(err.Error(), want) {
 					t.Errorf("got %d remediations and error %v, want none and %q", len(all), err, want)
 				}

@@ -35,8 +35,8 @@ const (
 	messageEvery = 30 * time.Second
 )
 
-// Book tracks the detectors' requests while the controller is the leader.
-type Book struct {
+// Tracker tracks the detectors' requests while the controller is the leader.
+type Tracker struct {
 	Clock   clock.Clock
 	Dynamic dynamic.Interface
 	// Namespace is nodefence's own. Only its resources are watched.
@@ -59,7 +59,7 @@ type Book struct {
 }
 
 // New initialises and returns b.
-func New(b *Book) (*Book, error) {
+func New(b *Tracker) (*Tracker, error) {
 	b.outcomes = map[string]Outcome{}
 	b.dirty = make(chan struct{}, 1)
 	b.informer = dynamicinformer.NewFilteredDynamicInformer(b.Dynamic, v1alpha1.FencingRemediations, b.Namespace, 0, cache.Indexers{kube.NodeIndex: byNode}, nil).Informer()
@@ -83,7 +83,7 @@ func byNode(o any) ([]string, error) {
 	return nil, nil
 }
 
-func (b *Book) changed(o any) {
+func (b *Tracker) changed(o any) {
 	if u, ok := o.(*unstructured.Unstructured); ok && (remediation{u}).node() != "" {
 		b.Wake(remediation{u}.node())
 	}
@@ -91,7 +91,7 @@ func (b *Book) changed(o any) {
 
 // updated queues the node only if the change affects its orders. Any change may have made a status
 // update conflict, so that is repeated.
-func (b *Book) updated(was, is any) {
+func (b *Tracker) updated(was, is any) {
 	x, ok := was.(*unstructured.Unstructured)
 	y, too := is.(*unstructured.Unstructured)
 	if !ok || !too {
@@ -105,14 +105,14 @@ func (b *Book) updated(was, is any) {
 	b.scheduleUpdate()
 }
 
-func (b *Book) scheduleUpdate() {
+func (b *Tracker) scheduleUpdate() {
 	select {
 	case b.dirty <- struct{}{}:
 	default: // already signalled
 	}
 }
 
-func (b *Book) order(r remediation) fencing.Order {
+func (b *Tracker) order(r remediation) fencing.Order {
 	var n *corev1.Node
 	if b.Node != nil {
 		n, _ = b.Node(r.node())
@@ -122,7 +122,7 @@ func (b *Book) order(r remediation) fencing.Order {
 
 // Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
 // ended waits for the watches to stop.
-func (b *Book) Begin(ctx context.Context) (ended func()) {
+func (b *Tracker) Begin(ctx context.Context) (ended func()) {
 	known := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() { b.run(ctx, sync.OnceFunc(func() { close(known) })) })
@@ -138,7 +138,7 @@ func (b *Book) Begin(ctx context.Context) (ended func()) {
 }
 
 // run starts the watch once the CRD exists and is readable. Few installations have it.
-func (b *Book) run(ctx context.Context, known func()) {
+func (b *Tracker) run(ctx context.Context, known func()) {
 	for {
 		_, err := b.remediations().List(ctx, metav1.ListOptions{Limit: 1})
 		if err == nil {
@@ -167,11 +167,11 @@ func (b *Book) run(ctx context.Context, known func()) {
 	b.updateAll(ctx)
 }
 
-func (b *Book) remediations() dynamic.ResourceInterface {
+func (b *Tracker) remediations() dynamic.ResourceInterface {
 	return b.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(b.Namespace)
 }
 
-func (b *Book) forNode(node string) []remediation {
+func (b *Tracker) forNode(node string) []remediation {
 	all, err := kube.ByNode[*unstructured.Unstructured](b.informer.GetIndexer(), node)
 	if err != nil {
 		return nil // New always adds the index.
@@ -185,7 +185,7 @@ func (b *Book) forNode(node string) []remediation {
 }
 
 // Orders returns the cached requests for a node.
-func (b *Book) Orders(node string) (orders []fencing.Order) {
+func (b *Tracker) Orders(node string) (orders []fencing.Order) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
 			orders = append(orders, b.order(r))
@@ -196,7 +196,7 @@ func (b *Book) Orders(node string) (orders []fencing.Order) {
 
 // Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
 // Cluster API's are not read again; see validFor.
-func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
+func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.Order) {
 	for _, r := range b.forNode(node) {
 		if !r.active() {
 			continue
@@ -214,7 +214,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 }
 
 // Tell schedules a status update for the node's requests, if it has any. It does not block.
-func (b *Book) Tell(node string, outcome func() Outcome) {
+func (b *Tracker) Tell(node string, outcome func() Outcome) {
 	wanted := len(b.forNode(node))+len(b.managementOrders(node)) > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -226,7 +226,7 @@ func (b *Book) Tell(node string, outcome func() Outcome) {
 	b.scheduleUpdate()
 }
 
-func (b *Book) outcome(node string) (to Outcome, known bool) {
+func (b *Tracker) outcome(node string) (to Outcome, known bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	to, known = b.outcomes[node]

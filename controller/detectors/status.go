@@ -20,7 +20,7 @@ import (
 )
 
 // updateAll writes outcomes to the resources until ctx ends.
-func (b *Book) updateAll(ctx context.Context) {
+func (b *Tracker) updateAll(ctx context.Context) {
 	tick := time.NewTicker(messageEvery)
 	defer tick.Stop()
 	for {
@@ -41,7 +41,7 @@ func (b *Book) updateAll(ctx context.Context) {
 }
 
 // updateOne updates one resource. It skips a change of messages alone unless withMessages is set.
-func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) {
+func (b *Tracker) updateOne(ctx context.Context, r remediation, withMessages bool) {
 	to, known := b.outcome(r.node())
 	if !known {
 		return // The node has not been reconciled yet.
@@ -68,7 +68,7 @@ func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) 
 
 // awaitsUntaint reports whether the node is Ready but still has nodefence's taint. It reads the cached Node, because a
 // detector deletes its resource as soon as the node is Ready, which may be before the next reconcile has ended.
-func (b *Book) awaitsUntaint(node string, to Outcome) bool {
+func (b *Tracker) awaitsUntaint(node string, to Outcome) bool {
 	if b.Node != nil {
 		n, exists := b.Node(node)
 		to.ready = exists && kube.NodeFacts(n).Ready == fencing.ReadyTrue
@@ -77,12 +77,12 @@ func (b *Book) awaitsUntaint(node string, to Outcome) bool {
 }
 
 // setFinalizers replaces the finalizers, unless the resource has changed.
-func (b *Book) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
+func (b *Tracker) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
 	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
 
 // setConditions writes the outcome, unless the resource has changed: a stale copy may lack an answer.
-func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
+func (b *Tracker) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
 	has := r.conditions()
 	next := to.conditions(has, metav1.NewTime(b.Clock.Now()))
 	if reflect.DeepEqual(has, next) || !withMessages && equalExceptMessages(has, next) {

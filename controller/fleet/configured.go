@@ -87,7 +87,7 @@ func (f Configured) way(w *config.Way, view config.NodeView) Way {
 		out.Address = m.Address + " " + m.System
 	}
 	out.Path = w.Provider().DriverName + " " + strings.TrimSpace(address)
-	if managed, ok := out.Driver.(providers.Managed); !out.Supply && !out.Watchdog && (!ok || managed.ManagedBy() == "") {
+	if managed, ok := out.Driver.(providers.SharedServer); !out.Supply && !out.Watchdog && (!ok || managed.ManagedBy() == "") {
 		out.Host, _, _ = strings.Cut(address, " ")
 	}
 	out.CredentialsFrom = w.ProviderFor(view.Name).From

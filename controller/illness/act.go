@@ -28,7 +28,7 @@ const (
 
 // reconcile decides from the caches. It calls the API server only if there is something to do, or
 // the cordon is nodefence's.
-func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.Census) fencing.Care {
+func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.HealthCounts) fencing.DrainDecision {
 	rules := d.Rules(n)
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, census.Now)...)
@@ -45,30 +45,30 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing
 		err = fmt.Errorf("permission denied; set the Helm value drain or, without Helm, apply config/rbac/drain: %w", err)
 	}
 	d.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
-	return fencing.Care{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
+	return fencing.DrainDecision{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
 }
 
 // act decides again from the API server's state, and acts within the leader's lease (S4, S8).
-func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.Census) (fencing.Care, error) {
+func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.HealthCounts) (fencing.DrainDecision, error) {
 	if err := d.Election.MayAct(kube.PatchDeadline); err != nil {
-		return fencing.Care{}, err
+		return fencing.DrainDecision{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	n, err := d.Kube.Client.CoreV1().Nodes().Get(ctx, cached.Name, metav1.GetOptions{})
 	if err != nil {
-		return fencing.Care{}, fmt.Errorf("read node %s: %w", cached.Name, err)
+		return fencing.DrainDecision{}, fmt.Errorf("read node %s: %w", cached.Name, err)
 	}
 	if n.ResourceVersion != cached.ResourceVersion {
-		return fencing.Care{}, nil // The cache, and therefore the census, is stale.
+		return fencing.DrainDecision{}, nil // The cache, and therefore the census, is stale.
 	}
 	pauses, err := d.Requests.LivePauses(ctx)
 	if err != nil {
-		return fencing.Care{}, err
+		return fencing.DrainDecision{}, err
 	}
 	claims, err := d.Kube.LiveClaims(ctx, n.Name)
 	if err != nil {
-		return fencing.Care{}, err
+		return fencing.DrainDecision{}, err
 	}
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, claims...)
@@ -78,7 +78,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 		return care, nil
 	}
 	if err := d.Election.Confirm(ctx); err != nil {
-		return fencing.Care{}, err
+		return fencing.DrainDecision{}, err
 	}
 	switch care.Do {
 	case fencing.EvictPods:
@@ -90,7 +90,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 	return care, d.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, care.Do, d.Clock.Now()))
 }
 
-func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.Care) (fencing.Care, error) {
+func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.DrainDecision) (fencing.DrainDecision, error) {
 	pods, err := d.Kube.Residents(ctx, n.Name)
 	if err != nil {
 		return care, err
@@ -102,7 +102,7 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.Care) 
 	for i := range pods {
 		pod := &pods[i]
 		left[i] = pod.Namespace + "/" + pod.Name
-		r := fencing.Resident{CreatedAt: d.Clock.Ours(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
+		r := fencing.MovablePod{CreatedAt: d.Clock.Ours(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
 		if r.Evicted(cordonedAt) {
 			evictions.Go(func() error { return d.Kube.Evict(ctx, pod) })
 		}
@@ -112,7 +112,7 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.Care) 
 }
 
 // report sends a new or overdue report, and drops the record of a recovered node.
-func (d *Drainer) report(node string, care fencing.Care) {
+func (d *Drainer) report(node string, care fencing.DrainDecision) {
 	c := d.records[node]
 	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}
 	wait := quietFor

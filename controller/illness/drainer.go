@@ -28,7 +28,7 @@ type Drainer struct {
 	Clock    clock.Clock
 	Kube     *kube.Cluster
 	Election *election.Election
-	Requests *requests.Book
+	Requests *requests.Cache
 	People   *people.Reporter
 	// Rules and Budget return the current configuration. Run does nothing if Rules is nil.
 	Rules  func(*corev1.Node) fencing.Illness
@@ -91,7 +91,7 @@ func (d *Drainer) Run(ctx context.Context) {
 func (d *Drainer) checkNodes(ctx context.Context) {
 	for name, c := range d.records {
 		if n, there := d.Kube.Node(name); !there || n.UID != c.uid {
-			d.report(name, fencing.Care{Reason: fencing.ReasonWell, Message: "the Node was deleted"})
+			d.report(name, fencing.DrainDecision{Reason: fencing.ReasonWell, Message: "the Node was deleted"})
 		}
 	}
 	var all, tracked []*corev1.Node
@@ -106,7 +106,7 @@ func (d *Drainer) checkNodes(ctx context.Context) {
 	if len(tracked) == 0 {
 		return
 	}
-	census := fencing.Census{Now: d.Clock.Now(), Budget: d.Budget(), Storm: d.Storm()}
+	census := fencing.HealthCounts{Now: d.Clock.Now(), Budget: d.Budget(), Storm: d.Storm()}
 	for _, n := range all {
 		rules := d.Rules(n)
 		census.Count(rules.Group, d.observe(n, rules))
@@ -150,8 +150,8 @@ func matchingCondition(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
 }
 
 // observe returns the node's health and updates its record.
-func (d *Drainer) observe(n *corev1.Node, rules fencing.Illness) fencing.Patient {
-	p := fencing.Patient{Node: kube.NodeFacts(n), Lease: d.Lease(n.Name)}
+func (d *Drainer) observe(n *corev1.Node, rules fencing.Illness) fencing.DrainCandidate {
+	p := fencing.DrainCandidate{Node: kube.NodeFacts(n), Lease: d.Lease(n.Name)}
 	p.Cordon, _ = kube.CordonOf(n)
 	c := d.records[n.Name]
 	if c == nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Past summarises a closed case. Its JSON form is stable.
-type Past struct {
+// ClosedCase summarises a closed case. Its JSON form is stable.
+type ClosedCase struct {
 	Name     string    `json:"name"`
 	Node     string    `json:"node"`
 	Group    string    `json:"group"`
@@ -32,19 +32,19 @@ type Filter struct {
 }
 
 // History returns the matching closed cases, newest first.
-func (c Cluster) History(f Filter) []Past {
-	past := []Past{}
+func (c Cluster) History(f Filter) []ClosedCase {
+	past := []ClosedCase{}
 	for _, fc := range c.Cases {
 		s := &fc.Status
 		if !closed(fc) || f.Node != "" && fc.Spec.NodeName != f.Node || f.Group != "" && s.Group != f.Group || timeOf(s.ClosedAt).Before(f.Since) {
 			continue
 		}
-		past = append(past, Past{
+		past = append(past, ClosedCase{
 			Name: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, OpenedAt: timeOf(s.OpenedAt), ClosedAt: timeOf(s.ClosedAt),
 			Lasted: between(s.OpenedAt, s.ClosedAt), Fenced: s.Taint != nil && s.Taint.AppliedAt != nil, Outcome: outcome(fc),
 		})
 	}
-	slices.SortStableFunc(past, func(a, b Past) int { return b.ClosedAt.Compare(a.ClosedAt) })
+	slices.SortStableFunc(past, func(a, b ClosedCase) int { return b.ClosedAt.Compare(a.ClosedAt) })
 	return past
 }
 
@@ -86,7 +86,7 @@ func lastEvent(s *v1alpha1.FencingCaseStatus) string {
 }
 
 // HistoryPage formats closed cases.
-func HistoryPage(past []Past) Page {
+func HistoryPage(past []ClosedCase) Page {
 	p := Part{Head: []string{"node", "opened (UTC)", "duration", "outcome", "case"}}
 	for _, h := range past {
 		p.Rows = append(p.Rows, Row{Cells: []string{h.Node, stamp(h.OpenedAt), h.Lasted, h.Outcome, h.Name}})

@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Coming is the next step of a case.
-type Coming struct {
+// NextStep is the next step of a case.
+type NextStep struct {
 	// What describes the step as a clause.
 	What string
 	// By estimates when the step will be done. It is zero if unknown.
@@ -19,13 +19,13 @@ type Coming struct {
 }
 
 // ComingOf returns a case's next step under the policy of its last decision.
-func ComingOf(fc *v1alpha1.FencingCase) Coming {
-	c := Coming{What: next(fc)}
+func ComingOf(fc *v1alpha1.FencingCase) NextStep {
+	c := NextStep{What: next(fc)}
 	if fc.Status.Hold != nil {
 		return c
 	}
 	if fc.Status.Live && fc.Status.State == fencing.Suspected.String() {
-		return Coming{What: "the kubelet sends heartbeats, so nodefence will only alert you if workloads get stuck"}
+		return NextStep{What: "the kubelet sends heartbeats, so nodefence will only alert you if workloads get stuck"}
 	}
 	decisions, err := journal.Read(fc.Status.ZippedJournal)
 	if err == nil && len(decisions) > 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect/night"
 )
 
-// TestComing checks the next step and its deadline that are shown for an open case.
-func TestComing(t *testing.T) {
+// TestNextStep checks the next step and its deadline that are shown for an open case.
+func TestNextStep(t *testing.T) {
 	for name, tt := range map[string]struct{ script, what, by string }{
 		"being proved":       {"machine loses-power\nrun 20s", "will taint the node once that is proved", "12:00:50"},
 		"in the fast lane":   {"policy fast=true\nmachine loses-power\nrun 20s", "will taint the node once that is proved", "12:00:45"},

@@ -34,7 +34,7 @@ type Report struct {
 	// Workloads lists the affected workloads. Cases from earlier versions have none.
 	Workloads []Outage `json:"workloads,omitempty"`
 	// Deeds lists the actions of users and nodefence.
-	Deeds []Deed `json:"deeds"`
+	Deeds []Action `json:"deeds"`
 	// Problem describes any part of the case that is unreadable.
 	Problem string `json:"problem,omitempty"`
 }
@@ -53,8 +53,8 @@ type PolicyInForce struct {
 	Policy map[string]string `json:"policy"`
 }
 
-// Deed is an action on the node or its machine.
-type Deed struct {
+// Action is an action on the node or its machine.
+type Action struct {
 	At time.Time `json:"at"`
 	// By is a user name, or "nodefence".
 	By   string `json:"by"`
@@ -116,14 +116,14 @@ func phases(s *v1alpha1.FencingCaseStatus) []Phase {
 	return all
 }
 
-func actions(s *v1alpha1.FencingCaseStatus) []Deed {
-	all := []Deed{}
+func actions(s *v1alpha1.FencingCaseStatus) []Action {
+	all := []Action{}
 	for _, g := range s.Requests {
-		all = append(all, Deed{At: timeOf(g.GrantedAt), By: g.RequestedBy, What: "requested " + g.Action, Why: g.Reason})
+		all = append(all, Action{At: timeOf(g.GrantedAt), By: g.RequestedBy, What: "requested " + g.Action, Why: g.Reason})
 	}
 	add := func(what string, at time.Time, why string) {
 		if !at.IsZero() {
-			all = append(all, Deed{At: at, By: "nodefence", What: what, Why: why})
+			all = append(all, Action{At: at, By: "nodefence", What: what, Why: why})
 		}
 	}
 	if p := s.PowerOff; p != nil {
@@ -142,7 +142,7 @@ func actions(s *v1alpha1.FencingCaseStatus) []Deed {
 		add("tainted the node", timeOf(t.IntendedAt), "proof by "+taintProof(s).by)
 		add("removed the taint", timeOf(t.UntaintIntendedAt), "")
 	}
-	slices.SortStableFunc(all, func(a, b Deed) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(all, func(a, b Action) int { return a.At.Compare(b.At) })
 	return all
 }
 

@@ -55,7 +55,7 @@ func cordonedByOthers(n *corev1.Node) bool {
 
 // CordonPatch returns a patch that sets, yields or removes nodefence's cordon. The patch fails if
 // the Node has changed.
-func CordonPatch(n *corev1.Node, do fencing.Treatment, now time.Time) []PatchOp {
+func CordonPatch(n *corev1.Node, do fencing.DrainAction, now time.Time) []PatchOp {
 	ops := preconditions(n)
 	mark := annotationPath(CordonAnnotation)
 	switch do {

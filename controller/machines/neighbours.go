@@ -55,7 +55,7 @@ func (h *Neighbours) Set(node string, a fleet.Assignment) {
 			continue
 		}
 		to := route{provider: w.Provider, path: w.Path, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
-		if m, managed := w.Driver.(providers.Managed); managed {
+		if m, managed := w.Driver.(providers.SharedServer); managed {
 			to.server = m.ManagedBy()
 		}
 		routes = append(routes, to)
@@ -113,7 +113,7 @@ func (h *Neighbours) groupOf(provider string, to route) (key, name string, serve
 }
 
 // Count rebuilds the groups from the nodes' states.
-func (h *Neighbours) Count(states map[string]memory.Standing) {
+func (h *Neighbours) Count(states map[string]memory.NeighbourState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clear(h.groups)
@@ -214,7 +214,7 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 }
 
 // record returns the record of the provider's path to a node's machine.
-func (h *Neighbours) record(node, provider string) memory.Statement {
+func (h *Neighbours) record(node, provider string) memory.PathState {
 	h.mu.Lock()
 	to, _ := h.routeOf(node, provider)
 	h.mu.Unlock()

@@ -188,7 +188,7 @@ func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenc
 	healthy := !lease.Late(r.AskedAt, p.SuspectAfter) && kube.IsReady(n)
 	recheck := false
 	var at time.Time
-	a.Memory.Statements.Update(n.Name, s, func(h *memory.Statement) {
+	a.Memory.Statements.Update(n.Name, s, func(h *memory.PathState) {
 		before := h.AwayAt
 		at = h.TroubleAfter(p, s, r)
 		h.Heard = h.After(p, s, r, facts, lease)
@@ -201,7 +201,7 @@ func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenc
 	if !at.IsZero() && s.Host != "" {
 		for _, other := range a.Fleet.Assign(n).Sources() {
 			if s.SameBMC(other) {
-				a.Memory.Statements.Update(n.Name, other, func(h *memory.Statement) { h.AwayAt = at })
+				a.Memory.Statements.Update(n.Name, other, func(h *memory.PathState) { h.AwayAt = at })
 			}
 		}
 	}
@@ -240,7 +240,7 @@ func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 }
 
 // contradicted reports whether a machine that was reported as off is known to be running.
-func (a *Prober) contradicted(node string, heard memory.Statement) bool {
+func (a *Prober) contradicted(node string, heard memory.PathState) bool {
 	o, ok := a.Kube.Node(node)
 	return ok && !heard.WrongSince(kube.NodeFacts(o), a.Memory.Renewals.Get(node)).IsZero()
 }

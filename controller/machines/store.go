@@ -146,7 +146,7 @@ func (m *Store) deleted(fm *machineStub) {
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
 	if m.distrustOutlivesNode(fm.Name) {
 		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
-		m.prober.Memory.Statements.Change(fm.Name, func(map[string]memory.Statement) {})
+		m.prober.Memory.Statements.Change(fm.Name, func(map[string]memory.PathState) {})
 		defer m.syncDistrust(fm.Name)
 	}
 	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {

@@ -8,7 +8,7 @@ import (
 
 // Watched remembers each source's newest reading for the power watch.
 //
-// Deprecated: Statements holds the same facts, and the controller uses only those.
+// Deprecated: PathRecords holds the same facts, and the controller uses only those.
 type Watched struct {
 	mu     sync.Mutex
 	byNode map[string]map[string]fencing.Watched // by provider
@@ -51,3 +51,18 @@ func (b *Watched) Forget(node string) {
 //
 // Deprecated: use WaitList.
 type Line = WaitList
+
+// Statements is the former name of PathRecords.
+//
+// Deprecated: use PathRecords.
+type Statements = PathRecords
+
+// Statement is the former name of PathState.
+//
+// Deprecated: use PathState.
+type Statement = PathState
+
+// Standing is the former name of NeighbourState.
+//
+// Deprecated: use NeighbourState.
+type Standing = NeighbourState

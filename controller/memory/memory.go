@@ -11,7 +11,7 @@ type Memory struct {
 	// Machines holds the records that are stored for the next leader.
 	Machines *Machines
 	// Statements has the record of each management path.
-	Statements *Statements
+	Statements *PathRecords
 	// Deprecated: use Statements.
 	Watched *Watched
 	// Mailbox holds the readings that no stored decision has used yet.
@@ -29,10 +29,10 @@ func New(uidOf func(node string) (uid string, there bool)) *Memory {
 	machines := NewMachines()
 	return &Memory{
 		Cases: newCases(), Machines: machines, Watched: newWatched(), Mailbox: newMailbox(),
-		Statements: newStatements(func(node string) map[string]Statement {
+		Statements: newPathRecords(func(node string) map[string]PathState {
 			uid, there := uidOf(node)
 			if !there {
-				return map[string]Statement{}
+				return map[string]PathState{}
 			}
 			return machines.statements(node, uid)
 		}),

@@ -38,7 +38,7 @@ type nodeState struct {
 	// draining is fencing.NodeFacts.Draining. empty means that no pod is left to fail over, and is maintained only while
 	// the node is draining or shutting down. forced means that workloads left without a proof, and may still be running.
 	draining, empty, forced bool
-	// off is fencing.Case.CalledOff.
+	// off is fencing.Case.ReportedOff.
 	off bool
 	// poweredOff is fencing.Case.PoweredOff.
 	poweredOff      bool
@@ -167,7 +167,7 @@ func (s nodeState) drained() bool { return s.empty && !s.forced }
 // Judge records what the node's case has established about its failure.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	h.update(o.Node.Name, func(s *nodeState) {
-		s.explained, s.off, s.poweredOff = c.Explained(o.Node), c.CalledOff(), c.PoweredOff()
+		s.explained, s.off, s.poweredOff = c.Explained(o.Node), c.ReportedOff(), c.PoweredOff()
 		s.forced = len(c.Exposure.Released) > 0
 		if c.Open() && !c.ShutdownAt.IsZero() && s.notReady && !s.readyFalse {
 			s.shuttingDown = true // This process may have started after the announcement.
@@ -244,34 +244,34 @@ func (h *NodeHealth) Listen(now time.Time, renewals *Renewals) {
 	}
 }
 
-// Standing is a node's state for the check of neighbours.
-type Standing struct {
+// NeighbourState is a node's state for the check of neighbours.
+type NeighbourState struct {
 	// Down means unresponsive or tainted. Off means tainted or reported as off, which can precede
 	// Down.
 	Down, Off bool
 	Domain    string
 }
 
-func (s nodeState) standing() Standing {
+func (s nodeState) standing() NeighbourState {
 	down := s.notReady || s.late || s.tainted
-	return Standing{down, s.off || s.tainted, s.domain}
+	return NeighbourState{down, s.off || s.tainted, s.domain}
 }
 
 // Standing returns one node's state.
-func (h *NodeHealth) Standing(name string) Standing {
+func (h *NodeHealth) Standing(name string) NeighbourState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.nodes[name].standing()
 }
 
 // Standings returns the state of every node, or nil if all are healthy.
-func (h *NodeHealth) Standings() map[string]Standing {
+func (h *NodeHealth) Standings() map[string]NeighbourState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.troubled == 0 {
 		return nil
 	}
-	all := make(map[string]Standing, len(h.nodes))
+	all := make(map[string]NeighbourState, len(h.nodes))
 	for name, s := range h.nodes {
 		all[name] = s.standing()
 	}

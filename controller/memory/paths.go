@@ -11,41 +11,41 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Statements holds the one record of each management path to each node's machine. The periodic check, the power watch,
+// PathRecords holds the one record of each management path to each node's machine. The periodic check, the power watch,
 // the cases and the checks of neighbours all update and read it.
-type Statements struct {
+type PathRecords struct {
 	mu     sync.Mutex
-	byNode map[string]map[string]Statement // by fencing.Source.PathKey
+	byNode map[string]map[string]PathState // by fencing.Source.PathKey
 	// recall returns the records that earlier leaders stored.
-	recall func(node string) map[string]Statement
+	recall func(node string) map[string]PathState
 }
 
-// Statement is the record of one management path, with what the path has shown about the machine's restarts and chassis.
-type Statement struct {
+// PathState is the record of one management path, with what the path has shown about the machine's restarts and chassis.
+type PathState struct {
 	fencing.Heard //nolint:staticcheck // the field's name is part of the API
 	Starts        fencing.Starts
 	// ChassisOn is since when the machine's chassis has been known to always report On (fencing.Source.ChassisOn).
 	ChassisOn time.Time
 }
 
-func newStatements(recall func(node string) map[string]Statement) *Statements {
-	return &Statements{byNode: map[string]map[string]Statement{}, recall: recall}
+func newPathRecords(recall func(node string) map[string]PathState) *PathRecords {
+	return &PathRecords{byNode: map[string]map[string]PathState{}, recall: recall}
 }
 
 // Get returns the record with the given fencing.Source.PathKey.
-func (b *Statements) Get(node, path string) Statement {
+func (b *PathRecords) Get(node, path string) PathState {
 	return b.Of(node, fencing.Source{Provider: path})
 }
 
 // Of returns the record of the source's path.
-func (b *Statements) Of(node string, s fencing.Source) Statement {
+func (b *PathRecords) Of(node string, s fencing.Source) PathState {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return find(b.of(node), s)
 }
 
 // find looks a record up by its path, or by the provider's name, under which earlier versions stored it.
-func find(known map[string]Statement, s fencing.Source) Statement {
+func find(known map[string]PathState, s fencing.Source) PathState {
 	if h, ok := known[s.PathKey()]; ok {
 		return h
 	}
@@ -53,8 +53,8 @@ func find(known map[string]Statement, s fencing.Source) Statement {
 }
 
 // Update changes the record of the source's path.
-func (b *Statements) Update(node string, s fencing.Source, change func(*Statement)) {
-	b.Change(node, func(known map[string]Statement) {
+func (b *PathRecords) Update(node string, s fencing.Source, change func(*PathState)) {
+	b.Change(node, func(known map[string]PathState) {
 		h := find(known, s)
 		change(&h)
 		delete(known, s.Provider)
@@ -63,16 +63,16 @@ func (b *Statements) Update(node string, s fencing.Source, change func(*Statemen
 }
 
 // Resume takes over the contradictions that an earlier leader stored in an open case.
-func (b *Statements) Resume(c fencing.Case) {
+func (b *PathRecords) Resume(c fencing.Case) {
 	for _, w := range c.Witnesses {
 		if !w.WrongSince.IsZero() {
-			b.Update(c.Node, fencing.Source{Provider: w.Provider, Path: w.Path}, func(h *Statement) { h.OffSince, h.Wrong = w.WrongSince, true })
+			b.Update(c.Node, fencing.Source{Provider: w.Provider, Path: w.Path}, func(h *PathState) { h.OffSince, h.Wrong = w.WrongSince, true })
 		}
 	}
 }
 
 // of returns a node's records. The caller holds mu.
-func (b *Statements) of(node string) map[string]Statement {
+func (b *PathRecords) of(node string) map[string]PathState {
 	if known := b.byNode[node]; known != nil {
 		return known
 	}
@@ -80,7 +80,7 @@ func (b *Statements) of(node string) map[string]Statement {
 }
 
 // Doubted reports whether any path has reported the node's machine as off, and not as on since.
-func (b *Statements) Doubted(node string) bool {
+func (b *PathRecords) Doubted(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, h := range b.of(node) {
@@ -92,7 +92,7 @@ func (b *Statements) Doubted(node string) bool {
 }
 
 // Change calls change with a node's records, under the lock.
-func (b *Statements) Change(node string, change func(byPath map[string]Statement)) {
+func (b *PathRecords) Change(node string, change func(byPath map[string]PathState)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	known := b.of(node)
@@ -101,19 +101,19 @@ func (b *Statements) Change(node string, change func(byPath map[string]Statement
 }
 
 // Forget drops a deleted node.
-func (b *Statements) Forget(node string) {
+func (b *PathRecords) Forget(node string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.byNode, node)
 }
 
 // Believe clears the contradictions of all paths to a machine, after an operator restores trust.
-func (b *Statements) Believe(node string) {
-	b.updateAll(node, func(h *Statement) { h.OffSince, h.Wrong = time.Time{}, false })
+func (b *PathRecords) Believe(node string) {
+	b.updateAll(node, func(h *PathState) { h.OffSince, h.Wrong = time.Time{}, false })
 }
 
-func (b *Statements) updateAll(node string, change func(*Statement)) {
-	b.Change(node, func(known map[string]Statement) {
+func (b *PathRecords) updateAll(node string, change func(*PathState)) {
+	b.Change(node, func(known map[string]PathState) {
 		for path, h := range known {
 			change(&h)
 			known[path] = h
@@ -122,28 +122,28 @@ func (b *Statements) updateAll(node string, change func(*Statement)) {
 }
 
 // Started records how long a machine took to start.
-func (b *Statements) Started(node string, sources []fencing.Source, took time.Duration) {
+func (b *PathRecords) Started(node string, sources []fencing.Source, took time.Duration) {
 	for _, s := range sources {
 		if took > 0 {
-			b.Update(node, s, func(h *Statement) { h.Starts.Took = took })
+			b.Update(node, s, func(h *PathState) { h.Starts.Took = took })
 		}
 	}
 }
 
 // KnowChassis records that the chassis always reports On by the given paths.
-func (b *Statements) KnowChassis(node string, paths []string, now time.Time) {
+func (b *PathRecords) KnowChassis(node string, paths []string, now time.Time) {
 	for _, path := range paths {
-		b.Update(node, fencing.Source{Provider: path}, func(h *Statement) { h.ChassisOn = now })
+		b.Update(node, fencing.Source{Provider: path}, func(h *PathState) { h.ChassisOn = now })
 	}
 }
 
 // BelieveChassis forgets that a machine's chassis always reports On, because the machine may have been replaced.
-func (b *Statements) BelieveChassis(node string) {
-	b.updateAll(node, func(h *Statement) { h.ChassisOn = time.Time{} })
+func (b *PathRecords) BelieveChassis(node string) {
+	b.updateAll(node, func(h *PathState) { h.ChassisOn = time.Time{} })
 }
 
 // Store copies the record's persistent fields to p.
-func (h Statement) Store(p *v1alpha1.MachineProvider) {
+func (h PathState) Store(p *v1alpha1.MachineProvider) {
 	p.WrongSince = nil
 	p.Restarts = nil
 	p.ChassisOnSince = nil
@@ -167,14 +167,14 @@ func (h Statement) Store(p *v1alpha1.MachineProvider) {
 }
 
 // statements returns the stored path records of the Node with this UID.
-func (b *Machines) statements(node, uid string) map[string]Statement {
-	known := map[string]Statement{}
+func (b *Machines) statements(node, uid string) map[string]PathState {
+	known := map[string]PathState{}
 	s, _ := b.Get(node)
 	if s.NodeUID != uid {
 		return known
 	}
 	for _, p := range s.Providers {
-		h := Statement{}
+		h := PathState{}
 		if p.WrongSince != nil {
 			h.OffSince = p.WrongSince.UTC()
 			h.Wrong = true

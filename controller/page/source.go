@@ -38,7 +38,7 @@ type snapshot struct {
 	// full holds the cases that were read with their timelines, by name.
 	full map[string]*v1alpha1.FencingCase
 	// coming has the next step of each open case in full.
-	coming map[string]inspect.Coming
+	coming map[string]inspect.NextStep
 	// views caches the rendered view of each case, because drawing is slow.
 	views sync.Map
 	// outages lists the failing notification channels.
@@ -88,7 +88,7 @@ func (s *source) snapshot(ctx context.Context) (*snapshot, error) {
 }
 
 func (s *source) readSnapshot(ctx context.Context, last *snapshot) (*snapshot, error) {
-	l := &snapshot{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.Coming{}}
+	l := &snapshot{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.NextStep{}}
 	var g errgroup.Group // both halves are slow in a large cluster
 	g.Go(func() error { return s.readFleet(ctx, l) })
 	g.Go(func() (err error) {

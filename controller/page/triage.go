@@ -80,7 +80,7 @@ type caseSummary struct {
 	// Facts is the message of the hold or verdict.
 	Facts   string
 	Command string
-	Next    inspect.Coming
+	Next    inspect.NextStep
 	// At is when the case was read.
 	At time.Time
 	// Down lists the workloads that are down, and MoreDown counts the rest.
@@ -113,7 +113,7 @@ func newTriage(l *snapshot) triage {
 		h := fc.Status.Hold
 		switch {
 		case free && len(down) > 0:
-			tr.Next = inspect.Coming{What: "its workloads are starting"}
+			tr.Next = inspect.NextStep{What: "its workloads are starting"}
 			t.Works = append(t.Works, tr)
 		case !row.Open():
 		case free:
@@ -123,7 +123,7 @@ func newTriage(l *snapshot) triage {
 		case h != nil && informational(h.Why()) && len(down) == 0:
 			t.addDeferred(sentenceOf(h), tr)
 		case h != nil && informational(h.Why()):
-			tr.Next = inspect.Coming{What: sentenceOf(h)}
+			tr.Next = inspect.NextStep{What: sentenceOf(h)}
 			t.Works = append(t.Works, tr)
 		case h != nil:
 			t.addAttention(fc, h.Why(), tr)

@@ -40,7 +40,7 @@ type fleetPage struct {
 	// Weak lists the nodes that are not fenceable.
 	Weak []unfenceableGroup
 	// Past lists the latest closed cases.
-	Past []inspect.Past
+	Past []inspect.ClosedCase
 }
 
 // links lists cases by name only.
@@ -105,7 +105,7 @@ func (f *fleetPage) Well() string {
 }
 
 // past summarises the closed cases that were read in full.
-func past(l *snapshot) []inspect.Past {
+func past(l *snapshot) []inspect.ClosedCase {
 	var c inspect.Cluster
 	for _, fc := range l.full {
 		c.Cases = append(c.Cases, fc)
@@ -163,7 +163,7 @@ type caseView struct {
 	// Remedy is the remedy for the hold.
 	Remedy remedy
 	// Next is the next step of an open case that is not held.
-	Next inspect.Coming
+	Next inspect.NextStep
 	// At is when the case was read.
 	At time.Time
 	// Outcome describes how a closed case ended. The page shows it instead of the last verdict.

@@ -27,9 +27,9 @@ const othersEvery = 4
 // waiting to be stored.
 const maxDuringTaints = minSlots
 
-// Places hands out slots that bound how many reconciles call the API server concurrently, because
+// Slots hands out slots that bound how many reconciles call the API server concurrently, because
 // it is slow in an outage. Taints have reserved slots.
-type Places struct {
+type Slots struct {
 	wake         func(node string)
 	taints, rest *throttle
 	maxOthers    int
@@ -43,10 +43,10 @@ type Places struct {
 	since int
 }
 
-// NewPlaces returns the given number of slots for Others, and more for the urgent lanes. wake is
+// NewSlots returns the given number of slots for Others, and more for the urgent lanes. wake is
 // called for a waiting node that gets a slot.
-func NewPlaces(others int, wake func(node string)) *Places {
-	return &Places{
+func NewSlots(others int, wake func(node string)) *Slots {
+	return &Slots{
 		wake: wake, maxOthers: others, taken: map[string]Lane{},
 		taints: newThrottle(taintsEach*others, slowForTaint, patienceForTaint), rest: newThrottle(restEach*others, slowResponse, 0),
 	}
@@ -56,7 +56,7 @@ func NewPlaces(others int, wake func(node string)) *Places {
 const taintsEach, restEach = 4, 2
 
 // Workers returns how many workers can fill every slot and still leave some to make decisions.
-func (p *Places) Workers() int {
+func (p *Slots) Workers() int {
 	if p.maxOthers == 1 {
 		return 1 // strictly sequential
 	}
@@ -65,7 +65,7 @@ func (p *Places) Workers() int {
 
 // Enter reports whether the node has a slot. If not, the node is woken when it gets one, and must
 // then be decided again from fresh state.
-func (p *Places) Enter(node string, in Lane) bool {
+func (p *Slots) Enter(node string, in Lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, has := p.taken[node]; has {
@@ -82,7 +82,7 @@ func (p *Places) Enter(node string, in Lane) bool {
 }
 
 // Leave frees the node's slot. Call it after every reconcile, unless Enter returned false.
-func (p *Places) Leave(node string) {
+func (p *Slots) Leave(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if in, has := p.taken[node]; has {
@@ -95,13 +95,13 @@ func (p *Places) Leave(node string) {
 }
 
 // Answered records the latency of an API call.
-func (p *Places) Answered(took time.Duration) {
+func (p *Slots) Answered(took time.Duration) {
 	p.taints.answered(took)
 	p.rest.answered(took)
 }
 
 // wait adds a node to a lane. A node that is already in that lane keeps its position.
-func (p *Places) wait(node string, in Lane) {
+func (p *Slots) wait(node string, in Lane) {
 	if slices.Contains(p.waiting[in], node) {
 		return
 	}
@@ -112,7 +112,7 @@ func (p *Places) wait(node string, in Lane) {
 }
 
 // assign hands out the free slots and returns the nodes that got one.
-func (p *Places) assign() (nodes []string) {
+func (p *Slots) assign() (nodes []string) {
 	for next := p.next(); next != allLanes; next = p.next() {
 		node := p.waiting[next][0]
 		p.waiting[next] = p.waiting[next][1:]
@@ -124,7 +124,7 @@ func (p *Places) assign() (nodes []string) {
 }
 
 // next returns the lane to serve, or allLanes if none can be served.
-func (p *Places) next() Lane {
+func (p *Slots) next() Lane {
 	others := p.mayEnter(Others)
 	for l := Releases; l < Others; l++ {
 		if p.mayEnter(l) && !(others && p.since >= othersEvery-1) {
@@ -140,7 +140,7 @@ func (p *Places) next() Lane {
 }
 
 // mayEnter reports whether a lane has both a waiting node and a free slot.
-func (p *Places) mayEnter(in Lane) bool {
+func (p *Slots) mayEnter(in Lane) bool {
 	rest := p.count[UnderWay] + p.count[Others]
 	switch {
 	case len(p.waiting[in]) == 0, len(p.taken) >= p.Workers():

@@ -24,7 +24,7 @@ func laneByName(node string) Lane {
 // to the lowest lane.
 func TestMostUrgentFirst(t *testing.T) {
 	var woken []string
-	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
+	p := NewSlots(1, func(node string) { woken = append(woken, node) })
 	for range 2 {
 		if !p.Enter("z", Others) {
 			t.Fatal("the first node did not get or keep the slot")
@@ -50,7 +50,7 @@ func TestMostUrgentFirst(t *testing.T) {
 // low-priority node proceeds when another one finishes.
 func TestOthersLeaveRoom(t *testing.T) {
 	var woken []string
-	p := NewPlaces(2, func(node string) { woken = append(woken, node) })
+	p := NewSlots(2, func(node string) { woken = append(woken, node) })
 	if !p.Enter("a", Others) || !p.Enter("b", Others) || p.Enter("c", Others) || !p.Enter("off-1", Releases) {
 		t.Fatal("want slots for exactly two low-priority nodes and the urgent node")
 	}
@@ -65,7 +65,7 @@ func TestOthersLeaveRoom(t *testing.T) {
 // TestWaitsInOrder checks that a waiting node keeps its position when it is reconciled again.
 func TestWaitsInOrder(t *testing.T) {
 	var woken []string
-	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
+	p := NewSlots(1, func(node string) { woken = append(woken, node) })
 	for _, node := range []string{"z", "a", "b", "a", "c", "a"} {
 		p.Enter(node, Others)
 	}
@@ -79,7 +79,7 @@ func TestWaitsInOrder(t *testing.T) {
 // TestWaitingNodeBecomesUrgent checks that a waiting node that becomes urgent moves to the urgent lane, and is woken only once.
 func TestWaitingNodeBecomesUrgent(t *testing.T) {
 	var woken []string
-	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
+	p := NewSlots(1, func(node string) { woken = append(woken, node) })
 	p.Enter("z", Others)
 	p.Enter("on-1", UnderWay)
 	p.Enter("a", Others)
@@ -98,7 +98,7 @@ func TestSlowServerReducesSlots(t *testing.T) { synctest.Test(t, slowServerReduc
 
 func slowServerReducesSlots(t *testing.T) {
 	woken := 0
-	p := NewPlaces(9, func(string) { woken++ })
+	p := NewSlots(9, func(string) { woken++ })
 	for range 1000 {
 		p.Answered(time.Minute)
 		time.Sleep(15 * time.Millisecond)
@@ -124,7 +124,7 @@ func slowServerReducesSlots(t *testing.T) {
 // that are slow but would not fail it. During the taints, only a few other nodes proceed.
 func TestTaintsDoNotWaitForOtherWork(t *testing.T) {
 	woken := 0
-	p := NewPlaces(32, func(string) { woken++ })
+	p := NewSlots(32, func(string) { woken++ })
 	var rest []string
 	for i := range 500 {
 		if node := fmt.Sprint("on-", i); p.Enter(node, UnderWay) {
@@ -155,7 +155,7 @@ func TestTaintsDoNotWaitForOtherWork(t *testing.T) {
 // TestStallRemovesFewSlots checks that many slow responses that arrive together count as one signal.
 func TestStallRemovesFewSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := NewPlaces(32, func(string) {})
+		p := NewSlots(32, func(string) {})
 		for range 100 {
 			p.Answered(4 * time.Second)
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 // Withdrawn returns the IDs of the case's granted requests that have been deleted.
-func (b *Book) Withdrawn(kase fencing.Case) (ids []string) {
-	for _, w := range kase.Words() {
+func (b *Cache) Withdrawn(kase fencing.Case) (ids []string) {
+	for _, w := range kase.Authorizations() {
 		if r, there := kube.Lookup[*v1alpha1.FencingRequest](b.GetStore(), w.Name); !there || string(r.UID) != w.ID {
 			ids = append(ids, w.ID)
 		}
@@ -24,8 +24,8 @@ func (b *Book) Withdrawn(kase fencing.Case) (ids []string) {
 // Granted reads the case's granted requests from the API server (S4). The case alone is no
 // evidence: nodefence's token can write its status, but a user can make a request only in their own
 // name.
-func (b *Book) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
-	for _, w := range kase.Words() {
+func (b *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
+	for _, w := range kase.Authorizations() {
 		r, err := kube.NewRequestClient(b.Kube.Dynamic).Get(ctx, w.Name)
 		if apierrors.IsNotFound(err) {
 			continue

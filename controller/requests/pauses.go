@@ -57,7 +57,7 @@ func PausedBy(n *corev1.Node, requests []*v1alpha1.FencingRequest, group string,
 }
 
 // Pause returns the node's pause from the cached requests.
-func (b *Book) Pause(node, group string) Pause {
+func (b *Cache) Pause(node, group string) Pause {
 	var all []*v1alpha1.FencingRequest
 	for _, key := range []string{node, everyNode} {
 		some, err := kube.ByNode[*v1alpha1.FencingRequest](b.GetIndexer(), key)
@@ -82,7 +82,7 @@ func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingReques
 
 // AnswerPauses grants new pauses, or refuses those that match no node or group. A pause applies
 // even before it is answered.
-func (b *Book) AnswerPauses(ctx context.Context) {
+func (b *Cache) AnswerPauses(ctx context.Context) {
 	for _, o := range b.GetStore().List() {
 		r, ok := o.(*v1alpha1.FencingRequest)
 		if !ok || r.Spec.Action != v1alpha1.Pause || b.wasAnswered(r) {
@@ -94,7 +94,7 @@ func (b *Book) AnswerPauses(ctx context.Context) {
 	}
 }
 
-func (b *Book) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
+func (b *Cache) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 	if s.NodeName != "" {
 		if _, there := b.Kube.Node(s.NodeName); !there {
 			return fencing.Answer{Message: "there is no node with that name"}
@@ -107,7 +107,7 @@ func (b *Book) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 }
 
 // SetPause adds a pause to f. The Node's annotation takes precedence over the request.
-func (b *Book) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
+func (b *Cache) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 	f.Paused = asked.why
 	f.PausedUntil = asked.until
 	if noted := annotatedPause(n, b.Clock.Now(), b.Clock.Ours); noted.why != "" {
@@ -145,7 +145,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 
 // watchAnnotatedPauses alerts if a new pause annotation is void because of an expired end time. The
 // operator may be about to work on the machine.
-func (b *Book) watchAnnotatedPauses() error {
+func (b *Cache) watchAnnotatedPauses() error {
 	_, err := b.Kube.Nodes.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
 		was, ok := before.(*corev1.Node)
 		n, also := after.(*corev1.Node)

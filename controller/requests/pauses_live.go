@@ -9,7 +9,7 @@ import (
 
 // LivePauses reads the pauses from the API server. Concurrent final safety checks share a call that began after they did,
 // because the node may have just been paused (S4). The result must not be modified.
-func (b *Book) LivePauses(ctx context.Context) ([]*v1alpha1.FencingRequest, error) {
+func (b *Cache) LivePauses(ctx context.Context) ([]*v1alpha1.FencingRequest, error) {
 	pauses, err := b.pauses.Read(ctx, func(ctx context.Context) ([]*v1alpha1.FencingRequest, error) { return Pauses(ctx, b.Kube.Dynamic) })
 	if err != nil {
 		return nil, fmt.Errorf("read the pauses: %w", err)

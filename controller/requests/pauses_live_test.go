@@ -25,7 +25,7 @@ func TestLivePauses(t *testing.T) {
 			time.Sleep(time.Second)
 			return false, nil, nil
 		})
-		b := &Book{Kube: &kube.Cluster{Dynamic: client}}
+		b := &Cache{Kube: &kube.Cluster{Dynamic: client}}
 		look := func() {
 			if _, err := b.LivePauses(t.Context()); err != nil {
 				t.Error(err)

@@ -33,8 +33,8 @@ import (
 // everyNode is the index key of the pauses for a group or for all nodes.
 const everyNode = "*"
 
-// Book caches the FencingRequests.
-type Book struct {
+// Cache caches the FencingRequests.
+type Cache struct {
 	cache.SharedIndexInformer
 	Clock  clock.Clock
 	Kube   *kube.Cluster
@@ -54,7 +54,7 @@ type Book struct {
 }
 
 // New initialises and returns b.
-func New(b *Book) (*Book, error) {
+func New(b *Cache) (*Cache, error) {
 	b.answered = map[string]bool{}
 	b.refused = map[string]fencing.Answer{}
 	b.SharedIndexInformer = dynamicinformer.NewFilteredDynamicInformer(b.Kube.Dynamic, v1alpha1.FencingRequests, metav1.NamespaceAll, 0,
@@ -73,7 +73,7 @@ func requestNode(o any) ([]string, error) {
 	return []string{r.Spec.NodeName}, nil
 }
 
-func (b *Book) decodeRequest(o any) (any, error) {
+func (b *Cache) decodeRequest(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
 		return o, nil
@@ -88,7 +88,7 @@ func (b *Book) decodeRequest(o any) (any, error) {
 	return r, nil
 }
 
-func (b *Book) requestChanged(r *v1alpha1.FencingRequest) {
+func (b *Cache) requestChanged(r *v1alpha1.FencingRequest) {
 	if r.Status.Answer != "" {
 		b.forget(r)
 		return
@@ -96,28 +96,28 @@ func (b *Book) requestChanged(r *v1alpha1.FencingRequest) {
 	b.Wake(r.Spec.NodeName)
 }
 
-func (b *Book) requestDeleted(r *v1alpha1.FencingRequest) {
+func (b *Cache) requestDeleted(r *v1alpha1.FencingRequest) {
 	b.forget(r)
 	if r.Spec.Action == v1alpha1.Pause {
 		b.Wake(r.Spec.NodeName)
 	}
 }
 
-func (b *Book) forget(r *v1alpha1.FencingRequest) {
+func (b *Cache) forget(r *v1alpha1.FencingRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.answered, string(r.UID))
 	delete(b.refused, string(r.UID))
 }
 
-func (b *Book) wasAnswered(r *v1alpha1.FencingRequest) bool {
+func (b *Cache) wasAnswered(r *v1alpha1.FencingRequest) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return r.Status.Answer != "" || b.answered[string(r.UID)]
 }
 
 // Pending returns a node's unanswered requests, oldest first. values omits those already refused.
-func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*v1alpha1.FencingRequest, values []fencing.Request) {
+func (b *Cache) Pending(node string, ours func(time.Time) time.Time) (objects []*v1alpha1.FencingRequest, values []fencing.Request) {
 	all, err := kube.ByNode[*v1alpha1.FencingRequest](b.GetIndexer(), node)
 	if err != nil {
 		return nil, nil // New always adds the index.
@@ -144,7 +144,7 @@ func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*
 }
 
 // refusal returns the request's earlier refusal, if any.
-func (b *Book) refusal(r *v1alpha1.FencingRequest) (fencing.Answer, bool) {
+func (b *Cache) refusal(r *v1alpha1.FencingRequest) (fencing.Answer, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a, refused := b.refused[string(r.UID)]
@@ -152,7 +152,7 @@ func (b *Book) refusal(r *v1alpha1.FencingRequest) (fencing.Answer, bool) {
 }
 
 // remember keeps refusals until they are written, because the case has already recorded them.
-func (b *Book) remember(answers []fencing.Answer) {
+func (b *Cache) remember(answers []fencing.Answer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, a := range answers {
@@ -164,7 +164,7 @@ func (b *Book) remember(answers []fencing.Answer) {
 
 // Answer writes the answers to the requests. Call it after the case is stored. A failed write is
 // retried in the next reconcile.
-func (b *Book) Answer(ctx context.Context, asked []*v1alpha1.FencingRequest, answers []fencing.Answer) error {
+func (b *Cache) Answer(ctx context.Context, asked []*v1alpha1.FencingRequest, answers []fencing.Answer) error {
 	b.remember(answers)
 	for _, r := range asked {
 		heard := slices.ContainsFunc(answers, func(a fencing.Answer) bool { return a.Request == string(r.UID) })
@@ -185,7 +185,7 @@ func (b *Book) Answer(ctx context.Context, asked []*v1alpha1.FencingRequest, ans
 	return errors.Join(errs...)
 }
 
-func (b *Book) answerOne(ctx context.Context, r *v1alpha1.FencingRequest, a fencing.Answer) error {
+func (b *Cache) answerOne(ctx context.Context, r *v1alpha1.FencingRequest, a fencing.Answer) error {
 	r.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestRefused, Message: people.Cut(a.Message), AnsweredAt: ptr.To(metav1.NewMicroTime(b.Clock.Now()))}
 	if a.Granted {
 		r.Status.Answer = v1alpha1.RequestGranted
@@ -202,7 +202,7 @@ func (b *Book) answerOne(ctx context.Context, r *v1alpha1.FencingRequest, a fenc
 }
 
 // Refuse refuses requests for a node that nodefence does not manage.
-func (b *Book) Refuse(ctx context.Context, asked []*v1alpha1.FencingRequest, why string) error {
+func (b *Cache) Refuse(ctx context.Context, asked []*v1alpha1.FencingRequest, why string) error {
 	answers := make([]fencing.Answer, 0, len(asked))
 	for _, r := range asked {
 		answers = append(answers, fencing.Answer{Request: string(r.UID), Message: why})

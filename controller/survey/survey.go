@@ -92,7 +92,7 @@ type finding struct {
 	access  fencing.Access
 	result  fencing.Readiness
 	// record is the path's record after this reading.
-	record memory.Statement
+	record memory.PathState
 	// untrusted is the certificate that was rejected, or nil.
 	untrusted *v1alpha1.MachineCertificate
 }

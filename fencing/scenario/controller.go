@@ -279,7 +279,7 @@ func (w *World) reconcileSoon() {
 // passesFinalCheck runs the final safety check, and prints new violations.
 func (w *World) passesFinalCheck(c fencing.Case, a fencing.ActionKind) bool {
 	o := w.observe()
-	o.Asked = c.Words() // Scenarios never delete or forge requests.
+	o.Asked = c.Authorizations() // Scenarios never delete or forge requests.
 	violations := fencing.Check(w.policy, c, o, a)
 	words := make([]string, 0, len(violations))
 	for _, v := range violations {

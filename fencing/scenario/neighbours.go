@@ -77,7 +77,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	}
 	f.Living = counted + len(near)
 	for _, o := range w.all {
-		if o != w && (o.ctl.stored.CalledOff() || o.node.Taint.Present) {
+		if o != w && (o.ctl.stored.ReportedOff() || o.node.Taint.Present) {
 			f.Off++
 		}
 	}

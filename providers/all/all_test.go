@@ -32,7 +32,7 @@ func TestLeastHold(t *testing.T) {
 			t.Fatal(err)
 		}
 		var required time.Duration
-		if h, ok := d.(providers.Holder); ok {
+		if h, ok := d.(providers.MinProofWindow); ok {
 			required = h.LeastHold()
 		}
 		var documented time.Duration

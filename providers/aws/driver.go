@@ -36,7 +36,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	opts   options
 	api    *api
 	batch  *providers.Batch[access, string, instance]
@@ -56,7 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	client := httpClient(cfg, s.Dial)
 	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA, s.Dial), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
 	return &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -99,7 +99,7 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "the EC2 API" }
 
 // LeastHold allows for eventual consistency: EC2 can report a just-started instance as stopped
@@ -114,7 +114,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, instance) {
 	var i instance
-	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.Said, err error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
 		i, _, err = d.find(ctx, m, d.batch.Get)
 		return i.observation(), err
 	})

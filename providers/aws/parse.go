@@ -125,8 +125,8 @@ func (i instance) raw() string {
 }
 
 // observation converts the instance for a reading.
-func (i instance) observation() providers.Said {
-	s := providers.Said{
+func (i instance) observation() providers.PowerReport {
+	s := providers.PowerReport{
 		Identity: fencing.Identity{InstanceID: i.id}, Power: i.power, Raw: i.raw(), AskedAt: i.askedAt, AnsweredAt: i.answeredAt,
 		Hints: fencing.Hints{LastReset: i.launched}, // a start changes the launch time; a reboot does not
 	}

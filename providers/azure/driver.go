@@ -30,7 +30,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	opts   options
 	api    *api
 	batch  *providers.Batch[scaleSet, string, memberResult]
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		machineBudget: &providers.Budget{PerSecond: machineReadsPerSecond, Burst: machineBurst},
 	}
 	return &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Most: 1000},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -78,7 +78,7 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id()
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "the Azure Compute API" }
 
 // LeastHold allows for a move to another host, whose intermediate states Microsoft does not
@@ -93,7 +93,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, machine) {
 	var v machine
-	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.Said, err error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
 		v, err = d.find(ctx, m)
 		return v.observation(), err
 	})

@@ -132,9 +132,9 @@ func (m machine) identity() fencing.Identity {
 }
 
 // observation converts the machine for a reading.
-func (m machine) observation() providers.Said {
+func (m machine) observation() providers.PowerReport {
 	power, doubt := m.power()
-	return providers.Said{Identity: m.identity(), Power: power, Doubt: doubt, Raw: m.raw(), AskedAt: m.askedAt, AnsweredAt: m.answeredAt}
+	return providers.PowerReport{Identity: m.identity(), Power: power, Doubt: doubt, Raw: m.raw(), AskedAt: m.askedAt, AnsweredAt: m.answeredAt}
 }
 
 func (s status) String() string {

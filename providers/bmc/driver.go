@@ -43,11 +43,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front   providers.Front
+	front   providers.Adapter
 	opts    options
 	tls     providers.TLS
 	dial    hosts.DialFunc
-	manners providers.Manners
+	manners providers.HTTPQuirks
 	logins  *logins.Guard
 	logouts logouts.Queue
 }
@@ -69,7 +69,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		_, err := o.endpoint(address)
 		return err
 	}
-	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
+	return &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
 }
 
 // Close repeats the logouts that have failed. The driver remains usable.

@@ -34,7 +34,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	opts   options
 	runner *runner
 	// meta caches the agent's metadata.
@@ -52,7 +52,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure {
 		return nil, errors.New("tls: does not apply to fence agents, whose own parameters control certificate verification (ssl_secure, ssl_insecure). Remove it")
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
+	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
 	if _, err := os.Stat(d.path()); err != nil {
 		return d, nil
 	}
@@ -117,7 +117,7 @@ func checkExecutable(path string) error {
 
 // Read runs the agent's status action for each of the machine's plugs.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
+	return d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		for i, plug := range plugs(m) {
 			s, err := d.status(ctx, m, plug)
 			if err != nil {

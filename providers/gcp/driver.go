@@ -29,7 +29,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	api    *api
 	batch  *providers.Batch[zone, string, instance]
 	trials *logins.Trials
@@ -50,7 +50,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	a := newAPI(o, cloudapi.NewJSONClient(cfg, s.Dial), s.Now)
 	return &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
 		batch:  &providers.Batch[zone, string, instance]{Ask: a.find, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -71,7 +71,7 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id()
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "the Compute Engine API" }
 
 // LeastHold allows for automatic restarts: by Google after a host failure, and by managed instance
@@ -86,10 +86,10 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, instance) {
 	var i instance
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		p, err := locate(m)
 		if err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		i, err = d.batch.Get(ctx, zoneOf(p, m), p.name)
 		if errors.Is(err, providers.ErrNoAnswer) {

@@ -76,8 +76,8 @@ func (i instance) unknownCause() error {
 }
 
 // observation converts the instance for a reading.
-func (i instance) observation(p location) providers.Said {
-	return providers.Said{
+func (i instance) observation(p location) providers.PowerReport {
+	return providers.PowerReport{
 		Identity: i.identity(p), Power: i.power, Doubt: i.unknownCause(), Hints: fencing.Hints{LastReset: i.started}, Raw: i.raw(),
 		AskedAt: i.askedAt, AnsweredAt: i.answeredAt,
 	}

@@ -30,7 +30,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	cloud  *cloud
 	robot  *robot
 	batch  *providers.Batch[providers.Credentials, int64, server]
@@ -49,7 +49,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	c := newCloud(o.CloudURL, cloudapi.NewTransport(cfg, s.Dial), s.Now)
 	return &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
 		batch: &providers.Batch[providers.Credentials, int64, server]{
 			Ask: c.servers, Most: maxBatch,
 		},
@@ -67,7 +67,7 @@ func (*driver) InstanceID(providerID string) string {
 	return p.String()
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "Hetzner's API" }
 
 // LeastHold allows for a reset. Hetzner does not document whether a server reads off during one.
@@ -75,7 +75,7 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
 // Read queries the server. Concurrent readings of cloud servers are batched.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	return d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		p, s, err := d.find(ctx, m, d.batch.Get)
 		return s.observation(p), err
 	})

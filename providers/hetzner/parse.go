@@ -63,9 +63,9 @@ func (s server) dedicatedPower(p location) (fencing.PowerState, error) {
 }
 
 // observation converts the server for a reading.
-func (s server) observation(p location) providers.Said {
+func (s server) observation(p location) providers.PowerReport {
 	power, doubt := s.power(p)
-	return providers.Said{
+	return providers.PowerReport{
 		Identity: fencing.Identity{InstanceID: p.String()}, Power: power, Doubt: doubt, Raw: s.raw(p), AskedAt: s.askedAt, AnsweredAt: s.answeredAt,
 	}
 }

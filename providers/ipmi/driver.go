@@ -34,12 +34,12 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	dial   hosts.DialFunc
 	opts   options
 	logins *logins.Guard
 	// links keeps one session per machine for readings, because BMCs log each login.
-	links providers.Kept[linkKey, *link]
+	links providers.SessionCache[linkKey, *link]
 
 	mu sync.Mutex
 	// latencies has an entry for each address.
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure || s.TLS.AllowRSAKeyExchange {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
+	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
 	d.latencies, d.surveyLogins = map[string]*latency{}, map[linkKey]error{}
 	d.links.For = o.keep()
 	d.links.End = func(ctx context.Context, l *link) { l.disconnect(ctx) }

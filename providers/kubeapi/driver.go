@@ -79,7 +79,7 @@ func ParseName(scheme, address string, prefixes ...string) (Name, error) {
 type Driver struct {
 	name     string
 	prefixes []string
-	front    providers.Front
+	front    providers.Adapter
 	api      API
 	clients  *Clients
 	trials   *logins.Trials
@@ -98,7 +98,7 @@ func New(name string, s providers.Settings, api API, prefixes ...string) (*Drive
 	}
 	return &Driver{
 		name: name, prefixes: prefixes, api: api, clients: clients,
-		front:  providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
+		front:  providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
 		trials: logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) { return New(name, s, api, prefixes...) }),
 	}, nil
 }
@@ -114,10 +114,10 @@ func (*Driver) ManagedBy() string { return "the management cluster's API server"
 
 // Read reads the machine's objects.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	return d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		var r reading
 		_, found, err := d.find(ctx, m, &r)
-		return providers.Said{
+		return providers.PowerReport{
 			Identity: found.Identity, Power: found.Power, Doubt: found.doubt(), Raw: found.Raw, AskedAt: r.askedAt, AnsweredAt: d.front.Now(),
 		}, err
 	})

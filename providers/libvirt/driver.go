@@ -38,7 +38,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Front
+	front  providers.Adapter
 	opts   options
 	dialer dialer
 	batch  *providers.Batch[access, selector, domain]
@@ -56,7 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}, sshLogins: providers.Budget{PerSecond: sshLoginsPerSecond, Burst: sshLoginBurst}}
-	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Most: maxDomains}
 	d.writeAccess = &providers.Batch[access, struct{}, fencing.Access]{Ask: d.queryWriteAccess, Most: 2}
 	return d, nil
@@ -100,10 +100,10 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, domain) {
 	var one domain
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		hosts, w, err := d.locate(m)
 		if err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		one, err = d.search(ctx, hosts, w, d.batch.Get)
 		return one.reading(d.allHostsKnown()), err

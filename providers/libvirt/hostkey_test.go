@@ -47,7 +47,7 @@ func TestPlainQEMU(t *testing.T) {
 	_, s := host(t)
 	plain := newDriver(t, `{"plainQEMU": true}`, providers.TLS{Insecure: true})
 	usual := newDriver(t, "", providers.TLS{})
-	if plain.(providers.Holder).LeastHold() != 10*time.Second || usual.(providers.Holder).LeastHold() != 30*time.Second {
+	if plain.(providers.MinProofWindow).LeastHold() != 10*time.Second || usual.(providers.MinProofWindow).LeastHold() != 30*time.Second {
 		t.Error("wrong minimum proof window, want 10s with plainQEMU and 30s without it")
 	}
 	want(t, "no QEMU", plain.Read(t.Context(), machine(s)), fencing.Unknown, fencing.Misconfigured, "plainQEMU")

@@ -34,7 +34,7 @@ func TestSearchWithADeadHost(t *testing.T) {
 		"the host was back in the meantime": {[]step{healthy, outlives, {record: destroyed}, stops}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := &driver{front: providers.Front{Now: time.Now}}
+			d := &driver{front: providers.Adapter{Now: time.Now}}
 			hosts := []access{{endpoint: endpoint{host: "kvm-2"}}, {endpoint: endpoint{host: "kvm-1"}}}
 			var err error
 			for _, s := range c.steps {

@@ -135,9 +135,9 @@ func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
 // active reports whether the domain has a process on the host.
 func (d domain) active() bool { return d.state != shutoff }
 
-func (d domain) reading(allHostsKnown bool) providers.Said {
+func (d domain) reading(allHostsKnown bool) providers.PowerReport {
 	power, doubt := d.power(allHostsKnown)
-	return providers.Said{Identity: fencing.Identity{UUID: d.uuid.String()}, Power: power, Doubt: doubt, Raw: d.raw(), AskedAt: d.askedAt, AnsweredAt: d.answeredAt}
+	return providers.PowerReport{Identity: fencing.Identity{UUID: d.uuid.String()}, Power: power, Doubt: doubt, Raw: d.raw(), AskedAt: d.askedAt, AnsweredAt: d.answeredAt}
 }
 
 // raw summarizes the record in one line.

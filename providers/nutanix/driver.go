@@ -38,7 +38,7 @@ const (
 
 type driver struct {
 	sightings sightings.Log[string] // by the ID of the machine
-	front     providers.Front
+	front     providers.Adapter
 	tls       providers.TLS
 	backoffs  backoffs
 	budgets   *budgets
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &struct{}{}); err != nil {
 		return nil, err
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, budgets: newBudgets()}
+	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, budgets: newBudgets()}
 	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Most: maxBatch, Gather: gather}
 	return d, nil
 }
@@ -79,7 +79,7 @@ func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weak
 	return d.tls.Weaknesses(m), nil
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "Prism Central" }
 
 // LeastHold allows for a power cycle, which reads OFF, and for Prism Central's records, which lag
@@ -108,14 +108,14 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 
 func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fencing.Reading, vmStatus) {
 	var s vmStatus
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		acc, w, err := locate(m)
 		if err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		s, err = d.batch.Get(ctx, batchGroup{acc, survey}, w)
 		if err := cmp.Or(err, s.err); err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		s.ruledOut = d.ruleOutHosts(s)
 		said := s.observation(m.Expected)

@@ -217,8 +217,8 @@ func (v vm) needsAttributes(expected fencing.Expectation) bool {
 }
 
 // observation converts the status for a reading.
-func (s vmStatus) observation(expected fencing.Expectation) providers.Said {
+func (s vmStatus) observation(expected fencing.Expectation) providers.PowerReport {
 	power, doubt := s.power()
 	raw := fmt.Sprintf("%s (%s) in the cluster %s is %q", s.Name, s.ID, s.clusters[s.Cluster.ID].Name, s.State)
-	return providers.Said{Identity: s.identity(expected), Power: power, Doubt: doubt, Raw: raw, AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
+	return providers.PowerReport{Identity: s.identity(expected), Power: power, Doubt: doubt, Raw: raw, AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
 }

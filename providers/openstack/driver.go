@@ -28,7 +28,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front       providers.Front
+	front       providers.Adapter
 	opts        options
 	api         *api
 	lastHealthy lastHealthy
@@ -48,7 +48,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	a := newAPI(o, cloudapi.NewTransport(cfg, s.Dial), s.TLS.Insecure, s.Now)
 	return &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[access, string, server]{Ask: a.servers, Divides: mayAffectSome, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -63,7 +63,7 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id
 }
 
-// ManagedBy implements providers.Managed.
+// ManagedBy implements providers.SharedServer.
 func (*driver) ManagedBy() string { return "Nova" }
 
 // LeastHold allows for services such as Masakari, which stop a failed server before they restart
@@ -78,11 +78,11 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, server) {
 	var s server
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		found, acc, err := d.find(ctx, m, d.batch.Get)
 		s = found
 		if err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		observation := s.observation()
 		if observation.Power == fencing.Off {

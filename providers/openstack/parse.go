@@ -128,9 +128,9 @@ func (s server) stale() bool {
 
 // observation converts the server for a reading. It has no LastReset, because a stop and start does
 // not change launched_at.
-func (s server) observation() providers.Said {
+func (s server) observation() providers.PowerReport {
 	power, doubt := s.power()
-	return providers.Said{
+	return providers.PowerReport{
 		Identity: fencing.Identity{InstanceID: s.ID}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt,
 	}
 }

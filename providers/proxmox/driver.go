@@ -27,7 +27,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
+	front providers.Adapter
 	dial  hosts.DialFunc
 	tls   providers.TLS
 	index *index
@@ -41,7 +41,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{dial: s.Dial, tls: s.TLS, index: newIndex()}
-	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Most: 2}
 	return d, nil
 }
@@ -80,7 +80,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 // Survey is Read with a check of the token's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	var a fencing.Access
-	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		who, w, err := locate(m)
 		if err != nil {
 			return said, err

@@ -195,9 +195,9 @@ func (s state) stopped() (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped, but HA may start it from its state %q. If this persists, check `ha-manager status`", s.vm.ID, s.HA.State)
 }
 
-func (s state) reading() providers.Said {
+func (s state) reading() providers.PowerReport {
 	power, doubt := s.power()
-	return providers.Said{Identity: fencing.Identity{UUID: s.uuid}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
+	return providers.PowerReport{Identity: fencing.Identity{UUID: s.uuid}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
 }
 
 // onlyPaused contains the run states of a suspended machine whose memory ends with its QEMU process (S12).

@@ -35,11 +35,11 @@ var About = providers.About{
 // driver polls BMCs. It does not subscribe to events, because they prove nothing, each BMC would
 // have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
-	front   providers.Front
+	front   providers.Adapter
 	dial    hosts.DialFunc
 	opts    options
 	tls     providers.TLS
-	manners providers.Manners
+	manners providers.HTTPQuirks
 	logins  *logins.Guard
 	logouts logouts.Queue
 	// ignoreChassisSet is true if the configuration sets ignoreChassis to either value.
@@ -72,7 +72,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	d := &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
+		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
 		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},

@@ -31,7 +31,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front    providers.Front
+	front    providers.Adapter
 	tls      providers.TLS
 	sessions *sessions
 	batch    *providers.Batch[access, string, vm]
@@ -48,7 +48,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, s.Dial, o.keep(), s.Now)}
-	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Most: maxMachines}
 	d.trials = logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) {
 		trial, err := New(s)
@@ -85,11 +85,11 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, access, vm) {
 	var who access
 	var v vm
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		at, uuid, err := d.locate(m)
 		who = at
 		if err != nil {
-			return providers.Said{}, err
+			return providers.PowerReport{}, err
 		}
 		v, err = d.batch.Get(ctx, who, uuid)
 		if errors.Is(err, providers.ErrNoAnswer) {

@@ -244,9 +244,9 @@ func permission(privileges []types.EntityPrivilege, ref types.ManagedObjectRefer
 	return p, strings.Join(text, ", ")
 }
 
-func (v vm) reading() providers.Said {
+func (v vm) reading() providers.PowerReport {
 	power, doubt := v.power()
-	return providers.Said{
+	return providers.PowerReport{
 		Identity: v.identity(), Power: power, Doubt: doubt, Raw: v.raw(), AskedAt: v.askedAt, AnsweredAt: v.answeredAt,
 		Hints: fencing.Hints{LastReset: v.booted, HostFailover: v.failover || v.protected && v.degraded},
 	}

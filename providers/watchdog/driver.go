@@ -33,7 +33,7 @@ type options struct {
 // Driver reads the agents' Leases. A new Driver restarts every proof.
 type Driver struct {
 	options
-	front providers.Front
+	front providers.Adapter
 	lease LeaseReader
 
 	mu sync.Mutex
@@ -69,7 +69,7 @@ type LeaseReader func(ctx context.Context, creds providers.Credentials, node str
 
 // NewWithReader returns a driver that reads Leases through the given function, such as that of a simulation.
 func NewWithReader(s providers.Settings, lease LeaseReader) (providers.Driver, error) {
-	d := &Driver{lease: lease, front: providers.Front{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
+	d := &Driver{lease: lease, front: providers.Adapter{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
 	if err := providers.DecodeOptions(s.Options, &d.options); err != nil {
 		return nil, err
 	}

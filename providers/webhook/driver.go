@@ -27,7 +27,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
+	front providers.Adapter
 	opts  options
 	tls   providers.TLS
 }
@@ -41,7 +41,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := s.TLS.Config(providers.Machine{}); err != nil {
 		return nil, err
 	}
-	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
+	return &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
 }
 
 // ManagedBy names the service that reports on all machines.
@@ -56,7 +56,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 // Survey is Read with the permission that the endpoint reports for the key.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	var access fencing.Access
-	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
+	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		h, err := d.connect(m)
 		if err != nil {
 			return said, err
@@ -72,7 +72,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if err != nil {
 			return said, err
 		}
-		said = providers.Said{Identity: a.identity(), Raw: a.raw, AskedAt: web.AskedAt, AnsweredAt: web.AnsweredAt}
+		said = providers.PowerReport{Identity: a.identity(), Raw: a.raw, AskedAt: web.AskedAt, AnsweredAt: web.AnsweredAt}
 		said.Power, said.Doubt = a.state()
 		if said.Doubt == nil {
 			// A cached state is dated by when the endpoint read it. A failure is always current.

@@ -43,7 +43,7 @@ func TestColumns(t *testing.T) {
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { calls.next = next; return calls })
 	caseReader, err := cases.NewReader(cfg)
 	must(t, err)
-	history := func(all []*v1alpha1.FencingCase) []inspect.Past {
+	history := func(all []*v1alpha1.FencingCase) []inspect.ClosedCase {
 		return inspect.Cluster{Cases: all}.History(inspect.Filter{})
 	}
 	same := func(when string, wantFullLists int32) {

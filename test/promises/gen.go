@@ -170,9 +170,15 @@ func (w *writer) call(about, params, full string, s *types.Signature) {
 	w.line(about, params, "%s", text)
 }
 
+// generic is a named type or an alias, either of which can have type parameters.
+type generic interface {
+	types.Type
+	TypeParams() *types.TypeParamList
+}
+
 func (w *writer) named(full string, o *types.TypeName) {
 	t := o.Type()
-	if n, ok := t.(*types.Named); ok && n.TypeParams().Len() > 0 {
+	if n, ok := t.(generic); ok && n.TypeParams().Len() > 0 {
 		var words []types.Type
 		for range n.TypeParams().Len() {
 			words = append(words, types.Typ[types.String])

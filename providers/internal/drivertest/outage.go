@@ -60,7 +60,7 @@ func (o Outage) Run(t *testing.T) {
 		}
 		p := fencing.DefaultPolicy()
 		p.ReadInterval = cmp.Or(o.Interval, p.ReadInterval)
-		if h, ok := d.(providers.Holder); ok {
+		if h, ok := d.(providers.MinProofWindow); ok {
 			p.Hold = max(p.Hold, h.LeastHold())
 		}
 		p.Hold = cmp.Or(o.Window, p.Hold)

@@ -7,9 +7,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Front implements what drivers have in common towards their callers. It converts a response into a
+// Adapter implements what drivers have in common towards their callers. It converts a response into a
 // Reading, and a failure into an Error that names the machine.
-type Front struct {
+type Adapter struct {
 	// Provider and Driver are the names in the configuration.
 	Provider, Driver string
 	Now              func() time.Time
@@ -18,8 +18,8 @@ type Front struct {
 	Address func(string) error
 }
 
-// Said is what an endpoint reported about one machine.
-type Said struct {
+// PowerReport is what an endpoint reported about one machine.
+type PowerReport struct {
 	Identity fencing.Identity
 	Power    fencing.PowerState
 	// Doubt is why the power state is Unknown.
@@ -31,7 +31,7 @@ type Said struct {
 }
 
 // Read converts the result of query into a reading. query gets a context with a deadline.
-func (f Front) Read(ctx context.Context, m Machine, query func(context.Context) (Said, error)) fencing.Reading {
+func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context) (PowerReport, error)) fencing.Reading {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.Shown(m), AskedAt: f.Now()}
@@ -56,7 +56,7 @@ func (f Front) Read(ctx context.Context, m Machine, query func(context.Context) 
 }
 
 // Command runs a power command with a deadline, and converts its failure into an *Error.
-func (f Front) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
+func (f Adapter) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	if err := run(ctx); err != nil {
@@ -66,7 +66,7 @@ func (f Front) Command(ctx context.Context, m Machine, op string, run func(conte
 }
 
 // Fail wraps err in an Error that names the operation and the machine.
-func (f Front) Fail(m Machine, op string, err error) *Error {
+func (f Adapter) Fail(m Machine, op string, err error) *Error {
 	p := ProblemOf(err)
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
 		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, because long messages are truncated
@@ -75,7 +75,7 @@ func (f Front) Fail(m Machine, op string, err error) *Error {
 }
 
 // Shown returns the machine's address in a form that is safe to display.
-func (f Front) Shown(m Machine) string {
+func (f Adapter) Shown(m Machine) string {
 	if f.Address != nil && f.Address(m.Address) != nil {
 		return "(unusable address)"
 	}
