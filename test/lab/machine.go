@@ -70,7 +70,7 @@ type State struct {
 	LastOffBy string // the actor of the last power-off
 	OffSince  time.Time
 	OnFor     time.Duration // how long the power has been on, 0 when off
-	poweredAt time.Time
+	PoweredAt time.Time     // the last power-on; a reset does not change it
 }
 
 // New returns a machine, which is off unless cfg.Running is set.
@@ -122,7 +122,7 @@ func (m *Machine) State() State {
 	defer m.mu.Unlock()
 	s := m.st
 	if s.Power != Off {
-		s.OnFor = time.Since(s.poweredAt)
+		s.OnFor = time.Since(s.PoweredAt)
 	}
 	// The firmware hands over to the OS halfway through the boot. Only State shows this, so it needs no timer.
 	if s.Progress == BootFirmware && time.Since(s.LastReset) >= m.cfg.BootTime/2 {

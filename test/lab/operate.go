@@ -212,7 +212,7 @@ func (m *Machine) powerUp(by string, bootTime time.Duration) {
 	m.st.Power = On
 	m.st.LastOnBy = by
 	m.st.OffSince = time.Time{}
-	m.st.poweredAt = time.Now()
+	m.st.PoweredAt = time.Now()
 	m.mu.Unlock()
 	m.startBoot(by, bootTime)
 }

@@ -87,7 +87,7 @@ var hangRows = []faultRow{{
 	inject:  (*product).resetMachine,
 	confirm: waitsForBoot,
 }, {
-	name: "unreported-restart", title: "The kernel panics and restarts, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onEC2},
+	name: "unreported-restart", title: "The kernel panics and restarts, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
 	inject: (*product).resetMachine, lasts: minutes(4, 4.5),
 	confirm: waitsForBoot, whenSilent: expectation{mayInterrupt, waitAlert, "PowerOffWaits"},
 }, {

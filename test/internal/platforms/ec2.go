@@ -58,7 +58,7 @@ func (i *instance) intercept(_ http.ResponseWriter, _ *http.Request, c ec2api.Ca
 	case i.machine.Power() == lab.Off:
 		state = "stopped"
 	}
-	i.Put(ec2api.Instance{ID: i.id, Zone: "eu-west-1a", State: state, Launched: i.machine.State().LastReset})
+	i.Put(ec2api.Instance{ID: i.id, Zone: "eu-west-1a", State: state, Launched: i.machine.State().PoweredAt})
 	return false
 }
 

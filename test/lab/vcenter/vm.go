@@ -45,7 +45,8 @@ func (vm *machineVM) locked(do func()) {
 }
 
 // syncPower copies each lab machine's power state to its virtual machine, unless that is stale. vCenter has only
-// three states, so a guest that is shutting down is on.
+// three states, so a guest that is shutting down is on. Only a power-on sets bootTime (VirtualMachineRuntimeInfo), so a
+// guest's own reboot is invisible.
 func (s *Server) syncPower() {
 	for _, vm := range s.vms {
 		vm.locked(func() {
@@ -61,7 +62,7 @@ func (s *Server) syncPower() {
 				vm.Runtime.PowerState = types.VirtualMachinePowerStateSuspended
 			default:
 				vm.Runtime.PowerState = types.VirtualMachinePowerStatePoweredOn
-				vm.Runtime.BootTime = &st.LastReset
+				vm.Runtime.BootTime = &st.PoweredAt
 			}
 		})
 	}
