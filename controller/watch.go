@@ -19,7 +19,7 @@ func (c *Controller) addHandlers() error {
 		func() error { return c.kube.OnClaim(c.enqueueIfOpen) },
 		func() error { return kube.Handle(c.kube.Nodes, c.nodeChanged, c.nodeDeleted) },
 		func() error { return c.kube.OnPod(c.podChanged) },
-		func() error { return c.kube.OnPodRemoved(c.kubelets.PodRemoved) },
+		func() error { return c.kube.OnPodRemoved(c.podRemoved) },
 		func() error { return kube.Handle(c.kube.Attachments, c.attachmentChanged, c.attachmentChanged) },
 	} {
 		if err := step(); err != nil {
@@ -66,6 +66,10 @@ func (c *Controller) podChanged(node string) {
 	c.memory.Nodes.CheckDrain(node, c.kube.Empty)
 	c.workloads.Stir()
 	c.enqueueIfOpen(node)
+}
+
+func (c *Controller) podRemoved(node, entry string) {
+	c.kubelets.PodRemoved(node, entry, c.clock.Now())
 }
 
 func (c *Controller) attachmentChanged(va *storagev1.VolumeAttachment) {

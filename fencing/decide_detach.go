@@ -94,19 +94,19 @@ func (d *decider) watchDetach() {
 	if d.p.AlertBeforeDetach == 0 { // Forced detach is disabled.
 		next, waits = forecast{}, "no forced detach is expected, because alerts.beforeDetach is 0s; "+listing("pods with volumes", volumeUsers(w.Volumes))
 	}
-	// A drained node is usually back long before the deadline. Prometheus pages for Detach.At, so it is set only when the
-	// alert is due.
-	drained := (n.Draining() || !c.ShutdownAt.IsZero()) && w.Idle == len(w.Leaving) && !c.Exposure.splitBrain()
-	if alertAt := next.at.Add(-d.p.AlertBeforeDetach); drained && d.o.Now.Before(alertAt) {
-		d.wake(alertAt)
-		next, waits = forecast{}, next.message()
+	if !next.at.IsZero() {
+		waits = next.message()
+		d.alertDetach(next)
 	}
+	// Prometheus raises a critical alert for Detach.At. It is never set after a completed drain, and only once the alert is
+	// due for another node that was emptied, which is usually back by then.
+	emptied := (n.Draining() || !c.ShutdownAt.IsZero()) && w.Idle == len(w.Leaving) && !c.Exposure.splitBrain()
 	if next.at.IsZero() {
-		c.Detach = Detach{Message: waits, UnusedSince: c.Detach.UnusedSince}
-		return
+		c.Detach.AlertedAt = time.Time{}
+	} else if d.drained() || emptied && d.o.Now.Before(next.at.Add(-d.p.AlertBeforeDetach)) {
+		next = forecast{}
 	}
-	c.Detach.At, c.Detach.Volume, c.Detach.Message = next.at, next.volume, next.message()
-	d.alertDetach(next)
+	c.Detach.At, c.Detach.Volume, c.Detach.Message = next.at, next.volume, waits
 }
 
 // noteDetached alerts if the forecast volume has been detached without a proof.
@@ -262,5 +262,9 @@ func (d *decider) alertDetach(next forecast) {
 		return
 	}
 	d.c.Detach.AlertedAt = d.o.Now
+	if d.drained() {
+		d.alert(Warning, ReasonDetachAhead, next.message()+". The node was drained, but no restart was seen, so the file system may still be mounted")
+		return
+	}
 	d.alert(Critical, ReasonDetachAhead, next.message()+". The machine is not proved off: "+d.c.Verdict.Message)
 }

@@ -2,14 +2,23 @@ package fencing
 
 import "slices"
 
-// forgetUnmounted stops tracking the volumes that a restart has unmounted. A drain does not wait for volumes, so a reboot
-// often leaves one attached until Kubernetes force-detaches it.
-func (d *decider) forgetUnmounted() {
-	x := &d.c.Exposure
-	x.Restarted = x.Restarted || d.sawRestart()
-	for _, v := range d.o.Workloads.Volumes {
-		if i := slices.Index(x.Running, "volume "+v.Name); i >= 0 && d.unmounted(v) {
+// forgetUnused stops tracking the volumes that a drain has left behind or a restart has unmounted, because no pod is writing
+// to them. watchDetach reports those that may still be mounted.
+func (d *decider) forgetUnused() {
+	x, w := &d.c.Exposure, &d.o.Workloads
+	forget := func(volume string) {
+		if i := slices.Index(x.Running, "volume "+volume); i >= 0 {
 			x.Running = slices.Concat(x.Running[:i], x.Running[i+1:])
+		}
+	}
+	if d.drained() {
+		for _, volume := range w.Attachments {
+			forget(volume)
+		}
+	}
+	for _, v := range w.Volumes {
+		if d.unmounted(v) {
+			forget(v.Name)
 		}
 	}
 }

@@ -26,6 +26,8 @@ type Exposure struct {
 	// Restarted is set once the machine is seen to have restarted since that heartbeat. That is no proof, so it permits
 	// no action. It only rules out the alerts for what Kubernetes does by itself during a reboot.
 	Restarted bool `json:"Restarted,omitzero"`
+	// ForceDeleted is set if a running pod was deleted around the time of that heartbeat, so that no drain counts as complete.
+	ForceDeleted bool `json:"ForceDeleted,omitzero"`
 }
 
 // splitBrain reports whether anything was released while the machine was not proved off.
@@ -95,19 +97,22 @@ func (d *decider) trackExposure() {
 	// deleted. One heartbeat may have been delayed, so an alarm ends only once the kubelet posts its status too.
 	back := d.leaseFresh() && d.o.Node.Ready != ReadyUnknown
 	if lease.Exists && !lease.RenewedAt.Equal(x.LeaseRenewedAt) && (back || d.c.Hold.Reason != ReasonSplitBrain) {
-		*x = Exposure{}
+		// A rebooted kubelet may renew its Lease before it reports its new boot.
+		*x = Exposure{Restarted: x.Restarted && d.leaseFresh() && d.o.Node.Ready == ReadyUnknown}
 		if w.Known && (!d.leaseFresh() || d.o.Node.Ready == ReadyUnknown && !d.heartbeatsResumed()) {
 			x.LeaseRenewedAt = lease.RenewedAt
 			x.Running = append([]string(nil), w.Exclusive[:min(len(w.Exclusive), maxExposed)]...)
 		}
 	}
+	x.Restarted = x.Restarted || d.sawRestart()
+	x.ForceDeleted = d.forceDeleted()
 	if !w.Known || len(x.Running) == 0 {
 		return
 	}
 	if len(w.Removers) > 0 {
 		x.Suspects = unique(slices.Concat(x.Suspects, w.Removers))
 	}
-	d.forgetUnmounted()
+	d.forgetUnused()
 	if t := d.o.Node.Taint; t.Present && t.Case == "" {
 		x.release(d.o.Now, "someone else applied the out-of-service taint", d.taintMoves)
 	}

@@ -449,6 +449,10 @@ spec:
                   cause:
                     description: How the first of them was freed.
                     type: string
+                  forceDeleted:
+                    description: Whether a running pod was deleted around the time
+                      of that heartbeat.
+                    type: boolean
                   leaseRenewedAt:
                     description: The node's last heartbeat before they were recorded.
                     format: date-time

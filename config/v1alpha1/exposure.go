@@ -31,18 +31,23 @@ type Exposure struct {
 	// Whether the machine was seen to restart after that heartbeat.
 	// +optional
 	Restarted bool `json:"restarted,omitempty"`
+	// Whether a running pod was deleted around the time of that heartbeat.
+	// +optional
+	ForceDeleted bool `json:"forceDeleted,omitempty"`
 }
 
 func fromExposure(x fencing.Exposure) *Exposure {
 	if reflect.ValueOf(x).IsZero() {
 		return nil
 	}
-	return &Exposure{LeaseRenewedAt: micro(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: micro(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects, Restarted: x.Restarted}
+	return &Exposure{LeaseRenewedAt: micro(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: micro(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects,
+		Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
 }
 
 func (x *Exposure) toExposure() fencing.Exposure {
 	if x == nil {
 		return fencing.Exposure{}
 	}
-	return fencing.Exposure{LeaseRenewedAt: timeOf(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: timeOf(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects, Restarted: x.Restarted}
+	return fencing.Exposure{LeaseRenewedAt: timeOf(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: timeOf(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects,
+		Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
 }

@@ -155,7 +155,10 @@ func (w *World) cmdWorkloads(a *args) {
 		w.work.Known = false
 	case "crashing":
 		w.volumePod.crashing = true
-	case "force-deleted": // A user deletes the Pod object.
+	case "force-deleted", "stopped": // A user deletes the Pod object, or the kubelet does once it has stopped the pod.
+		if what == "force-deleted" {
+			w.health.ForceDeletedAt = w.now
+		}
 		w.work.Leaving = nil
 		w.volumePod.gone = true
 		w.scheduleForceDetach()

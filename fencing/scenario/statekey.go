@@ -102,7 +102,7 @@ func (k *keyMaker) ofMachine(w *World) {
 	m := &w.machine
 	k.numbers(int(m.power), int(m.ready), len(w.violations))
 	k.booleans(m.alive, m.generation == m.heartbeatGeneration, w.node.BootID == bootOf(m.boots))
-	k.times(m.reset, w.health.BrokenSince)
+	k.times(m.reset, w.health.BrokenSince, w.health.ForceDeletedAt)
 	k.numbers(w.health.Failures)
 	if w.policy.PowerOffWhenSilent {
 		k.booleans(m.hung, w.ctl.port.NotSilent == "")
@@ -168,7 +168,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 
 func (k *keyMaker) ofExposure(x *fencing.Exposure, w *World) {
 	k.words(x.Running...)
-	k.booleans(x.LeaseRenewedAt.Equal(w.lease.RenewedAt), x.Restarted)
+	k.booleans(x.LeaseRenewedAt.Equal(w.lease.RenewedAt), x.Restarted, x.ForceDeleted)
 	k.words(x.Released...)
 	k.times(x.ReleasedAt)
 }

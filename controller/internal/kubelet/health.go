@@ -42,6 +42,9 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	if s.uid != n.UID {
 		s = nodeHealth{}
 	}
+	if s.bootID != n.BootID {
+		s.ForceDeletedAt = time.Time{}
+	}
 	if s.bootID != n.BootID || n.Ready == fencing.ReadyTrue {
 		s.BrokenSince, s.Removed = time.Time{}, nil
 	}
@@ -62,14 +65,19 @@ func (h *Health) Forget(node string) {
 	delete(h.nodes, node)
 }
 
-// PodRemoved records that a running pod was deleted, if its kubelet may be unable to stop it.
-func (h *Health) PodRemoved(node, entry string) {
+// PodRemoved records that a running pod was deleted. It keeps the pod's name if the kubelet may be unable to stop it.
+func (h *Health) PodRemoved(node, entry string, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s := h.nodes[node]; !s.BrokenSince.IsZero() && !s.fenced && len(s.Removed) < maxRemoved {
-		s.Removed = append(slices.Clip(s.Removed), entry)
-		h.nodes[node] = s
+	s, known := h.nodes[node]
+	if !known || s.fenced {
+		return
 	}
+	s.ForceDeletedAt = now
+	if !s.BrokenSince.IsZero() && len(s.Removed) < maxRemoved {
+		s.Removed = append(slices.Clip(s.Removed), entry)
+	}
+	h.nodes[node] = s
 }
 
 // CountFailures records the failures of a closed case, for the node's next case. It ignores an open case.

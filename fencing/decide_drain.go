@@ -1,0 +1,34 @@
+package fencing
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// drained reports whether the node's drain is complete: the node is cordoned, and its kubelet has stopped every pod that
+// had to leave. That announces a reboot (S5, S14, S16). Volumes may still be attached, because a drain does not wait for them.
+func (d *decider) drained() bool {
+	w, x := &d.o.Workloads, &d.c.Exposure
+	isPod := func(entry string) bool { return strings.HasPrefix(entry, "pod ") }
+	empty := w.Known && w.Idle == len(w.Leaving) && len(w.Kept) == 0 && !slices.ContainsFunc(w.Exclusive, isPod)
+	stopped := !d.forceDeleted() && !x.splitBrain() && !slices.ContainsFunc(x.Running, isPod)
+	return d.o.Node.Draining() && empty && stopped
+}
+
+// forceDeleted reports whether a running pod was deleted so shortly before the last heartbeat, or after it, that its kubelet
+// may not have stopped it.
+func (d *decider) forceDeleted() bool {
+	return d.c.Exposure.ForceDeleted || d.o.Health.ForceDeletedAt.After(d.o.Lease.SeenAt.Add(-unmountWait))
+}
+
+// awaitsDrainedNode reports whether a drained node is still expected back, so that its absence is no reason for a warning
+// (S14). The wait covers a boot, and the forced detach that frees its workloads.
+func (d *decider) awaitsDrainedNode() bool {
+	if !d.drained() || !d.c.untouched() || d.c.Live || d.o.Node.Taint.Present || d.fencingRequested() {
+		return false
+	}
+	until := d.c.NotReadySince.Add(max(2*d.startWithin(), unmountWait+time.Minute))
+	d.wake(until)
+	return d.o.Now.Before(until)
+}
