@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/test/golden"
@@ -94,6 +95,7 @@ func TestReasonsPage(t *testing.T) {
 A reason names why nodefence reached a verdict, took an action or held (blocked) a case. The same name appears in logs,
 Events, metrics, notifications and the conditions of a FencingCase. If you are responding to an alert, start with the
 [runbook](runbook.md). The [glossary](reference/glossary.md) defines the terms. A reason without "What to do" needs no action.
+A hold is reported as a warning, unless its reason gives another severity.
 
 In commands, replace NODE with the node's name, PROVIDER with the provider's name, FILE with your configuration file, and
 WHY with a note for the record.
@@ -109,6 +111,10 @@ WHY with a note for the record.
 		for _, r := range rs {
 			text, _ := r.Text()
 			fmt.Fprintf(&b, "\n### %s\n%s %s\n", r, text.Sentence, text.Explanation)
+			severity := fencing.Hold{Reason: r}.Alert(time.Time{}).Severity
+			if r.HoldAlert() != "" && severity != fencing.Warning {
+				fmt.Fprintf(&b, "\n*Severity of the hold:* %s\n", strings.ToLower(severity.String()))
+			}
 			if text.Remedy != "No action is needed." {
 				fmt.Fprintf(&b, "\n*What to do:* %s\n", linkToRunbook.Replace(text.Remedy))
 			}

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,14 +82,13 @@ func TestRunbookHasTheEmergencyStop(t *testing.T) {
 	}
 }
 
-// holdReasons returns the reasons for which a case can be held, the most severe first.
+// holdReasons returns the reasons for which a case can be held.
 func holdReasons(t *testing.T) []fencing.Reason {
 	t.Helper()
 	all := slices.DeleteFunc(fencing.Reasons(), func(r fencing.Reason) bool { return r.HoldAlert() == "" })
 	if len(all) < 40 {
 		t.Fatalf("found only %d hold reasons", len(all))
 	}
-	slices.SortStableFunc(all, func(a, b fencing.Reason) int { return cmp.Compare(severityOf(b), severityOf(a)) })
 	return all
 }
 
@@ -99,18 +97,19 @@ func severityOf(r fencing.Reason) fencing.Severity {
 	return fencing.Hold{Reason: r}.Alert(time.Time{}).Severity
 }
 
-// TestHoldTable compares the runbook's table of hold reasons with package fencing. With -update it rewrites the table.
+// TestHoldTable compares the runbook's table of critical holds with package fencing. With -update it rewrites the table.
 func TestHoldTable(t *testing.T) {
 	cell := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
 	var want strings.Builder
-	want.WriteString("| Reason | Severity | Meaning |\n|---|---|---|\n")
+	want.WriteString("| Reason | Meaning |\n|---|---|\n")
 	for _, r := range holdReasons(t) {
 		text, _ := r.Text()
 		if text.Sentence == "" || r.Remedy("") == "" {
 			t.Errorf("%s lacks a sentence or a remedy", r)
 		}
-		fmt.Fprintf(&want, "| [%s](reasons.md#%s) | %s | %s |\n", r, strings.ToLower(string(r)),
-			strings.ToLower(severityOf(r).String()), cell.Replace(text.Sentence))
+		if severityOf(r) == fencing.Critical {
+			fmt.Fprintf(&want, "| [%s](reasons.md#%s) | %s |\n", r, strings.ToLower(string(r)), cell.Replace(text.Sentence))
+		}
 	}
 	golden.Section(t, runbookPage, holdsBegin, holdsEnd, want.String())
 }
