@@ -26,6 +26,8 @@ type NodeOptions struct {
 	StatusEvery time.Duration
 	// ShutdownGrace is the kubelet's shutdownGracePeriod. Zero disables graceful shutdown.
 	ShutdownGrace time.Duration
+	// Port is the kubelet port that the Node reports. The kubelet does not listen on it.
+	Port int
 	// Network, if set, is the proxy through which the node reaches the API server.
 	Network *Network
 }
@@ -63,7 +65,7 @@ func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error
 	lease := int(max(o.LeaseDuration, 0) / time.Second)
 	p, err := StartProcess(c.Dir, "node-"+o.Name, environment(root), c.options.Binaries.HollowNode,
 		"--name", o.Name, "--kubeconfig", kubeconfig, "--root", root, "--system-uuid", o.SystemUUID, "--boot-id", o.BootID,
-		"--provider-id", o.ProviderID, "--labels", o.Labels, "--lease-seconds", fmt.Sprint(lease), "--status-every", o.StatusEvery.String(), "--shutdown-grace", o.ShutdownGrace.String())
+		"--provider-id", o.ProviderID, "--labels", o.Labels, "--port", fmt.Sprint(o.Port), "--lease-seconds", fmt.Sprint(lease), "--status-every", o.StatusEvery.String(), "--shutdown-grace", o.ShutdownGrace.String())
 	if err != nil {
 		return nil, err
 	}

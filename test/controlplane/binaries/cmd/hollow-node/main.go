@@ -29,7 +29,7 @@ import (
 
 type settings struct {
 	name, kubeconfig, root, systemUUID, bootID, providerID, labels string
-	leaseSeconds                                                   int
+	leaseSeconds, port                                             int
 	statusEvery, shutdownGrace                                     time.Duration
 }
 
@@ -43,6 +43,7 @@ func main() {
 	flag.StringVar(&s.providerID, "provider-id", "", "provider ID of the node")
 	flag.StringVar(&s.labels, "labels", "", "labels of the node: k=v,k=v")
 	flag.IntVar(&s.leaseSeconds, "lease-seconds", 0, "duration of the node's lease; it is renewed every quarter of it; 0 for the kubelet's default")
+	flag.IntVar(&s.port, "port", 0, "kubelet port to report in the Node; nothing listens on it")
 	flag.DurationVar(&s.statusEvery, "status-every", 0, "how often the kubelet looks at the node's own state; 0 for its default")
 	flag.DurationVar(&s.shutdownGrace, "shutdown-grace", 0, "shutdownGracePeriod of the kubelet, which then notices the orderly shutdown that SIGTERM asks for; 0: it notices none")
 	flag.Parse()
@@ -85,7 +86,7 @@ func run(ctx context.Context, s settings) error {
 		return err
 	}
 	flags, kubelet := kubemark.GetHollowKubeletConfig(&kubemark.HollowKubeletOptions{
-		NodeName: s.name, MaxPods: 110, NodeLabels: parseLabels(s.labels),
+		NodeName: s.name, MaxPods: 110, KubeletPort: s.port, NodeLabels: parseLabels(s.labels),
 	})
 	// The default configuration uses directories in /tmp, regardless of TMPDIR.
 	if err := os.RemoveAll(flags.RootDirectory); err != nil {
