@@ -8,6 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 )
 
@@ -41,16 +42,35 @@ func (c *Configuration) Group(node NodeView) (*Group, error) {
 }
 
 // SelectsNothing returns the names of the groups that select none of the nodes, which is probably a
-// mistake.
+// mistake. It omits a group that is the counterpart of one with nodes, such as the workers' group in a
+// cluster that has only control plane nodes so far.
 func (c *Configuration) SelectsNothing(nodes []NodeView) []string {
-	var names []string
+	var used, empty []*Group
 	for i := range c.Groups {
 		g := &c.Groups[i]
-		if !slices.ContainsFunc(nodes, func(n NodeView) bool { return g.selector.Matches(labels.Set(n.Labels)) }) {
+		if slices.ContainsFunc(nodes, func(n NodeView) bool { return g.selector.Matches(labels.Set(n.Labels)) }) {
+			used = append(used, g)
+		} else {
+			empty = append(empty, g)
+		}
+	}
+	var names []string
+	for _, g := range empty {
+		counterpart := func(o *Group) bool { return o.ProviderName == g.ProviderName && (g.excludes(o) || o.excludes(g)) }
+		if !slices.ContainsFunc(used, counterpart) {
 			names = append(names, g.Name)
 		}
 	}
 	return names
+}
+
+// excludes reports whether g requires the absence of a label that other requires.
+func (g *Group) excludes(other *Group) bool {
+	return slices.ContainsFunc(g.Selector.MatchExpressions, func(absent metav1.LabelSelectorRequirement) bool {
+		return absent.Operator == metav1.LabelSelectorOpDoesNotExist && slices.ContainsFunc(other.Selector.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+			return r.Key == absent.Key && r.Operator == metav1.LabelSelectorOpExists
+		})
+	})
 }
 
 // Provider returns the provider with that name, or nil.

@@ -9,29 +9,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/nodefence/nodefence/controller/internal/noderole"
 	"github.com/nodefence/nodefence/fencing"
 )
 
 // roleIndex indexes nodes and pods by control plane component.
 const roleIndex = "role"
 
-// A power-off must not endanger these components (S7). kubeadm, OpenShift, RKE2 and Talos name their
-// static pods after them.
 const (
-	etcd      = "etcd"
-	apiServer = "kube-apiserver"
+	etcd      = noderole.Etcd
+	apiServer = noderole.APIServer
 )
-
-// roleLabels maps a node label to the component that runs on the node.
-var roleLabels = map[string]string{
-	"node-role.kubernetes.io/control-plane": apiServer,
-	"node-role.kubernetes.io/master":        apiServer, // until Kubernetes 1.24
-	"node-role.kubernetes.io/controlplane":  apiServer, // RKE
-	"node-role.kubernetes.io/etcd":          etcd,      // K3s, RKE and RKE2, which can have dedicated etcd nodes
-	"node-role.kubernetes.io/arbiter":       etcd,      // OpenShift
-
-	"node.kubernetes.io/microk8s-controlplane": apiServer,
-}
 
 // namespacesOf returns the namespaces in which a component's static pods may be.
 func namespacesOf(component string) []string {
@@ -43,10 +31,8 @@ func namespacesOf(component string) []string {
 
 // rolesOf returns the components that a node's labels name.
 func rolesOf(n *corev1.Node) (roles []string) {
-	for label, role := range roleLabels {
-		if _, has := n.Labels[label]; has && !slices.Contains(roles, role) {
-			roles = append(roles, role)
-		}
+	for _, l := range noderole.Of(n.Labels) {
+		roles = append(roles, l.Component)
 	}
 	return roles
 }

@@ -202,6 +202,10 @@ func (p Plan) Draft(names Names) string {
 			d.line(0, "")
 		}
 		d.group(g)
+		d.failoverSettings(g.whole())
+		if p.probesPorts && g.guests() {
+			d.silentGuests(g.role)
+		}
 	}
 	return d.String()
 }
@@ -295,11 +299,15 @@ func (d *draft) account(g Group, names Names) {
 	d.comment(2, "First write the account to %s.yaml, with the keys username and password. See docs/providers/%s.md for the kind of account.", g.Secret, g.Driver)
 }
 
-func (d *draft) group(g Group) {
-	paths := g.paths()
-	g = paths[0]
-	d.line(0, "- name: %s", g.Name)
-	d.selector(g)
+// group writes a group's nodes and management paths.
+func (d *draft) group(part Group) {
+	paths := part.whole().paths()
+	g := paths[0]
+	d.line(0, "- name: %s", part.Name)
+	if len(part.Nodes) == 0 {
+		d.comment(2, "This group is for nodes that you add later.")
+	}
+	d.selector(g.selects, part.role)
 	d.line(2, "provider: %s", g.Name)
 	d.line(2, "mode: Observe # later Confirm, and optionally Fence")
 	d.line(2, "machine:")
@@ -307,16 +315,15 @@ func (d *draft) group(g Group) {
 	case len(g.Pairs) == 0:
 		d.byID(g)
 	case g.oneEndpoint() && g.Driver == "proxmox":
-		d.proxmoxMachines(g)
-	case g.oneEndpoint(), g.pooled():
+		d.proxmoxMachines(g, part.role)
+	case g.oneEndpoint(), g.pooled(), len(part.Pairs) == 0:
 		d.line(4, "template: %s", yamlString(g.Pairs[0].Machine.Address))
 		d.comment(4, "nodefence finds each node's machine by its system UUID.")
 		d.line(4, `system: "{{ .SystemUUID }}"`)
 	default:
-		d.machines(g)
+		d.machines(part)
 	}
-	d.otherHosts(paths[1:])
-	d.failoverSettings(g)
+	d.otherHosts(paths[1:], part.role)
 }
 
 // byID writes the address template for machines that provider IDs identify.
@@ -391,27 +398,36 @@ func (p Pair) fingerprint() string {
 	return p.Machine.certificate()
 }
 
-func (d *draft) selector(g Group) {
-	s := g.selects
+func (d *draft) selector(s selection, r role) {
+	byRole := r.with != "" || r.workers()
 	switch {
-	case s.label == "":
+	case s.label == "" && !byRole:
 		d.line(2, "selector: {} # all nodes, including those added later")
 		return
 	case s.byName:
 		d.comment(2, "No label distinguishes these nodes, so they are listed by name. Select by a label of your own to include new nodes automatically.")
-	default:
+	case s.label != "":
 		d.comment(2, "This label distinguishes these nodes from the others. New nodes with the label join this group.")
 	}
 	d.line(2, "selector:")
 	if len(s.values) == 1 {
 		d.line(4, "matchLabels: {%s: %s}", yamlString(s.label), yamlString(s.values[0]))
-		return
 	}
-	d.line(4, "matchExpressions:")
-	d.line(4, "- key: %s", yamlString(s.label))
-	d.line(6, "operator: In")
-	d.line(6, "values:")
-	for _, v := range s.values {
-		d.line(6, "- %s", yamlString(v))
+	if len(s.values) > 1 || byRole {
+		d.line(4, "matchExpressions:")
+	}
+	if len(s.values) > 1 {
+		d.line(4, "- key: %s", yamlString(s.label))
+		d.line(6, "operator: In")
+		d.line(6, "values:")
+		for _, v := range s.values {
+			d.line(6, "- %s", yamlString(v))
+		}
+	}
+	if r.with != "" {
+		d.line(4, "- {key: %s, operator: Exists}", r.with)
+	}
+	for _, key := range r.without {
+		d.line(4, "- {key: %s, operator: DoesNotExist}", key)
 	}
 }

@@ -52,8 +52,11 @@ func (d *draft) explainFailover(groups []Group) {
 		d.comment(0, "* proof.hold: the proof window, for which a machine must read as off. A BMC also reports off during a restart, and a restart that reads as off for longer "+
 			"is mistaken for a failure. If you have measured that yours never read as off for more than 5 s, setting 10s saves another 20 s.")
 	}
-	d.comment(0, "* powerOff.whenSilent (off here): in mode Fence, true fails over a hung machine in about 1 minute instead of 5 or 6, if its kubelet's port has gone silent. "+
-		"It can also power off a machine during an unannounced reboot or a short network outage, so combine it with powerOff.recover: PowerOn.")
+	d.comment(0, "* powerOff.whenSilent: in mode Fence, true fails over a hung machine in about 1 minute instead of 5 or 6, if its kubelet's port stops responding. "+
+		"It can also power off a machine during a slow reboot, a firmware update or a network outage of 50 s. Always combine it with powerOff.recover: PowerOn, "+
+		"and cordon a node before you reboot it.")
+	d.comment(0, "* powerOff.whenBroken (off here): in mode Fence, true also powers off and fails over a single node that sends heartbeats but stays NotReady, "+
+		"for example because its disk or its container runtime has failed. Its pods do not stop gracefully.")
 	d.comment(0, "* nodeLeaseDurationSeconds: 12 in the kubelet configuration makes kubelets renew their Leases every 3 s instead of 10 s, "+
 		"so nodefence detects a hung node sooner. It triples the Lease writes to the API server.")
 }
@@ -84,4 +87,24 @@ func (d *draft) failoverSettings(g Group) {
 		d.line(4, "hold: %s # %s", proofWindows[g.Driver].minimum, proofWindows[g.Driver].why)
 	}
 	d.line(2, "taint: {fast: true}")
+}
+
+// silentGuests enables powerOff.whenSilent for workers, and offers it to other guests.
+func (d *draft) silentGuests(r role) {
+	// Without PowerOn, a guest whose reboot was interrupted would stay off, and nobody would be alerted.
+	const setting = "powerOff: {whenSilent: true, recover: PowerOn}"
+	const effect = "In mode Fence, the next line fails over a hung guest within 90 s instead of 5 or 6 minutes, and then starts the guest again. " +
+		"Hypervisors do not report a guest's own reboot, so it can interrupt a slow one. Cordon a node before you reboot it."
+	const quorum = " It is not enabled here, because interrupting the reboots of control plane nodes can cost the etcd quorum"
+	switch {
+	case r.workers():
+		d.comment(2, effect)
+		d.line(2, setting)
+		return
+	case r.with == "":
+		d.comment(2, effect+quorum+", and no label shows which nodes those are.")
+	default:
+		d.comment(2, effect+quorum+".")
+	}
+	d.line(2, "# "+setting)
 }

@@ -12,6 +12,9 @@ type Plan struct {
 	Groups []Group
 	// Missing are the Nodes that cannot be fenced yet. Machineless are those that need no fencing.
 	Missing, Machineless []Left
+
+	// probesPorts is set if the cluster is large enough for powerOff.whenSilent.
+	probesPorts bool
 }
 
 // Group holds the Nodes that share a driver, its settings and an account.
@@ -30,11 +33,18 @@ type Group struct {
 	unverified bool
 	// cluster holds the Proxmox hosts that serve as management paths, if there are several.
 	cluster []*Endpoint
+	// partOf is set if the group was split from another by role.
+	partOf *Group
+	role   role
 }
 
 // NewPlan groups the Nodes. A Node whose machine was not read is addressed by its provider ID, if a
 // driver supports that.
 func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
+	return newPlan(nodes, pairs, missing, false)
+}
+
+func newPlan(nodes []Node, pairs []Pair, missing []Left, unverified bool) Plan {
 	var p Plan
 	read := map[string]bool{}
 	for _, pair := range pairs {
@@ -43,6 +53,7 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 		g := p.group(m.By, m.Account, m.workarounds(m.By), pair.cluster[:min(len(pair.cluster), maxClusterPaths)])
 		g.Nodes = append(g.Nodes, pair.Node)
 		g.Pairs = append(g.Pairs, pair)
+		g.unverified = unverified
 	}
 	var others []Node
 	for _, n := range unmatchedNodes(nodes, pairs) {
@@ -77,6 +88,7 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 		p.Groups[i].selects = s
 	}
 	p.name()
+	p.splitByRole(nodes)
 	return p
 }
 
@@ -118,10 +130,12 @@ func (p *Plan) name() {
 	}
 }
 
-// paths returns the management paths of all groups.
+// paths returns the distinct management paths of all groups.
 func (p Plan) paths() (all []Group) {
-	for _, g := range p.Groups {
-		all = append(all, g.paths()...)
+	for i, g := range p.Groups {
+		if i == 0 || g.partOf == nil || g.partOf != p.Groups[i-1].partOf {
+			all = append(all, g.whole().paths()...)
+		}
 	}
 	return all
 }

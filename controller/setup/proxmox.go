@@ -72,25 +72,26 @@ func (g Group) hasVMIDsInProviderIDs() bool {
 }
 
 // proxmoxMachines writes the machine section of a path to one host, whose certificate the provider pins.
-func (d *draft) proxmoxMachines(g Group) {
+func (d *draft) proxmoxMachines(g Group, r role) {
+	listed := g.pairsOf(r)
 	address := yamlString(g.Pairs[0].Machine.Address)
 	switch {
 	case g.hasVMIDsInProviderIDs():
 		d.line(4, "template: %s", address)
 		d.line(4, "system: %q", byProviderID)
-	case g.unverified:
+	case g.unverified, len(listed) == 0:
 		d.line(4, "template: %s", address)
 		d.line(4, `system: "{{ .SystemUUID }}" # this search needs every host; nodefence check names the VM IDs to use instead`)
 	default:
 		d.line(4, "nodes: # system is the VM ID; each reading also verifies the machine's UUID")
-		for _, p := range g.Pairs {
+		for _, p := range listed {
 			d.line(6, "%s: {address: %s, system: %q}", yamlString(p.Node.Name), address, p.Machine.vmID())
 		}
 	}
 }
 
 // otherHosts writes the group's additional management paths.
-func (d *draft) otherHosts(paths []Group) {
+func (d *draft) otherHosts(paths []Group, r role) {
 	if len(paths) == 0 {
 		return
 	}
@@ -100,7 +101,7 @@ func (d *draft) otherHosts(paths []Group) {
 		d.line(2, "- provider: %s", path.Name)
 		d.line(4, "machine:")
 		d.margin += 2
-		d.proxmoxMachines(path)
+		d.proxmoxMachines(path, r)
 		d.margin -= 2
 	}
 }

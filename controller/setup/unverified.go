@@ -38,11 +38,7 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
 		}
 	}
 	slices.SortFunc(pairs, func(a, b Pair) int { return strings.Compare(a.Node.Name, b.Node.Name) })
-	plan := NewPlan(nodes, dropSharedSerials(pairs), missing)
-	for i := range plan.Groups {
-		plan.Groups[i].unverified = len(plan.Groups[i].Pairs) > 0
-	}
-	return plan, strays
+	return newPlan(nodes, dropSharedSerials(pairs), missing, true), strays
 }
 
 // listedAt returns the endpoints of each Node, and the number of Nodes at each endpoint. A Node that no inventory names

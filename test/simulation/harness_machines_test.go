@@ -321,9 +321,9 @@ func (m *machine) timesPoweredOn() int {
 // errDropped is the error of a connection attempt that gets no response.
 var errDropped = os.ErrDeadlineExceeded
 
-// handshake simulates a connection to a kubelet, which has the same address as its BMC.
+// handshake simulates a connection to a kubelet, whose address ends in its node's number on every network.
 func (w *world) handshake(ctx context.Context, address netip.AddrPort) (err error) {
-	w.machines[address.Addr().String()].set(func(m *machine) { err = m.port })
+	w.machine(fmt.Sprintf("node-%d", address.Addr().As4()[3])).set(func(m *machine) { err = m.port })
 	if err == nil {
 		return nil
 	}

@@ -179,7 +179,7 @@ func TestOperatorConfirmsAllGuestsOfADeadHost(t *testing.T) {
 
 func TestStorageFenceCoversAnIsolatedHost(t *testing.T) {
 	fenceStorage := func(text string) string {
-		return strings.Replace(text, "  proof:\n", "  proof:\n    storageFence: [rbd]\n", 1)
+		return strings.ReplaceAll(text, "  proof:\n", "  proof:\n    storageFence: [rbd]\n")
 	}
 	onHypervisors(t, site{edit: fenceStorage}, func(p *product) {
 		for _, node := range p.nodes {

@@ -81,6 +81,9 @@ func (p *product) runInit(entries []inventoryEntry) string {
 	return plan.Draft(setup.Names{Namespace: electionNamespace, File: "nodefence.yaml"})
 }
 
+// silentWorkers is the line that init writes for the workers on a hypervisor.
+const silentWorkers = "\n  powerOff: {whenSilent: true, recover: PowerOn}"
+
 // configure returns init's configuration with the operator's changes: the mode and a channel. On EC2, an access key replaces
 // the pod's role.
 func (p *product) configure(entries []inventoryEntry) string {
@@ -91,7 +94,12 @@ func (p *product) configure(entries []inventoryEntry) string {
 	if p.mode == whenSilentMode {
 		mode = "Fence\n  powerOff: {whenSilent: true}"
 	}
+	workers := silentWorkers
+	if p.mode != confirmMode { // The other modes set powerOff alike for all nodes.
+		workers = ""
+	}
 	text := strings.NewReplacer(
+		silentWorkers, workers,
 		"  mode: Observe", "  mode: "+mode,
 		"  driver: aws\n", "  driver: aws\n  credentials: {secret: {namespace: nodefence, name: bmc}}\n",
 	).Replace(p.runInit(entries))
