@@ -2,7 +2,6 @@ package aws_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -52,22 +51,11 @@ func actualPower(i ec2api.Instance) fencing.PowerState {
 var hang = drivertest.Hang[ec2api.Call]
 
 // respondWith returns an interceptor that sends the same response to every request.
-func respondWith(status int, body string) func(http.ResponseWriter, *http.Request, ec2api.Call) bool {
-	return func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
-		w.Header().Set("X-Amzn-Requestid", "1")
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+func respondWith(status int, body string) drivertest.Interceptor[ec2api.Call] {
+	return drivertest.WithHeader("X-Amzn-Requestid", "1", drivertest.Respond[ec2api.Call](status, body))
 }
 
-// hangMidResponse sends the start of a response and then hangs.
-func hangMidResponse(w http.ResponseWriter, r *http.Request, c ec2api.Call) bool {
-	w.WriteHeader(http.StatusOK)
-	_, _ = io.WriteString(w, "<DescribeInstancesResponse><reservationSet>")
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangMidResponse = drivertest.HangMidResponse[ec2api.Call]("<DescribeInstancesResponse><reservationSet>")
 
 // instanceResponse returns a response that describes one instance, with state inserted verbatim.
 func instanceResponse(id, state string) string {

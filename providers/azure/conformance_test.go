@@ -2,7 +2,6 @@ package azure_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -55,26 +54,11 @@ var hang = drivertest.Hang[azureapi.Call]
 
 // respondWith returns an interceptor that sends the same response to every Get and List.
 func respondWith(status int, body string) intercept {
-	return func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
-		if c.Name != "Get" && c.Name != "List" {
-			return false
-		}
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+	isRead := func(c azureapi.Call) bool { return c.Name == "Get" || c.Name == "List" }
+	return drivertest.Only(isRead, drivertest.Respond[azureapi.Call](status, body))
 }
 
-// hangMidResponse sends the start of a response and then hangs.
-func hangMidResponse(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
-	if c.Name != "Get" {
-		return false
-	}
-	w.WriteHeader(http.StatusOK)
-	_, _ = io.WriteString(w, `{"id": "`)
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangMidResponse = drivertest.Only(func(c azureapi.Call) bool { return c.Name == "Get" }, drivertest.HangMidResponse[azureapi.Call](`{"id": "`))
 
 func injectFault(s *azureapi.Server, m azureapi.Machine, c providertest.Capability) {
 	m = s.Get(m.Set, m.Name)

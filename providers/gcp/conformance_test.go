@@ -3,7 +3,6 @@ package gcp_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -54,26 +53,11 @@ var hang = drivertest.Hang[gceapi.Call]
 
 // respondWith returns an interceptor that sends the same response to every get and list.
 func respondWith(status int, body string) intercept {
-	return func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
-		if c.Name != "get" && c.Name != "list" {
-			return false
-		}
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+	isRead := func(c gceapi.Call) bool { return c.Name == "get" || c.Name == "list" }
+	return drivertest.Only(isRead, drivertest.Respond[gceapi.Call](status, body))
 }
 
-// hangMidResponse sends the start of a response and then hangs.
-func hangMidResponse(w http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
-	if c.Name != "get" {
-		return false
-	}
-	w.WriteHeader(http.StatusOK)
-	_, _ = io.WriteString(w, `{"id": "`)
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangMidResponse = drivertest.Only(func(c gceapi.Call) bool { return c.Name == "get" }, drivertest.HangMidResponse[gceapi.Call](`{"id": "`))
 
 // instanceResponse returns a response that describes one instance, with state inserted verbatim.
 func instanceResponse(name, state string) string {

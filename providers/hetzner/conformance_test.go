@@ -2,7 +2,6 @@ package hetzner_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"testing"
@@ -40,12 +39,7 @@ var hang = drivertest.Hang[hetznerapi.Call]
 
 // respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) interceptor {
-	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+	return drivertest.WithHeader("Content-Type", "application/json", drivertest.Respond[hetznerapi.Call](status, body))
 }
 
 // failWith returns an interceptor that fails every request with the same error.
@@ -59,13 +53,7 @@ func failWith(status int, code string) interceptor {
 	}
 }
 
-// hangMidResponse sends the start of a response and then hangs.
-func hangMidResponse(w http.ResponseWriter, r *http.Request, c hetznerapi.Call) bool {
-	w.WriteHeader(http.StatusOK)
-	_, _ = io.WriteString(w, `{"server": {"id": `)
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangMidResponse = drivertest.HangMidResponse[hetznerapi.Call](`{"server": {"id": `)
 
 func injectFault(h *hetznerapi.Hetzner, id int64, what providertest.Capability) {
 	n := strconv.FormatInt(id, 10)

@@ -1,7 +1,6 @@
 package nutanix_test
 
 import (
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/nutanix"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/prismapi"
@@ -38,10 +38,7 @@ func serve(t *testing.T, id, name string, now func() time.Time, accounts ...pris
 
 type fault = func(http.ResponseWriter, *http.Request) bool
 
-func hang(_ http.ResponseWriter, r *http.Request) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
-}
+var hang = drivertest.WithoutCall(drivertest.Hang)
 
 // onPath applies f only to requests whose path ends with end.
 func onPath(end string, f fault) fault {
@@ -51,11 +48,7 @@ func onPath(end string, f fault) fault {
 }
 
 func respondWith(status int, body string) fault {
-	return func(w http.ResponseWriter, _ *http.Request) bool {
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+	return drivertest.WithoutCall(drivertest.Respond[struct{}](status, body))
 }
 
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {

@@ -2,7 +2,6 @@ package openstack_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -55,14 +54,11 @@ var hang = drivertest.Hang[openstackapi.Call]
 
 // respondWith returns an interceptor that sends the same response to every request.
 func respondWith(status int, body string) interceptor {
-	return func(w http.ResponseWriter, _ *http.Request, _ openstackapi.Call) bool {
-		if status == http.StatusTooManyRequests {
-			w.Header().Set("Retry-After", "60") // longer than a reading can wait
-		}
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
+	respond := drivertest.Respond[openstackapi.Call](status, body)
+	if status == http.StatusTooManyRequests {
+		return drivertest.WithHeader("Retry-After", "60", respond) // longer than a reading can wait
 	}
+	return respond
 }
 
 // exceptLogin applies an interceptor to every request except logins.
@@ -72,13 +68,7 @@ func exceptLogin(then interceptor) interceptor {
 	}
 }
 
-// hangMidResponse sends the start of a response and then hangs.
-func hangMidResponse(w http.ResponseWriter, r *http.Request, c openstackapi.Call) bool {
-	w.WriteHeader(http.StatusOK)
-	_, _ = io.WriteString(w, `{"server": {"id": "`+c.ID)
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangMidResponse = drivertest.HangMidResponse[openstackapi.Call](`{"server": {"id": "`)
 
 func injectFault(c *openstackapi.Cloud, id string, what providertest.Capability) {
 	stopped := `{"server": {"id": "` + id + `", "OS-EXT-STS:vm_state": "stopped", "OS-EXT-STS:task_state": null, "OS-EXT-STS:power_state": 4`

@@ -1,7 +1,6 @@
 package proxmox_test
 
 import (
-	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/proxmox"
 	"github.com/nodefence/nodefence/test/lab/pveapi"
@@ -32,10 +32,7 @@ var vendorStates = map[fencing.PowerState][2]string{
 	fencing.On: {"running", "running"}, fencing.Off: {"stopped", ""}, fencing.PoweringOff: {"running", "shutdown"}, fencing.Suspended: {"running", "paused"},
 }
 
-func hang(_ http.ResponseWriter, r *http.Request) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
-}
+var hang = drivertest.WithoutCall(drivertest.Hang)
 
 // onState applies f only to status requests and power commands.
 func onState(f func(http.ResponseWriter, *http.Request) bool) func(http.ResponseWriter, *http.Request) bool {
@@ -45,11 +42,7 @@ func onState(f func(http.ResponseWriter, *http.Request) bool) func(http.Response
 }
 
 func respondWith(status int, body string) func(http.ResponseWriter, *http.Request) bool {
-	return func(w http.ResponseWriter, _ *http.Request) bool {
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
+	return drivertest.WithoutCall(drivertest.Respond[struct{}](status, body))
 }
 
 var faults = map[providertest.Capability]func(http.ResponseWriter, *http.Request) bool{

@@ -37,19 +37,9 @@ func newDriver(t testing.TB, keep string, trust providers.TLS) providers.Driver 
 
 type handler = func(http.ResponseWriter, *http.Request, vcenter.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ vcenter.Call) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // Returning would send an empty response, which the client might still read.
-}
+var hang = drivertest.Hang[vcenter.Call]
 
-// respondWith returns an interceptor that sends the same response to every request.
-func respondWith(status int, body string) handler {
-	return func(w http.ResponseWriter, _ *http.Request, _ vcenter.Call) bool {
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
-		return true
-	}
-}
+var respondWith = drivertest.Respond[vcenter.Call]
 
 // onMethod applies h only to calls of one method.
 func onMethod(method string, h handler) handler {

@@ -2,7 +2,6 @@ package webhook_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -31,17 +30,9 @@ func newDriver(t testing.TB, url string, ca []byte) providers.Driver {
 
 type handler = func(http.ResponseWriter, *http.Request, webhookapi.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ webhookapi.Call) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty response could still be read
-}
+var hang = drivertest.Hang[webhookapi.Call]
 
-// hangHalfway sends the start of a response and then hangs.
-func hangHalfway(w http.ResponseWriter, r *http.Request, c webhookapi.Call) bool {
-	_, _ = io.WriteString(w, `{"version": 1, "power": "Off"`)
-	_ = http.NewResponseController(w).Flush()
-	return hang(w, r, c)
-}
+var hangHalfway = drivertest.HangMidResponse[webhookapi.Call](`{"version": 1, "power": "Off"`)
 
 // endpoints holds each test's endpoint, which serves all of that test's machines.
 var endpoints = map[*testing.T]*webhookapi.Server{}
