@@ -26,71 +26,23 @@ func newFixture(t testing.TB, options string, ids ...fencing.Identity) *labend.F
 	return &s
 }
 
-// faults lists the BMC faults that make a reading fail.
-var faults = []struct {
-	name     string
-	quirk    rf.Quirk
-	kind     fencing.FailureKind
-	wantText string // a part of the message
-}{
-	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
-	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Unauthorized, "not authenticated"},
-	{"web page for the root", rf.HTMLBody.At(rf.AreaRoot), fencing.Malformed, "web page"},
-	{"null", rf.NullBody, fencing.Malformed, "expected a JSON object"},
-	{"null for the root", rf.NullBody.At(rf.AreaRoot), fencing.Malformed, "expected a JSON object"},
-	{"null for the collection", rf.NullBody.At(rf.AreaCollection), fencing.Malformed, "expected a JSON object"},
-	{"empty body", rf.EmptyBody, fencing.Malformed, "expected a JSON object"},
-	{"empty object", rf.EmptyObject, fencing.Malformed, `""`},
-	{"truncated JSON", rf.TruncatedJSON, fencing.Malformed, "the reading is inconclusive"},
-	{"connection closed halfway", rf.CutHalfway, fencing.Failed, "closed the connection"},
-	{"endless body", rf.EndlessBody, fencing.Malformed, "too long"},
-	{"one megabyte", rf.Megabyte, fencing.Malformed, "too long"},
-	{"connection closed immediately", rf.CutAtOnce, fencing.Failed, "closed the connection"},
-	{"hangs", rf.HangForever, fencing.TimedOut, "no complete response"},
-	{"hangs after the login", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete response"},
-	{"slow", rf.Slow(time.Minute), fencing.TimedOut, "no complete response"},
-	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
-	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "name and password"},
-	{"403", rf.Forbidden, fencing.Forbidden, "privilege"},
-	{"404", rf.NotFound, fencing.NotFound, "inventory"},
-	{"500", rf.InternalError, fencing.Failed, "HTTP 500"},
-	{"503", rf.Unavailable(30 * time.Second), fencing.Busy, "later"},
-	{"iLO not ready", rf.HPENotReady, fencing.Busy, "ResourceNotReadyRetry"},
-	{"iDRAC not ready", rf.IDRACNotReady, fencing.Busy, "SWC0700"},
-	{"session limit", rf.SessionLimit, fencing.Busy, "RAC0218"},
-	{"redirect to another host", rf.Redirect(302, "https://other.invalid"), fencing.Failed, "HTTP 302"},
-	{"login redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "HTTP 301"},
-	{"state null", rf.PowerStateNull, fencing.Malformed, `""`},
-	{"state missing", rf.PowerStateMissing, fencing.Malformed, `""`},
-	{"state Reset", rf.PowerStateText("Reset"), fencing.Malformed, `"Reset"`},
-	{"state off", rf.PowerStateText("off"), fencing.Malformed, `"off"`},
-	{"state a number", rf.PowerStateValue(0), fencing.Malformed, "the reading is inconclusive"},
-	{"N/A for a number", rf.NotANumber, fencing.Malformed, "the reading is inconclusive"},
-	{"root without systems", rf.RootWithoutSystems, fencing.Failed, "no matching redfish system"},
-	{"no system", rf.EmptyCollection, fencing.Failed, "no matching redfish system"},
-	{"member null", rf.MemberNull, fencing.Malformed, ""},
-	{"member {}", rf.MemberEmpty, fencing.Malformed, ""},
-	{"member without id", rf.MemberEmptyID, fencing.Malformed, ""},
-	{"member is the root", rf.MemberIsRoot, fencing.Malformed, ""},
-}
-
 // TestFaults checks that each fault causes an Unknown reading that explains it, whether the machine is on or off.
 // The driver must recover when the fault ends.
 func TestFaults(t *testing.T) {
-	for _, f := range faults {
-		t.Run(f.name, func(t *testing.T) {
+	for _, f := range labend.Faults {
+		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, gofish)
 			generous := s.Timeout
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 				labend.SetPower(s.Machines[0], truth)
-				s.Set(f.quirk)
-				if f.kind == fencing.TimedOut {
+				s.Set(f.Quirk)
+				if f.BMC.Kind == fencing.TimedOut {
 					s.Timeout = 500 * time.Millisecond
 				}
 				r := s.Read()
-				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
-					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
+				if r.Power != fencing.Unknown || r.SaysOff() || r.Failure.Kind != f.BMC.Kind || !strings.Contains(r.Failure.Message, f.BMC.Text) {
+					t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.BMC.Kind, f.BMC.Text)
 				}
 				s.Clear()
 				s.Timeout = generous

@@ -65,83 +65,28 @@ func eventually(condition func() bool) bool {
 	return true
 }
 
-// faults lists the BMC faults that make a reading fail.
-var faults = []struct {
-	name     string
-	quirk    rf.Quirk
-	kind     fencing.FailureKind
-	wantText string // a part of the message
-}{
-	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
-	{"web page for the login", rf.HTMLBody.At(rf.AreaSessions), fencing.Malformed, "X-Auth-Token"},
-	{"web page for the root", rf.HTMLBody.At(rf.AreaRoot), fencing.Malformed, "web page"},
-	{"web page for the collection", rf.HTMLBody.At(rf.AreaCollection), fencing.Malformed, "web page"},
-	{"null", rf.NullBody, fencing.Malformed, "not an object"},
-	{"empty body", rf.EmptyBody, fencing.Malformed, "is empty"},
-	{"empty object", rf.EmptyObject, fencing.Malformed, "@odata.id"},
-	{"truncated JSON", rf.TruncatedJSON, fencing.Malformed, "truncated JSON"},
-	{"connection closed halfway", rf.CutHalfway, fencing.Failed, "closed the connection"},
-	{"connection closed immediately", rf.CutAtOnce, fencing.Failed, "closed the connection"},
-	{"dies after the login", rf.CutAtOnce.At(rf.AreaCollection | rf.AreaSystem), fencing.Failed, "closed the connection"},
-	{"one megabyte", rf.Megabyte, fencing.Malformed, "too long"},
-	{"endless body", rf.EndlessBody, fencing.Malformed, "too long"},
-	{"endless root", rf.EndlessBody.At(rf.AreaRoot), fencing.Malformed, "too long"},
-	{"hangs", rf.HangForever, fencing.TimedOut, "within the deadline"},
-	{"hangs after the login", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "within the deadline"},
-	{"hangs during the login", rf.HangForever.At(rf.AreaSessions), fencing.TimedOut, "login"},
-	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "within the deadline"},
-	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
-	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "HTTP 401"},
-	{"403", rf.Forbidden, fencing.Forbidden, "privilege"},
-	{"404", rf.NotFound, fencing.NotFound, "inventory"},
-	{"404 for the login", rf.NotFound.At(rf.AreaSessions), fencing.NotFound, "login"},
-	{"500", rf.InternalError, fencing.Failed, "HTTP 500"},
-	{"503", rf.Unavailable(30 * time.Second), fencing.Busy, "later"},
-	{"iLO not ready", rf.HPENotReady, fencing.Busy, "ResourceNotReadyRetry"},
-	{"iDRAC not ready", rf.IDRACNotReady, fencing.Busy, "SWC0700"},
-	{"session limit", rf.SessionLimit, fencing.Busy, "RAC0218"},
-	{"redirect to another host", rf.Redirect(302, "https://other.invalid"), fencing.Failed, "other.invalid"},
-	{"permanent redirect", rf.Redirect(308, "https://other.invalid"), fencing.Failed, "does not send credentials to another endpoint"},
-	{"login redirected by 301", rf.SessionRedirect(301, "https://other.invalid"), fencing.Failed, "other.invalid"},
-	{"login redirected by 307", rf.SessionRedirect(307, "https://other.invalid"), fencing.Failed, "other.invalid"},
-	{"state null", rf.PowerStateNull, fencing.Malformed, "null"},
-	{"state missing", rf.PowerStateMissing, fencing.Malformed, "PowerState is missing"},
-	{"state Reset", rf.PowerStateText("Reset"), fencing.Malformed, `"Reset"`},
-	{"state off", rf.PowerStateText("off"), fencing.Malformed, `"off"`},
-	{"state a number", rf.PowerStateValue(0), fencing.Malformed, "not a string"},
-	{"state an object", rf.PowerStateValue(map[string]any{"PowerState": "Off"}), fencing.Malformed, "not a string"},
-	{"root without systems", rf.RootWithoutSystems, fencing.NotFound, "has no Systems link"},
-	{"no members", rf.NoMembers, fencing.Malformed, "no Members"},
-	{"no system", rf.EmptyCollection, fencing.NotFound, "no system"},
-	{"member null", rf.MemberNull, fencing.Malformed, "not a link"},
-	{"member {}", rf.MemberEmpty, fencing.Malformed, "not a link"},
-	{"member without id", rf.MemberEmptyID, fencing.Malformed, "not a link"},
-	{"member is the root", rf.MemberIsRoot, fencing.Malformed, "not a link"},
-	{"another type", rf.WrongODataType, fencing.Malformed, "#Chassis"},
-	{"another path", rf.WrongODataID, fencing.Malformed, "another"},
-}
-
-// TestFaults checks that each fault causes an Unknown reading that explains it, whether the machine is on or off.
-// The driver must leak no session, and recover when the fault ends.
+// TestFaults checks that each fault that the driver does not tolerate causes an Unknown reading that explains it,
+// whether the machine is on or off. The driver must leak no session, and recover when the fault ends.
 func TestFaults(t *testing.T) {
-	for _, f := range faults {
-		t.Run(f.name, func(t *testing.T) {
+	for _, f := range labend.Faults {
+		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			inVirtualTime(t, loggingOut, func(t *testing.T, s *virtualFixture) {
 				for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 					s.Driver = s.newVirtualDriver(loggingOut) // a new driver has no cached service root
 					labend.SetPower(s.Machines[0], truth)
-					s.Set(f.quirk)
+					s.Set(f.Quirk)
 					s.Timeout = 5 * time.Second
-					if f.kind == fencing.TimedOut {
+					if f.Redfish.Kind == fencing.TimedOut {
 						s.Timeout = 600 * time.Millisecond
 					}
 					r := s.Read()
-					if r.Power != fencing.Unknown || r.Failure.Kind != f.kind || !strings.Contains(r.Failure.Message, f.wantText) {
-						t.Errorf("machine %v: got %v, failure %v (%s); want Unknown, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, f.kind, f.wantText)
+					want := fencing.Unknown
+					if f.Redfish.Kind == fencing.NoFailure {
+						want = truth
 					}
-					if r.SaysOff() {
-						t.Error("the failed reading counts as Off")
+					if r.Power != want || r.SaysOff() != (want == fencing.Off) || r.Failure.Kind != f.Redfish.Kind || !strings.Contains(r.Failure.Message, f.Redfish.Text) {
+						t.Errorf("machine %v: got %v, failure %v (%s); want %v, failure %v with %q", truth, r.Power, r.Failure.Kind, r.Failure.Message, want, f.Redfish.Kind, f.Redfish.Text)
 					}
 					s.Clear()
 					s.Timeout = 5 * time.Second

@@ -225,20 +225,20 @@ func TestPasswordIsRotated(t *testing.T) {
 // TestFaultsInAKeptSession checks that each fault results in the correct state or the expected failure, causes at
 // most one login, and leaks no session.
 func TestFaultsInAKeptSession(t *testing.T) {
-	for _, f := range faults {
-		t.Run(f.name, func(t *testing.T) {
+	for _, f := range labend.Faults {
+		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 				labend.SetPower(s.Machines[0], fencing.Off)
 				wantPower(t, s.Read(), fencing.Off)
 				labend.SetPower(s.Machines[0], fencing.On)
-				s.Set(f.quirk)
-				if f.kind == fencing.TimedOut {
+				s.Set(f.Quirk)
+				if f.Redfish.Kind == fencing.TimedOut {
 					s.Timeout = 600 * time.Millisecond
 				}
 				before := s.logIns()
-				if r := s.Read(); r.Power != fencing.On && r.Failure.Kind != f.kind {
-					t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.kind, r.Failure.Message)
+				if r := s.Read(); r.Power != fencing.On && r.Failure.Kind != f.Redfish.Kind {
+					t.Errorf("got %v, failure %v; want On or failure %v: %s", r.Power, r.Failure.Kind, f.Redfish.Kind, r.Failure.Message)
 				}
 				if n := s.logIns() - before; n > 1 {
 					t.Errorf("got %d logins, want at most 1", n)
