@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/internal/child"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
@@ -108,19 +108,7 @@ func (s *Sim) run(ctx context.Context, exe string, m *lab.Machine, cfg Config) e
 	// Use a process group so that the script can be killed too, and die with the test process.
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	s.exited = make(chan struct{})
-	started := make(chan error)
-	go func() {
-		// The kernel sends Pdeathsig when the starting thread ends, so keep that thread alive.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		defer close(s.exited)
-		err := s.cmd.Start()
-		started <- err
-		if err == nil {
-			_ = s.cmd.Wait()
-		}
-	}()
-	if err := <-started; err != nil {
+	if err := child.Start(s.cmd, s.exited); err != nil {
 		return fmt.Errorf("ipmisim: %w", err)
 	}
 	if err := s.waitReady(ctx); err != nil {

@@ -17,7 +17,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
 	"syscall"
@@ -27,6 +26,7 @@ import (
 	"github.com/digitalocean/go-libvirt/socket/dialers"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/nodefence/nodefence/test/lab/internal/child"
 	"github.com/nodefence/nodefence/test/peers"
 )
 
@@ -109,19 +109,7 @@ key_file = %q
 	if err := prepare(d); err != nil {
 		return err
 	}
-	started := make(chan error)
-	go func() {
-		// The kernel sends Pdeathsig when the thread that started the process ends.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		defer close(d.exited)
-		err := d.cmd.Start()
-		started <- err
-		if err == nil {
-			_ = d.cmd.Wait()
-		}
-	}()
-	if err := <-started; err != nil {
+	if err := child.Start(d.cmd, d.exited); err != nil {
 		return err
 	}
 	return d.connect(ctx)
