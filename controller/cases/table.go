@@ -13,6 +13,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/order"
 )
 
 const (
@@ -55,20 +56,9 @@ func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
 		all, err = r.table(ctx, listRequest{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
 	}
 	slices.SortStableFunc(all, func(a, b Row) int {
-		return cmp.Or(compareTrue(a.Open(), b.Open()), b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
+		return cmp.Or(order.TrueFirst(a.Open(), b.Open()), b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
 	})
 	return all, err
-}
-
-// compareTrue orders true first.
-func compareTrue(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	}
-	return 1
 }
 
 // Machines lists the names and columns of the FencingMachines.

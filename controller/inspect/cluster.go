@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/internal/order"
 )
 
 // Cluster holds the objects from which views are built.
@@ -62,7 +63,7 @@ func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
 func (c Cluster) open() []*v1alpha1.FencingCase {
 	cases := slices.DeleteFunc(slices.Clone(c.Cases), closed)
 	slices.SortFunc(cases, func(a, b *v1alpha1.FencingCase) int {
-		return cmp.Or(-compareBool(a.Status.Hold != nil, b.Status.Hold != nil), timeOf(a.Status.OpenedAt).Compare(timeOf(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(order.TrueFirst(a.Status.Hold != nil, b.Status.Hold != nil), timeOf(a.Status.OpenedAt).Compare(timeOf(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
 	})
 	return cases
 }
@@ -82,16 +83,6 @@ func (c Cluster) newest(node string) *v1alpha1.FencingCase {
 }
 
 func closed(fc *v1alpha1.FencingCase) bool { return fc.Status.State == fencing.Closed.String() }
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
-}
 
 func timeOf(t *metav1.MicroTime) time.Time {
 	if t == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/controller/picture"
+	"github.com/nodefence/nodefence/internal/order"
 )
 
 // maxLanes limits the node lanes and the workload lanes.
@@ -45,7 +46,7 @@ func lostNodeLane(w Outage) picture.Lane {
 // the rest.
 func workloadLanes(all []Outage, end time.Time) []picture.Lane {
 	all = slices.Clone(all)
-	slices.SortStableFunc(all, func(a, b Outage) int { return -compareBool(a.Down, b.Down) })
+	slices.SortStableFunc(all, func(a, b Outage) int { return order.TrueFirst(a.Down, b.Down) })
 	var lanes []picture.Lane
 	for _, o := range all[:min(len(all), maxLanes)] {
 		lane := workloadLane(o, end)
