@@ -69,11 +69,10 @@ func (c *Controller) observeCached(ctx context.Context, node string, kase fencin
 	o.Orders = c.detectors.Orders(node)
 	o.Lease = c.memory.Renewals.Get(node)
 	o.Health = c.kubelets.Facts(node)
-	broken := a.Managed && o.Node.Ready == fencing.ReadyFalse
-	if broken {
+	if a.Managed && o.Node.Ready == fencing.ReadyFalse {
 		o.Health.Overdue = c.kube.OverduePods(node, o.Now)
 	}
-	if kase.Open() || broken || o.Node.NotReady() && o.Node.Draining() { // The decision that opens a case must not warn of an empty node.
+	if kase.Open() || a.Managed && o.Node.NotReady() { // The decision that opens a case must not warn of an empty node.
 		o.Workloads = c.kube.Workloads(ctx, node, kase.TaintEffect(a.Policy))
 	}
 	if kase.Open() {

@@ -65,6 +65,10 @@ func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Dec
 	}
 	c.memory.Cases.Put(dec.Case, updated)
 	c.reporter.Decided(*dec, updated)
+	if h, was := dec.Case.Hold, seen.kase.Hold; len(dec.Entries) == 0 && (h.Reason != was.Reason || h.Shared != was.Shared) {
+		// A hold that returns is not announced again, but its alert must fire again.
+		c.reporter.Notifier.Tell(message.Notice{Kind: message.Detail, Entry: fencing.Entry{At: seen.Now}, Node: node, Group: dec.Case.Group, Case: dec.Case, Quiet: true})
+	}
 	c.tracer.Closed(dec.Case)
 	if !dec.Case.Open() {
 		c.workloads.Close(node, updated)

@@ -63,6 +63,8 @@ type decider struct {
 	causes [holdRanks]holdCause
 	// blocker is the last reason for which this decision held the case, whatever took precedence.
 	blocker Reason
+	// waitsFor says what blocks the case in this decision without holding it, or is empty.
+	waitsFor string
 	// premature is set if readings from before the case may complete a proof in the decision that opens the case.
 	premature bool
 }
@@ -177,6 +179,7 @@ func (d *decider) advance() {
 	d.watchExposure()
 	d.watchStorage()
 	d.step()
+	d.watchDeadline()
 	// 7. Report and schedule, according to the new state and hold.
 	d.updateAnswers()
 	d.watchDetach()
@@ -465,7 +468,8 @@ func (d *decider) close(r Reason, message string) {
 	d.c.State = Closed
 	d.c.ClosedAt = d.o.Now
 	d.c.Live, d.c.Failures = false, 0
-	d.c.Hold, d.c.Exposure = Hold{}, Exposure{}
+	d.c.Exposure = Exposure{}
+	d.dropHold()
 	d.note(Info, r, message)
 	if d.o.Node.Exists {
 		d.wake(d.o.Now.Add(retryAction)) // The node may still be unresponsive, and need a new case.

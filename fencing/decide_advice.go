@@ -14,9 +14,9 @@ func (c Case) Remedy(r Reason) string {
 	return r.Remedy(c.Node)
 }
 
-// advise sets Hold.Remedy if the reason's general remedy does not fit the case.
-func (d *decider) advise() {
-	h := &d.c.Hold
+// advice returns the remedy for the hold, or "" if the reason's general remedy fits the case.
+func (d *decider) advice() string {
+	h := d.c.Hold
 	w := reasonTable[h.Reason].wording
 	if w.fence != "" {
 		if why := d.whyNoPowerOff(); why != "" {
@@ -40,10 +40,10 @@ func (d *decider) advise() {
 	if d.powerOffUndone() {
 		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
 	}
-	h.Remedy = ""
-	if w != reasonTable[h.Reason].wording {
-		h.Remedy = w.remedy(d.c.Node)
+	if w == reasonTable[h.Reason].wording {
+		return ""
 	}
+	return w.remedy(d.c.Node)
 }
 
 const onlyObserves = "The group's mode is Observe, so nodefence will not fail over the node's workloads."

@@ -127,7 +127,7 @@ const (
 func (d *decider) reportWait(since, until time.Time) {
 	d.c.Boot.PowerOffAt = until
 	d.wake(until)
-	switch due := latest(since.Add(reportWaitAfter), d.reconnectsUntil()); {
+	switch due := latest(since.Add(reportWaitAfter), d.resumedUntil()); {
 	case d.o.Now.Before(due):
 		d.wake(due)
 	case d.modeNow() != Fence || d.c.powerOffBy(d.p, d.o) == "": // No power-off will follow.
@@ -145,15 +145,10 @@ func (d *decider) reportWait(since, until time.Time) {
 	}
 }
 
-// reconnectsUntil returns until when a node whose hold has ended with an outage may reconnect without a new warning, or zero.
-func (d *decider) reconnectsUntil() (until time.Time) {
+// resumedUntil returns until when a machine whose wait has restarted with the end of an interruption causes no warning, or zero.
+func (d *decider) resumedUntil() time.Time {
 	if !d.c.Boot.Resumed || d.c.Held() {
 		return time.Time{}
 	}
-	for _, e := range d.c.Timeline {
-		if e.Reason == ReasonReleased {
-			until = earliest(e.At, d.c.Boot.From).Add(aloneFor)
-		}
-	}
-	return until
+	return earliest(d.c.reconnectsUntil(), d.c.Boot.From.Add(aloneFor))
 }

@@ -19,7 +19,7 @@ func TestOrdersAreAnsweredOnTime(t *testing.T) {
 		"paused":     {func(_ *fencing.Policy, o *fencing.Observation) { o.Node.Paused = "maintenance" }, fencing.ReasonPaused, time.Minute},
 		"cordoned":   {func(p *fencing.Policy, o *fencing.Observation) { p.HoldCordoned, o.Node.Cordoned = true, true }, fencing.ReasonCordoned, time.Minute},
 		"no Lease":   {func(_ *fencing.Policy, o *fencing.Observation) { o.Lease = fencing.LeaseFacts{} }, fencing.ReasonLeaseMissing, time.Minute},
-		"stale view": {func(_ *fencing.Policy, o *fencing.Observation) { o.Cluster.Nodes = 0 }, fencing.ReasonStorm, never},
+		"stale view": {func(_ *fencing.Policy, o *fencing.Observation) { o.Cluster.Nodes = 0 }, fencing.ReasonOverdue, never},
 		"no pod is being deleted yet": {func(p *fencing.Policy, o *fencing.Observation) {
 			p.TaintEffect, o.Workloads = fencing.NoSchedule, fencing.Workloads{Known: true}
 		}, fencing.ReasonNothingLeaving, 10 * time.Minute},

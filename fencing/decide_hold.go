@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file alone writes Case.Hold, apart from dropFutureTimes.
+
 // holdRank orders the causes of a hold. The highest one that applies gives the hold its reason.
 type holdRank uint8
 
@@ -42,12 +44,32 @@ func (d *decider) holdAt(rank holdRank, r Reason, message string) {
 	if d.flapCovers(r) {
 		r, message = ReasonFlapping, "the node is unresponsive again; "+message
 	}
-	if d.c.Hold.Reason == r {
-		d.c.Hold.Message = message
+	if d.c.Hold.Reason == r || !r.pages() && d.keepsPage() {
+		d.rewordHold(message)
 		return
 	}
 	d.c.Hold = Hold{Reason: r, Message: message, Since: d.o.Now, Shared: d.c.Hold.Shared, AloneSince: d.c.Hold.AloneSince}
 }
+
+func (d *decider) rewordHold(message string) { d.c.Hold.Message = message }
+
+// waitingSince returns when the hold began. Without a hold, it starts a timer, which runs until a hold begins or is cleared.
+func (d *decider) waitingSince() time.Time {
+	if d.c.Hold.Since.IsZero() {
+		d.c.Hold.Since = d.o.Now
+	}
+	return d.c.Hold.Since
+}
+
+// endWait stops the timer of waitingSince.
+func (d *decider) endWait() {
+	if !d.c.Held() {
+		d.dropHold()
+	}
+}
+
+// dropHold ends the hold without a timeline entry.
+func (d *decider) dropHold() { d.c.Hold = Hold{} }
 
 // holdForVerdict holds the case for its verdict, once that has lasted for settle on a NotReady
 // node, so that one failed reading causes no alert. If the verdict keeps changing, as with a
@@ -65,10 +87,7 @@ func (d *decider) holdAfter(settle time.Duration, r Reason, message string) {
 	case unseen.After(d.c.Hold.Since) && d.c.Held(): // The hold is about a machine that was on.
 		due = earliest(due, unseen.Add(unstable))
 	case !d.c.Held():
-		if d.c.Hold.Since.IsZero() {
-			d.c.Hold.Since = d.o.Now
-		}
-		due = earliest(due, d.c.Hold.Since.Add(unstable))
+		due = earliest(due, d.waitingSince().Add(unstable))
 	}
 	if d.o.Now.Before(due) {
 		d.wake(due)
@@ -91,14 +110,18 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 // stuckAfter is how long an intended change of the Node may take.
 const stuckAfter = 30 * time.Second
 
+// clearHold ends the hold, unless a cause of a higher rank applies or the hold's page must stay open.
 func (d *decider) clearHold() {
-	if d.applies(rankSplitBrain) || d.applies(rankStorage) {
+	switch {
+	case d.applies(rankSplitBrain), d.applies(rankStorage):
 		return
-	}
-	if d.c.Held() {
+	case d.keepsPage():
+		d.rewordHold("the case is no longer blocked, but the node's workloads have not failed over yet; " + d.c.Verdict.Message)
+		return
+	case d.c.Held():
 		d.note(Info, ReasonReleased, fmt.Sprintf("no longer held for %s", d.c.Hold.Reason))
 	}
-	d.c.Hold = Hold{}
+	d.dropHold()
 }
 
 // endLapsedHold ends a hold whose cause has ended, if the step has not replaced it. Some of these holds raise no alert of
@@ -117,8 +140,7 @@ func (d *decider) endLapsedHold() {
 func (d *decider) holdLapsed() bool {
 	switch n := &d.o.Node; d.c.Hold.Reason {
 	case ReasonStorm:
-		r, _ := d.storm()
-		return r == "" && (d.modeNow() != Fence || !d.inSharedOutage())
+		return d.staleView() == "" && d.storm() == "" && (d.modeNow() != Fence || !d.inSharedOutage())
 	case ReasonPaused:
 		return n.Paused == ""
 	case ReasonClaimed:
@@ -136,6 +158,8 @@ func (d *decider) holdLapsed() bool {
 		return d.o.Workloads.Known && !d.empty()
 	case ReasonObserveOnly:
 		return d.modeNow() != Observe
+	case ReasonOverdue:
+		return !d.stranded()
 	}
 	return false
 }
@@ -162,7 +186,7 @@ func (d *decider) announce() {
 	if h.Reason == "" {
 		return
 	}
-	d.advise()
+	h.Remedy = d.advice()
 	d.shareAlert()
 	if h.AlertedAt.IsZero() && reasonTable[h.Reason].severity != critical { // A critical hold that returns is news.
 		h.AlertedAt = d.lastAnnounced()
@@ -195,7 +219,7 @@ const aloneFor = time.Minute
 func (d *decider) shareAlert() {
 	h := &d.c.Hold
 	was := d.c.Hold.Shared
-	many := d.o.Cluster.Silent() >= minOutageNodes
+	many := d.o.Cluster.Silent()-d.o.Cluster.Unnoticed >= minOutageNodes // Every Lease looks late in a stale view.
 	switch h.Shared = reasonTable[h.Reason].grouping == perOutage && (many || was); {
 	case many || !h.Shared:
 		h.AloneSince = time.Time{}

@@ -34,10 +34,7 @@ func (d *decider) returning() bool {
 	if d.c.Held() {
 		return false
 	}
-	if d.c.Hold.Since.IsZero() {
-		d.c.Hold.Since = d.o.Now
-	}
-	due := d.c.Hold.Since.Add(d.p.HoldAfter)
+	due := d.waitingSince().Add(d.p.HoldAfter)
 	d.wake(due)
 	return d.o.Now.Before(due)
 }
@@ -49,7 +46,7 @@ func (d *decider) graceLasts() bool {
 	until := d.graceEnds()
 	if !asked {
 		if later, why := d.networkSuspectedUntil(); d.o.Now.Before(later) {
-			d.hold(ReasonStorm, why)
+			d.holdForOutage(why)
 			d.wake(later.Add(-queueAhead))
 			if !d.o.Now.Before(later.Add(-queueAhead)) {
 				d.waiting = d.waitsNow(false)
@@ -95,11 +92,8 @@ func (d *decider) powerOffNow() {
 		return
 	case !found:
 		d.wake(d.c.Verdict.Since.Add(d.p.HoldAfter))
-		if d.c.Hold.Since.IsZero() {
-			d.c.Hold.Since = d.o.Now
-		}
 		d.c.Boot.PowerOffAt = earliest(d.c.Boot.PowerOffAt, d.o.Now) // A request may have ended the wait.
-		if due := latest(d.c.Hold.Since, d.c.Boot.PowerOffAt).Add(2 * d.p.HoldAfter); d.o.Now.Before(due) {
+		if due := latest(d.waitingSince(), d.c.Boot.PowerOffAt).Add(2 * d.p.HoldAfter); d.o.Now.Before(due) {
 			d.wake(due)
 		} else {
 			d.hold(ReasonPowerOffFailed, "no provider that may power off the machine can reach it; "+d.c.Verdict.Message)
@@ -207,7 +201,7 @@ func (d *decider) stepPoweringOff() {
 		d.c.State = Suspected // This frees the budget. The case can queue again.
 		d.wake(d.o.Now.Add(retryAction))
 		return
-	case !d.o.Node.NotReady() && !d.c.Live, d.heldByStaleView():
+	case !d.o.Node.NotReady() && !d.c.Live, d.waitsForView():
 		d.wake(over)
 		return
 	default:

@@ -129,7 +129,7 @@ func (d *decider) holdForFormer() {
 	d.wake(d.o.Now.Add(d.p.AlertEvery))
 	switch lost := d.fenceLost(); {
 	case d.c.State == Distrusted:
-		d.c.Hold.Message = d.c.Verdict.Message + "; " + d.describeFormer()
+		d.rewordHold(d.c.Verdict.Message + "; " + d.describeFormer())
 	case lost != "" && d.c.Taint.on() && d.c.Taint.Proof == ProofStorageFenced:
 		d.distrust(lost)
 	case d.formerAlarmed() && d.c.Hold.Reason == ReasonSplitBrain:

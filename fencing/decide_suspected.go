@@ -52,14 +52,14 @@ func (d *decider) closeRestarted() {
 func (d *decider) blocked() bool {
 	claimed, until := d.blockingClaim()
 	forced := d.c.forced(d.o)
-	// Claims and cordons do not matter on a node with nothing to fail over, unless an action has
+	// Pauses, claims and cordons do not matter on a node with nothing to fail over, unless an action has
 	// begun or was requested.
 	matters := d.c.State != Suspected || d.fencingRequested() || !d.empty()
 	switch n := d.o.Node; {
 	// Someone else's taint on a running machine is a reason to power it off (S18).
 	case n.Taint.Present && n.Taint.Case != d.c.Name && !d.applies(rankSplitBrain):
 		d.hold(ReasonForeignTaint, "the node has an out-of-service taint that this case did not apply")
-	case n.Paused != "":
+	case n.Paused != "" && matters:
 		d.hold(ReasonPaused, n.Paused)
 		d.wake(n.PausedUntil.Add(time.Second))
 	case n.Host:
@@ -99,13 +99,11 @@ func (d *decider) stepSuspected() {
 		d.stepLive()
 		return
 	case !d.o.Node.NotReady():
-		if !d.c.Held() {
-			d.c.Hold = Hold{}
-		}
+		d.endWait()
 		d.markNotReady()
 		d.holdStillReady()
 		return // The Lease is late, but the control plane has not marked the node NotReady.
-	case d.blocked(), !d.fencingRequested() && d.nothingToMove(), d.heldByStaleView():
+	case d.blocked(), !d.fencingRequested() && d.nothingToMove(), d.waitsForView():
 		return
 	}
 	if d.c.Hold.Reason == ReasonSilentButReady {
@@ -141,7 +139,11 @@ func (d *decider) holdStillReady() {
 		d.wake(due)
 		return
 	}
-	if !d.heldByStorm() {
+	switch why := d.storm(); {
+	case d.blind() != "":
+	case why != "":
+		d.hold(ReasonStorm, why)
+	default:
 		d.hold(ReasonSilentButReady, "the node has not renewed its Lease since "+clock(l.RenewedAt)+", but is still Ready")
 	}
 }

@@ -13,9 +13,9 @@ func (d *decider) considerTaint() {
 }
 
 func (d *decider) intendTaint() {
-	d.clearHold()
 	d.c.State = Tainting
 	d.c.Taint = TaintRecord{Effect: d.p.TaintEffect, IntendedAt: d.o.Now}
+	d.clearHold()
 	if d.c.flapping() {
 		d.c.Taint.BootID = d.c.BootID // An earlier version knows only the boot in which the case opened.
 	}
@@ -102,8 +102,8 @@ func (d *decider) forgetWithdrawn() {
 
 // seeTaint records that the case's taint is on the Node.
 func (d *decider) seeTaint() {
-	d.clearHold()
 	d.c.State = Tainted
+	d.clearHold()
 	d.c.Taint.AppliedAt = d.o.Now
 	applied := "the out-of-service taint is applied"
 	if d.c.Taint.Proof == ProofStorageFenced {
@@ -117,8 +117,8 @@ func (d *decider) seeTaint() {
 // seeTaintRemoved records a taint that someone removed before the case saw it. Reapplying it could
 // loop forever (S10).
 func (d *decider) seeTaintRemoved() {
-	d.clearHold()
 	d.c.State = Tainted
+	d.clearHold()
 	d.c.Taint.AppliedAt = d.o.Now
 	d.taintVanished()
 }

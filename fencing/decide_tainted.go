@@ -67,10 +67,7 @@ func (d *decider) noteEvacuation() {
 func (d *decider) holdWhileStuck() {
 	since := d.c.Taint.AppliedAt
 	if !d.c.Taint.EvacuatedAt.IsZero() {
-		if d.c.Hold.Since.IsZero() {
-			d.c.Hold.Since = d.o.Now
-		}
-		since = d.c.Hold.Since
+		since = d.waitingSince()
 	}
 	due := since.Add(d.p.MaxWait)
 	if d.o.Now.Before(due) {

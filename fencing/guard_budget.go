@@ -128,7 +128,13 @@ type Counts struct {
 	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
 	// view or ours is stale.
 	Unnoticed int `json:"Unnoticed"`
+	// Proving is how many of NotReady are unexplained, but may be proved off soon (Case.Proving). An unproved Off may be false, so
+	// they count against the budget.
+	Proving int `json:"Proving,omitzero"`
 }
+
+// ForgottenAfter is how long the Ready condition of an empty node must be Unknown for the counts to omit the node (S6).
+const ForgottenAfter = time.Hour
 
 // Silent returns how many nodes are unresponsive for no known reason.
 func (c Counts) Silent() int { return c.NotReady + c.Late - c.Explained }

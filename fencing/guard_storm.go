@@ -14,6 +14,8 @@ const (
 	// before it counts as unresponsive. It is also how long Leases get to catch up after a lost
 	// connection to the API server.
 	LateAfter = 30 * time.Second
+	// ProvedWithin is how long after its last heartbeat a node may wait for its proof without starting a storm.
+	ProvedWithin = 3 * time.Minute
 	// stormAlertEvery is how often a storm is announced again.
 	stormAlertEvery = 5 * time.Minute
 )
@@ -73,11 +75,9 @@ func (s Storm) SeenFor(domain string) time.Time { return latest(s.Seen[""], s.Se
 // Next returns the updated storm and what to announce: its start, reminders and its end. This
 // single alert covers all the cases that are held for the storm (S14).
 func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
+	counted := Counts.unhealthy
 	if !s.On() {
-		seen = seen.withoutBlindness()
-		if seen.Nodes.Silent() <= b.MaxConcurrent {
-			seen.Holding = 0 // So few nodes cause no hold, so these are left over from a stale view, perhaps another leader's.
-		}
+		counted = Counts.settled
 	}
 	next := Storm{Since: s.Since, Seen: map[string]time.Time{}, Height: s.Height, ToldAt: s.ToldAt, Asked: s.Asked}
 	for name, at := range s.Seen {
@@ -86,11 +86,11 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 			next.Seen[name] = at
 		}
 	}
-	if seen.Nodes.unhealthy() > b.Limit(seen.Nodes.Nodes) {
+	if counted(seen.Nodes) > b.Limit(seen.Nodes.Nodes) {
 		next.Seen[""] = seen.Now
 	}
 	for name, c := range seen.Domains {
-		if c.unhealthy() > b.PerDomain.Limit(c.Nodes) {
+		if counted(c) > b.PerDomain.Limit(c.Nodes) {
 			next.Seen[name] = seen.Now
 		}
 	}
@@ -98,6 +98,9 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	next.Mild = len(next.Seen) == 0 && seen.Holding == 0
 	if next.Mild && len(seen.Waiting) == 0 {
 		return Storm{}, s.over(seen.Now)
+	}
+	if next.Mild {
+		seen = seen.withoutUnnoticed()
 	}
 	if next.Since.IsZero() {
 		next.Since = seen.Now
@@ -113,27 +116,27 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	return next, []Entry{{At: seen.Now, Severity: Warning, Reason: ReasonStorm, Message: next.describe(b, seen)}}
 }
 
-// withoutBlindness removes the effects of nodefence's own lost connection, which must not start a storm: every Lease looks
-// late, and cases are held. staleView blocks all actions meanwhile, and NotReady nodes still count.
-func (seen ClusterView) withoutBlindness() ClusterView {
-	known := seen.RegainedAt.Add(LateAfter)
-	if seen.Now.Before(known.Add(LateAfter)) { // The cases need some time to end their holds.
-		seen.Holding = 0
-	}
-	if seen.Now.Before(known) {
-		seen.Nodes = seen.Nodes.withoutLate()
-		seen.Domains = maps.Clone(seen.Domains)
-		for name, c := range seen.Domains {
-			seen.Domains[name] = c.withoutLate()
-		}
-	}
-	return seen
+// settled returns how many nodes count towards the start of a storm. It omits those that are only late, as all are after an API
+// server outage, and those that may be proved off soon. They still block power-offs, but are no reason to alert.
+func (c Counts) settled() int { return c.unhealthy() - c.Unnoticed - c.Proving }
+
+// Proving reports whether the case is waiting only for its first reading, or for its proof to complete.
+func (c Case) Proving() bool {
+	r := c.Verdict.Reason
+	return c.Open() && (r == ReasonNoReading || r == ReasonOffNotProved || r == ReasonNotEnded)
 }
 
-func (c Counts) withoutLate() Counts {
-	c.Late = 0
-	c.Explained = min(c.Explained, c.NotReady)
-	return c
+// withoutUnnoticed omits the nodes that are still Ready, so that a stale view does not change how an outage is described.
+func (seen ClusterView) withoutUnnoticed() ClusterView {
+	omit := func(c Counts) Counts {
+		c.Late, c.Unnoticed = c.Late-c.Unnoticed, 0
+		return c
+	}
+	seen.Nodes, seen.Domains = omit(seen.Nodes), maps.Clone(seen.Domains)
+	for name, c := range seen.Domains {
+		seen.Domains[name] = omit(c)
+	}
+	return seen
 }
 
 func (s Storm) over(now time.Time) []Entry {
@@ -222,71 +225,4 @@ func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
 		machines = "its machine is"
 	}
 	return fmt.Sprintf("; %d %s for you: %s. Only if you have verified that %s off, run: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
-}
-
-// staleView returns why nodefence cannot tell which nodes are unresponsive (S6), or "". No action
-// may start then.
-func (d *decider) staleView() string {
-	b := d.p.Budget
-	cl := d.o.Cluster
-	if d.c.forced(d.o) {
-		return ""
-	}
-	if cl.Nodes == 0 {
-		return "the number of nodes in the cluster is unknown"
-	}
-	if n := cl.Unnoticed; n > b.Limit(cl.Nodes) {
-		return fmt.Sprintf("%d of %d nodes are not renewing their Leases but are still Ready, so the control plane, or nodefence's view of it, is stale", n, cl.Nodes)
-	}
-	if known := cl.RegainedAt.Add(LateAfter); d.o.Now.Before(known) {
-		d.wake(known)
-		return "the connection to the API server was down until " + clock(cl.RegainedAt) + "; nodefence will know which nodes are unresponsive at " + clock(known)
-	}
-	return ""
-}
-
-// heldByStaleView holds the case while the view is stale, and reports whether it did.
-func (d *decider) heldByStaleView() bool {
-	why := d.staleView()
-	if why != "" {
-		d.hold(ReasonStorm, why)
-	}
-	return why != ""
-}
-
-// storm returns why the network, the control plane or nodefence's view is suspect (S6), or "". A
-// storm blocks power-offs, but not the taint for a machine that is proved off.
-func (d *decider) storm() (Reason, string) {
-	if d.c.forced(d.o) {
-		return "", ""
-	}
-	b := d.p.Budget
-	cl := d.o.Cluster
-	if why := d.staleView(); why != "" {
-		return ReasonStorm, why
-	}
-	if n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {
-		return ReasonStorm, fmt.Sprintf("%s, and the budget allows %d", cl.describe(""), limit)
-	}
-	if n, limit := cl.Domain.unhealthy(), b.PerDomain.Limit(cl.Domain.Nodes); cl.Domain.Name != "" && n > limit {
-		return ReasonStorm, fmt.Sprintf("%s, and the budget allows %d", cl.Domain.describe(" in "+b.PerDomain.named(cl.Domain.Name)), limit)
-	}
-	if calm := cl.StormSeenAt.Add(b.Cooldown); d.o.Now.Before(calm) {
-		d.wake(calm)
-		return ReasonStorm, fmt.Sprintf("too many nodes were unresponsive until %s, so nodefence will not power off any machine before %s", clock(cl.StormSeenAt), clock(calm))
-	}
-	return "", ""
-}
-
-// heldByStorm holds the case during a storm, so that one alert covers all cases (S14), and reports
-// whether it did.
-func (d *decider) heldByStorm() bool {
-	r, why := d.storm()
-	switch {
-	case r != "":
-		d.hold(r, why)
-	case d.c.Hold.Reason == ReasonStorm && !d.networkSuspected():
-		d.clearHold()
-	}
-	return r != ""
 }

@@ -16,14 +16,14 @@ func TestStormBounds(t *testing.T) {
 		name  string
 		calm  time.Duration // how long the block lasts
 		since func(*fencing.ClusterFacts, time.Time)
-		all   bool // whether it also blocks taints
+		all   bool // whether it is a stale view, which also blocks taints but sets no hold
 	}{
 		{"cooldown", p.Budget.Cooldown, func(cl *fencing.ClusterFacts, at time.Time) { cl.StormSeenAt = at }, false},
 		{"connection regained", fencing.LateAfter, func(cl *fencing.ClusterFacts, at time.Time) { cl.RegainedAt = at }, true},
 	} {
 		for _, left := range []time.Duration{time.Millisecond, 0} {
 			d := decideAfterOn(p, on, 110, func(o *fencing.Observation) { k.since(&o.Cluster, o.Now.Add(left-k.calm)) })
-			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (left > 0) || has(d, fencing.ActionPowerOff) == storm {
+			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (left > 0 && !k.all) || has(d, fencing.ActionPowerOff) == (left > 0) {
 				t.Errorf("%s, %s left: held for %q, want the power-off blocked: %t", k.name, left, d.Case.Hold.Reason, left > 0)
 			}
 			if left > 0 && d.NextAt.After(at(110.1).Add(left)) {
@@ -42,7 +42,7 @@ func TestStormBounds(t *testing.T) {
 				o.Sources[0].Reading = &r
 				k.since(&o.Cluster, o.Now.Add(left-k.calm))
 			})
-			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != holds || has(d, fencing.ActionTaint) == storm {
+			if d.Case.Held() || has(d, fencing.ActionTaint) == holds {
 				t.Errorf("%s, %s left: held for %q, want the taint blocked: %t", k.name, left, d.Case.Hold.Reason, holds)
 			}
 			if holds && d.NextAt.After(at(50.1).Add(left)) {
@@ -116,11 +116,29 @@ func TestStormDatedInTheFuture(t *testing.T) {
 	}
 }
 
-func TestLeftoverHoldStartsNoStorm(t *testing.T) {
-	for unresponsive, want := range []bool{false, false, true} {
-		seen := fencing.ClusterView{Now: at(0), Nodes: fencing.Counts{Nodes: 20, NotReady: unresponsive}, Holding: 1}
-		if got, _ := (fencing.Storm{}).Next(fencing.DefaultPolicy().Budget, seen); got.On() != want {
-			t.Errorf("%d unresponsive nodes: got storm %t, want %t", unresponsive, got.On(), want)
+// Nodes that are only late, or may be proved off soon, start no storm, but prolong one.
+func TestOnlySettledNodesStartAStorm(t *testing.T) {
+	b := fencing.DefaultPolicy().Budget
+	for name, k := range map[string]struct {
+		counts fencing.Counts
+		starts bool
+	}{
+		"NotReady":              {fencing.Counts{Nodes: 5, NotReady: 3}, true},
+		"late":                  {fencing.Counts{Nodes: 5, NotReady: 2, Late: 3, Unnoticed: 3}, false},
+		"being proved":          {fencing.Counts{Nodes: 5, NotReady: 5, Proving: 3}, false},
+		"too few being proved":  {fencing.Counts{Nodes: 5, NotReady: 5, Proving: 2}, true},
+		"late beside a drained": {fencing.Counts{Nodes: 5, NotReady: 3, Late: 1, Explained: 1}, true},
+	} {
+		for where, seen := range map[string]fencing.ClusterView{
+			"cluster": {Now: at(1), Nodes: k.counts},
+			"domain":  {Now: at(1), Nodes: fencing.Counts{Nodes: 50}, Domains: map[string]fencing.Counts{"a": k.counts}},
+		} {
+			if got, _ := (fencing.Storm{}).Next(b, seen); got.On() != k.starts {
+				t.Errorf("%s in the %s: got storm %t, want %t", name, where, got.On(), k.starts)
+			}
+			if got, _ := fencing.ResumeStorm(at(0), at(0)).Next(b, seen); !got.SeenFor("a").Equal(seen.Now) {
+				t.Errorf("%s in the %s: got the limit last exceeded at %s during a storm, want now", name, where, got.SeenFor("a"))
+			}
 		}
 	}
 }

@@ -57,6 +57,9 @@ type NodeFacts struct {
 	// NotReadySeenAt is when this controller first saw the node NotReady, or zero while it is
 	// Ready. Case.NotReadySince may be by another leader's clock (S5).
 	NotReadySeenAt time.Time `json:"NotReadySeenAt"`
+	// UnknownSince is the Ready condition's lastTransitionTime while its status is Unknown, or zero. It is by the control
+	// plane's clock, so no wait depends on it.
+	UnknownSince time.Time `json:"UnknownSince,omitzero"`
 	// Host is set if this controller runs on the node. The machine is then on, whatever a provider
 	// reports, and the controller could not finish fencing it (S8).
 	Host bool `json:"Host"`

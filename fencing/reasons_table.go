@@ -68,6 +68,7 @@ const (
 	ReasonVolumeKept     Reason = "VolumeKept"
 	ReasonSplitBrain     Reason = "PossibleSplitBrain"
 	ReasonActionStuck    Reason = "ActionStuck"
+	ReasonOverdue        Reason = "FailoverOverdue"
 	ReasonClaimed        Reason = "ClaimedByAnother"
 	ReasonCordoned       Reason = "Cordoned"
 	ReasonNothingToMove  Reason = "NothingToMove"
@@ -554,6 +555,12 @@ var reasonTable = map[Reason]reasonRow{
 		first:    "Check nodefence's log for the error.",
 		then:     "Then check its RBAC permissions, your admission webhooks and the metric nodefence_last_look_refusals_total.",
 	}},
+	ReasonOverdue: {warning, perOutage, alertHeld, waits, noRule, noRule, wording{
+		sentence: "The node's workloads have not failed over in time.",
+		why:      "The node has been NotReady for about 3 minutes, and no other hold has reported it. Usually something keeps restarting the proof or a wait, such as an unstable connection to the API server. nodefence keeps trying.",
+		first:    "Check what the message says that nodefence is waiting for.",
+		then:     "For the details, run: nodefence explain NODE",
+	}},
 	ReasonClaimed: {warning, perCase, alertWaits, declines, "S8", noRule, wording{
 		sentence: "Another controller is handling this node.",
 		why:      "Two fencing controllers on one machine undo each other's work, so nodefence leaves the node to the controller that claimed it.",
@@ -567,11 +574,11 @@ var reasonTable = map[Reason]reasonRow{
 		first:    "Find out whether someone is working on the node.",
 		then:     "Without the cordon, nodefence can taint the node and, in mode Fence, power off its machine. Only if nobody is working on it, set the group's leaveAlone.cordoned to false, or run: kubectl uncordon NODE",
 	}},
-	ReasonCrashDump: {infoOnce, perCase, alertHeld, waits, "S5", noRule, wording{
+	ReasonCrashDump: {warning, perCase, alertHeld, waits, "S5", noRule, wording{
 		sentence: "The machine reports that it is writing a crash dump.",
 		why:      "A power-off would destroy the dump. The report is not authenticated, so it proves nothing and delays the power-off by at most powerOff.dumpWait.",
-		first:    nothingToDo,
-		then:     "After the dump, the machine restarts by itself or nodefence powers it off.",
+		first:    "Wait for the dump, after which the machine restarts by itself or nodefence powers it off.",
+		fence:    "Only if you do not need the dump, end the wait: nodefence fence NODE --reason WHY",
 	}},
 	ReasonNothingLeaving: {infoOnce, perCase, alertHeld, declinesLate, noRule, noRule, wording{
 		sentence: "No pod on the node is being deleted yet.",

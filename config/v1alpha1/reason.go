@@ -15,6 +15,7 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonVolumeKept: fencing.ReasonWorkloadsStuck,
 	fencing.ReasonSplitBrain: fencing.ReasonDetachedUnproved,
 	fencing.ReasonDrainWaits: fencing.ReasonNodeNotReady,
+	fencing.ReasonOverdue:    fencing.ReasonActionStuck,
 
 	fencing.ReasonBroken:        fencing.ReasonPoweredOn,
 	fencing.ReasonFlapping:      fencing.ReasonPoweredOn,

@@ -13,7 +13,7 @@ import (
 func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 	return fencing.NodeFacts{
 		Name: n.Name, Exists: true, UID: string(n.UID),
-		Ready:  ReadyStatus(n),
+		Ready: ReadyStatus(n), UnknownSince: unknownSince(n),
 		BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID,
 		ControlPlane: len(rolesOf(n)) > 0,
 		Taint:        taintFacts(n),
@@ -41,6 +41,16 @@ func ReadyStatus(n *corev1.Node) fencing.ReadyStatus {
 		}
 	}
 	return fencing.ReadyMissing
+}
+
+// unknownSince returns when the Ready condition became Unknown, or zero if it has another status.
+func unknownSince(n *corev1.Node) time.Time {
+	for i := range n.Status.Conditions {
+		if c := &n.Status.Conditions[i]; c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown {
+			return c.LastTransitionTime.UTC()
+		}
+	}
+	return time.Time{}
 }
 
 // taintFacts finds the out-of-service taint with any effect, because podgc and the attach-detach

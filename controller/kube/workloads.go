@@ -200,8 +200,17 @@ func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.Tai
 // Empty reports whether none of a node's cached pods would fail over.
 func (k *Cluster) Empty(node string) bool {
 	pods, err := k.PodsOn(node)
-	return err == nil && !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return !idle(p) && !spent(p) && !stays(p, fencing.NoExecute) })
+	return err == nil && !slices.ContainsFunc(pods, mustMove)
 }
+
+// LiveEmpty is Cluster.Empty for a command, which has no cache.
+func LiveEmpty(ctx context.Context, client API, node string) (bool, error) {
+	pods, err := (&Cluster{Client: client}).listPods(ctx, node, "")
+	return err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return mustMove(&p) }), err
+}
+
+// mustMove reports whether a pod would fail over if its node were tainted.
+func mustMove(p *corev1.Pod) bool { return !idle(p) && !spent(p) && !stays(p, fencing.NoExecute) }
 
 // LiveWorkloads reads a node's workloads from the API server.
 func (k *Cluster) LiveWorkloads(ctx context.Context, node string, effect fencing.TaintEffect) (fencing.Workloads, error) {

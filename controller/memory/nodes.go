@@ -13,16 +13,14 @@ import (
 type NodeHealth struct {
 	mu    sync.Mutex
 	nodes map[string]nodeState
-	// late holds the nodes whose Lease was late at the last Listen.
-	late map[string]bool
 	// byUUID counts nodes by fencing.UUIDKey, which ignores byte order.
 	byUUID map[string]int
 	// byProvider counts nodes by spec.providerID.
 	byProvider map[string]int
 	all        fencing.Counts
 	byDomain   map[string]fencing.Counts
-	// lately and unnoticed are the fields of fencing.Counts, as of the last Listen.
-	lately, unnoticed int
+	// lately is fencing.Counts.Lately, as of the last Listen.
+	lately int
 	// troubled counts the nodes that are down or reported as off.
 	troubled int
 	// reconnected is fencing.ClusterFacts.ReconnectedAt.
@@ -36,8 +34,14 @@ type nodeState struct {
 	// fencing.Case.Explained.
 	readyFalse, explained bool
 	// draining is fencing.NodeFacts.Draining. empty means that no pod is left to fail over, and is maintained only while
-	// the node is draining or shutting down. forced means that workloads left without a proof, and may still be running.
-	draining, empty, forced bool
+	// the node is draining or NotReady. forced means that workloads left without a proof, and may still be running.
+	draining, paused, empty, forced bool
+	// proving is fencing.Case.Proving, and recent means that the last heartbeat is younger than fencing.ProvedWithin.
+	proving, recent bool
+	// unknownSince is since when Ready has been Unknown, by this process's clock, or zero. transition is the same time as the
+	// Node reports it. longGone is set once that has lasted for fencing.ForgottenAfter.
+	unknownSince, transition time.Time
+	longGone                 bool
 	// off is fencing.Case.ReportedOff.
 	off bool
 	// poweredOff is fencing.Case.PoweredOff.
@@ -57,7 +61,8 @@ func newNodeHealth() *NodeHealth {
 func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := h.nodes[n.Name]
+	s, known := h.nodes[n.Name]
+	s.trackUnknown(n, known, now)
 	s.notReady, s.tainted, s.readyFalse = n.NotReady(), n.Taint.Present, n.Ready == fencing.ReadyFalse
 	s.domain, s.uuidKey, s.providerID = domain, fencing.UUIDKey(n.SystemUUID), providerID
 	s.draining = n.Draining()
@@ -74,6 +79,24 @@ func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now tim
 	h.count(s, 1)
 	Tally(h.byUUID, s.uuidKey, 1)
 	Tally(h.byProvider, providerID, 1)
+}
+
+// trackUnknown times the Unknown status. It relies on the control plane's clock only if this process missed the transition.
+func (s *nodeState) trackUnknown(n fencing.NodeFacts, known bool, now time.Time) {
+	switch {
+	case n.Ready != fencing.ReadyUnknown:
+		s.unknownSince = time.Time{}
+	case s.unknownSince.IsZero() && (known || n.UnknownSince.IsZero()), n.UnknownSince.After(now) && !n.UnknownSince.Equal(s.transition):
+		s.unknownSince = now
+	case !n.UnknownSince.Equal(s.transition):
+		s.unknownSince = n.UnknownSince
+	}
+	s.transition = n.UnknownSince
+	s.age(now)
+}
+
+func (s *nodeState) age(now time.Time) {
+	s.longGone = !s.unknownSince.IsZero() && now.Sub(s.unknownSince) >= fencing.ForgottenAfter
 }
 
 // NotReadySince returns when this process first saw the node NotReady. Another leader's time is not
@@ -123,35 +146,44 @@ func Tally(holders map[string]int, id string, sign int) {
 
 // count adds the node to its counts (sign 1), or removes it (sign -1).
 func (h *NodeHealth) count(s nodeState, sign int) {
-	add := func(c fencing.Counts) fencing.Counts {
-		c.Nodes += sign
-		switch {
-		case s.notReady:
-			c.NotReady += sign
-		case s.late:
-			c.Late += sign
-		case s.tainted:
-			c.Fenced += sign
-		}
-		if s.accountedFor() {
-			c.Explained += sign
-		}
-		if s.accountedFor() && s.poweredOff && (s.explained || s.drained()) {
-			c.PoweredOff += sign
-		}
-		return c
-	}
-	h.all = add(h.all)
-	if now := s.standing(); now.Down || now.Off {
+	if s.notReady || s.late || s.tainted || s.off {
 		h.troubled += sign
 	}
+	if s.forgotten() {
+		return
+	}
+	h.all = s.addTo(h.all, sign)
 	if s.domain == "" {
 		return
 	}
-	h.byDomain[s.domain] = add(h.byDomain[s.domain])
+	h.byDomain[s.domain] = s.addTo(h.byDomain[s.domain], sign)
 	if h.byDomain[s.domain].Nodes == 0 {
 		delete(h.byDomain, s.domain)
 	}
+}
+
+func (s nodeState) addTo(c fencing.Counts, sign int) fencing.Counts {
+	c.Nodes += sign
+	switch {
+	case s.notReady:
+		c.NotReady += sign
+	case s.late:
+		c.Late += sign
+	case s.tainted:
+		c.Fenced += sign
+	}
+	switch {
+	case s.accountedFor():
+		c.Explained += sign
+		if s.poweredOff && (s.explained || s.drained()) {
+			c.PoweredOff += sign
+		}
+	case s.late && !s.notReady:
+		c.Unnoticed += sign
+	case s.notReady && s.proving && s.recent && !s.poweredOff:
+		c.Proving += sign
+	}
+	return c
 }
 
 // accountedFor reports whether the node is unresponsive for a known reason, and so is no evidence
@@ -160,14 +192,23 @@ func (s nodeState) accountedFor() bool {
 	return (s.notReady || s.late) && (s.explained || s.drained() || s.readyFalse && !s.late)
 }
 
-// drained reports whether the node was emptied on purpose, as for an upgrade or a scale-down. Its volumes may still be
+// drained reports whether the node is empty for maintenance, such as an upgrade or a scale-down. Its volumes may still be
 // attached, because a drain does not wait for them.
-func (s nodeState) drained() bool { return s.empty && !s.forced }
+func (s nodeState) drained() bool {
+	return (s.draining || s.shuttingDown || s.paused) && s.empty && !s.forced
+}
+
+// forgotten reports whether the Node is a leftover, which counts as if it had been deleted (S6). It must leave the totals too,
+// because a percentage of them would otherwise permit more power-offs.
+func (s nodeState) forgotten() bool {
+	return s.longGone && s.empty && !s.forced && !s.poweredOff && !s.tainted
+}
 
 // Judge records what the node's case has established about its failure.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	h.update(o.Node.Name, func(s *nodeState) {
 		s.explained, s.off, s.poweredOff = c.Explained(o.Node), c.ReportedOff(), c.PoweredOff()
+		s.proving, s.paused = c.Proving(), o.Node.Paused != ""
 		s.forced = len(c.Exposure.Released) > 0
 		if c.Open() && !c.ShutdownAt.IsZero() && s.notReady && !s.readyFalse {
 			s.shuttingDown = true // This process may have started after the announcement.
@@ -188,10 +229,10 @@ func (h *NodeHealth) Reconnected(name string, now time.Time) {
 // MarkOff records that the node's machine reads Off, before its case knows that.
 func (h *NodeHealth) MarkOff(name string) { h.update(name, func(s *nodeState) { s.off = true }) }
 
-// CheckDrain records whether a node that is draining or shutting down is empty. Call it whenever the Node or its pods
+// CheckDrain records whether a node that is draining, shutting down or NotReady is empty. Call it whenever the Node or its pods
 // change. It needs no case, so it also works on a standby and for nodes that no group selects.
 func (h *NodeHealth) CheckDrain(name string, empty func(node string) bool) {
-	h.update(name, func(s *nodeState) { s.empty = (s.draining || s.shuttingDown) && empty(name) })
+	h.update(name, func(s *nodeState) { s.empty = (s.draining || s.shuttingDown || s.notReady) && empty(name) })
 }
 
 // update changes the state of a known node, and the counts with it.
@@ -204,6 +245,10 @@ func (h *NodeHealth) update(name string, change func(*nodeState)) {
 	}
 	after := before
 	change(&after)
+	h.replace(name, before, after)
+}
+
+func (h *NodeHealth) replace(name string, before, after nodeState) {
 	if after != before {
 		h.count(before, -1)
 		h.count(after, 1)
@@ -211,35 +256,23 @@ func (h *NodeHealth) update(name string, change func(*nodeState)) {
 	}
 }
 
-// Listen updates which Leases are late. Call it periodically, because lateness causes no event.
+// Listen updates what depends on the time, such as which Leases are late. Call it periodically, because that causes no event.
 func (h *NodeHealth) Listen(now time.Time, renewals *Renewals) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	ages := renewals.allLate(now)
-	late := make(map[string]bool, len(ages))
-	for name := range ages {
-		late[name] = true
-	}
-	for _, names := range []map[string]bool{h.late, late} {
-		for name := range names {
-			if s, ok := h.nodes[name]; ok && s.late != late[name] {
-				h.count(s, -1)
-				s.late = late[name]
-				h.count(s, 1)
-				h.nodes[name] = s
-			}
-		}
-	}
-	h.late = late
 	h.lately = 0
-	h.unnoticed = 0
-	for name, age := range ages {
-		s, ok := h.nodes[name]
-		if ok && !s.accountedFor() && age < fencing.HiddenFor {
+	if len(ages) == 0 && h.troubled == 0 {
+		return
+	}
+	for name, before := range h.nodes {
+		s := before
+		age, late := ages[name]
+		s.late, s.recent = late, age < fencing.ProvedWithin
+		s.age(now)
+		h.replace(name, before, s)
+		if late && !s.accountedFor() && !s.forgotten() && age < fencing.HiddenFor {
 			h.lately++
-		}
-		if ok && !s.accountedFor() && !s.notReady {
-			h.unnoticed++
 		}
 	}
 }
@@ -289,10 +322,15 @@ func (h *NodeHealth) Counts() (all fencing.Counts, byDomain map[string]fencing.C
 func (h *NodeHealth) Cluster(node string) fencing.ClusterFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	domain := h.nodes[node].domain
-	cl := fencing.ClusterFacts{Counts: h.all, Domain: fencing.DomainFacts{Name: domain, Counts: h.byDomain[domain]}}
+	s := h.nodes[node]
+	cl := fencing.ClusterFacts{Counts: h.all, Domain: fencing.DomainFacts{Name: s.domain, Counts: h.byDomain[s.domain]}}
+	if s.forgotten() { // A case always counts its own node.
+		cl.Counts = s.addTo(cl.Counts, 1)
+		if s.domain != "" {
+			cl.Domain.Counts = s.addTo(cl.Domain.Counts, 1)
+		}
+	}
 	cl.Lately = h.lately
-	cl.Unnoticed = h.unnoticed
 	cl.ReconnectedAt = h.reconnected
 	return cl
 }

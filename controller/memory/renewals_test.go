@@ -21,7 +21,8 @@ func TestBulkAndSingleLookupsAgree(t *testing.T) {
 			applyRandomEvent(rng, nodes[rng.IntN(len(nodes))], now, renewals, health)
 			health.Listen(now, renewals)
 			for _, node := range nodes {
-				if all, one := health.late[node], renewals.Late(node, now); all != one {
+				state, known := health.nodes[node]
+				if all, one := state.late, renewals.Late(node, now); known && all != one {
 					t.Fatalf("seed %d: %s: late is %t in the bulk lookup, but %t in the single lookup", seed, node, all, one)
 				}
 				if all, one := health.Standings()[node], health.Standing(node); all != one {

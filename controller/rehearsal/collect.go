@@ -176,6 +176,10 @@ func (col *collector) readCluster(ctx context.Context) error {
 			facts := kube.NodeFacts(n)
 			col.memory.Nodes.Set(facts, n.Labels[col.Fleet.Budget().PerDomain.Label], n.Spec.ProviderID, now)
 			col.memory.Nodes.Judge(&fencing.Observation{Node: facts}, col.open[n.Name])
+			col.memory.Nodes.CheckDrain(n.Name, func(node string) bool {
+				empty, _ := kube.LiveEmpty(ctx, col.Client, node) // A node whose pods are unknown counts.
+				return empty
+			})
 			col.prober.Neighbours.Set(n.Name, col.Fleet.Assign(n))
 		}
 	}

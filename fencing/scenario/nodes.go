@@ -103,6 +103,8 @@ func (w *World) countInto(c *fencing.Counts) {
 	}
 	if !w.node.NotReady() {
 		c.Unnoticed++
+	} else if w.ctl.stored.Proving() && !w.ctl.stored.PoweredOff() && age < fencing.ProvedWithin {
+		c.Proving++
 	}
 }
 

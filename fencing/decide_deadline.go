@@ -1,0 +1,75 @@
+package fencing
+
+import (
+	"cmp"
+	"time"
+)
+
+// Each wait of a case has its own timer, and many events restart one. This file bounds their sum (S14): a stranded node is tainted
+// or paged by a deadline that nothing resets, and its page stays open for as long as it is stranded.
+
+// pageWithin leaves 10 of the promised 180 seconds for storing the hold and delivering its alert.
+const pageWithin = 170 * time.Second
+
+// pages reports whether a hold for the reason reaches on-call, by itself or through the alert of its outage.
+func (r Reason) pages() bool {
+	row := reasonTable[r]
+	return row.severity == warning || row.severity == critical || row.grouping == perStorm
+}
+
+// stranded reports whether the node has stopped sending heartbeats, and has workloads that wait for a failover.
+func (d *decider) stranded() bool {
+	c := &d.c
+	untainted := c.State == Suspected || c.State == PoweringOffMachine || c.State == Tainting && d.o.Now.Sub(c.Taint.IntendedAt) >= stuckAfter
+	silent := d.o.Node.NotReady() && !c.Live && !d.heartbeatsResumed()
+	return untainted && silent && !d.o.Workloads.NothingToMove() && d.modeNow() != Observe
+}
+
+// keepsPage reports whether the hold must outlast its cause, because on-call would take the end of its warning for the end of
+// the outage. An operator who ends a pause expects that to show immediately.
+func (d *decider) keepsPage() bool {
+	h := d.c.Hold
+	return reasonTable[h.Reason].severity == warning && h.Reason != ReasonPaused && !h.AlertedAt.IsZero() && d.stranded()
+}
+
+// watchDeadline holds the case of a stranded node that no other hold has reported in time.
+func (d *decider) watchDeadline() {
+	reason := d.c.Hold.Reason
+	if !d.stranded() || d.premature || reason.pages() && reason != ReasonOverdue || d.awaitsDrainedNode() {
+		return
+	}
+	since := d.strandedSince()
+	due := latest(since.Add(pageWithin), d.c.reconnectsUntil())
+	if d.c.noted(oneFailure, ReasonAwaitingHA) {
+		due = latest(due, since.Add(platformRestartWithin))
+	}
+	if d.o.Now.Before(due) && reason != ReasonOverdue {
+		d.wake(due)
+		return
+	}
+	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(since)+"; "+cmp.Or(d.waitsFor, d.c.Verdict.Message))
+}
+
+// strandedSince returns the earliest time at which this replica or an earlier leader saw the node NotReady and silent.
+func (d *decider) strandedSince() time.Time {
+	heartbeat, notReady := d.o.Lease.SeenAt, d.o.Node.NotReadySeenAt
+	if notReady.IsZero() {
+		return d.c.NotReadySince
+	}
+	since := earliest(d.c.NotReadySince, latest(notReady, heartbeat))
+	if notReady.Sub(heartbeat) >= minOutage { // This replica saw the node fail, so an earlier time is by another clock.
+		since = latest(since, heartbeat)
+	}
+	return since
+}
+
+// reconnectsUntil returns until when the node may return or fail over without a new page, because a shared outage, a pause or
+// another exception has just ended, or zero. Only the first such end in a failure counts, so interruptions do not add up.
+func (c *Case) reconnectsUntil() time.Time {
+	for _, e := range c.Timeline {
+		if e.Reason == ReasonReleased && !e.At.Before(c.LiveChangedAt) {
+			return e.At.Add(aloneFor)
+		}
+	}
+	return time.Time{}
+}

@@ -1,0 +1,96 @@
+package fencing
+
+import "fmt"
+
+// This file blocks a case while the network, the control plane or nodefence's own view is suspect (S6). Only an outage that has
+// its own alert becomes a hold. Anything else leaves the case's hold, its timers and its alert as they are (S14).
+
+// blind returns why nodefence cannot see the nodes' heartbeats, or could not until recently, or "".
+func (d *decider) blind() string {
+	cl := &d.o.Cluster
+	switch known := cl.RegainedAt.Add(LateAfter); {
+	case cl.Nodes == 0:
+		return "the number of nodes in the cluster is unknown"
+	case d.o.Now.Before(known):
+		d.wake(known)
+		return "the connection to the API server was down until " + clock(cl.RegainedAt) + "; nodefence will know which nodes are unresponsive at " + clock(known)
+	}
+	return ""
+}
+
+// staleView returns why nodefence cannot tell which nodes are unresponsive, or "". No action may start then.
+func (d *decider) staleView() string {
+	switch cl := &d.o.Cluster; {
+	case d.c.forced(d.o):
+		return ""
+	case cl.Nodes > 0 && cl.Unnoticed > d.p.Budget.Limit(cl.Nodes):
+		return fmt.Sprintf("%d of %d nodes are not renewing their Leases but are still Ready, so the control plane, or nodefence's view of it, is stale", cl.Unnoticed, cl.Nodes)
+	}
+	return d.blind()
+}
+
+// waitsForView reports whether a stale view blocks the case.
+func (d *decider) waitsForView() bool {
+	why := d.staleView()
+	if why != "" {
+		d.waitWithoutHold(why)
+	}
+	return why != ""
+}
+
+// waitWithoutHold records why the case waits, once for each such period.
+func (d *decider) waitWithoutHold(why string) {
+	d.waitsFor = why
+	if n := len(d.c.Timeline); n == 0 || d.c.Timeline[n-1].Reason != ReasonStorm {
+		d.note(Info, ReasonStorm, why)
+	}
+	d.wake(d.o.Now.Add(d.p.ReadInterval))
+}
+
+// storm returns why the network or the control plane is suspect, or "". A storm blocks power-offs, but not the taint for a
+// machine that is proved off.
+func (d *decider) storm() string {
+	if d.c.forced(d.o) {
+		return ""
+	}
+	b, cl := &d.p.Budget, &d.o.Cluster
+	if limit := b.Limit(cl.Nodes); cl.unhealthy() > limit {
+		return fmt.Sprintf("%s, and the budget allows %d", cl.describe(""), limit)
+	}
+	if limit := b.PerDomain.Limit(cl.Domain.Nodes); cl.Domain.Name != "" && cl.Domain.unhealthy() > limit {
+		return fmt.Sprintf("%s, and the budget allows %d", cl.Domain.describe(" in "+b.PerDomain.named(cl.Domain.Name)), limit)
+	}
+	if calm := cl.StormSeenAt.Add(b.Cooldown); d.o.Now.Before(calm) {
+		d.wake(calm)
+		return fmt.Sprintf("too many nodes were unresponsive until %s, so nodefence will not power off any machine before %s", clock(cl.StormSeenAt), clock(calm))
+	}
+	return ""
+}
+
+// heldByStorm reports whether a stale view or a storm blocks the power-off.
+func (d *decider) heldByStorm() bool {
+	if d.waitsForView() {
+		return true
+	}
+	why := d.storm()
+	switch {
+	case why != "":
+		d.holdForOutage(why)
+	case d.c.Hold.Reason == ReasonStorm && !d.networkSuspected():
+		d.clearHold()
+	}
+	return why != ""
+}
+
+// holdForOutage holds the case for ReasonStorm, which raises one alert for all such cases. While the other nodes may still return
+// or be proved off, the case only waits.
+func (d *decider) holdForOutage(why string) {
+	b, cl := &d.p.Budget, &d.o.Cluster
+	begun := d.c.Hold.Reason == ReasonStorm || d.o.Now.Before(cl.StormSeenAt.Add(b.Cooldown))
+	exceeds := cl.settled() > b.Limit(cl.Nodes) || cl.Domain.Name != "" && cl.Domain.settled() > b.PerDomain.Limit(cl.Domain.Nodes)
+	if begun || exceeds || cl.settled()-cl.PoweredOff > b.MaxConcurrent {
+		d.hold(ReasonStorm, why)
+	} else {
+		d.waitWithoutHold(why)
+	}
+}
