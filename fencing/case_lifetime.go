@@ -19,15 +19,19 @@ const (
 	oneFailure lifetime = "failure"
 )
 
-// forget clears the fields whose lifetime has ended.
-func (c *Case) forget(ended lifetime) {
-	kept := *c // Reflection on c would move every decider to the heap.
-	for field, value := range reflect.ValueOf(&kept).Elem().Fields() {
+// forget clears the fields whose lifetime has ended, except those that are set in kept, whose values they take. A new field is
+// therefore forgotten unless a caller names it.
+//
+//nolint:gocritic // kept is a literal at every call
+func (c *Case) forget(ended lifetime, kept Case) {
+	next := *c // Reflection on c would move every decider to the heap.
+	from := reflect.ValueOf(kept)
+	for field, value := range reflect.ValueOf(&next).Elem().Fields() {
 		if lifetime(field.Tag.Get("lifetime")) == ended {
-			value.SetZero()
+			value.Set(from.FieldByIndex(field.Index))
 		}
 	}
-	*c = kept
+	*c = next
 }
 
 // noted reports whether the timeline has an entry with that reason, from the whole case or from its current failure.

@@ -119,7 +119,7 @@ func (k *checker) checkDeletion() {
 	k.require(k.o.Node.Taint.Present && k.o.Node.Taint.Case == c.Name, "S15", "the node does not have this case's taint")
 	k.require(k.o.Node.BootID == c.boot(), "S11", "the node's boot ID is %q, but the case is for %q", k.o.Node.BootID, c.boot())
 	retired := slices.ContainsFunc(k.granted, func(r Granted) bool { return r.Kind == RequestRetire })
-	due := k.p.DeleteNodeAfter > 0 && k.o.Now.Sub(c.Taint.EvacuatedAt) >= k.p.DeleteNodeAfter
+	due := k.p.DeleteNodeAfter > 0 && min(k.o.Now.Sub(c.Taint.EvacuatedAt), k.o.Now.Sub(c.Taint.OffSince)) >= k.p.DeleteNodeAfter
 	k.require(retired || due, "S15", "the node has not been retired, and untaint.deleteNodeAfter is unset or has not elapsed")
 	k.require(!k.o.Node.ControlPlane || retired, "S7", "this is a control plane node, and it has not been retired")
 	k.requireUnresponsive()

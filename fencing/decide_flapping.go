@@ -53,9 +53,9 @@ func (d *decider) endFailure(closeCase func()) {
 // forgetFailure makes the case live, and moves it to the node's current boot. No evidence about the failure survives, because
 // it may be about another boot (S11). The records of the management paths do.
 func (d *decider) forgetFailure() {
-	d.c.forget(oneFailure)
+	d.c.forget(oneFailure, Case{})
 	if d.c.BootID != d.o.Node.BootID {
-		d.c.forget(oneBoot)
+		d.c.forget(oneBoot, Case{})
 		d.trackReadiness()
 	}
 	d.c.Live, d.c.LiveChangedAt, d.c.BootID, d.c.SystemUUID = true, d.o.Now, d.o.Node.BootID, d.o.Node.SystemUUID

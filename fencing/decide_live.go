@@ -73,13 +73,20 @@ func (c *Case) untouched() bool {
 // beginFailure restarts the timers of a live case whose heartbeats have stopped, so that it waits as long as a new case would.
 func (d *decider) beginFailure() {
 	c := &d.c
+	kept := Case{
+		Boot: BootWait{From: d.o.Now, UnseenSince: c.Boot.UnseenSince},
+		// These may be why the heartbeats have stopped.
+		ShutdownAt: c.ShutdownAt, Requests: c.Requests, PowerOff: c.PowerOff, ProvedOffAt: c.ProvedOffAt,
+		// These describe the node's volumes, and changes that may still take effect.
+		Detach: c.Detach, Exposure: c.Exposure, Storage: c.Storage, Taint: c.Taint,
+	}
+	if !c.RestartedAt.Before(d.o.Lease.SeenAt) {
+		kept.RestartedAt = c.RestartedAt
+	}
+	c.forget(oneFailure, kept)
 	c.Live, c.LiveChangedAt, c.LeaseRenewedAt = false, d.o.Now, d.o.Lease.RenewedAt
-	c.Boot = BootWait{From: d.o.Now, UnseenSince: c.Boot.UnseenSince}
 	if d.o.Node.NotReady() {
 		c.NotReadySince = d.o.Now
-	}
-	if c.RestartedAt.Before(d.o.Lease.SeenAt) {
-		c.RestartedAt = time.Time{}
 	}
 	if c.flapping() {
 		c.Disruption = Disruption{} // The node may have other workloads by now.

@@ -43,11 +43,13 @@ func (d *decider) deletionDue() bool {
 	if _, retired := d.retired(); retired {
 		return true
 	}
-	t := d.c.Taint
 	// Only an operator may delete a control plane Node. Its etcd member must be removed too, or the
 	// quorum is miscounted (S7).
-	return !d.o.Node.ControlPlane && d.p.DeleteNodeAfter > 0 && !t.EvacuatedAt.IsZero() && !d.o.Now.Before(t.EvacuatedAt.Add(d.p.DeleteNodeAfter))
+	return !d.o.Node.ControlPlane && d.p.DeleteNodeAfter > 0 && !d.c.Taint.EvacuatedAt.IsZero() && !d.o.Now.Before(d.c.Taint.idleSince().Add(d.p.DeleteNodeAfter))
 }
+
+// idleSince returns since when the machine has been off with no workloads on its node. A machine that ran again has a later proof.
+func (t *TaintRecord) idleSince() time.Time { return latest(t.EvacuatedAt, t.OffSince) }
 
 // needsProofAgain reports whether an action on a tainted node is waiting for a proof that its machine is off.
 func (d *decider) needsProofAgain() bool {
@@ -60,7 +62,7 @@ func (d *decider) needsProofAgain() bool {
 func (d *decider) considerDeletion() bool {
 	if !d.deletionDue() {
 		if d.p.DeleteNodeAfter > 0 && !d.o.Node.ControlPlane {
-			d.wake(d.c.Taint.EvacuatedAt.Add(d.p.DeleteNodeAfter))
+			d.wake(d.c.Taint.idleSince().Add(d.p.DeleteNodeAfter))
 		}
 		return false
 	}
@@ -81,7 +83,7 @@ func (d *decider) considerDeletion() bool {
 	}
 	if d.c.DeletionIntendedAt.IsZero() {
 		d.c.DeletionIntendedAt = d.o.Now
-		why := fmt.Sprintf("the machine has been off, with no workloads left on the node, for %s", d.o.Now.Sub(d.c.Taint.EvacuatedAt).Round(time.Second))
+		why := fmt.Sprintf("the machine has been off, with no workloads left on the node, for %s", d.o.Now.Sub(d.c.Taint.idleSince()).Round(time.Second))
 		if r, retired := d.retired(); retired {
 			why = r.describe()
 		}

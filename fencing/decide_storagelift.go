@@ -169,15 +169,16 @@ func (d *decider) distrustKeepsTaint() bool {
 	switch stands := d.c.Storage.Stands(); {
 	case trusted && stands && d.c.Taint.on():
 		d.note(Warning, ReasonClosedTrusted, trust.describe())
-		d.dropEvidence(Tainted)
+		d.continueTrusted(Tainted, Case{Taint: d.c.Taint, PowerOff: d.c.PowerOff, PowerOn: d.c.PowerOn})
 		return true
 	case (trusted || released) && !stands, !d.storageKeepsTaint():
 		return false
 	}
-	d.c.Hold.Message = d.c.Verdict.Message
+	message := d.c.Verdict.Message
 	if !d.newBoot() {
-		d.c.Hold.Message += "; the node may be cut off from its storage, so the taint stays until you restart the machine"
+		message += "; the node may be cut off from its storage, so the taint stays until you restart the machine"
 	}
+	d.rewordHold(message)
 	return true
 }
 

@@ -24,13 +24,7 @@ func (d *decider) stepRecovering() {
 	case d.untaintAsked():
 		return
 	case d.backSince().IsZero() && d.c.Verdict.Kind == VerdictOff:
-		d.clearHold()
-		d.c.State = Tainted
-		d.c.Taint.FirstProof, d.c.Taint.FirstProvider = d.c.TaintProof() // An earlier version may have applied the taint.
-		d.c.Taint.BootID = n.BootID
-		d.c.SystemUUID = n.SystemUUID
-		d.recordProof()
-		d.note(Warning, ReasonRelapsed, d.c.Verdict.Message)
+		d.relapse()
 		return
 	case d.backSince().IsZero():
 		d.holdUntilBack()
@@ -54,6 +48,19 @@ func (d *decider) stepRecovering() {
 		d.intendUntaint(Warning, ReasonUntaintOverdue, fmt.Sprintf("%s for %s: %s", back, d.p.MaxWait, why))
 		d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
 	}
+}
+
+// relapse returns the case to Tainted, because its machine is proved off again. The power commands stay recorded, because they
+// count against the budget and the attempts.
+func (d *decider) relapse() {
+	c := &d.c
+	d.clearHold()
+	c.forget(oneFailure, Case{Taint: c.Taint, Storage: c.Storage, Requests: c.Requests, PowerOff: c.PowerOff, PowerOn: c.PowerOn, ProvedOffAt: c.ProvedOffAt, Exposure: c.Exposure})
+	c.State = Tainted
+	c.Taint.FirstProof, c.Taint.FirstProvider = c.TaintProof() // An earlier version may have applied the taint.
+	c.Taint.BootID, c.SystemUUID = d.o.Node.BootID, d.o.Node.SystemUUID
+	d.recordProof()
+	d.note(Warning, ReasonRelapsed, c.Verdict.Message)
 }
 
 // holdUntilBack holds the case of a tainted node whose machine is on, or was, and whose kubelet does not return.
@@ -195,20 +202,26 @@ func (d *decider) restoreTrust(why string) {
 		return
 	}
 	d.note(Warning, ReasonClosedTrusted, why)
-	d.dropEvidence(Suspected)
-	d.c.PowerOff = PowerOffRecord{}
-	d.c.PowerOn = PowerOnRecord{}
-	d.c.Taint = TaintRecord{}
-	d.c.BootID = d.o.Node.BootID
-	d.c.SystemUUID = d.o.Node.SystemUUID
-	d.c.LeaseRenewedAt = d.o.Lease.RenewedAt
+	d.continueTrusted(Suspected, Case{})
+	d.c.BootID, d.c.SystemUUID, d.c.LeaseRenewedAt = d.o.Node.BootID, d.o.Node.SystemUUID, d.o.Lease.RenewedAt
 }
 
-// dropEvidence continues a distrusted case in the given state, without its readings.
-func (d *decider) dropEvidence(state CaseState) {
-	d.c.State = state
-	d.c.Hold = Hold{}
-	d.c.Verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine's provider has not responded yet", Since: d.o.Now}
-	d.c.Witnesses = nil
+// continueTrusted continues a distrusted case in the given state, as a new failure without readings. Besides kept, it keeps what
+// describes the node's volumes. Earlier requests stay recorded so that they are not granted again, but permit nothing.
+//
+//nolint:gocritic // kept is a literal at every call
+func (d *decider) continueTrusted(state CaseState, kept Case) {
+	c := &d.c
+	kept.Storage, kept.Detach, kept.Requests = c.Storage, c.Detach, c.Requests
+	c.forget(oneFailure, kept)
+	for i := range c.Requests {
+		c.Requests[i].Void = true
+	}
+	c.State, c.LiveChangedAt, c.Witnesses = state, d.o.Now, nil
+	c.Verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine's provider has not responded yet", Since: d.o.Now}
+	if !c.NotReadySince.IsZero() {
+		c.NotReadySince = d.o.Now
+	}
+	d.dropHold()
 	d.wake(d.o.Now.Add(retryAction))
 }
