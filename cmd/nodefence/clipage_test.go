@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,12 +29,16 @@ const (
 )
 
 // sampleOutputs names the golden file with each command's sample output.
-var sampleOutputs = map[string]string{
-	"status": "status.txt", "explain": "explain-node-3.txt", "history": "history.txt", "replay": "replay-other.txt",
-}
+var sampleOutputs = map[string]string{"explain": "explain-node-3.txt", "history": "history.txt"}
 
 // longOutputs names the golden files that the page links to instead.
-var longOutputs = map[string]string{"impact": "inspect/testdata/impact.txt", "rehearse": "rehearsal/testdata/rehearsal.txt"}
+var longOutputs = map[string]string{
+	"impact": "inspect/testdata/impact.txt", "rehearse": "rehearsal/testdata/rehearsal.txt",
+	"status": "inspect/testdata/status.txt", "replay": "inspect/testdata/replay-other.txt",
+}
+
+// sharedParagraphs are the beginnings of the help paragraphs that several commands have, and that the page prints once.
+var sharedParagraphs = []string{"With --namespace, the output covers", "Exit status: 0 on success;", "Exit status: 0 if the request was granted;"}
 
 // outputTypes are the types that -o json and -o yaml print.
 var outputTypes = map[string]reflect.Type{
@@ -46,7 +52,8 @@ func TestCommandsPage(t *testing.T) {
 	var want strings.Builder
 	root := newRootCommand()
 	index(&want, root)
-	fmt.Fprintf(&want, "\n### Common flags\n\nEach command below lists which of these flags it accepts.\n\n```\n%s```\n", commonFlags(root).FlagUsagesWrapped(120))
+	fmt.Fprintf(&want, "\n### Common flags\n\nEach command below lists which of these flags it accepts, and describes a flag itself if it has another meaning there.\n\n```\n%s```\n", commonFlags(root).FlagUsagesWrapped(120))
+	commonBehaviour(&want, root)
 	for _, g := range root.Groups() {
 		fmt.Fprintf(&want, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		eachInGroup(root, g, func(c *cobra.Command) { section(t, &want, c) })
@@ -59,14 +66,48 @@ func TestCommandsPage(t *testing.T) {
 	golden.Section(t, cliPage, cliBegin, cliEnd, want.String())
 }
 
-// commonFlags returns the flags that select a cluster and a user.
+// commonFlags returns the flags that many commands have.
 func commonFlags(root *cobra.Command) *pflag.FlagSet {
 	common := pflag.NewFlagSet("", pflag.ContinueOnError)
-	status, _, _ := root.Find([]string{"status"})
-	for _, name := range []string{"as", "as-group", "context", "kubeconfig", "server", "server-ca"} {
-		common.AddFlag(status.Flag(name))
+	for command, names := range map[string][]string{
+		"status":  {"as", "as-group", "context", "kubeconfig", "output", "server", "server-ca"},
+		"trust":   {"reason", "timeout"},
+		"capture": {"account", "config", "namespace"},
+	} {
+		c, _, _ := root.Find([]string{command})
+		for _, name := range names {
+			common.AddFlag(c.Flag(name))
+		}
 	}
 	return common
+}
+
+// splitHelp divides a command's description into its own paragraphs and the shared ones.
+func splitHelp(c *cobra.Command) (own, shared []string) {
+	for p := range strings.SplitSeq(cmp.Or(c.Long, c.Short+"."), "\n\n") {
+		if slices.ContainsFunc(sharedParagraphs, func(start string) bool { return strings.HasPrefix(p, start) }) {
+			shared = append(shared, p)
+		} else {
+			own = append(own, p)
+		}
+	}
+	return own, shared
+}
+
+// commonBehaviour writes each shared paragraph, with the commands that it applies to.
+func commonBehaviour(page *strings.Builder, root *cobra.Command) {
+	commands := map[string][]string{}
+	eachCommand(root, func(c *cobra.Command) {
+		_, shared := splitHelp(c)
+		for _, p := range shared {
+			commands[p] = append(commands[p], pathOf(c))
+		}
+	})
+	page.WriteString("\n### Common behaviour\n\n| Commands | Behaviour |\n|---|---|\n")
+	for _, p := range slices.Sorted(maps.Keys(commands)) {
+		fmt.Fprintf(page, "| `%s` | %s |\n", strings.Join(commands[p], "`, `"), strings.ReplaceAll(p, "\n", " "))
+	}
+	page.WriteString("\nIn the lists of JSON and YAML fields, capitalised types are defined by the FencingCase.\n")
 }
 
 // eachInGroup calls visit for the commands of a group and their subcommands.
@@ -94,7 +135,8 @@ func index(page *strings.Builder, root *cobra.Command) {
 
 func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	t.Helper()
-	fmt.Fprintf(page, "\n### %s\n\n%s\n\n", c.CommandPath(), cmp.Or(c.Long, c.Short+"."))
+	own, _ := splitHelp(c)
+	fmt.Fprintf(page, "\n### %s\n\n%s\n\n", c.CommandPath(), strings.Join(own, "\n\n"))
 	block := func(text string) {
 		if text = strings.Trim(text, "\n"); text != "" {
 			fmt.Fprintf(page, "```\n%s\n```\n\n", text)
@@ -107,7 +149,7 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	page.WriteString("Examples:\n\n")
 	block(c.Example)
 	if form := outputTypes[pathOf(c)]; form != nil {
-		page.WriteString("JSON and YAML fields (capitalised types are defined by the FencingCase):\n\n")
+		page.WriteString("JSON and YAML fields:\n\n")
 		block(strings.Join(fieldsOf(form, "."), "\n"))
 	}
 	if file := longOutputs[pathOf(c)]; file != "" {
@@ -124,7 +166,7 @@ func ownFlags(c *cobra.Command) string {
 	own, common := pflag.NewFlagSet("", pflag.ContinueOnError), commonFlags(c.Root())
 	var names []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if same := common.Lookup(f.Name); same != nil && same.Usage == f.Usage {
+		if same := common.Lookup(f.Name); same != nil && same.Usage == f.Usage && same.DefValue == f.DefValue && same.Shorthand == f.Shorthand {
 			names = append(names, "--"+f.Name)
 		} else {
 			own.AddFlag(f)
@@ -141,6 +183,8 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return fieldsOf(t.Elem(), path)
+	case t == reflect.TypeFor[impact.Loss]() && path != ".":
+		return []string{fmt.Sprintf("%-28s as in nodefence impact", strings.TrimSuffix(path, "."))}
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
 	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():

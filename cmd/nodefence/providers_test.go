@@ -53,11 +53,11 @@ func TestProvidersPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drivers := "| driver | for | identifies the machine by | can | least privilege to read | to power off |\n|---|---|---|---|---|---|\n"
+	drivers := "| driver | for | identifies the machine by | can |\n|---|---|---|---|\n"
 	about := all.About()
 	for _, name := range slices.Sorted(maps.Keys(about)) {
 		a := about[name]
-		drivers += fmt.Sprintf("| [%s](%s.md) | %s | %s | %s | %s | %s |\n", name, name, a.Machines, a.Identity, strings.Join(check.Abilities(a), ", "), a.ToRead, cli.OrDash(a.ToPowerOff))
+		drivers += fmt.Sprintf("| [%s](%s.md) | %s | %s | %s |\n", name, name, a.Machines, a.Identity, strings.Join(check.Abilities(a), ", "))
 	}
 	seen := "| vendor | model | firmware | driver | what the capture shows |\n|---|---|---|---|---|\n" + strings.Join(capturedHardware(t), "")
 	want := replaceSection(t, replaceSection(t, string(body), "drivers", drivers), "seen", seen)

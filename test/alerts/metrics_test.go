@@ -87,24 +87,13 @@ const (
 // TestMetricsPage compares the table of docs/reference/metrics.md with the metrics of the program.
 func TestMetricsPage(t *testing.T) {
 	var want strings.Builder
-	want.WriteString("| Metric | Type | Labels | Unit | Description |\n|---|---|---|---|---|\n")
+	want.WriteString("| Metric | Type | Labels | Description |\n|---|---|---|---|\n")
 	for _, m := range allMetrics(t) {
 		labels := "–"
 		if len(m.labels) > 0 {
 			labels = "`" + strings.Join(m.labels, "`, `") + "`"
 		}
-		fmt.Fprintf(&want, "| `%s` | %s | %s | %s | %s |\n", m.name, m.kind, labels, m.unit(), m.help)
+		fmt.Fprintf(&want, "| `%s` | %s | %s | %s |\n", m.name, m.kind, labels, m.help)
 	}
 	golden.Section(t, metricsPage, metricsBegin, metricsEnd, want.String())
-}
-
-// unit returns the unit that the name implies by Prometheus' conventions.
-func (m metric) unit() string {
-	switch name := strings.TrimSuffix(m.name, "_total"); {
-	case strings.HasSuffix(name, "_timestamp_seconds"):
-		return "Unix time"
-	case strings.HasSuffix(name, "_seconds"):
-		return "seconds"
-	}
-	return "–"
 }

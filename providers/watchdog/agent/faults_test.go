@@ -230,6 +230,9 @@ func TestFaultsAreDocumented(t *testing.T) {
 	}
 	for _, f := range faults {
 		row := fmt.Sprintf("| %s | %d |", f.name, f.resets)
+		if f.resets == 0 {
+			row = "\n* " + f.name + "\n"
+		}
 		if !strings.Contains(string(page), row) {
 			t.Errorf("the documentation lacks the row %s", row)
 		}
