@@ -42,6 +42,8 @@ type watchdogCluster struct {
 	// hostsMu guards hosts against the agents' goroutines.
 	hostsMu sync.Mutex
 	hosts   []*watchdogHost
+	// interval and timeout are the flags of the agents that start next.
+	interval, timeout time.Duration
 }
 
 // watchdogLink is the state of a machine's network.
@@ -103,7 +105,7 @@ func withWatchdogs(t *testing.T, configuration string, scenario func(*watchdogCl
 
 // newWatchdogCluster adds a tested watchdog to each of the world's machines.
 func newWatchdogCluster(w *world) *watchdogCluster {
-	c := &watchdogCluster{world: w}
+	c := &watchdogCluster{world: w, interval: 5 * time.Second, timeout: watchdogTimeout}
 	for i, node := range w.nodes {
 		c.hosts = append(c.hosts, &watchdogHost{c: c, node: node, address: netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i+1)), disk: []byte(testedWatchdog)})
 	}
@@ -260,6 +262,8 @@ type agentProcess struct {
 	facts  hardware.Facts
 	inbox  chan agentDatagram
 	closed chan struct{}
+	// terminate sends SIGTERM, on which the agent disarms the watchdog.
+	terminate context.CancelFunc
 }
 
 type agentDatagram struct {
@@ -269,18 +273,21 @@ type agentDatagram struct {
 
 // startAgent runs the agent in the machine's current boot. The caller holds the cluster's lock.
 func (h *watchdogHost) startAgent() {
+	ctx, terminate := context.WithCancel(context.Background())
+	interval := h.c.interval
 	p := &agentProcess{
-		h: h, inbox: make(chan agentDatagram, 64), closed: make(chan struct{}),
-		facts: hardware.Facts{BootID: bootID(h.node, h.boot), SystemUUID: uuidOf(h.node), Timeout: watchdogTimeout, Settings: "simulated"},
+		h: h, terminate: terminate, inbox: make(chan agentDatagram, 64), closed: make(chan struct{}),
+		facts: hardware.Facts{BootID: bootID(h.node, h.boot), SystemUUID: uuidOf(h.node), Timeout: h.c.timeout, Settings: "simulated"},
 	}
 	h.agent = p
 	go func() {
-		// Run never returns: the simulation ends an agent only by killing it.
-		err := agent.Run(context.Background(), agent.Settings{
-			Node: h.node, Address: h.address, DomainLabel: corev1.LabelTopologyZone, Interval: 5 * time.Second, Machine: p, Socket: p, Log: slog.New(slog.DiscardHandler),
+		err := agent.Run(ctx, agent.Settings{
+			Node: h.node, Address: h.address, DomainLabel: corev1.LabelTopologyZone, Interval: interval, Machine: p, Socket: p, Log: slog.New(slog.DiscardHandler),
 			API: &agent.API{Server: "https://api", Transport: p, Token: func() ([]byte, error) { return nil, nil }},
 		})
-		h.c.violateFor(h.node, "the agent has exited: %v", err)
+		if ctx.Err() == nil {
+			h.c.violateFor(h.node, "the agent has exited: %v", err)
+		}
 	}()
 }
 
@@ -323,7 +330,7 @@ func (watchdogDevice) Identity() string { return "simulated" }
 func (d watchdogDevice) Close() error   { return d.Feed() }
 
 func (d watchdogDevice) Feed() error {
-	d.p.do(func() { d.p.h.firesAt = time.Now().Add(watchdogTimeout) })
+	d.p.do(func() { d.p.h.firesAt = time.Now().Add(d.p.facts.Timeout) })
 	return nil
 }
 

@@ -81,6 +81,13 @@ func (s *Server) Put(i Instance) {
 	s.instances[i.ID] = &i
 }
 
+// Delete removes an instance, as EC2 does some time after its termination.
+func (s *Server) Delete(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.instances, id)
+}
+
 // Get returns an instance's real state.
 func (s *Server) Get(id string) Instance {
 	s.mu.Lock()

@@ -35,6 +35,8 @@ type Config struct {
 	Lockout lab.Lockout
 	// DiesWithMains makes the BMC unresponsive while its first machine has no mains power.
 	DiesWithMains bool
+	// ClockOffset is how far the BMC's clock is ahead.
+	ClockOffset time.Duration
 	// Listener, if set, is used instead of a free loopback port.
 	Listener net.Listener
 }

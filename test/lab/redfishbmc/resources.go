@@ -121,7 +121,7 @@ func (c *call) system(s *system) map[string]any {
 		}},
 	}
 	if !st.LastReset.IsZero() {
-		doc["LastResetTime"] = st.LastReset.UTC().Format(time.RFC3339)
+		doc["LastResetTime"] = c.b.timestamp(st.LastReset)
 	}
 	doc["@odata.etag"] = etag(doc)
 	return doc
@@ -193,13 +193,18 @@ func (c *call) chassis() map[string]any {
 	}
 }
 
+// timestamp returns a time as the BMC's clock shows it.
+func (b *BMC) timestamp(t time.Time) string {
+	return t.Add(b.cfg.ClockOffset).UTC().Format(time.RFC3339)
+}
+
 // manager returns the BMC's Manager resource, which has its own UUID and power state.
 func (c *call) manager() map[string]any {
 	return map[string]any{
 		"@odata.id": managersPath + "/1", "@odata.type": "#Manager.v1_15_0.Manager",
 		"Id": "1", "Name": "Manager", "ManagerType": "BMC", "UUID": c.b.uuid.String(), "PowerState": "On",
-		"FirmwareVersion": "1.0.0", "DateTime": time.Now().UTC().Format(time.RFC3339),
-		"LastResetTime": c.b.startedAt().UTC().Format(time.RFC3339),
+		"FirmwareVersion": "1.0.0", "DateTime": c.b.timestamp(time.Now()),
+		"LastResetTime": c.b.timestamp(c.b.startedAt()),
 		"Status":        map[string]any{"State": "Enabled", "Health": "OK"},
 		"Links": map[string]any{
 			"ManagerForServers": refs(systemsPath, c.b.systemIDs()), "ManagerForChassis": []any{ref(chassisPath + "/1")},
