@@ -191,6 +191,7 @@ func New(s Settings) (*Controller, error) {
 	channels, _ := s.Notifier.(prefetch.Channels)
 	c.prefetch = &prefetch.Prefetcher{Cache: s.Hosts, Channels: channels, Kube: cluster, Fleet: s.Fleet, Log: retryLog}
 	c.survey = survey.New(c.prober, c.reporter)
+	c.survey.Paused = c.paused
 	c.storage = &storage.Fencer{Inspector: &storage.Inspector{Clock: now, Kube: cluster, Memory: known}, Fleet: s.Fleet, Reporter: c.reporter, Events: s.OwnerEvents, Log: retryLog,
 		Wake: enqueue, Background: c.background, StormSeenAt: func() time.Time { return c.storms.get().SeenFor("") }}
 	c.workloads = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: retryLog, Wake: enqueue, Background: c.background})
@@ -218,7 +219,7 @@ func New(s Settings) (*Controller, error) {
 var ErrNotSynced = errors.New("the caches did not sync")
 
 // Run starts the watches, and acts while it is the leader. It returns nil when ctx ends. It returns
-// an error if leadership is lost, and the process must then restart.
+// an error if leadership ends. A Controller cannot run again; see Runner.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.queue.ShutDown()
 	defer c.watchLeader(ctx)()
@@ -234,11 +235,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err := c.election.Run(ctx, c.log, c.lead); err != nil {
 		return err
 	}
-	if c.election.GaveAway() {
-		return errYielded
-	}
 	if ctx.Err() == nil {
-		return errors.New("leadership was lost, so this process takes no further action")
+		return errTermEnded
 	}
 	return nil
 }
@@ -297,6 +295,13 @@ func (c *Controller) lead(ctx context.Context) {
 	c.queue.ShutDown()
 	workers.Wait()
 	c.running.Wait()
+}
+
+// paused reports whether a request or an annotation pauses the node.
+func (c *Controller) paused(n *corev1.Node) bool {
+	var facts fencing.NodeFacts
+	c.requests.SetPause(&facts, n, c.requests.Pause(n.Name, c.fleet.Assign(n).Policy.Group))
+	return facts.Paused != ""
 }
 
 // background runs a task under the term's context instead of the reconcile's deadline. lead waits

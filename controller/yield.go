@@ -13,17 +13,18 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// errYielded ends a controller that gave up leadership on purpose.
-var errYielded = errors.New("gave up leadership in favour of another replica")
+// errTermEnded ends a controller that has yielded, or could not renew its Lease.
+var errTermEnded = errors.New("this replica is no longer the leader")
 
 const (
-	// yieldDelay is how long a controller that yielded waits before campaigning again.
+	// yieldDelay is how long a former leader waits before campaigning again.
 	yieldDelay = 10 * time.Second
-	// keepLeadFor is how long it then remains the leader if no other replica took over.
+	// keepLeadFor is how long one that yielded then remains the leader if no other replica took over.
 	keepLeadFor = 5 * time.Minute
 )
 
-// Runner runs a Controller, and replaces it with a fresh one whenever it yields leadership.
+// Runner runs a Controller, and replaces it with a fresh one whenever its term ends, so that nothing that it knew as the
+// leader reaches the next term. The notifier stays, because its copies of the Secrets are needed to report an outage (S14).
 type Runner struct {
 	settings Settings
 	current  atomic.Pointer[Controller]
@@ -46,16 +47,21 @@ func (r *Runner) newController(keepLeadUntil time.Time) error {
 	return nil
 }
 
-// Run is like Controller.Run, but continues as a standby after yielding leadership.
+// Run is like Controller.Run, but continues as a standby after its term.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
-		err := r.current.Load().Run(ctx)
-		if !errors.Is(err, errYielded) || ctx.Err() != nil {
+		c := r.current.Load()
+		err := c.Run(ctx)
+		if !errors.Is(err, errTermEnded) {
 			return err
 		}
-		r.settings.Log.Warn("another replica can now become the leader", zap.Error(err))
+		r.settings.Log.Warn("continuing as a standby; another replica can now become the leader")
 		r.settings.Election.After = yieldDelay
-		if err := r.newController(r.current.Load().clock.Now().Add(yieldDelay + keepLeadFor)); err != nil {
+		var keepLeadUntil time.Time
+		if c.election.GaveAway() {
+			keepLeadUntil = c.clock.Now().Add(yieldDelay + keepLeadFor)
+		}
+		if err := r.newController(keepLeadUntil); err != nil {
 			return err
 		}
 	}

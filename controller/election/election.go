@@ -1,6 +1,5 @@
 // Package election elects the one controller that may act, and tracks how long its lease is certain
-// to last (S8). A leader that loses the lease exits and is restarted. A leader whose own node is
-// unresponsive yields.
+// to last (S8). An Election serves one term. A leader whose own node is unresponsive yields.
 //
 // This package is part of nodefence's implementation, and is not meant for other programs.
 package election
@@ -92,7 +91,9 @@ type Election struct {
 	writing, freed bool
 	yielded        atomic.Bool
 	// deposed is set for good once another process was seen to hold the lease during our term.
-	deposed  atomic.Bool
+	deposed atomic.Bool
+	// expired is set for good once the term has ended because the lease could not be renewed.
+	expired  atomic.Bool
 	renewals renewals
 }
 
@@ -140,7 +141,7 @@ var errDeposed = errors.New("this process is no longer the leader")
 // Confirm reads the leader's lease from the API server, and returns nil if this process holds it. Unlike Remaining, it does
 // not depend on the local clock. If another process holds the lease, the term ends.
 func (e *Election) Confirm(ctx context.Context) error {
-	if e.deposed.Load() {
+	if e.deposed.Load() || e.expired.Load() {
 		return errDeposed
 	}
 	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), kube.StoreDeadline)
@@ -250,7 +251,8 @@ func (e *Election) Yield() {
 func (e *Election) GaveAway() bool { return e.yielded.Load() }
 
 // Run campaigns until ctx ends or leadership is lost or yielded. It calls lead with a context that
-// ends with the term.
+// ends with the term. It returns an error if the process must exit, because it was deposed without noticing the loss of
+// its lease, or because its work has not stopped (S8).
 func (e *Election) Run(ctx context.Context, log *zap.Logger, lead func(context.Context)) error {
 	select {
 	case <-ctx.Done():
@@ -265,8 +267,8 @@ func (e *Election) Run(ctx context.Context, log *zap.Logger, lead func(context.C
 }
 
 // runOnce runs one campaign. If restartCampaign cancels it, led is false.
-func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(context.Context)) (led bool, err error) {
-	ctx, cancel := context.WithCancel(kube.Urgently(ctx))
+func (e *Election) runOnce(process context.Context, log *zap.Logger, lead func(context.Context)) (led bool, err error) {
+	ctx, cancel := context.WithCancel(kube.Urgently(process))
 	defer cancel()
 	e.mu.Lock()
 	e.campaign = cancel
@@ -285,8 +287,11 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 				cancel()
 			},
 			// client-go also calls this if the campaign never succeeded.
-			OnStoppedLeading: func() { led = e.renewed.Swap(nil) != nil },
-			OnNewLeader:      func(identity string) { log.Info("leader", zap.String("identity", identity)) },
+			OnStoppedLeading: func() {
+				e.expired.Store(e.renewed.Load() != nil && ctx.Err() == nil)
+				led = e.renewed.Swap(nil) != nil
+			},
+			OnNewLeader: func(identity string) { log.Info("leader", zap.String("identity", identity)) },
 		},
 	})
 	if err != nil {
@@ -302,8 +307,15 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 	case <-time.After(e.Settings.RetryPeriod):
 		// A driver whose library takes no context may still be acting (S8).
 		log.Warn("an action is still in progress, so the leader's lease is kept; other replicas must wait until it expires")
+		err = errors.New("leadership was lost during an action that cannot be cancelled")
 	}
-	return true, nil
+	if e.deposed.Load() {
+		err = errors.New("leadership was lost to another process")
+	}
+	if process.Err() != nil || e.GaveAway() {
+		return true, nil
+	}
+	return true, err
 }
 
 // release frees the lease. All actions must have ended.

@@ -28,6 +28,7 @@ type surveyMetrics struct {
 type surveyedMachine struct {
 	group, domain string
 	readiness     fencing.Readiness
+	uncovered     bool
 }
 
 func newSurveyMetrics() *surveyMetrics {
@@ -38,7 +39,7 @@ func newSurveyMetrics() *surveyMetrics {
 		last:        map[string]surveyedMachine{},
 		fenceable:   desc("fenceable_machines", "Healthy nodes that nodefence could fence if they failed now, by group and failure domain."),
 		unfenceable: desc("unfenceable_machines", "Healthy nodes that nodefence could not fence if they failed now, by group, failure domain and reason.", "reason"),
-		warns:       desc("machine_warnings", "Healthy nodes that nodefence can fence now but soon will not be able to, by group, failure domain and reason.", "reason"),
+		warns:       desc("machine_warnings", "Healthy nodes that nodefence can fence now but may not be able to later, by group, failure domain and reason.", "reason"),
 	}
 }
 
@@ -46,7 +47,17 @@ func newSurveyMetrics() *surveyMetrics {
 func (m *surveyMetrics) Set(node, group, domain string, readiness fencing.Readiness) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.last[node] = surveyedMachine{group, domain, readiness}
+	m.last[node] = surveyedMachine{group, domain, readiness, m.last[node].uncovered}
+}
+
+// SetUncovered records whether a node that has a result can be fenced, but not with its fallback watchdog.
+func (m *surveyMetrics) SetUncovered(node string, uncovered bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s, known := m.last[node]; known {
+		s.uncovered = uncovered
+		m.last[node] = s
+	}
 }
 
 // Forget removes a node that is no longer checked.
@@ -96,6 +107,9 @@ func (m *surveyMetrics) Collect(metrics chan<- prometheus.Metric) {
 		}
 		if s.readiness.Warning {
 			warns[f]++
+		}
+		if s.uncovered {
+			warns[finding{at, string(fencing.ReasonNotCovered)}]++
 		}
 	}
 	m.mu.Unlock()

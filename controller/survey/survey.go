@@ -34,8 +34,6 @@ const (
 	// maxConcurrent bounds the checks, not counting slow ones. It is low so that they do not delay
 	// cases.
 	maxConcurrent = 4
-	// surveyAlertEvery is how often an alert about a machine is repeated.
-	surveyAlertEvery = 24 * time.Hour
 	// surveyTick batches the checks that are due, which costs less than waking for each.
 	surveyTick = 5 * time.Second
 	// disabledRecheckEvery is how often to see whether a node's check is still disabled.
@@ -45,6 +43,9 @@ const (
 // Survey schedules the periodic checks, reports their results and stores them in FencingMachines.
 // It changes no node or machine.
 type Survey struct {
+	// Paused, if set, reports whether a node is paused. No alert is then raised about its machine.
+	Paused func(*corev1.Node) bool
+
 	prober   *machines.Prober
 	reporter *people.Reporter
 	storage  *storage.Inspector
@@ -63,12 +64,8 @@ type surveyed struct {
 	due      time.Time
 	inFlight bool
 	// repeat requests another check right after the one in flight.
-	repeat   bool
-	result   fencing.Readiness
-	failures int // consecutive
-	// alerted is when the open alert was last sent, and alertedFor is its reason.
-	alerted    time.Time
-	alertedFor fencing.Reason
+	repeat bool
+	alertState
 	// claimedSince is when the checks began to find another controller's claim, or zero.
 	claimedSince time.Time
 	// settings is a hash of the settings on which the check depends, and accounts are its sources of credentials.
@@ -84,6 +81,8 @@ type findings struct {
 	result     fencing.Readiness
 	storage    *v1alpha1.MachineStorage
 	kubelet    *v1alpha1.MachineKubelet
+	// uncovered is set if the watchdog does not cover the machine.
+	uncovered bool
 }
 
 // finding is one provider's part of it.
@@ -152,12 +151,13 @@ func (s *Survey) dueNodes() []*corev1.Node {
 	s.enrol(now)
 	var due []*corev1.Node
 	for name, k := range s.nodes {
-		if k.inFlight || k.due.After(now) && !s.recovered(name, k) {
+		if k.inFlight || k.due.After(now) && !s.recovered(name, k) && !s.resumed(name, k) {
 			continue
 		}
 		if n := s.reporting(name); n != nil {
 			k.inFlight = true
 			k.failed = nil
+			k.withheld = false
 			due = append(due, n)
 		}
 	}
@@ -171,6 +171,7 @@ func (s *Survey) enrol(now time.Time) {
 	names := slices.Sorted(maps.Keys(s.changed))
 	if s.changed == nil {
 		names = s.prober.Kube.Nodes.GetStore().ListKeys()
+		defer s.inheritAlerts()
 	}
 	s.changed = map[string]bool{}
 	var soon []string
@@ -185,7 +186,7 @@ func (s *Survey) enrol(now time.Time) {
 			continue
 		}
 		if !enrolled {
-			k = &surveyed{due: now.Add(spread(name, now, period(s.prober.Fleet.Assign(n).Policy)))}
+			k = &surveyed{due: now.Add(spread(name, now, period(s.prober.Fleet.Assign(n).Policy))), alertState: s.resumeAlert(n, now)}
 			s.nodes[name] = k
 			s.resumeMetrics(n)
 		}
@@ -256,12 +257,12 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 	var ofStorage, ofPort fencing.Readiness
 	found.kubelet, ofPort = s.prober.Ports.Survey(ctx, n, &a.Policy)
 	found.storage, ofStorage = s.storage.Survey(ctx, n, a.Policy)
-	found.result = found.result.Worse(s.staleClaim(n, a.Policy)).Worse(ofStorage).Worse(ofPort)
+	found.result = worstOf(found.result, s.staleClaim(n, a.Policy), ofStorage, ofPort)
 	if s.unrecordable(ctx, n.Name, found.result) {
 		s.postpone(n.Name, recheckAfter)
 		return status, false
 	}
-	if !s.record(n, a.Policy, found.result, failedPaths(a, found)) {
+	if !s.record(n, a.Policy, found, failedPaths(a, found)) {
 		return status, false
 	}
 	known, _ := s.prober.Memory.Machines.Get(n.Name)
@@ -313,6 +314,7 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 		}
 		found.result = fencing.JudgeNodeReadiness(a.Policy, w.Source, found.reading, found.access, kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node))
 		f.byProvider[w.Provider] = found
+		f.uncovered = f.uncovered || found.result.Reason == fencing.ReasonNotCovered
 	}
 	f.result = f.worst(a)
 	return f, true
@@ -445,52 +447,4 @@ func spread(node string, now time.Time, span time.Duration) time.Duration {
 	h := fnv.New64a()
 	fmt.Fprint(h, node, now.UnixNano())
 	return time.Duration(h.Sum64() % uint64(span+1)) //nolint:gosec // spans are not negative
-}
-
-// record saves a result, and reports a failure from its second occurrence on. It returns false if
-// the result should not be stored: for a first failure, or a node that is no longer enrolled.
-func (s *Survey) record(n *corev1.Node, p fencing.Policy, result fencing.Readiness, failed []string) (store bool) {
-	s.mu.Lock()
-	k := s.nodes[n.Name]
-	if k == nil {
-		s.mu.Unlock()
-		return false
-	}
-	now := s.prober.Clock.Now()
-	before := k.result
-	k.result = result
-	wait := s.interval(n.Name, now, p)
-	report := false
-	if result.Reason == "" {
-		k.failures = 0
-		report = !k.alerted.IsZero()
-		k.alerted = time.Time{}
-	} else {
-		if result.Reason == fencing.ReasonOffWhileReady && before.Reason != result.Reason {
-			k.failures = 0 // The machine may just have lost power, so an unrelated failure confirms nothing.
-		}
-		k.failures++
-		if k.failures == 1 {
-			wait = min(machines.SurveyAgain, wait)
-		}
-		changed := !k.alerted.IsZero() && k.alertedFor != result.Reason
-		if k.failures > 1 && (k.alerted.IsZero() || changed || now.Sub(k.alerted) >= surveyAlertEvery) {
-			report = true
-			k.alerted, k.alertedFor = now, result.Reason
-		}
-	}
-	k.reschedule(now, wait)
-	store = k.failures != 1
-	if store { // A first failure is retried anyway.
-		k.failed = failed
-	}
-	s.mu.Unlock()
-	s.prober.Metrics.Survey.Set(n.Name, p.Group, s.prober.Memory.Nodes.Domain(n.Name), result)
-	if report {
-		s.reporter.Notifier.Tell(message.OfMachine(n.Name, p.Group, result, now))
-		s.reporter.Machine(n, result)
-	} else if result.Reason == "" && s.prober.Memory.Machines.Doubted(n.Name) {
-		s.reporter.Notifier.Tell(message.OfMachine(n.Name, p.Group, result, now)) // Resolve the previous leader's alert.
-	}
-	return store
 }

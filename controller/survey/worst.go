@@ -12,8 +12,8 @@ func (f findings) worst(a fleet.Assignment) (result fencing.Readiness) {
 	var ofHosts fencing.Readiness
 	for _, w := range a.Ways {
 		found := f.byProvider[w.Provider]
-		if !f.replaced(a, w) {
-			result = result.Worse(found.result)
+		if !f.replaced(a, w) && !f.spare(a, w) {
+			result = worstOf(result, found.result)
 		}
 		ofHosts = ofHosts.Worse(a.JudgeHostLoss(w, found.access))
 	}
@@ -24,6 +24,25 @@ func (f findings) worst(a fleet.Assignment) (result fencing.Readiness) {
 		return ofHosts.Worse(result)
 	}
 	return result.Worse(ofHosts)
+}
+
+// worstOf returns the first of the most serious results. An unavailable provider is reported late, so it must not hide
+// another reason why the node cannot be fenced.
+func worstOf(results ...fencing.Readiness) (worst fencing.Readiness) {
+	for _, r := range results {
+		if unavailable(worst.Reason) && !unavailable(r.Reason) && !r.Ready() {
+			worst = r
+		}
+		worst = worst.Worse(r)
+	}
+	return worst
+}
+
+// spare reports whether the path is a watchdog that does not cover the machine, but only backs up a path that reads its power
+// state. That path's result then says whether the node can be fenced.
+func (f findings) spare(a fleet.Assignment, w fleet.Way) bool {
+	readsPower := func(other fleet.Way) bool { return !other.Watchdog && !other.Supply }
+	return f.byProvider[w.Provider].result.Reason == fencing.ReasonNotCovered && slices.ContainsFunc(a.Ways, readsPower)
 }
 
 // replaced reports whether the path has failed because a host of its cluster is offline, while another host can do its work.

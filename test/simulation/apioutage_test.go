@@ -129,7 +129,7 @@ func TestDeadLeaseWatchIsNoStorm(t *testing.T) {
 	})
 }
 
-// The leader exits, and the standby takes over before its own watch has recovered.
+// The leader dies in an outage, and the standby takes over before its own watch has recovered.
 func TestControlPlaneOutageIsNoStorm(t *testing.T) {
 	withShippedSettings(t, "Fence", func(w *world) {
 		leader, standby := w.startLeaderAndStandby()
@@ -137,6 +137,7 @@ func TestControlPlaneOutageIsNoStorm(t *testing.T) {
 		leader.failServer(serverFaults["power loss, both connections"], 90*time.Second)
 		standby.failServer(serverFaults["power loss, both connections"], 90*time.Second)
 		w.api.DelayNamespace(corev1.NamespaceNodeLease, time.Now().Add(140*time.Second))
+		w.scheduleIn(30*time.Second, leader.kill)
 		w.await(135*time.Second, "taken over", func() bool { return w.holder() == standby.name })
 		w.run(3 * time.Minute)
 		w.expectNoStormAlert()

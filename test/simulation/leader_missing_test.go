@@ -16,6 +16,14 @@ func (w *world) failAPICalls(matches func(call) bool) {
 	})
 }
 
+func (p *process) leads() bool { return p.metric("nodefence_leading") == 1 }
+
+// awaitEndOfTerm waits until a leader that cannot renew its Lease has stopped its work, which must precede the Lease's expiry (S8).
+func (w *world) awaitEndOfTerm(leader *process) {
+	w.t.Helper()
+	w.await(w.election.RenewDeadline+w.election.RetryPeriod+time.Second, "the end of the term", func() bool { return !leader.leads() })
+}
+
 func (w *world) warnsOfNoLeader() bool {
 	active, _ := w.receiver.alerts("reason:NoLeader severity:warning")
 	return active > 0
@@ -41,13 +49,16 @@ func TestMissingLeaderIsReported(t *testing.T) {
 	for name, c := range map[string]struct {
 		fails   func(call) bool
 		standby bool
+		// restarts is set if the former leader's process is replaced during the outage.
+		restarts bool
 		// wantHook is set if a replica has the webhook's Secret.
 		wantHook bool
 	}{
-		"no API server":                     {all, true, true},
-		"no API server, and no standby":     {all, false, false},
-		"etcd is read-only":                 {call.writes, true, true},
-		"etcd is read-only, and no standby": {call.writes, false, true},
+		"no API server":                               {all, true, false, true},
+		"no API server, and no standby":               {all, false, false, true},
+		"no API server, and only a restarted replica": {all, false, true, false},
+		"etcd is read-only":                           {call.writes, true, false, true},
+		"etcd is read-only, and no standby":           {call.writes, false, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withShippedSettings(t, "Confirm", func(w *world) {
@@ -56,8 +67,11 @@ func TestMissingLeaderIsReported(t *testing.T) {
 					standby.kill()
 				}
 				w.failAPICalls(c.fails)
-				w.await(leaseDuration, "the leader's exit", leader.ended)
-				w.start()
+				w.awaitEndOfTerm(leader)
+				if c.restarts {
+					leader.kill()
+					w.start()
+				}
 				w.expectNoLeaderWarning(func() {
 					if got := strings.Contains(w.receiver.allBodies(), `"kind":"Controller"`); got != c.wantHook {
 						w.t.Errorf("the webhook was notified: %t, want %t", got, c.wantHook)
@@ -100,7 +114,8 @@ func TestSlowElectionAfterAnAPIRestartIsNotReported(t *testing.T) {
 	withShippedSettings(t, "Confirm", func(w *world) {
 		leader := w.startSettled()
 		w.failAPICalls(func(call) bool { return true })
-		w.await(leaseDuration, "the leader's exit", leader.ended)
+		w.awaitEndOfTerm(leader)
+		leader.kill()
 		next := w.start()
 		w.run(65 * time.Second)
 		w.intercept(nil)

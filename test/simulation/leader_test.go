@@ -68,7 +68,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 	}
 }
 
-// A leader that cannot renew its Lease exits. The next leader completes its case.
+// A leader that cannot renew its Lease stops writing, and continues as a standby. The next leader completes its case.
 func TestLeadershipIsLost(t *testing.T) {
 	inWorld(t, func(w *world) {
 		first := w.start()
@@ -81,19 +81,17 @@ func TestLeadershipIsLost(t *testing.T) {
 			}
 			return nil
 		})
-		w.await(time.Minute, "ended", first.ended)
-		if first.err == nil {
-			t.Error("got no error from the process that lost its leadership, want one")
-		}
-		w.mu.Lock()
-		callsAtEnd := len(w.calls)
-		w.mu.Unlock()
+		w.awaitEndOfTerm(first)
+		before := len(w.callsOf(first))
 		w.run(time.Minute)
-		w.mu.Lock()
-		if n := len(w.calls); n != callsAtEnd {
-			t.Errorf("got %d calls after the exit, want none: %v", n-callsAtEnd, w.calls[callsAtEnd:])
+		for _, c := range w.callsOf(first)[before:] {
+			if c.writes() && !c.election() {
+				t.Errorf("got the call %s after the term, want no write", c)
+			}
 		}
-		w.mu.Unlock()
+		if first.ended() || first.metric("nodefence_cases") != 0 {
+			t.Errorf("got ended %t and %v cases in the metrics, want a running standby without cases", first.ended(), first.metric("nodefence_cases"))
+		}
 		w.start()
 		w.await(2*time.Minute, "tainted by the next leader", func() bool { return w.tainted("node-1") })
 		if w.taints != 1 || len(w.cases()) != 1 {
@@ -168,8 +166,8 @@ func TestLeaderLosesItsLeaseConnection(t *testing.T) {
 		})
 		w.crash("node-1")
 		w.await(2*time.Minute+30*time.Second, "tainted", func() bool { return w.tainted("node-1") })
-		if w.holder() != second.name || !first.ended() {
-			t.Errorf("got the leader %s, want the second replica and the first ended", w.holder())
+		if w.holder() != second.name || first.leads() {
+			t.Errorf("got the leader %s, want only the second replica", w.holder())
 		}
 		if events := w.stormEvents(fencing.ReasonStorm); len(events) > 0 {
 			t.Errorf("got the alert %s, want no storm", events[0].message)

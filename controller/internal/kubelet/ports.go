@@ -214,7 +214,7 @@ func (p *Ports) Usable(n *corev1.Node) (netip.AddrPort, error) {
 	return addressOf(n, nodes)
 }
 
-// Survey makes the periodic check of a healthy node's port. It warns if silence would mean nothing there.
+// Survey makes the periodic check of a healthy node's port. In Fence mode, it warns if silence would mean nothing there.
 func (p *Ports) Survey(ctx context.Context, n *corev1.Node, policy *fencing.Policy) (*v1alpha1.MachineKubelet, fencing.Readiness) {
 	if !policy.PowerOffWhenSilent {
 		return nil, fencing.Readiness{}
@@ -223,6 +223,9 @@ func (p *Ports) Survey(ctx context.Context, n *corev1.Node, policy *fencing.Poli
 	address, err := p.Usable(n)
 	if err == nil {
 		err = p.connect(ctx, address)
+	}
+	if err != nil && policy.Mode != fencing.Fence {
+		return result, fencing.Readiness{}
 	}
 	if err != nil {
 		return result, fencing.Readiness{Reason: fencing.ReasonSetting, Warning: true, Message: "powerOff.whenSilent has no effect on this node, so a hang gets the usual waits: " +

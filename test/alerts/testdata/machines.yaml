@@ -36,6 +36,22 @@ tests:
         description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
 
+- name: a fallback watchdog does not cover a machine, and the leader changes
+  interval: 5m
+  input_series:
+  - {series: 'nodefence_machine_warnings{group="workers",domain="",reason="NotCovered",pod="a"}', values: '1x100 stale'}
+  - {series: 'nodefence_machine_warnings{group="workers",domain="",reason="NotCovered",pod="b"}', values: '_x102 1x200'}
+  alert_rule_test:
+  - {eval_time: 23h, alertname: NodefenceWatchdogNotCovering, exp_alerts: []}
+  - eval_time: 24h5m
+    alertname: NodefenceWatchdogNotCovering
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: "Some machines have had no fallback watchdog for a day"
+        description: "nodefence can fence these nodes only while their BMCs respond. For the cause, run: nodefence watchdog status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencewatchdognotcovering
+
 - name: one provider's account is locked, and the other provider has one unreachable machine
   interval: 1m
   input_series:

@@ -50,7 +50,7 @@ and the others stand by. The controller reloads the configuration file when it c
 new configuration is not valid, the previous configuration stays in effect. In a pod, the
 controller waits for the API server if that is unavailable at startup.
 
-Exit status: 0 if it was stopped by a signal; 1 if it could not start or lost leadership.`,
+Exit status: 0 if it was stopped by a signal; 1 if it could not start or was deposed as the leader.`,
 		Example: `  # Run outside the cluster, with readable logs
   nodefence controller --config nodefence.yaml --context staging --log-format console`,
 		Args: cli.NoArgs,

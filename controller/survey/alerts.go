@@ -1,0 +1,173 @@
+package survey
+
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/nodefence/nodefence/controller/machines"
+	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+const (
+	// remindEvery is how often an alert about a machine is repeated.
+	remindEvery = 24 * time.Hour
+	// unavailableFor is how long a provider must be unavailable before that is reported. It outlasts a BMC's firmware update.
+	unavailableFor = 12 * time.Minute
+)
+
+// unavailable reports whether a provider has not responded, or has responded only that it cannot serve requests now.
+func unavailable(r fencing.Reason) bool {
+	return r == fencing.ReasonUnreachable || r == fencing.ReasonBusy
+}
+
+// alertState decides when the results of one machine's checks are reported.
+type alertState struct {
+	// last is the reason of the last result, and failures counts the consecutive results that confirm a problem.
+	last     fencing.Reason
+	failures int
+	// unavailableSince is when the provider became unavailable. One other failure does not reset it.
+	unavailableSince time.Time
+	// alerted is when this leader last sent the open alert, and alertedFor is its reason.
+	alerted    time.Time
+	alertedFor fencing.Reason
+	// inherited is set while an earlier leader's alert may be open. announced is set if that is certain.
+	inherited, announced bool
+	// withheld is set if only a pause has kept the last result from being reported.
+	withheld bool
+}
+
+// open reports whether an alert about the machine is known to be open.
+func (a *alertState) open() bool { return !a.alerted.IsZero() || a.announced }
+
+// count adds a result. It returns true if the problem is not confirmed yet, so that the check must soon be repeated.
+func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed bool) {
+	// The machine may just have lost power, or its BMC may be starting, so the earlier failures confirm nothing.
+	mayBeOff := result.Reason == fencing.ReasonOffWhileReady && a.last != result.Reason
+	mayBeStarting := unavailable(a.last) && !unavailable(result.Reason) && !result.Ready()
+	if mayBeOff || mayBeStarting {
+		a.failures = 0
+	}
+	a.last = result.Reason
+	a.failures++
+	if result.Reason == "" {
+		a.failures = 0
+	}
+	if unavailable(result.Reason) {
+		if a.unavailableSince.IsZero() {
+			a.unavailableSince = now
+		}
+		return a.failures == 1 || now.Sub(a.unavailableSince) < unavailableFor
+	}
+	if result.Ready() || a.failures > 1 {
+		a.unavailableSince = time.Time{}
+	}
+	return a.failures == 1
+}
+
+// raise reports whether a confirmed problem must be sent now, because it is new or its reminder is due.
+func (a *alertState) raise(reason fencing.Reason, paused bool, now time.Time) bool {
+	due := a.alerted.IsZero() || a.alertedFor != reason || now.Sub(a.alerted) >= remindEvery
+	a.withheld = due && paused
+	if !due || paused {
+		return false
+	}
+	a.alerted = now
+	a.alertedFor = reason
+	return true
+}
+
+// resumeAlert continues from the stored result, so that a change of leader does not restart the wait for a provider.
+func (s *Survey) resumeAlert(n *corev1.Node, now time.Time) (a alertState) {
+	known, _ := s.prober.Memory.Machines.Get(n.Name)
+	c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
+	if c != nil && known.NodeUID == string(n.UID) && unavailable(fencing.Reason(c.Reason)) {
+		a.unavailableSince = now.Add(-max(0, now.Sub(c.LastTransitionTime.Time)))
+	}
+	return a
+}
+
+// inheritAlerts takes over the previous leader's alerts, and resolves those of nodes that are not checked. The caller holds mu.
+func (s *Survey) inheritAlerts() {
+	for name, k := range s.nodes {
+		k.inherited = s.prober.Memory.Machines.Doubted(name)
+	}
+	for _, name := range s.reporter.WarnedMachines() {
+		k := s.nodes[name]
+		if k == nil {
+			s.forget(name)
+			continue
+		}
+		k.inherited = true
+		k.announced = true
+	}
+}
+
+// record saves a result, and reports a problem once it is confirmed. It returns false if the result should not be stored:
+// for a first failure, or a node that is no longer enrolled.
+func (s *Survey) record(n *corev1.Node, p fencing.Policy, found findings, failed []string) (store bool) {
+	result := found.result
+	paused := s.paused(n)
+	s.mu.Lock()
+	k := s.nodes[n.Name]
+	if k == nil {
+		s.mu.Unlock()
+		return false
+	}
+	now := s.prober.Clock.Now()
+	before := k.alertState
+	unconfirmed := k.count(result, now)
+	wait := s.interval(n.Name, now, p)
+	report := false
+	switch {
+	case result.Reason == "":
+		report = !k.alerted.IsZero()
+		k.alertState = alertState{}
+	case unconfirmed:
+		wait = min(machines.SurveyAgain, wait)
+	default:
+		report = k.raise(result.Reason, paused, now)
+	}
+	k.reschedule(now, wait)
+	store = k.failures != 1
+	if store { // A first failure is retried anyway.
+		k.failed = failed
+	}
+	s.mu.Unlock()
+
+	if paused && result.Reason != "" && !before.open() {
+		s.prober.Metrics.Survey.Forget(n.Name) // The Prometheus rules would page otherwise.
+	} else {
+		s.setMetrics(n.Name, p.Group, result, found.uncovered)
+	}
+	notice := message.OfMachine(n.Name, p.Group, result, now)
+	if report {
+		s.reporter.Notifier.Tell(notice)
+		s.reporter.Machine(n, result)
+	} else if notice.Over && before.inherited {
+		notice.Quiet = !before.announced
+		s.reporter.Notifier.Tell(notice)
+	}
+	return store
+}
+
+// paused reports whether operators have announced maintenance of the node.
+func (s *Survey) paused(n *corev1.Node) bool { return s.Paused != nil && s.Paused(n) }
+
+// resumed reports whether a pause that withheld an alert has ended. The caller holds mu.
+func (s *Survey) resumed(name string, k *surveyed) bool {
+	if !k.withheld {
+		return false
+	}
+	n, there := s.prober.Kube.Node(name)
+	return there && !s.paused(n)
+}
+
+// setMetrics counts a result. uncovered is set if the watchdog does not cover the machine.
+func (s *Survey) setMetrics(node, group string, result fencing.Readiness, uncovered bool) {
+	s.prober.Metrics.Survey.Set(node, group, s.prober.Memory.Nodes.Domain(node), result)
+	s.prober.Metrics.Survey.SetUncovered(node, uncovered && result.Ready())
+}

@@ -1,0 +1,248 @@
+package simulation
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const machineAlert = "MachineNotFenceable"
+
+func (w *world) warnsOfAMachine() bool {
+	active, _ := w.receiver.alerts(machineAlert)
+	return active > 0
+}
+
+func (w *world) expectNothingSent() {
+	w.t.Helper()
+	if got := w.receiver.allBodies(); got != "" {
+		w.t.Errorf("got the notifications %s, want none", got)
+	}
+}
+
+func (w *world) failReadings(node string, kind fencing.FailureKind) {
+	w.machine(node).set(func(m *machine) { m.failure = fencing.Failure{Kind: kind} })
+}
+
+// replaceLeader kills the leader, and waits until a new process has taken over.
+func (w *world) replaceLeader(leader *process) *process {
+	leader.kill()
+	next := w.start()
+	w.await(time.Minute, "a new leader", next.leads)
+	return next
+}
+
+func TestFirmwareUpdateOfABMCIsNotReported(t *testing.T) {
+	t.Parallel()
+	for name, kind := range map[string]fencing.FailureKind{"no route": fencing.Unreachable, "timeout": fencing.TimedOut, "503": fencing.Busy} {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Confirm", func(w *world) {
+				leader := w.startSettled()
+				for update := range 3 { // The waits must not add up.
+					w.run(4 * time.Minute)
+					w.failReadings("node-1", kind)
+					w.run(5 * time.Minute)
+					if update == 1 {
+						leader = w.replaceLeader(leader)
+					}
+					w.run(5 * time.Minute)
+					w.failReadings("node-1", fencing.Malformed) // The BMC is starting.
+					w.run(20 * time.Second)
+					w.failReadings("node-1", fencing.NoFailure)
+				}
+				w.run(20 * time.Minute)
+				w.expectNothingSent()
+			})
+		})
+	}
+}
+
+func TestDeadBMCIsReportedDespiteChangesOfLeader(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Confirm", func(w *world) {
+		leader := w.startSettled()
+		w.run(time.Minute)
+		w.setReachable("node-1", false)
+		for range 4 {
+			w.run(4 * time.Minute)
+			leader = w.replaceLeader(leader)
+		}
+		w.await(2*time.Minute, "an alert", w.warnsOfAMachine)
+		w.run(time.Minute)
+
+		leader = w.replaceLeader(leader)
+		for range 10 {
+			w.run(time.Minute)
+			w.expectAlerts(machineAlert, 1)
+		}
+		leader.kill()
+		w.setReachable("node-1", true)
+		w.start()
+		w.await(2*time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
+	})
+}
+
+// The next leader does not check the machine of an unresponsive node, so it must not keep that alert open.
+func TestInheritedAlertEndsIfItsNodeHasFailed(t *testing.T) {
+	t.Parallel()
+	withInitSettings(t, "Confirm", 3, func(w *world) {
+		w.failReadings("node-1", fencing.Untrusted)
+		w.await(3*time.Minute, "an alert", w.warnsOfAMachine)
+		w.run(time.Minute)
+		w.processes[0].kill()
+		w.crash("node-1")
+		w.run(time.Minute)
+		w.start()
+		w.await(time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
+	})
+}
+
+func TestOtherProblemsDoNotWaitForAnUnreachableBMC(t *testing.T) {
+	t.Parallel()
+	withInitSettings(t, "Confirm", 3, func(w *world) {
+		w.setReachable("node-1", false)
+		w.run(3 * time.Minute)
+		w.failReadings("node-1", fencing.Untrusted)
+		w.await(150*time.Second, "an alert", w.warnsOfAMachine)
+	})
+}
+
+func TestPauseWithholdsAlertsAboutAMachine(t *testing.T) {
+	t.Parallel()
+	const lasts = 40 * time.Minute
+	request := func(spec v1alpha1.FencingRequestSpec) func(*world) {
+		return func(w *world) {
+			spec.Action, spec.Until = v1alpha1.Pause, &metav1.Time{Time: time.Now().Add(lasts)}
+			w.createRequest(spec)
+		}
+	}
+	annotate := func(w *world) {
+		w.changeNode("node-1", func(n *corev1.Node) {
+			n.Annotations[kube.PausedAnnotation] = "new firmware"
+			n.Annotations[kube.PausedUntilAnnotation] = time.Now().Add(lasts).Format(time.RFC3339)
+		})
+	}
+	for name, c := range map[string]struct {
+		pause    func(*world)
+		failure  fencing.FailureKind
+		repaired bool
+	}{
+		"the node, and its BMC returns":   {request(v1alpha1.FencingRequestSpec{NodeName: "node-1"}), fencing.Unreachable, true},
+		"every node, and the BMC is dead": {request(v1alpha1.FencingRequestSpec{}), fencing.Unreachable, false},
+		"annotated, with a new password":  {annotate, fencing.Unauthorized, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Confirm", func(w *world) {
+				leader := w.startSettled()
+				ends := time.Now().Add(lasts)
+				c.pause(w)
+				w.failReadings("node-1", c.failure)
+				w.run(20 * time.Minute)
+				leader = w.replaceLeader(leader)
+				w.run(5 * time.Minute)
+				if got, counted := w.fenceable("node-1"), leader.metric("nodefence_unfenceable_machines"); !strings.HasPrefix(got, "False") || counted != 0 {
+					w.t.Errorf("got Fenceable %q and %v unfenceable machines, want False, and nothing for Prometheus to alert on", got, counted)
+				}
+				if c.repaired {
+					w.failReadings("node-1", fencing.NoFailure)
+					ends = ends.Add(10 * time.Minute)
+				}
+				w.run(time.Until(ends) - time.Second)
+				w.expectNothingSent()
+				if !c.repaired {
+					w.await(time.Minute, "an alert after the pause", w.warnsOfAMachine)
+				}
+			})
+		})
+	}
+}
+
+func TestPauseLeavesAMachinesAlertOpenUntilItIsRepaired(t *testing.T) {
+	t.Parallel()
+	withInitSettings(t, "Confirm", 3, func(w *world) {
+		w.failReadings("node-1", fencing.Untrusted)
+		w.await(3*time.Minute, "an alert", w.warnsOfAMachine)
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-1", Until: &metav1.Time{Time: time.Now().Add(time.Hour)}})
+		w.run(time.Minute)
+		w.replaceLeader(w.processes[0])
+		w.run(10 * time.Minute)
+		w.expectAlerts(machineAlert, 1)
+		w.failReadings("node-1", fencing.NoFailure)
+		w.await(2*time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
+	})
+}
+
+func TestFilteredKubeletPortIsReportedOnlyInFenceMode(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[string]bool{"Observe": false, "Confirm": false, "Fence": true} {
+		withConfig(t, strings.Replace(surveying("1m"), "mode: Confirm", "mode: "+mode, 1)+"  powerOff: {whenSilent: true}\n"+channels, func(w *world) {
+			w.receiver = newReceiver()
+			w.publishKubeletPorts()
+			w.setPort(errDropped, w.nodes...)
+			w.start()
+			if got := w.until(5*time.Minute, w.warnsOfAMachine); got != want {
+				w.t.Errorf("mode %s: got an alert: %t, want %t", mode, got, want)
+			}
+		})
+	}
+}
+
+// bootUntestedKernel restarts node-1 with settings other than those with which its watchdog was tested.
+func (c *watchdogCluster) bootUntestedKernel() {
+	c.drain("node-1")
+	c.each(c.hosts[:1], func(h *watchdogHost) {
+		h.disk = regexp.MustCompile(`"settings": ?"simulated"`).ReplaceAll(h.disk, []byte(`"settings":"the former kernel"`))
+		c.boot(h.node)
+	})
+	c.cordon("node-1", false)
+	c.addWorkload("node-1")
+}
+
+func TestWatchdogThatCoversNothingPagesOnlyWithoutABMC(t *testing.T) {
+	t.Parallel()
+	const watchdogOnly = `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers: [{name: watchdog, driver: watchdog}]
+groups: [{name: workers, selector: {}, provider: watchdog, mode: Confirm}]
+`
+	fallback := withWatchdogProvider(shippedSettings("Fence")["init"])
+	for name, c := range map[string]struct {
+		config    string
+		nodes     int
+		fault     func(*watchdogCluster)
+		pages     bool
+		uncovered float64
+	}{
+		"too few peers survive": {fallback, 3, func(c *watchdogCluster) { c.each(c.hosts[:1], (*watchdogHost).losePower) }, false, 2},
+		"a new kernel":          {fallback, 4, (*watchdogCluster).bootUntestedKernel, false, 1},
+		"the BMC is dead too":   {fallback, 4, func(c *watchdogCluster) { c.disconnectBMCs("node-1"); c.bootUntestedKernel() }, true, 0},
+		"there is no BMC":       {watchdogOnly, 4, (*watchdogCluster).bootUntestedKernel, true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.config, w.receiver, w.discardCalls = c.config+channels, newReceiver(), true
+				w.addNodes(c.nodes)
+				cluster := newWatchdogCluster(w)
+				defer cluster.each(cluster.hosts, func(h *watchdogHost) { h.agent = nil })
+				w.everySecond = func() { cluster.each(cluster.hosts, (*watchdogHost).tick) }
+				w.run(time.Minute)
+				leader := w.start()
+				w.run(2 * time.Minute)
+				c.fault(cluster)
+				paged := w.until(20*time.Minute, w.warnsOfAMachine)
+				unfenceable, uncovered := leader.metric("nodefence_unfenceable_machines"), leader.metric("nodefence_machine_warnings", "reason", "NotCovered")
+				if paged != c.pages || (unfenceable > 0) != c.pages || uncovered != c.uncovered {
+					w.t.Errorf("got a page: %t, %v unfenceable and %v uncovered machines, want a page: %t, and %v uncovered", paged, unfenceable, uncovered, c.pages, c.uncovered)
+				}
+			})
+		})
+	}
+}
