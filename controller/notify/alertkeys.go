@@ -127,7 +127,7 @@ func (w *worker) resolveAll(term context.Context) {
 	if w.ch.Kind == config.Alertmanager {
 		alerts := w.wantedAlerts(now)
 		for i := range alerts {
-			alerts[i].EndsAt = earliest(alerts[i].EndsAt, now.UTC())
+			alerts[i].until = earliest(alerts[i].until, now)
 		}
 		_ = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) { // On failure, the alerts expire.
 			if len(alerts) == 0 {

@@ -23,31 +23,57 @@ const (
 	// resendEvery is the interval for resending active alerts, which Alertmanager requires of its
 	// clients.
 	resendEvery = time.Minute
-	// activeFor is how long an alert stays active without being resent. It outlasts a change of
-	// leader.
-	activeFor = 5 * time.Minute
-	// machineActiveFor replaces activeFor for healthy machines, which a new leader checks only
-	// later.
-	machineActiveFor = time.Hour
 	// These limits keep a request below the megabyte that many proxies accept. maxDescription is in
 	// characters.
 	maxAlertsPerRequest, maxDescription = 100, 4000
-	testDuration                        = time.Minute
 	// lateFor is how long a critical alert fires that ended before Alertmanager received it. It
 	// outlasts the usual group_wait, during which a resolved alert notifies nobody.
 	lateFor = 2 * time.Minute
 	// batchDelay is how long a change waits for further changes.
 	batchDelay = 500 * time.Millisecond
+	// maxSkew is how far the end of an alert is backdated while Alertmanager's time is unknown.
+	maxSkew = 24 * time.Hour
 )
 
 // alert is a PostableAlert of Alertmanager's API v2.
+//
+// Alertmanager compares an alert's times with its own clock, so none of them may come from ours. It dates an alert without
+// startsAt itself, and lets one without endsAt fire until resolve_timeout has passed since it last received it.
 type alert struct {
 	Labels      map[string]string `json:"labels"`
 	Annotations map[string]string `json:"annotations"`
-	StartsAt    time.Time         `json:"startsAt"`
-	EndsAt      time.Time         `json:"endsAt"`
+	// EndsAt is until by Alertmanager's clock. postAlerts sets it.
+	EndsAt time.Time `json:"endsAt,omitzero"`
+	// since and until are by our clock. until is zero while the alert must fire.
+	since, until time.Time
 	// late is set if the alert has ended but is sent as firing.
 	late bool
+}
+
+// fired is what Alertmanager has accepted of a critical alert.
+type fired struct {
+	// since identifies the last occurrence that it received as firing.
+	since time.Time
+	// lateUntil is how long that occurrence must fire, if it had already ended.
+	lateUntil time.Time
+}
+
+// serverClock follows Alertmanager's clock through the Date header of its responses.
+type serverClock struct{ date, received time.Time }
+
+func (c *serverClock) note(a providers.Answer, now time.Time) {
+	date, err := http.ParseTime(a.Header.Get("Date"))
+	if err == nil {
+		*c = serverClock{date, now}
+	}
+}
+
+// past converts one of our times to a time that is not in Alertmanager's future.
+func (c serverClock) past(t, now time.Time) time.Time {
+	if c.date.IsZero() {
+		return now.Add(-maxSkew).UTC()
+	}
+	return c.date.Add(now.Sub(c.received) - max(0, now.Sub(t))).UTC()
 }
 
 // syncAlerts keeps Alertmanager's alerts equal to the conditions until ctx ends.
@@ -83,8 +109,8 @@ func (w *worker) syncAlerts(ctx context.Context) {
 	}
 }
 
-// wantedAlerts returns the channel's active and resolved alerts. It keeps only the latest of those
-// with equal labels, because an earlier resolution would resolve it again.
+// wantedAlerts returns the channel's active and resolved alerts. Of those with equal labels, it keeps only the
+// active or else the latest one, because an earlier resolution would resolve it again.
 func (w *worker) wantedAlerts(now time.Time) []alert {
 	var all []alert
 	at := map[string]int{}
@@ -92,10 +118,10 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 		if !w.ch.Wants(c.notice) {
 			continue
 		}
-		a := makeAlert(&w.ch, c, now)
+		a := makeAlert(&w.ch, c)
 		labels := fmt.Sprint(a.Labels) // fmt sorts the keys.
 		if i, known := at[labels]; known {
-			if !a.StartsAt.Before(all[i].StartsAt) {
+			if a.until.IsZero() || !all[i].until.IsZero() && !a.since.Before(all[i].since) {
 				all[i] = a
 			}
 			continue
@@ -103,45 +129,47 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 		at[labels] = len(all)
 		all = append(all, a)
 	}
-	maps.DeleteFunc(w.firing, func(labels string, _ time.Time) bool { _, known := at[labels]; return !known })
+	maps.DeleteFunc(w.firing, func(labels string, _ fired) bool { _, known := at[labels]; return !known })
 	for labels, i := range at {
 		if all[i].Labels["severity"] == "critical" {
 			w.keepFiring(labels, &all[i], now)
 		}
 	}
-	return slices.DeleteFunc(all, func(a alert) bool { return now.Sub(a.EndsAt) > endedFor })
+	return slices.DeleteFunc(all, func(a alert) bool { return !a.until.IsZero() && now.Sub(a.until) > endedFor })
 }
 
 // keepFiring delays the end of a critical alert that Alertmanager has never seen firing. If the alert
 // started under the previous leader and has already ended, that leader is assumed to have sent it.
 func (w *worker) keepFiring(labels string, a *alert, now time.Time) {
-	until, known := w.firing[labels]
-	switch ended := !a.EndsAt.After(now); {
-	case !ended:
-		w.firing[labels] = until
-	case !known && a.StartsAt.Before(w.started):
-	case until.Before(a.StartsAt):
-		w.firing[labels] = until
-		a.EndsAt, a.late = now.Add(lateFor).UTC(), true
-	case until.After(a.EndsAt):
-		a.EndsAt = until
+	f, known := w.firing[labels]
+	switch {
+	case a.until.IsZero():
+	case !known && (a.since.Before(w.started) || a.since.After(now)): // That leader's clock may have been ahead.
+		return
+	case f.since.Before(a.since):
+		a.until, a.late = time.Time{}, true
+	case now.Before(f.lateUntil):
+		a.until = time.Time{}
+	case f.lateUntil.After(a.until):
+		a.until = f.lateUntil
 	}
+	w.firing[labels] = f
 }
 
 // markFired notes that Alertmanager has accepted the alerts.
 func (w *worker) markFired(alerts []alert) {
 	for _, a := range alerts {
 		labels := fmt.Sprint(a.Labels)
-		if until, critical := w.firing[labels]; a.late {
-			w.firing[labels] = a.EndsAt
-		} else if critical && until.Before(a.StartsAt) {
-			w.firing[labels] = a.StartsAt
+		if f, critical := w.firing[labels]; a.late {
+			w.firing[labels] = fired{a.since, w.s.Now().Add(lateFor)}
+		} else if critical && f.since.Before(a.since) {
+			w.firing[labels] = fired{since: a.since}
 		}
 	}
 }
 
 // makeAlert returns the alert for c. Its labels do not change while it is active.
-func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
+func makeAlert(ch *config.Channel, c condition) alert {
 	v := c.notice.View("")
 	labels := map[string]string{
 		"alertname": c.name, "severity": strings.ToLower(v.Severity), "reason": v.Reason,
@@ -158,17 +186,7 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 		text = v.Title
 	}
 	annotations := map[string]string{"summary": v.Title, "description": message.Cut(text, maxDescription), "runbook_url": runbookURL(c.name, c.notice.Entry.Reason)}
-	a := alert{Labels: labels, Annotations: annotations, StartsAt: c.since.UTC(), EndsAt: c.until.UTC()}
-	if c.until.IsZero() {
-		a.EndsAt = now.Add(activeFor).UTC()
-		if c.name == alertMachine {
-			a.EndsAt = now.Add(machineActiveFor).UTC()
-		}
-	}
-	if a.EndsAt.Before(a.StartsAt) {
-		a.EndsAt = a.StartsAt
-	}
-	return a
+	return alert{Labels: labels, Annotations: annotations, since: c.since, until: c.until}
 }
 
 // alertsURL returns the API endpoint for a base URL, or for one copied from a browser or from
@@ -186,6 +204,12 @@ func (w *worker) postAlerts(ctx context.Context, c providers.Credentials, alerts
 	if c.Password != "" {
 		header.Set("Authorization", sender.BasicAuth(c.Username, c.Password))
 	}
+	now := w.s.Now()
+	for i := range alerts {
+		if a := &alerts[i]; !a.until.IsZero() {
+			a.EndsAt = w.server.past(a.until, now)
+		}
+	}
 	var failed error
 	requests := slices.Collect(slices.Chunk(alerts, maxAlertsPerRequest))
 	if len(requests) == 0 {
@@ -194,6 +218,7 @@ func (w *worker) postAlerts(ctx context.Context, c providers.Credentials, alerts
 	for _, batch := range requests {
 		body, _ := json.Marshal(batch) // Strings and times always encode.
 		a, err := w.post(ctx, alertsURL(w.ch.URL), header, body)
+		w.server.note(a, w.s.Now())
 		if err == nil && bytes.HasPrefix(bytes.TrimSpace(a.Body), []byte("<")) {
 			err = sender.ErrUnconfirmed // For example, a login page.
 		}

@@ -59,7 +59,7 @@ func (a alertmanager) get(path string) ([]byte, error) {
 
 type gotAlert struct {
 	Labels, Annotations map[string]string
-	EndsAt              time.Time
+	StartsAt, EndsAt    time.Time
 }
 
 // active returns the active alerts, grouped by name.
@@ -119,10 +119,53 @@ func TestAlertmanager(t *testing.T) {
 	}
 }
 
+// An alert must fire, stay and resolve by Alertmanager's clock, even if the next leader's clock is wrong in the other direction.
+func TestAlertmanagerWithAWrongClock(t *testing.T) {
+	for _, skew := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
+		t.Run(skew.String(), func(t *testing.T) {
+			a := startAlertmanager(t)
+			lead := func(skew time.Duration) (*testNotifier, func() time.Time) {
+				now := func() time.Time { return time.Now().Add(skew) }
+				return start(t, fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s'}\n", a.url), func(s *notify.Settings) { s.Now = now }), now
+			}
+			began := time.Now().Truncate(time.Second)
+			first, now := lead(skew)
+			one, two := heldCase("node-1", now()), heldCase("node-2", now())
+			first.Tell(message.OfDecision(one)...)
+			first.Tell(message.OfDecision(two)...)
+			first.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{Reason: fencing.ReasonRefused}, now()))
+			await(t, "three alerts fire", func() bool {
+				all := a.active(t)
+				return len(all["FencingHeld"]) == 2 && len(all["MachineNotFenceable"]) == 1
+			})
+			machine := a.active(t)["MachineNotFenceable"][0]
+			if machine.StartsAt.Before(began) || machine.StartsAt.After(time.Now()) || machine.EndsAt.Before(began.Add(5*time.Minute)) {
+				t.Errorf("got an alert from %s to %s, want it to start after %s and to last for resolve_timeout", machine.StartsAt, machine.EndsAt, began)
+			}
+			first.Tell(message.OfDecision(closeCase(one, now()))...)
+			await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
+			record := first.Record()
+			first.end()
+
+			second, now := lead(-skew)
+			second.Resume(record)
+			second.Tell(message.OfResumed(closeCase(two, now()).Case, now())...)
+			await(t, "the next leader resolves the other case's alert, and renews the machine's", func() bool {
+				all := a.active(t)
+				renewed := all["MachineNotFenceable"]
+				return len(all["FencingHeld"]) == 0 && len(renewed) == 1 && renewed[0].EndsAt.After(machine.EndsAt) && renewed[0].StartsAt.Equal(machine.StartsAt)
+			})
+			second.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{}, now()))
+			await(t, "all alerts are resolved", func() bool { return len(a.active(t)) == 0 })
+		})
+	}
+}
+
+// A test alert must fire although the user's clock is wrong.
 func TestTestMessages(t *testing.T) {
 	a := startAlertmanager(t)
 	c := parse(t, fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s'}\n- {name: nobody, kind: Webhook, url: 'http://127.0.0.1:1/'}\n", a.url))
-	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]); err != nil {
+	if err := notify.Test(t.Context(), notify.Settings{Now: func() time.Time { return time.Now().Add(-time.Hour) }}, &c.Notifications[0]); err != nil {
 		t.Error(err)
 	}
 	await(t, "the test alert is active", func() bool { return len(a.active(t)["NodefenceTest"]) == 1 })

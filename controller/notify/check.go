@@ -85,9 +85,9 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 	}
 	test := message.OfTest(w.s.Now())
 	if ch.Kind == config.Alertmanager {
-		a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At, until: test.Entry.At.Add(testDuration)}, w.s.Now())
+		a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At})
 		if err = w.postAlerts(ctx, c, []alert{a}); err == nil {
-			s.Answered("test alert that resolves in "+testDuration.String()+":", "accepted")
+			s.Answered("test alert that ends after Alertmanager's resolve_timeout:", "accepted")
 		}
 		return err
 	}

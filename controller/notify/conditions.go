@@ -54,8 +54,6 @@ type conditions struct {
 	mu sync.Mutex
 	// about maps a subject, such as a case or a machine, to its conditions.
 	about map[string][]condition
-	// inherited holds the previous leader's alerts about machines, by node.
-	inherited map[string]machineAlert
 	// stormSeen is set once a notice has reported a storm or its end.
 	stormSeen bool
 	// pruned is when expired conditions were last removed.
@@ -63,7 +61,7 @@ type conditions struct {
 }
 
 func newConditions() *conditions {
-	return &conditions{about: map[string][]condition{}, inherited: map[string]machineAlert{}}
+	return &conditions{about: map[string][]condition{}}
 }
 
 func (b *conditions) take(n message.Notice, now time.Time) {
@@ -78,7 +76,6 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 		next = b.update("storm", alertStorm, n)
 	case message.Machine:
 		key = "machine/" + n.Node
-		b.adopt(key, n.Node)
 		next = b.update(key, alertMachine, n)
 	case message.Illness:
 		key = "illness/" + n.Node
@@ -177,7 +174,7 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 			add(alertHeld, e, heldUntil(kase, i, now))
 		case e.Reason == fencing.ReasonTaintApplied:
 			add(alertFenced, e, kase.Taint.RemovedAt)
-		case e.Reason == fencing.ReasonEvictionAhead:
+		case e.Reason == fencing.ReasonEvictionAhead, e.Reason == fencing.ReasonDetachAhead && e.Severity == fencing.Warning:
 			add(alertDanger, e, earliest(kase.ProvedOffAt, kase.Taint.AppliedAt))
 		case e.Severity == fencing.Critical && e.Reason != fencing.ReasonVerdict && !hasHold(kase, e.Reason):
 			add(alertDanger, e, time.Time{})

@@ -38,7 +38,7 @@ func (a *behindProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = json.Unmarshal(body, &alerts)
 	for _, x := range alerts {
-		a.active[x.Labels["node"]] = x.EndsAt.After(time.Now())
+		a.active[x.Labels["node"]] = x.EndsAt.IsZero()
 	}
 }
 

@@ -271,7 +271,7 @@ func alertmanagerAPI() *serviceSpec {
 			}
 			var all []delivery
 			for _, a := range alerts {
-				all = append(all, delivery{key: fmt.Sprint(a.Labels), text: a.Annotations["summary"], resolves: !a.EndsAt.After(time.Now())})
+				all = append(all, delivery{key: fmt.Sprint(a.Labels), text: a.Annotations["summary"], resolves: !a.EndsAt.IsZero() && !a.EndsAt.After(time.Now())})
 			}
 			return all
 		},

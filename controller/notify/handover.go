@@ -55,6 +55,9 @@ func (c criticalRecord) notice() message.Notice {
 	return message.Notice{Kind: message.Held, Entry: e, Node: c.Node, Case: fencing.Case{Name: c.Case, Node: c.Node}}
 }
 
+// settleAfter is how long a new leader has to find that a storm, or a node's degradation, continues.
+const settleAfter = 5 * time.Minute
+
 // stormKey is the storm's key in lastNotified.
 const stormKey = "/" + string(fencing.ReasonStorm)
 
@@ -119,14 +122,14 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	}
 	if term := n.term; ill && term != nil {
 		n.running.Go(func() {
-			if sleep(term, activeFor) {
+			if sleep(term, settleAfter) {
 				n.settleIllness()
 			}
 		})
 	}
 	if term, b := n.term, n.conditions; stormy && term != nil {
 		n.running.Go(func() {
-			if sleep(term, activeFor) && !b.sawStorm() {
+			if sleep(term, settleAfter) && !b.sawStorm() {
 				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 			}
 		})

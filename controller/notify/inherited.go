@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"maps"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -9,7 +8,7 @@ import (
 )
 
 // machineAlert holds the labels of an Alertmanager alert about a machine. No case records such an alert, so the next leader
-// needs them to resolve it. Otherwise it would stay open for machineActiveFor.
+// needs them to keep it firing until it has checked the machine, and to resolve it.
 type machineAlert struct {
 	Reason fencing.Reason `json:"reason"`
 	Group  string         `json:"group"`
@@ -20,7 +19,7 @@ type machineAlert struct {
 func (b *conditions) machineAlerts() map[string]machineAlert {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	open := maps.Clone(b.inherited)
+	open := map[string]machineAlert{}
 	for _, all := range b.about {
 		for i := range all {
 			if c := &all[i]; c.name == alertMachine && c.until.IsZero() {
@@ -31,18 +30,12 @@ func (b *conditions) machineAlerts() map[string]machineAlert {
 	return open
 }
 
-// inherit notes the previous leader's alerts. They are not sent again until this leader has checked the machines.
+// inherit continues the previous leader's alerts.
 func (b *conditions) inherit(alerts map[string]machineAlert) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	maps.Copy(b.inherited, alerts)
-}
-
-// adopt turns the node's inherited alert into a condition, for a notice to continue or end. The caller holds b.mu.
-func (b *conditions) adopt(key, node string) {
-	if a, open := b.inherited[node]; open {
-		delete(b.inherited, node)
+	for node, a := range alerts {
 		n := message.OfMachine(node, a.Group, fencing.Readiness{Reason: a.Reason}, a.Since)
-		b.about[key] = append(b.about[key], condition{name: alertMachine, notice: n, since: a.Since})
+		b.about["machine/"+node] = []condition{{name: alertMachine, notice: n, since: a.Since}}
 	}
 }

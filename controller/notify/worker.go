@@ -46,6 +46,8 @@ type worker struct {
 	// to is the destination for the credentials in toFor. Reusing it keeps its login.
 	to    destination
 	toFor providers.Credentials
+	// server is the clock of an Alertmanager.
+	server serverClock
 }
 
 // channelState passes to the channel's next worker when its settings change.
@@ -60,15 +62,14 @@ type channelState struct {
 	health   health
 	// started is when the channel began to run under this leader.
 	started time.Time
-	// firing maps the labels of each critical Alertmanager alert to the time until which it must
-	// fire. The time precedes the alert's start until Alertmanager has accepted it as firing.
-	firing map[string]time.Time
+	// firing has the critical Alertmanager alerts, by their labels.
+	firing map[string]fired
 }
 
 func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
 	return &worker{s: s, ch: ch, conditions: b, wakes: make(chan struct{}, 1), stopped: make(chan struct{}), notifyOthers: func(message.Notice) {}, channelState: &channelState{
 		queue: newQueue(), lastNotified: map[string]time.Time{}, pending: make(chan struct{}, shoutrrr.MaxPending),
-		started: s.Now(), firing: map[string]time.Time{},
+		started: s.Now(), firing: map[string]fired{},
 	}}
 }
 

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -100,18 +101,15 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 		r.events[e.ID]++
 		return providers.Answer{Status: http.StatusOK}, err
 	}
-	var alerts []struct {
-		Labels map[string]string
-		EndsAt time.Time
-	}
-	if err := json.Unmarshal(q.Body, &alerts); err != nil {
+	alerts, err := decodeAlerts(bytes.NewReader(q.Body))
+	if err != nil {
 		return providers.Answer{}, err
 	}
 	for _, a := range alerts {
 		r.endsAt[fmt.Sprint(a.Labels)] = a.EndsAt
 		r.ended[fmt.Sprint(a.Labels)] = !a.EndsAt.After(time.Now())
 	}
-	return providers.Answer{Status: http.StatusOK}, nil
+	return providers.Answer{Status: http.StatusOK, Header: http.Header{"Date": {time.Now().UTC().Format(http.TimeFormat)}}}, nil
 }
 
 func (connection) Close() {}

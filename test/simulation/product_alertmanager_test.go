@@ -2,7 +2,9 @@ package simulation
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -16,7 +18,7 @@ const alertmanagerHost = "127.0.2.1"
 // receivedAlert is an alert as on-call sees it, from when it fires until it is resolved or expires.
 type receivedAlert struct {
 	Labels, Annotations map[string]string
-	EndsAt              time.Time
+	StartsAt, EndsAt    time.Time `json:",omitzero"`
 	firedAt             time.Time
 	// resolved is set if nodefence ended the alert. On a pager, any other alert stays open.
 	resolved bool
@@ -29,6 +31,26 @@ func (a receivedAlert) pages() bool { return a.Labels["severity"] != "info" }
 
 func (a receivedAlert) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s (%s) %s", a.Labels["severity"], a.Labels["alertname"], a.Labels["reason"], a.Labels["node"]))
+}
+
+// resolveTimeout is the default of Alertmanager's resolve_timeout.
+const resolveTimeout = 5 * time.Minute
+
+// decodeAlerts reads a request, and completes and validates the alerts' times as Alertmanager's postAlertsHandler does.
+func decodeAlerts(body io.Reader) (alerts []receivedAlert, err error) {
+	if err := json.NewDecoder(body).Decode(&alerts); err != nil {
+		return nil, err
+	}
+	for i := range alerts {
+		a := &alerts[i]
+		if a.EndsAt.IsZero() {
+			a.EndsAt = time.Now().Add(resolveTimeout)
+		}
+		if a.EndsAt.Before(a.StartsAt) {
+			return nil, errors.New("start time must be before end time")
+		}
+	}
+	return alerts, nil
 }
 
 // alertLog is an Alertmanager that keeps every alert.
@@ -45,8 +67,8 @@ func (p *product) startAlertmanager() {
 
 // ServeHTTP implements POST /api/v2/alerts. Labels identify an alert.
 func (l *alertLog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var posted []receivedAlert
-	if err := json.NewDecoder(r.Body).Decode(&posted); err != nil {
+	posted, err := decodeAlerts(r.Body)
+	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}

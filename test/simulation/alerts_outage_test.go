@@ -1,0 +1,117 @@
+package simulation
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// pagerRings reports whether an alert that reaches a pager is firing.
+func (p *product) pagerRings() bool {
+	return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.pages() && a.firing() })
+}
+
+// countRequests starts a service on the host, and counts the requests that it accepts.
+func (p *product) countRequests(host string) *atomic.Int64 {
+	var requests atomic.Int64
+	l := p.net.Listen(host + ":80")
+	go func() { // It ends with the network.
+		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			_, _ = io.WriteString(w, "{}")
+		}))
+	}()
+	return &requests
+}
+
+// storeURL creates a Secret with a URL, as the manual does for a channel.
+func (w *world) storeURL(secret, url string) {
+	w.create(secretsResource, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: electionNamespace, Name: secret}, Data: map[string][]byte{"url": []byte(url)}})
+}
+
+// restartWith restarts the replicas one after another with a new configuration.
+func (p *product) restartWith(config string) {
+	p.config = config
+	for _, r := range slices.Clone(p.replicaPods) {
+		r.process.cancel()
+		p.run(20 * time.Second)
+		r.backoff = 0
+	}
+	p.run(2 * time.Minute)
+}
+
+// Only the leader's machine survives, and the channel's URL is in a Secret.
+func TestFormerLeaderReportsTheLossOfTheQuorum(t *testing.T) {
+	t.Parallel()
+	const host = "127.0.2.2"
+	withProduct(t, site{platform: onIPMI}, func(p *product) {
+		messages := p.countRequests(host)
+		p.storeURL("pager", "ntfy://"+dnsName(host)+"/oncall?scheme=http")
+		p.restartWith(p.config + "- {name: pager, kind: Shoutrrr, severity: Warning, credentials: {secret: {namespace: nodefence, name: pager}}}\n")
+		survivor, before := p.leaderNode(), messages.Load()
+		leader := p.replicaOn(survivor).process
+		for _, node := range p.nodes {
+			if node != survivor {
+				p.must(p.servers[node].ForceOff(byTest))
+			}
+		}
+		p.await(135*time.Second, "a message", func() bool { return messages.Load() > before })
+		p.run(10 * time.Minute)
+		if !p.pagerRings() {
+			p.t.Error("got no open page after 10 minutes without a quorum, want one")
+		}
+
+		for _, node := range p.nodes {
+			p.repair(node)
+		}
+		p.await(15*time.Minute, "a leader and no open page", func() bool { return p.leaderNode() != "" && !p.pagerRings() })
+		if leader.ended() {
+			p.t.Errorf("the former leader exited with %v, want it to keep running", leader.err)
+		}
+	})
+}
+
+// A proof that began in one term does not count in the replica's next term (S1).
+func TestFormerLeaderStartsItsNextTermAfresh(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		leader := w.startSettled()
+		w.crash("node-1")
+		w.await(time.Minute, "suspected", func() bool { return w.state("node-1") == "Suspected" })
+		w.failAPICalls(func(call) bool { return true })
+		w.awaitEndOfTerm(leader)
+		w.run(time.Minute)
+		w.intercept(nil)
+		w.await(2*time.Minute, "the leader again", leader.leads)
+		if w.until(proofWindow-2*time.Second, func() bool { return w.tainted("node-1") }) {
+			w.t.Error("got a taint before a proof window had passed in the new term, want none")
+		}
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+func TestPageDoesNotDependOnTheLeadersClock(t *testing.T) {
+	t.Parallel()
+	for _, skew := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
+		t.Run(skew.String(), func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI}, func(p *product) {
+				p.replicaOn(p.leaderNode()).process.setSkew(skew)
+				p.run(time.Minute)
+				p.hangKernel()
+				p.await(3*time.Minute, "a page", p.pagerRings)
+				if p.until(12*time.Minute, func() bool { return !p.pagerRings() }) {
+					p.t.Error("the page ended while the machine hung, want it open")
+				}
+				p.repair("node-1")
+				p.await(6*time.Minute, "the case closed", func() bool { return p.state("node-1") == "Closed" })
+				p.await(30*time.Second, "the page resolved", func() bool { return !p.pagerRings() })
+			})
+		})
+	}
+}
