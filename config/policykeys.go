@@ -35,6 +35,7 @@ func policyKeys(g *Group, b *Budget, p *fencing.Policy) []policyKey {
 		bind("powerOff.after", &g.PowerOff.After.Duration, "PowerOffAfter", &p.PowerOffAfter),
 		bind("powerOff.startWithin", &g.PowerOff.StartWithin.Duration, "StartWithin", &p.StartWithin),
 		bind("powerOff.whenSilent", &g.PowerOff.WhenSilent, "PowerOffWhenSilent", &p.PowerOffWhenSilent),
+		bind("powerOff.whenBroken", &g.PowerOff.WhenBroken, "PowerOffWhenBroken", &p.PowerOffWhenBroken),
 		bind("powerOff.dumpWait", &g.PowerOff.DumpWait.Duration, "DumpWait", &p.DumpWait),
 		bind("powerOff.timeout", &g.PowerOff.Timeout.Duration, "PowerOffTimeout", &p.PowerOffTimeout),
 		bind("powerOff.retryAfter", &g.PowerOff.RetryAfter.Duration, "PowerOffRetry", &p.PowerOffRetry),

@@ -311,6 +311,9 @@ type PowerOff struct {
 	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port. This can interrupt an
 	// unannounced reboot. See [A silent host](safety.md#a-silent-host). Default: false.
 	WhenSilent bool `json:"whenSilent"`
+	// WhenBroken powers off a node that sends heartbeats but stays `NotReady`, if it is the only unhealthy node. Its pods
+	// get no graceful stop. See [A broken node](safety.md#a-broken-node). Default: false.
+	WhenBroken bool `json:"whenBroken"`
 	// DumpWait is the maximum additional wait while the machine reports that it is writing a [crash
 	// dump](#crash-dumps). Default: 10m.
 	DumpWait metav1.Duration `json:"dumpWait"`

@@ -68,10 +68,7 @@ func (c *Controller) observeCached(ctx context.Context, node string, kase fencin
 	o.Unaddressed, o.Sources = a.Problem, a.Sources()
 	o.Orders = c.detectors.Orders(node)
 	o.Lease = c.memory.Renewals.Get(node)
-	o.Health = c.kubelets.Facts(node)
-	if a.Managed && o.Node.Ready == fencing.ReadyFalse {
-		o.Health.Overdue = c.kube.OverduePods(node, o.Now)
-	}
+	o.Health = c.healthFacts(&o.Node, &kase, &a)
 	if kase.Open() || a.Managed && o.Node.NotReady() { // The decision that opens a case must not warn of an empty node.
 		o.Workloads = c.kube.Workloads(ctx, node, kase.TaintEffect(a.Policy))
 	}

@@ -31,12 +31,16 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	known := map[string]bool{}
 	for _, u := range unreadable {
 		known[u.GetName()] = true
+		c.recallBrokenPowerOff(u)
 		if state, _ := u.Text("status", "state"); state != fencing.Closed.String() { // A closed case needs no action.
 			c.blockUnreadable(u)
 		}
 	}
 	for _, fc := range all {
 		known[fc.Name] = true
+		if at := fc.Status.BrokenPowerOffAt; at != nil {
+			c.kubelets.PowerOffs.Add(fc.Name, at.UTC(), c.clock.Now())
+		}
 		kase, err := readCase(fc)
 		if err != nil && fc.Status.State == fencing.Closed.String() {
 			continue // A closed case needs no action, even if a later version wrote it.

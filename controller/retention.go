@@ -85,8 +85,8 @@ func (c *Controller) expired(records []finishedRecord) []finishedRecord {
 	return records[:n]
 }
 
-// closedCases returns the cases that may be pruned. It omits those with blocked workloads, because
-// the next leader learns of these only from the case.
+// closedCases returns the cases that may be pruned. It omits those with blocked workloads or a recent power-off of a
+// broken node, because the next leader learns of these only from the case.
 func (c *Controller) closedCases() (closed []finishedRecord) {
 	store := c.caseWatch.GetStore()
 	needed := c.workloads.Retain(func(kase string) bool {
@@ -94,7 +94,7 @@ func (c *Controller) closedCases() (closed []finishedRecord) {
 		return exists || !c.caseWatch.HasSynced()
 	})
 	for _, o := range store.List() {
-		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() && !needed[s.Name] {
+		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() && !needed[s.Name] && !c.kubelets.PowerOffs.Recent(s.Name, c.clock.Now()) {
 			closed = append(closed, finishedRecord{s.Name, s.UID, s.closed, s.summary})
 		}
 	}

@@ -155,6 +155,10 @@ func (k *checker) checkPowerOff() {
 		k.requireSeen()
 		return
 	}
+	if k.c.Live && k.c.BrokenPowerOffAt.Equal(k.c.PowerOff.IntendedAt) {
+		k.checkBrokenPowerOff()
+		return
+	}
 	k.requireUnresponsive()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
 	waited := immediate || k.ordered(silent)

@@ -318,7 +318,7 @@ func (d *decider) dropFutureTimes() {
 	}
 	for _, t := range []*time.Time{
 		&c.NotReadySince, &c.ReadySince, &c.SpeaksSince, &c.RestartedAt, &c.ProvedOffAt, &c.Exposure.ReleasedAt, &c.Verdict.Since, &c.Hold.Since, &c.Hold.AlertedAt, &c.Hold.AloneSince,
-		&c.PowerOff.IntendedAt, &c.PowerOff.EndedAt, &c.PowerOn.IntendedAt, &c.PowerOn.EndedAt, &c.Taint.IntendedAt, &c.Taint.AppliedAt, &c.Taint.WithdrawnAt,
+		&c.PowerOff.IntendedAt, &c.BrokenPowerOffAt, &c.PowerOff.EndedAt, &c.PowerOn.IntendedAt, &c.PowerOn.EndedAt, &c.Taint.IntendedAt, &c.Taint.AppliedAt, &c.Taint.WithdrawnAt,
 		&c.Taint.OffSince, &c.Taint.RecoveringSince, &c.ShutdownAt, &c.Boot.From, &c.Boot.UnseenSince, &c.ReplacedAt, &c.LiveChangedAt,
 		&c.Detach.UnusedSince, &c.Detach.AlertedAt, &c.Storage.LiftIntendedAt, &c.Storage.LiftedAt, &c.Storage.DetachedAt,
 	} {

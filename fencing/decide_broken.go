@@ -29,8 +29,9 @@ func (d *decider) broken() bool {
 	return n.Ready == ReadyFalse && lasts && atStake
 }
 
-// holdBroken reports what is stuck on a broken node (S14).
-func (d *decider) holdBroken() {
+// holdBroken reports what is stuck on a broken node, and why nodefence does not power it off (S14). If a power-off is
+// imminent, an overdue pod alone is no reason to alert.
+func (d *decider) holdBroken(why string, imminent bool) {
 	w, h := &d.o.Workloads, &d.o.Health
 	since := d.c.NotReadySince
 	if !h.BrokenSince.IsZero() {
@@ -43,8 +44,9 @@ func (d *decider) holdBroken() {
 	switch lasted := d.o.Now.Sub(since); {
 	case d.o.Node.Taint.Present && lasted >= d.p.MaxWait:
 		d.hold(ReasonForeignTaint, "the kubelet sends heartbeats, but the node is NotReady and has an out-of-service taint that nodefence did not apply")
-	case len(h.Overdue) > 0, lasted >= evictedWithin, d.c.Hold.Reason == ReasonBroken, d.applies(rankSplitBrain):
-		d.hold(ReasonBroken, listing("stuck pods", pods)+"; "+listing("attached volumes", w.Attachments)+"; the kubelet sends heartbeats, but has reported NotReady since "+clock(since))
+	case len(h.Overdue) > 0 && !imminent, lasted >= evictedWithin, d.applies(rankSplitBrain),
+		d.c.Hold.Reason == ReasonBroken, d.c.Hold.Reason == ReasonPowerOffFailed, d.c.Hold.Reason == ReasonQuorum:
+		d.hold(ReasonBroken, listing("stuck pods", pods)+"; "+listing("attached volumes", w.Attachments)+"; the kubelet sends heartbeats, but has reported NotReady since "+clock(since)+"; "+why)
 	case d.c.Hold.Reason != ReasonFlapping:
 		d.clearHold()
 	}

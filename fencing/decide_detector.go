@@ -130,7 +130,7 @@ func (d *decider) declineAt() (time.Time, bool) {
 		return time.Time{}, false
 	case d.c.State == NoCase && !d.o.Lease.Exists:
 		return ordered.Add(declineAfter), true
-	case d.c.State == NoCase, d.c.Live && d.c.State == Suspected && !d.liveRequested():
+	case d.c.State == NoCase, d.c.Live && d.c.State == Suspected && !d.liveRequested() && !d.brokenPowerOffImminent():
 		// The lack of a case is no proof of heartbeats, because a new leader finds every Lease fresh.
 		return ordered.Add(declineAfter), d.o.Lease.renewalsSince(ordered) == keptRenewals
 	case d.c.State == PoweringOffMachine: // It ends within outcomeWithin.

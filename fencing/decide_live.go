@@ -7,13 +7,23 @@ import (
 )
 
 // A case is live (Case.Live) while its kubelet sends heartbeats, which normally ends a case. A live case stays open if the
-// node is broken or flapping, or an operator has asked to power it off. Only that request permits an action (S5).
+// node is broken or flapping, or an operator has asked to power it off. Only that request, or Policy.PowerOffWhenBroken,
+// permits an action (S5).
 
 // HealthFacts describes the problems of a node that its heartbeats do not show.
 type HealthFacts struct {
 	// BrokenSince is since when the kubelet has reported Ready=False in this boot, by this controller's clock, or zero.
 	BrokenSince time.Time `json:"BrokenSince,omitzero"`
-	// Overdue names the pods that such a kubelet has failed to terminate, and that could run elsewhere.
+	// ReadyBootID is the last boot in which this controller saw the node Ready.
+	ReadyBootID string `json:"ReadyBootID,omitzero"`
+	// RepairedAt is when any node that had turned from Ready to Ready=False last became Ready again in the same boot, or zero.
+	RepairedAt time.Time `json:"RepairedAt,omitzero"`
+	// OtherUnhealthy names another node that is NotReady, tainted or missing heartbeats, unless it is drained or forgotten.
+	// OtherPowerOffAt is the latest Case.BrokenPowerOffAt of all other cases, open or closed. Both are set only with
+	// Policy.PowerOffWhenBroken.
+	OtherUnhealthy  string    `json:"OtherUnhealthy,omitzero"`
+	OtherPowerOffAt time.Time `json:"OtherPowerOffAt,omitzero"`
+	// Overdue names the pods that a NotReady kubelet has failed to terminate, and that could run elsewhere.
 	Overdue []string `json:"Overdue,omitzero"`
 	// Removed names the entries of Workloads.Exclusive that were deleted while such a kubelet reported them as running.
 	Removed []string `json:"Removed,omitzero"`
@@ -103,7 +113,7 @@ func (d *decider) stepLive() {
 	case d.liveRequested():
 		d.powerOffLive()
 	case d.c.Live && d.broken():
-		d.holdBroken()
+		d.stepBroken()
 	default:
 		d.endFailure(d.closeRecovered)
 	}
@@ -115,9 +125,12 @@ func (d *decider) liveRequested() bool {
 	return asked && r.live()
 }
 
+// despiteHeartbeats reports whether a request or the policy permits a power-off while the kubelet sends heartbeats.
+func (d *decider) despiteHeartbeats() bool { return d.liveRequested() || d.brokenPowerOffDue() }
+
 // protectedByHeartbeats reports whether the kubelet's heartbeats forbid a power-off (S5).
 func (d *decider) protectedByHeartbeats() bool {
-	return (d.c.Live || d.heartbeatsResumed()) && !d.liveRequested()
+	return (d.c.Live || d.heartbeatsResumed()) && !d.despiteHeartbeats()
 }
 
 func (d *decider) powerOffLive() {
@@ -133,15 +146,15 @@ func (d *decider) powerOffLive() {
 // withLive adds to the counts the nodes that a live case's power-off must leave room for, although their heartbeats may not
 // have stopped yet: its own, and those of the other cases in action (S6).
 func (d *decider) withLive(c Counts) Counts {
-	if d.liveRequested() && d.o.Node.Ready != ReadyUnknown && !d.o.Lease.Late(d.o.Now, LateAfter) {
+	if d.despiteHeartbeats() && d.o.Node.Ready != ReadyUnknown && !d.o.Lease.Late(d.o.Now, LateAfter) {
 		c.Fenced += 1 + c.InAction
 	}
 	return c
 }
 
-// liveInterval returns the time between readings of a live case, which needs them only for a request or an early proof.
+// liveInterval returns the time between readings of a live case, which needs them only for a power-off or an early proof.
 func (d *decider) liveInterval(newest Evidence) time.Duration {
-	if newest.Power != On || d.liveRequested() || len(d.o.Requests) > 0 {
+	if newest.Power != On || d.liveRequested() || d.whyNotWhenBroken() == "" || len(d.o.Requests) > 0 {
 		return d.p.ReadInterval
 	}
 	return cmp.Or(d.p.WatchEvery, calmInterval)

@@ -67,7 +67,7 @@ func (d *decider) graceLasts() bool {
 // both by the case's record, which may be another leader's, and by this controller's (S5). After a
 // request, or for a silent host, a late Lease is enough.
 func (d *decider) graceEnds() time.Time {
-	if d.liveRequested() {
+	if d.liveRequested() || d.stoppingBroken() {
 		return time.Time{}
 	}
 	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked || d.hostSilent() {
@@ -153,6 +153,9 @@ func (d *decider) intendPowerOff(s Source) {
 	why := "the node has been NotReady since " + timeOfDay(d.c.NotReadySince)
 	if d.liveRequested() {
 		why = "an operator has requested a power-off despite heartbeats"
+	} else if d.c.Live {
+		d.c.BrokenPowerOffAt = d.o.Now
+		why = "its kubelet sends heartbeats, but has reported NotReady since " + timeOfDay(d.o.Health.BrokenSince) + " (powerOff.whenBroken)"
 	}
 	d.note(severity, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and %s%s",
 		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, why, d.describeOrders()+d.describeSilence()))
@@ -183,7 +186,7 @@ func (d *decider) absorbPowerOff() {
 func (d *decider) stepPoweringOff() {
 	po := &d.c.PowerOff
 	switch {
-	case d.recovered() && !d.liveRequested():
+	case d.recovered() && !d.liveRequested() && !d.awaitsBrokenStop():
 		d.closeRecovered()
 		return
 	case po.EndedAt.IsZero():

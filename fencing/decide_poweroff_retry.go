@@ -57,7 +57,7 @@ func (d *decider) retryPowerOff() {
 	}
 	due := latest(po.EndedAt.Add(d.p.PowerOffRetry), d.graceEnds())
 	repeatsStop := stopping && e.Provider == po.Provider && d.c.powerOffBy(d.p, d.o) == po.Provider
-	if _, asked := d.c.validRequest(RequestPowerOff, d.o); !asked && !repeatsStop {
+	if _, asked := d.c.validRequest(RequestPowerOff, d.o); !asked && !repeatsStop && !d.stoppingBroken() {
 		due = latest(due, d.startsUntil()) // The machine may have restarted, and a new leader has only just seen the Lease.
 	}
 	if d.o.Now.Before(due) || !e.AskedAt.After(po.EndedAt) {

@@ -93,6 +93,8 @@ type Policy struct {
 	StartWithin time.Duration `json:"StartWithin"`
 	// PowerOffWhenSilent skips PowerOffAfter and StartWithin if the kubelet's port has gone silent (S5).
 	PowerOffWhenSilent bool `json:"PowerOffWhenSilent,omitzero"`
+	// PowerOffWhenBroken permits powering off a lone node that sends heartbeats but stays NotReady (S5).
+	PowerOffWhenBroken bool `json:"PowerOffWhenBroken,omitzero"`
 	// DumpWait is the longest that a crash dump can delay a power-off.
 	DumpWait time.Duration `json:"DumpWait"`
 	// PowerOffTimeout is the deadline of one power-off command.

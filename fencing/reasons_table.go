@@ -486,7 +486,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonBroken: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "Workloads are stuck on a NotReady node that still sends heartbeats.",
-		why:      "Its container runtime or system disk may have failed. nodefence never powers off such a machine on its own.",
+		why:      "Its container runtime or system disk may have failed. nodefence powers off such a machine on its own only with powerOff.whenBroken.",
 		impact:   "The workloads in the message cannot start on another node.",
 		first:    "Repair the node or power it off.",
 		then:     "Do not force-delete its pods or taint it yourself, because their containers may still be writing.",

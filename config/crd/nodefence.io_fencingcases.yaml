@@ -182,6 +182,11 @@ spec:
                     format: date-time
                     type: string
                 type: object
+              brokenPowerOffAt:
+                description: When nodefence last recorded a power-off under powerOff.whenBroken.
+                  No other case gets one for an hour.
+                format: date-time
+                type: string
               closedAt:
                 description: When the case was closed.
                 format: date-time

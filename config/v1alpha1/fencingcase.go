@@ -91,6 +91,9 @@ type FencingCaseStatus struct {
 	// Number of failures in a row from which the node returned by itself. The count stops at 3, which means flapping.
 	// +optional
 	Failures int32 `json:"failures,omitempty"`
+	// When nodefence last recorded a power-off under powerOff.whenBroken. No other case gets one for an hour.
+	// +optional
+	BrokenPowerOffAt *metav1.MicroTime `json:"brokenPowerOffAt,omitempty"`
 	// Name of the configuration group whose policy applies.
 	// +optional
 	Group string `json:"group,omitempty"`

@@ -305,6 +305,10 @@ func (in *FencingCaseStatus) DeepCopyInto(out *FencingCaseStatus) {
 		in, out := &in.LiveChangedAt, &out.LiveChangedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.BrokenPowerOffAt != nil {
+		in, out := &in.BrokenPowerOffAt, &out.BrokenPowerOffAt
+		*out = (*in).DeepCopy()
+	}
 	if in.ReplacedAt != nil {
 		in, out := &in.ReplacedAt, &out.ReplacedAt
 		*out = (*in).DeepCopy()

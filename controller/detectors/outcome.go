@@ -75,7 +75,7 @@ func progress(c fencing.Case, o fencing.Observation) (reason, message string) {
 	switch {
 	case !c.Open() && !o.Lease.Exists:
 		return string(fencing.ReasonLeaseMissing), "the node has no Lease, so nodefence cannot tell whether its kubelet is running"
-	case !c.Open(), c.Live && len(c.Requests) == 0:
+	case !c.Open(), c.Live && len(c.Requests) == 0 && c.BrokenPowerOffAt.IsZero():
 		return "KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes"
 	case c.Held():
 		return string(c.Hold.Reason), fencing.HeldPrefix + c.Hold.Message

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -67,6 +68,9 @@ func (w *World) crash(back time.Duration) {
 			n.ctl.down = false
 			if n.ctl.lease.SeenAt.IsZero() { // The new leader was not running as a standby.
 				n.ctl.reconnected = n.now
+				if n.node.Ready != fencing.ReadyTrue {
+					n.health.ReadyBootID = ""
+				}
 			}
 			n.standby.takeOver()
 			n.resumeStormWatch()
@@ -91,7 +95,7 @@ func (w *World) wake(t time.Time) {
 func (w *World) observe() fencing.Observation {
 	lease := w.seenLease() // The cluster's facts depend on it.
 	o := fencing.Observation{
-		Now: w.now, Lease: lease, Node: w.node, Port: w.ctl.port, Health: w.health, Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
+		Now: w.now, Lease: lease, Node: w.node, Port: w.ctl.port, Health: w.healthFacts(), Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
 		PowerOff: w.ctl.powerOff, PowerOn: w.ctl.powerOn, Requests: w.requests, Orders: w.orders, Storage: w.storageFacts(),
 	}
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
@@ -153,6 +157,7 @@ func (w *World) reconcile() {
 		if d.Case.Failures > 0 {
 			w.health.Failures, w.health.RecoveredAt = d.Case.Failures, w.now
 		}
+		w.closedBrokenPowerOff = cmp.Or(d.Case.BrokenPowerOffAt, w.closedBrokenPowerOff)
 		w.ctl.stored = fencing.Case{}
 		w.ctl.written = false
 	}

@@ -141,6 +141,35 @@ func (w *World) clusterFacts() fencing.ClusterFacts {
 	return cl
 }
 
+// healthFacts returns the node's health, with what powerOff.whenBroken needs to know about the other nodes and cases.
+func (w *World) healthFacts() fencing.HealthFacts {
+	h := w.health
+	if !w.policy.PowerOffWhenBroken {
+		return h
+	}
+	if c := w.all[0].cluster.Counts; c.NotReady+c.Late+c.Fenced > 0 {
+		h.OtherUnhealthy = "another node"
+	}
+	for _, n := range w.all {
+		at := n.closedBrokenPowerOff
+		if n != w {
+			at = cmp.Or(n.ctl.stored.BrokenPowerOffAt, at)
+		}
+		if at.After(h.OtherPowerOffAt) {
+			h.OtherPowerOffAt = at
+		}
+		if n != w && n.missing() {
+			h.OtherUnhealthy = n.node.Name
+		}
+	}
+	return h
+}
+
+// missing reports whether the node is down, and was not drained.
+func (w *World) missing() bool {
+	return w.node.Exists && w.down() && !(&fencing.Observation{Node: w.node, Workloads: w.work}).Parked()
+}
+
 // updateWaitList records whether the case is waiting for the budget. When the case frees a slot, it
 // wakes the waiting cases.
 func (w *World) updateWaitList(old fencing.Case, d fencing.Decision) {

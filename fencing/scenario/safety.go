@@ -113,7 +113,7 @@ func (w *World) checkPowerOff(c fencing.Case) {
 	w.checkExempt(c, "powered off")
 	requested := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.LiveBootID == bootOf(w.machine.boots) })
 	if w.heartbeating() && !requested {
-		w.violation("S5", "the machine is powered off while its kubelet is sending heartbeats")
+		w.checkBrokenPowerOff()
 	}
 	if forced(c) {
 		return
@@ -134,6 +134,20 @@ func (w *World) checkPowerOff(c fencing.Case) {
 	if limit := w.policy.Budget.MaxConcurrent; inAction >= limit {
 		w.violation("S6", "the machine is powered off, and the budget of %d is used up by others whose workloads have not left", limit)
 	}
+}
+
+// checkBrokenPowerOff checks that a machine with heartbeats is powered off only as powerOff.whenBroken allows (S5).
+func (w *World) checkBrokenPowerOff() {
+	broken := w.node.Ready == fencing.ReadyFalse && w.now.Sub(w.health.BrokenSince) >= time.Minute+w.policy.PowerOffAfter
+	if !w.policy.PowerOffWhenBroken || !broken {
+		w.violation("S5", "the machine is powered off while its kubelet is sending heartbeats")
+	}
+	for _, n := range w.all {
+		if n != w && (n.missing() || w.now.Sub(n.liveStopAt) < time.Hour) {
+			w.violation("S5", "a broken node is powered off although %s is down, or was powered off as broken within the hour", n.node.Name)
+		}
+	}
+	w.liveStopAt = w.now
 }
 
 // usesBudget reports whether a machine that nodefence has powered off must still count against the budget (S6). It counts

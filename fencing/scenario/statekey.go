@@ -108,6 +108,10 @@ func (k *keyMaker) ofMachine(w *World) {
 		k.booleans(m.hung, w.ctl.port.NotSilent == "")
 		k.times(w.ctl.port.SilentSince)
 	}
+	if w.policy.PowerOffWhenBroken {
+		k.booleans(w.health.ReadyBootID == w.node.BootID)
+		k.times(w.health.RepairedAt, w.closedBrokenPowerOff, w.liveStopAt, w.ctl.stored.BrokenPowerOffAt)
+	}
 	for _, b := range w.providers {
 		k.numbers(int(b.failure.Kind), len(b.forcedStates), int(b.powerOff.Kind), int(b.powerOn.Kind))
 		if len(b.forcedStates) > 0 {

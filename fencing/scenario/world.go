@@ -56,6 +56,10 @@ type World struct {
 
 	// poweredOffIn is the machine's generation after nodefence powered it off, or -1.
 	poweredOffIn int
+	// closedBrokenPowerOff is the latest Case.BrokenPowerOffAt of the node's closed cases.
+	closedBrokenPowerOff time.Time
+	// liveStopAt is when the machine last accepted a power-off that nobody requested while it sent heartbeats.
+	liveStopAt time.Time
 	// violations lists the broken safety rules. falseReading is set once a provider has reported a
 	// wrong power state.
 	violations   []string
@@ -136,6 +140,7 @@ func (w *World) initialize(now time.Time) {
 		providers: []*bmc{{latency: 100 * time.Millisecond, address: "https://bmc-1", provider: "bmc", powerOffTakes: 3 * time.Second}},
 	}
 	w.all = []*World{w}
+	w.health.ReadyBootID = w.node.BootID
 	w.policy.Group = "workers"
 	w.neighbours.on = -1
 	w.poweredOffIn = -1
@@ -202,6 +207,14 @@ func (w *World) scheduleNotReady() {
 }
 
 func (w *World) setReady(r fencing.ReadyStatus) {
+	if r == fencing.ReadyTrue {
+		if w.node.Ready == fencing.ReadyFalse && w.health.ReadyBootID == w.node.BootID {
+			for _, n := range w.all {
+				n.health.RepairedAt = w.now
+			}
+		}
+		w.health.ReadyBootID = w.node.BootID
+	}
 	w.health.BrokenSince = time.Time{}
 	if r == fencing.ReadyFalse {
 		w.health.BrokenSince = w.now

@@ -1,6 +1,10 @@
 package main
 
-const bootWaitFile = "fencing/decide_bootwait.go"
+const (
+	bootWaitFile    = "fencing/decide_bootwait.go"
+	brokenFile      = "fencing/decide_whenbroken.go"
+	checkBrokenFile = "fencing/check_whenbroken.go"
+)
 
 // ofFenceMode covers when a running machine may be powered off.
 var ofFenceMode = []mutation{
@@ -37,6 +41,39 @@ var ofFenceMode = []mutation{
 		{"fencing/decide_poweroff.go", "case v.proof() != NoProof && d.c.Live:", "case false:"},
 		{"fencing/check.go", "k.requireHeartbeatsStopped()", ""},
 	}},
+	{"S5", "a broken node is powered off only with whenBroken", []edit{
+		{brokenFile, "case !d.p.PowerOffWhenBroken:", "case false:"},
+		{brokenFile, "!d.p.PowerOffWhenBroken || ", ""},
+		{checkBrokenFile, "k.p.PowerOffWhenBroken && ", ""},
+	}},
+	{"S5", "a broken node gets time to recover", []edit{
+		{brokenFile, ".Add(brokenAfter + d.p.PowerOffAfter)", ""},
+		{checkBrokenFile, " && lasted >= needed", ""},
+	}},
+	{"S5", "a broken node's wait starts again when another is repaired", []edit{
+		{brokenFile, "latest(h.RepairedAt, d.o.Cluster.RegainedAt)", "d.o.Cluster.RegainedAt"},
+		{checkBrokenFile, "now.Sub(h.RepairedAt), ", ""},
+	}},
+	{"S5", "a broken node must have been Ready in this boot", []edit{
+		{brokenFile, " || h.ReadyBootID != n.BootID", ""},
+		{checkBrokenFile, `h.ReadyBootID != "" && h.ReadyBootID == n.BootID`, "true"},
+	}},
+	{"S5", "a broken node must have something at stake", []edit{
+		{brokenFile, "len(h.Overdue) == 0", "len(h.Overdue) < 0"},
+		{checkBrokenFile, "len(h.Overdue) > 0", "true"},
+	}},
+	{"S5", "a cordoned broken node stays on", []edit{{brokenFile, "case n.Cordoned:", "case false:"}, {checkBrokenFile, "!n.Cordoned && ", ""}}},
+	{"S5", "a broken node must be the only unhealthy one", []edit{
+		{brokenFile, `case h.OtherUnhealthy != "":`, "case false:"},
+		{checkBrokenFile, `h.OtherUnhealthy == ""`, "true"},
+	}},
+	{"S5", "one broken node is powered off in an hour", []edit{
+		{brokenFile, "case d.o.Now.Before(next):", "case false:"},
+		{checkBrokenFile, "since >= time.Hour", "true"},
+	}},
+	{"S5", "that hour outlasts the leader", []edit{{"controller/resume.go", "BrokenPowerOffAt; at != nil", "BrokenPowerOffAt; false"}}},
+	{"S5", "that hour outlasts the retention of cases", []edit{{"controller/retention.go", " && !c.kubelets.PowerOffs.Recent(s.Name, c.clock.Now())", ""}}},
+	{"S5", "a broken node must still be NotReady at the final safety check", []edit{{checkBrokenFile, "n.Ready == ReadyFalse", "true"}}},
 	{"S5", "the wait for a boot starts again when another node returns", []edit{{"controller/watch_leases.go", "c.memory.Nodes.Reconnected(node, now)", ""}}},
 	{"S5", "a pause clears the time spent waiting for a boot", []edit{{bootWaitFile, "if b.Paused {", "if false {"}}},
 	{"S5", "a silent host needs a replica that saw the heartbeats stop", []edit{{"controller/watch_leases.go", "if !f.HasSynced() {", "if false {"}}},

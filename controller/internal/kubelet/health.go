@@ -13,8 +13,12 @@ const maxRemoved = 256
 
 // Health remembers the parts of fencing.HealthFacts that no object shows. The zero value is ready to use.
 type Health struct {
+	PowerOffs PowerOffs
+
 	mu    sync.Mutex
 	nodes map[string]nodeHealth
+	// repairedAt is fencing.HealthFacts.RepairedAt.
+	repairedAt time.Time
 }
 
 type nodeHealth struct {
@@ -28,7 +32,11 @@ type nodeHealth struct {
 func (h *Health) Facts(node string) fencing.HealthFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.nodes[node].HealthFacts
+	facts := h.nodes[node].HealthFacts
+	if !facts.BrokenSince.IsZero() {
+		facts.RepairedAt = h.repairedAt
+	}
+	return facts
 }
 
 // NodeChanged records a Node's state.
@@ -44,6 +52,12 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	}
 	if s.bootID != n.BootID {
 		s.ForceDeletedAt = time.Time{}
+	}
+	if n.Ready == fencing.ReadyTrue {
+		if !s.BrokenSince.IsZero() && s.ReadyBootID == n.BootID {
+			h.repairedAt = now
+		}
+		s.ReadyBootID = n.BootID
 	}
 	if s.bootID != n.BootID || n.Ready == fencing.ReadyTrue {
 		s.BrokenSince, s.Removed = time.Time{}, nil
