@@ -47,6 +47,8 @@ var faults = []fault{
 		summary: "With powerOff.whenSilent: the machine freezes."},
 	{name: "kubelet-stop-silent", setup: byManifests, mode: fenceSilent, run: stoppedKubelet,
 		summary: "With powerOff.whenSilent: the kubelet is stopped for 90 s, while the writer keeps running."},
+	{name: "runtime-stop", setup: byManifests, mode: fenceBroken, run: stoppedRuntime,
+		summary: "With powerOff.whenBroken: the container runtime is stopped, while the kubelet and the writer keep running."},
 	{name: "cut-confirm", setup: byManifests, mode: confirm, run: isHeld((*run).cut, (*run).reconnect),
 		summary: "The machine loses its network for a while, but keeps writing to the disk."},
 	{name: "cut-fence", setup: byManifests, mode: fence, run: isPoweredOff((*run).cut),
@@ -182,6 +184,19 @@ func stoppedKubelet(r *run) {
 	r.awaitWrites()
 	r.expectUntouched(m)
 	r.expectNoNewWriter()
+}
+
+// stoppedRuntime checks that a node that sends heartbeats but stays NotReady is powered off before it is tainted.
+func stoppedRuntime(r *run) {
+	m := r.begin()
+	r.do("the container runtime of "+m.Name()+" stops", m.StopRuntime)
+	r.awaitNotReady(m)
+	r.awaitWrites()
+	r.expectNoNewWriter()
+	s := r.awaitFailover(m, machineOff).Status
+	r.expect("powerOff.whenBroken has powered the machine off", func() bool {
+		return s.BrokenPowerOffAt != nil && poweredOffByBMC(m) && m.Power() == lab.Off
+	})
 }
 
 // restartsByItself checks that the writer returns with its machine, without a taint.

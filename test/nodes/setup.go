@@ -43,16 +43,24 @@ const (
 	fence   mode = "Fence"
 	// fenceSilent is Fence with powerOff.whenSilent.
 	fenceSilent mode = "Fence-silent"
+	// fenceBroken is Fence with powerOff.whenBroken.
+	fenceBroken mode = "Fence-broken"
 )
 
 // Label returns the name of the mode's group, which is also the value of the label.
 func (m mode) Label() string { return strings.ToLower(string(m)) }
 
 // Mode returns the value of the group's mode key.
-func (m mode) Mode() string { return strings.TrimSuffix(string(m), "-silent") }
+func (m mode) Mode() string {
+	name, _, _ := strings.Cut(string(m), "-")
+	return name
+}
 
 // WhenSilent returns the value of the group's powerOff.whenSilent.
 func (m mode) WhenSilent() bool { return m == fenceSilent }
+
+// WhenBroken returns the value of the group's powerOff.whenBroken.
+func (m mode) WhenBroken() bool { return m == fenceBroken }
 
 var (
 	//go:embed config.yaml.tmpl
@@ -112,7 +120,7 @@ func (r *run) writeFile(name, text string) {
 func (r *run) writeConfiguration() {
 	modes := []mode{confirm, fence}
 	if r.Setup == byManifests {
-		modes = append(modes, fenceSilent)
+		modes = append(modes, fenceSilent, fenceBroken)
 	}
 	var text strings.Builder
 	err := template.Must(template.New("").Parse(configTemplate)).Execute(&text, struct {

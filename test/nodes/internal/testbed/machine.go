@@ -91,6 +91,11 @@ func (m *Machine) StartKubelet(ctx context.Context) error {
 	return m.shell(ctx, "systemctl start kubelet")
 }
 
+// StopRuntime stops containerd. The containers keep running, and so does the kubelet.
+func (m *Machine) StopRuntime(ctx context.Context) error {
+	return m.shell(ctx, "systemctl stop containerd")
+}
+
 // Sync flushes the machine's file system. containerd cannot restart a pod if a crash has truncated the
 // CNI result of its sandbox, which happens if the pod started less than 30 s earlier.
 func (m *Machine) Sync(ctx context.Context) error { return m.shell(ctx, "sync") }
