@@ -110,7 +110,7 @@ func (k *keyMaker) ofMachine(w *World) {
 	}
 	if w.policy.PowerOffWhenBroken {
 		k.booleans(w.health.ReadyBootID == w.node.BootID)
-		k.times(w.health.RepairedAt, w.closedBrokenPowerOff, w.liveStopAt, w.ctl.stored.BrokenPowerOffAt)
+		k.times(w.health.RepairedAt, w.closedBrokenPowerOff, w.liveStopAt)
 	}
 	for _, b := range w.providers {
 		k.numbers(int(b.failure.Kind), len(b.forcedStates), int(b.powerOff.Kind), int(b.powerOn.Kind))
@@ -144,7 +144,7 @@ func (k *keyMaker) ofCluster(w *World) {
 func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.booleans(c.Live)
 	k.numbers(c.Failures)
-	k.times(c.LiveChangedAt)
+	k.times(c.LiveChangedAt, c.BrokenPowerOffAt)
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
 	k.booleans(c.Early, c.Taint.BootID != "")
 	if w.policy.Mode == fencing.Fence {
