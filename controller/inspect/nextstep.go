@@ -24,12 +24,19 @@ func ComingOf(fc *v1alpha1.FencingCase) NextStep {
 	if fc.Status.Hold != nil {
 		return c
 	}
+	var p fencing.Policy
+	decisions, err := journal.Read(fc.Status.ZippedJournal)
+	known := err == nil && len(decisions) > 0
+	if known {
+		p = decisions[len(decisions)-1].Policy
+	}
 	if fc.Status.Live && fc.Status.State == fencing.Suspected.String() {
+		if p.PowerOffWhenBroken && p.Mode == fencing.Fence {
+			return NextStep{What: "the kubelet sends heartbeats, so nodefence will power the machine off only if the conditions of powerOff.whenBroken are met"}
+		}
 		return NextStep{What: "the kubelet sends heartbeats, so nodefence will only alert you if workloads get stuck"}
 	}
-	decisions, err := journal.Read(fc.Status.ZippedJournal)
-	if err == nil && len(decisions) > 0 {
-		p := decisions[len(decisions)-1].Policy
+	if known {
 		c.By = due(&fc.Status, p)
 		if v := fc.Status.Verdict; v != nil && fc.Status.State == fencing.Suspected.String() {
 			switch {
