@@ -204,6 +204,14 @@ func (s nodeState) forgotten() bool {
 	return s.longGone && s.empty && !s.forced && !s.poweredOff && !s.tainted
 }
 
+// OutOfUse reports whether the node is drained or forgotten, so that its health says nothing about the other nodes.
+func (h *NodeHealth) OutOfUse(name string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := h.nodes[name]
+	return s.drained() || s.forgotten()
+}
+
 // Judge records what the node's case has established about its failure.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	h.update(o.Node.Name, func(s *nodeState) {
