@@ -29,12 +29,10 @@ const (
 )
 
 // sampleOutputs names the golden file with each command's sample output.
-var sampleOutputs = map[string]string{"explain": "explain-node-3.txt", "history": "history.txt"}
-
-// longOutputs names the golden files that the page links to instead.
-var longOutputs = map[string]string{
+var sampleOutputs = map[string]string{
+	"explain": "inspect/testdata/explain-node-3.txt", "history": "inspect/testdata/history.txt",
 	"impact": "inspect/testdata/impact.txt", "rehearse": "rehearsal/testdata/rehearsal.txt",
-	"status": "inspect/testdata/status.txt", "replay": "inspect/testdata/replay-other.txt",
+	"replay": "inspect/testdata/replay-other.txt", "status": "inspect/testdata/status.txt",
 }
 
 // sharedParagraphs are the beginnings of the help paragraphs that several commands have, and that the page prints once.
@@ -56,7 +54,7 @@ func TestCommandsPage(t *testing.T) {
 	commonBehaviour(&want, root)
 	for _, g := range root.Groups() {
 		fmt.Fprintf(&want, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
-		eachInGroup(root, g, func(c *cobra.Command) { section(t, &want, c) })
+		eachInGroup(root, g, func(c *cobra.Command) { section(&want, c) })
 	}
 	eachCommand(root, func(c *cobra.Command) {
 		if c != root && !strings.Contains(want.String(), "\n### "+c.CommandPath()+"\n") {
@@ -121,20 +119,19 @@ func eachInGroup(root *cobra.Command, g *cobra.Group, visit func(*cobra.Command)
 
 // index writes a table that links to every command.
 func index(page *strings.Builder, root *cobra.Command) {
-	page.WriteString("\n| Group | Command | Purpose |\n|---|---|---|\n")
+	page.WriteString("\n| Group | Commands |\n|---|---|\n")
 	for _, g := range root.Groups() {
-		title := strings.TrimSuffix(g.Title, ":")
+		var links []string
 		eachInGroup(root, g, func(c *cobra.Command) {
 			if !c.HasSubCommands() {
-				fmt.Fprintf(page, "| %s | [`%s`](#%s) | %s |\n", title, pathOf(c), strings.ReplaceAll(c.CommandPath(), " ", "-"), c.Short)
-				title = ""
+				links = append(links, fmt.Sprintf("[`%s`](#%s)", pathOf(c), strings.ReplaceAll(c.CommandPath(), " ", "-")))
 			}
 		})
+		fmt.Fprintf(page, "| %s | %s |\n", strings.TrimSuffix(g.Title, ":"), strings.Join(links, ", "))
 	}
 }
 
-func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
-	t.Helper()
+func section(page *strings.Builder, c *cobra.Command) {
 	own, _ := splitHelp(c)
 	fmt.Fprintf(page, "\n### %s\n\n%s\n\n", c.CommandPath(), strings.Join(own, "\n\n"))
 	block := func(text string) {
@@ -152,12 +149,8 @@ func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 		page.WriteString("JSON and YAML fields:\n\n")
 		block(strings.Join(fieldsOf(form, "."), "\n"))
 	}
-	if file := longOutputs[pathOf(c)]; file != "" {
-		fmt.Fprintf(page, "See the [sample output](../../controller/%s).\n", file)
-	}
 	if file := sampleOutputs[pathOf(c)]; file != "" {
-		page.WriteString("Sample output:\n\n")
-		block(goldenView(t, file))
+		fmt.Fprintf(page, "See the [sample output](../../controller/%s).\n", file)
 	}
 }
 
