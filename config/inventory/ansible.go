@@ -40,6 +40,9 @@ func (r *fileReader) readAnsible(format string, inv *ansible.Inventory) error {
 			break
 		}
 		e := entry{place: r.place(h.Line)}
+		for _, group := range h.Groups {
+			e.mark = max(e.mark, markOfTitle(group))
+		}
 		e.set(r.schemaKey(roleNode, "inventory_hostname"), h.Name)
 		e.set(r.key("inventory_hostname"), h.Name) // for --column address=inventory_hostname
 		for _, source := range slices.Backward(h.Sources) {

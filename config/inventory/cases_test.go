@@ -77,6 +77,7 @@ func TestCases(t *testing.T) {
 		got := pairs(l)
 		if err != nil {
 			got = err.Error()
+			followAdvice(t, string(data), err)
 		}
 		if got != want[f.Name()] || strings.Contains(printable(l, err), "NotARealPassword") {
 			t.Errorf("%s: got %s, want %s\n%s", f.Name(), got, want[f.Name()], printable(l, err))

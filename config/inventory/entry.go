@@ -27,15 +27,20 @@ type column struct {
 	certain bool
 	// untitled is set if only the values suggest the role.
 	untitled bool
+	// anyHost is set if neither the title nor the format says that the column's addresses are those of BMCs or hypervisors.
+	anyHost bool
 
-	// These describe the entries. hasAnswer means a value such as "yes".
-	hasEntries, hasIP, hasDomain, hasAnswer bool
+	// These describe the entries. hasAnswer means a value such as "yes", and hasOtherType one that is no protocol.
+	hasEntries, hasIP, hasDomain, hasAnswer, hasOtherType bool
 	// used is set if the column supplied a value of a Machine.
 	used bool
 }
 
 // isVague reports whether an address column could equally hold the address of the operating system.
 func (c *column) isVague() bool { return !c.certain && c.subject <= management }
+
+// describesHost reports whether the title is one such as "IP" or ansible_host, as opposed to an unknown word.
+func (c *column) describesHost() bool { return c.exact || c.role == roleOther }
 
 func (c *column) String() string {
 	switch {
@@ -65,12 +70,13 @@ type entry struct {
 	problem string
 	// defect replaces the usual reason if the entry turns out to have no address.
 	defect string
+	mark   mark
 }
 
-// set adds a value. It keeps values of unknown columns only if they are addresses, which could be the BMC's.
+// set adds a value. It keeps values of unknown columns only if they are addresses, which could be the BMC's, or labels.
 func (e *entry) set(c *column, value string) {
 	value = strings.TrimFunc(value, isBlank)
-	if c.role.isField() || c.role != roleSecret && isLiteral(value) || c.role == roleUnknown && namesBMC(value) {
+	if c.role.isField() || c.role != roleSecret && (isLiteral(value) || markOfTitle(value) != unmarked) || c.role == roleUnknown && namesBMC(value) {
 		e.fields = append(e.fields, field{c, value})
 	}
 }
@@ -101,6 +107,11 @@ type fileReader struct {
 	nameTitle string
 	// hasSchema is set if the format defines its keys, so that --column does not apply.
 	hasSchema bool
+	// transposed is set if a table seems to have one machine per column.
+	transposed bool
+	// marks is the clearest mark of any entry with an address, and hasUnmarked is set if one has none.
+	marks       mark
+	hasUnmarked bool
 }
 
 func newFileReader(name string, options Reader) (*fileReader, error) {
@@ -139,6 +150,7 @@ func (r *fileReader) add(e entry) {
 			f.hasIP = f.hasIP || isLiteral(f.value)
 			f.hasDomain = f.hasDomain || f.role == roleAddress && isDomainName(f.value)
 			f.hasAnswer = f.hasAnswer || isAnswer(f.value)
+			f.hasOtherType = f.hasOtherType || f.role == roleProtocol && !isPlaceholder(f.value) && driverOf(f, f.column) == ""
 		}
 	}
 	r.entries = append(r.entries, e)
@@ -170,7 +182,7 @@ func (r *fileReader) isNamed(want role) bool {
 
 // newColumn registers a column and applies --column to it. The flag cannot make a password a name or an address.
 func (r *fileReader) newColumn(title string, number int, m meaning) *column {
-	c := &column{meaning: m, number: number}
+	c := &column{meaning: m, number: number, anyHost: m.subject <= management}
 	if m.exact || number == 0 {
 		c.title = shorten(title)
 	}

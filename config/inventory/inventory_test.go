@@ -202,6 +202,7 @@ func TestUnusableFiles(t *testing.T) {
 		"name,bmc\nnode-1,https://root:s3cret@10.0.0.11/\nnode-2,a@b\n": "",
 	} {
 		l, err := inventory.Read("list", []byte(in))
+		followAdvice(t, in, err)
 		switch {
 		case want == "" && err == nil && !strings.Contains(fmt.Sprint(l), "s3cret"):
 		case err == nil || !strings.HasPrefix(err.Error(), "list") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret"):

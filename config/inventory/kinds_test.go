@@ -23,6 +23,7 @@ func (c readCase) check(t *testing.T, dir fstest.MapFS) {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%.300q: want the error %q, got %s", c.in, part, printable(l, err))
 		}
+		followAdvice(t, c.in, err)
 	} else if err != nil || pairs(l) != c.want || len(l.Skipped) != c.skipped {
 		t.Errorf("%.300q: want %s and %d skipped, got %s", c.in, c.want, c.skipped, printable(l, err))
 	}

@@ -1,6 +1,8 @@
 package inventory
 
 import (
+	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,12 +23,7 @@ func (r *fileReader) splitPlain(text string) []row {
 		if comment := strings.Index(strings.ReplaceAll(line, "\t", " "), " #"); comment > 0 {
 			line = line[:comment]
 		}
-		cells := strings.FieldsFunc(line, func(r rune) bool { return isBlank(r) || strings.ContainsRune(`,;|="'`, r) })
-		if at := strings.IndexAny(line, ",;\t|"); at >= 0 { // empty cells count, so that columns keep their numbers
-			if separated, _ := splitRecord(line, line[at]); len(r.named) > 0 || slices.ContainsFunc(separated, isLiteral) {
-				cells = separated
-			}
-		}
+		cells := r.splitLine(line)
 		if strings.Contains(line, "://") && strings.Contains(line, "@") { // a separator may be part of the URL's password
 			rows = append(rows, row{number: number, cells: strings.Fields(line)})
 		} else {
@@ -37,6 +34,88 @@ func (r *fileReader) splitPlain(text string) []row {
 		}
 	}
 	return rows
+}
+
+// splitLine returns the cells of a line. If the line has an address, they do not depend on --column, so that the numbers
+// in an error stay valid.
+func (r *fileReader) splitLine(line string) []string {
+	const separators = ",;\t|"
+	splitAt := func(others string) []string {
+		return strings.FieldsFunc(line, func(r rune) bool { return isBlank(r) || strings.ContainsRune(others, r) })
+	}
+	all, words := splitAt(separators+`="'`), splitAt(`="'`)
+	at := strings.IndexAny(line, separators)
+	if at < 0 {
+		return all
+	}
+	separated, _ := splitRecord(line, line[at]) // Empty cells count, so that columns keep their numbers.
+	isAddress := isLiteral
+	if !slices.ContainsFunc(all, isLiteral) {
+		isAddress = isQualifiedName
+	}
+	first := strings.Fields(separated[0])
+	hidesAddress := len(first) > 1 && slices.ContainsFunc(first, isAddress) && !strings.Contains(separated[0], "(")
+	switch {
+	case !hidesAddress && (slices.ContainsFunc(separated, isLiteral) || len(r.named) > 0 && !slices.ContainsFunc(all, isLiteral)):
+		return separated
+	case slices.ContainsFunc(words, isAddress) && !slices.ContainsFunc(words, func(word string) bool { return strings.Trim(word, separators) != word }):
+		return words // The separator is inside a word, as in etcd,worker.
+	}
+	return all
+}
+
+const notMachine = "is a loopback or multicast entry"
+
+// localName matches the names that operating systems put into a hosts file.
+var localName = regexp.MustCompile(`(?i)^(localhost[46]?(\.localdomain[46]?)?|loopback|broadcasthost|ipv?6-(localhost|loopback|localnet|mcastprefix|allnodes|allrouters|allhosts))\.?$`)
+
+// words returns the row's words, however they are separated.
+func (r row) words() []string { return strings.Fields(strings.Join(r.cells, " ")) }
+
+// isLocalEntry reports whether the row is one such as "127.0.0.1 localhost". An emulator on a loopback address has another name,
+// or none.
+func (r row) isLocalEntry() bool {
+	words := r.words()
+	return slices.ContainsFunc(words, localName.MatchString) && slices.ContainsFunc(words, func(word string) bool {
+		ip, err := netip.ParseAddr(word)
+		return err == nil && (!ip.IsGlobalUnicast() || ip == netip.AddrFrom16([16]byte{0xfe})) // ip6-localnet
+	})
+}
+
+// bmcName returns the word that names the row's address as a BMC's, or "". That is a name beside a literal address, or the
+// only word of the row.
+func (r row) bmcName() string {
+	words := r.words()
+	if len(words) > 1 && !r.hasLiteral() {
+		return ""
+	}
+	for i, word := range words {
+		// A word after a host name is a protocol, an account or a password, unless the line is from a hosts file.
+		if isBMCName(word) && hostName.MatchString(word) && (i == 0 || isLiteral(words[0])) && (!isBMCTitle(word) || strings.ContainsAny(word, "0123456789")) {
+			return word
+		}
+	}
+	return ""
+}
+
+// markRows returns the marks of the rows. Names that stand alone are compared only with each other, because a list of BMCs may
+// have the addresses of some and the names of others.
+func markRows(rows []row) []mark {
+	marks := make([]mark, len(rows))
+	lone := func(r row) bool { return !r.hasLiteral() && len(r.words()) == 1 }
+	isLabel := func(word string) bool { return vocabulary[strings.ToLower(word)] == bmcWord }
+	isNamed := func(r row) bool {
+		return r.bmcName() != "" || r.hasLiteral() && slices.ContainsFunc(r.words(), isLabel)
+	}
+	named := slices.ContainsFunc(rows, func(r row) bool { return !r.isComment() && !lone(r) && isNamed(r) })
+	namedAlone := slices.ContainsFunc(rows, func(r row) bool { return lone(r) && isQualifiedName(r.cell(0)) && r.bmcName() != "" })
+	for i, r := range rows {
+		isBMC := isNamed(r) || !r.hasLiteral() && slices.ContainsFunc(r.cells, namesBMC)
+		if named && isBMC || !named && namedAlone && (isBMC || !lone(r)) {
+			marks[i] = bmcMark
+		}
+	}
+	return marks
 }
 
 // readPlain reads rows without titles. Only the form and the position of a cell can identify it, so any other cell is
@@ -50,7 +129,7 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 	columnAt := func(is role, index int) *column {
 		if columns[id{is, index}] == nil {
 			c := r.newColumn("", index+1, meaning{role: is, subject: bmc})
-			c.untitled = !c.certain
+			c.untitled, c.anyHost = !c.certain, true
 			columns[id{is, index}] = c
 		}
 		return columns[id{is, index}]
@@ -59,13 +138,23 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 	if !isAddressList(rows) {
 		addressRole = roleOther // the error then names the --column flags
 	}
-	for _, row := range rows {
-		e := entry{place: place(row.number)}
+	marks := markRows(rows)
+	mixed := false
+	for i, row := range rows {
+		mixed = mixed || marks[i] == unmarked && !row.isComment() && !row.isLocalEntry() && row.hasLiteral()
+	}
+	for at, row := range rows {
+		e := entry{place: place(row.number), mark: marks[at]}
 		if row.isComment() {
 			if row.hasLiteral() {
 				e.problem = "is commented out"
 				r.add(e)
 			}
+			continue
+		}
+		if row.isLocalEntry() {
+			e.problem = notMachine
+			r.add(e)
 			continue
 		}
 		addresses := addressCells(row)
@@ -77,7 +166,7 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 			}
 		}
 		for i, cell := range row.cells {
-			if couldBeName(cell, i) && !slices.Contains(addresses, i) && r.namedAt("", i+1) < 0 {
+			if (couldBeName(cell, i) || mixed && cell == row.bmcName() && cell != "") && !slices.Contains(addresses, i) && r.namedAt("", i+1) < 0 {
 				e.set(columnAt(roleNode, i), cell)
 				break
 			}
@@ -93,7 +182,7 @@ func isAddressList(rows []row) bool {
 	content, withAddress, onlyShort := 0, 0, true
 	firstAddress := map[int]int{} // by the number of cells
 	for _, row := range rows {
-		if row.isComment() {
+		if row.isComment() || row.isLocalEntry() {
 			continue
 		}
 		content++

@@ -36,9 +36,11 @@ var nodeGroup = regexp.MustCompile(`(?i)^(\w+[_-])?(nodes|hosts|servers|machines
 func (r *fileReader) readRecords(root document.Node) {
 	w := recordWalker{fileReader: r, collectionKey: isBMCTitle, isMachine: func(rec record) bool { return rec.has(roleAddress) }}
 	records, found := w.walk(root, position{root: true})
-	if !found {
-		w.collectionKey = nodeGroup.MatchString
-		records, found = w.walk(root, position{root: true})
+	for _, collectionKey := range []func(string) bool{mentionsBMC, nodeGroup.MatchString} {
+		if !found {
+			w.collectionKey = collectionKey
+			records, found = w.walk(root, position{root: true})
+		}
 	}
 	if !found { // records with unknown keys yield no machine, but show which --column would help
 		w.isMachine = func(rec record) bool {
@@ -57,6 +59,12 @@ func (r *fileReader) readRecords(root document.Node) {
 	}
 }
 
+// mentionsBMC reports whether a key such as oob_net_ips names the addresses of BMCs, although it has unknown words.
+func mentionsBMC(key string) bool {
+	m := classify(key)
+	return m.role == roleAddress && m.subject == bmc && m.saysAddress
+}
+
 type recordWalker struct {
 	*fileReader
 	isMachine func(record) bool
@@ -70,6 +78,19 @@ type position struct{ root, inList, inMachine bool }
 // walk returns the records at and below n, and reports whether one of them is a machine. The siblings of a machine are
 // records too, so that they are counted.
 func (w recordWalker) walk(n document.Node, at position) (records []record, found bool) {
+	if !at.inMachine && !at.root && w.isNameMap(n) {
+		switch {
+		case w.isAddressCollection(n):
+			return w.pairs(n), true
+		case w.skipRoot: // One key would select only one machine, so the hint must name the map.
+			whole := record{line: n.Line}
+			for _, item := range n.Items {
+				whole.set(w.key(n.Key), item.Text)
+			}
+			return []record{whole}, true
+		}
+		return nil, false
+	}
 	self := w.record(n)
 	own := n.Kind == document.Map && w.isMachine(self)
 	if at.root && own { // unless its other keys are host names, as in {vcenter: …, node-1: …}
@@ -90,6 +111,9 @@ func (w recordWalker) walk(n document.Node, at position) (records []record, foun
 		case isContainer && !isSecretKey(item.Key):
 			below, foundBelow = w.walk(item, position{inList: n.Kind == document.List, inMachine: at.inMachine || own && !at.root})
 		}
+		for i := range below {
+			below[i].mark = max(below[i].mark, markOfTitle(item.Key))
+		}
 		found = found || foundBelow
 		isCollection = isCollection || foundBelow && item.Kind == document.Map && below[0].line == item.Line
 		if foundBelow || item.Kind == document.List && n.Kind == document.Map {
@@ -104,6 +128,8 @@ func (w recordWalker) walk(n document.Node, at position) (records []record, foun
 	case !at.root && found && len(records) == 1 && self.has(roleNode) && !records[0].has(roleNode): // {name: …, lights: {bmc_ip: …}}
 		self.fields = append(self.fields, records[0].fields...)
 		return []record{self}, true
+	case !at.root && found && self.has(roleNode) && nameOnlyBMC(self, records): // {name: …, addresses: [{network: oob, ip: …}, …]}
+		return records, true
 	case !found && at.inList && !at.inMachine && self.has(roleNode):
 		return []record{self}, false
 	case isCollection:
@@ -114,6 +140,21 @@ func (w recordWalker) walk(n document.Node, at position) (records []record, foun
 		return records, true
 	}
 	return append(records, belowSiblings...), found
+}
+
+// nameOnlyBMC gives the name of parent to the only one of its records that is labelled as a BMC, and reports whether it did.
+func nameOnlyBMC(parent record, records []record) bool {
+	labelled := func(rec record) bool { return rec.ownMark() != unmarked }
+	at := slices.IndexFunc(records, labelled)
+	if at < 0 || slices.ContainsFunc(records[at+1:], labelled) || records[at].has(roleNode) {
+		return false
+	}
+	for _, f := range parent.fields {
+		if f.role == roleNode {
+			records[at].fields = append(records[at].fields, f)
+		}
+	}
+	return true
 }
 
 // record returns the values of n's own keys and of its groups, such as bmc.
@@ -128,7 +169,7 @@ func (w recordWalker) record(n document.Node) record {
 			switch {
 			case item.Kind != document.Map && item.Kind != document.List:
 				rec.set(w.key(prefix+item.Key), item.Text)
-			case !isGroupKey(item.Key):
+			case !isGroupKey(item.Key), w.isNameMap(item):
 			case item.Kind == document.Map:
 				collect(item, prefix+item.Key+".")
 			default: // interfaces: [{name: bmc, ip: …}]
@@ -144,6 +185,9 @@ func (w recordWalker) record(n document.Node) record {
 		}
 	}
 	collect(n, "")
+	if name := n.Get("metadata.name").Text; name != "" && !w.isNamed(roleNode) {
+		rec.set(w.schemaKey(roleNode, "metadata.name"), name)
+	}
 	for _, named := range w.named {
 		if value := n.Get(named.title).Text; value != "" && strings.Contains(named.title, ".") {
 			rec.set(w.key(named.title), value)
@@ -165,10 +209,58 @@ func (w recordWalker) record(n document.Node) record {
 	return rec
 }
 
-// isAddressCollection reports whether n is a list or map of addresses under a key such as bmc_addresses.
+// isAddressCollection reports whether n is a list or map of addresses, under a key such as bmc_addresses or one that --column
+// names, or with keys that name BMCs.
 func (w recordWalker) isAddressCollection(n document.Node) bool {
-	return w.collectionKey(n.Key) && !w.isNamed(roleAddress) &&
-		slices.ContainsFunc(n.Items, func(item document.Node) bool { return isLiteral(item.Text) || isQualifiedName(item.Text) })
+	switch {
+	case !slices.ContainsFunc(n.Items, func(item document.Node) bool { return isLiteral(item.Text) || isQualifiedName(item.Text) }):
+		return false
+	case w.selects(n.Key):
+		return true
+	case w.isNamed(roleAddress) && !w.selects(valueTitle):
+		return false
+	}
+	return w.collectionKey(n.Key) || w.isNameMap(n) && slices.ContainsFunc(n.Items, func(item document.Node) bool { return isBMCName(item.Key) })
+}
+
+// selects reports whether --column names title as the address.
+func (r *fileReader) selects(title string) bool {
+	at := r.namedAt(title, 0)
+	return at >= 0 && r.named[at].role == roleAddress
+}
+
+var (
+	// numberedHost matches the names of machines, unlike the keys of one machine's record.
+	numberedHost = regexp.MustCompile(`^[A-Za-z][A-Za-z.-]*\d[A-Za-z0-9.-]*$`)
+	nicName      = regexp.MustCompile(`(?i)^(eth|en[ops]|bond|nic|vlan|net|ip|ipv|addr|address|dns|ntp|port)-?\d`)
+)
+
+// isNumberedBMC reports whether a key is a name such as ilo1 or node_1_bmc, unlike the title bmc_ipv4.
+func isNumberedBMC(key string) bool {
+	return strings.ContainsAny(key, "0123456789") && isBMCName(key) && classify(key).role == roleAddress && !classify(key).saysAddress
+}
+
+// isNameMap reports whether n maps several host names to addresses, and --column names none of them.
+func (w recordWalker) isNameMap(n document.Node) bool {
+	if n.Kind != document.Map || n.Key == "" {
+		return false
+	}
+	names := 0
+	for _, item := range n.Items {
+		if item.Kind == document.Map || item.Kind == document.List || w.selects(item.Key) {
+			return false
+		}
+		switch title := classify(item.Key); {
+		case title.role.isField() && title.exact && !isNumberedBMC(item.Key):
+			return false
+		case !isLiteral(item.Text) && !isQualifiedName(item.Text), title.role == roleOther:
+		case isNumberedBMC(item.Key), namesBMC(item.Key), numberedHost.MatchString(item.Key) && !nicName.MatchString(item.Key):
+			names++
+		default:
+			return false
+		}
+	}
+	return names > 1 && !isSecretKey(n.Key)
 }
 
 // pairs returns a record for each scalar of a list of addresses, or of a map from host names to addresses. A key that is a
@@ -176,13 +268,19 @@ func (w recordWalker) isAddressCollection(n document.Node) bool {
 func (r *fileReader) pairs(n document.Node) (records []record) {
 	address := r.schemaKey(roleAddress, "")
 	address.meaning, address.certain, address.untitled = meaning{role: roleAddress, subject: bmc}, false, true
-	if at := r.namedAt(valueTitle, 0); at >= 0 && r.named[at].role == roleAddress {
-		r.named[at].found, address.certain = true, true
+	address.anyHost = true
+	for _, title := range []string{valueTitle, n.Key} {
+		if r.selects(title) {
+			r.named[r.namedAt(title, 0)].found, address.certain = true, true
+		}
 	}
 	for _, item := range n.Items {
 		rec := record{line: item.Line}
+		if isBMCTitle(n.Key) || mentionsBMC(n.Key) {
+			rec.mark = bmcMark
+		}
 		title := classify(item.Key)
-		isSetting := title.role == roleSecret || title.exact && title.role != roleUnknown || strings.Contains(item.Key, "_")
+		isSetting := title.role == roleSecret || (title.exact && title.role != roleUnknown || strings.Contains(item.Key, "_")) && !isNumberedBMC(item.Key)
 		if n.Kind == document.List || hostName.MatchString(item.Key) && !isSetting {
 			rec.set(address, item.Text)
 			if address.certain || isLiteral(item.Text) || isQualifiedName(item.Text) || namesBMC(item.Text) || isPlaceholder(item.Text) {

@@ -16,6 +16,7 @@ func (r *fileReader) resolve() (List, error) {
 	if r.full() {
 		return List{}, fmt.Errorf("%s: %w", r.name, errTooManyEntries)
 	}
+	r.markEntries()
 	if err := r.checkNamed(); err != nil {
 		return List{}, err
 	}
@@ -107,8 +108,8 @@ func (r *fileReader) noMachines(skipped []Skipped) error {
 	const titleHint = `; give the column or key a title such as "BMC address", or name it with --column address=TITLE`
 	cause := ""
 	if len(skipped) > 0 {
-		// A reason other than noAddress says more.
-		first := skipped[max(0, slices.IndexFunc(skipped, func(s Skipped) bool { return s.Reason != noAddress }))]
+		informative := func(s Skipped) bool { return s.Reason != noAddress && s.Reason != notMachine }
+		first := skipped[max(0, slices.IndexFunc(skipped, informative))]
 		cause = fmt.Sprintf("; skipped %d, such as %s", len(skipped), strings.TrimPrefix(first.String(), r.name+", "))
 	} else if len(r.notes) > 0 {
 		cause = "; " + strings.TrimPrefix(r.notes[0], r.name+": ")
@@ -117,7 +118,7 @@ func (r *fileReader) noMachines(skipped []Skipped) error {
 	switch {
 	case r.nameTitle != "" && !r.isNamed(roleAddress) && !strings.Contains(hint, "="+r.nameTitle):
 		hint = cmp.Or(hint, titleHint) + "; if the entries' own names are the BMC addresses, use --column address=" + r.nameTitle
-	case hint != "" || r.hasSchema || strings.Contains(cause, "--column"):
+	case hint != "" || r.hasSchema || r.transposed || strings.Contains(cause, "--column"):
 	case r.format == plainList:
 		hint = `; add a header row with a title such as "BMC address", or select the column with --column address=NUMBER`
 	default:
@@ -129,9 +130,22 @@ func (r *fileReader) noMachines(skipped []Skipped) error {
 // addressHint names the flags that would select the unused columns with addresses.
 func (r *fileReader) addressHint() string {
 	const maxHints = 5
+	if r.transposed {
+		return ""
+	}
+	// If the file says where the BMCs are, the other addresses are not theirs.
+	titled := slices.ContainsFunc(r.columns, func(c *column) bool {
+		return c.role == roleAddress && c.exact && !c.anyHost && c.hasEntries && !c.hasAnswer
+	})
+	ofBMCs := map[*column]bool{}
+	for _, e := range r.entries {
+		for _, f := range e.fields {
+			ofBMCs[f.column] = ofBMCs[f.column] || isLiteral(f.value) && !r.isHostsOwn(e, f.column) && (!titled || !f.anyHost || !f.describesHost())
+		}
+	}
 	var flags []string
 	for _, c := range r.columns {
-		if c.hasIP && !c.certain && (c.number > 0 || c.title != "") && len(flags) < maxHints && !slices.Contains(flags, r.addressFlag(c)) {
+		if ofBMCs[c] && c.hasIP && !c.certain && (c.number > 0 || c.title != "") && len(flags) < maxHints && !slices.Contains(flags, r.addressFlag(c)) {
 			flags = append(flags, r.addressFlag(c))
 		}
 	}
@@ -182,6 +196,9 @@ func (r *fileReader) machine(e entry, best subject) (m Machine, reason string, e
 	m.Node = ""
 	if chosen.title != r.nameTitle || r.nameTitle == "" || node.value != chosen.value { // a BMC's name is not the node's
 		m.Node = use(node)
+	}
+	if isMapValue := chosen.number == 0 && chosen.title == ""; e.mark != unmarked && chosen.anyHost && (r.hasUnmarked || isMapValue) {
+		m.Node = hostOfBMC(m.Node)
 	}
 	use(chosen.field)
 	use(chosen.protocol)

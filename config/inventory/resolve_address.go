@@ -36,6 +36,8 @@ func (r *fileReader) chooseAddress(e entry, node string, best subject) (chosen c
 		case fallback && err == nil && c.Driver != "":
 			hypervisors = append(hypervisors, c)
 		case fallback:
+		case c.Driver == "" && r.isHostsOwn(e, f.column):
+			reason = notMarked
 		case err == nil:
 			candidates = append(candidates, c)
 		case reason == "" && f.exact && errors.Is(err, errShortName):
@@ -79,8 +81,8 @@ func (r *fileReader) chooseAddress(e entry, node string, best subject) (chosen c
 		if first, seen := r.vague[node]; !seen {
 			r.vague[node] = placedHost{e.place, chosen.host}
 		} else if first.host != chosen.host {
-			return candidate{}, "", fmt.Errorf(`%s: the node has another address at %s, and no title says which is the BMC's; change that title to "BMC address", or try both with %s`,
-				e.place, strings.TrimPrefix(first.place, r.name+", "), r.addressFlag(chosen.column))
+			return candidate{}, "", fmt.Errorf(`%s: the node has another address at %s, and no title says which is the BMC's; change that title to "BMC address", or remove the hosts' own addresses`,
+				e.place, strings.TrimPrefix(first.place, r.name+", "))
 		}
 	}
 	return chosen, "", nil

@@ -98,6 +98,8 @@ func (r *fileReader) readTables(rows []row, place func(number int) string, delim
 			continue
 		}
 		switch row := rows[i]; {
+		case row.isLocalEntry():
+			r.add(entry{place: place(row.number), problem: notMachine})
 		case t == nil:
 			if row.hasLiteral() {
 				above = append(above, row)
@@ -160,6 +162,7 @@ func (t *table) block(b int) []*column {
 func (r *fileReader) readRow(t *table, row row, place string, delimited bool) {
 	defect := ""
 	if !t.hasAddress && isBMCTitle(row.cell(0)) {
+		r.transposed = r.transposed || len(slices.DeleteFunc(slices.Clone(row.cells), func(cell string) bool { return !isLiteral(cell) })) > 1
 		defect = "starts with a title; if the table has one machine per column, transpose it"
 	}
 	switch {

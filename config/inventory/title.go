@@ -92,7 +92,7 @@ var vocabulary = func() map[string]wordKind {
 	words := map[string]wordKind{}
 	for kind, list := range map[wordKind]string{
 		bmcWord:        "bmc bmcs oob oobm lom 带外",
-		productWord:    "idrac drac ilo ilom ipmi irmc cimc imm xcc ibmc redfish vbmc",
+		productWord:    "idrac idracs drac ilo ilos ilom ipmi irmc cimc imm xcc ibmc redfish vbmc",
 		powerWord:      "power pm sp fence fencing",
 		managementWord: "management mgmt mgt 管理",
 		hypervisorWord: "vcenter prism libvirt hypervisor",

@@ -128,6 +128,8 @@ type Host struct {
 	Line int
 	// Sources are the non-empty sources of its variables, in rising precedence. Hosts share those of their groups.
 	Sources []*Vars
+	// Groups are the names of its groups, including their ancestors.
+	Groups []string
 }
 
 // Lookup returns the value of a variable and the source that wins, or nil if it is undefined.
@@ -169,13 +171,15 @@ func (inv *Inventory) Hosts() ([]Host, error) {
 			}
 		}
 		var inline, files []*Vars
+		var groups []string
 		for _, g := range slices.SortedFunc(maps.Keys(member), func(a, b *group) int {
 			return cmp.Or(cmp.Compare(a.depth, b.depth), cmp.Compare(a.priority, b.priority), cmp.Compare(a.name, b.name))
 		}) {
 			inline, files = append(inline, &g.vars), append(files, &g.fileVars)
+			groups = append(groups, g.name)
 		}
 		sources := slices.Concat(inline, files, []*Vars{&h.vars, &h.fileVars})
-		hosts[i] = Host{h.name, h.line, slices.DeleteFunc(sources, func(v *Vars) bool { return v.ByName == nil })}
+		hosts[i] = Host{h.name, h.line, slices.DeleteFunc(sources, func(v *Vars) bool { return v.ByName == nil }), groups}
 	}
 	return hosts, nil
 }
