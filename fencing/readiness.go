@@ -68,6 +68,10 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
 		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, Truncate(a.Account, MaxRawLength))}
 	}
+	foreseen := Readiness{Reason: ReasonSetting, Warning: !a.OfChassis, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, Truncate(a.Foreseen, MaxRawLength))}
+	if a.OfChassis && !s.ChassisOn { // The chassis would veto every Off.
+		return foreseen
+	}
 	if advice := p.TimeoutAdvice(a.ReadTime); advice != "" {
 		if a.Foreseen != "" && !a.OfChassis {
 			advice += "; " + Truncate(a.Foreseen, MaxRawLength)
@@ -78,8 +82,8 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 		return Readiness{Reason: ReasonTrustEnds, Warning: true,
 			Message: fmt.Sprintf("the certificate of %s, or another in its chain, expires at %s", e.Address, a.TrustedUntil.UTC().Format(time.RFC3339))}
 	}
-	if a.Foreseen != "" && !(a.OfChassis && s.ChassisOn) {
-		return Readiness{Reason: ReasonSetting, Warning: true, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, Truncate(a.Foreseen, MaxRawLength))}
+	if a.Foreseen != "" && !a.OfChassis {
+		return foreseen
 	}
 	if p.Mode == Fence && p.StartWithin > 0 && s.Starts.Took > 2*p.StartWithin {
 		return Readiness{Reason: ReasonSetting, Warning: true,

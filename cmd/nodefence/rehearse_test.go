@@ -206,6 +206,9 @@ func TestRehearse(t *testing.T) {
 			if clitest.ExitStatus(err) != k.status || got.Good != (k.status == 0) {
 				t.Errorf("status %d, want %d\n%s", clitest.ExitStatus(err), k.status, out)
 			}
+			if table, _, err := run(t, "check", h.config, "--kubeconfig", h.kubeconfig); clitest.ExitStatus(err) != k.status {
+				t.Errorf("check: got error %v, want status %d as from rehearse\n%s", err, k.status, table)
+			}
 			for i, want := range []string{k.power, k.hang} {
 				s := got.Stories[i]
 				if s.Released != (want == "") || !s.Released && string(s.Held.Reason) != want {

@@ -66,6 +66,9 @@ func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine,
 		if !c.basic && !c.reused {
 			err = d.open(ctx, s, c)
 		}
+		if needsBasicAuth(err) {
+			c.basic, err = true, nil
+		}
 		if err == nil {
 			err = d.authenticated(ctx, c, do)
 		}

@@ -27,7 +27,8 @@ func TestCaptures(t *testing.T) {
 				closed++
 			}
 		}
-		if opened == 0 || !p.Reading.Failed() && closed == 0 {
+		hasSessions := !strings.HasSuffix(t.Name(), "/no-session-service")
+		if opened == 0 || hasSessions && !p.Reading.Failed() && closed == 0 {
 			t.Errorf("got requests %q, want a login, and a logout unless the reading failed", p.Asked)
 		}
 	})

@@ -201,8 +201,8 @@ func (d *driver) chassisWarning(s system) string {
 			continue
 		}
 		if c.Power == fencing.On && c.ContainsOnly(s.System) {
-			return fmt.Sprintf("chassis %s may always report On, like others from %s, and would then block every proof. Power the machine off once: set "+
-				"ignoreChassis to true if the chassis still reports On, otherwise to false", c.Path, vendor)
+			return fmt.Sprintf("the chassis of %s may always report On, which blocks every proof. Power off one machine per model: "+
+				"set ignoreChassis to true on the provider if its chassis still reports On, with options: {ignoreChassis: true}, and otherwise to false", vendor)
 		}
 	}
 	return ""

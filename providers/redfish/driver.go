@@ -56,6 +56,8 @@ type driver struct {
 	leaks map[string]time.Time
 	// sessionless is set if the last login showed that only basic authentication can work.
 	sessionless map[string]bool
+	// fallbacks has the credentials that use basic authentication because the endpoint neither lists nor opens sessions.
+	fallbacks map[string]providers.Credentials
 	// accounts has the path of the account, by base URL and username.
 	accounts map[[2]string]string
 	// checks has the state of the cross-checks for each system path.
@@ -76,6 +78,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},
+		fallbacks: map[string]providers.Credentials{},
 	}
 	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]

@@ -28,6 +28,8 @@ const (
 	leakedSession = "session leaked"
 	// noToken is the Problem.Code for a login that succeeded without opening a session.
 	noToken = "no token"
+	// noSessions is the Problem.Code for a login at an endpoint that neither lists nor opens sessions.
+	noSessions = "no sessions"
 )
 
 // serviceRoot has the links of the service root that the driver uses.
@@ -67,7 +69,7 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 	leaked, ok := d.leaks[c.base]
 	d.mu.Unlock()
 	if ok && c.now().Sub(leaked) < leakBackoff {
-		return providers.Refusedf(fencing.Misconfigured, "login skipped: an earlier login opened a session that cannot be closed, and more logins would exhaust the BMC's sessions; set basicAuth")
+		return providers.Refusedf(fencing.Misconfigured, "login skipped: an earlier login opened a session that cannot be closed, and more logins would exhaust the BMC's sessions; %s", redfishdoc.SetBasicAuth)
 	}
 	sessionless := false
 	defer func() {
@@ -78,7 +80,7 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 	root, err := d.root(ctx, c)
 	if statusOf(err) == http.StatusUnauthorized {
 		sessionless = true
-		return providers.Refusedf(fencing.Unauthorized, "GET %s: HTTP 401 before any login: the BMC requires credentials even for its service root; set basicAuth", redfishapi.Root)
+		return providers.Refusedf(fencing.Misconfigured, "GET %s: HTTP 401 before any login: the BMC requires credentials even for its service root; %s", redfishapi.Root, redfishdoc.SetBasicAuth)
 	}
 	if err != nil {
 		return err
@@ -86,6 +88,11 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 	sessions, listed := redfishapi.LocalPath(root.Links.Sessions.String())
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if !listed && d.fellBack(c) {
+		p := providers.Refusedf(fencing.Failed, "login skipped: the BMC has no sessions")
+		p.Code = noSessions
+		return p
 	}
 	end, _ := ctx.Deadline()
 	detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), end.Add(loginGrace))
@@ -102,16 +109,33 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.leaks[c.base] = c.now()
+	case !listed && (p.Code == noToken || redfishdoc.LacksSessions(status) || status >= 400 && status < 500) && p.Kind != fencing.Busy:
+		// The path was a guess, so a rejection says nothing about the password.
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.fallbacks[c.base] = c.creds
+		p.Code = noSessions
+		return p
 	case redfishdoc.LacksSessions(status) && p.Kind != fencing.Busy && p.Kind != fencing.Unauthorized:
 		p.Text = fmt.Sprintf("login: HTTP %d: %s", status, redfishdoc.NoSessions)
 	case status != 0 && p.Kind != fencing.Busy && !listed:
-		p.Text = "the service root lists no sessions, so set basicAuth if the BMC has none; " + p.Text
+		p.Text = "the service root lists no sessions; if the BMC has none, " + redfishdoc.SetBasicAuth + "; " + p.Text
 	case p.Code != noToken:
 		return p
 	}
 	sessionless = true
 	return p
 }
+
+// fellBack reports whether the endpoint has refused a session to c's credentials. Other credentials get a new attempt.
+func (d *driver) fellBack(c *conn) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.fallbacks[c.base] == c.creds
+}
+
+// needsBasicAuth reports whether a login has ended with the finding that the endpoint neither lists nor opens sessions.
+func needsBasicAuth(err error) bool { return err != nil && providers.ProblemOf(err).Code == noSessions }
 
 // LacksSessions reports whether the last login at address failed in a way that basicAuth avoids.
 func (d *driver) LacksSessions(address string) bool {
@@ -217,12 +241,13 @@ func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
 		if err != nil {
 			return err
 		}
-		if c.basic { // each reading tests the password, so only the connection is in doubt
-			defer c.http.Close()
-			_, err = c.get(ctx, common.DefaultServiceRoot)
-		} else {
+		if !c.basic {
 			l := newLogin(ctx, c)
 			err = l.run(ctx, d, 1, func() { d.logOut(ctx, &l.conn) })
+		}
+		if c.basic || needsBasicAuth(err) { // each reading tests the password, so only the connection is in doubt
+			defer c.http.Close()
+			_, err = c.get(ctx, common.DefaultServiceRoot)
 		}
 		if err != nil {
 			return c.withoutSecrets(err)
@@ -243,11 +268,11 @@ func (c *conn) createSession(ctx context.Context, path string) error {
 		p.Text = "login: " + p.Text
 		return p
 	case auth.Token == "":
-		p := providers.Problemf(fencing.Malformed, "login: POST %s: the response has no X-Auth-Token, so no session was opened; if the endpoint's sessions do not work, set basicAuth", path)
+		p := providers.Problemf(fencing.Malformed, "login: POST %s: the response has no X-Auth-Token, so no session was opened; if the endpoint's sessions do not work, %s", path, redfishdoc.SetBasicAuth)
 		p.Code = noToken
 		return p
 	case auth.Session == "":
-		p := providers.Problemf(fencing.Malformed, "login: POST %s: the response has neither the session's Location nor its Id, so the session cannot be closed; set basicAuth", path)
+		p := providers.Problemf(fencing.Malformed, "login: POST %s: the response has neither the session's Location nor its Id, so the session cannot be closed; %s", path, redfishdoc.SetBasicAuth)
 		p.Code = leakedSession
 		return p
 	}

@@ -241,7 +241,11 @@ func TestAdviceWithoutSessions(t *testing.T) {
 	} {
 		for _, driver := range []string{"redfish", "bmc"} {
 			p, _ := replay(t, driver, "", capture.Expected{}, c.changes)
-			if !p.Reading.Failed() || strings.Contains(p.Reading.Failure.Message, "set basicAuth") != c.advised {
+			if driver == "redfish" && strings.HasSuffix(name, "none listed") {
+				if p.Reading.Failed() {
+					t.Errorf("%s, %s: got %s, want a reading with basic authentication", name, driver, describe(p))
+				}
+			} else if !p.Reading.Failed() || strings.Contains(p.Reading.Failure.Message, "options: {basicAuth: true}") != c.advised {
 				t.Errorf("%s, %s: got %s, want a failure (advising basicAuth: %t)", name, driver, describe(p), c.advised)
 			}
 		}

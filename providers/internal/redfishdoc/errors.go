@@ -49,8 +49,12 @@ func ParseError(status int, body []byte, redact func(string) string) (fencing.Fa
 	return redfishapi.Refusal(status, ids), description
 }
 
-// NoSessions is the advice for a service without sessions.
-const NoSessions = "the BMC does not support sessions; set basicAuth"
+const (
+	// SetBasicAuth is the remedy for sessions that do not work.
+	SetBasicAuth = "set basicAuth on the provider, with options: {basicAuth: true}"
+	// NoSessions is the advice for a service without sessions.
+	NoSessions = "the BMC does not support sessions; " + SetBasicAuth
+)
 
 // LacksSessions reports whether the status of a login means that the service has no sessions.
 func LacksSessions(status int) bool {
