@@ -103,7 +103,8 @@ func (rec *recorder) end() {
 	if !c.Held() {
 		h.Reason, h.Message = c.Verdict.Reason, c.Verdict.Message
 	}
-	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: cmp.Or(h.Remedy, h.Reason.Remedy(rec.before.Node.Name)), Detach: rec.detach()}
+	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: withoutPlaceholders.Replace(h.Message), Remedy: cmp.Or(h.Remedy, h.Reason.Remedy(rec.before.Node.Name)),
+		Detach: withoutPlaceholders.Replace(rec.detach())}
 }
 
 // detach describes what Kubernetes does with the volumes if nobody intervenes.

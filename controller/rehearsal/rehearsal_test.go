@@ -74,6 +74,20 @@ func TestPage(t *testing.T) {
 	golden.File(t, path, got)
 }
 
+func TestEmptyNodeShowsNoPlaceholder(t *testing.T) {
+	for _, beforeDetach := range []time.Duration{0, 2 * time.Minute} {
+		seen := observedNode(policyWith(func(p *fencing.Policy) { p.AlertBeforeDetach = beforeDetach }), managementPath("bmcs", fencing.On))
+		seen.Observation.Workloads = fencing.Workloads{Known: true, VolumesKnown: true}
+		r, err := Of(seen)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Page().Text(inspect.Style{Width: 1000}); strings.Contains(got, assumedPod) || strings.Contains(got, assumedVolume) || !strings.Contains(got, "hypothetical") {
+			t.Errorf("got the text below, want a pod or volume that is described as hypothetical\n%s", got)
+		}
+	}
+}
+
 // TestOf checks the predicted outcomes of a power loss and a hang for various policies and management paths. It also
 // checks that the exported scenario reproduces them.
 func TestOf(t *testing.T) {

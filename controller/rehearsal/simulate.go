@@ -110,6 +110,9 @@ const (
 	assumedVolume = "assumed-volume"
 )
 
+// withoutPlaceholders keeps that pod and volume from being mistaken for real ones.
+var withoutPlaceholders = strings.NewReplacer(assumedPod, "a hypothetical pod", "volume "+assumedVolume, "a hypothetical volume", assumedVolume, "a hypothetical volume")
+
 // failureCommands returns the scenario commands that start a failure.
 func (s *Seen) failureCommands(f Failure) string {
 	pods := timing.PodDeletion(s.Policy.Fast)

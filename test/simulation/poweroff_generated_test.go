@@ -76,3 +76,18 @@ func TestGeneratedConfigKeepsTheWaitsOfServersAndClouds(t *testing.T) {
 		})
 	}
 }
+
+// Confirm mode never powers a machine off, so it does not matter that a
+// firewall hides the kubelets' port.
+func TestGeneratedConfigPagesNobodyAboutAFilteredPortInConfirmMode(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onVSphere, size: 4}, func(p *product) {
+		p.observers = append(p.observers, func() { p.setPort(errDropped, p.nodes...) })
+		p.run(22 * time.Minute)
+		for _, a := range p.alertmanager.all() {
+			if a.pages() {
+				p.t.Errorf("got the page %s, want none", a)
+			}
+		}
+	})
+}

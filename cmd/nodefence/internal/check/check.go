@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,12 +31,28 @@ type configFlags struct {
 
 // addConfigFlags registers --config, --account and --namespace.
 func (f *configFlags) addConfigFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", configUsage)
+	cmd.Flags().StringVar(&f.config, "config", mountedConfig, configUsage)
 	cmd.Flags().StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
 	cli.AddNamespaceFlag(cmd.Flags(), &f.namespace)
 }
 
-const configUsage = "configuration file, or Helm values file"
+const (
+	configUsage = "configuration file, or Helm values file"
+	// mountedConfig is the read-only copy in the controller's pod.
+	mountedConfig = "/etc/nodefence/config.yaml"
+)
+
+// nameFile fills the file's path into the commands that a message advises, if the user can edit that file.
+func (f *configFlags) nameFile(message string) string {
+	path := f.config
+	if path == mountedConfig || path == config.Stdin {
+		return message
+	}
+	if strings.ContainsAny(path, " \t\"'$`&;|<>()*?#") {
+		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	}
+	return strings.ReplaceAll(message, "--config FILE", "--config "+path)
+}
 
 // load reads the configuration and the accounts, without contacting anything.
 func (f *configFlags) load(ctx context.Context, errs io.Writer) (*config.Configuration, cli.Accounts, error) {
@@ -238,10 +255,26 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 		cli.PrintWrapped(errs, "warning: cannot compare the machines with the identities that the controller has recorded: %v", err)
 	}
 	results, unmanaged := checkNodes(ctx, f, fleet, learned, nodes.Items, errs)
+	for i := range results {
+		results[i].Message = f.nameFile(results[i].Message)
+	}
+	cli.WarnAboutNodeAddresses(errs, sharedWithNodes(results, nodes.Items))
 	if n := len(unmanaged); n > 0 {
 		cli.PrintWrapped(errs, "%d of %d nodes belong to no group, so nodefence ignores them: %s", n, len(nodes.Items), cli.JoinNames(unmanaged))
 	}
 	return results, nil
+}
+
+// sharedWithNodes returns the addresses of BMCs that are also those of Nodes.
+func sharedWithNodes(results []Result, nodes []corev1.Node) (shared []string) {
+	addresses := cli.AddressesOf(nodes)
+	for i := range results {
+		r := &results[i]
+		if node, _ := addresses.Owner(r.Address); node != "" && slices.Contains([]string{"redfish", "ipmi", "bmc"}, r.Driver) {
+			shared = append(shared, r.Address+" ("+node+")")
+		}
+	}
+	return shared
 }
 
 // checkNodes queries the machine of each managed node once through each of its providers.

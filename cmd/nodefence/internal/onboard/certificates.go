@@ -128,6 +128,12 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		}
 		return all, nil
 	}
+	if entries := printedEntries(body); len(entries) > 0 {
+		for _, e := range entries {
+			all[normalised(e.Fingerprint)] = append(all[normalised(e.Fingerprint)], config.SameAddress(e.Address))
+		}
+		return all, nil
+	}
 	lines := bufio.NewScanner(bytes.NewReader(body))
 	for n := 1; lines.Scan(); n++ {
 		line := strings.TrimSpace(lines.Text())
@@ -153,6 +159,36 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		return nil, fmt.Errorf("%s accepts nothing; keep the lines with fingerprints, and leave the # on comment lines", path)
 	}
 	return all, nil
+}
+
+var machineSection = regexp.MustCompile(`(?m)^machine:\s*$`)
+
+// printedEntries returns the entries with a fingerprint in any output format of pin, or nil if body is something else.
+func printedEntries(body []byte) (entries []config.NodeMachine) {
+	add := func(e *config.NodeMachine) {
+		if e != nil && e.Address != "" && e.Fingerprint != "" {
+			entries = append(entries, *e)
+		}
+	}
+	var pins []struct{ Entry *config.NodeMachine }
+	if yaml.Unmarshal(body, &pins) == nil {
+		for _, p := range pins {
+			add(p.Entry)
+		}
+		return entries
+	}
+	for _, text := range machineSection.Split(string(body), -1) { // The key repeats for each group.
+		var section struct {
+			Nodes map[string]*config.NodeMachine
+		}
+		if yaml.Unmarshal([]byte(text), &section) != nil {
+			return nil
+		}
+		for _, e := range section.Nodes {
+			add(e)
+		}
+	}
+	return entries
 }
 
 // normalised returns a fingerprint in the spelling of certificate.Fingerprint.

@@ -31,6 +31,8 @@ type clusterInventory struct {
 	nodes []setup.Node
 	rows  []inventory.Machine
 	notes []string
+	// addresses are those of the Nodes themselves.
+	addresses cli.NodeAddresses
 
 	cl *cli.Cluster
 	// byConsumer maps machine objects, as KIND/NAMESPACE/NAME, to Node names.
@@ -46,7 +48,7 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 	if err != nil {
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
-	s := &clusterInventory{cl: c, byConsumer: map[string]string{}}
+	s := &clusterInventory{cl: c, byConsumer: map[string]string{}, addresses: cli.AddressesOf(nodes.Items)}
 	for i := range nodes.Items {
 		n := setup.Node{NodeView: fleet.View(&nodes.Items[i]), Namespace: nodes.Items[i].Annotations["cluster.x-k8s.io/cluster-namespace"]}
 		s.nodes = append(s.nodes, n)

@@ -238,13 +238,38 @@ func (i *initRun) run(ctx context.Context) error {
 // gather sets the endpoints for rows and for the machines that the cluster lists. It returns the
 // number of rows that belong to other clusters.
 func (i *initRun) gather(rows []inventory.Machine) (left int) {
-	i.endpoints, left = setup.Gather(slices.Concat(rows, i.cluster.rows), i.cluster.nodes)
+	i.endpoints, left = setup.Gather(i.withoutNodeAddresses(slices.Concat(rows, i.cluster.rows)), i.cluster.nodes)
 	setup.Assign(i.endpoints, i.accountList)
 	for _, e := range i.endpoints {
 		e.BasicAuth = i.basicAuth
 		e.RSAKeyExchange = i.rsaKeyExchange
 	}
 	return left
+}
+
+// withoutNodeAddresses drops the rows that give a Node's own address as a BMC's, so that no BMC password goes to a node by
+// mistake. An emulator or Intel AMT can share that address, so a row with a port or from --config gets only a warning.
+func (i *initRun) withoutNodeAddresses(rows []inventory.Machine) []inventory.Machine {
+	var kept, dropped []string
+	rows = slices.DeleteFunc(rows, func(r inventory.Machine) bool {
+		node, hasPort := i.cluster.addresses.Owner(r.Address)
+		if node == "" || slices.Contains(setup.Hypervisors, r.Driver) {
+			return false
+		}
+		described := r.Address + " (" + node + ")"
+		if hasPort || i.config != "" && r.Place == i.config {
+			kept = append(kept, described)
+			return false
+		}
+		dropped = append(dropped, described)
+		return true
+	})
+	if len(dropped) > 0 {
+		i.printf("skipped each address that is a Node's own address, and so probably not its BMC's: %s; list the BMCs' addresses instead, "+
+			"or add the port if a BMC shares its node's address", cli.JoinNames(dropped))
+	}
+	cli.WarnAboutNodeAddresses(i.errs, kept)
+	return rows
 }
 
 func (i *initRun) printf(format string, args ...any) {

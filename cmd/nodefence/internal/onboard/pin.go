@@ -64,7 +64,7 @@ Exit status: 0 if every endpoint presented a certificate; 2 if one did not, or w
 	fl.StringVar(&f.config, "config", "", "query all machines in this configuration or Helm values file instead of ADDRESS")
 	fl.BoolVar(&f.fromCluster, "from-cluster", false, "read the certificates from the FencingMachines, and contact no machine")
 	fl.BoolVar(&f.write, "write", false, "add the accepted fingerprints to the file in --config")
-	fl.StringVar(&f.accept, "accept", "", "with --write: file with the fingerprints of the certificates that you accept")
+	fl.StringVar(&f.accept, "accept", "", "with --write: file with the fingerprints that you accept, one per line or as this command prints them")
 	f.Access.AddClusterFlags(fl)
 	cli.AddOutputFlag(cmd, &f.output, cli.TextFormats)
 	fl.DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for each endpoint")

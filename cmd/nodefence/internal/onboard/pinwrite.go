@@ -31,9 +31,13 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 			fresh = append(fresh, p)
 		}
 	}
+	if len(fresh) == 0 && status != nil {
+		fmt.Fprintln(errs, "Nothing was pinned. Fix the problems listed above, then run this command again.")
+		return status
+	}
 	if len(fresh) == 0 {
 		fmt.Fprintln(errs, "There is no new certificate to pin.")
-		return status
+		return nil
 	}
 	approved, err := f.acceptance(ctx, fresh, in, out, errs)
 	if err != nil {
