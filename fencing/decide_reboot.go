@@ -38,19 +38,11 @@ func (d *decider) sawRestart() bool {
 	if w == nil || !d.c.Verdict.Kind.alive() || e.Power != On {
 		return false
 	}
-	reset := e.Hints.LastReset
-	if reset.Before(minResetTime) {
-		// A BMC that restarts can report a running machine as off, but it also fails some readings.
-		off := func(r *Evidence) bool { return r.SaysOff() && r.Match == e.Match }
-		return w.any(off) && !w.any((*Evidence).Failed)
+	if e.reportsReset() {
+		restarted, reliable := d.restarted()
+		return restarted && reliable
 	}
-	if !w.any(func(r *Evidence) bool { return r.AskedAt.Before(e.AskedAt) && r.Hints.LastReset.Equal(reset) }) {
-		return false // Some providers report a new reset time in every response.
-	}
-	for _, s := range d.o.Sources {
-		if before := s.Starts; s.Provider == e.Provider && !before.Unsteady && before.BootID != "" && before.BootID == d.c.BootID {
-			return !reset.Equal(before.Reset) // This does not depend on the provider's clock.
-		}
-	}
-	return !reset.Before(d.c.Exposure.LeaseRenewedAt) && reset.Before(e.AnsweredAt.Add(resetLag))
+	// A BMC that restarts can report a running machine as off, but it also fails some readings.
+	off := func(r *Evidence) bool { return r.SaysOff() && r.Match == e.Match }
+	return w.any(off) && !w.any((*Evidence).Failed)
 }

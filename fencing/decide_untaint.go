@@ -69,13 +69,13 @@ func (d *decider) relapse() {
 // returning looks the same. A reset reported since the failure settles the question, and an older one confirms the doubt.
 // Without a usable reset time, the machine gets its time to boot before the warning becomes critical.
 func (d *decider) holdUntilBack() {
-	restarted, known := d.restarted()
-	if !d.c.unverified() || restarted {
+	restarted, reliable := d.restarted()
+	if !d.c.unverified() || restarted && reliable || d.newBoot() {
 		d.holdForVerdict(d.p.MaxWait)
 		return
 	}
 	booted := d.c.Taint.RecoveringSince.Add(d.startWithin())
-	if !d.c.Verdict.Kind.alive() || !known && d.o.Now.Before(booted) {
+	if !d.c.Verdict.Kind.alive() || !reliable && d.o.Now.Before(booted) {
 		d.wake(booted)
 		d.holdForVerdict(d.p.PowerOffAfter)
 		return

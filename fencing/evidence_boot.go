@@ -7,42 +7,6 @@ import (
 	"time"
 )
 
-// Starts is what one provider has shown about a machine's earlier restarts. A physical server needs
-// 3 to 10 minutes from a reset to its first heartbeat, and looks hung for all that time (S5).
-type Starts struct {
-	// BootID is the boot in which the provider last reported a reset time, and Reset is that time,
-	// by the provider's clock.
-	BootID string    `json:"BootID"`
-	Reset  time.Time `json:"Reset"`
-	// Tells is set if the reset time changed with the last reboot. It is never set together with
-	// Unsteady. No decision uses it, because some providers report cold starts but not reboots.
-	Tells bool `json:"Tells"`
-	// Unsteady is set if the reset time has changed within one boot, for example because it records
-	// any power change.
-	Unsteady bool `json:"Unsteady"`
-	// Took is the duration of the latest observed boot.
-	Took time.Duration `json:"Took"`
-}
-
-// Learn returns the record updated with a reading. The node must be healthy in the given boot, or
-// its machine off.
-func (k Starts) Learn(bootID string, r Reading) Starts {
-	reset := r.Hints.LastReset
-	if bootID == "" || r.Failed() || reset.Before(minResetTime) {
-		return k
-	}
-	changed := !k.Reset.IsZero() && !reset.Equal(k.Reset)
-	if k.BootID == bootID {
-		k.Unsteady = k.Unsteady || changed
-	} else if k.BootID != "" {
-		k.Tells = changed
-	}
-	k.Tells = k.Tells && !k.Unsteady
-	k.BootID = bootID
-	k.Reset = reset
-	return k
-}
-
 // longestStart exceeds any real boot time.
 const longestStart = 30 * time.Minute
 
@@ -69,26 +33,6 @@ func (d *decider) lastBootTime() (took time.Duration) {
 		took = max(took, min(s.Starts.Took, longestStart))
 	}
 	return took
-}
-
-// restarted reports whether the machine was reset after its node failed, and whether its provider's reset time can tell.
-// The provider's clock may be wrong, so a change since the node was healthy counts for more than the time itself.
-func (d *decider) restarted() (restarted, known bool) {
-	e, _ := d.c.Deciding()
-	var before Starts
-	for _, s := range d.o.Sources {
-		if s.Provider == e.Provider {
-			before = s.Starts
-		}
-	}
-	switch reset := e.Hints.LastReset; {
-	case reset.Before(minResetTime), before.Unsteady:
-	case before.BootID != "" && before.BootID == d.c.boot():
-		return !reset.Equal(before.Reset), true
-	case reset.Before(e.AnsweredAt.Add(resetLag)):
-		return reset.After(d.c.failedAt()), true
-	}
-	return false, false
 }
 
 // starting reports whether the machine's firmware is booting. Later stages do not count, because

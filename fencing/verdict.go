@@ -162,16 +162,13 @@ func doubtState(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 // judgeOn distinguishes a machine that kept running from one that has restarted.
 func (v sourceVerdict) judgeOn(p Policy, c Case, o Observation) Verdict {
 	e := v.newest
-	silentSince := c.failedAt()
-	if o.Lease.Exists {
-		silentSince = earliest(silentSince, o.Lease.SeenAt) // The case's time is earlier if a new leader has only just seen the last renewal.
-	}
+	restarted, _ := c.restarted(&v.source, &o.Lease)
 	switch {
 	case v.source.Supply:
 		return Verdict{Kind: Running, Reason: ReasonSupplied, Message: fmt.Sprintf("the machine's outlet is on, according to %s at %s; whether the machine is running is unknown", e.Driver, e.Address)}
-	case e.Hints.LastReset.After(silentSince):
+	case restarted:
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted,
-			Message: fmt.Sprintf("the machine is on and was reset at %s, after the node became unresponsive", e.Hints.LastReset.UTC().Format(time.RFC3339))}
+			Message: fmt.Sprintf("the machine is on and was reset after the node became unresponsive, at %s by its provider's clock", e.Hints.LastReset.UTC().Format(time.RFC3339))}
 	case v.witness.any(func(e *Evidence) bool { return e.SaysOff() && e.Match != IdentityMismatch }):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on again after it read Off"}
 	case v.witness.unseenAfter(p, c.PowerOff.EndedAt):

@@ -185,18 +185,18 @@ func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenc
 	s.Provider = cmp.Or(r.Provider, s.Provider)
 	facts := kube.NodeFacts(n)
 	lease := a.Memory.Renewals.Get(n.Name)
-	healthy := !lease.Late(r.AskedAt, p.SuspectAfter) && kube.IsReady(n)
 	recheck := false
 	var at time.Time
 	a.Memory.Statements.Update(n.Name, s, func(h *memory.PathState) {
-		before := h.AwayAt
+		before, starts := h.AwayAt, h.Starts
 		at = h.TroubleAfter(p, s, r)
 		h.Heard = h.After(p, s, r, facts, lease)
-		if healthy || r.Power == fencing.Off {
-			h.Starts = h.Starts.Learn(facts.BootID, r)
-		}
+		h.Starts = starts.After(p, r, facts, lease)
 		recheck = !h.OffSince.IsZero() || before.IsZero() && !h.AwayAt.IsZero()
 		recheck = recheck || p.WatchEvery == 0 && !h.Retry.Since.IsZero()
+		// The next leader needs a new baseline or mark, and only a periodic check stores them.
+		changed := !starts.Unsteady && !h.Starts.ChangedAt.Equal(starts.ChangedAt)
+		recheck = recheck || changed || starts.BootID != "" && h.Starts.BootID != starts.BootID
 	})
 	if !at.IsZero() && s.Host != "" {
 		for _, other := range a.Fleet.Assign(n).Sources() {

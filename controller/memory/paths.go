@@ -155,7 +155,7 @@ func (h PathState) Store(p *v1alpha1.MachineProvider) {
 	}
 	k := h.Starts
 	r := v1alpha1.MachineRestarts{Unsteady: h.Starts.Unsteady}
-	if k.BootID != "" && !k.Unsteady { // An unsteady value would cause a write for each reading.
+	if k.BootID != "" && (!k.Unsteady || k.Latest.Equal(k.Reset)) { // A time that keeps changing would cause constant writes.
 		r.BootID, r.LastReset, r.Told = k.BootID, &metav1.MicroTime{Time: k.Reset.UTC()}, k.Tells
 	}
 	if k.Took > 0 {

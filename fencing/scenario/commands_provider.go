@@ -47,7 +47,12 @@ func (w *World) configureProvider(b *bmc, a *args) {
 		}
 	}
 	a.boolean("flap", &b.flap)
+	reported := b.lastReset
 	a.boolean("last-reset", &b.lastReset)
+	a.duration("clock", &b.clock)
+	if !reported && b.lastReset { // The periodic check has read it while the node was healthy.
+		b.starts = b.starts.Learn(w.node.BootID, fencing.Reading{Hints: fencing.Hints{LastReset: w.machine.heartbeatReset.Add(b.clock)}})
+	}
 	a.duration("reset-takes", &b.resetTakes)
 	a.boolean("awake", &b.reportsUptime)
 	wrong := false

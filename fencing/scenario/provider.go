@@ -19,6 +19,8 @@ type bmc struct {
 	chassis   chassis
 	chassisOn bool
 	lastReset bool
+	// clock is how far its clock is ahead. It dates the last reset by its present clock, as if from an uptime.
+	clock time.Duration
 	// resetTakes is the delay before it reports a reset.
 	resetTakes time.Duration
 	fixed      time.Time
@@ -103,6 +105,7 @@ func (w *World) reply(b *bmc) fencing.Reading {
 		if w.now.Sub(w.machine.reset) < b.resetTakes {
 			r.Hints.LastReset = w.machine.resetBefore
 		}
+		r.Hints.LastReset = r.Hints.LastReset.Add(b.clock)
 	}
 	if b.reportsUptime {
 		r.Hints.Awake = w.now.Sub(b.awakeSince)

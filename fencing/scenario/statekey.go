@@ -117,7 +117,7 @@ func (k *keyMaker) ofMachine(w *World) {
 		if len(b.forcedStates) > 0 {
 			k.numbers(int(b.forcedStates[0]))
 		}
-		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.BootID == w.node.BootID)
+		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
 		k.booleans(b.record.Wrong, b.record.OffSince.IsZero(), b.record.AwayAt.IsZero(), b.record.Retry.Since.IsZero())
 		k.times(b.wakesUntil, b.awakeSince)

@@ -95,8 +95,9 @@ type machine struct {
 	// generation is incremented by each power loss or reset, which cancels the events of earlier
 	// generations.
 	generation int
-	// heartbeatGeneration is the generation of the last heartbeat.
+	// heartbeatGeneration and heartbeatReset are generation and reset at the last heartbeat.
 	heartbeatGeneration int
+	heartbeatReset      time.Time
 	// kubelet is incremented whenever the kubelet starts or stops.
 	kubelet int
 	alive   bool
@@ -180,7 +181,7 @@ func (w *World) heartbeat() {
 		w.lease.Exists = true
 		w.lease.RenewedAt = w.now
 	}
-	w.machine.heartbeatGeneration = w.machine.generation
+	w.machine.heartbeatGeneration, w.machine.heartbeatReset = w.machine.generation, w.machine.reset
 	w.ctl.port = fencing.PortFacts{}
 	w.feed()
 	boot := bootOf(w.machine.boots)

@@ -1,0 +1,77 @@
+package fencing_test
+
+import (
+	"testing"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// Each step is 10 s. It has a reading with the given reset time, and before that a heartbeat from the given boot, if any.
+func TestUnsteadyMark(t *testing.T) {
+	type step struct {
+		boot  string
+		reset float64
+	}
+	for name, c := range map[string]struct {
+		marked bool
+		steps  []step
+		want   bool
+	}{
+		"a reset that is read before the Lease is late":  {false, []step{{"1", -900}, {"", 5}, {"", 5}, {"2", 5}, {"2", 5}, {"2", 5}}, false},
+		"a reset with one heartbeat in flight":           {false, []step{{"1", -900}, {"1", 5}, {"1", 5}, {"", 5}, {"2", 5}}, false},
+		"a change that heartbeats follow":                {false, []step{{"1", -900}, {"1", -800}, {"1", -800}, {"1", -800}}, true},
+		"a change that is taken back":                    {false, []step{{"1", -900}, {"1", -800}, {"1", -900}, {"1", -900}}, true},
+		"a change during a partition":                    {false, []step{{"1", -900}, {"", 5}, {"", 5}, {"1", 5}, {"1", 5}}, true},
+		"a new time in every reading, and a reboot":      {false, []step{{"1", 0}, {"1", 10}, {"1", 20}, {"1", 30}, {"", 40}, {"2", 50}}, true},
+		"a stored mark, and no reboot":                   {true, []step{{"1", -900}, {"1", -900}, {"1", -900}}, true},
+		"a stored mark, and a reboot":                    {true, []step{{"1", -900}, {"", 5}, {"2", 5}}, false},
+		"a stored mark, and a reboot that is unreported": {true, []step{{"1", -900}, {"", -900}, {"2", -900}}, true},
+	} {
+		s := fencing.Starts{Unsteady: c.marked}
+		n := fencing.NodeFacts{Exists: true, Ready: fencing.ReadyTrue}
+		var l fencing.LeaseFacts
+		for i, step := range c.steps {
+			second := float64(10 * i)
+			if step.boot != "" {
+				n.BootID, l = step.boot, l.Next(fencing.LeaseFacts{Exists: true, RenewedAt: at(second)}, at(second))
+			}
+			r := reading(second+1, fencing.On)
+			r.Hints.LastReset = at(step.reset)
+			s = s.After(policy(), r, n, l)
+		}
+		if s.Unsteady != c.want {
+			t.Errorf("%s: got %+v, want Unsteady = %t", name, s, c.want)
+		}
+	}
+}
+
+// The last heartbeat is at second 0. A restart lengthens the wait, and only a reliable one may silence an alert.
+func TestRestartRule(t *testing.T) {
+	baseline := func(second float64) fencing.Starts { return fencing.Starts{BootID: "boot-1", Reset: at(second)} }
+	for name, c := range map[string]struct {
+		starts              fencing.Starts
+		reset               float64
+		lengthens, silences bool
+	}{
+		"a slow clock":                       {baseline(-90000), -9000, true, true},
+		"a fast clock":                       {baseline(-900), 9000, true, true},
+		"a fast clock, and no reset":         {baseline(9000), 9000, false, false},
+		"a time that is derived from uptime": {baseline(-900), -899, false, false},
+		"an unsteady path":                   {fencing.Starts{BootID: "boot-1", Reset: at(-900), Unsteady: true}, 5, true, false},
+		"no baseline":                        {fencing.Starts{}, 5, true, false},
+		"the baseline of another boot":       {fencing.Starts{BootID: "boot-0", Reset: at(-9000)}, -900, false, false},
+		"a baseline after the heartbeat":     {fencing.Starts{BootID: "boot-1", Reset: at(5), ReadAt: at(6)}, 5, true, false},
+		"a change before the heartbeat":      {fencing.Starts{BootID: "boot-1", Reset: at(-900), ChangedAt: at(-5)}, -800, true, false},
+	} {
+		var kase fencing.Case
+		for second := 15.0; second <= 25; second += 5 {
+			kase = decideAfterOn(policy(), kase, second, func(o *fencing.Observation) {
+				o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = c.starts, at(c.reset)
+				o.Lease.Tracked, o.Lease.Sent[0] = true, at(0)
+			}).Case
+		}
+		if lengthens := !kase.RestartedAt.IsZero(); lengthens != c.lengthens || kase.Exposure.Restarted != c.silences {
+			t.Errorf("%s: got a longer wait: %t, and silence: %t; want %t and %t", name, lengthens, kase.Exposure.Restarted, c.lengthens, c.silences)
+		}
+	}
+}
