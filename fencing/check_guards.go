@@ -54,7 +54,7 @@ func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.Po
 // requireStarted requires that the machine has been seen on for the time of one boot, or of maxBoots in total (S5).
 func (k *checker) requireStarted() {
 	needed := k.p.StartWithin
-	if !k.c.ShutdownAt.IsZero() || !k.c.RestartedAt.IsZero() {
+	if !k.c.ShutdownAt.IsZero() || k.c.Boot.Drained || !k.c.RestartedAt.IsZero() {
 		needed *= 2
 	}
 	on := min(k.o.Lease.Age(k.o.Now), k.o.Now.Sub(k.c.Boot.From), k.o.Now.Sub(k.interruptedUntil()))

@@ -7,7 +7,7 @@ func (k *checker) hostSilent() bool {
 	c, n, port := &k.c, &k.o.Node, &k.o.Port
 	enabled := k.p.PowerOffWhenSilent && k.p.Mode == Fence
 	alone := c.Boot.FullWait == "" && k.o.Cluster.Lately <= 1 && k.interruptedUntil().Before(k.o.Lease.SeenAt)
-	unplanned := !n.Draining() && !n.ShuttingDown && c.ShutdownAt.IsZero() && c.RestartedAt.IsZero()
+	unplanned := !n.Draining() && !n.ShuttingDown && !c.Boot.Drained && c.ShutdownAt.IsZero() && c.RestartedAt.IsZero()
 	gone := n.Ready == ReadyUnknown && k.o.Lease.RenewedAt.Equal(c.LeaseRenewedAt) && k.agentSilent()
 	meaningful := port.VerifiedBootID != "" && port.VerifiedBootID == n.BootID && port.Reference
 	silent := port.NotSilent == "" && !port.SilentAt.Before(port.SilentSince.Add(silentFor))

@@ -19,6 +19,9 @@ type BootWait struct {
 	Paused bool `json:"Paused,omitzero"`
 	// Resumed is set if the current wait started with the end of a pause or an outage. The boot may have begun earlier.
 	Resumed bool `json:"Resumed,omitzero"`
+	// Drained is set once a drain has completed and left a volume attached. It outlasts the cordon, which may be lifted
+	// during the boot.
+	Drained bool `json:"Drained,omitzero"`
 	// FullWait, if not empty, says why Policy.PowerOffWhenSilent cannot skip the wait.
 	FullWait string `json:"FullWait,omitzero"`
 	// PowerOffAt is the latest forecast of the power-off. It is used only for reports.
@@ -93,8 +96,10 @@ func (d *decider) restartWait(from time.Time, resumed bool) {
 	b.From, b.Resumed = from, resumed
 }
 
-// knownToBoot reports whether the kubelet announced a shutdown, or the machine was seen to restart.
-func (c *Case) knownToBoot() bool { return !c.ShutdownAt.IsZero() || !c.RestartedAt.IsZero() }
+// knownToBoot reports whether a shutdown or a completed drain announced a reboot, or the machine was seen to restart.
+func (c *Case) knownToBoot() bool {
+	return !c.ShutdownAt.IsZero() || c.Boot.Drained || !c.RestartedAt.IsZero()
+}
 
 // startsUntil returns when the wait ends.
 func (d *decider) startsUntil() time.Time {

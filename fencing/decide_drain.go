@@ -22,6 +22,12 @@ func (d *decider) forceDeleted() bool {
 	return d.c.Exposure.ForceDeleted || d.o.Health.ForceDeletedAt.After(d.o.Lease.SeenAt.Add(-unmountWait))
 }
 
+// trackDrain stores what the next leader could not observe.
+func (d *decider) trackDrain() {
+	d.c.Exposure.ForceDeleted = d.forceDeleted()
+	d.c.Boot.Drained = d.c.Boot.Drained || d.drained() && len(d.o.Workloads.Attachments) > 0
+}
+
 // awaitsDrainedNode reports whether a drained node is still expected back, so that its absence is no reason for a warning
 // (S14). The wait covers a boot, and the forced detach that frees its workloads.
 func (d *decider) awaitsDrainedNode() bool {

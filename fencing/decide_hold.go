@@ -30,8 +30,12 @@ type holdCause struct {
 // applies reports whether this decision has found a cause of that rank.
 func (d *decider) applies(rank holdRank) bool { return d.causes[rank].reason != "" }
 
-// hold blocks the case's next step immediately.
-func (d *decider) hold(r Reason, message string) { d.holdAt(rankStep, r, message) }
+// hold blocks the case's next step immediately. While a drained node is expected back, no warning starts.
+func (d *decider) hold(r Reason, message string) {
+	if reasonTable[r].severity != warning || d.c.Hold.Reason.pages() || !d.awaitsDrainedNode() {
+		d.holdAt(rankStep, r, message)
+	}
+}
 
 // holdAt records a cause, and chooses the case's hold. If the case is already held for that reason, only the message changes.
 func (d *decider) holdAt(rank holdRank, r Reason, message string) {

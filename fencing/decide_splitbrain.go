@@ -105,7 +105,7 @@ func (d *decider) trackExposure() {
 		}
 	}
 	x.Restarted = x.Restarted || d.sawRestart()
-	x.ForceDeleted = d.forceDeleted()
+	d.trackDrain()
 	if !w.Known || len(x.Running) == 0 {
 		return
 	}

@@ -842,7 +842,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "Kubernetes is about to detach a volume from a machine that may be running.",
 		why:          "Six minutes after the last pod that uses a volume is gone, Kubernetes detaches the volume from a NotReady node, whatever the machine's state.",
 		impact:       "If the machine is running, two nodes could write to the volume and corrupt it.",
-		first:        "Power the machine off yourself now.",
+		first:        "Unless you know that the machine has rebooted, power it off yourself now.",
 		then:         "nodefence continues automatically once it is proved off.",
 		unresponsive: "If no provider can prove it, and only if you have verified that it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},

@@ -150,6 +150,9 @@ spec:
                 description: The wait before a power-off, in which the machine may
                   be booting.
                 properties:
+                  drained:
+                    description: True if a completed drain has announced the reboot.
+                    type: boolean
                   from:
                     description: When the current wait started. It starts again after
                       a restart, an outage or a pause.

@@ -26,6 +26,9 @@ type BootWait struct {
 	// True if the current wait followed an outage or a pause.
 	// +optional
 	Resumed bool `json:"resumed,omitempty"`
+	// True if a completed drain has announced the reboot.
+	// +optional
+	Drained bool `json:"drained,omitempty"`
 	// Why powerOff.whenSilent cannot skip the wait.
 	// +optional
 	FullWait string `json:"fullWait,omitempty"`
@@ -39,7 +42,7 @@ func fromBootWait(b fencing.BootWait) *BootWait {
 		return nil
 	}
 	return &BootWait{From: micro(b.From), Spent: optionalDuration(b.Spent), UnseenSince: micro(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, FullWait: b.FullWait, PowerOffAt: micro(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, PowerOffAt: micro(b.PowerOffAt)}
 }
 
 func (b *BootWait) toBootWait() fencing.BootWait {
@@ -47,5 +50,5 @@ func (b *BootWait) toBootWait() fencing.BootWait {
 		return fencing.BootWait{}
 	}
 	return fencing.BootWait{From: timeOf(b.From), Spent: durationOf(b.Spent), UnseenSince: timeOf(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, FullWait: b.FullWait, PowerOffAt: timeOf(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, PowerOffAt: timeOf(b.PowerOffAt)}
 }

@@ -148,7 +148,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
 	k.booleans(c.Early, c.Taint.BootID != "")
 	if w.policy.Mode == fencing.Fence {
-		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.FullWait == "")
+		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.Drained, c.Boot.FullWait == "")
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))
 	}
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
