@@ -51,24 +51,6 @@ func withinLimit(c Counts, limit int, percent bool) bool {
 // unexplained counts the unresponsive nodes, except those that were drained or whose machines went off by themselves.
 func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.PoweredOff }
 
-// requireStarted requires that the machine has been seen on for the time of one boot, or of maxBoots in total (S5).
-func (k *checker) requireStarted() {
-	needed := k.p.StartWithin
-	if !k.c.ShutdownAt.IsZero() || k.c.Boot.Drained || !k.c.RestartedAt.IsZero() {
-		needed *= 2
-	}
-	on := min(k.o.Lease.Age(k.o.Now), k.o.Now.Sub(k.c.Boot.From), k.o.Now.Sub(k.interruptedUntil()))
-	k.require(on >= needed || on+k.c.Boot.Spent >= maxBoots*k.p.StartWithin, "S5", "the machine has been seen on for %s, and may need %s to start", on, needed)
-}
-
-// interruptedUntil returns when the latest pause or shared outage ended, or zero. If the case has not recorded the end, it is now.
-func (k *checker) interruptedUntil() time.Time {
-	if k.c.Boot.Paused || k.c.Boot.Storm {
-		return k.o.Now
-	}
-	return earliest(k.o.Cluster.ReconnectedAt, k.o.Now)
-}
-
 // requirePathVerified rules out one fault that reports several running machines as off (S6). The
 // path must have reported a healthy machine as on or, if none is available, the proof must span
 // HoldDomain.

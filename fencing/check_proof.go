@@ -113,6 +113,8 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	lacks.require(k.agentRenewals(oldest.AnsweredAt) < aliveRenewals, "S11", "the watchdog agent has renewed its Lease twice since %s first reported Off", s.Provider)
 	renewed := k.c.Witness(s.Provider).Streak.LeaseRenewedAt
 	lacks.require(k.o.Lease.RenewedAt.Equal(renewed), "S4", "the Lease was renewed at %s, after the first Off reading", k.o.Lease.RenewedAt.UTC().Format(time.RFC3339))
+	silent := newest.AskedAt.Sub(k.o.Lease.SeenAt) // This does not rely on the renewal that Decide has stored.
+	lacks.require(span < hold || silent >= hold, "S4", "%s: the Off readings since the last heartbeat span at most %s of the required %s", s.Provider, silent, hold)
 	return lacks.violations, run
 }
 

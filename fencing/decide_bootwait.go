@@ -80,7 +80,7 @@ func (d *decider) restartSeen(newest Evidence) bool {
 		if before == nil || !e.AnsweredAt.After(d.c.RestartedAt) {
 			return false
 		}
-		reset := !before.Hints.LastReset.IsZero() && e.Hints.LastReset.Sub(before.Hints.LastReset) > minOutage
+		reset := before.reportsReset() && e.reportsReset() && resetsDiffer(e.Hints.LastReset, before.Hints.LastReset)
 		return reset || e.Power != before.Power && e.Power != PoweringOff || e.Hints.starting() && !before.Hints.starting()
 	})
 }
