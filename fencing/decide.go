@@ -409,7 +409,8 @@ func (d *decider) interval(w *Witness, e Evidence) time.Duration {
 	if d.awaitsOwnPowerOff() && !e.Failed() {
 		interval = min(interval, promptInterval)
 	}
-	calm := (d.c.State == Tainted || d.c.State == Recovering && d.o.Node.Ready == ReadyTrue) && d.c.Verdict.Kind != Contradicted
+	stable := d.o.Node.Ready == ReadyTrue && d.o.Now.Sub(d.c.ReadySince) > d.p.StableFor
+	calm := (d.c.State == Tainted || d.c.State == Recovering && stable) && d.c.Verdict.Kind != Contradicted
 	if calm && !d.c.Taint.EvacuatedAt.IsZero() && !d.c.awaitsPower() && !d.needsProofAgain() {
 		interval = max(interval, calmInterval)
 	}

@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -28,6 +29,10 @@ func (d *decider) stepRecovering() {
 		return
 	case d.backSince().IsZero():
 		d.holdUntilBack()
+		return
+	case d.mayHaveDiedAgain(), d.o.Lease.undated(): // The next heartbeat, or Kubernetes, decides.
+		d.holdStillReady()
+		d.wake(d.o.Now.Add(retryAction))
 		return
 	}
 	d.clearHold()
@@ -93,6 +98,13 @@ func (d *decider) backSince() time.Time {
 	return d.c.ReadySince
 }
 
+// mayHaveDiedAgain reports whether the heartbeats have stopped, or the machine has read Off since the last one. The node stays
+// Ready for longer than Policy.StableFor after that (S10).
+func (d *decider) mayHaveDiedAgain() bool {
+	wentOff := func(w Witness) bool { return w.Streak.Last.After(d.o.Lease.SeenAt) }
+	return d.o.Lease.Exists && (!d.leaseFresh() || slices.ContainsFunc(d.c.Witnesses, wentOff))
+}
+
 // taintNeedless reports whether the node is stable, has rebooted and has no workloads left that
 // need the taint (S10).
 func (d *decider) taintNeedless() bool {
@@ -132,7 +144,7 @@ func (d *decider) stepUntainting() {
 	case d.backSince().IsZero():
 		d.withdrawUntaint("the node's Ready condition is " + d.o.Node.Ready.String())
 		return
-	case !d.taintNeedless() && !d.taintOverdue():
+	case d.mayHaveDiedAgain(), !d.taintNeedless() && !d.taintOverdue():
 		d.withdrawUntaint("the conditions for removing the taint are no longer satisfied")
 		return
 	}
