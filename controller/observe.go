@@ -57,6 +57,9 @@ func (c *Controller) observeCached(ctx context.Context, node string, kase fencin
 		o.Node = kube.NodeFacts(n)
 		o.Node.DumpSeenAt = c.clock.At(c.dumps.SeenFrom(n))
 		o.Node.Host = node == c.ownNode
+		if kase.Open() && !kase.Live {
+			o.Successor = c.successor(n)
+		}
 		a = c.prober.Assign(n, kase)
 		c.requests.SetPause(&o.Node, n, c.requests.Pause(node, a.Policy.Group))
 		o.Node.NotReadySeenAt = c.memory.Nodes.NotReadySince(node)

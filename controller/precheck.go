@@ -138,6 +138,9 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	c.prober.Neighbours.Show(&o)
 	o.Lease = l.lease
 	if action == fencing.ActionPowerOff {
+		if !kase.Live {
+			o.Successor = c.successor(n)
+		}
 		if err := c.addLiveQuorum(ctx, &o); err != nil {
 			return nil, fmt.Errorf("final safety check before %s: %w", action, err)
 		}

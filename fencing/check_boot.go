@@ -15,6 +15,13 @@ func (k *checker) requireStarted() {
 	k.require(on >= needed || on+k.c.Boot.Spent >= maxBoots*k.p.StartWithin, "S5", "the machine has been seen on for %s, and may need %s to start", on, needed)
 }
 
+// requireNoSuccessor protects a machine that runs another Node, or may be rebooting as that Node (S5).
+func (k *checker) requireNoSuccessor() {
+	s := &k.o.Successor
+	gone := k.o.Now.Sub(s.SeenAt) >= max(2*k.p.StartWithin, LateAfter)
+	k.require(s.Node == "" || gone || k.byForce(), "S5", "the machine now runs the Node %s", s.Node)
+}
+
 // resetChanged reports whether the machine is on, with another reset time than while the case's boot was running.
 func (k *checker) resetChanged() bool {
 	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {

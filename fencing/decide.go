@@ -485,7 +485,7 @@ func (d *decider) closeDeleted() {
 		return
 	}
 	alive := d.c.Verdict.Kind.alive() && !d.goingOff() && !d.c.NotReadySince.IsZero()
-	emptied := d.c.Hold.Reason == ReasonNothingToMove
+	emptied := d.c.Hold.Reason == ReasonNothingToMove || d.c.Hold.Reason == ReasonRenamed // Deleting a former Node is the remedy.
 	d.close(ReasonClosedNodeDeleted, "the Node object is gone")
 	if alive && !emptied {
 		d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: Entry{At: d.o.Now, Severity: Warning, Reason: ReasonClosedNodeDeleted,

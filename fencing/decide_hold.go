@@ -79,7 +79,11 @@ func (d *decider) dropHold() { d.c.Hold = Hold{} }
 // node, so that one failed reading causes no alert. If the verdict keeps changing, as with a
 // flapping BMC, the case is still held after the time that a proof would have taken (S14).
 func (d *decider) holdForVerdict(settle time.Duration) {
-	d.holdAfter(settle, d.c.Verdict.Reason, d.c.Verdict.Message)
+	r, message := d.c.Verdict.Reason, d.c.Verdict.Message
+	if why := d.renamed(); why != "" && d.c.Verdict.Kind != VerdictOff && r != ReasonOffNotProved {
+		r, message = ReasonRenamed, why+"; "+message
+	}
+	d.holdAfter(settle, r, message)
 }
 
 // holdAfter is holdForVerdict with another reason and message.

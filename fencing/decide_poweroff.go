@@ -15,7 +15,7 @@ func (d *decider) considerPowerOff() {
 	if !d.protectedByHeartbeats() && d.givesUp() {
 		return
 	}
-	if d.modeNow() != Fence || d.protectedByHeartbeats() {
+	if d.modeNow() != Fence || d.protectedByHeartbeats() || d.sparesRenamed() {
 		d.holdWhileAlive()
 		return
 	}
@@ -118,6 +118,9 @@ func (d *decider) holdWhileAlive() {
 
 // powerOffForbidden returns what forbids a power-off through s (S5, S6, S7), or "".
 func (d *decider) powerOffForbidden(s Source) (Reason, string) {
+	if d.sparesRenamed() {
+		return ReasonRenamed, d.renamed()
+	}
 	if why := d.quorum(); why != "" {
 		return ReasonQuorum, why
 	}

@@ -294,6 +294,8 @@ func (d *decider) refusePowerOff(r Request) string {
 		return "no provider reports the machine as on: " + v.Message
 	case d.whyNoPowerOff() != "":
 		return d.whyNoPowerOff() + "; power the machine off yourself, or correct that and repeat the request"
+	case d.renamed() != "" && !r.Force:
+		return d.renamed() + "; --force overrides this"
 	case v.Kind == Rebooting && !d.c.stopUnfinished() && !r.Force:
 		return "the machine is restarting and may recover by itself: " + v.Message + "; --force overrides this"
 	case v.Kind == VerdictSuspended && !r.Force:

@@ -106,6 +106,9 @@ func (d *decider) trackExposure() {
 	}
 	x.Restarted = x.Restarted || d.sawRestart()
 	d.trackDrain()
+	if d.bootSucceeded() {
+		x.Running = nil
+	}
 	if !w.Known || len(x.Running) == 0 {
 		return
 	}

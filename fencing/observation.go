@@ -12,6 +12,7 @@ type Observation struct {
 	Lease     LeaseFacts  `json:"Lease"`
 	Workloads Workloads   `json:"Workloads"`
 	Health    HealthFacts `json:"Health,omitzero"`
+	Successor Successor   `json:"Successor,omitzero"`
 	// Port describes the probes of the kubelet's port.
 	Port PortFacts `json:"Port,omitzero"`
 	// Inquiry describes the pods that have to leave, or is nil.

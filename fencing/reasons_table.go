@@ -70,6 +70,7 @@ const (
 	ReasonActionStuck    Reason = "ActionStuck"
 	ReasonOverdue        Reason = "FailoverOverdue"
 	ReasonClaimed        Reason = "ClaimedByAnother"
+	ReasonRenamed        Reason = "MachineRenamed"
 	ReasonCordoned       Reason = "Cordoned"
 	ReasonNothingToMove  Reason = "NothingToMove"
 	ReasonRetireWaits    Reason = "RetireWaits"
@@ -585,6 +586,12 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "The group's taint has the effect NoSchedule, which helps only pods that are being deleted. The case continues as soon as there is such a pod.",
 		first:    nothingToDo,
 		then:     "Kubernetes deletes the pods when their tolerations for the unresponsive node expire, after 5 minutes by default. To fail over sooner, delete the pods without --force, or set the group's taint.effect to NoExecute.",
+	}},
+	ReasonRenamed: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
+		sentence: "The node's machine has registered as another Node.",
+		why:      "Its host name has probably changed. nodefence does not power off a machine that runs another Node, so the old Node's workloads stay down.",
+		first:    "Check on the machine that it is the same one, and that it has rebooted.",
+		then:     "Then either restore its host name, or delete the Node NODE and move its entry in the configuration to the new name.",
 	}},
 	ReasonNothingToMove: {infoOnce, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "The node has no workloads that need to fail over.",

@@ -17,6 +17,7 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonDrainWaits: fencing.ReasonNodeNotReady,
 	fencing.ReasonOverdue:    fencing.ReasonActionStuck,
 
+	fencing.ReasonRenamed:       fencing.ReasonPoweredOn,
 	fencing.ReasonBroken:        fencing.ReasonPoweredOn,
 	fencing.ReasonFlapping:      fencing.ReasonPoweredOn,
 	fencing.ReasonPowerOffWaits: fencing.ReasonPoweredOn,

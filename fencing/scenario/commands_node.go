@@ -86,6 +86,10 @@ func (w *World) cmdNode(a *args) {
 	if by := ""; a.string("ordered", &by) {
 		w.orders = append(w.orders, fencing.Order{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
 	}
+	if a.string("renamed", &w.successor.Node) {
+		w.stopKubelet()
+		w.successor.BootID = bootOf(w.machine.boots)
+	}
 	paused := a.string("paused", &w.node.Paused)
 	switch what := a.word(); what {
 	case "":

@@ -98,6 +98,10 @@ func (w *World) observe() fencing.Observation {
 		Now: w.now, Lease: lease, Node: w.node, Port: w.ctl.port, Health: w.healthFacts(), Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
 		PowerOff: w.ctl.powerOff, PowerOn: w.ctl.powerOn, Requests: w.requests, Orders: w.orders, Storage: w.storageFacts(),
 	}
+	if w.successor.Node != "" && w.machine.power == fencing.On && !w.machine.hung {
+		w.successor.SeenAt = w.now
+	}
+	o.Successor = w.successor
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
 	for _, b := range w.providers {
 		s := b.source(w)

@@ -34,6 +34,7 @@ type World struct {
 	lease      fencing.LeaseFacts
 	work       fencing.Workloads
 	health     fencing.HealthFacts
+	successor  fencing.Successor
 	volumePod  volumePod
 	cluster    fencing.ClusterFacts
 	grace      time.Duration // The node monitor grace period.

@@ -1,0 +1,30 @@
+package fencing
+
+import "time"
+
+// Successor is another Node that the node's machine seems to run, because it has returned under another host name. Only a
+// kubelet says so. A successor therefore blocks a power-off (S5), but never permits or blocks a taint.
+type Successor struct {
+	// Node is empty if there is no such Node. BootID is its boot ID, and SeenAt is when its last heartbeat was seen.
+	Node   string    `json:"Node"`
+	BootID string    `json:"BootID"`
+	SeenAt time.Time `json:"SeenAt"`
+}
+
+// renamed describes the node's successor, or returns "" if there is none, or it has been silent for longer than a boot.
+func (d *decider) renamed() string {
+	s := &d.o.Successor
+	if s.Node == "" || d.o.Now.Sub(s.SeenAt) >= max(2*d.startWithin(), LateAfter) {
+		return ""
+	}
+	return "the machine of " + d.c.Node + " now runs the Node " + s.Node + ", which has the same system UUID"
+}
+
+// sparesRenamed reports whether a successor forbids a power-off.
+func (d *decider) sparesRenamed() bool { return d.renamed() != "" && !d.c.forced(d.o) }
+
+// bootSucceeded reports whether both the provider and the successor show that the node's boot has ended (S18).
+func (d *decider) bootSucceeded() bool {
+	boot := d.o.Successor.BootID
+	return d.c.Exposure.Restarted && boot != "" && d.c.BootID != "" && boot != d.c.BootID
+}
