@@ -10,10 +10,14 @@ import (
 // had to leave. That announces a reboot (S5, S14, S16). Volumes may still be attached, because a drain does not wait for them.
 func (d *decider) drained() bool {
 	w, x := &d.o.Workloads, &d.c.Exposure
-	isPod := func(entry string) bool { return strings.HasPrefix(entry, "pod ") }
-	empty := w.Known && w.Idle == len(w.Leaving) && len(w.Kept) == 0 && !slices.ContainsFunc(w.Exclusive, isPod)
-	stopped := !d.forceDeleted() && !x.splitBrain() && !slices.ContainsFunc(x.Running, isPod)
-	return d.o.Node.Draining() && empty && stopped
+	hadToLeave := func(entry string) bool {
+		pod, is := strings.CutPrefix(entry, "pod ")
+		return is && (d.p.TaintEffect == NoSchedule || !slices.Contains(w.Staying, pod)) // Under NoSchedule, every pod stays.
+	}
+	if !d.o.Node.Draining() || !w.Known || w.Idle < len(w.Leaving) || slices.ContainsFunc(w.Exclusive, hadToLeave) {
+		return false
+	}
+	return !d.forceDeleted() && !x.splitBrain() && !slices.ContainsFunc(x.Running, hadToLeave)
 }
 
 // forceDeleted reports whether a running pod was deleted so shortly before the last heartbeat, or after it, that its kubelet
@@ -31,7 +35,7 @@ func (d *decider) trackDrain() {
 // awaitsDrainedNode reports whether a drained node is still expected back, so that its absence is no reason for a warning
 // (S14). The wait covers a boot, and the forced detach that frees its workloads.
 func (d *decider) awaitsDrainedNode() bool {
-	if !d.drained() || !d.c.untouched() || d.c.Live || d.o.Node.Taint.Present || d.fencingRequested() {
+	if !d.drained() || !d.c.untouched() || d.c.Live || d.o.Node.Taint.Present || len(d.o.Workloads.Kept) > 0 || d.fencingRequested() {
 		return false
 	}
 	until := d.c.NotReadySince.Add(max(2*d.startWithin(), unmountWait+time.Minute))

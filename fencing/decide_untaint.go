@@ -30,19 +30,20 @@ func (d *decider) stepRecovering() {
 	case d.backSince().IsZero():
 		d.holdUntilBack()
 		return
-	case d.mayHaveDiedAgain(), d.o.Lease.undated(): // The next heartbeat, or Kubernetes, decides.
-		d.holdStillReady()
-		d.wake(d.o.Now.Add(retryAction))
-		return
 	}
 	d.clearHold()
 	d.wake(d.backSince().Add(d.p.StableFor))
 	d.wake(d.backSince().Add(d.p.MaxWait))
+	if d.mayHaveDiedAgain() {
+		d.wake(d.o.Lease.SeenAt.Add(stillReadyAlertAfter))
+	}
 	back := "the node has been Ready"
 	if n.Ready != ReadyTrue {
 		back = "the node is NotReady, but its kubelet has been sending heartbeats"
 	}
 	switch {
+	case d.o.Lease.undated() && !d.mayHaveDiedAgain(): // A new leader waits for a heartbeat.
+		d.wake(d.o.Now.Add(retryAction))
 	case d.taintNeedless():
 		d.intendUntaint(Info, ReasonUntaintIntended, fmt.Sprintf("%s for %s after a reboot, and no pod or volume needs the taint", back, d.p.StableFor))
 	case d.taintOverdue():
@@ -108,12 +109,15 @@ func (d *decider) mayHaveDiedAgain() bool {
 // taintNeedless reports whether the node is stable, has rebooted and has no workloads left that
 // need the taint (S10).
 func (d *decider) taintNeedless() bool {
-	return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.c.proof().rules().obsolete(d) && d.o.Workloads.Gone() && !d.storageKeepsTaint()
+	return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.c.proof().rules().obsolete(d) && d.o.Workloads.Gone() && !d.storageKeepsTaint() && !d.mayHaveDiedAgain()
 }
 
 // taintOverdue reports whether the node has been back for MaxWait, so that the taint is removed
-// regardless of its workloads (S10).
+// regardless of its workloads (S10). If the node seems to have died again, Kubernetes first gets the time to notice.
 func (d *decider) taintOverdue() bool {
+	if d.mayHaveDiedAgain() && d.o.Lease.Age(d.o.Now) < stillReadyAlertAfter {
+		return false
+	}
 	return !d.o.Now.Before(d.backSince().Add(d.p.MaxWait)) && !d.storageKeepsTaint()
 }
 
@@ -144,7 +148,7 @@ func (d *decider) stepUntainting() {
 	case d.backSince().IsZero():
 		d.withdrawUntaint("the node's Ready condition is " + d.o.Node.Ready.String())
 		return
-	case d.mayHaveDiedAgain(), !d.taintNeedless() && !d.taintOverdue():
+	case !d.taintNeedless() && !d.taintOverdue():
 		d.withdrawUntaint("the conditions for removing the taint are no longer satisfied")
 		return
 	}

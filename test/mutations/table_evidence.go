@@ -41,7 +41,7 @@ var ofEvidence = []mutation{
 		{surveyFile, "if stored != nil || contradicted() {", "if stored != nil {"},
 		{distrustFile, "pass.set(&p.WrongSince, wrong, false)", "if a.Policy.SurveyEvery > 0 { pass.set(&p.WrongSince, wrong, keep) }"},
 	}},
-	{"S11", "a reset time in the future does not count as a restart", []edit{{"fencing/evidence_boot.go", "case reset.Before(e.AnsweredAt.Add(resetLag)):", "default:"}}},
+	{"S11", "a reset time in the future does not count as a restart", []edit{{recoveryFile, "restarted && reliable ||", "restarted ||"}}},
 	{"S11", "renewals sent before the leader's term do not count", []edit{{"controller/memory/renewals.go", "if sent.Before(w.termBegan) {", "if sent.IsZero() {"}}},
 	{"S11", "Off before and after two renewals is a contradiction in any boot", []edit{{pathFile, "h.Wrong || l.renewalsSince(h.OffSince) >= aliveRenewals", "h.Wrong"}}},
 	{"S11", "a contradiction stays with its management path if the provider is renamed", []edit{{"controller/fleet/configured.go", "out.Path = w.Provider().DriverName", "out.Path = w.Provider().Name"}}},

@@ -3,6 +3,7 @@ package main
 const (
 	bootWaitFile    = "fencing/decide_bootwait.go"
 	brokenFile      = "fencing/decide_whenbroken.go"
+	checkBootFile   = "fencing/check_boot.go"
 	checkBrokenFile = "fencing/check_whenbroken.go"
 )
 
@@ -19,9 +20,9 @@ var ofFenceMode = []mutation{
 	{"S5", "the supply of a busy machine stays on", []edit{{powerOffFile, "d.c.PowerOff.Provider != supply.Provider", "false"}}},
 	{"S5", "a power-off waits for a possible boot", []edit{
 		{bootWaitFile, "within := d.startWithin()", "within := time.Duration(0)"},
-		{checkBudgetFile, "k.require(on >= needed ||", "k.require(true ||"},
+		{checkBootFile, "k.require(on >= needed ||", "k.require(true ||"},
 	}},
-	{"S5", "the wait for a boot doubles after a reset or shutdown", []edit{{bootWaitFile, "within *= 2", ""}, {checkBudgetFile, "needed *= 2", ""}}},
+	{"S5", "the wait for a boot doubles after a reset or shutdown", []edit{{bootWaitFile, "within *= 2", ""}, {checkBootFile, "needed *= 2", ""}}},
 	{"S5", "the wait for a boot starts again after an outage", []edit{{bootWaitFile, "if ended.After(b.From) {", "if false && ended.After(b.From) {"}}},
 	{"S5", "the wait for a boot starts again after a storm", []edit{{"fencing/decide_interruption.go", "return shared, d.o.Now", "return shared, time.Time{}"}}},
 	{"S5", "a silent host must have answered in this boot, and a healthy node must answer now", []edit{
