@@ -3,6 +3,7 @@ package fencing
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Remedy returns what an operator can do about a reason in this case. For the reason of its hold, that omits the commands
@@ -39,6 +40,10 @@ func (d *decider) advice() string {
 	}
 	if d.powerOffUndone() {
 		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
+	}
+	if advice := d.watchdogAdvice(); advice != "" && h.Reason == ReasonUnreachable && w.unresponsive != "" {
+		// It comes last, so that a shortened alert keeps the instructions.
+		w.unresponsive = strings.TrimSuffix(w.unresponsive, ".") + ". " + advice
 	}
 	if w == reasonTable[h.Reason].wording {
 		return ""

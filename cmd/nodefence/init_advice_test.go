@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
@@ -107,5 +110,34 @@ func TestAdvisedOptionsWork(t *testing.T) {
 		}
 		edited := strings.Replace(string(text), "  driver: redfish\n", "  driver: redfish\n  "+options+"\n", 1)
 		r.expect(0, "check", clitest.File(t, "nodefence.yaml", edited), "--account", r.account("bmc"))
+	}
+}
+
+func TestInitAndCheckAdviseAWatchdog(t *testing.T) {
+	const link, cost = "docs/providers/watchdog.md", "every kernel update"
+	r := newRoom(t)
+	var list string
+	var guests []*lab.Machine
+	for _, name := range []string{"1", "2", "3"} {
+		list += "server-" + name + "," + r.redfish(r.node("server-"+name, "pool", "servers")).Addr() + ",\n"
+		guests = append(guests, r.node("guest-"+name, "pool", "guests"))
+	}
+	list += "vcenter," + r.vcenter(guests...).Addr() + ",vSphere\n"
+	text, errs, err := r.init("--inventory", clitest.File(t, "list", "Hostname,BMC address,Protocol\n"+list), "--account", r.account("bmc"))
+	if err != nil || strings.Count(text, link) != 1 || !strings.Contains(text, "kernel") || len(r.parsed(text).Providers) != 2 {
+		t.Fatalf("got error %v, want the advice in one comment, and no watchdog provider\n%s%s", err, text, errs)
+	}
+	_, got := r.expect(0, "check", clitest.File(t, "nodefence.yaml", text), "--account", r.account("bmc"))
+	if strings.Count(got, link) != 1 || !strings.Contains(got, "note: group redfish: A failover") || !strings.Contains(got, cost) {
+		t.Errorf("got %q, want one note with the costs, for the group redfish", got)
+	}
+
+	// No watchdog is tested yet, but the BMCs still prove a power loss.
+	t.Setenv("KUBECONFIG", r.kubeconfig)
+	r.api.Set("/apis/coordination.k8s.io/v1/namespaces/"+protocol.Namespace+"/leases", clitest.List[coordinationv1.Lease]("coordination.k8s.io/v1", "Lease"))
+	provider := regexp.MustCompile(`# (- \{name: watchdog.*\n)`).FindStringSubmatch(text)[1]
+	followed := strings.NewReplacer("\nproviders:\n", "\nproviders:\n"+provider, "# also:", "also:").Replace(text)
+	if _, got = r.expect(0, "check", clitest.File(t, "nodefence.yaml", followed), "--account", r.account("bmc")); strings.Contains(got, "note: group") || !strings.Contains(got, "NotCovered") {
+		t.Errorf("with the watchdog: got %q, want NotCovered and no note", got)
 	}
 }

@@ -35,6 +35,7 @@ type apiServer struct {
 	broken    string            // the name of a case that cannot be decoded
 	machines  map[string]string // why each machine is not fenceable; empty if it is
 	watchdogs map[string]string
+	groups    map[string]string // each machine's group, which is named after its drivers
 	misbehave http.HandlerFunc
 	requests  atomic.Int32
 	outages   []message.Outage
@@ -62,14 +63,14 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		writeJSON(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:
-		t := newTable("Fenceable", "Reason", "Why", "Watchdog")
+		t := newTable("Fenceable", "Reason", "Why", "Watchdog", "Group")
 		for _, node := range slices.Sorted(maps.Keys(a.machines)) { // Pagination needs a stable order.
 			why := a.machines[node]
 			status, reason := "True", "Ready"
 			if why != "" {
 				status, reason = "False", string(fencing.ReasonUnreachable)
 			}
-			t.add(metav1.ObjectMeta{Name: node}, status, reason, why, a.watchdogs[node])
+			t.add(metav1.ObjectMeta{Name: node}, status, reason, why, a.watchdogs[node], a.groups[node])
 		}
 		writeJSON(w, t.page(r))
 	case strings.HasPrefix(path, "fencingcases/"):
@@ -155,7 +156,7 @@ func newSiteAt(t *testing.T, cluster *rest.Config, api *apiServer, nodes []Node)
 	outages := func(context.Context) ([]message.Outage, error) { return api.outages, nil }
 	fragile := func(context.Context) (impact.Fragile, error) { return api.fragile, nil }
 	h, err := New(Options{Nodes: func() []Node { return nodes }, Outages: outages, Problems: func(context.Context) ([]message.View, error) { return api.problems, nil },
-		Fragile: fragile, Cluster: cluster, Log: zap.New(core)})
+		Fragile: fragile, Drivers: strings.Fields, Cluster: cluster, Log: zap.New(core)})
 	if err != nil {
 		t.Fatal(err)
 	}

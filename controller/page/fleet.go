@@ -2,6 +2,7 @@ package page
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -170,6 +171,25 @@ func join(nodes []Node, l *snapshot) []nodeView {
 	}
 	slices.SortFunc(views, func(a, b nodeView) int { return strings.Compare(a.Name, b.Name) })
 	return views
+}
+
+type groupAdvice struct{ Group, Text string }
+
+// advise returns the advice for each group whose machines could use a watchdog.
+func (p *pages) advise(nodes []nodeView) (all []groupAdvice) {
+	if p.drivers == nil {
+		return nil
+	}
+	sizes := map[string]int{}
+	for _, n := range nodes {
+		sizes[n.Group]++
+	}
+	for _, group := range slices.Sorted(maps.Keys(sizes)) {
+		if text := fencing.WatchdogAdvice(sizes[group], p.drivers(group)); text != "" {
+			all = append(all, groupAdvice{group, text})
+		}
+	}
+	return all
 }
 
 // byDomain groups the nodes by failure domain, worst first.

@@ -38,16 +38,19 @@ type Options struct {
 	Fragile func(context.Context) (impact.Fragile, error)
 	// Name, if set, returns the cluster's name for the header, or "".
 	Name func() string
+	// Drivers, if set, returns the names of a group's drivers.
+	Drivers func(group string) []string
 	// Cluster is the API server that stores the cases and machines.
 	Cluster *rest.Config
 	Log     *zap.Logger
 }
 
 type pages struct {
-	nodes  func() []Node
-	name   func() string
-	source *source
-	log    *zap.Logger
+	nodes   func() []Node
+	name    func() string
+	drivers func(group string) []string
+	source  *source
+	log     *zap.Logger
 }
 
 //go:embed style.css
@@ -59,7 +62,7 @@ func New(o Options) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pages{nodes: o.Nodes, name: o.Name, source: s, log: o.Log}
+	p := &pages{nodes: o.Nodes, name: o.Name, drivers: o.Drivers, source: s, log: o.Log}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+Root, p.serve("fleet", p.withSnapshot(p.fleet)))
 	mux.HandleFunc("GET "+Root+"/nodes", p.serve("nodes", p.withSnapshot(p.list)))
@@ -173,6 +176,7 @@ func (p *pages) fleet(_ *http.Request, l *snapshot) (title string, page any, err
 	v := fleetPage{triage: newTriage(l), At: l.at, Nodes: len(nodes), Domains: byDomain(nodes), Outages: l.outages, Fragile: l.fragile, Past: past(l)}
 	v.Problems = l.problems
 	v.Weak = groupUnfenceable(nodes, v.Needs)
+	v.Advice = p.advise(nodes)
 	for _, n := range nodes {
 		switch n.Condition {
 		case InCase:

@@ -39,6 +39,8 @@ type fleetPage struct {
 	MoreNeeds, MoreOpen links
 	// Weak lists the nodes that are not fenceable.
 	Weak []unfenceableGroup
+	// Advice lists the groups that could use a watchdog.
+	Advice []groupAdvice
 	// Past lists the latest closed cases.
 	Past []inspect.ClosedCase
 }

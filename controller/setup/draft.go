@@ -203,6 +203,7 @@ func (p Plan) Draft(names Names) string {
 		}
 		d.group(g)
 		d.failoverSettings(g.whole())
+		d.offerWatchdog(g)
 		if p.probesPorts && g.guests() {
 			d.silentGuests(g.role)
 		}

@@ -1,5 +1,7 @@
 package setup
 
+import "github.com/nodefence/nodefence/fencing"
+
 // This file writes the settings that speed up failover. None of them weakens a proof.
 
 // powerWatches holds each driver's proof.watch and its cost.
@@ -87,6 +89,17 @@ func (d *draft) failoverSettings(g Group) {
 		d.line(4, "hold: %s # %s", proofWindows[g.Driver].minimum, proofWindows[g.Driver].why)
 	}
 	d.line(2, "taint: {fast: true}")
+}
+
+// offerWatchdog writes only a comment, because a watchdog resets machines in every mode.
+func (d *draft) offerWatchdog(g Group) {
+	advice := fencing.WatchdogAdvice(len(g.Nodes), []string{g.Driver})
+	if advice == "" {
+		return
+	}
+	d.comment(2, "%s %s To use watchdogs, run their agent, add the first line below to providers, and enable the second.", advice, fencing.WatchdogCost)
+	d.line(2, "# - {name: watchdog, driver: watchdog}")
+	d.line(2, "# also: [{provider: watchdog}]")
 }
 
 // silentGuests enables powerOff.whenSilent for workers, and offers it to other guests.

@@ -249,6 +249,7 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 	for _, group := range cfg.SelectsNothing(views) {
 		cli.PrintWrapped(errs, "warning: group %s selects no node", group)
 	}
+	adviseWatchdogs(errs, cfg, views)
 	fleet := f.fleet(cl, cfg, given)
 	learned, err := machines.ReadLearned(ctx, cl.Dynamic)
 	if err != nil && !apierrors.IsNotFound(err) { // before the installation, there are no records
@@ -312,6 +313,7 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 				defer func() { <-slots }()
 				r := checkNode(ctx, n, a.Policy, w)
 				r.warn(a.JudgeHostLoss(w, r.access))
+				r.assignment = &a
 				mu.Lock()
 				defer mu.Unlock()
 				results = append(results, r)
@@ -327,5 +329,6 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 		b := results[j]
 		return a.Node < b.Node || a.Node == b.Node && a.Provider < b.Provider
 	})
+	excuseSpares(results)
 	return results, unmanaged
 }

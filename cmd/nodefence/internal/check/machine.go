@@ -26,7 +26,8 @@ type Result struct {
 	Driver   string `json:"driver,omitempty"`
 	Address  string `json:"address,omitempty"`
 	// Fenceable requires a reachable machine with the right identity and a known power state, and
-	// an account with the permissions that the group's mode needs.
+	// an account with the permissions that the group's mode needs. It is also set for a
+	// failed path that the node can do without, and Reason then describes the failure.
 	Fenceable bool `json:"fenceable"`
 	// Reason explains why the machine is not fenceable, or soon will not be.
 	Reason    string `json:"reason,omitempty"`
@@ -49,6 +50,23 @@ type Result struct {
 	Unaudited string `json:"unaudited,omitempty"`
 
 	access fencing.Access
+	// assignment is nil if the node has no usable group.
+	assignment *fleet.Assignment
+}
+
+// excuseSpares turns the failure of a path that its node can do without into a warning, as the periodic check does.
+func excuseSpares(results []Result) {
+	worksWithoutAHost := map[[2]string]bool{}
+	for i := range results {
+		r := &results[i]
+		worksWithoutAHost[[2]string{r.Node, r.Provider}] = r.Fenceable && r.access.OfflineHosts > 0
+	}
+	for i := range results {
+		if r := &results[i]; !r.Fenceable && r.assignment != nil {
+			w, _ := r.assignment.Way(r.Provider) // The result came from this path.
+			r.Fenceable = r.assignment.Spare(w, fencing.Reason(r.Reason), func(provider string) bool { return worksWithoutAHost[[2]string{r.Node, provider}] })
+		}
+	}
 }
 
 // warn records a warning about a setting, unless r has a more urgent problem.

@@ -69,3 +69,16 @@ func WarnAboutTemplates(cfg *config.Configuration, warn func(string)) {
 		}
 	}
 }
+
+// DriversOf returns the names of the drivers on a group's management paths.
+func DriversOf(cfg *config.Configuration, group string) (drivers []string) {
+	for i := range cfg.Groups {
+		if cfg.Groups[i].Name != group {
+			continue
+		}
+		for _, path := range cfg.Groups[i].Ways() {
+			drivers = append(drivers, path.Provider().DriverName)
+		}
+	}
+	return drivers
+}

@@ -67,7 +67,8 @@ func (f *serveFlags) withFleetPages(pages http.Handler, nodes func() []page.Node
 		}
 		return ""
 	}
-	fleet, err := page.New(page.Options{Name: name, Nodes: nodes, Outages: outages, Problems: problemReader(leases, namespace), Fragile: fragileReader(store, leases, namespace), Cluster: cluster, Log: log})
+	drivers := func(group string) []string { return cli.DriversOf(store.Load(), group) }
+	fleet, err := page.New(page.Options{Name: name, Drivers: drivers, Nodes: nodes, Outages: outages, Problems: problemReader(leases, namespace), Fragile: fragileReader(store, leases, namespace), Cluster: cluster, Log: log})
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,20 @@
+package fleet
+
+import (
+	"slices"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// Spare reports whether the node can be fenced without w, which has failed its check for the given reason. worksWithoutAHost
+// reports whether another path has passed its check while a host of its cluster is offline.
+func (a Assignment) Spare(w Way, reason fencing.Reason, worksWithoutAHost func(provider string) bool) bool {
+	switch reason {
+	case fencing.ReasonNotCovered: // The watchdog only backs up a path that reads the power state, whose result then decides.
+		return slices.ContainsFunc(a.Ways, func(other Way) bool { return !other.Watchdog && !other.Supply })
+	case fencing.ReasonUnreachable, fencing.ReasonProviderFailed: // A host's reboot must not raise an alert for every node.
+		return a.Policy.Combine != fencing.CombineAll &&
+			slices.ContainsFunc(a.Ways, func(other Way) bool { return a.Replaces(other, w) && worksWithoutAHost(other.Provider) })
+	}
+	return false
+}

@@ -1,0 +1,23 @@
+package page
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestOverviewAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
+	api := &apiServer{machines: map[string]string{}, groups: map[string]string{}}
+	var nodes []Node
+	for group, size := range map[string]int{"redfish": 3, "ipmi": 2, "proxmox": 3, "redfish watchdog": 3} {
+		for i := range size {
+			name := fmt.Sprint(group, i)
+			api.machines[name], api.groups[name] = "", group
+			nodes = append(nodes, healthyNode(name, ""))
+		}
+	}
+	_, got := newSite(t, api, nodes...).get(t, Root)
+	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "<strong>redfish</strong>: A failover with a dead BMC") {
+		t.Errorf("got the page below, want the advice only for the group redfish\n%s", got)
+	}
+}
