@@ -47,6 +47,10 @@ func (d *decider) watchDeadline() {
 		d.wake(due)
 		return
 	}
+	if why := d.storm(); why != "" && d.inStorm() && reason != ReasonOverdue {
+		d.hold(ReasonStorm, why) // The storm's alert lists the node.
+		return
+	}
 	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(since)+"; "+cmp.Or(d.waitsFor, d.c.Verdict.Message))
 }
 

@@ -82,11 +82,16 @@ func (d *decider) heldByStorm() bool {
 	return why != ""
 }
 
+// inStorm reports whether a storm or its cooldown is in progress, and so has an open alert.
+func (d *decider) inStorm() bool {
+	return d.o.Now.Before(d.o.Cluster.StormSeenAt.Add(d.p.Budget.Cooldown))
+}
+
 // holdForOutage holds the case for ReasonStorm, which raises one alert for all such cases. While the other nodes may still return
 // or be proved off, the case only waits.
 func (d *decider) holdForOutage(why string) {
 	b, cl := &d.p.Budget, &d.o.Cluster
-	begun := d.c.Hold.Reason == ReasonStorm || d.o.Now.Before(cl.StormSeenAt.Add(b.Cooldown))
+	begun := d.c.Hold.Reason == ReasonStorm || d.inStorm()
 	exceeds := cl.settled() > b.Limit(cl.Nodes) || cl.Domain.Name != "" && cl.Domain.settled() > b.PerDomain.Limit(cl.Domain.Nodes)
 	if begun || exceeds || cl.settled()-cl.PoweredOff > b.MaxConcurrent {
 		d.hold(ReasonStorm, why)

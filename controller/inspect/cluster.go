@@ -35,6 +35,8 @@ type Node struct {
 	Ready string
 	// Paused describes the node's pause, or is empty.
 	Paused string
+	// Gone is set if the node has been unresponsive for fencing.ForgottenAfter, and has no out-of-service taint.
+	Gone bool
 }
 
 func (c Cluster) node(name string) (Node, bool) {

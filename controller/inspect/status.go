@@ -23,6 +23,8 @@ type Status struct {
 	NotFenceable []NotFenceable `json:"notFenceable"`
 	// Paused lists the paused nodes.
 	Paused []PausedNode `json:"paused"`
+	// Forgotten names the Nodes that have long been unresponsive, and have nothing to fail over.
+	Forgotten []string `json:"forgotten,omitempty"`
 	// Channels lists the failing notification channels.
 	Channels []message.Outage `json:"channels,omitempty"`
 	// ChannelsUnknown is why Channels could not be read, if so.
@@ -79,9 +81,10 @@ func (c Cluster) Status() Status {
 	for _, m := range c.Machines {
 		machines[m.Name] = m
 	}
-	groupOfCase := map[string]string{}
+	groupOfCase, busy := map[string]string{}, map[string]bool{}
 	for _, fc := range open {
 		groupOfCase[fc.Spec.NodeName] = fc.Status.Group
+		busy[fc.Spec.NodeName] = fc.Status.Hold == nil || fc.Status.Hold.Why() != string(fencing.ReasonNothingToMove)
 	}
 	for _, n := range c.Nodes {
 		m := cmp.Or(machines[n.Name], &v1alpha1.FencingMachine{})
@@ -95,6 +98,9 @@ func (c Cluster) Status() Status {
 		g.count(n, fenceable(m))
 		if f := fenceable(m); f.Status == metav1.ConditionFalse {
 			s.NotFenceable = append(s.NotFenceable, NotFenceable{Node: n.Name, Reason: f.Reason, Message: f.Message, Since: f.LastTransitionTime.UTC()})
+		}
+		if n.Gone && !busy[n.Name] {
+			s.Forgotten = append(s.Forgotten, n.Name)
 		}
 		if n.Paused != "" {
 			s.Paused = append(s.Paused, PausedNode{Node: n.Name, Why: n.Paused})
@@ -210,7 +216,16 @@ func (s Status) Page(now time.Time) Page {
 		}
 		page = append(page, p)
 	}
+	if len(s.Forgotten) > 0 {
+		page = append(page, Part{Title: "Forgotten Nodes", Text: []string{ForgottenAdvice(s.Forgotten)}})
+	}
 	return append(page, s.channels(now)...)
+}
+
+// ForgottenAdvice returns what to do about forgotten Nodes (S6).
+func ForgottenAdvice(nodes []string) string {
+	return "These Nodes have been unresponsive for over an hour. A control plane Node among them blocks the power-off of the others until you " +
+		"remove its etcd member and delete it. Only if their machines are permanently off, run: kubectl delete node " + strings.Join(nodes, " ")
 }
 
 // channels returns the section on failing notification channels, if any.

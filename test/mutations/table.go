@@ -161,7 +161,7 @@ var ofOne = []mutation{
 		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+max(d.p.PowerOffAfter, d.startWithin())), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
 	}},
 	{"S5", "a pause blocks taints and power-offs", []edit{
-		{stepsFile, "case n.Paused != \"\":", "case false:"},
+		{stepsFile, "case n.Paused != \"\" && matters:", "case false:"},
 		{checkFile, "k.require(k.o.Node.Paused == \"\",", "k.require(true,"},
 		{"fencing/decide_taint.go", "!n.NotReady() || n.Paused != \"\" ||", "!n.NotReady() ||"},
 	}},
@@ -341,7 +341,7 @@ var ofOne = []mutation{
 		{contradictionFile, "case alive(n,", "case !d.c.unverified() && alive(n,"},
 	}},
 	{"S11", "the boot ID is updated if a recovering node is proved off again", []edit{
-		{recoveryFile, "d.c.Taint.BootID = n.BootID", ""},
+		{recoveryFile, "c.Taint.BootID, c.SystemUUID = d.o.Node.BootID, d.o.Node.SystemUUID", "c.SystemUUID = d.o.Node.SystemUUID"},
 	}},
 	{"S5", "a pause voids a pending confirmation or power-off request", []edit{
 		{"fencing/decide_request.go", "acts && d.o.Node.Paused != \"\" && !d.c.Taint.on():", "acts && false:"},

@@ -17,24 +17,32 @@ var ofMany = []mutation{
 		{budgetFile, "unhealthy := c.unhealthy() + c.Fenced;", "unhealthy := c.unhealthy();"},
 	}},
 	{"S6", "too many unresponsive nodes in the cluster are a storm", []edit{
-		{stormFile, "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit && false {"},
+		{outageFile, "b.Limit(cl.Nodes); cl.unhealthy() > limit {", "b.Limit(cl.Nodes); false {"},
 		{budgetFile, "case unhealthy > maxUnhealthy:", "case false:"},
 		{checkBudgetFile, "k.require(withinLimit(cl.Counts,", "k.require(true || withinLimit(cl.Counts,"},
 	}},
 	{"S6", "too many unresponsive nodes in a failure domain are a storm", []edit{
-		{stormFile, "cl.Domain.Name != \"\" && n > limit {", "cl.Domain.Name != \"\" && n > limit && false {"},
+		{outageFile, "cl.Domain.Name != \"\" && cl.Domain.unhealthy() > limit {", "false {"},
 		{budgetFile, "case unhealthy > maxUnhealthy:", "case false:"},
 		{checkBudgetFile, "if cl.Domain.Name == \"\" {", "if true {"},
 	}},
+	{"S6", "a forgotten Node does not enlarge the budget", []edit{{nodesFile, "	if s.forgotten() {\n\t\treturn\n", "	if s.forgotten() {\n\t\th.all.Nodes += sign\n\t\treturn\n"}}},
+	{"S14", "a stranded node is paged by the deadline", []edit{{decideFile, "	d.watchDeadline()\n", ""}}},
+	{"S14", "a page stays open until the taint", []edit{{holdFile, "case d.keepsPage():", "case false:"}}},
+	{"S5", "restoring trust restarts the wait for a boot", []edit{{recoveryFile, "	c.forget(oneFailure, kept)\n", "	kept.Boot = c.Boot\n\tc.forget(oneFailure, kept)\n"}}},
+	{"S15", "a relapse restarts the time until a Node is deleted", []edit{
+		{"fencing/decide_retire.go", "return latest(t.EvacuatedAt, t.OffSince)", "return t.EvacuatedAt"},
+		{checkRequestsFile, "min(k.o.Now.Sub(c.Taint.EvacuatedAt), k.o.Now.Sub(c.Taint.OffSince))", "k.o.Now.Sub(c.Taint.EvacuatedAt)"},
+	}},
 	{"S6", "a cooldown follows a storm", []edit{
-		{stormFile, "d.o.Now.Before(calm) {", "d.o.Now.Before(calm) && false {"},
+		{outageFile, "d.o.Now.Before(calm) {", "d.o.Now.Before(calm) && false {"},
 		{checkBudgetFile, "k.require(calm >= b.Cooldown,", "k.require(true,"},
 	}},
 	{"S6", "nodes with late Leases count as unresponsive", []edit{
 		{"controller/memory/renewals.go", "if r.Late(now, fencing.LateAfter) {", "if r.Late(now, 1<<60) {"},
 	}},
 	{"S6", "no action starts immediately after reconnecting to the API server", []edit{
-		{stormFile, "d.o.Now.Before(known) {", "d.o.Now.Before(known) && false {"},
+		{outageFile, "case d.o.Now.Before(known):", "case false:"},
 		{checkBudgetFile, "k.require(sight >= LateAfter,", "k.require(true,"},
 	}},
 	{"S6", "a new leader restores the storm state", []edit{
@@ -55,11 +63,11 @@ var ofMany = []mutation{
 		{checkFile, "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
 	}},
 	{"S6", "no action starts while the cluster state is unknown", []edit{
-		{stormFile, "	if d.c.forced(d.o) {\n\t\treturn \"\"\n", "	if true {\n\t\treturn \"\"\n"},
+		{outageFile, "case d.c.forced(d.o):", "case true:"},
 		{checkBudgetFile, "func (k *checker) requireCurrentView() {\n\tif k.byForce() {", "func (k *checker) requireCurrentView() {\n\tif true {"},
 	}},
 	{"S6", "too many Ready nodes with late Leases block all actions", []edit{
-		{stormFile, "n := cl.Unnoticed; n > b.Limit(cl.Nodes) {", "n := cl.Unnoticed; n > b.Limit(cl.Nodes) && false {"},
+		{outageFile, "case cl.Nodes > 0 && cl.Unnoticed > d.p.Budget.Limit(cl.Nodes):", "case false:"},
 		{checkBudgetFile, "k.require(withinLimit(unnoticed,", "k.require(true || withinLimit(unnoticed,"},
 	}},
 	{"S6", "a path that reports several machines as off is verified against a healthy machine", []edit{

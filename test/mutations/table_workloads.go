@@ -16,7 +16,7 @@ var ofWorkloads = []mutation{
 	{"S18", "a possible split brain goes first in the power-off queue", []edit{{budgetFile, "compareTrue(v.SplitBrain, w.SplitBrain), ", ""}}},
 	{"S18", "a refuted manual confirmation restores the alarm", []edit{{splitBrainFile, " && v.Reason != ReasonConfirmedOff", ""}}},
 	{"S11", "a manual confirmation does not apply to the next boot", []edit{{"fencing/decide_tainted.go", "d.voidConfirmations()", ""}}},
-	{"S6", "a node that was emptied by force counts towards a storm", []edit{{"controller/memory/nodes.go", " && !s.forced", ""}}},
+	{"S6", "a node that was emptied by force counts towards a storm", []edit{{nodesFile, "s.paused) && s.empty && !s.forced", "s.paused) && s.empty"}}},
 	{"S8", "a claim times out only after the proof", []edit{
 		{claimsFile, "!d.c.ProvedOffAt.IsZero() && off && ", "(off || true) && "},
 		{checkBudgetFile, "timedOut := k.action == ActionTaint && k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero()", "timedOut := k.p.ClaimTimeout > 0"},

@@ -155,7 +155,7 @@ func TestUnrecordedStormGetsItsEnd(t *testing.T) {
 			return nil
 		})
 		w.hangAll(w.nodes)
-		w.await(35*time.Second, "a storm", func() bool { return len(w.stormEvents(fencing.ReasonStorm)) == 1 })
+		w.await(gracePeriod+10*time.Second, "a storm", func() bool { return len(w.stormEvents(fencing.ReasonStorm)) == 1 })
 		w.run(5 * time.Second)
 		leader.kill()
 		for _, node := range w.nodes {

@@ -124,7 +124,7 @@ func (s snapshot) view(now time.Time) inspect.Cluster {
 		groups[m.Name] = m.Status.Group
 	}
 	for _, n := range s.nodes {
-		v := inspect.Node{Name: n.Name, Paused: requests.PausedBy(n, s.requests, groups[n.Name], now)}
+		v := inspect.Node{Name: n.Name, Paused: requests.PausedBy(n, s.requests, groups[n.Name], now), Gone: cli.LongGone(n, now)}
 		for _, c := range n.Status.Conditions {
 			if c.Type == corev1.NodeReady {
 				v.Ready = string(c.Status)
