@@ -3,7 +3,6 @@ package fencing
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // Remedy returns what an operator can do about a reason in this case. For the reason of its hold, that omits the commands
@@ -42,8 +41,8 @@ func (d *decider) advice() string {
 		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
 	}
 	if advice := d.watchdogAdvice(); advice != "" && h.Reason == ReasonUnreachable && w.unresponsive != "" {
-		// It comes last, so that a shortened alert keeps the instructions.
-		w.unresponsive = strings.TrimSuffix(w.unresponsive, ".") + ". " + advice
+		// It comes last, so that a shortened alert keeps the instructions. A command must end its line, to be copied.
+		w.unresponsive += "\n" + advice
 	}
 	if w == reasonTable[h.Reason].wording {
 		return ""

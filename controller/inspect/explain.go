@@ -78,8 +78,8 @@ func summary(fc *v1alpha1.FencingCase) []string {
 	case fenced:
 		return []string{"The node is fenced. " + taintOrigin(s), "Next: " + next(fc) + "."}
 	case s.Hold != nil:
-		return []string{fmt.Sprintf("The node is not fenced. Its case has been held (blocked) since %s with reason %s: %s.", clock(s.Hold.Since), s.Hold.Why(), strings.TrimSuffix(s.Hold.Message, ".")),
-			s.Hold.Remedy}
+		return append([]string{fmt.Sprintf("The node is not fenced. Its case has been held (blocked) since %s with reason %s: %s.", clock(s.Hold.Since), s.Hold.Why(), strings.TrimSuffix(s.Hold.Message, "."))},
+			strings.Split(s.Hold.Remedy, "\n")...)
 	case s.Verdict != nil:
 		return []string{fmt.Sprintf("The node is not fenced yet: %s.", s.Verdict.Message)}
 	}

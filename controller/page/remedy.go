@@ -27,11 +27,12 @@ func remedyOf(why, node, stored string) remedy {
 	if strings.HasPrefix(stored, fencing.Reason(why).FirstStep(node)) { // Otherwise another version worded it.
 		words = stored
 	}
-	found := command.FindStringSubmatch(words)
+	instructions, advice, _ := strings.Cut(words, "\n")
+	found := command.FindStringSubmatch(instructions)
 	if found == nil || strings.HasPrefix(found[3], ", kubectl ") { // a list of commands cannot be copied as one
 		return remedy{Before: words}
 	}
-	return remedy{Before: found[1] + ":", Command: found[2], After: sentence(strings.TrimLeft(found[3], ";,. "))}
+	return remedy{Before: found[1] + ":", Command: found[2], After: strings.TrimSpace(sentence(strings.TrimLeft(found[3], ";,. ")) + " " + advice)}
 }
 
 // sentence capitalises s.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 func TestOverviewAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
@@ -19,5 +21,13 @@ func TestOverviewAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
 	_, got := newSite(t, api, nodes...).get(t, Root)
 	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "<strong>redfish</strong>: A failover with a dead BMC") {
 		t.Errorf("got the page below, want the advice only for the group redfish\n%s", got)
+	}
+}
+
+func TestAdviceFollowsTheCommand(t *testing.T) {
+	advice := fencing.WatchdogAdvice(3, []string{"redfish"})
+	got := remedyOf("Unreachable", "node-3", fencing.ReasonUnreachable.Remedy("node-3")+"\n"+advice)
+	if got.Command != "nodefence confirm-off node-3 --reason WHY" || got.After != advice {
+		t.Errorf("got %+v, want only confirm-off as the command, and the advice after it", got)
 	}
 }
