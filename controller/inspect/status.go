@@ -40,6 +40,8 @@ type Group struct {
 	Fenceable    int    `json:"fenceable"`
 	NotFenceable int    `json:"notFenceable"`
 	NotKnown     int    `json:"notKnown"`
+	// Advice recommends a watchdog, if the group's machines could use one.
+	Advice string `json:"advice,omitempty"`
 }
 
 // OpenCase is a case that is not closed.
@@ -106,7 +108,9 @@ func (c Cluster) Status() Status {
 			s.Paused = append(s.Paused, PausedNode{Node: n.Name, Why: n.Paused})
 		}
 	}
+	advice := c.watchdogAdvice()
 	for _, g := range groups {
+		g.Advice = advice[g.Name]
 		s.Groups = append(s.Groups, *g)
 	}
 	slices.SortFunc(s.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
@@ -219,7 +223,7 @@ func (s Status) Page(now time.Time) Page {
 	if len(s.Forgotten) > 0 {
 		page = append(page, Part{Title: "Forgotten Nodes", Text: []string{ForgottenAdvice(s.Forgotten)}})
 	}
-	return append(page, s.channels(now)...)
+	return slices.Concat(page, s.channels(now), s.advice())
 }
 
 // ForgottenAdvice returns what to do about forgotten Nodes (S6).

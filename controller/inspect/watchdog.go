@@ -1,0 +1,45 @@
+package inspect
+
+import (
+	"strings"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// watchdogAdvice returns the advice for each group whose machines could use a watchdog, by the group's name.
+func (c Cluster) watchdogAdvice() map[string]string {
+	sizes := map[string]int{}
+	drivers := map[string][]string{}
+	for _, m := range c.Machines {
+		group := m.Status.Group
+		sizes[group]++
+		if m.Status.Watchdog != "" {
+			drivers[group] = append(drivers[group], "watchdog")
+		}
+		for _, p := range m.Status.Providers {
+			driver, _, _ := strings.Cut(p.Path, " ")
+			drivers[group] = append(drivers[group], driver)
+		}
+	}
+	advice := map[string]string{}
+	for group, size := range sizes {
+		if group != "" {
+			advice[group] = fencing.WatchdogAdvice(size, drivers[group])
+		}
+	}
+	return advice
+}
+
+// advice returns the section with the groups' advice, if any.
+func (s Status) advice() Page {
+	p := Part{Title: "Advice"}
+	for _, g := range s.Groups {
+		if g.Advice != "" {
+			p.Text = append(p.Text, "Group "+g.Name+": "+g.Advice)
+		}
+	}
+	if p.Text == nil {
+		return nil
+	}
+	return Page{p}
+}

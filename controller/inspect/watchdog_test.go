@@ -1,0 +1,31 @@
+package inspect_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/inspect"
+)
+
+func TestStatusAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
+	var c inspect.Cluster
+	for group, g := range map[string]struct {
+		size           int
+		path, watchdog string
+	}{
+		"servers": {3, "ipmi 192.0.2.1", ""}, "pair": {2, "redfish 192.0.2.2", ""}, "guests": {3, "vsphere 192.0.2.3", ""}, "cloud": {3, "aws i-1", ""},
+		"covered": {3, "redfish 192.0.2.4", "not covered: the watchdog is not tested"},
+	} {
+		for i := range g.size {
+			m := &v1alpha1.FencingMachine{Status: v1alpha1.FencingMachineStatus{Group: group, Watchdog: g.watchdog, Providers: []v1alpha1.MachineProvider{{Path: g.path}}}}
+			m.Name = fmt.Sprint(group, i)
+			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
+		}
+	}
+	got := c.Status().Page(c.Now).Text(inspect.Style{Width: 300})
+	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "Group servers: A failover with a dead BMC") {
+		t.Errorf("got the status below, want the advice only for the group servers\n%s", got)
+	}
+}
