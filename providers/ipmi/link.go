@@ -172,8 +172,19 @@ func (d *driver) keyOf(m providers.Machine) (linkKey, error) {
 	return linkKey{address, m.Credentials}, nil
 }
 
-// logIn opens a session on a socket of its own.
-func (d *driver) logIn(ctx context.Context, key linkKey, level string) (s *session, err error) {
+// logIn opens a session. It starts again if the last message of the login is lost. That cannot lock the account, because
+// RAKP message 2 has verified the password.
+func (d *driver) logIn(ctx context.Context, key linkKey, level string) (*session, error) {
+	for wait := initialRetryWait; ; wait *= 2 {
+		s, err := d.logInOnce(ctx, key, level, wait)
+		if !lostRAKP4(err) || contextErr(ctx) != nil {
+			return s, err
+		}
+	}
+}
+
+// logInOnce uses a socket of its own, so that it receives no late response to an earlier login.
+func (d *driver) logInOnce(ctx context.Context, key linkKey, level string, rakp4Wait time.Duration) (s *session, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, providers.Problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
@@ -181,7 +192,7 @@ func (d *driver) logIn(ctx context.Context, key linkKey, level string) (s *sessi
 	if err != nil {
 		return nil, err
 	}
-	l.latency = d.latencyOf(key.address)
+	l.latency, l.rakp4Wait = d.latencyOf(key.address), rakp4Wait
 	err = d.logins.Do(key.address, key.creds, func() (err error) {
 		s, err = openSession(ctx, l, key.creds, levels[level], d.opts.CipherSuites)
 		return err

@@ -4,8 +4,6 @@ package ipmi_test
 
 import (
 	"context"
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -84,7 +82,7 @@ func TestPyghmiRespondsLate(t *testing.T) {
 	peers.Isolated(t, func() {
 		pyghmi.Start(t, "6230")
 		for n := 1; ; n++ {
-			address, delayed := delayResponse(t, netip.MustParseAddrPort("127.0.0.1:6230"), n)
+			address, delayed := delayResponse(t, "127.0.0.1:6230", n)
 			m := providers.Machine{Address: address, AllowUnproved: true, Credentials: providers.Credentials{Username: pyghmi.Username, Password: pyghmi.Password}}
 			if r := newDriver(t, `{"ignoreLoginGUID": true}`).Read(t.Context(), m); !r.SaysOff() {
 				t.Errorf("with response %d late: got %v (%s), want Off", n, r.Power, r.Failure.Message)
@@ -97,38 +95,24 @@ func TestPyghmiRespondsLate(t *testing.T) {
 }
 
 // delayResponse starts a relay to a BMC that holds back the n-th response until the next one arrives.
-func delayResponse(t *testing.T, bmc netip.AddrPort, n int) (address string, delayed *atomic.Bool) {
+func delayResponse(t *testing.T, bmc string, n int) (address string, delayed *atomic.Bool) {
 	t.Helper()
-	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
+	r := newRelay(t, bmc)
 	delayed = new(atomic.Bool)
-	go func() { // A failed write counts as a lost packet.
-		var client netip.AddrPort
-		var pending [][]byte
-		for {
-			packet := make([]byte, 1024)
-			size, from, err := conn.ReadFromUDPAddrPort(packet)
-			if err != nil {
-				return
-			}
-			if from != bmc {
-				client = from
-				_, _ = conn.WriteToUDPAddrPort(packet[:size], bmc)
-				continue
-			}
-			pending = append(pending, packet[:size])
-			if n--; n == 0 {
-				delayed.Store(true)
-				continue
-			}
-			for _, response := range pending {
-				_, _ = conn.WriteToUDPAddrPort(response, client)
-			}
-			pending = nil
+	var responses atomic.Int32
+	late := make(chan []byte, 1)
+	r.set(false, func(pkt []byte) []byte {
+		if int(responses.Add(1)) == n {
+			delayed.Store(true)
+			late <- pkt
+			return nil
 		}
-	}()
-	return conn.LocalAddr().String(), delayed
+		select {
+		case held := <-late:
+			r.toDriver(held)
+		default:
+		}
+		return pkt
+	})
+	return r.addr(), delayed
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -271,6 +272,29 @@ func TestLostPackets(t *testing.T) {
 			t.Errorf("%d kinds of packets were lost, want 4", len(lost))
 		}
 	})
+}
+
+// TestLostRAKP4 checks that the driver logs in again within the reading, and closes the sessions that it gave up. A BMC that
+// receives RAKP message 3 twice may change its keys, so each of those messages needs a login of its own.
+func TestLostRAKP4(t *testing.T) {
+	const rakp4 = 0x15
+	for _, losses := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newVirtualRig(t, "")
+			var sent atomic.Int32 // without the replies to a cancellation, which have an error status
+			r.relay.set(false, func(pkt []byte) []byte {
+				if pkt[5]&0x3f == rakp4 && pkt[17] == 0 && int(sent.Add(1)) <= losses {
+					return nil
+				}
+				return pkt
+			})
+			wantPower(t, r.read(t, 8*time.Second), fencing.On, fencing.NoFailure)
+			synctest.Wait()
+			if logins := r.relay.logIns(); logins != losses+1 || int(sent.Load()) != logins || r.bmc.Sessions() != 1 {
+				t.Errorf("%d lost: got %d logins, %d RAKP messages 4 and %d open sessions; want %d, %[5]d and 1", losses, logins, sent.Load(), r.bmc.Sessions(), losses+1)
+			}
+		})
+	}
 }
 
 // TestSlowBMC checks that the driver does not repeat RAKP 1 to a BMC that needs over a second per response.

@@ -41,6 +41,8 @@ type session struct {
 	active bool
 	// challenged is set once RAKP message 2 has arrived.
 	challenged bool
+	// mayBeOpen is set if RAKP message 3 got no response, so that the BMC may have opened the session.
+	mayBeOpen bool
 
 	// responses counts the accepted responses. respondedAt and bmcSeq describe the last one.
 	responses   int
@@ -53,6 +55,14 @@ type session struct {
 
 // suiteRefused is the Problem.Code for a cipher suite that the BMC rejects.
 const suiteRefused = "cipher suite refused"
+
+// rakp4Lost is the Problem.Code for a login that got no RAKP message 4 in time.
+const rakp4Lost = "RAKP 4 lost"
+
+func lostRAKP4(err error) bool {
+	var p *providers.Problem
+	return errors.As(err, &p) && p.Code == rakp4Lost
+}
 
 func refusesSuite(err error) bool {
 	var p *providers.Problem
@@ -231,7 +241,8 @@ func (s *session) reopenedAs(pkt []byte) uint32 {
 	return res.ManagedSystemSessionID
 }
 
-// rakp34 proves knowledge of the password and derives the session keys.
+// rakp34 proves knowledge of the password and derives the session keys. It sends its message only once, because
+// OpenBMC derives other keys from a repetition (RAKP34 in phosphor-net-ipmid). Instead, it leaves time for another login.
 func (s *session) rakp34(ctx context.Context) error {
 	alg := s.keys.suite.auth
 	sik, k1, k2, err := crypto.DeriveSessionKeys(alg, s.consoleRand[:], s.bmcRand[:], s.role, s.creds.Username, s.kuid)
@@ -242,13 +253,17 @@ func (s *session) rakp34(ctx context.Context) error {
 	if err != nil {
 		return providers.Problemf(fencing.Failed, "log in: %v", err)
 	}
-	req := rmcpplus.RAKPMessage3{ManagedSystemSessionID: s.keys.bmcID, KeyExchangeAuthenticationCode: code}
-	next := func() ([]byte, error) {
-		s.tag++
-		req.MessageTag = s.tag
-		return plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()), nil
+	s.keys.k1 = k1
+	s.keys.k2 = k2
+	s.tag++
+	req := rmcpplus.RAKPMessage3{MessageTag: s.tag, ManagedSystemSessionID: s.keys.bmcID, KeyExchangeAuthenticationCode: code}
+	wait := max(s.socket.rakp4Wait, s.socket.firstWait())
+	if end, ok := ctx.Deadline(); !ok || time.Until(end) > 3*wait { // The next login waits twice as long.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, wait)
+		defer cancel()
 	}
-	err = s.socket.exchange(ctx, "log in (RAKP 3)", next, func(pkt []byte) error {
+	err = s.socket.exchangeOnce(ctx, "log in (RAKP 3)", plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()), func(pkt []byte) error {
 		data, err := openPlain(pkt, types.PayloadTypeRAKPMessage4)
 		if err != nil {
 			return err
@@ -266,11 +281,14 @@ func (s *session) rakp34(ctx context.Context) error {
 		}
 		return nil
 	})
+	if err != nil && contextErr(ctx) != nil {
+		p := providers.ProblemOf(err)
+		p.Code, s.mayBeOpen = rakp4Lost, true
+		return p
+	}
 	if err != nil {
 		return err
 	}
-	s.keys.k1 = k1
-	s.keys.k2 = k2
 	s.active, s.respondedAt = true, time.Now()
 	providers.Record(ctx, func() providers.Exchange {
 		return providers.Exchange{Question: "RAKP Message 2, GUID", Body: fmt.Appendf(nil, "00 % x", s.guid)}
@@ -353,6 +371,11 @@ func (s *session) close(ctx context.Context) {
 			return
 		}
 	}
+	s.sendClose()
+}
+
+// sendClose sends Close Session without waiting for a response.
+func (s *session) sendClose() {
 	s.seq++
 	if pkt, err := s.keys.seal(s.seq, cmdCloseSession.request((s.rqSeq+1)&0x3f, le32(s.keys.bmcID))); err == nil {
 		s.socket.send(pkt)
@@ -365,9 +388,10 @@ func (s *session) close(ctx context.Context) {
 func (s *session) abandon() {
 	switch {
 	case s.active:
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		s.close(ctx)
+		s.sendClose()
+	case s.mayBeOpen:
+		s.cancelSetup() // This comes first, because a command before any RAKP message 3 crashes VirtualBMC.
+		s.sendClose()
 	case s.challenged:
 		s.cancelSetup()
 	}

@@ -30,6 +30,8 @@ type socket struct {
 	// to the latest retransmission.
 	retryWait time.Duration
 	latency   *latency
+	// rakp4Wait is the least time to wait for RAKP message 4, before the login starts again.
+	rakp4Wait time.Duration
 }
 
 func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, error) {
@@ -51,13 +53,29 @@ func (l *socket) send(pkt []byte) { _, _ = l.conn.Write(pkt) }
 // exchange sends the packets that next returns, retransmitting until accept returns a result or ctx
 // ends. It skips datagrams for which accept returns errUnrelated, because anyone can send those.
 func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte, error), accept func(pkt []byte) error) error {
+	return l.exchangeAfter(ctx, what, l.firstWait(), next, accept)
+}
+
+// firstWait returns the delay before the first retransmission.
+func (l *socket) firstWait() time.Duration {
+	return max(initialRetryWait, l.retryWait, l.latency.patience())
+}
+
+// exchangeOnce is exchange for a packet that must not be repeated.
+func (l *socket) exchangeOnce(ctx context.Context, what string, pkt []byte, accept func(pkt []byte) error) error {
+	const never = 24 * time.Hour
+	return l.exchangeAfter(ctx, what, never, func() ([]byte, error) { return pkt, nil }, accept)
+}
+
+// exchangeAfter is exchange with the given delay before the first retransmission.
+func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.Duration, next func() ([]byte, error), accept func(pkt []byte) error) error {
 	// Register on ctx itself: if its parent interrupted the read, ctx might not have ended yet.
 	defer context.AfterFunc(ctx, l.interruptRead)()
 	buf := make([]byte, maxDatagram)
 	var lastIgnored error
 	ignored := 0
 	begin := time.Now()
-	for wait, sent := max(initialRetryWait, l.retryWait, l.latency.patience()), 1; ; wait, sent = wait*3/2, sent+1 {
+	for wait, sent := firstWait, 1; ; wait, sent = wait*3/2, sent+1 {
 		if contextErr(ctx) != nil {
 			return timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
 		}
