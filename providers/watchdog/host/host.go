@@ -7,17 +7,12 @@ package host
 import (
 	"cmp"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
@@ -81,51 +76,6 @@ func (l *Linux) systemUUID() string {
 	return ""
 }
 
-// exists reports whether the machine has a file, even one that cannot be read.
-func (l *Linux) exists(name string) bool {
-	f, err := l.open(name)
-	if err == nil {
-		_ = f.Close() // nothing was written
-	}
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// read returns the content of a host file, or "" on any error.
-func (l *Linux) read(name string) string {
-	return l.readUpTo(name, 1<<20)
-}
-
-func (l *Linux) readUpTo(name string, maxBytes int64) string {
-	f, err := l.open(name)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, maxBytes))
-	return strings.TrimSpace(string(text))
-}
-
-// open resolves symbolic links within the host's root instead of the container's. Kernels before
-// 5.6 cannot do that.
-func (l *Linux) open(name string) (*os.File, error) {
-	root, err := os.Open(l.Root)
-	if err != nil {
-		return nil, err
-	}
-	defer root.Close()
-	fd, err := unix.Openat2(int(root.Fd()), name, &unix.OpenHow{Flags: unix.O_CLOEXEC, Resolve: unix.RESOLVE_IN_ROOT})
-	if err != nil {
-		return os.Open(filepath.Join(l.Root, name))
-	}
-	return os.NewFile(uintptr(fd), name), nil
-}
-
-// glob returns the sorted names of the matching host files.
-func (l *Linux) glob(pattern string) []string {
-	names, _ := fs.Glob(os.DirFS(l.Root), pattern)
-	return names
-}
-
 var (
 	hypervisorFlag = regexp.MustCompile(`(?m)^flags\s*:.*\bhypervisor\b`)
 	// Only x86 has that flag, and a hypervisor can hide it.
@@ -133,7 +83,8 @@ var (
 )
 
 func (l *Linux) virtual() string {
-	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // there may be hundreds of CPUs; the first suffices
+	cpus, _ := l.readUpTo("proc/cpuinfo", 8<<10) // there may be hundreds of CPUs; the first suffices
+	if hypervisorFlag.MatchString(cpus) {
 		return "according to its CPU flags"
 	}
 	for _, name := range []string{

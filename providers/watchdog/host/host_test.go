@@ -73,6 +73,21 @@ func TestObstacles(t *testing.T) {
 		{"systemd is using the device", files{"proc/cmdline": "ro systemd.watchdog-sec=20"}},
 		{"can be suspended", files{"etc/systemd/system/sleep.target": "-"}},
 		{"can be suspended", files{"proc/1/comm": "init\n"}},
+		// NixOS links /etc into its store by absolute paths (nixos/modules/system/etc/setup-etc.pl).
+		{"KExecWatchdogSec", files{
+			"etc/systemd/system.conf": "→/etc/static/system.conf", "etc/static": "→/nix/etc", "nix/etc/system.conf": "→/nix/conf", "nix/conf": "[Manager]\nKExecWatchdogSec=10min\n",
+		}},
+		{"", files{dropIn: "-", "etc/systemd/system.conf": "→/nix/conf", "nix/conf": "[Manager]\nRebootWatchdogSec=off\n"}},
+		{"KExecWatchdogSec", files{"run/systemd/system.conf.d": "→/nix/drop-ins", "nix/drop-ins/a.conf": "[Manager]\nKExecWatchdogSec=10min\n"}},
+		{"KExecWatchdogSec", files{"run/systemd": "→../../../nix", "nix/system.conf.d/a.conf": "[Manager]\nKExecWatchdogSec=10min\n"}},
+		{"", files{"etc/systemd/system/sleep.target": "→/nix/disabled", "nix/disabled": "→/dev/null"}},
+		{"can be suspended", files{"etc/systemd/system/sleep.target": "→/nix/enabled", "nix/enabled": "[Unit]\n"}},
+		{"", files{"run/systemd/system.conf.d/a.conf": "→/dev/null", "usr/lib/systemd/system.conf.d/a.conf": "[Manager]\nKExecWatchdogSec=10min\n"}},
+		{"/etc/systemd/system.conf", files{"etc/systemd/system.conf": "→/etc/passwd"}}, // which only the container has
+		{"too many levels", files{"etc/systemd/system.conf": "→/etc/systemd/system.conf"}},
+		{"/run/systemd/system.conf.d", files{"run/systemd/system.conf.d": "→/nix/missing"}},
+		{"is a directory", files{"run/systemd/system.conf.d/a.conf/file": ""}},
+		{"cannot read /etc/fstab", files{"etc/fstab": "→/nix/missing"}},
 		{"", files{"proc/1/comm": "init\n", dropIn: "-", "sys/power/state": "-"}},
 
 		{"cannot read the machine's mounts", files{mounts: "-"}},

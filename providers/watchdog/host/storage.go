@@ -30,7 +30,11 @@ func (l *Linux) storageObstacle() string {
 	if err != nil {
 		return fmt.Sprintf("cannot read the machine's mounts: %v", err)
 	}
-	for line := range strings.Lines(l.read("etc/fstab")) {
+	fstab, err := l.readUpTo("etc/fstab", maxFile)
+	if err != nil && len(l.glob("etc/fsta[b]")) > 0 { // A pattern also finds a broken link.
+		return fmt.Sprintf("cannot read /etc/fstab: %v; repair or remove that file", err)
+	}
+	for line := range strings.Lines(fstab) {
 		f := append(strings.Fields(line), "defaults")
 		if len(f) >= 4 && !strings.HasPrefix(f[0], "#") && !hasOption(f[3], "ro") && (sharedFilesystem.MatchString(f[2]) || hasOption(f[3], "_netdev")) {
 			writers = append(writers, l.writer(f[1])...)
@@ -95,8 +99,8 @@ func (l *Linux) onRemoteDisk(number, source string) bool {
 	if !strings.HasPrefix(source, "/dev/") {
 		return false
 	}
-	target, _ := os.Readlink(filepath.Join(l.Root, source))
-	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(target, source))), maxDeviceDepth)
+	device, _ := hostFS(l.Root).resolve(source)
+	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(device, source))), maxDeviceDepth)
 }
 
 // maxDeviceDepth bounds a stack of devices, such as encryption on LVM on RAID on multipath.

@@ -1,9 +1,10 @@
 package host
 
 import (
+	"fmt"
+	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
 	"strings"
 )
@@ -14,7 +15,10 @@ func (l *Linux) systemdObstacle() string {
 	if !l.hasSystemd() {
 		return ""
 	}
-	set := l.managerSettings()
+	set, err := l.managerSettings()
+	if err != nil {
+		return fmt.Sprintf("cannot read the settings of systemd: %v; repair or remove that file", err)
+	}
 	on := func(key string) bool { return !slices.Contains([]string{"", "0", "0s", "off"}, set[key]) }
 	var found []string
 	if on("RuntimeWatchdogSec") {
@@ -31,30 +35,54 @@ func (l *Linux) systemdObstacle() string {
 func (l *Linux) hasSystemd() bool { return l.read("proc/1/comm") == "systemd" }
 
 func (l *Linux) sleepObstacle() string {
-	mask, _ := os.Readlink(filepath.Join(l.Root, "etc/systemd/system/sleep.target"))
-	if l.NeverSleeps || l.read("sys/power/state") == "" || l.hasSystemd() && mask == os.DevNull {
+	if l.NeverSleeps || l.read("sys/power/state") == "" || l.hasSystemd() && l.masked("etc/systemd/system/sleep.target") {
 		return ""
 	}
 	return "the machine can be suspended, which stops the watchdog; run systemctl mask sleep.target, or prevent suspension another way and set --never-sleeps"
 }
 
-// managerSettings follows systemd-system.conf(5): the first existing main file, then the drop-ins
-// by name. A drop-in hides one of the same name in a later directory. The kernel command line
-// overrides all.
-func (l *Linux) managerSettings() map[string]string {
+// managerFiles follows systemd-system.conf(5): the first existing main file, then the drop-ins by name. A drop-in hides
+// one of the same name in a later directory.
+func (l *Linux) managerFiles() (names []string, err error) {
 	files := map[string]string{}
 	for _, dir := range slices.Backward([]string{"etc", "run", "usr/local/lib", "usr/lib"}) {
-		for _, name := range l.glob(dir + "/systemd/system.conf") {
-			files[""] = name
-		}
-		for _, name := range l.glob(dir + "/systemd/system.conf.d/*.conf") {
-			files[filepath.Base(name)] = name
+		for _, name := range l.glob(dir + "/systemd/system.conf*") { // A pattern also finds a broken link.
+			switch path.Base(name) {
+			case "system.conf":
+				files[""] = name
+			case "system.conf.d":
+				dropIns, err := fs.ReadDir(hostFS(l.Root), name)
+				if err != nil {
+					return nil, fmt.Errorf("/%s: %w", name, err)
+				}
+				for _, d := range dropIns {
+					if path.Ext(d.Name()) == ".conf" {
+						files[d.Name()] = path.Join(name, d.Name())
+					}
+				}
+			}
 		}
 	}
-	set := map[string]string{"RebootWatchdogSec": "10min"}
 	for _, base := range slices.Sorted(maps.Keys(files)) {
+		names = append(names, files[base])
+	}
+	return slices.DeleteFunc(names, l.masked), nil
+}
+
+// managerSettings returns systemd's settings. The kernel command line overrides all files.
+func (l *Linux) managerSettings() (map[string]string, error) {
+	files, err := l.managerFiles()
+	if err != nil {
+		return nil, err
+	}
+	set := map[string]string{"RebootWatchdogSec": "10min"}
+	for _, name := range files {
+		text, err := l.readUpTo(name, maxFile)
+		if err != nil {
+			return nil, fmt.Errorf("/%s: %w", name, err)
+		}
 		section := ""
-		for line := range strings.Lines(l.read(files[base])) {
+		for line := range strings.Lines(text) {
 			key, value, _ := strings.Cut(line, "=")
 			key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 			if strings.HasPrefix(key, "[") {
@@ -69,5 +97,5 @@ func (l *Linux) managerSettings() map[string]string {
 			set = map[string]string{"RuntimeWatchdogSec": value, "RebootWatchdogSec": value, "KExecWatchdogSec": value}
 		}
 	}
-	return set
+	return set, nil
 }
