@@ -60,6 +60,7 @@ func (x *proxy) recordSystem(path string, body []byte) []byte {
 		return body
 	}
 	x.systems = append(x.systems, s)
+	x.logouts.SetManufacturer(x.base, s.Manufacturer)
 	doc, _ := redfishdoc.Parse(body) // ParseSystem has accepted it
 	delete(doc, "Actions")
 	if s.CheckReset() == nil {

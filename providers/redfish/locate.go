@@ -37,7 +37,8 @@ type cachedPath struct {
 
 // locate reads the machine's ComputerSystem at the configured path, at the cached path, or by
 // searching. The result has the identity to report for m. refresh bypasses the caches.
-func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refresh bool) (system, error) {
+func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refresh bool) (found system, _ error) {
+	defer func() { d.logouts.SetManufacturer(c.base, found.Manufacturer) }()
 	path := d.opts.System
 	if m.System != "" {
 		var err error

@@ -45,6 +45,9 @@ type rig struct {
 	driver    providers.Driver
 	newDriver func() providers.Driver
 
+	// redfish is nil for IPMI.
+	redfish *redfishbmc.BMC
+
 	delay              func(time.Duration)
 	changePassword     func()
 	sessions, lockouts func() int
@@ -93,6 +96,7 @@ func (r *rig) startRedfish() {
 	r.closeLater(b, err)
 	b.EnforceLimits(time.Now)
 	r.target.Fingerprint, r.sessions, r.lockouts = b.Fingerprint(), b.OpenSessions, b.Lockouts
+	r.redfish = b
 	r.delay = func(d time.Duration) { b.Set(redfishbmc.Slow(d)) }
 	r.changePassword = func() { b.SetPassword("operator", "changed") }
 }
@@ -187,6 +191,25 @@ func TestOutagesLeaveNoSessionsBehind(t *testing.T) {
 			r.Errorf("got %d open sessions, want at most 2", n)
 		}
 	})
+}
+
+// TestFailingLogoutsLeaveHalfOfTheSessions covers an iDRAC, which has 8 sessions, and a Cisco IMC, which has 4.
+func TestFailingLogoutsLeaveHalfOfTheSessions(t *testing.T) {
+	for manufacturer, want := range map[string]int{"Dell Inc.": 4, "Cisco Systems Inc": 2} {
+		forEachBMCDriver(t, false, func(r *rig) {
+			if r.redfish == nil {
+				return // IPMI sessions expire within a minute.
+			}
+			r.redfish.Set(redfishbmc.SessionDeleteFails, redfishbmc.SystemProperty("Manufacturer", manufacturer))
+			for range 10 {
+				r.read()
+				time.Sleep(time.Minute) // A kept session ends.
+			}
+			if n := r.sessions(); n != want {
+				r.Errorf("%s: got %d open sessions, want %d", manufacturer, n, want)
+			}
+		})
+	}
 }
 
 func TestCheckFindsAChangedPassword(t *testing.T) {

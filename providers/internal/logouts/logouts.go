@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // MaxUnclosed is the number of unclosed sessions at which readings and commands stop logging in. It is half of an iDRAC's.
 const MaxUnclosed = 4
+
+// maxUnclosedOnCisco is half of the 4 sessions of a Cisco IMC.
+const maxUnclosedOnCisco = 2
 
 const (
 	// timeout limits one attempt to log out. After resendAfter, another attempt may overlap it.
@@ -30,6 +34,15 @@ const (
 type Queue struct {
 	mu       sync.Mutex
 	unclosed []*session
+	// cisco contains the endpoints that are known to be Cisco's.
+	cisco sync.Map
+}
+
+// SetManufacturer records the manufacturer of the endpoint's system, which determines how many sessions the endpoint has.
+func (q *Queue) SetManufacturer(endpoint, manufacturer string) {
+	if strings.HasPrefix(manufacturer, "Cisco") {
+		q.cisco.Store(endpoint, true)
+	}
 }
 
 type session struct {
@@ -55,6 +68,9 @@ func (q *Queue) End(ctx context.Context, endpoint string, logOut func(context.Co
 
 // Admit prepares a login. It repeats the endpoint's failed logouts, and returns an error if limit sessions remain unclosed.
 func (q *Queue) Admit(ctx context.Context, endpoint string, limit int) error {
+	if _, ok := q.cisco.Load(endpoint); ok {
+		limit = min(limit, maxUnclosedOnCisco)
+	}
 	full := q.count(endpoint) >= limit
 	attempts := q.retry(ctx, func(s *session) bool {
 		// An internal error would probably recur, so that logout is repeated only if it blocks the login.

@@ -17,8 +17,9 @@ import (
 // It accepts the message layouts of all known vendors. Without a message, the status decides.
 // It calls redact before it shortens a message, because part of a secret cannot be recognized.
 func ParseError(status int, body []byte, redact func(string) string) (fencing.FailureKind, string) {
-	description := fmt.Sprintf("HTTP %d", status)
 	var ids []string
+	// The description has the first ID and the first text, because sushy-tools sends them in different messages.
+	var shownID, shownText string
 	quote := func(raw json.RawMessage, limit int) string {
 		var s string
 		_ = json.Unmarshal(raw, &s) // s stays empty for another type
@@ -29,7 +30,10 @@ func ParseError(status int, body []byte, redact func(string) string) (fencing.Fa
 			return
 		}
 		if ids = append(ids, text(id)); len(ids) == 1 {
-			description += fmt.Sprintf(" (%s: %s)", quote(id, 60), quote(message, 120))
+			shownID = quote(id, 60)
+		}
+		if shownText == "" {
+			shownText = quote(message, 120)
 		}
 	}
 	const extended = "@Message.ExtendedInfo"
@@ -46,6 +50,10 @@ func ParseError(status int, body []byte, redact func(string) string) (fencing.Fa
 		}
 	}
 	add(e["code"], e["message"])
+	description := fmt.Sprintf("HTTP %d", status)
+	if len(ids) > 0 {
+		description += fmt.Sprintf(" (%s: %s)", shownID, shownText)
+	}
 	return redfishapi.Refusal(status, ids), description
 }
 
