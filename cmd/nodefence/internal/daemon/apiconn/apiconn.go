@@ -5,6 +5,7 @@
 // member, it keeps its connections open, and client-go never notices.
 //
 // So a connection in use is checked with /readyz, which needs no permission and is exempt from the server's request queues.
+// A write that has just succeeded replaces the check, because some clusters log every request.
 // A failed check alone changes nothing, because every server may be slow or unready. The client moves only to a new
 // connection that passes the check while the old one still fails it. Watches then resume without listing again.
 package apiconn
@@ -88,16 +89,27 @@ func (t *transport) begin() (end func()) {
 
 // monitor checks the connection at least once, and then for as long as requests are open.
 func (t *transport) monitor() {
+	checkedAt := time.Now()
 	for inUse := true; inUse; {
-		time.Sleep(checkEvery)
-		if t.current.Load().check(context.Background(), checkTimeout) != nil {
-			t.findServer()
-		}
+		time.Sleep(time.Until(checkedAt.Add(checkEvery)))
+		checkedAt = t.checkSince(checkedAt)
 		t.mu.Lock()
 		t.monitoring = t.open > 0
 		inUse = t.monitoring
 		t.mu.Unlock()
 	}
+}
+
+// checkSince checks the connection, unless a write has done so after the last check. It returns the time of the latest one.
+func (t *transport) checkSince(last time.Time) time.Time {
+	c := t.current.Load()
+	if at := c.provedAt(); at.After(last) {
+		return at
+	}
+	if c.check(context.Background(), checkTimeout) != nil {
+		t.findServer()
+	}
+	return time.Now()
 }
 
 // findServer opens new connections until one reaches a ready server, or the attempts are used up.

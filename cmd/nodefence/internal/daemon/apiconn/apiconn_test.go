@@ -37,12 +37,12 @@ func (s *service) Accept() (net.Conn, error) {
 func (s *service) Close() error   { s.closing.Do(func() { close(s.accepted) }); return nil }
 func (s *service) Addr() net.Addr { return &net.TCPAddr{} }
 
-// watchFor opens a watch that receives the given number of bytes per second. It returns how long the watch lasted, how it
-// ended, and the number of connections. With 0 bytes, not even the response header arrives. The handlers serve /readyz.
-func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.HandlerFunc) (lasted time.Duration, dials int, ended error) {
+// serve starts the servers, and returns a monitored client with their URL. The handlers serve /readyz. A watch receives the given
+// number of bytes per second. With 0 bytes, not even the response header arrives. Any other request succeeds.
+func serve(t *testing.T, bytes int, servers ...http.HandlerFunc) (client *http.Client, url string, s *service) {
 	t.Helper()
 	type indexKey struct{}
-	s := &service{accepted: make(chan net.Conn)}
+	s = &service{accepted: make(chan net.Conn)}
 	server := httptest.Server{Listener: s, EnableHTTP2: true, Config: &http.Server{
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 			return context.WithValue(ctx, indexKey{}, min(int(s.dials.Add(1)), len(servers))-1)
@@ -50,6 +50,9 @@ func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.Hand
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/prefix/readyz" {
 				servers[r.Context().Value(indexKey{}).(int)](w, r)
+				return
+			}
+			if r.Method != http.MethodGet {
 				return
 			}
 			if bytes == 0 {
@@ -62,7 +65,7 @@ func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.Hand
 		}),
 	}}
 	server.StartTLS()
-	defer server.Close()
+	t.Cleanup(server.Close)
 	cfg := &rest.Config{Host: "https://127.0.0.1/prefix", TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
 	cfg.Dial = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
@@ -76,9 +79,16 @@ func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.Hand
 	if err != nil {
 		t.Fatal(err)
 	}
+	return client, cfg.Host, s
+}
+
+// watchFor opens a watch. It returns how long the watch lasted, how it ended, and the number of connections.
+func watchFor(t *testing.T, limit time.Duration, bytes int, servers ...http.HandlerFunc) (lasted time.Duration, dials int, ended error) {
+	t.Helper()
+	client, url, s := serve(t, bytes, servers...)
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, cfg.Host+"/watch", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/watch", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,6 +188,49 @@ func TestStaysIfNoServerIsBetter(t *testing.T) {
 					t.Errorf("the watch lasted %s (%v) with %d connections, want %s with at most %d", lasted, err, dials, watched, c.maxDials)
 				}
 			})
+		})
+	}
+}
+
+// TestWritesReplaceChecks checks that the connection is still proved once a second, by a write or by a check.
+func TestWritesReplaceChecks(t *testing.T) {
+	const requests = 20
+	for _, c := range []struct {
+		method string
+		every  time.Duration
+		want   int32
+	}{
+		{http.MethodPut, 600 * time.Millisecond, 0},
+		{http.MethodPatch, 1500 * time.Millisecond, requests},
+		{http.MethodPost, 600 * time.Millisecond, 12},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var checks atomic.Int32
+			client, url, _ := serve(t, 1, func(http.ResponseWriter, *http.Request) { checks.Add(1) })
+			ctx, cancel := context.WithCancel(t.Context())
+			send := func(method string) *http.Response {
+				request, err := http.NewRequestWithContext(ctx, method, url+"/lease", nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				response, err := client.Do(request)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return response
+			}
+			watch := send(http.MethodGet)
+			time.Sleep(10 * time.Millisecond) // Requests then do not coincide with checks.
+			for range requests {
+				send(c.method).Body.Close()
+				time.Sleep(c.every)
+			}
+			if got := checks.Load(); got != c.want {
+				t.Errorf("%s every %s: got %d checks, want %d", c.method, c.every, got, c.want)
+			}
+			cancel()
+			watch.Body.Close()
+			time.Sleep(5 * time.Minute)
 		})
 	}
 }

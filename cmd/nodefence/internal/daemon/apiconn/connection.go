@@ -20,6 +20,7 @@ type connection struct {
 	readyz    string
 	received  atomic.Int64 // bytes
 	streams   sync.Map     // The keys are the open streams.
+	lastWrite atomic.Pointer[write]
 	// close ends lifetime, which closes the sockets.
 	close    func()
 	lifetime context.Context
@@ -95,6 +96,33 @@ func (c *connection) check(ctx context.Context, timeout time.Duration) error {
 		return fmt.Errorf("/readyz returned status %d", response.StatusCode)
 	}
 	return nil
+}
+
+// write is an update that succeeded, which shows that the server and its etcd were working.
+type write struct {
+	at     time.Time
+	socket net.Conn
+}
+
+// recordWrite ignores POST, because reviews and some other requests of that method do not reach etcd.
+func (c *connection) recordWrite(r *http.Request, status int, socket net.Conn) {
+	if status == http.StatusOK && (r.Method == http.MethodPut || r.Method == http.MethodPatch) {
+		c.lastWrite.Store(&write{time.Now(), socket})
+	}
+}
+
+// provedAt returns the time of the last write. It returns zero if a stream is on another socket, which only a check can end.
+func (c *connection) provedAt() time.Time {
+	w := c.lastWrite.Load()
+	if w == nil {
+		return time.Time{}
+	}
+	for s := range c.streams.Range {
+		if s.(*stream).socket != w.socket {
+			return time.Time{}
+		}
+	}
+	return w.at
 }
 
 // socket counts the bytes that it receives.

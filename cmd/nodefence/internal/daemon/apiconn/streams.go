@@ -45,6 +45,7 @@ func (c *connection) open(r *http.Request, closed func()) (*http.Response, error
 		closed()
 		return nil, c.cause(err)
 	}
+	c.recordWrite(r, response.StatusCode, socket)
 	s := &stream{ReadCloser: response.Body, conn: c, socket: socket, cancel: cancel, closed: closed}
 	c.streams.Store(s, nil)
 	response.Body = s
