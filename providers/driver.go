@@ -85,8 +85,8 @@ type Settings struct {
 	Options json.RawMessage
 	// Now is the clock for AskedAt and AnsweredAt. It is never nil.
 	Now func() time.Time
-	// Dial, if set, replaces hosts.Dial, for example with an in-memory network. The fence agent, libvirt,
-	// nutanix and webhook drivers and Hetzner Robot ignore it.
+	// Dial, if set, replaces hosts.Dial, for example with an in-memory network. The fence agent and
+	// webhook drivers and Hetzner Robot ignore it.
 	Dial hosts.DialFunc
 }
 

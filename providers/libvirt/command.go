@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const transientAdvice = "the domain is transient, so it would disappear when powered off and could not be proved off; make it persistent (virsh define)"
+const transientAdvice = "the domain is transient, so it disappears when it stops and cannot be proved off; make it persistent (virsh define)"
 
 // PowerOff kills the domain's process, and keeps its definition and disks
 // (https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainDestroy).
@@ -15,7 +15,7 @@ func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", procDomainDestroy, fencing.Off)
 }
 
-// PowerOn starts the domain on the host that defines it.
+// PowerOn starts the domain on the host where it last ran.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", procDomainCreate, fencing.On)
 }
@@ -31,11 +31,10 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		}
 		who := hosts[0]
 		if len(hosts) > 1 {
-			one, err := d.search(ctx, hosts, w, d.queryUnbatched)
+			who, err = d.chooseHost(ctx, hosts, w, to)
 			if err != nil {
 				return err
 			}
-			who = hostOf(hosts, one)
 		}
 		s, err := d.open(ctx, who)
 		if err != nil {
@@ -44,6 +43,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		defer s.close()
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			one, err := d.find(s, w)
+			one.departed = d.history.departed(w)
 			power, _ := one.power(d.allHostsKnown())
 			return providers.Target{
 				Name: "the domain " + one.name, Identity: fencing.Identity{UUID: one.uuid.String()},
@@ -55,6 +55,22 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 			}, explain(ctx, who.endpoint, err, who.creds.Password)
 		})
 	})
+}
+
+// chooseHost returns the host for a command. A former host keeps its definition, but its settings and disks may be outdated.
+func (d *driver) chooseHost(ctx context.Context, hosts []access, w selector, to fencing.PowerState) (access, error) {
+	one, err := d.search(ctx, hosts, w, d.queryUnbatched)
+	if err != nil {
+		return access{}, err
+	}
+	switch power, _ := one.power(d.allHostsKnown()); {
+	case to != fencing.On || power != fencing.Off:
+		return hostOf(hosts, one.at.host), nil
+	case len(one.lastHosts) == 1:
+		return hostOf(hosts, one.lastHosts[0]), nil
+	}
+	return access{}, providers.Refusedf(fencing.Ambiguous, "nothing was sent: nodefence does not know where the domain %s last ran, and another host's "+
+		"definition may be outdated: start it yourself, and remove the other definitions (virsh undefine)", one.name)
 }
 
 // find looks up the domain in an open session.

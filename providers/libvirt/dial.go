@@ -31,6 +31,7 @@ type access struct {
 type dialer struct {
 	opts options
 	tls  providers.TLS
+	with hosts.DialFunc
 }
 
 // connection is a stream to a daemon. end closes its socket without a shutdown handshake.
@@ -48,7 +49,7 @@ func (d dialer) dial(ctx context.Context, who access) (c connection, err error) 
 		network = "unix"
 	}
 	verified := (who.by == overTLS || who.by == overSSH) && !d.tls.Insecure
-	raw, err := hosts.Dial(hosts.ForCall(ctx, verified), network, who.host)
+	raw, err := d.with.Dialer(verified)(ctx, network, who.host)
 	if err != nil {
 		return c, err
 	}

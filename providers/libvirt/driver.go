@@ -47,6 +47,7 @@ type driver struct {
 	// sshLogins paces the connections to each SSH server. While readings wait, more of them share a connection.
 	sshLogins providers.Budget
 	sightings sightings.Log[selector]
+	history   history
 }
 
 // New returns the driver for a provider. It opens no connection.
@@ -55,7 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}, sshLogins: providers.Budget{PerSecond: sshLoginsPerSecond, Burst: sshLoginBurst}}
+	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS, with: s.Dial}, sshLogins: providers.Budget{PerSecond: sshLoginsPerSecond, Burst: sshLoginBurst}}
 	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Most: maxDomains}
 	d.writeAccess = &providers.Batch[access, struct{}, fencing.Access]{Ask: d.queryWriteAccess, Most: 2}
@@ -189,11 +190,22 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if powerOff && one.transient {
 		a = fencing.Access{PowerOff: fencing.Denied, Account: transientAdvice}
 	} else if powerOff {
-		hosts, _, _ := d.locate(m)                                    // the reading has validated m
-		a, _ = d.writeAccess.Get(ctx, hostOf(hosts, one), struct{}{}) // unknown after an error
+		hosts, _, _ := d.locate(m)                                            // the reading has validated m
+		a, _ = d.writeAccess.Get(ctx, hostOf(hosts, one.at.host), struct{}{}) // unknown after an error
 	}
-	a.TrustedUntil = one.until
+	a.TrustedUntil, a.Foreseen = one.until, providers.CleanRaw(one.obstacle())
 	return r, a
+}
+
+// obstacle returns why a running domain will not read Off when it stops, or "".
+func (d domain) obstacle() string {
+	switch {
+	case d.transient:
+		return transientAdvice
+	case d.active() && len(d.savedOn) > 0:
+		return d.savedOn[0] + " has a saved copy of the domain, so it cannot be proved off; remove that copy (virsh undefine --managed-save)"
+	}
+	return ""
 }
 
 func (d *driver) queryWriteAccess(ctx context.Context, who access, _ []struct{}) (map[struct{}]fencing.Access, error) {
@@ -205,9 +217,9 @@ func (d *driver) queryWriteAccess(ctx context.Context, who access, _ []struct{})
 	return map[struct{}]fencing.Access{{}: s.writeAccess()}, nil
 }
 
-// hostOf returns the host that reported the domain.
-func hostOf(hosts []access, one domain) access {
-	return hosts[slices.IndexFunc(hosts, func(h access) bool { return h.endpoint == one.at })]
+// hostOf returns the access to a host that has replied.
+func hostOf(hosts []access, host string) access {
+	return hosts[slices.IndexFunc(hosts, func(h access) bool { return h.host == host })]
 }
 
 // locate validates the machine's configuration, and returns its possible hosts and selector.

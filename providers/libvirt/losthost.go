@@ -2,6 +2,7 @@ package libvirt
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -11,53 +12,77 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
 
-// stragglerWait is how long a search waits for a host whose reply it does not need. A dead host would otherwise use up the
-// deadline of every reading and command.
+// stragglerWait is how long a search waits for the other hosts once it has found the domain active. A dead host would otherwise
+// use up the deadline of every reading and command.
 const stragglerWait = 2 * time.Second
 
-// search is findOnHosts, except that a dead host blocks only the domains that it may be running.
-func (d *driver) search(ctx context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
-	ctx, cancel := context.WithCancel(ctx)
+// search is findOnHosts, except that a dead host blocks only the domains that it may be running. It records what it finds.
+func (d *driver) search(caller context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
+	ctx, cancel := providers.Bounded(caller)
 	defer cancel()
-	ruledOut, last := d.sightings.RuledOut(w, d.front.Now())
-	s := hostSearch{get: get, ruledOut: ruledOut, cancel: cancel, replies: map[string]domain{}}
+	began := d.front.Now()
+	ruledOut, last := d.sightings.RuledOut(w, began)
+	// Only its silence tells a dead host from a slow one, so it gets all the time that the rest of the call can spare.
+	deadline, _ := ctx.Deadline()
+	s := hostSearch{get: get, ruledOut: ruledOut, giveUpAt: deadline.Add(-time.Until(deadline) / 4), cancel: cancel, replies: replies{}}
 	one, err := findOnHosts(ctx, hosts, w, s.query)
-	lost := s.lostHosts()
-	if err == nil && one.active() {
-		d.sightings.Running(w, sightings.Run{Host: one.at.host, ID: int(one.id)}, lost, d.front.Now())
-		return one, nil
+
+	lost := s.replies.hosts(domain.unanswered)
+	switch holders, home := s.replies.hosts(domain.holdsMemory), s.replies[last.Host]; {
+	case len(holders) == 1 && s.replies[holders[0]].runsHere():
+		d.sightings.Running(w, sightings.Run{Host: holders[0], ID: int(s.replies[holders[0]].id)}, lost, began)
+	case len(holders) == 0 && home.endedHere():
+		d.sightings.Stopped(w, lost, began)
+	case len(holders) == 0 && home.unanswered() && errors.Is(caller.Err(), context.Canceled):
+		// The caller did not wait for the reply.
+	default:
+		d.sightings.Forget(w)
 	}
-	if err != nil && providers.KindOf(err) != fencing.NotFound {
-		return one, err
+	if (err == nil && !one.active()) || providers.KindOf(err) == fencing.NotFound {
+		ruledOut, _ = d.sightings.RuledOut(w, began)
+		if i := slices.IndexFunc(lost, func(host string) bool { return !slices.Contains(ruledOut, host) }); i >= 0 {
+			err = s.replies[lost[i]].err
+		}
 	}
-	d.sightings.Stopped(w, lost, d.front.Now())
-	if len(lost) > 0 && !s.replies[last.Host].endedHere() {
-		return domain{}, s.replies[lost[0]].err
-	}
-	return one, err
+	one.err = err
+	return d.history.record(w, one, s.replies, d.allHostsKnown()), err
 }
 
-// endedHere reports whether the domain's last run on this host ended, instead of continuing elsewhere.
-func (d domain) endedHere() bool {
-	return d.err == nil && d.state == shutoff && slices.Contains([]uint32{shutoffShutdown, shutoffDestroyed, shutoffCrashed}, d.reason)
+// replies are the hosts' records of one domain, by host.
+type replies map[string]domain
+
+// hosts returns the sorted hosts whose record matches.
+func (r replies) hosts(matches func(domain) bool) (hosts []string) {
+	for host, reply := range r {
+		if matches(reply) {
+			hosts = append(hosts, host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
 }
 
 // hostSearch records the hosts' replies during one search.
 type hostSearch struct {
-	get      lookupFunc
+	get lookupFunc
+	// ruledOut are the lost hosts that cannot be running the domain, unless they reply before giveUpAt.
 	ruledOut []string
+	giveUpAt time.Time
 	cancel   context.CancelFunc
 
 	mu      sync.Mutex
-	replies map[string]domain // by host
+	replies replies
 }
 
 // query is a lookupFunc. An unreachable host that is ruled out counts as not having the domain.
 func (s *hostSearch) query(ctx context.Context, who access, w selector) (domain, error) {
-	ruledOut := slices.Contains(s.ruledOut, who.host)
+	s.mu.Lock()
+	earlier, asked := s.replies[who.host]
+	s.mu.Unlock()
+	ruledOut := slices.Contains(s.ruledOut, who.host) && (!asked || earlier.unanswered())
 	if ruledOut {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, stragglerWait)
+		ctx, cancel = context.WithDeadline(ctx, s.giveUpAt)
 		defer cancel()
 	}
 	one, err := s.get(ctx, who, w)
@@ -80,15 +105,4 @@ func (s *hostSearch) query(ctx context.Context, who access, w selector) (domain,
 		return domain{}, providers.Problemf(fencing.NotFound, "%s is not running the domain", who.host)
 	}
 	return one, nil
-}
-
-// lostHosts returns the hosts that did not say whether they have the domain. All queries must have returned.
-func (s *hostSearch) lostHosts() (lost []string) {
-	for host, reply := range s.replies {
-		if reply.err != nil && providers.KindOf(reply.err) != fencing.NotFound {
-			lost = append(lost, host)
-		}
-	}
-	slices.Sort(lost)
-	return lost
 }

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	client "github.com/digitalocean/go-libvirt"
+
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -20,18 +22,35 @@ func TestSearchWithADeadHost(t *testing.T) {
 	}
 	on, destroyed := domain{state: running, id: 7}, domain{state: shutoff, reason: shutoffDestroyed}
 	healthy, outlives, stops := step{record: on}, step{record: on, dead: true}, step{record: destroyed, dead: true}
+	shutOff := func(reason client.DomainShutoffReason) step {
+		return step{record: domain{state: shutoff, reason: uint32(reason)}, dead: true}
+	}
+	pause := func(reason client.DomainPausedReason) step {
+		return step{record: domain{state: paused, reason: uint32(reason), id: on.id}, dead: true}
+	}
+	crashes := shutOff(client.DomainShutoffCrashed)
 	for name, c := range map[string]struct {
 		steps []step
 		off   bool
 	}{
-		"it outlives the host, then stops":  {[]step{healthy, outlives, stops, stops}, true},
-		"it stops as the host is lost":      {[]step{healthy, stops}, false},
-		"it is first seen after the loss":   {[]step{outlives, stops}, false},
-		"it was started after the loss":     {[]step{healthy, {record: domain{state: running, id: 8}, dead: true}, stops}, false},
-		"it migrates":                       {[]step{healthy, outlives, {record: domain{state: shutoff, reason: shutoffMigrated}, dead: true}}, false},
-		"it disappears":                     {[]step{healthy, outlives, {record: domain{err: providers.Problemf(fencing.NotFound, "no domain")}, dead: true}}, false},
-		"it was not read for a while":       {[]step{healthy, outlives, {destroyed, true, 2 * time.Minute}}, false},
-		"the host was back in the meantime": {[]step{healthy, outlives, {record: destroyed}, stops}, false},
+		"it outlives the host, then stops":    {[]step{healthy, outlives, stops, stops}, true},
+		"it outlives the host, then crashes":  {[]step{healthy, outlives, crashes}, true},
+		"its storage fails with the host":     {[]step{healthy, pause(client.DomainPausedIoerror), stops}, true},
+		"it is paused for a snapshot":         {[]step{healthy, outlives, pause(client.DomainPausedSnapshot), outlives, stops}, true},
+		"its migration is not confirmed":      {[]step{healthy, outlives, pause(client.DomainPausedMigration), stops}, false},
+		"its post-copy migration fails":       {[]step{healthy, outlives, pause(client.DomainPausedPostcopyFailed), stops}, false},
+		"it is paused for an unknown reason":  {[]step{healthy, outlives, pause(client.DomainPausedUnknown), stops}, false},
+		"it migrates, and fails to return":    {[]step{healthy, outlives, shutOff(client.DomainShutoffMigrated), crashes}, false},
+		"it may have been saved and restored": {[]step{healthy, outlives, shutOff(client.DomainShutoffSaved), crashes}, false},
+		"its daemon forgets why it stopped":   {[]step{healthy, outlives, shutOff(client.DomainShutoffUnknown), crashes}, false},
+		"its own host fails a reading":        {[]step{healthy, outlives, {record: domain{err: providers.Problemf(fencing.Busy, "busy")}, dead: true}, stops}, false},
+		"it stops as the host is lost":        {[]step{healthy, stops}, false},
+		"it is first seen after the loss":     {[]step{outlives, stops}, false},
+		"it was started after the loss":       {[]step{healthy, {record: domain{state: running, id: 8}, dead: true}, stops}, false},
+		"it migrates":                         {[]step{healthy, outlives, {record: domain{state: shutoff, reason: shutoffMigrated}, dead: true}}, false},
+		"it disappears":                       {[]step{healthy, outlives, {record: domain{err: providers.Problemf(fencing.NotFound, "no domain")}, dead: true}}, false},
+		"it was not read for a while":         {[]step{healthy, outlives, {destroyed, true, 2 * time.Minute}}, false},
+		"the host was back in the meantime":   {[]step{healthy, outlives, {record: destroyed}, stops}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := &driver{front: providers.Adapter{Now: time.Now}}
@@ -58,6 +77,40 @@ func TestSearchWithADeadHost(t *testing.T) {
 			}
 			if (err == nil) != c.off || err != nil && (!providers.ProblemOf(err).HostLost || !strings.Contains(err.Error(), "kvm-2")) {
 				t.Errorf("%s: got error %v, want off: %t, and otherwise the lost host", name, err, c.off)
+			}
+		})
+	}
+}
+
+// TestSearchWaitsForASlowHost covers a domain that stops on kvm-1 and starts on kvm-2. While it ran on kvm-1, no search waited
+// for kvm-2.
+func TestSearchWaitsForASlowHost(t *testing.T) {
+	for _, slow := range []time.Duration{2500 * time.Millisecond, 5500 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &driver{front: providers.Front{Now: time.Now}}
+			hosts := []access{{endpoint: endpoint{host: "kvm-1"}}, {endpoint: endpoint{host: "kvm-2"}}}
+			for _, step := range []struct {
+				runsOn string
+				delay  time.Duration
+			}{{"kvm-1", 0}, {"kvm-1", slow}, {"kvm-2", slow}} {
+				ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+				one, err := d.search(ctx, hosts, selector{}, func(ctx context.Context, who access, _ selector) (domain, error) {
+					if who.host == "kvm-2" {
+						select {
+						case <-time.After(step.delay):
+						case <-ctx.Done():
+							return domain{}, ctx.Err()
+						}
+					}
+					if who.host == step.runsOn {
+						return domain{at: who.endpoint, state: running}, nil
+					}
+					return domain{at: who.endpoint, state: shutoff, reason: shutoffDestroyed}, nil
+				})
+				cancel()
+				if err != nil || one.state != running {
+					t.Errorf("%+v: got %s and error %v, want the running domain", step, one.raw(), err)
+				}
 			}
 		})
 	}

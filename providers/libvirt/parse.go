@@ -22,6 +22,11 @@ type domain struct {
 	// transient is set if the domain has no persistent definition, and disappears when it stops.
 	transient bool
 
+	// departed is set if the domain was seen leaving the queried hosts, and has not been seen running since.
+	departed bool
+	// lastHosts are the hosts where a stopped domain may have run last, and savedOn those that have saved it.
+	lastHosts, savedOn []string
+
 	at endpoint
 	// until is when the host's certificate chain expires, or zero.
 	until               time.Time
@@ -43,12 +48,18 @@ const (
 )
 
 const (
-	pausedByUser       = 1
-	pausedIOError      = 5
-	pausedWatchdog     = 6
-	pausedShuttingDown = 8
-	pausedCrashed      = 10
-	pausedStartingUp   = 11
+	pausedByUser         = 1
+	pausedMigration      = 2
+	pausedDump           = 4
+	pausedIOError        = 5
+	pausedWatchdog       = 6
+	pausedFromSnapshot   = 7
+	pausedShuttingDown   = 8
+	pausedSnapshot       = 9
+	pausedCrashed        = 10
+	pausedStartingUp     = 11
+	pausedPostcopy       = 12
+	pausedPostcopyFailed = 13
 
 	shutoffUnknown      = 0
 	shutoffShutdown     = 1
@@ -109,25 +120,24 @@ func pausedPower(reason uint32) fencing.PowerState {
 
 // shutoffPower distinguishes a domain that is off from one that was saved or migrated.
 func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
-	if d.saved {
-		return fencing.Suspended, nil // S12: the next start restores its memory
+	if d.saved || d.reason == shutoffSaved {
+		return fencing.Suspended, nil // S12: it can resume with its memory
 	}
-	switch d.reason {
-	case shutoffShutdown, shutoffDestroyed, shutoffCrashed, shutoffFailed, shutoffFromSnapshot, shutoffDaemon:
-		return fencing.Off, nil
-	case shutoffSaved:
-		return fencing.Suspended, nil
-	case shutoffMigrated:
+	if d.departed || d.reason == shutoffMigrated {
 		// If a queried host had received the domain, merge would have chosen that host's record.
 		return fencing.Unknown, providers.Problemf(fencing.NotFound, "the domain %s was migrated to a host that nodefence did not query, and may be running "+
 			"there: correct the address, or list all hosts in options.hosts instead of options.fixedHost", d.name)
-	case shutoffUnknown:
-		// A restarted daemon forgets the reason, which may have been a migration.
+	}
+	switch d.reason {
+	case shutoffShutdown, shutoffDestroyed, shutoffCrashed, shutoffFromSnapshot, shutoffDaemon:
+		return fencing.Off, nil
+	case shutoffUnknown, shutoffFailed:
+		// A restart of the daemon, a failed start and a cancelled incoming migration each overwrite the reason "migrated".
 		if allHostsKnown {
 			return fencing.Off, nil
 		}
-		return fencing.Unknown, providers.Problemf(fencing.Misconfigured, "the domain %s is shut off on this host for an unknown reason, and may be running "+
-			"on another host. List all hosts in options.hosts, or set options.fixedHost if machines never move", d.name)
+		return fencing.Unknown, providers.Problemf(fencing.Misconfigured, "the domain %s is shut off (%s) on this host, and may be running "+
+			"on another host. List all hosts in options.hosts, or set options.fixedHost if machines never move", d.name, shutoffNames[d.reason])
 	}
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s is shut off with the unrecognized reason %d; update nodefence", d.name, d.reason)
 }

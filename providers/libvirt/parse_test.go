@@ -44,7 +44,7 @@ func TestPower(t *testing.T) {
 		{client.DomainShutoff, int32(client.DomainShutoffDestroyed), false, fencing.Off, fencing.Off},
 		{client.DomainShutoff, int32(client.DomainShutoffDestroyed), true, fencing.Suspended, fencing.Suspended},
 		{client.DomainShutoff, int32(client.DomainShutoffCrashed), false, fencing.Off, fencing.Off},
-		{client.DomainShutoff, int32(client.DomainShutoffFailed), false, fencing.Off, fencing.Off},
+		{client.DomainShutoff, int32(client.DomainShutoffFailed), false, unknown, fencing.Off},
 		{client.DomainShutoff, int32(client.DomainShutoffFromSnapshot), false, fencing.Off, fencing.Off},
 		{client.DomainShutoff, int32(client.DomainShutoffDaemon), false, fencing.Off, fencing.Off},
 		{client.DomainShutoff, int32(client.DomainShutoffSaved), false, fencing.Suspended, fencing.Suspended},

@@ -119,7 +119,7 @@ func (d *driver) newClient(acc access) (*client, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.front.Now}, nil
 }
 
 // envelope wraps every response of the API. An empty list has no data.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
 
@@ -39,6 +40,7 @@ const (
 type driver struct {
 	sightings sightings.Log[string] // by the ID of the machine
 	front     providers.Adapter
+	dial      hosts.DialFunc
 	tls       providers.TLS
 	backoffs  backoffs
 	budgets   *budgets
@@ -57,7 +59,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &struct{}{}); err != nil {
 		return nil, err
 	}
-	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, budgets: newBudgets()}
+	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, tls: s.TLS, budgets: newBudgets()}
 	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Most: maxBatch, Gather: gather}
 	return d, nil
 }
@@ -136,20 +138,19 @@ func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fe
 
 // ruleOutHosts records a reading, and returns the IDs of the unsettled hosts that cannot be running the machine.
 func (d *driver) ruleOutHosts(s vmStatus) []string {
-	if s.stale(s.vm) != nil {
-		return nil
-	}
 	var lost []string
 	for _, h := range s.clusters[s.Cluster.ID].hosts {
 		if !h.settled() && h.reference != s.Host {
 			lost = append(lost, h.ID)
 		}
 	}
-	switch {
-	case s.State == on && s.Host.ID != "":
+	switch current := s.stale(s.vm) == nil; {
+	case current && (s.State == on || s.State == paused) && s.Host.ID != "":
 		d.sightings.Running(s.ID, sightings.Run{Host: s.Host.ID}, lost, s.askedAt)
-	case s.State == off:
+	case current && s.State == off:
 		d.sightings.Stopped(s.ID, lost, s.askedAt)
+	default:
+		d.sightings.Forget(s.ID)
 	}
 	ruledOut, _ := d.sightings.RuledOut(s.ID, s.askedAt)
 	return ruledOut

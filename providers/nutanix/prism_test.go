@@ -402,3 +402,23 @@ func TestLostHostBlocksOnlyItsOwnMachines(t *testing.T) {
 		p.wantReading(t, want)
 	}
 }
+
+// TestDoubtEndsASighting covers a machine that is seen on east-1 before and after a reading that casts doubt on its place. It
+// may be a replacement for one that still runs on the lost east-2.
+func TestDoubtEndsASighting(t *testing.T) {
+	for _, doubt := range []prismapi.VM{{State: "ON", Host: "east-2"}, {State: "PAUSED", Host: "east-2"}, {State: "UNDETERMINED", Host: "east-1"}, {State: "ON"}} {
+		p := newPrism(t)
+		read := func(v prismapi.VM) fencing.Reading {
+			p.With(func(r *records) { r.VMs[0].State, r.VMs[0].Host = v.State, v.Host })
+			return p.driver.Read(t.Context(), p.machine)
+		}
+		running := prismapi.VM{State: "ON", Host: "east-1"}
+		read(running)
+		p.With(disconnect(0, 1))
+		read(doubt)
+		read(running)
+		if r := read(prismapi.VM{State: "OFF"}); !r.Failure.HostLost {
+			t.Errorf("after %s on %q: got %v (%s), want the lost host", doubt.State, doubt.Host, r.Power, r.Failure.Message)
+		}
+	}
+}

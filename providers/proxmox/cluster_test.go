@@ -245,3 +245,21 @@ func TestCommands(t *testing.T) {
 		}
 	}
 }
+
+// TestSavedMemoryOutlastsTheLock covers a hibernated machine after qm unlock. Its next start still loads the memory.
+func TestSavedMemoryOutlastsTheLock(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{Status: "stopped", SavedState: "local-lvm:vm-100-state-suspend-2026-03-02"})
+	want(t, "unlocked", d.Read(t.Context(), m), fencing.Suspended, 0, "saved memory")
+	if err := d.PowerOn(t.Context(), m); err == nil || s.Get(100).Status != "stopped" {
+		t.Errorf("power-on: got error %v and a machine that is %s, want a refusal", err, s.Get(100).Status)
+	}
+}
+
+// TestFrozenResourceIsBusy checks that a power-off that HA would discard does not count as an attempt.
+func TestFrozenResourceIsBusy(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{Status: "running", HA: "freeze"})
+	want(t, "frozen", d.Read(t.Context(), m), fencing.On, 0, "freeze")
+	if err := d.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Busy || s.Get(100).Status != "running" {
+		t.Errorf("power-off: got error %v and a machine that is %s, want Busy with nothing sent", err, s.Get(100).Status)
+	}
+}

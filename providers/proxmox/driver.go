@@ -153,7 +153,7 @@ func (d *driver) readVM(ctx context.Context, api *client, c cluster, v vm, w sel
 	}
 	v.Name = cmp.Or(v.Name, k.Name)
 	s, err := api.state(ctx, v)
-	s.uuid, s.online = uuidOf(k.SMBIOS1), c.online
+	s.uuid, s.saved, s.online = uuidOf(k.SMBIOS1), k.SavedState != "", c.online
 	if power, _ := s.power(); err == nil && power == fencing.Off {
 		err = api.checkCopies(ctx, c, s)
 	}

@@ -38,6 +38,8 @@ type vmConfig struct {
 	Name     string `json:"name"`
 	SMBIOS1  string `json:"smbios1"`
 	Template int    `json:"template"`
+	// SavedState is the volume with a hibernated machine's memory. The next start loads it, even if the lock was removed.
+	SavedState string `json:"vmstate"`
 
 	readAt time.Time
 }
@@ -136,6 +138,7 @@ type state struct {
 	vm                  vm
 	online              map[string]bool // as in cluster
 	uuid                string
+	saved               bool // as in vmConfig
 	askedAt, answeredAt time.Time
 	trustedUntil        time.Time
 }
@@ -163,11 +166,11 @@ func (s state) power() (fencing.PowerState, error) {
 	case s.Status != "stopped", s.QMP != "" && s.QMP != "stopped":
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "virtual machine %d has an unrecognized combination of statuses, %q and %q", s.vm.ID, s.Status, s.QMP)
 	}
-	switch s.Lock {
-	case "":
-		return s.stopped()
-	case "suspended", "suspending":
+	switch {
+	case s.saved, s.Lock == "suspended", s.Lock == "suspending":
 		return fencing.Suspended, nil // S12: hibernated
+	case s.Lock == "":
+		return s.stopped()
 	}
 	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped but locked (%s): an operation is still running, or left a stale lock. Only if none is running, run qm unlock %d", s.vm.ID, s.Lock, s.vm.ID)
 }
@@ -214,6 +217,8 @@ func (s state) checkCommand(to fencing.PowerState) error {
 		return providers.Problemf(fencing.Failed, "virtual machine %d is hibernated, so it cannot be powered off: start it, or discard its saved memory", s.vm.ID)
 	case s.Lock != "": // Under HA, the task would succeed despite the lock, because it only passes the command on.
 		return providers.Problemf(fencing.Busy, "the VM is locked (%s); only if that operation is no longer running, run qm unlock %d", s.Lock, s.vm.ID)
+	case s.HA.State == "freeze": // The task would succeed, but HA discards the command when it unfreezes the resource.
+		return providers.Problemf(fencing.Busy, "HA has frozen virtual machine %d, as it does during an upgrade, and would ignore the command. If this persists, check `ha-manager status`", s.vm.ID)
 	case power == fencing.Suspended && s.QMP == "suspended":
 		return providers.Problemf(fencing.Failed, "virtual machine %d is sleeping, and memory that its guest has saved could survive a power-off: resume it first", s.vm.ID)
 	case power == fencing.Suspended && !onlyPaused[s.QMP]:
@@ -230,6 +235,9 @@ func (s state) raw() string {
 	}
 	if s.Lock != "" {
 		text += fmt.Sprintf(", lock %q", s.Lock)
+	}
+	if s.saved {
+		text += ", with saved memory"
 	}
 	if s.HA.Managed == 1 {
 		text += fmt.Sprintf(", managed by HA (%s)", s.HA.State)

@@ -3,11 +3,13 @@ package vsphere
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/vmware/govmomi/vim25/types"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
 
 // When vCenter loses a host, vSphere HA or an operator can register its machines on other hosts.
@@ -19,36 +21,48 @@ var noHost types.ManagedObjectReference
 // lastHosts records on which host each machine was last seen running.
 type lastHosts struct {
 	mu sync.Mutex
-	at map[string]types.ManagedObjectReference
+	at map[string]stay
+}
+
+// stay is a machine's time on one host. Readings without a gap have found it registered there until seenAt.
+type stay struct {
+	host   types.ManagedObjectReference
+	seenAt time.Time
 }
 
 func (p *lastHosts) host(uuid string) types.ManagedObjectReference {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.at[uuid]
+	return p.at[uuid].host
 }
 
 // observe records the host of a running machine. For any other machine, it sets lostHost.
-func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
-	if v.state == types.VirtualMachinePowerStatePoweredOn && v.on != noHost {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if p.at == nil {
-			p.at = map[string]types.ManagedObjectReference{}
-		}
-		p.at[uuid] = v.on
-		v.degraded = read.unreachableNear(v, noHost) != ""
-		return v
+func (p *lastHosts) observe(uuid string, v vm, read inventory, now time.Time) vm {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.at == nil {
+		p.at = map[string]stay{}
 	}
-	v.lostHost = read.lostHost(v, p.host(uuid))
+	last := p.at[uuid]
+	switch {
+	case v.state == types.VirtualMachinePowerStatePoweredOn && v.on != noHost:
+		p.at[uuid] = stay{v.on, now}
+		v.degraded = read.unreachableNear(v, noHost) != ""
+	case v.on != noHost && v.on == last.host && now.Sub(last.seenAt) <= sightings.MaxGap:
+		p.at[uuid] = stay{v.on, now}
+	default:
+		// In a gap, the machine may have migrated to a host that was then lost, and HA may have registered it back.
+		p.at[uuid] = stay{host: last.host}
+		v.lostHost = read.lostHost(v, last.host)
+	}
 	return v
 }
 
 // lostHost returns the name of an unreachable host that may still be running v, or "". ran is v's
 // last known host. It is unknown after a restart of nodefence, so every host of the cluster counts.
 func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) string {
-	if v.clean || ran != noHost && ran == v.on {
-		return "" // it stopped cleanly, or has not moved
+	if v.clean {
+		return ""
 	}
 	if _, there := i.hosts[ran]; ran != noHost && !there {
 		return ran.Value // the host was removed from vCenter

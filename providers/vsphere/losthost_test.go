@@ -1,9 +1,12 @@
 package vsphere_test
 
 import (
+	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/vmware/govmomi/vim25/mo"
 	"github.com/vmware/govmomi/vim25/types"
@@ -11,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/providers/vsphere"
 	"github.com/nodefence/nodefence/test/lab/vcenter"
 )
 
@@ -57,6 +61,29 @@ func TestUnrelatedHostIsLost(t *testing.T) {
 	s.Host("host-9", "notResponding")
 	_ = machines[0].ForceOff("test")
 	want(t, "off", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "")
+}
+
+// TestRegisteredBackDuringAGap covers a machine that is found powered off on its last known host. Unless readings came without
+// a gap, it may have migrated to the lost host and been registered back by vSphere HA.
+func TestRegisteredBackDuringAGap(t *testing.T) {
+	for interval, wantOff := range map[time.Duration]bool{30 * time.Second: true, 15 * time.Minute: false} {
+		s, machines := startVCenter(t)
+		var ahead atomic.Int64
+		d, err := vsphere.New(providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}, Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = d.(io.Closer).Close() })
+		want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
+		s.Host("host-9", "notResponding")
+		_ = machines[0].ForceOff("test")
+		for range 3 {
+			ahead.Add(int64(interval))
+			if r := d.Read(t.Context(), node(s, uuid)); r.SaysOff() != wantOff || r.Failure.HostLost == wantOff {
+				t.Errorf("a reading every %s: got %s (%s), want Off: %t, and otherwise the lost host", interval, r.Power, r.Failure.Message, wantOff)
+			}
+		}
+	}
 }
 
 // TestFailover covers a machine that vSphere HA is about to start on another host.

@@ -72,7 +72,7 @@ func (l *link) read(ctx context.Context, uuids []string, refs [][]types.ManagedO
 		}
 		if v, ok := read.machines[same[0]]; ok {
 			v.matches = len(same)
-			found[uuids[i]] = l.ran.observe(uuids[i], v, read)
+			found[uuids[i]] = l.ran.observe(uuids[i], v, read, l.now())
 		}
 	}
 	return found, nil

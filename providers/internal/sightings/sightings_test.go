@@ -11,9 +11,9 @@ func TestOnlyAnUninterruptedRunRulesOutALostHost(t *testing.T) {
 		gap           time.Duration
 		want          bool
 	}{
-		"watched throughout":       {Run{Host: "a"}, Run{Host: "a"}, maxGap, true},
-		"a gap without a run's ID": {Run{Host: "a"}, Run{Host: "a"}, 2 * maxGap, false},
-		"a gap with the same ID":   {Run{"a", 7}, Run{"a", 7}, 2 * maxGap, false},
+		"watched throughout":       {Run{Host: "a"}, Run{Host: "a"}, MaxGap, true},
+		"a gap without a run's ID": {Run{Host: "a"}, Run{Host: "a"}, 2 * MaxGap, false},
+		"a gap with the same ID":   {Run{"a", 7}, Run{"a", 7}, 2 * MaxGap, false},
 		"restarted":                {Run{"a", 7}, Run{"a", 8}, time.Second, false},
 		"moved off the lost host":  {Run{Host: "b"}, Run{Host: "a"}, time.Second, false},
 	} {

@@ -56,6 +56,9 @@ func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, 
 		if v.Template {
 			config["template"] = 1
 		}
+		if v.SavedState != "" {
+			config["vmstate"] = v.SavedState
+		}
 		return config, 0, ""
 	case "GET status/current":
 		state := object{"vmid": v.ID, "name": v.Name, "status": v.Status, "qmpstatus": v.QMP, "uptime": 0, "ha": object{"managed": 0}}

@@ -43,6 +43,8 @@ type VM struct {
 	Uptime int
 	// Status is running or stopped. QMP is QEMU's run state, and Lock is the lock in the VM's configuration.
 	Status, QMP, Lock string
+	// SavedState is the volume with the memory of a hibernated VM. It outlasts the lock.
+	SavedState string
 	// HA is the requested HA state, or empty if HA does not manage the VM.
 	HA string
 	// Template and Container mark guests that are not fencing targets.
