@@ -22,6 +22,7 @@ jobs:
         - nightly PART=seeds
         - nightly PART=matrix
         - nightly PART=searches
+        - nightly PART=hypervisors
         - nightly PART=agent
         - nightly PART=watchdog
         - nightly PART=race

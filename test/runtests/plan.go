@@ -107,6 +107,7 @@ func parts(tests []test) []part {
 			{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
 			{packages: only("./providers/watchdog/protocol"), flags: "-deep"},
 		}},
+		{"hypervisors", []step{{packages: only("./test/hypervisors"), run: exactly("TestSeeds"), flags: "-seeds 10000"}}},
 		{"agent", []step{{packages: only("./providers/watchdog/agent"), run: exactly("TestSeeds"), flags: "-seeds 200"}}},
 		{"watchdog", []step{{packages: only("./test/watchdog"), tag: integrationTag}}},
 		{"race", []step{

@@ -26,6 +26,7 @@ import (
 	"github.com/digitalocean/go-libvirt/socket/dialers"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/internal/child"
 	"github.com/nodefence/nodefence/test/peers"
 )
@@ -95,7 +96,8 @@ auth_tls = "none"
 ca_file = %q
 cert_file = %q
 key_file = %q
-`, d.Dir, port, d.File("ca.pem"), d.File("server.pem"), d.File("server.key"))
+host_uuid = %q
+`, d.Dir, port, d.File("ca.pem"), d.File("server.pem"), d.File("server.key"), lab.NewUUID()) // A migration needs two different hosts.
 	if err := os.WriteFile(d.File("libvirtd.conf"), []byte(conf), 0o600); err != nil {
 		return err
 	}
@@ -109,10 +111,40 @@ key_file = %q
 	if err := prepare(d); err != nil {
 		return err
 	}
+	return d.run(ctx)
+}
+
+func (d *Daemon) run(ctx context.Context) error {
 	if err := child.Start(d.cmd, d.exited); err != nil {
 		return err
 	}
 	return d.connect(ctx)
+}
+
+// Restart replaces the process of a real daemon. QEMU processes keep running.
+func (d *Daemon) Restart(ctx context.Context) error {
+	_ = d.keeper.Disconnect() // the daemon ends anyway
+	d.terminate()
+	old := d.cmd
+	d.cmd = &exec.Cmd{Path: old.Path, Args: old.Args, Env: old.Env, Stdout: old.Stdout, Stderr: old.Stderr, WaitDelay: old.WaitDelay, SysProcAttr: old.SysProcAttr}
+	d.keeper, d.exited = nil, make(chan struct{})
+	return d.run(ctx)
+}
+
+func (d *Daemon) terminate() {
+	_ = d.cmd.Process.Signal(syscall.SIGTERM)
+	select {
+	case <-d.exited:
+	case <-time.After(5 * time.Second):
+		_ = d.cmd.Process.Kill()
+		<-d.exited
+	}
+}
+
+// Connect returns a new connection to the daemon.
+func (d *Daemon) Connect() (*client.Libvirt, error) {
+	l := client.NewWithDialer(dialers.NewLocal(dialers.WithSocket(d.Socket())))
+	return l, l.ConnectToURI(client.ConnectURI(d.uri))
 }
 
 // connect retries until the daemon accepts the connection for d.keeper.
@@ -120,8 +152,7 @@ func (d *Daemon) connect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {
-		keeper := client.NewWithDialer(dialers.NewLocal(dialers.WithSocket(d.Socket())))
-		err := keeper.ConnectToURI(client.ConnectURI(d.uri))
+		keeper, err := d.Connect()
 		if err == nil {
 			d.keeper = keeper
 			return nil
@@ -175,13 +206,7 @@ func (d *Daemon) Close() {
 		_ = d.keeper.Disconnect()
 	}
 	if d.cmd != nil && d.cmd.Process != nil {
-		_ = d.cmd.Process.Signal(syscall.SIGTERM)
-		select {
-		case <-d.exited:
-		case <-time.After(5 * time.Second):
-			_ = d.cmd.Process.Kill()
-			<-d.exited
-		}
+		d.terminate()
 	}
 	if d.port != nil {
 		d.port.Release()
@@ -249,4 +274,17 @@ func (d *Daemon) State(name string) (state, reason int32, err error) {
 		return 0, 0, err
 	}
 	return d.keeper.DomainGetState(dom, 0)
+}
+
+// Record returns what the daemon reports about a domain, which need not exist.
+func (d *Daemon) Record(name string) (Record, error) {
+	dom, err := d.keeper.DomainLookupByName(name)
+	if client.IsNotFound(err) {
+		return Record{State: client.DomainShutoff}, nil
+	}
+	state, reason, stateErr := d.keeper.DomainGetState(dom, 0)
+	persistent, persistentErr := d.keeper.DomainIsPersistent(dom)
+	saved, savedErr := d.keeper.DomainHasManagedSaveImage(dom, 0)
+	r := Record{State: client.DomainState(state), Reason: reason, ID: dom.ID, Persistent: persistent == 1, ManagedSave: saved == 1}
+	return r, errors.Join(err, stateErr, persistentErr, savedErr)
 }

@@ -53,12 +53,17 @@ func StartQEMU(ctx context.Context, exe string) (*Daemon, error) {
 	})
 }
 
-// DefineQEMU creates and starts a persistent QEMU domain. It has no disk, because running the firmware is enough
-// to have a power state. exe is the path of QEMU.
-func (d *Daemon) DefineQEMU(name, uuid, exe string) error {
-	dom, err := d.keeper.DomainDefineXML(fmt.Sprintf(`<domain type="qemu"><name>%s</name><uuid>%s</uuid><memory unit="MiB">32</memory>
+// QEMUDefinition returns the XML of a domain. It has no disk, because running the firmware is enough to have a power
+// state. exe is the path of QEMU.
+func QEMUDefinition(name, uuid, exe string) string {
+	return fmt.Sprintf(`<domain type="qemu"><name>%s</name><uuid>%s</uuid><memory unit="MiB">32</memory>
 <os><type arch="x86_64" machine="pc">hvm</type></os>
-<devices><emulator>%s</emulator><controller type="usb" model="none"/><memballoon model="none"/></devices></domain>`, name, uuid, exe))
+<devices><emulator>%s</emulator><controller type="usb" model="none"/><memballoon model="none"/></devices></domain>`, name, uuid, exe)
+}
+
+// DefineQEMU creates and starts a persistent QEMU domain.
+func (d *Daemon) DefineQEMU(name, uuid, exe string) error {
+	dom, err := d.keeper.DomainDefineXML(QEMUDefinition(name, uuid, exe))
 	if err != nil {
 		return err
 	}

@@ -74,18 +74,19 @@ func (s *simulator) accept(listener net.Listener, readOnly bool) {
 		if err != nil {
 			return
 		}
-		go s.serve(conn, readOnly)
+		go serve(conn, func(call []byte) []byte { return s.respond(call, readOnly) })
 	}
 }
 
-func (s *simulator) serve(conn net.Conn, readOnly bool) {
+// serve replies to calls until the client disconnects.
+func serve(conn net.Conn, respond func(call []byte) []byte) {
 	defer conn.Close()
 	for {
 		call, err := readPacket(conn)
 		if err != nil {
 			return
 		}
-		reply := s.respond(call, readOnly)
+		reply := respond(call)
 		binary.BigEndian.PutUint32(reply[16:], 1) // type: reply
 		if _, err := conn.Write(reply); err != nil {
 			return

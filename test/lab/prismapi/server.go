@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -74,8 +75,13 @@ type Server struct {
 
 // Start starts a Prism Central.
 func Start(records Records, accounts ...Account) *Server {
+	return StartOn(endpoint.Loopback(), records, accounts...)
+}
+
+// StartOn is like Start, but serves on l.
+func StartOn(l net.Listener, records Records, accounts ...Account) *Server {
 	s := &Server{accounts: accounts, records: records}
-	s.http = endpoint.NewServer(endpoint.Loopback(), s.admit(s.routes()))
+	s.http = endpoint.NewServer(l, s.admit(s.routes()))
 	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()
 	return s
