@@ -169,12 +169,9 @@ func (d *decider) intendPowerOff(s Source) {
 // absorbPowerOff records the result of the intended power-off.
 func (d *decider) absorbPowerOff() {
 	r := d.o.PowerOff
-	po := &d.c.PowerOff
-	if r == nil || r.Provider != po.Provider || r.Attempt != po.Attempts || !po.EndedAt.IsZero() || r.StartedAt.Before(po.IntendedAt) {
-		return // There is no new result for this attempt.
+	if !d.c.PowerOff.absorb(r) {
+		return
 	}
-	po.EndedAt = r.EndedAt
-	po.Failure = r.Failure
 	if r.Failure.Kind == NoFailure {
 		d.note(Info, ReasonPowerOffAccepted, fmt.Sprintf("attempt %d was accepted; only later readings count as proof", r.Attempt))
 		if d.c.Hold.Reason == ReasonPowerOffFailed && !d.c.stopUnfinished() {
@@ -192,15 +189,8 @@ func (d *decider) stepPoweringOff() {
 	case d.recovered() && !d.liveRequested() && !d.awaitsBrokenStop():
 		d.closeRecovered()
 		return
-	case po.EndedAt.IsZero():
-		due := po.IntendedAt.Add(d.p.PowerOffTimeout + retryAction)
-		if d.o.Now.Before(due) {
-			d.wake(due)
-			return
-		}
-		po.EndedAt = d.o.Now
-		po.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
-		d.note(Warning, ReasonPowerOffLost, fmt.Sprintf("attempt %d may or may not have been sent", po.Attempts))
+	case d.awaitsResult(po, ReasonPowerOffLost):
+		return
 	}
 	switch over := po.EndedAt.Add(outcomeWithin); {
 	case d.blocked(), !d.o.Now.Before(over):

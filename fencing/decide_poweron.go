@@ -141,33 +141,17 @@ func (d *decider) intendPowerOn() {
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
 }
 
-// powerOnUnderWay reports whether the result of a power-on is pending. An overdue result is
-// declared lost, and the next reading shows whether the command was sent.
+// powerOnUnderWay reports whether the result of a power-on is pending.
 func (d *decider) powerOnUnderWay() bool {
-	on := &d.c.PowerOn
-	if on.Attempts == 0 || !on.EndedAt.IsZero() {
-		return false
-	}
-	due := on.IntendedAt.Add(d.p.PowerOffTimeout + retryAction)
-	if d.o.Now.Before(due) {
-		d.wake(due)
-		return true
-	}
-	on.EndedAt = d.o.Now
-	on.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
-	d.note(Warning, ReasonPowerOnLost, fmt.Sprintf("attempt %d may or may not have been sent", on.Attempts))
-	return false
+	return d.c.PowerOn.Attempts != 0 && d.awaitsResult((*PowerOffRecord)(&d.c.PowerOn), ReasonPowerOnLost)
 }
 
 // absorbPowerOn records the result of the intended power-on.
 func (d *decider) absorbPowerOn() {
 	r := d.o.PowerOn
-	on := &d.c.PowerOn
-	if r == nil || r.Provider != on.Provider || r.Attempt != on.Attempts || !on.EndedAt.IsZero() || r.StartedAt.Before(on.IntendedAt) {
-		return // There is no new result for this attempt.
+	if !(*PowerOffRecord)(&d.c.PowerOn).absorb((*PowerOffResult)(r)) {
+		return
 	}
-	on.EndedAt = r.EndedAt
-	on.Failure = r.Failure
 	if r.Failure.Kind == NoFailure {
 		d.note(Info, ReasonPowerOnAccepted, fmt.Sprintf("attempt %d was accepted", r.Attempt))
 		return
