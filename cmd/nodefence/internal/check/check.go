@@ -250,6 +250,7 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 		cli.PrintWrapped(errs, "warning: group %s selects no node", group)
 	}
 	adviseWatchdogs(errs, cfg, views)
+	warnAboutForgotten(ctx, cl, nodes.Items, errs)
 	fleet := f.fleet(cl, cfg, given)
 	learned, err := machines.ReadLearned(ctx, cl.Dynamic)
 	if err != nil && !apierrors.IsNotFound(err) { // before the installation, there are no records
