@@ -560,7 +560,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "The node's workloads have not failed over in time.",
 		why:      "The node has been NotReady for about 3 minutes, and no other hold has reported it. Usually something keeps restarting the proof or a wait, such as an unstable connection to the API server. nodefence keeps trying.",
 		first:    "Check what the message says that nodefence is waiting for.",
-		then:     "The command nodefence explain NODE shows what has interrupted the case.",
+		then:     "If only the leader keeps losing the API server, delete its pod, so that another replica takes over.",
 	}},
 	ReasonClaimed: {warning, perCase, alertWaits, declines, "S8", noRule, wording{
 		sentence: "Another controller is handling this node.",

@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/order"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/order"
 )
 
 const (

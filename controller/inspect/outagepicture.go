@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/internal/order"
 	"github.com/nodefence/nodefence/controller/picture"
-	"github.com/nodefence/nodefence/internal/order"
 )
 
 // maxLanes limits the node lanes and the workload lanes.

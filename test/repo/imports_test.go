@@ -30,7 +30,7 @@ var (
 	core      = []string{"fencing", "fencing/message", "fencing/journal"}
 	driverAPI = []string{"providers", "providers/hosts", "providers/textfile", "providers/redfishapi", "providers/internal/..."}
 	agent     = []string{"providers/watchdog/protocol", "providers/watchdog/host", "providers/watchdog/agent", "cmd/nodefence-agent"}
-	base      = slices.Concat(core, driverAPI, []string{"config", "config/v1alpha1", "internal/..."})
+	base      = slices.Concat(core, driverAPI, []string{"config", "config/v1alpha1"})
 )
 
 type layer struct{ packages, mayImport []string }
@@ -38,7 +38,7 @@ type layer struct{ packages, mayImport []string }
 // layers says which of the project's packages a package may import. The first row that matches
 // the package applies. A trailing /... includes everything below.
 var layers = []layer{
-	{[]string{"fencing", "internal/..."}, nil},
+	{[]string{"fencing"}, nil},
 	{[]string{"fencing/..."}, core},
 	{agent, agent},
 	{driverAPI, append([]string{"fencing"}, driverAPI...)},
@@ -46,7 +46,7 @@ var layers = []layer{
 	{[]string{"providers/providertest/..."}, []string{"fencing", "providers", "providers/capture", "providers/providertest", "test/lab/..."}},
 	// A driver does not import another driver.
 	{[]string{"providers/..."}, append([]string{"fencing", "providers/kubeapi", "providers/watchdog/protocol"}, driverAPI...)},
-	{[]string{"config/..."}, slices.Concat(core, driverAPI, []string{"config/...", "internal/..."})},
+	{[]string{"config/..."}, slices.Concat(core, driverAPI, []string{"config/..."})},
 	// The only exception to the next row: released functions of kube return types of impact.
 	{[]string{"controller/kube"}, slices.Concat(base, loop, []string{"controller/impact"})},
 	// The loop imports no view, no command-line package and no driver.
