@@ -170,7 +170,7 @@ func validateURL(text, at string, p *problems) {
 	switch {
 	case text == "":
 		p.add(at, "is missing")
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
+	case err != nil || !isHTTP(u):
 		p.add(at, "must be a URL that begins with http:// or https://")
 	case u.User != nil:
 		p.add(at, "must not contain a user name or a password; use credentials")

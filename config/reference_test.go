@@ -47,7 +47,7 @@ type reference struct {
 func newReference(t *testing.T) *reference {
 	t.Helper()
 	var decls []ast.Decl
-	for _, name := range []string{"types.go", "channel.go", "illness.go", "impact.go", "kubernetes.go"} {
+	for _, name := range []string{"types.go", "channel.go", "heartbeat.go", "illness.go", "impact.go", "kubernetes.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

@@ -36,6 +36,8 @@ type Configuration struct {
 	Kubernetes Kubernetes `json:"kubernetes,omitzero"`
 	// Notifications are the channels to notify, in addition to the log, Events and metrics. Default: none.
 	Notifications []Channel `json:"notifications,omitempty"`
+	// Heartbeat is a dead man's switch, which alerts you if nodefence cannot. Default: none.
+	Heartbeat Heartbeat `json:"heartbeat,omitzero"`
 
 	digest         string     // See Digest.
 	cas            []loadedCA // The CAs in files and Secrets.

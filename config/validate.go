@@ -67,6 +67,7 @@ func validate(ctx context.Context, c *Configuration, p *problems) {
 		ch.tls = validateTLS(ctx, c, ch.TLS, join(ch.path, "tls"), p)
 		validateChannel(c, ch, groups, p)
 	}
+	validateHeartbeat(c, p)
 	validateSecretNames(c, p)
 }
 

@@ -37,8 +37,12 @@ func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 	node := seen.Node.Name
 	c.memory.Nodes.Judge(&seen.Observation, dec.Case)
 	c.kubelets.CountFailures(&dec.Case)
-	if !seen.kase.Disruption.RecordedAt.IsZero() && dec.Case.Disruption.RecordedAt.IsZero() {
+	switch before, after := &seen.kase.Disruption, &dec.Case.Disruption; {
+	case before.RecordedAt.IsZero():
+	case after.RecordedAt.IsZero():
 		c.workloads.Forget(node) // A flapping node has failed again, so its workloads are looked up again.
+	case before.Pods.Total != after.Pods.Total || !slices.Equal(before.Pods.First, after.Pods.First):
+		c.workloads.Refresh(dec.Case)
 	}
 	c.memory.Statements.Started(node, seen.Sources, dec.Started)
 	for _, s := range seen.Sources {

@@ -147,6 +147,8 @@ type Controller struct {
 	failures  health.Failures
 	rejection func() string
 	health    *health.Publisher
+	// works is set while nothing has failed recently.
+	works atomic.Bool
 
 	// term is cancelled when leadership ends, which stops all work of the leader (S8).
 	term  context.Context //nolint:containedctx // it is the term's, not a call's
@@ -291,6 +293,7 @@ func (c *Controller) lead(ctx context.Context) {
 		workers.Go(func() { c.extraTask(ctx) })
 	}
 	workers.Go(func() { c.owners.Run(ctx) })
+	workers.Go(func() { c.sendHeartbeats(ctx) })
 	<-ctx.Done()
 	c.queue.ShutDown()
 	workers.Wait()

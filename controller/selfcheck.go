@@ -84,6 +84,7 @@ func (s *selfCheck) run(ctx context.Context) {
 		now := s.clock.Now()
 		found := s.failures.Diagnose(now)
 		s.report(found, now)
+		s.works.Store(!found.Failing)
 		if found.StepAside && now.Sub(s.health.Record().SteppedAsideAt) >= stepAsideEvery {
 			s.health.Publish(func(r *health.Record) { r.SteppedAsideAt = now })
 			s.log.Warn("giving up leadership because another replica may have a working connection", zap.String("problem", found.Problem))
@@ -97,13 +98,15 @@ func (s *selfCheck) run(ctx context.Context) {
 // probe records what is wrong with the leader's view of the cluster. Reconciles record their own failures.
 func (s *selfCheck) probe(ctx context.Context) {
 	now := s.clock.Now()
+	down := map[string]error{}
 	for kind, err := range s.kube.Watches.Down() {
-		s.failures.Note("watch "+kind, err, now)
+		down["watch "+kind] = err
 	}
 	if at := s.regainedAt(); at.After(s.regained) {
 		s.regained = at
-		s.failures.Note("see the nodes' heartbeats", errNoHeartbeats, now)
+		down["see the nodes' heartbeats"] = errNoHeartbeats
 	}
+	s.failures.NoteWatches(down, now)
 	if now.Sub(s.probed) >= nodeProbeEvery {
 		err := s.probeNode(ctx)
 		s.failures.Note("read the current state of Nodes", err, now)

@@ -13,7 +13,7 @@ const MaxListed = 10
 // Disruption is a snapshot of the workloads on a NotReady node. No PodDisruptionBudget can prevent
 // the failure, but operators need to see its cost.
 type Disruption struct {
-	// RecordedAt is when the snapshot was taken, or zero.
+	// RecordedAt is when the snapshot was first taken, or zero.
 	RecordedAt time.Time `json:"RecordedAt"`
 	// Pods have to leave; Staying tolerate the taint, and stay with their volumes.
 	Pods    Names `json:"Pods"`
@@ -68,18 +68,26 @@ type Inquiry struct {
 	Problem string         `json:"Problem"`
 }
 
-// recordDisruption takes the snapshot once, and then updates what the budgets allow. Missing data
-// never blocks the case.
+// recordDisruption takes the snapshot, and keeps it current until the workloads are let go: by a taint, or without a proof.
+// Messages must then name what has left. Missing data never blocks the case.
 func (d *decider) recordDisruption() {
 	r := &d.c.Disruption
 	w := d.o.Workloads
 	found := d.o.Inquiry
-	if r.RecordedAt.IsZero() && found != nil && w.Known && d.o.Node.NotReady() {
-		*r = Disruption{
-			RecordedAt: d.o.Now, Pods: firstOf(w.Leaving), Staying: firstOf(w.Staying), Volumes: firstOf(w.Attachments),
-			Owners: found.firstOwners(), OwnersTotal: len(found.Owners), Budgets: found.firstBudgets(), BudgetsTotal: len(found.Budgets),
-			Problem: found.Problem,
+	current := w.Known && d.o.Node.NotReady()
+	if r.RecordedAt.IsZero() && found != nil && current {
+		r.RecordedAt = d.o.Now
+	} else if r.RecordedAt.IsZero() || d.o.Node.Taint.Present || !d.c.Taint.AppliedAt.IsZero() || d.c.Exposure.splitBrain() {
+		current = false
+	}
+	if current {
+		r.Pods, r.Staying, r.Volumes = firstOf(w.Leaving), firstOf(w.Staying), firstOf(w.Attachments)
+		if len(w.Leaving) == 0 {
+			r.setOwners(&Inquiry{})
 		}
+	}
+	if found != nil && current {
+		r.setOwners(found)
 	}
 	for i := range r.Budgets {
 		if now, known := d.o.AllowedNow[r.Budgets[i].Name]; known {
@@ -87,6 +95,19 @@ func (d *decider) recordDisruption() {
 		}
 	}
 	d.noteDrains()
+}
+
+// setOwners records the result of an inquiry. A budget that was already recorded keeps what it allowed before the failure.
+func (r *Disruption) setOwners(found *Inquiry) {
+	budgets := found.firstBudgets()
+	for i := range budgets {
+		if known := slices.IndexFunc(r.Budgets, func(b BudgetRecord) bool { return b.Name == budgets[i].Name }); known >= 0 {
+			budgets[i].Before = r.Budgets[known].Before
+		}
+	}
+	r.Owners, r.OwnersTotal = found.firstOwners(), len(found.Owners)
+	r.Budgets, r.BudgetsTotal = budgets, len(found.Budgets)
+	r.Problem = found.Problem
 }
 
 func (r Disruption) clone() Disruption {

@@ -8,6 +8,7 @@ import (
 	"maps"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
@@ -25,8 +26,8 @@ func subjectOf(v message.View) string {
 		return "case/" + v.Case
 	case v.Kind == message.Illness:
 		return "illness/" + v.Node
-	case v.Node != "":
-		return "machine/" + v.Node
+	case v.Node+v.Provider != "":
+		return "machine/" + machineOf(v)
 	case v.Channel != "":
 		return "channel/" + v.Channel
 	case v.Kind == message.Controller:
@@ -35,6 +36,11 @@ func subjectOf(v message.View) string {
 		return "test"
 	}
 	return "storm"
+}
+
+// machineOf names the machine, or the provider's problem, that a view is about.
+func machineOf(v message.View) string {
+	return subject.Name(v.Node, v.Provider, fencing.Reason(v.Reason))
 }
 
 // keyedView is a notice's view and the name of its pager alert.
@@ -86,11 +92,11 @@ func (w *worker) alertKey(alert string) string {
 func (q *queue) markOpen(v keyedView) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	subject := subjectOf(v.View)
-	if q.open[subject] == nil {
-		q.open[subject] = map[string]message.View{}
+	about := subjectOf(v.View)
+	if q.open[about] == nil {
+		q.open[about] = map[string]message.View{}
 	}
-	q.open[subject][v.alert] = v.View
+	q.open[about][v.alert] = v.View
 }
 
 // isOpen reports whether the alert of v may be open. For a resolution, any alert of its subject counts.

@@ -173,7 +173,7 @@ func makeAlert(ch *config.Channel, c condition) alert {
 	v := c.notice.View("")
 	labels := map[string]string{
 		"alertname": c.name, "severity": strings.ToLower(v.Severity), "reason": v.Reason,
-		"node": v.Node, "group": v.Group, "case": v.Case, "channel": v.Channel, "cluster": ch.Cluster,
+		"node": v.Node, "group": v.Group, "case": v.Case, "provider": v.Provider, "channel": v.Channel, "cluster": ch.Cluster,
 		"namespace": v.Namespace, "workload": v.Workload,
 	}
 	if c.name == alertDown { // One alert covers the outage, whatever its reason and node.

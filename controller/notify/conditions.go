@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -75,7 +76,7 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 		key = "storm"
 		next = b.update("storm", alertStorm, n)
 	case message.Machine:
-		key = "machine/" + n.Node
+		key = "machine/" + subject.Name(n.Node, n.Provider, n.Entry.Reason)
 		next = b.update(key, alertMachine, n)
 	case message.Illness:
 		key = "illness/" + n.Node

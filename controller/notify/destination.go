@@ -135,7 +135,7 @@ func (w *worker) newSender(address string) (sender.Sender, error) {
 	case *signalconfig.Service:
 		return signal.Sender{Config: s.Config}, nil
 	}
-	return shoutrrr.Sender{URL: address, Pending: w.pending, Do: w.do}, err
+	return shoutrrr.Sender{URL: address, Pending: w.pending, Do: w.s.do}, err
 }
 
 // isSlack reports whether u is a webhook URL of Slack or GovSlack.
@@ -149,7 +149,7 @@ func (w *worker) post(ctx context.Context, to string, header http.Header, body [
 	if err != nil {
 		return providers.Answer{}, err
 	}
-	a, err := w.do(ctx, cfg, providers.Request{Method: http.MethodPost, URL: to, Header: header, Body: body})
+	a, err := w.s.do(ctx, cfg, providers.Request{Method: http.MethodPost, URL: to, Header: header, Body: body})
 	if err != nil {
 		return a, sender.Redact(err)
 	}
@@ -157,10 +157,10 @@ func (w *worker) post(ctx context.Context, to string, header http.Header, body [
 }
 
 // do makes one request with the given TLS settings.
-func (w *worker) do(ctx context.Context, trust *tls.Config, r providers.Request) (providers.Answer, error) {
-	conn := w.s.Connect(trust)
+func (s *Settings) do(ctx context.Context, trust *tls.Config, r providers.Request) (providers.Answer, error) {
+	conn := s.Connect(trust)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, w.s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	return conn.Do(ctx, r)
 }

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -25,7 +26,7 @@ type channelRecord struct {
 	Open map[string]string `json:"open,omitempty"`
 	// Critical describes each critical alert of those cases, by the alert's name.
 	Critical map[string]criticalRecord `json:"critical,omitempty"`
-	// Machines maps each node that was reported as unfenceable to the reason.
+	// Machines maps the subject.Name of each alert about machines to the reason.
 	Machines map[string]fencing.Reason `json:"machines,omitempty"`
 	// MachineAlerts replaces Machines for an Alertmanager.
 	MachineAlerts map[string]machineAlert `json:"machineAlerts,omitempty"`
@@ -98,6 +99,10 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	now := n.s.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	isGone := func(name string) bool {
+		_, ofProvider := subject.Parse(name) // The periodic check settles those.
+		return !ofProvider && !isNode(name)
+	}
 	stormy := false
 	ill := false
 	for _, w := range n.workers {
@@ -107,12 +112,12 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			}
 		}
 		for node := range w.previous.Machines {
-			if !isNode(node) {
+			if isGone(node) {
 				w.offer(message.OfForgotten(node, now), now)
 			}
 		}
 		for node := range w.previous.MachineAlerts {
-			if !isNode(node) {
+			if isGone(node) {
 				w.conditions.take(message.OfForgotten(node, now), now)
 			}
 		}
@@ -136,7 +141,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	}
 }
 
-// WarnedMachines returns the nodes that the previous leader reported as unfenceable on any channel.
+// WarnedMachines returns the subject.Name of each alert about machines that the previous leader left open on any channel.
 func (n *Notifier) WarnedMachines() (nodes []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -191,8 +196,8 @@ func (w *worker) resume(before channelRecord) {
 		w.lastNotified[stormKey] = before.Storm
 		w.queue.markOpen(w.view(message.OfStorm(fencing.Entry{Reason: fencing.ReasonStorm})))
 	}
-	for node, reason := range before.Machines {
-		w.queue.markOpen(w.view(message.OfMachine(node, "", fencing.Readiness{Reason: reason}, time.Time{})))
+	for name, reason := range before.Machines {
+		w.queue.markOpen(w.view(subject.Notice(name, "", reason, time.Time{})))
 	}
 	for name, node := range before.Open {
 		w.assumeOpen(message.OfDeleted(fencing.Case{Name: name, Node: node}, time.Time{}))
@@ -256,9 +261,9 @@ func (q *queue) recordDelivery(it *item) {
 	case v.Kind == message.Illness:
 		q.ill[v.Node] = fencing.Reason(v.Reason)
 	case v.Kind == message.Machine && v.Over:
-		delete(q.machines, v.Node)
+		delete(q.machines, machineOf(v))
 	case v.Kind == message.Machine:
-		q.machines[v.Node] = fencing.Reason(v.Reason)
+		q.machines[machineOf(v)] = fencing.Reason(v.Reason)
 	}
 }
 
@@ -289,8 +294,9 @@ func (q *queue) resume(before channelRecord) {
 
 // sentBefore reports whether the previous leader has sent n.
 func (w *worker) sentBefore(n *message.Notice) bool {
-	if n.Kind == message.Machine && !n.Over && w.previous.Machines[n.Node] == n.Entry.Reason && n.Entry.Reason != "" {
-		delete(w.previous.Machines, n.Node) // Later reminders are sent.
+	machine := subject.Name(n.Node, n.Provider, n.Entry.Reason)
+	if n.Kind == message.Machine && !n.Over && w.previous.Machines[machine] == n.Entry.Reason && n.Entry.Reason != "" {
+		delete(w.previous.Machines, machine) // Later reminders are sent.
 		return true
 	}
 	if n.Kind == message.Illness {

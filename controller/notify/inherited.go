@@ -3,8 +3,8 @@ package notify
 import (
 	"time"
 
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // machineAlert holds the labels of an Alertmanager alert about a machine. No case records such an alert, so the next leader
@@ -15,7 +15,7 @@ type machineAlert struct {
 	Since  time.Time      `json:"since"`
 }
 
-// machineAlerts returns the alerts about machines that may be open, by node.
+// machineAlerts returns the alerts about machines that may be open, by subject.Name.
 func (b *conditions) machineAlerts() map[string]machineAlert {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -23,7 +23,7 @@ func (b *conditions) machineAlerts() map[string]machineAlert {
 	for _, all := range b.about {
 		for i := range all {
 			if c := &all[i]; c.name == alertMachine && c.until.IsZero() {
-				open[c.notice.Node] = machineAlert{c.notice.Entry.Reason, c.notice.Group, c.since}
+				open[subject.Name(c.notice.Node, c.notice.Provider, c.notice.Entry.Reason)] = machineAlert{c.notice.Entry.Reason, c.notice.Group, c.since}
 			}
 		}
 	}
@@ -34,8 +34,8 @@ func (b *conditions) machineAlerts() map[string]machineAlert {
 func (b *conditions) inherit(alerts map[string]machineAlert) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for node, a := range alerts {
-		n := message.OfMachine(node, a.Group, fencing.Readiness{Reason: a.Reason}, a.Since)
-		b.about["machine/"+node] = []condition{{name: alertMachine, notice: n, since: a.Since}}
+	for name, a := range alerts {
+		n := subject.Notice(name, a.Group, a.Reason, a.Since)
+		b.about["machine/"+name] = []condition{{name: alertMachine, notice: n, since: a.Since}}
 	}
 }

@@ -46,6 +46,8 @@ func (connection) Close() {}
 type Settings struct {
 	// Channels returns the channels of the current configuration.
 	Channels func() []config.Channel
+	// Heartbeat, if set, returns its dead man's switch.
+	Heartbeat func() config.Heartbeat
 	// Secrets reads Secrets on demand.
 	Secrets config.SecretGetter
 	Metrics *Metrics
@@ -57,7 +59,7 @@ type Settings struct {
 	Answered func(what, answer string)
 	// Ring is how long a test alert stays open, because a phone takes a moment to ring.
 	Ring time.Duration
-	// Connect, if set, replaces the network for Alertmanager, webhooks, Mattermost, Gotify and ntfy.
+	// Connect, if set, replaces the network for the heartbeat, Alertmanager, webhooks, Mattermost, Gotify and ntfy.
 	Connect func(*tls.Config) Connection
 	// Now defaults to time.Now.
 	Now func() time.Time

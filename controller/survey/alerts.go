@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
@@ -31,9 +33,11 @@ type alertState struct {
 	failures int
 	// unavailableSince is when the provider became unavailable. One other failure does not reset it.
 	unavailableSince time.Time
-	// alerted is when this leader last sent the open alert, and alertedFor is its reason.
+	// alerted is when this leader last reported the problem, and alertedFor is its reason.
 	alerted    time.Time
 	alertedFor fencing.Reason
+	// own is set if this leader has raised an alert about this machine alone.
+	own bool
 	// inherited is set while an earlier leader's alert may be open. announced is set if that is certain.
 	inherited, announced bool
 	// withheld is set if only a pause has kept the last result from being reported.
@@ -96,6 +100,10 @@ func (s *Survey) inheritAlerts() {
 		k.inherited = s.prober.Memory.Machines.Doubted(name)
 	}
 	for _, name := range s.reporter.WarnedMachines() {
+		if p, ofProvider := subject.Parse(name); ofProvider {
+			s.inheritProblem(p)
+			continue
+		}
 		k := s.nodes[name]
 		if k == nil {
 			s.forget(name)
@@ -108,8 +116,8 @@ func (s *Survey) inheritAlerts() {
 
 // record saves a result, and reports a problem once it is confirmed. It returns false if the result should not be stored:
 // for a first failure, or a node that is no longer enrolled.
-func (s *Survey) record(n *corev1.Node, p fencing.Policy, found findings, failed []string) (store bool) {
-	result := found.result
+func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (store bool) {
+	p, result := a.Policy, found.result
 	paused := s.paused(n)
 	s.mu.Lock()
 	k := s.nodes[n.Name]
@@ -120,6 +128,11 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, found findings, failed
 	now := s.prober.Clock.Now()
 	before := k.alertState
 	unconfirmed := k.count(result, now)
+	// A passing fault must not end the alert about a problem that the machine probably still has.
+	passing := paused || unavailable(result.Reason) || unconfirmed && k.problem != (subject.Problem{})
+	if result.Reason == "" || !passing {
+		s.setProblem(n.Name, k, found.problem(a))
+	}
 	wait := s.interval(n.Name, now, p)
 	report := false
 	switch {
@@ -130,11 +143,16 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, found findings, failed
 		wait = min(machines.SurveyAgain, wait)
 	default:
 		report = k.raise(result.Reason, paused, now)
+		shared := !passing && s.share(n.Name, k, result, now)
+		if report {
+			k.own = !shared
+		}
 	}
+	own := k.own
 	k.reschedule(now, wait)
 	store = k.failures != 1
 	if store { // A first failure is retried anyway.
-		k.failed = failed
+		k.failed = failedPaths(a, found)
 	}
 	s.mu.Unlock()
 
@@ -143,13 +161,17 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, found findings, failed
 	} else {
 		s.setMetrics(n.Name, p.Group, result, found.uncovered)
 	}
-	notice := message.OfMachine(n.Name, p.Group, result, now)
 	if report {
-		s.reporter.Notifier.Tell(notice)
 		s.reporter.Machine(n, result)
-	} else if notice.Over && before.inherited {
-		notice.Quiet = !before.announced
+	}
+	switch notice := message.OfMachine(n.Name, p.Group, result, now); {
+	case report && own:
 		s.reporter.Notifier.Tell(notice)
+	case notice.Over && (before.own || before.inherited):
+		notice.Quiet = !before.own && !before.announced
+		s.reporter.Notifier.Tell(notice)
+	case report && before.own: // The provider's alert replaces it.
+		s.reporter.Notifier.Tell(message.OfForgotten(n.Name, now))
 	}
 	return store
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/storage"
+	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -51,6 +52,8 @@ type Survey struct {
 	storage  *storage.Inspector
 	mu       sync.Mutex
 	nodes    map[string]*surveyed
+	// problems has the problems that machines can share.
+	problems map[subject.Problem]*providerAlert
 	// changed holds the Nodes that changed since the last tick. It is nil before the first, which
 	// covers all Nodes.
 	changed map[string]bool
@@ -66,6 +69,8 @@ type surveyed struct {
 	// repeat requests another check right after the one in flight.
 	repeat bool
 	alertState
+	// problem is its key in Survey.problems, or zero.
+	problem subject.Problem
 	// claimedSince is when the checks began to find another controller's claim, or zero.
 	claimedSince time.Time
 	// settings is a hash of the settings on which the check depends, and accounts are its sources of credentials.
@@ -99,7 +104,7 @@ type finding struct {
 // New returns a Survey. Call Run to start it.
 func New(c *machines.Prober, p *people.Reporter) *Survey {
 	return &Survey{prober: c, reporter: p, storage: &storage.Inspector{Clock: c.Clock, Kube: c.Kube, Memory: c.Memory},
-		nodes: map[string]*surveyed{}, accounts: map[string]*account{}, seed: maphash.MakeSeed()}
+		nodes: map[string]*surveyed{}, problems: map[subject.Problem]*providerAlert{}, accounts: map[string]*account{}, seed: maphash.MakeSeed()}
 }
 
 // Run checks machines until ctx ends, then waits for the checks in flight.
@@ -180,6 +185,7 @@ func (s *Survey) enrol(now time.Time) {
 		k, enrolled := s.nodes[name]
 		if n == nil {
 			if enrolled {
+				s.setProblem(name, k, subject.Problem{})
 				delete(s.nodes, name)
 				s.forget(name)
 			}
@@ -262,7 +268,7 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 		s.postpone(n.Name, recheckAfter)
 		return status, false
 	}
-	if !s.record(n, a.Policy, found, failedPaths(a, found)) {
+	if !s.record(n, a, found) {
 		return status, false
 	}
 	known, _ := s.prober.Memory.Machines.Get(n.Name)
@@ -358,6 +364,12 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 // identity stays. A doubted path is still read, and its contradiction is stored for the next leader
 // until it ends (S11). It returns false if that reading must be tried again.
 func (s *Survey) checkDisabled(ctx context.Context, n *corev1.Node, a fleet.Assignment, mayRead bool) (complete bool) {
+	s.mu.Lock()
+	if k := s.nodes[n.Name]; k != nil {
+		s.setProblem(n.Name, k, subject.Problem{})
+		k.alertState = alertState{}
+	}
+	s.mu.Unlock()
 	s.forget(n.Name)
 	known, stored := s.prober.Memory.Machines.Get(n.Name)
 	contradicted := func() bool {

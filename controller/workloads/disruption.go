@@ -14,7 +14,7 @@ import (
 const countedAfter = 2 * time.Second
 
 // inquiries holds the pod owners and PodDisruptionBudgets of nodes with an open case, which the
-// caches lack. They are queried once, when the case opens, because the budgets change soon
+// caches lack. They are queried when the case opens, because the budgets change soon
 // afterwards. If many nodes fail together, the query waits until the case is stored.
 type inquiries struct {
 	mu    sync.Mutex
@@ -55,6 +55,17 @@ func (q *inquiries) put(node string, found *fencing.Inquiry) (kept bool) {
 	return wanted
 }
 
+// take returns a node's result once, or nil.
+func (q *inquiries) take(node string) *fencing.Inquiry {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	found := q.nodes[node]
+	if found != nil {
+		delete(q.nodes, node)
+	}
+	return found
+}
+
 // forget drops a node, and reports whether none remain.
 func (q *inquiries) forget(node string) (last bool) {
 	q.mu.Lock()
@@ -91,6 +102,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 		}
 		return
 	}
+	o.Inquiry = a.refreshes.take(node)
 	recorded := o.Now.Sub(r.RecordedAt)
 	if len(r.Budgets) == 0 || recorded < countedAfter {
 		return
@@ -117,9 +129,25 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	}
 }
 
+// Refresh queries the pod owners again, because the pods on the case's node have changed.
+func (a *Inquirer) Refresh(kase fencing.Case) {
+	name, node := kase.Name, kase.Node
+	a.refreshes.take(node) // It is out of date.
+	if _, begin := a.refreshes.get(node, true); !begin {
+		return
+	}
+	a.query(node, func(ctx context.Context) {
+		found, lost := a.Kube.Inquire(ctx, node)
+		if a.refreshes.put(node, found) && !a.outages.tracks(name) {
+			a.outages.begin(name, node, a.withVirtualMachines(ctx, fencing.FirstOutages(lost)), len(lost))
+		}
+	})
+}
+
 // Forget drops the query results of a case that has ended.
 func (a *Inquirer) Forget(node string) {
 	a.volumeClaims.forget(node)
+	a.refreshes.forget(node)
 	if a.inquiries.forget(node) {
 		a.Kube.Budgets.Drop()
 	}

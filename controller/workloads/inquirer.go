@@ -35,13 +35,15 @@ type Inquirer struct {
 
 	querySlots   chan struct{}
 	volumeClaims *claimCache
-	inquiries    *inquiries
-	outages      *outages
+	// inquiries has the first query of each case, and refreshes the later ones.
+	inquiries, refreshes *inquiries
+	outages              *outages
 }
 
 // New initialises and returns a.
 func New(a *Inquirer) *Inquirer {
 	a.querySlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newInquiries(), newOutages()
+	a.refreshes = newInquiries()
 	return a
 }
 

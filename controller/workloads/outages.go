@@ -87,6 +87,13 @@ func (b *outages) begin(kase, node string, tracked []fencing.Outage, total int) 
 	}
 }
 
+// tracks reports whether the case has workloads.
+func (b *outages) tracks(kase string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.cases[kase] != nil
+}
+
 // resume loads the workloads that the previous leader stored.
 func (b *outages) resume(stored *v1alpha1.FencingCase) {
 	if stored == nil || len(stored.Status.Workloads) == 0 {

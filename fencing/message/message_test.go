@@ -160,6 +160,11 @@ To do: Check the machine`
 	if got, err := message.Default().Text(n.View("")); err != nil || !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, %v; want it to start with %q", got, err, want)
 	}
+	granted := n
+	granted.Entry.Reason = fencing.ReasonRequestGranted
+	if got := granted.View("").Title; strings.Contains(got, "down") {
+		t.Errorf("got %q for a granted request, want no outage", got)
+	}
 	n.Case.ReadySince = n.Entry.At
 	if got := n.View("").Title; strings.Contains(got, "down") {
 		t.Errorf("got %q for a Ready node, want no outage", got)

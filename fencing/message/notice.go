@@ -67,6 +67,8 @@ type Notice struct {
 	Node string
 	// Group is the node's group in the configuration.
 	Group string
+	// Provider replaces Node and Group in a notice of kind Machine about several machines.
+	Provider string
 	// Channel names the affected channel, for kind Channel.
 	Channel string
 	// Namespace and Workload (its kind and name) are set in notices for its owners.

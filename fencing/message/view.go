@@ -37,6 +37,8 @@ type View struct {
 	Node  string `json:"node,omitempty"`
 	Group string `json:"group,omitempty"`
 	Case  string `json:"case,omitempty"`
+	// Provider names the provider whose machines share a problem.
+	Provider string `json:"provider,omitempty"`
 	// Channel names the failing channel.
 	Channel string `json:"channel,omitempty"`
 	// Namespace and Workload are set in notices for the owners of a workload.
@@ -122,6 +124,10 @@ func (n Notice) View(cluster string) View {
 		v.Command = "nodefence status"
 		v.Message = fencing.Truncate(strings.Join(strings.Fields(n.Entry.Message), " "), maxStormLine)
 	case Machine:
+		if n.Provider != "" {
+			sentence = n.describeProvider(&v)
+			break
+		}
 		v.Command = "kubectl describe fencingmachine " + n.Node
 		v.Remedy = n.Entry.Reason.Mend(n.Node)
 		if r := n.Entry.Reason; r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting && r != fencing.ReasonStorageBlocked { // These warn of a future problem.
@@ -165,11 +171,28 @@ func (n Notice) View(cluster string) View {
 	return v
 }
 
+// describeProvider completes the view of a problem that several machines share, and returns its sentence.
+func (n Notice) describeProvider(v *View) string {
+	v.Provider = n.Provider
+	v.Command = "kubectl get fencingmachines -o wide"
+	if n.Over {
+		v.Remedy = ""
+		return "The machines of provider " + n.Provider + " no longer have the problem " + v.Reason + "."
+	}
+	v.Remedy = n.Entry.Reason.Mend("NODE")
+	v.Message = fencing.Truncate(strings.Join(strings.Fields(n.Entry.Message), " "), maxStormLine)
+	v.Impact = "The nodes are healthy, but their workloads may not fail over automatically if they fail."
+	return "Several machines of provider " + n.Provider + " have the problem " + v.Reason + "."
+}
+
 // needsOutage reports whether the title must first say that the node is down. Most sentences only say what blocks its
 // failover, because they also serve for healthy nodes. A critical one says that the machine may not be down at all.
 func (n Notice) needsOutage() bool {
 	down := n.Case.Open() && n.Case.ReadySince.IsZero()
 	urgent := n.Entry.Severity == fencing.Warning || n.Entry.Reason == fencing.ReasonObserveOnly
+	if n.Entry.Reason == fencing.ReasonRequestGranted {
+		return false // It is news of a request, and the machine may well be running.
+	}
 	return down && urgent && n.Entry.Reason != fencing.ReasonPoweredOn && n.Entry.Reason != fencing.ReasonPowerOffWaits // Those sentences are about the outage.
 }
 

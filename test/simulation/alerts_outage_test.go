@@ -4,12 +4,16 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 // pagerRings reports whether an alert that reaches a pager is firing.
@@ -114,4 +118,130 @@ func TestPageDoesNotDependOnTheLeadersClock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// API servers restart one after another. That is critical only if it does not end.
+func TestBriefAPIOutagesRaiseNothingCritical(t *testing.T) {
+	t.Parallel()
+	for outages, want := range map[int]bool{3: false, 8: false, 22: true} {
+		t.Run(strconv.Itoa(outages), func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI}, func(p *product) {
+				impaired := 0.0
+				p.observers = append(p.observers, func() {
+					for _, process := range p.processes {
+						impaired += process.metric("nodefence_impaired")
+					}
+				})
+				for range outages {
+					p.apiFault = apiUnreachable
+					p.run(15 * time.Second)
+					p.apiFault = apiUp
+					p.run(20 * time.Second)
+				}
+				p.run(3 * time.Minute)
+				got := slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["severity"] == "critical" })
+				if got != want || (impaired > 0) != want {
+					p.t.Errorf("got a critical alert: %t, and nodefence_impaired for %v s, want them: %t", got, impaired, want)
+				}
+			})
+		})
+	}
+}
+
+// heartbeatsDuring counts the requests to the dead man's switch while d passes.
+func (w *world) heartbeatsDuring(d time.Duration) int {
+	count := func() int {
+		w.receiver.mu.Lock()
+		defer w.receiver.mu.Unlock()
+		return len(w.receiver.heartbeats)
+	}
+	before := count()
+	w.run(d)
+	return count() - before
+}
+
+func TestHeartbeatStopsWhileNodefenceCannotWork(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]func(*world){
+		"no API server":     func(w *world) { w.failAPICalls(func(call) bool { return true }) },
+		"etcd is read-only": func(w *world) { w.failAPICalls(call.writes) },
+		"cases cannot be stored": func(w *world) {
+			w.failAPICalls(func(c call) bool { return c.resource == "fencingcases" && c.writes() })
+			w.crash("node-1")
+		},
+		"Nodes cannot be watched": func(w *world) {
+			w.failAPICalls(func(c call) bool { return c.resource == "nodes" && c.verb == "watch" })
+			w.api.breakWatches(w.holder(), false)
+		},
+	}, func(w *world, fail func(*world)) {
+		w.config, w.receiver = baseConfig+"heartbeat: {credentials: {secret: {namespace: nodefence, name: switch}}}\n", newReceiver()
+		w.storeURL("switch", "https://switch.example.com/key\n")
+		w.startLeaderAndStandby()
+		if got := w.heartbeatsDuring(10 * time.Minute); got != 10 {
+			w.t.Errorf("got %d heartbeats from two replicas in 10 minutes, want 10", got)
+		}
+		fail(w)
+		w.run(time.Minute)
+		if got := w.heartbeatsDuring(5 * time.Minute); got > 0 {
+			w.t.Errorf("got %d heartbeats during the fault, want none", got)
+		}
+		w.intercept(nil)
+		w.run(2 * time.Minute)
+		if got := w.heartbeatsDuring(3 * time.Minute); got != 3 {
+			w.t.Errorf("got %d heartbeats in 3 minutes after the fault, want 3", got)
+		}
+	})
+}
+
+func TestHeartbeatSurvivesTheLeaderAndDelaysNoFailover(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI}, func(p *product) {
+		const host = "127.0.2.2"
+		requests := p.countRequests(host)
+		p.restartWith(p.config + "heartbeat: {url: 'http://" + dnsName(host) + "/key'}\n")
+		for range 2 {
+			before := requests.Load()
+			p.await(61*time.Second, "a heartbeat", func() bool { return requests.Load() > before })
+			p.killReplica(p.replicaOn(p.leaderNode()))
+		}
+		p.run(2 * time.Minute)
+		p.net.SetDown(host, true)
+		p.timeFailover("node-1", usualFailover)
+	})
+}
+
+// A pod is bound to a node that has failed while empty, and another one follows.
+func TestMessagesNameTheCurrentWorkloads(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Confirm", func(w *world) {
+		w.deletePods("node-1")
+		w.deleteAttachments("node-1")
+		leader := w.startSettled()
+		w.crashWithBMC("node-1")
+		w.run(2 * time.Minute)
+		expectAffected := func(want string) {
+			w.t.Helper()
+			w.receiver.mu.Lock()
+			defer w.receiver.mu.Unlock()
+			for _, n := range slices.Backward(w.receiver.notices) {
+				if got := n.View("").Affected; got != "" {
+					if !strings.HasPrefix(got, want) {
+						w.t.Errorf("the last message is about %q, want %q", got, want)
+					}
+					return
+				}
+			}
+			w.t.Error("got no message that names the affected workloads")
+		}
+		w.addWorkload("node-1")
+		w.await(3*time.Minute, "a warning", func() bool { return w.operatorsWarned("node-1", fencing.Warning) })
+		expectAffected("1 pod")
+		w.replaceLeader(leader)
+		w.addWeb("node-1")
+		w.run(10 * time.Second)
+		w.setReachable("node-1", true)
+		w.await(4*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.run(time.Minute)
+		expectAffected("2 pods (")
+	})
 }

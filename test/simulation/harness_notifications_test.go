@@ -28,11 +28,13 @@ const channels = `notifications:
 - {name: hook, kind: Webhook, url: 'http://hook.example.com/', credentials: {secret: {namespace: nodefence, name: bmc}}}
 `
 
-// receiver is an Alertmanager and a webhook.
+// receiver is an Alertmanager, a webhook and a dead man's switch.
 type receiver struct {
 	mu       sync.Mutex
 	refusing bool
 	bodies   []string
+	// heartbeats has the time of each request to the dead man's switch.
+	heartbeats []time.Time
 	// ended records, by labels, whether each alert was explicitly resolved. Expiry does not count.
 	ended map[string]bool
 	// endsAt is when each alert ends or, unless it is sent again, expires.
@@ -91,6 +93,10 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if q.Method == http.MethodGet {
+		r.heartbeats = append(r.heartbeats, time.Now())
+		return providers.Answer{Status: http.StatusOK}, nil
+	}
 	r.bodies = append(r.bodies, string(q.Body))
 	if r.refusing {
 		return providers.Answer{Status: http.StatusForbidden, Reason: fmt.Sprint(q.Header), Body: []byte(fmt.Sprint(q.Header, password))}, nil
@@ -157,7 +163,8 @@ func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
 	events := &recorder{w: p.w}
 	return recordingNotifier{r: p.w.receiver, Notifier: notify.New(notify.Settings{
 		Channels: func() []config.Channel { return p.config.Load().Notifications }, Secrets: kube.SecretReader{Client: api},
-		Metrics: m, Log: log, Now: p.now, Connect: p.connectChannel,
+		Heartbeat: func() config.Heartbeat { return p.config.Load().Heartbeat },
+		Metrics:   m, Log: log, Now: p.now, Connect: p.connectChannel,
 		Trouble: func(_ bool, text string) { events.Event(nil, "Warning", "NotificationsFail", text) },
 	})}
 }

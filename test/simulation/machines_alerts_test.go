@@ -180,6 +180,52 @@ func TestPauseLeavesAMachinesAlertOpenUntilItIsRepaired(t *testing.T) {
 	})
 }
 
+func TestProblemOfAProviderIsOneMessage(t *testing.T) {
+	t.Parallel()
+	for reason, set := range map[fencing.Reason]func(w *world, wrong bool){
+		fencing.ReasonSetting: func(w *world, wrong bool) {
+			for _, node := range w.nodes {
+				w.machine(node).set(func(m *machine) { m.access.Foreseen = map[bool]string{true: "add options: {example: true}"}[wrong] })
+			}
+		},
+		fencing.ReasonUntrusted: func(w *world, wrong bool) {
+			for _, node := range w.nodes {
+				w.failReadings(node, map[bool]fencing.FailureKind{true: fencing.Untrusted}[wrong])
+			}
+		},
+	} {
+		t.Run(string(reason), func(t *testing.T) {
+			withShippedSettings(t, "Confirm", func(w *world) {
+				expectMessages := func(want int) {
+					w.t.Helper()
+					if got := strings.Count(w.receiver.allBodies(), `"kind":"Machine"`); got != want {
+						w.t.Errorf("got %d messages, want %d:\n%s", got, want, w.receiver.allBodies())
+					}
+				}
+				w.addNodes(6)
+				set(w, true)
+				leader := w.start()
+				w.await(150*time.Second, "an alert", w.warnsOfAMachine)
+				w.run(2 * time.Minute)
+				w.hang("node-1")
+				w.run(time.Minute)
+				w.boot("node-1")
+				leader = w.replaceLeader(leader)
+				w.run(20 * time.Minute)
+				w.expectAlerts(machineAlert, 1)
+				w.expectAlerts("provider:bmcs reason:"+string(reason), 1)
+				expectMessages(1)
+
+				set(w, false)
+				w.replaceLeader(leader)
+				w.await(time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
+				w.run(2 * time.Minute)
+				expectMessages(2)
+			})
+		})
+	}
+}
+
 func TestFilteredKubeletPortIsReportedOnlyInFenceMode(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[string]bool{"Observe": false, "Confirm": false, "Fence": true} {

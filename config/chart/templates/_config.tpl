@@ -36,7 +36,7 @@ namespace. Explicit values come first. The rest is derived from the configuratio
 {{- define "nodefence.secrets" -}}
 {{- $config := .Values.config }}
 {{- $references := list }}
-{{- range concat $config.providers (dig "notifications" list $config) }}
+{{- range concat $config.providers (dig "notifications" list $config) (list (dig "heartbeat" dict $config)) }}
   {{- $references = concat $references (list (dig "credentials" "secret" dict .) (dig "tls" "caSecret" dict .)) }}
 {{- end }}
 {{- $namespaces := dict }}

@@ -32,6 +32,9 @@ that the controller accepts. They ignore the types of scalars, because Helm read
     {{- if not (hasKey $names (printf "groups/%v" .)) }}{{ fail (printf "config.notifications: %v names the group %v, which is not defined" $channel.name .) }}{{ end }}
   {{- end }}
 {{- end }}
+{{- with get $config "heartbeat" }}
+  {{- if and (get . "url") (get . "credentials") }}{{ fail "config.heartbeat must have only one of credentials, url" }}{{ end }}
+{{- end }}
 {{- range concat $config.providers (dig "notifications" list $config) }}
   {{- $file := dig "tls" "caFile" "" . | toString }}
   {{- if and (eq (dir $file) "/etc/nodefence") (not $root.Values.volumeMounts) (not (hasKey ($root.Values.files | default dict) (base $file))) }}

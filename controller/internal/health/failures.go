@@ -15,6 +15,8 @@ const (
 	// reportAfter is how long a task must keep failing before it is reported. It outlasts the restart of an API server, and
 	// client-go's longest back-off.
 	reportAfter = time.Minute
+	// flappingAfter replaces reportAfter for a watch that keeps recovering, as it does while API servers restart one by one.
+	flappingAfter = 10 * time.Minute
 	// stepAsideAfter leaves time to deliver that report.
 	stepAsideAfter = reportAfter + 20*time.Second
 	// ForgetAfter is how long a failure counts unless it recurs. Every failed task is retried sooner.
@@ -29,10 +31,14 @@ type Failures struct {
 	stored time.Time
 }
 
-// failure is an unbroken series of failed attempts.
+// failure is a series of failed attempts.
 type failure struct {
 	first, last time.Time
-	err         error
+	// unbroken is when the task last began to fail. It is zero while a watch works again.
+	unbroken time.Time
+	err      error
+	// watch is set if the task is a watch.
+	watch bool
 	// write is set if the task is to store a case.
 	write bool
 }
@@ -47,6 +53,30 @@ func (f *Failures) NoteWrite(node string, err error, now time.Time) {
 	f.note("store the case of node "+node, failure{first: now, last: now, err: err, write: true})
 }
 
+// NoteWatches records which watches are down, by task. The others work now, but their recent failures still count.
+func (f *Failures) NoteWatches(down map[string]error, now time.Time) {
+	for task, err := range down {
+		f.note(task, failure{first: now, last: now, err: err, watch: true})
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for task, x := range f.byTask {
+		if x.watch && down[task] == nil {
+			x.unbroken = time.Time{}
+			f.byTask[task] = x
+		}
+	}
+}
+
+// lasted returns how long the task has failed, on the scale of reportAfter.
+func (x failure) lasted() time.Duration {
+	lasted := x.last.Sub(x.first) - (flappingAfter - reportAfter)
+	if !x.unbroken.IsZero() {
+		lasted = max(lasted, x.last.Sub(x.unbroken))
+	}
+	return lasted
+}
+
 func (f *Failures) note(task string, attempt failure) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -57,8 +87,13 @@ func (f *Failures) note(task string, attempt failure) {
 		}
 		return
 	}
-	if before, ok := f.byTask[task]; ok {
+	before, ok := f.byTask[task]
+	if ok {
 		attempt.first = before.first
+	}
+	attempt.unbroken = before.unbroken
+	if attempt.unbroken.IsZero() {
+		attempt.unbroken = attempt.last
 	}
 	if f.byTask == nil {
 		f.byTask = map[string]failure{}
@@ -85,7 +120,7 @@ func (f *Failures) Diagnose(now time.Time) Diagnosis {
 	lasting, denied := 0, false
 	for _, task := range slices.Sorted(maps.Keys(f.byTask)) {
 		x := f.byTask[task]
-		lasted := x.last.Sub(x.first)
+		lasted := x.lasted()
 		if lasted < reportAfter {
 			continue
 		}

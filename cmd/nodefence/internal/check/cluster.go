@@ -172,6 +172,9 @@ func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Clus
 			findings = append(findings, installation.Finding{Status: installation.Missing, What: "channel " + ch.Name, Message: err.Error(), Remedy: "correct its url in the configuration"})
 		}
 	}
+	if s := cfg.Heartbeat.From.Secret; s != nil {
+		look(s, "the heartbeat", "--from-file="+cmp.Or(s.PasswordKey, "url"), func() error { _, err := cfg.Heartbeat.Endpoint(ctx, secrets); return err })
+	}
 	return findings
 }
 

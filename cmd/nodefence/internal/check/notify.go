@@ -131,7 +131,7 @@ func selectChannels(all []config.Channel, names []string) ([]config.Channel, err
 	return some, nil
 }
 
-// checkChannels reports whether all channels have their secrets, and prints those that do not.
+// checkChannels reports whether all channels and the heartbeat have their secrets, and prints those that do not.
 func checkChannels(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster, errs io.Writer) bool {
 	good := true
 	for i := range cfg.Notifications {
@@ -139,6 +139,10 @@ func checkChannels(ctx context.Context, cfg *config.Configuration, cl *cli.Clust
 			good = false
 			fmt.Fprintf(errs, "notifications would fail: %v\n", err)
 		}
+	}
+	if _, err := cfg.Heartbeat.Endpoint(ctx, kube.SecretReader{Client: cl.API}); err != nil {
+		good = false
+		fmt.Fprintf(errs, "the dead man's switch would get no requests: %v\n", err)
 	}
 	return good
 }

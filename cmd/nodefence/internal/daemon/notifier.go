@@ -29,8 +29,9 @@ func newNotifier(store *config.Store, cl *cli.Cluster, reg prometheus.Registerer
 	}
 	notify.BoundDefaultClient()
 	return notify.New(notify.Settings{
-		Channels: func() []config.Channel { return store.Load().Notifications },
-		Secrets:  kube.SecretReader{Client: cl.API}, Metrics: m, Log: controller.Repeated(log), Installation: installationID(cl.Config),
+		Channels:  func() []config.Channel { return store.Load().Notifications },
+		Heartbeat: func() config.Heartbeat { return store.Load().Heartbeat },
+		Secrets:   kube.SecretReader{Client: cl.API}, Metrics: m, Log: controller.Repeated(log), Installation: installationID(cl.Config),
 		Trouble: func(works bool, text string) {
 			if works {
 				recordInNamespace(events, namespace, corev1.EventTypeNormal, "NotificationsWork", text)

@@ -34,6 +34,7 @@ func Requirements(cfg *config.Configuration) installation.Configured {
 	for i := range cfg.Notifications {
 		add(cfg.Notifications[i].From, cfg.Notifications[i].TLS)
 	}
+	add(cfg.Heartbeat.From, config.TLS{})
 	return c
 }
 

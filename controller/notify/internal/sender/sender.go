@@ -94,7 +94,7 @@ func InBytes(text func(limit int) string, maxBytes int) string {
 // EventID returns an ID that is the same for every delivery of the notice, by any leader.
 func (m *Message) EventID() string {
 	v := m.View
-	return strings.Join([]string{v.Case + v.Key, v.Node, v.Reason, v.At.Format(time.RFC3339Nano)}, "/")
+	return strings.Join([]string{v.Case + v.Key, v.Node + v.Provider, v.Reason, v.At.Format(time.RFC3339Nano)}, "/")
 }
 
 // BySeverity returns the argument for the notice's severity. An unknown severity counts as critical.

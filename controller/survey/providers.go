@@ -1,0 +1,119 @@
+package survey
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/subject"
+	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// A wrong setting, account or CA of a provider affects all of its machines, and is fixed in one place. So machines that share
+// such a problem also share one alert.
+
+// sharedReasons are the problems that a provider's settings can cause.
+var sharedReasons = []fencing.Reason{fencing.ReasonSetting, fencing.ReasonMisconfigured, fencing.ReasonRefused, fencing.ReasonForbidden, fencing.ReasonUntrusted}
+
+// maxNamed is how many of the nodes a provider's alert names.
+const maxNamed = 3
+
+// providerAlert is the state of a problem that at least one of a provider's machines has.
+type providerAlert struct {
+	// nodes have the problem.
+	nodes map[string]bool
+	// open is set while the provider's alert is open. alerted is when this leader last sent it.
+	open    bool
+	alerted time.Time
+}
+
+// problem returns the result as a problem of its provider, or the zero value if the machines cannot share it. A result that no
+// single path explains belongs to the first.
+func (f findings) problem(a fleet.Assignment) subject.Problem {
+	if len(a.Ways) == 0 || !slices.Contains(sharedReasons, f.result.Reason) {
+		return subject.Problem{}
+	}
+	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool { return f.byProvider[w.Provider].result == f.result })
+	return subject.Problem{Provider: a.Ways[max(0, i)].Provider, Reason: f.result.Reason}
+}
+
+// setProblem records which problem a node has, if any. It resolves the alert that the node was the last to need. The caller
+// holds mu.
+func (s *Survey) setProblem(node string, k *surveyed, p subject.Problem) {
+	if k.problem == p {
+		return
+	}
+	if former := s.problems[k.problem]; former != nil {
+		delete(former.nodes, node)
+		s.resolveIfUnused(k.problem)
+	}
+	k.problem = p
+	if p == (subject.Problem{}) {
+		return
+	}
+	if s.problems[p] == nil {
+		s.problems[p] = &providerAlert{nodes: map[string]bool{}}
+	}
+	s.problems[p].nodes[node] = true
+}
+
+func (s *Survey) resolveIfUnused(p subject.Problem) {
+	a := s.problems[p]
+	if len(a.nodes) > 0 {
+		return
+	}
+	delete(s.problems, p)
+	if a.open {
+		s.reporter.Notifier.Tell(p.Resolution(s.prober.Clock.Now()))
+	}
+}
+
+// share reports whether the provider's alert covers a confirmed problem, and sends that alert if it is due. The caller holds mu.
+func (s *Survey) share(node string, k *surveyed, result fencing.Readiness, now time.Time) bool {
+	a := s.problems[k.problem]
+	if a == nil || !a.open && (len(a.nodes) < 2 || k.announced) { // The previous leader may have reported the nodes one by one.
+		return false
+	}
+	if a.alerted.IsZero() || now.Sub(a.alerted) >= remindEvery {
+		a.open = true
+		a.alerted = now
+		s.reporter.Notifier.Tell(k.problem.Notice(a.describe(node, result), now))
+	}
+	return true
+}
+
+// describe names the nodes, and quotes the result of one.
+func (a *providerAlert) describe(node string, result fencing.Readiness) string {
+	nodes := slices.Sorted(maps.Keys(a.nodes))
+	names := strings.Join(nodes[:min(len(nodes), maxNamed)], ", ")
+	if len(nodes) > maxNamed {
+		names += fmt.Sprintf(" and %d more", len(nodes)-maxNamed)
+	}
+	return fmt.Sprintf("Nodes so far: %s. For %s: %s", names, node, result.Message)
+}
+
+// inheritProblem takes over a provider's alert for the nodes whose FencingMachines may show its problem. The caller holds mu.
+func (s *Survey) inheritProblem(p subject.Problem) {
+	if s.problems[p] != nil {
+		return // Several channels have the alert.
+	}
+	s.problems[p] = &providerAlert{nodes: map[string]bool{}, open: true}
+	for name, k := range s.nodes {
+		n, there := s.prober.Kube.Node(name)
+		known, _ := s.prober.Memory.Machines.Get(name)
+		c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
+		if !there || c == nil || c.Reason != string(p.Reason) || k.problem != (subject.Problem{}) {
+			continue
+		}
+		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {
+			s.setProblem(name, k, p)
+		}
+	}
+	s.resolveIfUnused(p)
+}
