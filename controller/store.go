@@ -65,8 +65,8 @@ func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Dec
 	}
 	c.memory.Cases.Put(dec.Case, updated)
 	c.reporter.Decided(*dec, updated)
-	if h, was := dec.Case.Hold, seen.kase.Hold; len(dec.Entries) == 0 && (h.Reason != was.Reason || h.Shared != was.Shared) {
-		// A hold that returns is not announced again, but its alert must fire again.
+	if h, was := dec.Case.Hold, seen.kase.Hold; len(dec.Entries) == 0 && (h.Reason != was.Reason || h.Shared != was.Shared || affectsOthers(&seen.kase, &dec.Case)) {
+		// A hold that returns is not announced again, but its alert must fire again. An open alert must name the current workloads.
 		c.reporter.Notifier.Tell(message.Notice{Kind: message.Detail, Entry: fencing.Entry{At: seen.Now}, Node: node, Group: dec.Case.Group, Case: dec.Case, Quiet: true})
 	}
 	c.tracer.Closed(dec.Case)
@@ -239,6 +239,12 @@ func (c *Controller) repeatNotification(kase fencing.Case) {
 		n.Resumed = true // A channel skips it if the other leader recorded its delivery.
 		c.reporter.Notifier.Tell(n)
 	}
+}
+
+// affectsOthers reports whether the workloads that a held case affects have changed.
+func affectsOthers(before, after *fencing.Case) bool {
+	was, is := &before.Disruption, &after.Disruption
+	return after.Held() && (was.Pods.Total != is.Pods.Total || was.Volumes.Total != is.Volumes.Total || !slices.Equal(was.Owners, is.Owners))
 }
 
 // reportLate reports a decision that was stored although the response was lost. The case counts its

@@ -68,8 +68,8 @@ type Inquiry struct {
 	Problem string         `json:"Problem"`
 }
 
-// recordDisruption takes the snapshot, and keeps it current until the workloads are let go: by a taint, or without a proof.
-// Messages must then name what has left. Missing data never blocks the case.
+// recordDisruption takes the snapshot, and keeps it current until the workloads are failed over.
+// Missing data never blocks the case.
 func (d *decider) recordDisruption() {
 	r := &d.c.Disruption
 	w := d.o.Workloads
@@ -77,7 +77,7 @@ func (d *decider) recordDisruption() {
 	current := w.Known && d.o.Node.NotReady()
 	if r.RecordedAt.IsZero() && found != nil && current {
 		r.RecordedAt = d.o.Now
-	} else if r.RecordedAt.IsZero() || d.o.Node.Taint.Present || !d.c.Taint.AppliedAt.IsZero() || d.c.Exposure.splitBrain() {
+	} else if r.RecordedAt.IsZero() || d.workloadsLetGo() {
 		current = false
 	}
 	if current {
@@ -95,6 +95,14 @@ func (d *decider) recordDisruption() {
 		}
 	}
 	d.noteDrains()
+}
+
+// workloadsLetGo reports whether workloads are leaving the node because of a taint, or have left without a proof (S18). Messages
+// must then keep naming them.
+func (d *decider) workloadsLetGo() bool {
+	gone := func(name string) bool { return !slices.Contains(d.o.Workloads.Exclusive, name) }
+	tainted := d.o.Node.Taint.Present || d.c.State == Tainting || !d.c.Taint.AppliedAt.IsZero()
+	return tainted || d.c.Exposure.splitBrain() || slices.ContainsFunc(d.c.Exposure.Running, gone)
 }
 
 // setOwners records the result of an inquiry. A budget that was already recorded keeps what it allowed before the failure.

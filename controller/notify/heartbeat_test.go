@@ -33,7 +33,7 @@ func TestHeartbeatLogsFailuresWithoutItsURL(t *testing.T) {
 			}))
 			defer service.Close()
 			file := secretFile(t, strings.Replace(service.URL, "//", "//user:hidden@", 1)+"/hidden?create=1\n")
-			n := start(t, "", func(s *notify.Settings) {
+			n := start(t, "- {name: unused, kind: Webhook, url: '"+service.URL+"'}\n", func(s *notify.Settings) {
 				s.Patience = time.Minute
 				s.Heartbeat = func() config.Heartbeat { return config.Heartbeat{From: config.CredentialSource{File: file}} }
 			})

@@ -137,11 +137,16 @@ type leaderAlert struct {
 
 // tell queues a notice. A quiet one changes the state of the alert, but sends no message to a chat.
 func (a *leaderAlert) tell(ctx context.Context, notice message.Notice, quiet bool) {
-	if a.sender == nil {
-		a.open(ctx)
+	if notice.Over && a.raised && a.sender != nil && a.sender.sentNothing() {
+		a.close() // This drops the warning.
+		a.raised = false
+		quiet = true
 	}
 	notice.Quiet = quiet
 	a.last, a.raised = notice, a.raised || !notice.Over
+	if a.sender == nil {
+		a.open(ctx)
+	}
 	a.sender.Tell(notice)
 }
 
@@ -149,6 +154,7 @@ func (a *leaderAlert) tell(ctx context.Context, notice message.Notice, quiet boo
 func (a *leaderAlert) open(ctx context.Context) {
 	s := a.of.s
 	s.Channels, s.Trouble = a.channels, func(bool, string) {}
+	s.mayBeIsolated = !a.last.Over
 	s.Metrics, _ = NewMetrics(prometheus.NewRegistry()) // An empty registry has no conflicts.
 	a.sender = &Notifier{s: s}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))

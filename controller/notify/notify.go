@@ -68,6 +68,9 @@ type Settings struct {
 	// Installation, if known, identifies the cluster in the alert keys of channels without a
 	// cluster name.
 	Installation string
+
+	// mayBeIsolated is set for the warning that there is no leader.
+	mayBeIsolated bool
 }
 
 // Notifier delivers notices while its controller is the leader.

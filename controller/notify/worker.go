@@ -62,6 +62,8 @@ type channelState struct {
 	health   health
 	// started is when the channel began to run under this leader.
 	started time.Time
+	// gate is used if Settings.mayBeIsolated is set.
+	gate isolationGate
 	// firing has the critical Alertmanager alerts, by their labels.
 	firing map[string]fired
 }
@@ -209,7 +211,15 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 	sent := false
 	c, err := w.secrets(ctx)
 	if err == nil {
-		sent, err = send(ctx, c)
+		try := func(ctx context.Context) (err error) {
+			sent, err = send(ctx, c)
+			return err
+		}
+		if w.s.mayBeIsolated {
+			err = w.gate.pass(ctx, w.s.Now, try)
+		} else {
+			err = try(ctx)
+		}
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

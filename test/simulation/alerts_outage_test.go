@@ -120,6 +120,26 @@ func TestPageDoesNotDependOnTheLeadersClock(t *testing.T) {
 	}
 }
 
+// The other replica leads throughout, so the warning that the isolated one could not deliver is out of date.
+func TestReconnectedReplicaDropsItsNoLeaderWarning(t *testing.T) {
+	t.Parallel()
+	for _, isolated := range []time.Duration{110 * time.Second, 170 * time.Second, 5 * time.Minute} {
+		t.Run(isolated.String(), func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI, leaderFails: true}, func(p *product) {
+				p.victim().isolated = true
+				p.run(isolated)
+				p.victim().isolated = false
+				p.run(4 * time.Minute)
+				for _, a := range p.alertmanager.all() {
+					if a.Labels["reason"] == string(fencing.ReasonNoLeader) {
+						p.t.Errorf("got the alert %s, want none beside a working leader", a)
+					}
+				}
+			})
+		})
+	}
+}
+
 // API servers restart one after another. That is critical only if it does not end.
 func TestBriefAPIOutagesRaiseNothingCritical(t *testing.T) {
 	t.Parallel()
@@ -171,7 +191,9 @@ func TestHeartbeatStopsWhileNodefenceCannotWork(t *testing.T) {
 		},
 		"Nodes cannot be watched": func(w *world) {
 			w.failAPICalls(func(c call) bool { return c.resource == "nodes" && c.verb == "watch" })
-			w.api.breakWatches(w.holder(), false)
+			for _, p := range w.processes {
+				w.api.breakWatches(p.name, false)
+			}
 		},
 	}, func(w *world, fail func(*world)) {
 		w.config, w.receiver = baseConfig+"heartbeat: {credentials: {secret: {namespace: nodefence, name: switch}}}\n", newReceiver()
@@ -235,6 +257,7 @@ func TestMessagesNameTheCurrentWorkloads(t *testing.T) {
 		}
 		w.addWorkload("node-1")
 		w.await(3*time.Minute, "a warning", func() bool { return w.operatorsWarned("node-1", fencing.Warning) })
+		w.run(5 * time.Second)
 		expectAffected("1 pod")
 		w.replaceLeader(leader)
 		w.addWeb("node-1")
