@@ -97,12 +97,14 @@ func (d *decider) recordDisruption() {
 	d.noteDrains()
 }
 
-// workloadsLetGo reports whether workloads are leaving the node because of a taint, or have left without a proof (S18). Messages
-// must then keep naming them.
+// workloadsLetGo reports whether workloads are leaving the node because of a taint, have left without a proof (S18), or
+// only wait for their volumes. Messages must then keep naming them.
 func (d *decider) workloadsLetGo() bool {
-	gone := func(name string) bool { return !slices.Contains(d.o.Workloads.Exclusive, name) }
+	w := &d.o.Workloads
+	gone := func(name string) bool { return !slices.Contains(w.Exclusive, name) }
+	awaitVolumes := d.c.Disruption.Pods.Total > 0 && len(w.Leaving) == 0 && len(w.Attachments) > 0
 	tainted := d.o.Node.Taint.Present || d.c.State == Tainting || !d.c.Taint.AppliedAt.IsZero()
-	return tainted || d.c.Exposure.splitBrain() || slices.ContainsFunc(d.c.Exposure.Running, gone)
+	return tainted || awaitVolumes || d.c.Exposure.splitBrain() || slices.ContainsFunc(d.c.Exposure.Running, gone)
 }
 
 // setOwners records the result of an inquiry. A budget that was already recorded keeps what it allowed before the failure.

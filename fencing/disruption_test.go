@@ -18,8 +18,8 @@ func inquiry() *fencing.Inquiry {
 
 func withInquiry(o *fencing.Observation) { o.Inquiry = inquiry() }
 
-// TestDisruptionIsRecorded checks that the disruption is recorded once, when the node becomes NotReady. Only the
-// budgets' allowed disruptions are updated later.
+// TestDisruptionIsRecorded checks that the disruption is recorded when the node becomes NotReady, and that it keeps the
+// pods whose volumes are still attached.
 func TestDisruptionIsRecorded(t *testing.T) {
 	p := policy()
 	early := decide(p, fencing.Case{}, 20, func(o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue; withInquiry(o) })
@@ -40,6 +40,23 @@ func TestDisruptionIsRecorded(t *testing.T) {
 	}).Case
 	want.Budgets[1].Now = 0
 	wantEqual(t, later.Disruption, want)
+}
+
+func TestDisruptionFollowsTheWorkloads(t *testing.T) {
+	p := policy()
+	c := decide(p, fencing.Case{}, 50, withInquiry).Case
+	more := decide(p, c, 55, func(o *fencing.Observation) {
+		o.Workloads.Leaving = []string{"db-0", "web-0"}
+		o.Inquiry = &fencing.Inquiry{Owners: inquiry().Owners[:1], Budgets: []fencing.BudgetRecord{{Name: "a/web", Pods: 3}}}
+	}).Case.Disruption
+	wantEqual(t, more.Pods.First, []string{"db-0", "web-0"})
+	wantEqual(t, more.Owners, inquiry().Owners[:1])
+	wantEqual(t, more.Budgets, []fencing.BudgetRecord{{Name: "a/web", Pods: 3, Before: 1}})
+
+	empty := func(o *fencing.Observation) { o.Workloads = fencing.Workloads{Known: true} }
+	wantEqual(t, decide(p, c, 55, empty).Case.Disruption, fencing.Disruption{RecordedAt: at(50)})
+	tainted := decide(p, c, 55, func(o *fencing.Observation) { empty(o); o.Node.Taint.Present = true })
+	wantEqual(t, tainted.Case.Disruption, c.Disruption)
 }
 
 // TestDisruptionIsBounded checks that long lists are truncated, and that their totals are kept.

@@ -69,9 +69,10 @@ func TestPermissionsAreDerivedFromAMapping(t *testing.T) {
   illness: {drain: true, signs: [{condition: KernelDeadlock, status: "True", for: 1m}]}
 impact: {every: 1h}
 notifications: [{name: chat, kind: Shoutrrr, credentials: {secret: {namespace: fencing, name: chat}}}]
+heartbeat: {credentials: {secret: {name: switch}}}
 `
 	for name, c := range map[string]struct{ values, want string }{
-		"mapping":        {asMapping(full), "illness.drain taint.fast impact.every untaint.deleteNodeAfter proof.storageFence fencing:ca,chat,idrac metal:bmc-a"},
+		"mapping":        {asMapping(full), "illness.drain taint.fast impact.every untaint.deleteNodeAfter proof.storageFence fencing:ca,chat,idrac,switch metal:bmc-a"},
 		"explicit":       {asMapping(full) + "fast: false\ndrain: false\nstorage: false\nimpact: false\nsecrets: [mine]", "untaint.deleteNodeAfter fencing:mine"},
 		"string":         {asString(full), "fencing:bmc"},
 		"zero durations": {asMapping(minimal + "  untaint: {deleteNodeAfter: 0h0m}\nimpact: {every: 0s}"), "fencing:idrac"},

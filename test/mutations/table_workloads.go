@@ -28,5 +28,5 @@ var ofWorkloads = []mutation{
 	{"S10", "an in-tree volume must be detached before the taint is removed", []edit{{"controller/kube/workloads.go", "w.Attachments = append(w.Attachments, inTree...)", ""}}},
 	{"S18", "workload owners are not told that the machine is off without evidence", []edit{{"fencing/message/workload.go", `return "the old pods were removed"`, `return "the machine is off"`}}},
 	{"S14", "a case with a blocked workload is not pruned", []edit{{"controller/retention.go", " && !needed[s.Name]", " && len(needed) >= 0"}}},
-	{"S14", "a stale claim is reported", []edit{{surveyFile, ".Worse(s.staleClaim(n, a.Policy))", ""}}},
+	{"S14", "a stale claim is reported", []edit{{surveyFile, ", s.staleClaim(n, a.Policy)", ""}}},
 }
