@@ -1,8 +1,6 @@
 package survey
 
 import (
-	"slices"
-
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -12,7 +10,7 @@ func (f findings) worst(a fleet.Assignment) (result fencing.Readiness) {
 	var ofHosts fencing.Readiness
 	for _, w := range a.Ways {
 		found := f.byProvider[w.Provider]
-		if !f.replaced(a, w) && !f.spare(a, w) {
+		if !a.Spare(w, found.result.Reason, f.worksWithoutAHost) {
 			result = worstOf(result, found.result)
 		}
 		ofHosts = ofHosts.Worse(a.JudgeHostLoss(w, found.access))
@@ -38,22 +36,7 @@ func worstOf(results ...fencing.Readiness) (worst fencing.Readiness) {
 	return worst
 }
 
-// spare reports whether the path is a watchdog that does not cover the machine, but only backs up a path that reads its power
-// state. That path's result then says whether the node can be fenced.
-func (f findings) spare(a fleet.Assignment, w fleet.Way) bool {
-	readsPower := func(other fleet.Way) bool { return !other.Watchdog && !other.Supply }
-	return f.byProvider[w.Provider].result.Reason == fencing.ReasonNotCovered && slices.ContainsFunc(a.Ways, readsPower)
-}
-
-// replaced reports whether the path has failed because a host of its cluster is offline, while another host can do its work.
-// The node can still be fenced then, and a host's reboot must not raise an alert for every node.
-func (f findings) replaced(a fleet.Assignment, w fleet.Way) bool {
-	reason := f.byProvider[w.Provider].result.Reason
-	if reason != fencing.ReasonUnreachable && reason != fencing.ReasonProviderFailed || a.Policy.Combine == fencing.CombineAll {
-		return false
-	}
-	return slices.ContainsFunc(a.Ways, func(other fleet.Way) bool {
-		found := f.byProvider[other.Provider]
-		return a.Replaces(other, w) && found.result.Ready() && found.access.OfflineHosts > 0
-	})
+func (f findings) worksWithoutAHost(provider string) bool {
+	found := f.byProvider[provider]
+	return found.result.Ready() && found.access.OfflineHosts > 0
 }
