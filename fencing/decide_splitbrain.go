@@ -98,7 +98,7 @@ func (d *decider) trackExposure() {
 	back := d.leaseFresh() && d.o.Node.Ready != ReadyUnknown
 	if lease.Exists && !lease.RenewedAt.Equal(x.LeaseRenewedAt) && (back || d.c.Hold.Reason != ReasonSplitBrain) {
 		// A rebooted kubelet may renew its Lease before it reports its new boot.
-		*x = Exposure{Restarted: x.Restarted && d.leaseFresh() && d.o.Node.Ready == ReadyUnknown}
+		*x = Exposure{Restarted: x.Restarted && d.leaseFresh() && d.o.Node.Ready == ReadyUnknown, ForceDeleted: x.ForceDeleted}
 		if w.Known && (!d.leaseFresh() || d.o.Node.Ready == ReadyUnknown && !d.heartbeatsResumed()) {
 			x.LeaseRenewedAt = lease.RenewedAt
 			x.Running = append([]string(nil), w.Exclusive[:min(len(w.Exclusive), maxExposed)]...)

@@ -142,7 +142,7 @@ var ofOne = []mutation{
 		{taintFile, "{\"test\", \"/metadata/uid\", n.UID},\n\t\t{\"test\", \"/metadata/resourceVersion\", n.ResourceVersion},", ""},
 	}},
 	{"S5", "a power-off requires Fence mode", []edit{
-		{powerOffFile, "if d.modeNow() != Fence || d.protectedByHeartbeats() {", "if d.protectedByHeartbeats() {"},
+		{powerOffFile, "if d.modeNow() != Fence || d.protectedByHeartbeats() ||", "if d.protectedByHeartbeats() ||"},
 		{checkFile, "k.require(k.mode(Fence),", "k.require(true,"},
 	}},
 	{"S5", "a power-off waits for the grace period", []edit{
