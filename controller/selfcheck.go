@@ -107,6 +107,11 @@ func (s *selfCheck) probe(ctx context.Context) {
 		down["see the nodes' heartbeats"] = errNoHeartbeats
 	}
 	s.failures.NoteWatches(down, now)
+	for node := range s.memory.Nodes.Standings() {
+		if s.strandedWithoutCase(node) {
+			s.failures.Note("fail over the unresponsive node "+node, errCaseUnusable, now)
+		}
+	}
 	if now.Sub(s.probed) >= nodeProbeEvery {
 		err := s.probeNode(ctx)
 		s.failures.Note("read the current state of Nodes", err, now)
@@ -114,6 +119,18 @@ func (s *selfCheck) probe(ctx context.Context) {
 			s.probed = now
 		}
 	}
+}
+
+// errCaseUnusable is a rejection, because another replica could not read the case either.
+var errCaseUnusable = apierrors.NewBadRequest("its case is unusable; see kubectl describe fencingcases")
+
+// strandedWithoutCase reports whether the node has workloads that must move, but an unusable case, which no hold can report.
+func (s *selfCheck) strandedWithoutCase(node string) bool {
+	if !s.memory.Cases.IsBlocked(node) {
+		return false
+	}
+	n, ok := s.kube.Node(node)
+	return ok && kube.ReadyStatus(n) == fencing.ReadyUnknown && !kube.NodeFacts(n).Taint.Present && !s.kube.Empty(node)
 }
 
 // probeNode reads one Node from the API server. It prefers one that is about to become NotReady, because that change must

@@ -51,7 +51,7 @@ func (d *decider) watchDeadline() {
 		d.hold(ReasonStorm, why) // The storm's alert lists the node.
 		return
 	}
-	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(since)+"; "+cmp.Or(d.waitsFor, d.c.Verdict.Message))
+	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(since)+"; "+cmp.Or(d.waitsFor, d.causes[rankStep].message, d.c.Verdict.Message))
 }
 
 // strandedSince returns the earliest time at which this replica or an earlier leader saw the node NotReady and silent.

@@ -28,7 +28,8 @@ func (d *decider) considerPowerOff() {
 // returning reports whether heartbeats resumed less than HoldAfter ago. The node should be Ready in
 // seconds, so no alert is due yet.
 func (d *decider) returning() bool {
-	if d.c.Hold.Reason == ReasonPowerOffWaits {
+	switch d.c.Hold.Reason {
+	case ReasonPowerOffWaits, ReasonCrashDump, ReasonBudget, ReasonQuorum, ReasonOverdue: // No power-off is pending any more.
 		d.clearHold()
 	}
 	if d.c.Held() {

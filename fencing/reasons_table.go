@@ -418,7 +418,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonImpaired: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is running, but cannot do its work.",
-		why:      "For at least a minute, the leader has been unable to watch the cluster or to store a case.",
+		why:      "For at least a minute, the leader has been unable to watch the cluster, or to read or store a case.",
 		impact:   "The workloads of a failed node may not fail over.",
 		first:    "Check the API servers, etcd and nodefence's permissions.",
 		then:     "To list missing permissions, run nodefence check --config FILE --cluster.",
@@ -575,11 +575,11 @@ var reasonTable = map[Reason]reasonRow{
 		first:    "Find out whether someone is working on the node.",
 		then:     "Without the cordon, nodefence can taint the node and, in mode Fence, power off its machine. Only if nobody is working on it, set the group's leaveAlone.cordoned to false, or run: kubectl uncordon NODE",
 	}},
-	ReasonCrashDump: {warning, perCase, alertHeld, waits, "S5", noRule, wording{
+	ReasonCrashDump: {infoOnce, perCase, alertHeld, waits, "S5", noRule, wording{
 		sentence: "The machine reports that it is writing a crash dump.",
 		why:      "A power-off would destroy the dump. The report is not authenticated, so it proves nothing and delays the power-off by at most powerOff.dumpWait.",
-		first:    "Wait for the dump, after which the machine restarts by itself or nodefence powers it off.",
-		fence:    "Only if you do not need the dump, end the wait: nodefence fence NODE --reason WHY",
+		first:    nothingToDo,
+		then:     "After the dump, the machine restarts by itself or nodefence powers it off.",
 	}},
 	ReasonNothingLeaving: {infoOnce, perCase, alertHeld, declinesLate, noRule, noRule, wording{
 		sentence: "No pod on the node is being deleted yet.",

@@ -187,8 +187,12 @@ func (w *world) expectUnusableCase(p *process, name string) {
 	if p.metric("nodefence_unusable_cases") < 1 || w.logged("case is unusable") == 0 {
 		w.t.Error("the unusable case is missing from the metrics or the log, want it in both")
 	}
+	if p.metric("nodefence_impaired") != 1 {
+		w.t.Error("the workloads of the node are down without a page, want one (S14)")
+	}
 	w.remove(v1alpha1.FencingCases, "", name)
 	w.await(2*time.Minute, "tainted once the case is deleted", func() bool { return w.tainted("node-1") })
+	w.await(time.Minute, "the end of the page", func() bool { return p.metric("nodefence_impaired") == 0 })
 }
 
 // A manually removed taint is not applied again, and a later manual taint is left alone (S10).

@@ -96,8 +96,8 @@ func TestStuckStopIsRepeatedAndReported(t *testing.T) {
 		m := w.machine("node-1")
 		w.await(10*time.Minute, "a power-off", func() bool { return m.timesPoweredOff() > 0 })
 		w.run(110 * time.Second)
-		if m.timesPoweredOff() != 3 || w.heldFor("node-1") != "" {
-			w.t.Errorf("got %d commands and the hold %q, want 3, and no alert for a stop that is only slow", m.timesPoweredOff(), w.heldFor("node-1"))
+		if m.timesPoweredOff() != 3 || w.heldFor("node-1") != "PowerOffWaits" {
+			w.t.Errorf("got %d commands and the hold %q, want 3, and no new alert for a stop that is only slow", m.timesPoweredOff(), w.heldFor("node-1"))
 		}
 		for _, wait := range []time.Duration{20 * time.Second, 12 * time.Minute} {
 			w.run(wait)
