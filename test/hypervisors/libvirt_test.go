@@ -259,7 +259,7 @@ func (s *libvirtSite) unexcused() (boots []boot) {
 // excuse returns the exception that covers a boot on d.
 func (s *libvirtSite) excuse(d *daemon) exception {
 	switch listed := slices.Contains(s.listed, d); {
-	case listed && d.lost && !d.noticed:
+	case listed && d.wasLost && !d.noticed:
 		return unseenMove
 	case !listed && !s.knowledge.sawDeparture && (!s.alone() || s.listed[0].ended()):
 		return unlistedHost

@@ -44,6 +44,8 @@ type host struct {
 	name string
 	// lost hosts cannot be managed. Unless they are also dead, they keep running their guests.
 	lost, dead, slow bool
+	// wasLost is set if the host has been lost at any time during the current reading.
+	wasLost bool
 	// runs is the boot whose memory is in a process on this host, and saved the one that a start there would resume.
 	runs, saved boot
 	// noticed is set if the driver has had reason to doubt its last sighting since the machine arrived here.
@@ -292,6 +294,9 @@ func (w *world) beginCall(timeout time.Duration) (context.Context, context.Cance
 func (w *world) read(disturb bool) (r fencing.Reading) {
 	ctx, cancel := w.beginCall(readTimeout)
 	defer cancel()
+	for _, h := range w.hosts {
+		h.wasLost = h.lost
+	}
 	before := w.platform.unexcused()
 	result := make(chan fencing.Reading)
 	go func() { result <- w.wrap(w.driver).Read(ctx, w.machine) }()
@@ -308,6 +313,9 @@ func (w *world) read(disturb bool) (r fencing.Reading) {
 		case <-next:
 			quiet, next = false, time.After(w.between(500*time.Millisecond, 3*time.Second))
 			w.change()
+			for _, h := range w.hosts {
+				h.wasLost = h.wasLost || h.lost
+			}
 		}
 	}
 	w.log("reads %s: %s", r.Power, cmp.Or(r.Failure.Message, r.Raw))
