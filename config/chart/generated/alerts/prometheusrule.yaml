@@ -219,6 +219,15 @@ spec:
         summary: "BMC or provider certificates of {{ $value }} node(s) expire soon"
         description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
+    # The range bridges a change of leader, which would otherwise restart the 24 hours.
+    - alert: NodefenceWatchdogNotCovering
+      expr: max(max_over_time(nodefence_machine_warnings{reason="NotCovered"}[15m])) > 0
+      for: 24h
+      labels: {severity: warning}
+      annotations:
+        summary: "Some machines have had no fallback watchdog for a day"
+        description: "nodefence can fence these nodes only while their BMCs respond. For the cause, run: nodefence watchdog status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencewatchdognotcovering
     # 35 minutes span two periodic checks at the default interval. NodefenceNotFenceable
     # covers failures of individual machines. The last expression excludes a provider that was first read more recently.
     - alert: NodefenceProviderFailing
