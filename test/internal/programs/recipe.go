@@ -60,7 +60,8 @@ var (
 	oldest = recipe{module: "oldest", kubernetes: OldestVersion, toolchain: "go1.20.14", packages: map[string]string{
 		apiServer: commands + apiServer, controllerManager: commands + controllerManager,
 	}}
-	clusterAPI = recipe{module: "clusterapi", kubernetes: KubernetesVersion, packages: map[string]string{"machinehealthcheck": "./cmd/machinehealthcheck"}}
+	clusterAPI    = recipe{module: "clusterapi", kubernetes: KubernetesVersion, packages: map[string]string{"machinehealthcheck": "./cmd/machinehealthcheck"}}
+	metalOperator = recipe{module: "metaloperator", kubernetes: KubernetesVersion, packages: map[string]string{"mockbmc": "./cmd/mockbmc"}}
 )
 
 // names returns the names of the recipe's programs, sorted.
@@ -218,4 +219,10 @@ func (b build) arguments(out string, names []string) []string {
 func HealthCheck(ctx context.Context, progress io.Writer) (path, module string, err error) {
 	b, err := clusterAPI.ensure(ctx, progress)
 	return b.path("machinehealthcheck"), b.source, err
+}
+
+// MockBMC returns the path of metal-operator's mock BMC, which it builds unless it is cached.
+func MockBMC(ctx context.Context, progress io.Writer) (string, error) {
+	b, err := metalOperator.ensure(ctx, progress)
+	return b.path("mockbmc"), err
 }
