@@ -128,8 +128,8 @@ type Counts struct {
 	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
 	// view or ours is stale.
 	Unnoticed int `json:"Unnoticed"`
-	// Proving is how many of NotReady are unexplained, but may be proved off soon (Case.Proving). An unproved Off may be false, so
-	// they count against the budget.
+	// Proving is how many of NotReady are unexplained, but may be proved off soon or are booting after a failover (Case.Proving).
+	// An unproved Off may be false, so they count against the budget.
 	Proving int `json:"Proving,omitzero"`
 }
 

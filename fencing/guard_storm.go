@@ -76,7 +76,7 @@ func (s Storm) SeenFor(domain string) time.Time { return latest(s.Seen[""], s.Se
 // single alert covers all the cases that are held for the storm (S14).
 func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	counted := Counts.unhealthy
-	if !s.On() {
+	if !s.On() || s.Mild {
 		counted = Counts.settled
 	}
 	next := Storm{Since: s.Since, Seen: map[string]time.Time{}, Height: s.Height, ToldAt: s.ToldAt, Asked: s.Asked}
@@ -117,13 +117,16 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 }
 
 // settled returns how many nodes count towards the start of a storm. It omits those that are only late, as all are after an API
-// server outage, and those that may be proved off soon. They still block power-offs, but are no reason to alert.
+// server outage, and those that may be proved off soon or have failed over and are booting. They still block power-offs, but are no
+// reason to alert.
 func (c Counts) settled() int { return c.unhealthy() - c.Unnoticed - c.Proving }
 
-// Proving reports whether the case is waiting only for its first reading, or for its proof to complete.
+// Proving reports whether the case is waiting only for its first reading, for its proof to complete or, after the taint, for the
+// machine to boot. A boot that takes too long ends in a hold.
 func (c Case) Proving() bool {
 	r := c.Verdict.Reason
-	return c.Open() && (r == ReasonNoReading || r == ReasonOffNotProved || r == ReasonNotEnded)
+	boots := c.Taint.on() && c.Verdict.Kind.alive() && !c.Storage.Stands() && !c.Hold.Reason.pages()
+	return c.Open() && (r == ReasonNoReading || r == ReasonOffNotProved || r == ReasonNotEnded || boots)
 }
 
 // withoutUnnoticed omits the nodes that are still Ready, so that a stale view does not change how an outage is described.

@@ -180,7 +180,7 @@ func (s nodeState) addTo(c fencing.Counts, sign int) fencing.Counts {
 		}
 	case s.late && !s.notReady:
 		c.Unnoticed += sign
-	case s.notReady && s.proving && s.recent && !s.poweredOff:
+	case s.notReady && s.proving && (s.recent || s.tainted) && !s.poweredOff:
 		c.Proving += sign
 	}
 	return c

@@ -103,7 +103,7 @@ func (w *World) countInto(c *fencing.Counts) {
 	}
 	if !w.node.NotReady() {
 		c.Unnoticed++
-	} else if w.ctl.stored.Proving() && !w.ctl.stored.PoweredOff() && age < fencing.ProvedWithin {
+	} else if w.ctl.stored.Proving() && !w.ctl.stored.PoweredOff() && (age < fencing.ProvedWithin || w.node.Taint.Present) {
 		c.Proving++
 	}
 }
