@@ -1,17 +1,28 @@
 package fencing
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // hostSilent reports whether every condition for skipping the waits before a power-off is met (S5).
 func (k *checker) hostSilent() bool {
 	c, n, port := &k.c, &k.o.Node, &k.o.Port
 	enabled := k.p.PowerOffWhenSilent && k.p.Mode == Fence
 	alone := c.Boot.FullWait == "" && k.o.Cluster.Lately <= 1 && k.interruptedUntil().Before(k.o.Lease.SeenAt)
-	unplanned := !n.Draining() && !n.ShuttingDown && !c.Boot.Drained && c.ShutdownAt.IsZero() && c.RestartedAt.IsZero()
+	unplanned := !n.Draining() && !n.ShuttingDown && !c.Boot.Drained && c.ShutdownAt.IsZero() && (c.RestartedAt.IsZero() || k.watchdogArmed())
 	gone := n.Ready == ReadyUnknown && k.o.Lease.RenewedAt.Equal(c.LeaseRenewedAt) && k.agentSilent()
 	meaningful := port.VerifiedBootID != "" && port.VerifiedBootID == n.BootID && port.Reference
 	silent := port.NotSilent == "" && !port.SilentAt.Before(port.SilentSince.Add(silentFor))
 	return enabled && alone && unplanned && gone && meaningful && silent && k.o.Now.Sub(port.SilentAt) <= k.p.Freshness+k.p.PowerOffTimeout
+}
+
+// watchdogArmed reports whether the node's last boot ended with its watchdog armed, which explains a restart.
+func (k *checker) watchdogArmed() bool {
+	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {
+		e, read := k.newest(s)
+		return s.Watchdog && read && e.Watchdog.Uncovered == "" && e.Watchdog.Bound > 0 && e.Watchdog.BootID == k.o.Node.BootID
+	})
 }
 
 // agentSilent reports whether the node has no watchdog provider, or its readings show no new renewal by the agent.

@@ -77,7 +77,7 @@ func (d *decider) hostSilent() bool {
 		return s.Watchdog && s.Unaddressed == "" && (!read || e.Failed())
 	}
 	switch {
-	case !d.c.ProbesPort(&d.p), n.Ready != ReadyUnknown, n.Draining(), d.c.knownToBoot():
+	case !d.c.ProbesPort(&d.p), n.Ready != ReadyUnknown, n.Draining(), d.mayRebootOnPurpose():
 		return false
 	case n.BootID == "", port.VerifiedBootID != n.BootID, !port.Reference:
 		return false
@@ -85,6 +85,16 @@ func (d *decider) hostSilent() bool {
 		return false
 	}
 	return port.SilentAt.Sub(port.SilentSince) >= silentFor && d.o.Now.Sub(port.SilentAt) <= d.p.Freshness
+}
+
+// mayRebootOnPurpose reports whether a reboot was announced, or a restart was seen that the watchdog does not explain. An armed
+// watchdog resets every hung or isolated machine, and an orderly reboot disarms it first.
+func (d *decider) mayRebootOnPurpose() bool {
+	armed := func(w Witness) bool {
+		e, _ := w.Newest()
+		return e.Watchdog.Bound > 0 && e.Watchdog.BootID == d.o.Node.BootID
+	}
+	return !d.c.ShutdownAt.IsZero() || d.c.Boot.Drained || !d.c.RestartedAt.IsZero() && !slices.ContainsFunc(d.c.Witnesses, armed)
 }
 
 // describeSilence returns a message suffix that says why the waits were skipped.

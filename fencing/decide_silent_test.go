@@ -15,6 +15,14 @@ func TestSilentHostNeedsEveryCondition(t *testing.T) {
 	renewal := func(asked, renewed float64) *fencing.Reading {
 		return &fencing.Reading{Provider: "watchdog", AskedAt: at(asked), AnsweredAt: at(asked), Watchdog: fencing.Watchdog{BootID: "boot-1", RenewedAt: at(renewed)}}
 	}
+	restartWith := func(change func(*fencing.Watchdog)) func(*fencing.Policy, *fencing.Case, *fencing.Observation) {
+		return func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			newest := renewal(45, 0)
+			change(&newest.Watchdog)
+			agent(o, renewal(40, 0), newest)
+			c.RestartedAt = at(20)
+		}
+	}
 	observe := func() fencing.Observation {
 		o, r := unresponsive(50.1), reading(50, fencing.On)
 		o.Sources[0].Reading = &r
@@ -32,6 +40,9 @@ func TestSilentHostNeedsEveryCondition(t *testing.T) {
 		"a live agent": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			agent(o, renewal(40, 39), renewal(45, 44))
 		}, false},
+		"a reset by the watchdog":           {restartWith(func(w *fencing.Watchdog) { w.Bound = time.Minute }), true},
+		"a restart of a disarmed machine":   {restartWith(func(w *fencing.Watchdog) { w.Uncovered = "disarmed" }), false},
+		"an agent armed in an earlier boot": {restartWith(func(w *fencing.Watchdog) { w.Bound, w.BootID = time.Minute, "boot-0" }), false},
 		"an unread agent": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources = append(o.Sources, fencing.Source{Watchdog: true})
 		}, false},

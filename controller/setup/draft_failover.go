@@ -55,7 +55,7 @@ func (d *draft) explainFailover(groups []Group) {
 			"is mistaken for a failure. If you have measured that yours never read as off for more than 5 s, setting 10s saves another 20 s.")
 	}
 	d.comment(0, "* powerOff.whenSilent: in mode Fence, true fails over a hung machine in about 1 minute instead of 5 or 6, if its kubelet's port stops responding. "+
-		"It can also power off a machine during a slow reboot, a firmware update or a network outage of 50 s. Always combine it with powerOff.recover: PowerOn, "+
+		"It can also power off a machine during a slow reboot, a firmware update or a network outage of 20 s. Always combine it with powerOff.recover: PowerOn, "+
 		"and cordon a node before you reboot it.")
 	d.comment(0, "* powerOff.whenBroken (off here): in mode Fence, true also powers off and fails over a single node that sends heartbeats but stays NotReady, "+
 		"for example because its disk or its container runtime has failed. Its pods do not stop gracefully.")

@@ -626,10 +626,11 @@ func (c *chaos) checkNotBooting(h *host) {
 		return
 	}
 	began := h.booting.Add(-bootTime)
+	explained := strings.Contains(c.config, "whenSilent") && strings.Contains(c.config, "driver: watchdog") // An armed watchdog explains a restart.
 	switch b := h.boot; {
 	case !began.After(h.seen.unresponsiveSince) && !strings.Contains(c.config, "whenSilent"):
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the failure, want none", time.Since(began))
-	case b.evident && h.troubled.Before(began) && c.oracle.unreadAt.Before(began) && time.Since(began) > 10*time.Second:
+	case b.evident && !explained && h.troubled.Before(began) && c.oracle.unreadAt.Before(began) && time.Since(began) > 10*time.Second:
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that its BMC shows, want none", time.Since(began))
 	case !began.After(b.outageEnd.Add(time.Second)) && b.visible < 3*chaosStartWithin-finalCheckBound:
 		c.violateFor(h.node, "S5: got a power-off %s into a boot that began with the end of an outage, want none", time.Since(began))
