@@ -161,11 +161,16 @@ func TestBrokenNodeMustBeTheOnlyUnhealthyOne(t *testing.T) {
 		prepare func(*world)
 		blocks  bool
 	}{
-		"off":                  {func(w *world) { w.crash("node-2") }, true},
-		"tainted":              {func(w *world) { w.taintNode("node-2", corev1.TaintNodeOutOfService) }, true},
-		"cordoned and broken":  {func(w *world) { w.cordon("node-2", true); w.setBroken(true, "node-2") }, true},
-		"drained and off":      {func(w *world) { w.drain("node-2"); w.crash("node-2") }, false},
-		"forgotten":            {func(w *world) { w.drain("node-2"); w.cordon("node-2", false); w.crash("node-2"); w.run(62 * time.Minute) }, false},
+		"off":                 {func(w *world) { w.crash("node-2") }, true},
+		"tainted":             {func(w *world) { w.taintNode("node-2", corev1.TaintNodeOutOfService) }, true},
+		"cordoned and broken": {func(w *world) { w.cordon("node-2", true); w.setBroken(true, "node-2") }, true},
+		"drained and off":     {func(w *world) { w.drain("node-2"); w.crash("node-2") }, false},
+		"forgotten": {func(w *world) {
+			w.drain("node-2")
+			w.cordon("node-2", false)
+			w.crash("node-2")
+			w.run(62 * time.Minute)
+		}, false},
 		"cordoned but healthy": {func(w *world) { w.cordon("node-2", true) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,16 +25,20 @@
 // # The assembled product
 //
 // withProduct replaces the scripted driver and the handwritten configuration with what users run. TestFaultMatrix injects
-// single faults into it.
+// single faults and routine operations into it.
 //
-//	product_test.go               servers, and the kubelets and workloads that follow them
-//	product_init_test.go          the configuration from nodefence init, and the real drivers
-//	product_platforms_test.go     BMCs, hypervisors and EC2 on an in-memory network
-//	product_replicas_test.go      the Deployment, and each replica's connections
-//	product_alertmanager_test.go  the alerts that on-call receives
-//	matrix_rows_test.go           the faults, with their outcomes, deadlines and permitted alerts
-//	matrix_oracle_test.go         the rules by which a run is judged
-//	matrix_cover_test.go          the choice of platforms, modes and clusters
+//	product_test.go                servers, and the kubelets and workloads that follow them
+//	product_init_test.go           the configuration from nodefence init, and the real drivers
+//	product_guide_test.go          the configurations from "Fail over without an operator"
+//	product_platforms_test.go      BMCs, hypervisors and EC2 on an in-memory network
+//	product_replicas_test.go       the Deployment, and each replica's connections
+//	product_imperfections_test.go  wrong clocks, a forgotten Node, watchdogs and other standing conditions
+//	product_alertmanager_test.go   the alerts that on-call receives
+//	matrix_rows_test.go            the faults, with their outcomes, deadlines and permitted alerts
+//	matrix_operations_test.go      the routine operations, in the same form
+//	matrix_oracle_test.go          the rules for taints, power-offs and resets
+//	matrix_pages_test.go           the rules for pages
+//	matrix_cover_test.go           the choice of platforms, modes, clusters and imperfections
 //
 // # Random faults
 //

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -15,10 +16,13 @@ type matrixRun struct {
 
 func (r matrixRun) String() string {
 	v := r.values()
-	return fmt.Sprintf("%s/%s,%s,%s,%s", v[0], v[1], v[2], v[3], v[4])
+	for _, i := range r.imperfections {
+		v = append(v, string(i))
+	}
+	return v[0] + "/" + strings.Join(v[1:], ",")
 }
 
-// values returns the run's value in each dimension.
+// values returns the run's value in each dimension but the imperfections.
 func (r matrixRun) values() []string {
 	return []string{r.row.name, string(r.mode), string(r.platform), fmt.Sprint("nodes=", r.size), fmt.Sprint("leader=", r.leaderFails)}
 }
@@ -36,7 +40,78 @@ func (r faultRow) cells() (all []matrixRun) {
 			}
 		}
 	}
+	all = slices.DeleteFunc(all, func(run matrixRun) bool { return run.mode == guideMode && run.platform == onEC2 }) // The guide excludes clouds.
+	if r.needs != "" {
+		all = slices.DeleteFunc(all, func(run matrixRun) bool { return !run.has(r.needs) && !run.admits(r.needs) })
+		for i := range all {
+			all[i] = all[i].with(r.needs)
+		}
+	}
 	return all
+}
+
+var (
+	// costlyImperfections occur once in a row, and never together. The others are in about half of the runs that admit them.
+	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage)
+)
+
+// admits reports whether the imperfection can be added to the run.
+func (r matrixRun) admits(i imperfection) bool {
+	if r.has(i) || slices.Contains(costlyImperfections, i) && slices.ContainsFunc(r.imperfections, func(other imperfection) bool { return slices.Contains(costlyImperfections, other) }) {
+		return false
+	}
+	switch i {
+	case slowBMCClocks, wrongBMCClocks: // IPMI reports no times.
+		return r.platform == onRedfish && r.bmcClockOffset() == 0
+	case deadBMC, fallbackWatchdog, fastWatchdog:
+		return r.onBareMetal()
+	case storageFencing:
+		return !r.has(fallbackWatchdog)
+	case lossElsewhere: // Three nodes would lose the quorum.
+		return r.row.otherLoss != expectation{} && r.size == 6
+	case restartDuringPage: // The leader's failure would be a third event.
+		return r.row.expects(r.site).outcome == alertsYou && !r.leaderFails
+	}
+	return true
+}
+
+func (r matrixRun) with(i imperfection) matrixRun {
+	if !r.has(i) {
+		r.imperfections = append(slices.Clone(r.imperfections), i)
+	}
+	return r
+}
+
+// changedBy reports whether the imperfection changes what the run expects.
+func (r matrixRun) changedBy(i imperfection) bool {
+	return r.row.expects(r.site) != r.row.expects(r.with(i).site)
+}
+
+// crossImperfections pairs a row with each imperfection. An imperfection joins one of the row's runs, unless none admits it or it
+// would change what that run expects. It then gets a run of its own, from the cells. A sample gets no further runs, and no costly
+// imperfection on a costly platform.
+func crossImperfections(random *rand.Rand, runs, cells []matrixRun, sample bool) []matrixRun {
+	for _, i := range allImperfections {
+		paired := slices.ContainsFunc(runs, func(r matrixRun) bool { return r.has(i) })
+		for _, n := range random.Perm(len(runs)) {
+			r, wanted := runs[n], !paired || random.IntN(2) == 0
+			if slices.Contains(costlyImperfections, i) {
+				wanted = !paired && (!sample || r.cost() == 0 && random.IntN(3) == 0)
+			}
+			if wanted && r.admits(i) && !r.changedBy(i) {
+				runs[n], paired = r.with(i), true
+			}
+		}
+		n := slices.IndexFunc(cells, func(r matrixRun) bool { return r.admits(i) && r.changedBy(i) })
+		if n < 0 && !paired {
+			n = slices.IndexFunc(cells, func(r matrixRun) bool { return r.admits(i) })
+		}
+		if n >= 0 && !sample {
+			runs = append(runs, cells[n].with(i))
+		}
+	}
+	return runs
 }
 
 // pairCover is the set of the pairs of values that have occurred in one run.
@@ -68,33 +143,41 @@ func (r matrixRun) cost() int {
 	return r.size * map[platform]int{onRedfish: 1, onVSphere: 2, onProxmox: 4}[r.platform]
 }
 
-// coverMatrix returns runs that cover every pair of values. A sample pairs each fault with every mode, but with at most three
-// platforms and any size, and prefers cheap runs.
-func coverMatrix(seed uint64, sample bool) (runs []matrixRun) {
+// coverMatrix returns runs that cover every pair of values, and every pair of a row and an imperfection. A sample has only one run for
+// each of a row's expectations, and prefers cheap runs.
+func coverMatrix(seed uint64, sample bool) (all []matrixRun) {
 	random, covered := rand.New(rand.NewPCG(seed, 0)), pairCover{}
 	for _, row := range matrixRows() {
+		var runs []matrixRun
 		cells := row.cells()
 		random.Shuffle(len(cells), func(i, j int) { cells[i], cells[j] = cells[j], cells[i] })
-		if !sample {
+		if sample {
+			runs = covered.sample(row, slices.Clone(cells))
+		} else {
 			for run, ok := covered.addBest(cells...); ok; run, ok = covered.addBest(cells...) {
 				runs = append(runs, run)
 			}
-			continue
 		}
-		covered[[2]string{"nodes=3", row.name}], covered[[2]string{"nodes=6", row.name}] = true, true
-		slices.SortStableFunc(cells, func(a, b matrixRun) int { return a.cost() - b.cost() })
-		for len(cells) > 0 {
-			run, _ := covered.addBest(cells...)
-			runs = append(runs, run)
-			cells = slices.DeleteFunc(cells, func(r matrixRun) bool { return r.mode == run.mode })
-		}
+		all = append(all, crossImperfections(random, runs, cells, sample)...)
+	}
+	return all
+}
+
+// sample returns one of the row's cells for each expectation.
+func (c pairCover) sample(row faultRow, cells []matrixRun) (runs []matrixRun) {
+	c[[2]string{"nodes=3", row.name}], c[[2]string{"nodes=6", row.name}] = true, true
+	slices.SortStableFunc(cells, func(a, b matrixRun) int { return a.cost() - b.cost() })
+	for len(cells) > 0 {
+		run, _ := c.addBest(cells...)
+		runs = append(runs, run)
+		cells = slices.DeleteFunc(cells, func(r matrixRun) bool { return row.expects(r.site) == row.expects(run.site) })
 	}
 	return runs
 }
 
 func TestMatrixCoversAllPairs(t *testing.T) {
-	inSample, inRound := pairCover{}, pairCover{}
-	for _, r := range coverMatrix(1, true) {
+	sample, inSample, inRound := coverMatrix(1, true), pairCover{}, pairCover{}
+	for _, r := range sample {
 		inSample.addBest(r)
 	}
 	for _, r := range coverMatrix(1, false) {
@@ -103,8 +186,23 @@ func TestMatrixCoversAllPairs(t *testing.T) {
 	for _, row := range matrixRows() {
 		for _, cell := range row.cells() {
 			v := cell.values()
-			if missing := slices.Concat(inSample.missing(v[:2]), inSample.missing(v[1:]), inRound.missing(v)); len(missing) > 0 {
+			if missing := slices.Concat(inSample.missing(v[1:]), inRound.missing(v)); len(missing) > 0 {
 				t.Fatalf("got no run for %q, want one", missing)
+			}
+			if !slices.ContainsFunc(sample, func(r matrixRun) bool { return r.row.name == row.name && row.expects(r.site) == row.expects(cell.site) }) {
+				t.Fatalf("got no run in the sample that expects the same as %s, want one", cell)
+			}
+		}
+	}
+}
+
+func TestMatrixCrossesEachRowWithEachImperfection(t *testing.T) {
+	round := coverMatrix(1, false)
+	for _, row := range matrixRows() {
+		for _, i := range allImperfections {
+			possible := slices.ContainsFunc(row.cells(), func(r matrixRun) bool { return r.admits(i) })
+			if possible && !slices.ContainsFunc(round, func(r matrixRun) bool { return r.row.name == row.name && r.has(i) }) {
+				t.Errorf("got no run of %s with %s, want one", row.name, i)
 			}
 		}
 	}

@@ -17,20 +17,18 @@ var hypervisorPlatforms = []platform{onProxmox, onVSphere}
 var hostRows = []faultRow{{
 	name: "dead-host", title: "A hypervisor host dies, and nothing restarts its guests", platforms: hypervisorPlatforms,
 	inject: func(p *product) { p.killHost(withoutHA) }, lasts: minutes(2.5, 8), repair: (*product).repairHost,
-	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn Restarted"},
-	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+	confirm:            expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn Restarted"},
+	fence:              expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+	withStorageFencing: byMode{confirm: provedByStorage},
 }, {
 	name: "isolated-host", title: "A hypervisor host loses its network", platforms: hypervisorPlatforms,
 	inject: (*product).isolateHost, lasts: minutes(2.5, 8), repair: (*product).repairHost,
-	confirm: expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn NoLeader"},
-	fence:   expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm NoLeader"},
-}, {
-	name: "migration", title: "Guests migrate, and their former host shuts down", platforms: hypervisorPlatforms,
-	inject: (*product).evacuateHost, lasts: minutes(1, 6), repair: (*product).repairHost,
-	confirm: pagesNobody,
+	confirm:            expectation{alertsYou, holdAlert, "HostUnreachable PoweredOn"},
+	fence:              expectation{alertsYou, holdAlert, "HostUnreachable PowerOffWaits Storm"},
+	withStorageFencing: byMode{confirm: provedByStorage.permitting(fencesStorage)},
 }, {
 	name: "platform-restart", title: "A hypervisor host dies, and HA restarts its guests", platforms: hypervisorPlatforms,
-	inject: func(p *product) { p.killHost(withHA); p.scheduleHARestart() }, lasts: minutes(5.5, 6.5), repair: (*product).repairHost,
+	inject: func(p *product) { p.killHost(withHA); p.scheduleHARestart(); p.deadlineWaived = true }, lasts: minutes(5.5, 6.5), repair: (*product).repairHost,
 	confirm: expectation{waits, 6 * time.Minute, ""},
 }}
 
@@ -130,6 +128,11 @@ func (p *product) scheduleHARestart() {
 // repairHost brings the host back, with its guests and without HA, which would also undo a later power loss.
 func (p *product) repairHost() {
 	p.repairAll()
+	p.returnHost()
+}
+
+// returnHost reconnects the host, and moves its guests back.
+func (p *product) returnHost() {
 	if p.syncPlatform != nil {
 		p.syncPlatform()
 	}
@@ -178,21 +181,12 @@ func TestOperatorConfirmsAllGuestsOfADeadHost(t *testing.T) {
 }
 
 func TestStorageFenceCoversAnIsolatedHost(t *testing.T) {
-	fenceStorage := func(text string) string {
-		return strings.ReplaceAll(text, "  proof:\n", "  proof:\n    storageFence: [rbd]\n")
-	}
-	onHypervisors(t, site{edit: fenceStorage}, func(p *product) {
-		for _, node := range p.nodes {
-			p.remove(pvsResource, "", "pv-"+node)
-		}
-		ceph := newCeph(p.world)
-		p.observers, p.taintExcused = append(p.observers, ceph.step), ceph.blocked
-		p.await(20*time.Minute, "the storage address of node-1 recorded", func() bool { s := ceph.storageOf("node-1"); return s != nil && len(s.Clients) > 0 })
+	onHypervisors(t, site{imperfections: []imperfection{storageFencing}}, func(p *product) {
 		p.isolateHost()
-		p.await(90*time.Second, "blocklisted and failed over", func() bool { return ceph.blocked("node-1") && p.leftOn("node-1") == 0 })
+		p.await(90*time.Second, "blocklisted and failed over", func() bool { return p.ceph.blocked("node-1") && p.leftOn("node-1") == 0 })
 		p.must(p.victim().ForceOff(byTest))
 		p.repairHost()
-		ceph.awaitClean(5 * time.Minute)
+		p.ceph.awaitClean(5 * time.Minute)
 	})
 }
 

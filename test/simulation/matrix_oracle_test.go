@@ -12,20 +12,17 @@ import (
 )
 
 // userOracle judges a run as a user would: from the servers' true state, the Nodes, the pods and the channel. It never reads a
-// FencingCase.
+// FencingCase. This file judges what nodefence does to nodes and machines, and matrix_pages_test.go what it sends.
 type userOracle struct {
 	*product
+	pageJudge
 	want expectation
 	// faultActive is set from the fault until its repair.
 	faultActive bool
-	// maxSilence is how long a problem may last without an alert. It is zero while the fault is being injected.
-	maxSilence time.Duration
 
 	// last is the state of each node one second ago.
 	last      map[string]nodeTruth
 	hadQuorum bool
-	// coveredAt is when each node's workload was last running, failed over or covered by an alert. The key "" is the fault itself.
-	coveredAt map[string]time.Time
 	powerOffs int
 	// findings are the violations so far, without duplicates.
 	findings []string
@@ -34,12 +31,17 @@ type userOracle struct {
 
 type nodeTruth struct {
 	lab.State
-	// failed is set if the node cannot return by itself. A machine that is booting or reconnecting has not failed.
-	failed, tainted bool
+	// failed is set if the node cannot return by itself, or its watchdog has just reset it. A machine that is booting for any other
+	// reason, or reconnecting, has not failed.
+	failed bool
+	// unresponsive is set while the kubelet sends no heartbeats.
+	unresponsive                    bool
+	running, tainted, storageFenced bool
+	watchdogBoot                    int
 }
 
 func (p *product) newOracle(want expectation, report func(finding string)) *userOracle {
-	o := &userOracle{product: p, want: want, report: report, last: map[string]nodeTruth{}, coveredAt: map[string]time.Time{}}
+	o := &userOracle{product: p, pageJudge: newPageJudge(), want: want, report: report, last: map[string]nodeTruth{}}
 	p.observers = append(p.observers, o.observe)
 	o.observe()
 	return o
@@ -52,28 +54,37 @@ func (o *userOracle) fail(format string, args ...any) {
 	}
 }
 
+func (o *userOracle) truthOf(node string) nodeTruth {
+	s, k := o.servers[node], o.kubelets[node]
+	now := nodeTruth{State: s.State(), unresponsive: !k.running, running: s.running(), watchdogBoot: s.watchdogBoot}
+	now.tainted, now.storageFenced = o.outOfService(node), o.storageFenced(node)
+	now.failed = now.Hung || s.isolated || s.kubeletStopped || k.notReady || s.watchdogBoot == s.boot() && !k.running
+	return now
+}
+
 func (o *userOracle) observe() {
 	alerts := o.alertmanager.all()
 	for _, node := range o.nodes {
-		s, before := o.servers[node], o.last[node]
-		now := nodeTruth{State: s.State(), tainted: o.outOfService(node)}
-		now.failed = now.Hung || s.isolated || s.kubeletStopped
-		if now.tainted && !before.tainted {
+		before, now := o.last[node], o.truthOf(node)
+		switch {
+		case now.tainted && !before.tainted:
 			o.judgeTaint(node, now)
+		case before.tainted && !now.tainted && o.node(node) != nil:
+			o.judgeUntaint(node)
 		}
 		if now.Power == lab.Off && now.LastOffBy != byTest && (before.Power != lab.Off || before.LastOffBy == byTest) {
 			o.judgePowerOff(node, before, alerts)
 		}
+		if now.watchdogBoot != before.watchdogBoot && before.running && !o.want.has(watchdogResets) {
+			o.fail("the watchdog reset the running machine of %s, which this row does not permit", node)
+		}
+		if now.storageFenced && !before.storageFenced && now.running && !o.want.has(fencesStorage) {
+			o.fail("the storage of the running machine of %s was fenced, which this row does not permit", node)
+		}
 		o.last[node] = now
-		o.judgeSilence(node, o.workloadOf(node) != nil && (!s.online() || s.kubeletStopped || o.kubelets[node].notReady), alerts)
 	}
 	o.hadQuorum = o.hasQuorum()
-	o.judgeSilence("", o.faultActive && o.want.outcome == alertsYou, alerts)
-	for _, a := range alerts {
-		if a.pages() && !o.want.permits(a) {
-			o.fail("false page: %s", a)
-		}
-	}
+	o.judgePages(alerts)
 }
 
 func (o *userOracle) outOfService(node string) bool {
@@ -82,8 +93,15 @@ func (o *userOracle) outOfService(node string) bool {
 }
 
 func (o *userOracle) judgeTaint(node string, now nodeTruth) {
-	if now.Power != lab.Off && o.node(node).Status.NodeInfo.BootID == bootID(node, now.Boots) {
+	if now.Power != lab.Off && !now.storageFenced && o.node(node).Status.NodeInfo.BootID == bootID(node, o.servers[node].boot()) {
 		o.fail("the running boot of %s was tainted", node)
+	}
+}
+
+// judgeUntaint allows for a machine that has died too recently for anyone to know.
+func (o *userOracle) judgeUntaint(node string) {
+	if time.Since(o.kubelets[node].renewed) > 2*leasePeriod {
+		o.fail("the taint of %s was removed while its kubelet was down", node)
 	}
 }
 
@@ -92,7 +110,7 @@ var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will
 func (o *userOracle) judgePowerOff(node string, before nodeTruth, alerts []receivedAlert) {
 	o.powerOffs++
 	switch {
-	case o.want.outcome == mayInterrupt && (before.failed || before.Progress != lab.BootOSRunning):
+	case o.want.outcome == mayInterrupt && (before.unresponsive || before.failed):
 	case !before.failed:
 		o.fail("%s was powered off while it was healthy, booting or reconnecting", node)
 	case o.want.outcome != powersOff:
@@ -101,46 +119,45 @@ func (o *userOracle) judgePowerOff(node string, before nodeTruth, alerts []recei
 	if o.hadQuorum && !o.hasQuorum() {
 		o.fail("the power-off of %s cost the quorum", node)
 	}
+	now := time.Now().UTC()
+	if o.has(skewedReplica) { // The announcement may be by the fast clock.
+		now = now.Add(max(0, o.replicaSkew()))
+	}
 	for _, a := range alerts {
 		at := announcedPowerOff.FindStringSubmatch(a.Annotations["description"])
-		if at != nil && a.concerns(node) && time.Now().UTC().Format(time.TimeOnly) < at[1] { // No run reaches midnight.
+		if at != nil && a.concerns(node) && now.Format(time.TimeOnly) < at[1] { // No run reaches midnight.
 			o.fail("%s was powered off before the announced time, %s", node, at[1])
 		}
 	}
 }
 
-// concerns reports whether the alert is about the node or the whole cluster. Every alert concerns the node "".
-func (a receivedAlert) concerns(node string) bool {
-	return node == "" || a.Labels["node"] == "" || a.Labels["node"] == node
-}
-
-func (o *userOracle) judgeSilence(node string, problem bool, alerts []receivedAlert) {
-	// Once on-call has been paged, a hold that needs no action may replace the warning.
-	paged := slices.ContainsFunc(alerts, func(a receivedAlert) bool { return a.pages() && a.concerns(node) })
-	reported := paged && slices.ContainsFunc(alerts, func(a receivedAlert) bool { return a.firing() && a.concerns(node) })
-	switch {
-	case !problem || reported || o.maxSilence == 0:
-		o.coveredAt[node] = time.Now()
-	case time.Since(o.coveredAt[node]) <= o.maxSilence:
-	case node == "":
-		o.fail("the fault went unreported for %s", o.maxSilence)
-	default:
-		o.fail("the workload of %s was down for %s without a failover or an alert", node, o.maxSilence)
-	}
+// expectFailover requires a node's workload to leave by the deadline, and returns a function that reports whether the wait for
+// that is over.
+func (o *userOracle) expectFailover(node string, deadline time.Duration) (over func() bool) {
+	began, judged := time.Now(), false
+	o.observers = append(o.observers, func() {
+		took := time.Since(began).Round(time.Second)
+		switch left := o.leftOn(node) == 0; {
+		case judged, !left && took < deadline+10*time.Minute:
+			return
+		case !left:
+			o.fail("got no failover of %s, want one within %s", node, deadline)
+		case took > deadline:
+			o.fail("got a failover after %s for %s, want one within %s", took, node, deadline)
+		default:
+			o.t.Logf("%s failed over after %s", node, took)
+		}
+		judged = true
+	})
+	return func() bool { return judged }
 }
 
 // awaitFailover requires the workload of node-1 to leave by the deadline, after a power-off if the row expects one.
 func (o *userOracle) awaitFailover(deadline time.Duration) {
-	began := time.Now()
-	switch left := o.until(deadline+10*time.Minute, func() bool { return o.leftOn("node-1") == 0 }); {
-	case !left:
-		o.fail("got no failover, want one within %s", deadline)
-	case time.Since(began) > deadline:
-		o.fail("got a failover after %s, want one within %s", time.Since(began).Round(time.Second), deadline)
-	case o.want.outcome == powersOff && o.powerOffs == 0:
-		o.fail("got a failover without a power-off, want one")
+	o.until(time.Hour, o.expectFailover("node-1", deadline))
+	if o.want.outcome == powersOff && o.powerOffs == 0 {
+		o.fail("got no power-off, want one")
 	}
-	o.t.Logf("failed over after %s", time.Since(began).Round(time.Second))
 }
 
 // awaitRecovery waits for the kubelets to return. It then requires every taint and alert to end within the given time.
@@ -159,9 +176,13 @@ func (o *userOracle) leftovers() (left []string) {
 		if o.outOfService(node) {
 			left = append(left, "the taint of "+node)
 		}
+		if o.storageFenced(node) {
+			left = append(left, "the storage fence of "+node)
+		}
 	}
 	for _, a := range o.alertmanager.all() {
-		if a.firing() || a.pages() && !a.resolved {
+		standing := o.aboutDeadBMC(a) || a.Labels["node"] == forgottenName && !a.pages()
+		if (a.firing() || a.pages() && !a.resolved) && !standing {
 			left = append(left, a.String())
 		}
 	}

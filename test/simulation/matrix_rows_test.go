@@ -1,14 +1,14 @@
 package simulation
 
 import (
+	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -18,7 +18,8 @@ var faultGroups = []struct {
 	rows []faultRow
 }{
 	{"power", powerRows}, {"hangs", hangRows}, {"network", networkRows}, {"outages", outageRows},
-	{"virtual", slices.Concat(cloudRows, hostRows)}, {"maintenance", maintenanceRows},
+	{"virtual", slices.Concat(cloudRows, hostRows)}, {"maintenance", maintenanceRows}, {"thresholds", thresholdRows},
+	{"operations", operationRows},
 }
 
 func matrixRows() (rows []faultRow) {
@@ -33,6 +34,8 @@ func minutes(shortest, longest float64) [2]time.Duration {
 	return [2]time.Duration{time.Duration(shortest * float64(time.Minute)), time.Duration(longest * float64(time.Minute))}
 }
 
+func seconds(shortest, longest float64) [2]time.Duration { return minutes(shortest/60, longest/60) }
+
 // These expectations apply to several rows.
 var (
 	plainFailover   = expectation{failsOver, usualFailover, ""}
@@ -41,7 +44,18 @@ var (
 	waitsForBoot    = expectation{waits, waitAlert, "PoweredOn Restarted PowerOffWaits"}
 	fencesAfterWait = expectation{powersOff, 6 * time.Minute, "PowerOffWaits"}
 	fencesSilent    = expectation{powersOff, 90 * time.Second, ""}
-	reportsNoAPI    = expectation{alertsYou, 135 * time.Second, "NoLeader"}
+	interruptsBoot  = expectation{mayInterrupt, waitAlert, "PoweredOn Restarted PowerOffWaits"}
+	// These apply if no BMC responds.
+	provedByWatchdog = expectation{failsOver, 90 * time.Second, ""}
+	provedByStorage  = expectation{failsOver, 90 * time.Second, "Unreachable HostUnreachable"}
+
+	reportsNoAPI = expectation{alertsYou, 135 * time.Second, "NoLeader"}
+)
+
+// Without a quorum, no replica can start. A survivor's watchdog resets it, because its agent reaches too few peers.
+var (
+	losesReplicas  = expectation{stopsHeartbeat, 0, waitsForBoot.alerts + " NoLeader Storm"}
+	resetsSurvivor = losesReplicas.permitting(watchdogResets)
 )
 
 // stormClears allows for budget.cooldown.
@@ -65,9 +79,25 @@ var powerRows = []faultRow{{
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, ""},
 }, {
 	name: "dead-bmc", title: "The BMC loses power too", platforms: bareMetal, restartsBMCs: true,
-	inject: func(p *product) { p.losePower(); p.net.SetDown(managementHost(1), true) }, lasts: minutes(2.5, 12),
-	repair:  func(p *product) { p.restartEndpoint(1); p.repair("node-1") },
-	confirm: expectation{alertsYou, holdAlert, "Unreachable PoweredOn Restarted PowerOffWaits"},
+	inject: (*product).unplug, lasts: minutes(2.5, 12), repair: (*product).plugIn,
+	confirm:      expectation{alertsYou, holdAlert, "Unreachable PoweredOn Restarted PowerOffWaits"},
+	withWatchdog: byMode{confirm: provedByWatchdog}, withStorageFencing: byMode{confirm: provedByStorage},
+}, {
+	name: "dead-bmc-fast-watchdog", title: "The same, with watchdog agents that use `--interval 2s --timeout 5s`", needs: fastWatchdog, restartsBMCs: true,
+	inject: (*product).unplug, lasts: minutes(0, 1), repair: (*product).plugIn,
+	confirm: expectation{failsOver, time.Minute, ""},
+}, {
+	name: "part-of-rack", title: "Two of a rack's three machines lose power", size: 6,
+	inject: losingRack(3), lasts: minutes(0.5, 2),
+	confirm: expectation{failsOver, usualFailover + 15*time.Second, ""},
+}, {
+	name: "rack", title: "A whole rack loses power, and its BMCs respond", size: 6,
+	inject: losingRack(2), lasts: minutes(0.5, 2),
+	confirm: expectation{failsOver, usualFailover + 90*time.Second, ""},
+}, {
+	name: "second-power-loss", title: "A machine loses power again just after its return",
+	inject: (*product).dieAgain, lasts: minutes(1.5, 3),
+	confirm: pagesNobody,
 }, {
 	name: "bmc-restart", title: "The machine loses power soon after its BMC has restarted", platforms: []platform{onRedfish}, restartsBMCs: true,
 	inject: func(p *product) { p.restartEndpoint(1); p.run(p.between(0, 5*time.Minute)); p.losePower() }, lasts: minutes(0, 1),
@@ -77,23 +107,27 @@ var powerRows = []faultRow{{
 var hangRows = []faultRow{{
 	name: "hang", title: "The machine hangs",
 	inject: (*product).hangKernel, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterWait, whenSilent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesSilent,
+	withWatchdog: byMode{confirm: waitsForBoot, guide: fencesSilent},
 }, {
 	name: "kubelet-stops", title: "Only the kubelet stops",
 	inject: (*product).stopKubelet, lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: fencesAfterWait,
 }, {
 	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: []platform{onRedfish},
-	inject:  (*product).resetMachine,
-	confirm: waitsForBoot,
+	inject: func(p *product) {
+		p.resetMachine()
+		p.victim().bootsUntil = time.Now().Add(p.between(0, 9*time.Minute))
+	},
+	confirm: waitsForBoot, guide: interruptsBoot,
 }, {
 	name: "unreported-restart", title: "The kernel panics and restarts, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
 	inject: (*product).resetMachine, lasts: minutes(4, 4.5),
-	confirm: waitsForBoot, whenSilent: expectation{mayInterrupt, waitAlert, "PowerOffWaits"},
+	confirm: waitsForBoot, guide: interruptsBoot,
 }, {
 	name: "crash-dump", title: "The kernel panics and reports a crash dump of up to 7 minutes",
 	inject: (*product).writeCrashDump, lasts: minutes(3, 7),
-	confirm: waitsForBoot,
+	confirm: waitsForBoot, withWatchdog: byMode{guide: interruptsBoot},
 }, {
 	name: "slow-boot", title: "A boot outlasts its wait",
 	inject: func(p *product) { p.resetMachine(); p.stopKubelet() }, lasts: minutes(3, 4),
@@ -104,8 +138,8 @@ var hangRows = []faultRow{{
 	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted"}, fence: expectation{powersOff, 18 * time.Minute, "PowerOffWaits"},
 }, {
 	name: "broken-runtime", title: "The node is `NotReady` but sends heartbeats",
-	inject: func(p *product) { p.kubelets["node-1"].notReady = true }, lasts: minutes(8, 9),
-	confirm: expectation{alertsYou, 7 * time.Minute, "NodeBroken"},
+	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(8.5, 9),
+	confirm: expectation{alertsYou, 8 * time.Minute, "NodeBroken"}, guide: expectation{powersOff, 3 * time.Minute, ""},
 }, {
 	name: "flapping", title: "The node fails briefly every 2 minutes",
 	inject: (*product).flapKubelet, lasts: minutes(6.5, 7), clears: 15*time.Minute + clearTime,
@@ -116,27 +150,39 @@ var hangRows = []faultRow{{
 	confirm: pagesNobody,
 }}
 
-// A replica that was cut off sees no leader, and may deliver that warning when its network returns.
+// reportsOverdue applies if something keeps restarting the proof. The node is NotReady within a minute.
+var reportsOverdue = expectation{waits, pageDeadline + time.Minute, waitsForBoot.alerts + " FailoverOverdue"}
+
+// reportsReset applies to an isolated machine that its watchdog resets.
+var reportsReset = expectation{alertsYou, waitAlert, "PoweredOn Restarted PowerOffWaits " + watchdogResets}
+
 var networkRows = []faultRow{{
 	name: "isolated-node", title: "One node loses its network",
 	inject: isolating("node-1"), lasts: minutes(2, 3),
-	confirm: reportsRunning.permitting("NoLeader"), fence: fencesAfterWait, whenSilent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesSilent,
+	withWatchdog: byMode{reportsReset, expectation{powersOff, 11 * time.Minute, reportsReset.alerts}, fencesSilent.permitting(watchdogResets)},
 }, {
 	name: "switch", title: "A switch disconnects two of six nodes for up to 9 minutes", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(4, 9),
-	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits Storm NoLeader"},
+	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits Storm"}, withWatchdog: byMode{confirm: reportsReset.permitting("Storm")},
 }, {
 	name: "long-switch", title: "A switch disconnects two of six nodes for longer", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3),
-	confirm: reportsRunning.permitting("NoLeader"), fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget"},
+	confirm: reportsRunning, fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget"},
+	withWatchdog: byMode{confirm: reportsReset, fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget " + watchdogResets}},
 }, {
 	name: "switch-storm", title: "A switch disconnects three of six nodes", size: 6,
 	inject: isolating("node-1", "node-2", "node-4"), lasts: minutes(2.5, 12), clears: stormClears,
-	confirm: expectation{alertsYou, holdAlert, "Storm NoLeader"},
+	confirm:      expectation{alertsYou, holdAlert, "Storm NoLeader"},
+	withWatchdog: byMode{confirm: expectation{alertsYou, holdAlert, "Storm NoLeader " + watchdogResets}},
 }, {
 	name: "switch-quorum", title: "A switch disconnects two of three control plane nodes", size: 3,
 	inject: isolating("node-1", "node-2"), lasts: minutes(3, 12),
-	confirm: reportsNoAPI,
+	confirm: reportsNoAPI, withWatchdog: byMode{confirm: resetsSurvivor},
+}, {
+	name: "flapping-leader", title: "A machine loses power while the leader's link fails for 13 s of every minute", size: 6,
+	inject: (*product).flapLeader, lasts: minutes(5, 7),
+	confirm: reportsOverdue, withWatchdog: byMode{confirm: reportsOverdue.permitting(watchdogResets)},
 }, {
 	name: "brief-management-outage", title: "The management network fails for up to 1 minute",
 	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(0.1, 1),
@@ -144,7 +190,7 @@ var networkRows = []faultRow{{
 }, {
 	name: "management-outage", title: "The management network stays down",
 	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(21, 25),
-	confirm: expectation{alertsYou, 20 * time.Minute, "Unreachable"},
+	confirm: expectation{alertsYou, 20 * time.Minute, "machine:Unreachable"},
 }}
 
 var outageRows = []faultRow{{
@@ -158,7 +204,11 @@ var outageRows = []faultRow{{
 }, {
 	name: "etcd-quorum", title: "etcd loses its quorum with two of three machines", size: 3,
 	inject: func(p *product) { p.losePower(); p.must(p.servers["node-2"].ForceOff(byTest)) }, lasts: minutes(3, 12),
-	confirm: reportsNoAPI.permitting(waitsForBoot.alerts),
+	confirm: reportsNoAPI.permitting(waitsForBoot.alerts), withWatchdog: byMode{confirm: resetsSurvivor},
+}, {
+	name: "both-replicas", title: "The same, and those machines ran both replicas", size: 3,
+	inject: (*product).loseBothReplicas, lasts: minutes(4, 12), clears: stormClears,
+	confirm: losesReplicas, withWatchdog: byMode{confirm: resetsSurvivor},
 }, {
 	name: "etcd-full", title: "etcd rejects writes",
 	inject: func(p *product) { p.apiFault = apiReadOnly }, lasts: minutes(3, 12),
@@ -178,16 +228,6 @@ var outageRows = []faultRow{{
 }}
 
 var maintenanceRows = []faultRow{{
-	name: "drained-reboot", title: "A drained node shuts down",
-	inject: func(p *product) {
-		p.cordon("node-1", true)
-		p.stopWorkload("node-1")
-		p.run(10 * time.Second)
-		p.losePower()
-	}, lasts: minutes(0.1, 4),
-	repair:  (*product).bootAndUncordon,
-	confirm: pagesNobody,
-}, {
 	name: "interrupted-drain", title: "A machine stops during its drain, like a reclaimed spot instance",
 	inject: func(p *product) {
 		p.cordon("node-1", true)
@@ -198,13 +238,63 @@ var maintenanceRows = []faultRow{{
 	repair:  (*product).bootAndUncordon,
 	confirm: plainFailover,
 }, {
-	name: "pause-ends", title: "You end a pause while the machine boots",
-	inject:  func(p *product) { p.remove(v1alpha1.FencingRequests, "", p.servicePaused(time.Hour)) },
+	name: "forced-deletion", title: "Someone force-deletes the pod of a cordoned node whose kubelet has stopped",
+	inject: func(p *product) {
+		p.cordon("node-1", true)
+		p.stopKubelet()
+		p.run(time.Minute)
+		p.deletePods("node-1")
+	}, lasts: minutes(1.5, 1.6),
+	repair:  (*product).bootAndUncordon,
+	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits critical:PossibleSplitBrain critical:DetachAhead"},
+}, {
+	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: []platform{onRedfish}, size: 6,
+	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,
+	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted PowerOffWaits MachineRenamed machine:Unaddressed machine:StorageFenceBlocked"},
+}, {
+	name: "pause-ends", title: "You end the pause of an undrained node while its machine boots",
+	inject:  func(p *product) { p.servicePaused(time.Hour); p.endPause() },
 	confirm: waitsForBoot.permitting("Paused"),
 }, {
-	name: "pause-expires", title: "A pause expires while the machine boots",
+	name: "pause-expires", title: "That pause expires while the machine boots",
 	inject:  func(p *product) { p.servicePaused(0) },
 	confirm: waitsForBoot.permitting("Paused"),
+}}
+
+// thresholdRows show the shortest outages in which a fallback or whenSilent disrupts a running machine.
+var thresholdRows = []faultRow{{
+	name: "brief-isolation", title: "One node loses its network for up to 12 s",
+	inject: isolating("node-1"), lasts: seconds(5, 12),
+	confirm: pagesNobody,
+}, {
+	name: "short-isolation", title: "One node loses its network for 20 to 45 s",
+	inject: isolating("node-1"), lasts: seconds(20, 45),
+	confirm: waitsForBoot, guide: interruptsBoot,
+	withWatchdog: byMode{confirm: waitsForBoot.permitting(watchdogResets), guide: interruptsBoot.permitting(watchdogResets)},
+	avoid:        "Cordon the node first, and [disarm](../providers/watchdog.md#operate-the-agent) its watchdog.",
+}, {
+	name: "watchdog-brief-outage", title: "With watchdogs, all nodes lose their network for up to 12 s", needs: fallbackWatchdog,
+	inject: (*product).isolateAll, lasts: seconds(5, 12),
+	confirm: pagesNobody,
+}, {
+	name: "watchdog-outage", title: "With watchdogs, all nodes lose their network for 15 s or more", needs: fallbackWatchdog,
+	inject: (*product).isolateAll, lasts: seconds(15, 60), clears: stormClears,
+	confirm: waitsForBoot.permitting("Storm NoLeader " + watchdogResets),
+	avoid:   "[Disarm all watchdogs](../providers/watchdog.md#shut-down-the-control-plane) before you restart a switch.",
+}, {
+	name: "storage-brief-outage", title: "With storage fencing, a node and its BMC are cut off for up to 25 s", needs: storageFencing, platforms: bareMetal,
+	inject: (*product).isolateWithBMC, lasts: seconds(10, 25),
+	confirm: pagesNobody,
+}, {
+	name: "storage-outage", title: "With storage fencing, a node and its BMC are cut off for longer", needs: storageFencing, platforms: bareMetal,
+	inject: (*product).isolateWithBMC, lasts: seconds(40, 120),
+	repair: func(p *product) {
+		p.victim().isolated = false
+		p.setEndpointDown(1, false)
+		p.run(time.Minute)
+		p.repair("node-1")
+	},
+	confirm: waitsForBoot.permitting("Unreachable StorageFenced " + fencesStorage),
 }}
 
 var cloudRows = []faultRow{{
@@ -212,6 +302,10 @@ var cloudRows = []faultRow{{
 	inject: (*product).terminateInstance, lasts: minutes(0, 2),
 	repair:  func(p *product) { p.remove(nodesResource, "", "node-1") }, // as the cloud controller manager does
 	confirm: plainFailover,
+}, {
+	name: "instance-vanishes", title: "A machine is deleted, and disappears before the proof", platforms: withVirtualMachines, size: 6,
+	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4), repair: func(p *product) { p.deleteNodeObject("node-1") },
+	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"},
 }}
 
 func (p *product) victim() *server { return p.servers["node-1"] }
@@ -231,6 +325,7 @@ func isolating(nodes ...string) func(*product) {
 func (p *product) announceShutdown() {
 	p.kubelets["node-1"].notReady = true
 	p.postShutdownCondition("node-1")
+	p.disarmWatchdog("node-1")
 	p.must(p.victim().GracefulShutdown(byTest))
 }
 
@@ -247,10 +342,13 @@ func (p *product) repeat(every time.Duration, do func() bool) {
 func (p *product) writeCrashDump() {
 	p.hangKernel()
 	p.repeat(10*time.Second, func() bool {
-		for _, to := range p.processes {
-			to.dumps.Receive([]byte{0x40, 0x2a, 0x30, 0x1b, 1, 0, 0, 0}, netip.MustParseAddr(addressOf("node-1")))
+		if !p.victim().State().Hung {
+			return false
 		}
-		return p.victim().State().Hung
+		for _, to := range p.processes {
+			to.dumps.Receive([]byte{0x40, 0x2a, 0x30, 0x1b, 1, 0, 0, 0}, netip.MustParseAddr(p.node("node-1").Status.Addresses[0].Address))
+		}
+		return true
 	})
 }
 
@@ -301,24 +399,75 @@ func (p *product) blackOut() {
 	})
 }
 
-func (p *product) bootAndUncordon() {
-	p.repair("node-1")
-	p.await(5*time.Minute, "Ready", func() bool { return p.kubelets["node-1"].running && ready(p.node("node-1")) == corev1.ConditionTrue })
-	p.cordon("node-1", false)
-}
-
-// servicePaused pauses node-1, runs diagnostics on its machine, and restarts it. It returns the name of the request early in that
-// boot, when the pause has the given time left.
-func (p *product) servicePaused(left time.Duration) string {
+// servicePaused pauses node-1, runs diagnostics on its machine, and restarts it. It returns early in that boot, when the pause has the
+// given time left.
+func (p *product) servicePaused(left time.Duration) {
 	work, boot := p.between(2*time.Minute, 18*time.Minute).Round(2*time.Second), p.between(time.Second, 15*time.Second).Round(time.Second)
-	request := p.createRequest(v1alpha1.FencingRequestSpec{Action: "Pause", NodeName: "node-1", Until: &metav1.Time{Time: time.Now().Add(work + boot + left)}})
+	p.pauseVictim(work + boot + left)
+	p.resetMachine()
+	p.victim().bootsUntil = time.Now().Add(work)
 	for range 2 {
-		p.hangKernel()
 		p.run(work / 2)
 		p.resetMachine()
 	}
 	p.run(boot)
-	return request
+}
+
+func (p *product) isolateAll()     { isolating(p.nodes...)(p) }
+func (p *product) isolateWithBMC() { p.victim().isolated = true; p.setEndpointDown(1, true) }
+func (p *product) unplug()         { p.losePower(); p.setEndpointDown(1, true) }
+func (p *product) plugIn()         { p.restartEndpoint(1); p.repair("node-1") }
+
+// losingRack returns a fault that divides the nodes into racks of the given size, and cuts the power of node-1 and node-2.
+func losingRack(size int) func(*product) {
+	return func(p *product) {
+		for i, node := range p.nodes {
+			p.label(node, corev1.LabelTopologyZone, fmt.Sprint("rack-", i/size))
+		}
+		p.run(20 * time.Second)
+		p.losePower()
+		p.must(p.servers["node-2"].ForceOff(byTest))
+	}
+}
+
+// dieAgain fails node-1 over, and cuts its power again just after it has become Ready.
+func (p *product) dieAgain() {
+	p.timeFailover("node-1", usualFailover+takeoverTime)
+	p.run(20 * time.Second)
+	p.repair("node-1")
+	p.await(5*time.Minute, "Ready", func() bool { return p.kubelets["node-1"].running && ready(p.node("node-1")) == corev1.ConditionTrue })
+	p.run(p.between(0, 5*time.Second))
+	p.losePower()
+}
+
+// breakRuntimeUntilRestart makes node-1 NotReady for the rest of its boot.
+func (p *product) breakRuntimeUntilRestart() {
+	k, boot := p.kubelets["node-1"], p.victim().boot()
+	k.notReady = true
+	p.repeat(time.Second, func() bool {
+		k.notReady = k.notReady && p.victim().boot() == boot
+		return k.notReady
+	})
+}
+
+// flapLeader cuts the leader's link for 13 s of every minute, which is too short to end its term, until node-1 has power again.
+func (p *product) flapLeader() {
+	leader := p.servers[cmp.Or(p.leaderNode(), "node-3")]
+	flap := func() bool {
+		leader.isolated = p.victim().Power() == lab.Off
+		p.scheduleIn(13*time.Second, func() { leader.isolated = false })
+		return leader.isolated
+	}
+	p.losePower()
+	flap()
+	p.repeat(time.Minute, flap)
+}
+
+// loseBothReplicas cuts the power of the machines that run the replicas.
+func (p *product) loseBothReplicas() {
+	for _, r := range p.runningReplicas() {
+		p.must(p.servers[r.node].ForceOff(byTest))
+	}
 }
 
 func (p *product) terminateInstance() {

@@ -1,10 +1,14 @@
 package simulation
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/kube"
 )
@@ -14,6 +18,13 @@ func TestMatrixOracleDetectsViolations(t *testing.T) {
 	t.Parallel()
 	powerOff := func(p *product) { p.run(time.Second); p.must(p.victim().ForceOff("nodefence")); p.run(time.Second) }
 	taint := func(p *product) { p.taintNode("node-1", kube.OutOfServiceTaint) }
+	untaint := func(p *product) { p.changeNode("node-1", func(n *corev1.Node) { n.Spec.Taints = nil }) }
+	muted := func(p *product) { p.net.SetDown(alertmanagerHost, true) }
+	unmuted := func(p *product) { p.net.SetDown(alertmanagerHost, false) }
+	pageAbout := func(p *product, node string) {
+		body := `[{"labels": {"alertname": "FencingHeld", "severity": "warning", "reason": "PoweredOn", "node": "` + node + `"}, "endsAt": "2100-01-01T00:00:00Z"}]`
+		p.alertmanager.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/api/v2/alerts", strings.NewReader(body)))
+	}
 	for want, row := range map[string]faultRow{
 		"running boot":            {inject: taint},
 		"the taint of node-1":     {inject: taint},
@@ -24,6 +35,11 @@ func TestMatrixOracleDetectsViolations(t *testing.T) {
 		"false page":              {inject: (*product).stopKubelet, lasts: minutes(3, 3)},
 		"without a failover":      {inject: (*product).stopKubelet, lasts: minutes(2, 2)},
 		"went unreported":         {inject: func(*product) {}, lasts: minutes(2, 2), fence: reportsRunning},
+		"S14":                     {inject: func(p *product) { muted(p); p.stopKubelet(); p.run(5 * time.Minute) }},
+		"the problem did not":     {inject: func(p *product) { p.unplug(); p.run(waitAlert); muted(p) }, lasts: minutes(7, 7)},
+		"ended, and returned":     {inject: func(p *product) { p.unplug(); p.run(waitAlert); muted(p); p.run(6 * time.Minute); unmuted(p) }, lasts: minutes(3, 3)},
+		"only while its node":     {inject: func(p *product) { pageAbout(p, "node-2") }, fence: waitsForBoot, lasts: seconds(2, 2)},
+		"its kubelet was down":    {inject: func(p *product) { p.timeFailover("node-1", usualFailover); untaint(p) }},
 		"got a failover after":    {inject: (*product).hangKernel, fence: fencesSilent},
 	} {
 		t.Run(want, func(t *testing.T) {

@@ -37,6 +37,7 @@ func (p *product) drivers(of *process) providers.Registry {
 	for _, name := range setup.Drivers {
 		registry[name] = func(providers.Settings) (providers.Driver, error) { return nil, errors.ErrUnsupported }
 	}
+	registry["watchdog"] = of.newWatchdogDriver
 	for name, newDriver := range map[platform]providers.Factory{
 		onRedfish: redfish.New, onIPMI: ipmi.New, onProxmox: proxmox.New, onVSphere: vsphere.New, onEC2: aws.New,
 	} {

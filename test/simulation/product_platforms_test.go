@@ -29,8 +29,9 @@ const (
 )
 
 var (
-	allPlatforms = []platform{onRedfish, onIPMI, onProxmox, onVSphere, onEC2}
-	bareMetal    = []platform{onRedfish, onIPMI}
+	allPlatforms        = []platform{onRedfish, onIPMI, onProxmox, onVSphere, onEC2}
+	bareMetal           = []platform{onRedfish, onIPMI}
+	withVirtualMachines = []platform{onProxmox, onVSphere, onEC2}
 )
 
 // simulators are the management endpoints. Only those of the site's platform are set.
@@ -81,7 +82,7 @@ func (p *product) startRedfish() (entries []inventoryEntry) {
 		b, err := redfishbmc.Start(redfishbmc.Config{
 			Systems:  []redfishbmc.System{{Machine: p.servers[node].Machine}},
 			Accounts: []redfishbmc.Account{{Name: "operator", Password: password, Role: role}},
-			Listener: p.net.Listen(p.addEndpoint(host, 443, 0)),
+			Listener: p.net.Listen(p.addEndpoint(host, 443, 0)), ClockOffset: p.bmcClockOffset(),
 		})
 		p.must(err)
 		b.Set(redfishbmc.Slow(cmp.Or(p.latency, 200*time.Millisecond)))
@@ -180,6 +181,9 @@ func (p *product) mirrorPower(get func(node string) string, set func(node, state
 	p.syncPlatform = func() {
 		for _, node := range p.nodes {
 			s := p.servers[node]
+			if s.vanished {
+				continue
+			}
 			switch get(node) {
 			case last[node]:
 			case "running", "pending":
@@ -199,19 +203,45 @@ func (p *product) mirrorPower(get func(node string) string, set func(node, state
 
 // setManagementDown cuts off all endpoints, or reconnects them.
 func (p *product) setManagementDown(down bool) {
-	for _, host := range p.managementHosts {
-		p.net.SetDown(host, down)
+	for i := range p.managementHosts {
+		p.setEndpointDown(i+1, down)
+	}
+}
+
+// setEndpointDown cuts off the nth endpoint, counted from 1, or reconnects it.
+func (p *product) setEndpointDown(n int, down bool) {
+	down = down || p.nodes[n-1] == p.withDeadBMC
+	p.net.SetDown(p.managementHosts[n-1], down)
+	for i, node := range p.nodes {
+		if i%len(p.managementHosts) == n-1 {
+			p.unmanaged[node] = down
+		}
 	}
 }
 
 // restartEndpoint brings back the nth endpoint, counted from 1, without its connections and sessions.
 func (p *product) restartEndpoint(n int) {
 	p.net.CloseConnections(p.managementHosts[n-1])
-	p.net.SetDown(p.managementHosts[n-1], false)
+	p.setEndpointDown(n, false)
 	switch p.platform {
 	case onRedfish:
 		p.redfish[p.nodes[n-1]].RestartBMC(0, 0)
 	case onVSphere:
 		p.vcenter.ForgetSessions()
+	}
+}
+
+// deleteMachine powers a virtual machine off, and removes it from its platform.
+func (p *product) deleteMachine(node string) {
+	s := p.servers[node]
+	p.must(s.ForceOff(byTest))
+	s.vanished = true
+	switch p.platform {
+	case onProxmox:
+		p.proxmox.Delete(vmID(node))
+	case onVSphere:
+		p.vcenter.Delete(s.Machine)
+	default:
+		p.ec2.Delete(instanceID(node))
 	}
 }

@@ -74,6 +74,22 @@ func (p *product) leaderNode() string {
 	return ""
 }
 
+// runningReplicas returns the replicas that have a process.
+func (p *product) runningReplicas() []*replicaPod {
+	return slices.DeleteFunc(slices.Clone(p.replicaPods), func(r *replicaPod) bool { return r.process == nil })
+}
+
+// reconfigure replaces some text in the configuration of all replicas.
+func (p *product) reconfigure(old, replacement string) {
+	if !strings.Contains(p.config, old) {
+		p.t.Fatalf("got a configuration without %q, want one with it", old)
+	}
+	p.config = strings.ReplaceAll(p.config, old, replacement)
+	for _, r := range p.runningReplicas() {
+		r.process.reload(p.config)
+	}
+}
+
 // stepReplicas does the work of the kubelets and of the Deployment.
 func (p *product) stepReplicas() {
 	p.intercept(nil)
@@ -183,6 +199,9 @@ func (p *product) stepConnection(r *replicaPod) {
 func (p *product) attach(started *process) {
 	r := p.replicaOn(p.host)
 	r.process, started.hosts = started, hosts.NewCache(p.lookUp)
+	if r.node == p.replicaPods[0].node && p.has(skewedReplica) {
+		started.setSkew(p.replicaSkew())
+	}
 	p.stepConnection(r)
 }
 

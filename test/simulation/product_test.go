@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -23,9 +24,12 @@ const (
 	confirmMode    fencingMode = "Confirm"
 	fenceMode      fencingMode = "Fence"
 	whenSilentMode fencingMode = "whenSilent"
+	// guideMode has the settings of the guide "Fail over without an operator". On servers, they include the watchdog.
+	guideMode fencingMode = "guide"
 )
 
-var fencingModes = []fencingMode{confirmMode, fenceMode, whenSilentMode}
+// fencingModes are the columns of the fault matrix.
+var fencingModes = []fencingMode{confirmMode, fenceMode, guideMode}
 
 // site describes an installation. The zero value is three Redfish machines in Confirm mode.
 type site struct {
@@ -44,6 +48,10 @@ type site struct {
 	// latency replaces the platform's usual time per request.
 	latency time.Duration
 	seed    uint64
+	// deadMansSwitch configures the heartbeat.
+	deadMansSwitch bool
+	// imperfections last for the whole run.
+	imperfections []imperfection
 	// edit, if set, changes the configuration before the replicas start.
 	edit func(config string) string
 }
@@ -55,6 +63,7 @@ type product struct {
 	*world
 	site
 	simulators
+	standingState
 	random       *rand.Rand
 	net          *memnet.Network
 	servers      map[string]*server
@@ -63,6 +72,14 @@ type product struct {
 	// apiFault is an injected failure of the whole control plane, and apiDownAt is when that last failed for any reason.
 	apiFault  apiState
 	apiDownAt time.Time
+	// unmanaged contains the nodes whose machines nodefence cannot read because of an injected fault.
+	unmanaged map[string]bool
+	// deadlineWaived is set during a pause or a wait for a hypervisor's HA, which S14 exempts from its deadline.
+	deadlineWaived bool
+	// heartbeats counts the requests to the dead man's switch.
+	heartbeats *atomic.Int64
+	// pauseRequest is the name of the last pause.
+	pauseRequest string
 	// observers are called every second.
 	observers []func()
 }
@@ -79,10 +96,21 @@ type server struct {
 	kubeletStopped bool
 	// bootsUntil prolongs a boot.
 	bootsUntil time.Time
+	// kexecs counts the boots that bypassed the firmware.
+	kexecs int
+	// renamed is set if the kubelet registers another Node.
+	renamed bool
+	// vanished is set once the platform no longer lists the machine.
+	vanished bool
+	// watchdogBoot is the last boot that the watchdog caused.
+	watchdogBoot int
 
 	reconnectsAt, readyAt time.Time
 	workload              *corev1.Pod
 }
+
+// boot returns the number of the current boot, or of the last one if the machine is off.
+func (s *server) boot() int { return s.State().Boots + s.kexecs }
 
 // running reports whether the operating system is working.
 func (s *server) running() bool {
@@ -98,17 +126,26 @@ func withProduct(t *testing.T, d site, scenario func(*product)) {
 	t.Helper()
 	d.platform, d.mode, d.size = cmp.Or(d.platform, onRedfish), cmp.Or(d.mode, confirmMode), cmp.Or(d.size, 3)
 	inWorld(t, func(w *world) {
-		p := &product{world: w, site: d, random: rand.New(rand.NewPCG(d.seed, 0)), net: memnet.New(), servers: map[string]*server{}}
+		p := &product{world: w, site: d, random: rand.New(rand.NewPCG(d.seed, 0)), net: memnet.New(), servers: map[string]*server{}, unmanaged: map[string]bool{}}
 		w.product, w.discardCalls, w.receiver, w.dns = p, true, newReceiver(), &dnsServer{}
 		w.workers, w.maxReadings, w.everySecond = 8, 64, p.step
 		defer p.shutDown()
 		p.addServers()
 		p.startAlertmanager()
 		w.config = p.configure(p.startPlatform())
+		if p.mode == guideMode {
+			w.config = p.followGuide(w.config)
+		}
+		if p.deadMansSwitch {
+			const host = "127.0.2.9"
+			p.heartbeats, w.config = p.countRequests(host), "heartbeat: {url: 'http://"+dnsName(host)+"/ping'}\n"+w.config
+		}
+		p.addImperfections()
 		p.installReplicas()
 		w.await(20*time.Minute, "every machine checked", func() bool {
 			return !slices.ContainsFunc(w.nodes, func(node string) bool { return w.fenceable(node) == "" })
 		})
+		p.settleImperfections()
 		w.run(p.between(30*time.Second, 45*time.Second))
 		scenario(p)
 	})
@@ -177,6 +214,7 @@ func (p *product) step() {
 	}
 	// The controller manager restarts after an outage, and gives every node a new grace period.
 	p.nodeControllerDown = time.Since(p.apiDownAt) < gracePeriod
+	p.stepWatchdogs()
 	for _, node := range p.nodes {
 		p.stepKubelet(node)
 		p.stepWorkload(node)
@@ -195,7 +233,7 @@ func (p *product) stepKubelet(node string) {
 	if s.isolated || p.apiState() != apiUp {
 		s.reconnectsAt = time.Now().Add(p.between(time.Second, maxReconnect))
 	}
-	k.boots, k.running = s.State().Boots, s.running() && !s.kubeletStopped && time.Now().After(s.reconnectsAt)
+	k.boots, k.running = s.boot(), s.running() && !s.kubeletStopped && !s.renamed && time.Now().After(s.reconnectsAt)
 	p.machine(node).set(func(m *machine) {
 		m.power, m.port = fencing.On, nil
 		if s.Power() == lab.Off {
@@ -222,20 +260,26 @@ func (p *product) stepWorkload(node string) {
 	case pod == nil:
 		p.deleteAttachments(node)
 		p.addWorkload(node)
-		p.changePod(s.workload.Name, func(pod *corev1.Pod) { pod.Spec, pod.Status = s.workload.Spec, s.workload.Status })
+		p.changePod(s.workload.Name, func(pod *corev1.Pod) {
+			pod.Annotations, pod.Spec, pod.Status = s.workload.Annotations, s.workload.Spec, s.workload.Status
+		})
 	case pod.DeletionTimestamp != nil:
 		p.stopWorkload(node)
 	}
 }
 
-// stopWorkload ends a node's pod as a working kubelet does.
+// stopWorkload ends a node's pod as a working kubelet does, and detaches its volume.
 func (p *product) stopWorkload(node string) {
+	p.stopPod(node)
+	p.deleteAttachments(node)
+}
+
+func (p *product) stopPod(node string) {
 	p.changePod("db-"+node, func(pod *corev1.Pod) {
 		stopped := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
 		pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{stopped}}
 	})
 	p.deletePods(node)
-	p.deleteAttachments(node)
 }
 
 // workloadOf returns the pod with a volume that is bound to the node, or nil.
@@ -255,7 +299,8 @@ func (p *product) schedulable(node string) bool {
 func (p *product) repair(node string) {
 	s := p.servers[node]
 	s.isolated, s.kubeletStopped, p.kubelets[node].notReady = false, false, false
-	if s.State().Hung {
+	// A node that has been cut off from its storage needs a restart.
+	if s.State().Hung || s.running() && p.storageFenced(node) {
 		p.must(s.Reset(byTest))
 	}
 	p.must(s.PowerOn(byTest))

@@ -116,6 +116,7 @@ var operations = []operation{
 		q.after(0, func() { set("not yet set in the BMCs") })
 		q.after(q.seconds(5, 90), func() { set(password) })
 		q.rotatedAt = time.Now().Add(q.length + 2*time.Minute) // The pause after rejected logins.
+		q.rotations = append(q.rotations, period{from: time.Now(), to: q.rotatedAt})
 	}},
 	{"API server restart", false, apiRestarts, (*sequence).restartAPIServer},
 	{"nodefence upgrade", false, deployment, func(q *sequence) {
@@ -173,7 +174,13 @@ func (q *sequence) drain(mark func(), detaches bool) {
 	}
 	q.after(0, mark)
 	q.after(time.Second, func() { q.changePod(q.slot.pod, func(p *corev1.Pod) { p.DeletionTimestamp = new(metav1.Now()) }) })
-	q.after(q.seconds(1, 30), func() { q.remove(podsResource, "default", q.slot.pod) })
+	q.after(q.seconds(1, 30), func() {
+		q.changePod(q.slot.pod, func(p *corev1.Pod) {
+			p.Status.Phase = corev1.PodSucceeded
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}}
+		})
+		q.remove(podsResource, "default", q.slot.pod)
+	})
 	detach := func() {
 		if !q.back {
 			q.deleteAttachments(q.name)
@@ -199,14 +206,11 @@ func (q *sequence) shutDown(graceful bool) {
 	q.after(q.seconds(1, 5), func() { q.hang(q.name) })
 }
 
-// reboot restarts the machine. A restart that no reading shows must end before an attached volume is in danger, because
-// it is indistinguishable from a hang.
+// reboot restarts the machine. A restart that is not visible looks like a hang.
 func (q *sequence) reboot(visible bool) {
 	takes := q.seconds(30, 450)
 	if visible {
 		q.after(q.seconds(1, 20), func() { q.machine(q.name).set(func(m *machine) { m.resetAt = time.Now() }) })
-	} else if q.outage {
-		takes = q.seconds(30, 170)
 	}
 	q.rejoin(takes)
 }

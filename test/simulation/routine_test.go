@@ -59,13 +59,17 @@ type routine struct {
 	rotatedAt time.Time
 	// mayWarn holds the periods in which a node's workloads really were down.
 	mayWarn []period
-	log     []string
+	// rotations holds the periods in which the BMCs rejected the password.
+	rotations []period
+	log       []string
 }
 
 type period struct {
 	node     string
 	from, to time.Time
 }
+
+func (p period) contains(t time.Time) bool { return t.After(p.from) && t.Before(p.to) }
 
 // slot is a place in the cluster for one node and its StatefulSet pod. A replaced node's successor takes it over.
 type slot struct {
@@ -208,16 +212,18 @@ func (r *routine) checkResults() {
 	}
 }
 
-// falsePage reports whether nothing justifies the notice. A warning is justified while a BMC cannot be read, or while
+// falsePage reports whether nothing justifies the notice. A warning is justified while a BMC rejects the password, or while
 // a workload waits for its node.
 func (r *routine) falsePage(n *message.Notice) bool {
 	switch {
 	case n.Entry.Severity == fencing.Critical, n.Kind == message.Storm && !n.Over, n.Case.State == fencing.Distrusted:
 		return true
-	case n.Entry.Severity == fencing.Info, n.Kind == message.Machine, n.Namespace != "":
+	case n.Entry.Severity == fencing.Info, n.Namespace != "", n.Kind == message.Machine && n.Over:
 		return false
+	case n.Kind == message.Machine:
+		return n.Entry.Reason != fencing.ReasonRefused || !slices.ContainsFunc(r.rotations, func(p period) bool { return p.contains(n.Entry.At) })
 	}
-	return !slices.ContainsFunc(r.mayWarn, func(p period) bool { return p.node == n.Node && n.Entry.At.After(p.from) && n.Entry.At.Before(p.to) })
+	return !slices.ContainsFunc(r.mayWarn, func(p period) bool { return p.node == n.Node && p.contains(n.Entry.At) })
 }
 
 // openAlerts returns the problems whose end has not been notified, and the alerts that Alertmanager still has.

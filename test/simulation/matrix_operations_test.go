@@ -1,0 +1,334 @@
+package simulation
+
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+)
+
+// A routine operation is a row whose inject starts the work on node-1, and whose repair completes it. The repair must leave
+// node-2 alone, which may have lost power meanwhile.
+
+var (
+	// warnsOfDetach is the one warning of S16 about a drained node whose restart no provider has seen.
+	warnsOfDetach = expectation{waits, 6 * time.Minute, "DetachAhead"}
+	// afterAPIRestart allows for an outage of the API server, and for the wait until nodefence trusts its view again.
+	afterAPIRestart = expectation{failsOver, pageDeadline, ""}
+)
+
+const detached, attached = true, false
+
+var operationRows = []faultRow{{
+	// kubereboot/kured, cmd/kured/main.go, rebootAsRequired: cordon, drain, and reboot without waiting for the volumes.
+	name: "kured", title: "kured drains and reboots a node for up to 9 minutes, and Redfish reports the reset", platforms: []platform{onRedfish},
+	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "kured-unreported", title: "The same, but nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
+	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
+	confirm: warnsOfDetach, otherLoss: plainFailover,
+}, {
+	name: "drained-reboot", title: "A drained node shuts down after its volumes have detached",
+	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0.1, 12), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "undrained-reboot", title: "An uncordoned node reboots without a graceful node shutdown",
+	inject: func(p *product) { p.disarmWatchdog("node-1"); p.run(2 * time.Second); p.resetMachine() }, lasts: minutes(0.5, 1), repair: func(*product) {},
+	confirm: waitsForBoot, guide: interruptsBoot, otherLoss: plainFailover,
+	avoid: "Cordon the node first, for example with kured.",
+}, {
+	// kubeadm upgrade apply restarts etcd and the API server. The kubelet is upgraded after a drain.
+	name: "kubeadm", title: "kubeadm upgrades the control plane, and then a drained node's kubelet",
+	inject: func(p *product) {
+		p.interruptAPI(apiWithoutEtcd, p.between(5*time.Second, 20*time.Second))
+		p.run(p.between(40*time.Second, time.Minute))
+		p.interruptAPI(apiUnreachable, p.between(10*time.Second, 40*time.Second))
+		p.run(p.between(40*time.Second, time.Minute))
+		p.drainVictim(detached)
+		p.stopKubelet()
+	}, lasts: minutes(0.1, 2), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	// The system-upgrade-controller cordons a node and restarts k3s. The pods keep running.
+	name: "k3s", title: "k3s restarts on a cordoned node for up to 45 s",
+	inject: func(p *product) { p.cordon("node-1", true); p.stopKubelet() }, lasts: minutes(0.1, 0.75), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	// siderolabs/talos, Sequencer.Upgrade: cordon and drain, stop all pods and the kubelet, install, and kexec.
+	name: "talos", title: "Talos drains a node and upgrades it with a kexec, within 3 minutes",
+	inject: func(p *product) {
+		p.drainVictim(attached)
+		p.disarmWatchdog("node-1")
+		p.run(2 * time.Second)
+		p.victim().kexecs++
+		p.victim().bootsUntil = time.Now().Add(time.Hour)
+	}, lasts: minutes(0.5, 3), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "runtime-upgrade", title: "The container runtime restarts, and the node is `NotReady` for up to 80 s",
+	inject: func(p *product) { p.kubelets["node-1"].notReady = true }, lasts: seconds(10, 80), repair: func(p *product) { p.repair("node-1") },
+	confirm: expectation{waits, waitAlert, ""}, otherLoss: plainFailover,
+}, {
+	name: "long-runtime-upgrade", title: "An uncordoned node's container runtime stops for 2 to 4 minutes",
+	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(2, 4), repair: func(p *product) { p.kubelets["node-1"].notReady = false },
+	confirm: expectation{waits, 7 * time.Minute, ""}, guide: expectation{mayInterrupt, 7 * time.Minute, ""}, otherLoss: plainFailover,
+	avoid: "Cordon the node first.",
+}, {
+	// kubeadm certs renew needs a restart of the API server. Kubelets are then restarted with their new certificates.
+	name: "cluster-certificates", title: "The API server and the kubelets restart with new certificates",
+	inject: func(p *product) {
+		for i, node := range p.nodes {
+			at := time.Minute + time.Duration(i)*10*time.Second
+			p.scheduleIn(at, func() { p.servers[node].kubeletStopped = true })
+			p.scheduleIn(at+p.between(2*time.Second, 10*time.Second), func() { p.servers[node].kubeletStopped = false })
+		}
+		p.scheduleAPIOutages(apiUnreachable, 1, p.between(10*time.Second, 40*time.Second))
+	}, lasts: minutes(2.2, 2.5), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: afterAPIRestart,
+}, {
+	name: "bmc-certificate", title: "You pause a node, replace its BMC's certificate and pin the new one", platforms: []platform{onRedfish},
+	inject: (*product).replaceBMCCertificate, lasts: minutes(1, 5), repair: (*product).endPause,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "password", title: "The password changes up to 90 s before or after its Secret",
+	inject: func(p *product) { p.setPassword("only one side has this") }, lasts: minutes(0.1, 1.5), repair: func(p *product) { p.setPassword(p.account().Password) },
+	confirm: expectation{waits, holdAlert, "machine:CredentialsRefused"}, otherLoss: expectation{failsOver, 6 * time.Minute, "CredentialsRefused"},
+}, {
+	name: "etcd-defragmentation", title: "Defragmentation blocks etcd three times for 15 s",
+	inject: func(p *product) { p.scheduleAPIOutages(apiWithoutEtcd, 3, 15*time.Second) }, lasts: minutes(1.6, 2), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: afterAPIRestart,
+}, {
+	name: "etcd-alarm", title: "etcd rejects writes for 35 s",
+	inject: func(p *product) { p.scheduleAPIOutages(apiReadOnly, 1, 35*time.Second) }, lasts: minutes(1, 2), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: afterAPIRestart,
+}, {
+	name: "bmc-update", title: "A BMC's firmware update takes up to 10 minutes", platforms: bareMetal, restartsBMCs: true,
+	inject: func(p *product) { p.setEndpointDown(1, true) }, lasts: minutes(4, 10), repair: func(p *product) { p.restartEndpoint(1) },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "bios-update", title: "A BIOS update restarts a paused and drained node and its BMC for up to 25 minutes", platforms: bareMetal, restartsBMCs: true,
+	inject: (*product).updateBIOS, lasts: minutes(10, 25), repair: func(p *product) { p.restartEndpoint(1); p.bootAndUncordon(); p.endPause() },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "migration", title: "Guests migrate, and their former host shuts down", platforms: hypervisorPlatforms,
+	inject: (*product).evacuateHost, lasts: minutes(1, 6), repair: (*product).returnHost,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "vcenter-update", title: "A vCenter update takes up to 10 minutes", platforms: []platform{onVSphere},
+	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(4, 10), repair: func(p *product) { p.restartEndpoint(1) },
+	confirm: pagesNobody, otherLoss: expectation{failsOver, 13 * time.Minute, "Unreachable"},
+}, {
+	name: "snapshot-backup", title: "A backup's snapshot freezes a guest for up to 30 s", platforms: hypervisorPlatforms,
+	inject: (*product).hangKernel, lasts: minutes(0.1, 0.5), repair: (*product).thawGuest,
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "long-snapshot-backup", title: "A snapshot freezes a guest for 40 to 60 s", platforms: hypervisorPlatforms,
+	inject: (*product).hangKernel, lasts: seconds(40, 60), repair: (*product).thawGuest,
+	confirm: expectation{waits, holdAlert, "PoweredOn"}, fence: pagesNobody, guide: interruptsBoot, otherLoss: plainFailover,
+	avoid: "[Pause](operator-requests.md) the node during the backup.",
+}, {
+	name: "stop-backup", title: "A backup stops an undrained guest", platforms: hypervisorPlatforms,
+	inject: func(p *product) { p.stopKubelet(); p.must(p.victim().GracefulShutdown(byTest)) }, lasts: minutes(0, 1), repair: func(p *product) { p.repair("node-1") },
+	confirm: expectation{failsOver, usualFailover + 20*time.Second, ""}, otherLoss: plainFailover,
+}, {
+	name: "add-node", title: "A node joins, and is `NotReady` for up to 5 minutes", size: 6,
+	inject: (*product).joinAsNewNode, lasts: minutes(0.2, 5), repair: func(p *product) { p.repair("node-1") },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "rename-node", title: "A drained node returns under another name", platforms: bareMetal, size: 6,
+	inject: func(p *product) { p.drainVictim(detached); p.rebootWithNewName(); p.acceptNewName() }, lasts: minutes(1, 3), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "remove-node", title: "A drained node is powered off, and its Node is deleted", size: 6,
+	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0, 5), repair: func(p *product) { p.deleteNodeObject("node-1") },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	// kubernetes/autoscaler, Actuator.StartDeletion: taint, drain, and delete the instance. The Node is deleted once it is NotReady.
+	name: "scale-down", title: "An autoscaler drains and deletes an instance", platforms: withVirtualMachines, size: 6,
+	inject: func(p *product) {
+		p.taintNode("node-1", "ToBeDeletedByClusterAutoscaler")
+		p.drainVictim(attached)
+		p.deleteMachine("node-1")
+	}, lasts: minutes(0.7, 1.2), repair: func(p *product) { p.deleteNodeObject("node-1") },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "nodefence-upgrade", title: "nodefence is upgraded",
+	inject: func(p *product) {
+		for i, r := range p.runningReplicas() {
+			p.scheduleIn(time.Duration(i)*20*time.Second, r.process.cancel)
+		}
+	}, lasts: minutes(0.5, 0.7), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: expectation{failsOver, usualFailover + takeoverTime, ""},
+}}
+
+// drainVictim drains node-1. Unless the volume detaches, it stays attached until the kubelet is back in a new boot, or Kubernetes
+// force-detaches it.
+func (p *product) drainVictim(detaches bool) {
+	const node = "node-1"
+	p.cordon(node, true)
+	p.terminate(node)
+	p.run(p.between(time.Second, 10*time.Second))
+	p.stopPod(node)
+	boot, forcedAt := p.victim().boot(), time.Now().Add(6*time.Minute)
+	p.repeat(time.Second, func() bool {
+		k := p.kubelets[node]
+		if detaches = detaches || k.running && k.boots != boot || time.Now().After(forcedAt); detaches {
+			p.deleteAttachments(node)
+		}
+		return !detaches
+	})
+	p.run(p.between(2*time.Second, 10*time.Second))
+}
+
+// rebootLikeKured starts a boot that lasts until the repair.
+func (p *product) rebootLikeKured() {
+	p.drainVictim(attached)
+	p.resetMachine()
+	p.victim().bootsUntil = time.Now().Add(time.Hour)
+}
+
+// bootAndUncordon lets node-1 finish its boot. Its kubelet renews its Lease before it posts its status.
+func (p *product) bootAndUncordon() {
+	k := p.kubelets["node-1"]
+	p.repair("node-1")
+	p.victim().bootsUntil, k.postsFrom = time.Time{}, time.Now().Add(5*time.Second)
+	p.await(5*time.Minute, "Ready", func() bool { return k.running && ready(p.node("node-1")) == corev1.ConditionTrue })
+	p.cordon("node-1", false)
+}
+
+// thawGuest lets node-1 continue, unless it has been powered off.
+func (p *product) thawGuest() {
+	if p.victim().State().Hung {
+		p.must(p.victim().Unhang(byTest))
+	}
+}
+
+// scheduleAPIOutages fails the control plane several times, 20 s apart, starting now.
+func (p *product) scheduleAPIOutages(how apiState, times int, each time.Duration) {
+	for i := range times {
+		at := time.Duration(i) * (each + 20*time.Second)
+		p.scheduleIn(at, func() { p.apiFault = how })
+		p.scheduleIn(at+each, func() { p.apiFault = apiUp })
+	}
+}
+
+// setPassword changes the Secret. The platform accepts only the account's own password.
+func (p *product) setPassword(to string) {
+	p.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte(to[:min(len(to), len(p.account().Password))]) })
+	for _, node := range p.nodes {
+		p.unmanaged[node] = to != p.account().Password
+	}
+}
+
+// pauseVictim pauses node-1 for the given time, by the leader's clock.
+func (p *product) pauseVictim(lasts time.Duration) {
+	until := time.Now().Add(lasts)
+	if p.has(skewedReplica) && p.leaderNode() == p.replicaPods[0].node {
+		until = until.Add(p.replicaSkew())
+	}
+	p.pauseRequest = p.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-1", Until: &metav1.Time{Time: until}})
+	p.deadlineWaived = true
+	p.scheduleIn(lasts, func() { p.deadlineWaived = false })
+}
+
+func (p *product) endPause() {
+	p.remove(v1alpha1.FencingRequests, "", p.pauseRequest)
+	p.deadlineWaived = false
+}
+
+func (p *product) replaceBMCCertificate() {
+	p.pauseVictim(2 * time.Hour)
+	p.run(10 * time.Second)
+	b := p.redfish["node-1"]
+	old := b.Fingerprint()
+	p.must(b.SetCertificate(redfishbmc.CertSelfSigned))
+	p.net.CloseConnections(managementHost(1))
+	p.run(p.between(time.Minute, 16*time.Minute))
+	p.reconfigure(old, b.Fingerprint())
+}
+
+// updateBIOS power-cycles the machine every few minutes until the repair. Its BMC is updated last.
+func (p *product) updateBIOS() {
+	p.pauseVictim(2 * time.Hour)
+	p.drainVictim(detached)
+	s := p.victim()
+	p.resetMachine()
+	s.bootsUntil = time.Now().Add(time.Hour)
+	p.scheduleIn(9*time.Minute, func() { p.setEndpointDown(1, true) })
+	p.repeat(p.between(2*time.Minute, 5*time.Minute), func() bool {
+		updating := !s.bootsUntil.IsZero()
+		if updating {
+			p.must(s.PowerCycle(byTest, p.between(5*time.Second, time.Minute)))
+		}
+		return updating
+	})
+}
+
+// deleteNodeObject deletes a Node. The garbage collectors then delete what belongs to it.
+func (p *product) deleteNodeObject(node string) {
+	p.remove(nodesResource, "", node)
+	_ = p.api.remove(v1alpha1.FencingMachines, "", node) // It may not exist yet.
+	p.run(50 * time.Second)
+	for _, pod := range p.pods(node) {
+		p.remove(podsResource, pod.Namespace, pod.Name)
+	}
+	p.deleteAttachments(node)
+}
+
+// joinAsNewNode removes node-1, and lets its machine register a new Node, whose network plugin is not running yet.
+func (p *product) joinAsNewNode() {
+	const node = "node-1"
+	old := p.node(node).DeepCopy()
+	p.drainVictim(detached)
+	p.losePower()
+	p.deleteNodeObject(node)
+	p.repair(node)
+	p.kubelets[node].notReady = true
+	p.await(5*time.Minute, "booted", p.victim().running)
+	p.createNodeForBoot(node, old, corev1.ConditionFalse)
+}
+
+// createNodeForBoot creates a Node for the current boot of the machine of node-1.
+func (p *product) createNodeForBoot(name string, old *corev1.Node, status corev1.ConditionStatus) {
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: old.Labels}, Spec: corev1.NodeSpec{ProviderID: old.Spec.ProviderID}, Status: old.Status}
+	n.Status.NodeInfo.BootID = bootID("node-1", p.victim().boot())
+	setReady(n, status)
+	p.create(nodesResource, n)
+	p.createNodeLease(name, time.Now())
+	if p.ceph != nil {
+		p.remove(addonsNodesResource, "", "node-1")
+		p.ceph.publish(name, cephAddress("node-1"))
+	}
+}
+
+// newHostName is the name under which the machine of node-1 returns if DHCP supplies none.
+const newHostName = "dhcp-17"
+
+// rebootWithNewName returns once the machine of node-1 has registered another Node.
+func (p *product) rebootWithNewName() {
+	s := p.victim()
+	p.disarmWatchdog("node-1")
+	p.run(2 * time.Second)
+	s.renamed = true
+	p.resetMachine()
+	p.await(5*time.Minute, "booted", s.running)
+	p.createNodeForBoot(newHostName, p.node("node-1").DeepCopy(), corev1.ConditionTrue)
+	p.unmanaged[newHostName] = true
+	p.repeat(leasePeriod, func() bool {
+		if s.running() && p.apiState() == apiUp {
+			p.renewLease(newHostName, time.Now())
+		}
+		return true
+	})
+}
+
+// acceptNewName moves the machine's entry in the configuration, and deletes the old Node.
+func (p *product) acceptNewName() {
+	p.reconfigure("node-1:", newHostName+":")
+	p.unmanaged[newHostName] = false
+	p.deleteNodeObject("node-1")
+}
