@@ -126,7 +126,7 @@ func (p *product) startProxmox() (entries []inventoryEntry) {
 	}
 	p.mirrorPower(func(node string) string { return p.proxmox.Get(vmID(node)).Status }, func(node, state string, uptime time.Duration) {
 		vm := p.proxmox.Get(vmID(node))
-		vm.Status, vm.Uptime = state, int(uptime.Seconds())
+		vm.Status, vm.QMP, vm.Uptime = state, "", int(uptime.Seconds())
 		p.proxmox.Put(vm)
 	})
 	certificate, _ := pem.Decode(p.proxmox.CAPEM())
