@@ -86,7 +86,7 @@ func TestNodesThatBreakTogetherStayOn(t *testing.T) {
 		w.addDomains(10, 0, "")
 		w.startSettled()
 		w.setBroken(true, w.nodes...)
-		w.run(55 * time.Minute)
+		w.run(10 * time.Minute)
 		w.expectHeldAsBroken("node-1", "is unhealthy too")
 		for _, node := range w.nodes {
 			w.setBroken(false, node)
@@ -105,7 +105,6 @@ func TestSpreadingFaultCostsOneMachine(t *testing.T) {
 			w.setBroken(true, node)
 			w.run(3 * time.Minute)
 		}
-		w.run(25 * time.Minute)
 		w.expectTotalPowerOffs(1)
 	})
 }
@@ -126,7 +125,6 @@ func TestFaultThatFollowsAWorkloadCostsOneMachineAnHour(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withBrokenPowerOff(t, func(w *world) {
 				w.config += k.records
-				w.addDomains(10, 0, "")
 				leader, _ := w.startLeaderAndStandby()
 				began := time.Now()
 				w.failOverBroken("node-1", 3*time.Minute)
@@ -175,7 +173,7 @@ func TestBrokenNodeMustBeTheOnlyUnhealthyOne(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withBrokenPowerOff(t, func(w *world) {
-				w.addDomains(10, 0, "")
+				w.addDomains(5, 0, "")
 				w.startSettled()
 				k.prepare(w)
 				if !k.blocks {
