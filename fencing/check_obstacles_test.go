@@ -136,6 +136,12 @@ var situations = map[string]situation{
 			m.Cluster.InAction, m.Cluster.Domain.InAction = 1, 1
 		},
 	}},
+	"broken node": {fencing.ActionPowerOff, func(m *moment) {
+		*m = *brokenSinceStart(m.second)
+		m.policy.PowerOffAfter, m.Health.OtherPowerOffAt = 0, time.Time{}
+	}, obstacles{
+		"only a removed pod": func(m *moment) { m.Workloads.Attachments, m.Health.Removed = nil, []string{"pod db-0"} },
+	}},
 	"detector's request": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)
 		m.policy.PowerOffAfter, m.Orders = time.Hour, []fencing.Order{{At: at(15)}}
