@@ -140,7 +140,8 @@ var situations = map[string]situation{
 		*m = *brokenSinceStart(m.second)
 		m.policy.PowerOffAfter, m.Health.OtherPowerOffAt = 0, time.Time{}
 	}, obstacles{
-		"only a removed pod": func(m *moment) { m.Workloads.Attachments, m.Health.Removed = nil, []string{"pod db-0"} },
+		"Ready in an older boot": func(m *moment) { m.Health.ReadyBootID = "boot-0" },
+		"only a removed pod":     func(m *moment) { m.Workloads.Attachments, m.Health.Removed = nil, []string{"pod db-0"} },
 	}},
 	"detector's request": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)

@@ -13,7 +13,22 @@ import (
 
 // withBrokenPowerOff runs a scenario with powerOff.whenBroken, once with the defaults and once with the settings from init.
 func withBrokenPowerOff(t *testing.T, scenario func(*world)) {
-	forEach(t, shippedSettings("Fence"), func(w *world, config string) {
+	withBrokenPowerOffIn(t, shippedSettings("Fence"), scenario)
+}
+
+// withLongBrokenPowerOff is withBrokenPowerOff for a long scenario. With -short, it omits the settings from init, whose power
+// watch is slow to simulate.
+func withLongBrokenPowerOff(t *testing.T, scenario func(*world)) {
+	t.Parallel()
+	settings := shippedSettings("Fence")
+	if testing.Short() {
+		delete(settings, "init")
+	}
+	withBrokenPowerOffIn(t, settings, scenario)
+}
+
+func withBrokenPowerOffIn(t *testing.T, settings map[string]string, scenario func(*world)) {
+	forEach(t, settings, func(w *world, config string) {
 		w.config, w.receiver = config+"  powerOff: {whenBroken: true, recover: PowerOn}\n"+channels, newReceiver()
 		scenario(w)
 	})
@@ -82,8 +97,8 @@ func TestBrokenNodeAlertNamesTheSetting(t *testing.T) {
 
 // A repair that reaches one node after another must not cost the last node its machine.
 func TestNodesThatBreakTogetherStayOn(t *testing.T) {
-	withBrokenPowerOff(t, func(w *world) {
-		w.addDomains(10, 0, "")
+	withLongBrokenPowerOff(t, func(w *world) {
+		w.addNodes(sampleSize(5, 10, 10))
 		w.startSettled()
 		w.setBroken(true, w.nodes...)
 		w.run(10 * time.Minute)
@@ -98,8 +113,8 @@ func TestNodesThatBreakTogetherStayOn(t *testing.T) {
 }
 
 func TestSpreadingFaultCostsOneMachine(t *testing.T) {
-	withBrokenPowerOff(t, func(w *world) {
-		w.addDomains(10, 0, "")
+	withLongBrokenPowerOff(t, func(w *world) {
+		w.addNodes(sampleSize(5, 10, 10))
 		w.startSettled()
 		for _, node := range w.nodes {
 			w.setBroken(true, node)
@@ -123,7 +138,7 @@ func TestFaultThatFollowsAWorkloadCostsOneMachineAnHour(t *testing.T) {
 		"only summaries exist": {"records: {keep: 0}\n", takeOver},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBrokenPowerOff(t, func(w *world) {
+			withLongBrokenPowerOff(t, func(w *world) {
 				w.config += k.records
 				leader, _ := w.startLeaderAndStandby()
 				began := time.Now()
@@ -143,7 +158,7 @@ func TestFaultThatFollowsAWorkloadCostsOneMachineAnHour(t *testing.T) {
 
 // The machine starts again, but its node never becomes Ready.
 func TestNodeThatBreaksInEveryBootIsPoweredOffOnce(t *testing.T) {
-	withBrokenPowerOff(t, func(w *world) {
+	withLongBrokenPowerOff(t, func(w *world) {
 		w.startSettled()
 		w.setBroken(true, "node-1")
 		w.await(30*time.Minute, "back without the taint", func() bool { return w.kubelets["node-1"].boots > 1 && !w.tainted("node-1") })
@@ -172,8 +187,8 @@ func TestBrokenNodeMustBeTheOnlyUnhealthyOne(t *testing.T) {
 		"cordoned but healthy": {func(w *world) { w.cordon("node-2", true) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBrokenPowerOff(t, func(w *world) {
-				w.addDomains(5, 0, "")
+			withLongBrokenPowerOff(t, func(w *world) {
+				w.addNodes(5)
 				w.startSettled()
 				k.prepare(w)
 				if !k.blocks {
