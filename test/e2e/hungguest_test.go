@@ -1,0 +1,137 @@
+//go:build integration
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/lab/pveapi"
+	"github.com/nodefence/nodefence/test/peers"
+)
+
+// timedProxmox is a mock Proxmox VE cluster whose guests' uptimes advance. It records the power commands.
+type timedProxmox struct {
+	*pveapi.Server
+	// tainted reports whether a guest's node has the out-of-service taint.
+	tainted func(*http.Request, string) bool
+
+	mu       sync.Mutex
+	started  map[int]time.Time
+	commands []string
+}
+
+func (p *timedProxmox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id := range p.started {
+		vm := p.Get(id)
+		if vm.Status != "running" {
+			p.started[id] = time.Now()
+		}
+		vm.Uptime = int(time.Since(p.started[id]).Seconds())
+		p.Put(vm)
+		if r.Method == http.MethodPost && strings.Contains(r.URL.Path, fmt.Sprintf("/qemu/%d/", id)) {
+			p.commands = append(p.commands, fmt.Sprintf("%s %s, tainted: %t", path.Base(r.URL.Path), vm.Name, p.tainted(r, vm.Name)))
+		}
+	}
+	p.Server.ServeHTTP(w, r)
+}
+
+// TestHungGuest follows a hang from nodefence init to the machine's return, on a real control plane with its default timers.
+// Each node is named after its address, which its kubelet then reports. The addresses exist only in the controller's
+// network namespace.
+func TestHungGuest(t *testing.T) {
+	t.Parallel()
+	peers.Require(t, "ip")
+	ctx, c := bareCluster(t, 20*time.Minute, controlplane.Options{})
+	g, page := installationGuide(t, c, "proxmox.md")
+	pve := &timedProxmox{Server: pveapi.Start(pveapi.Token{ID: "nodefence@pve!fence", Secret: "SECRET"}), started: map[int]time.Time{}}
+	t.Cleanup(pve.Close)
+	pve.tainted = func(r *http.Request, node string) bool {
+		n, err := c.Admin.CoreV1().Nodes().Get(r.Context(), node, metav1.GetOptions{})
+		return err == nil && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService })
+	}
+	kubelets := httptest.NewTLSServer(http.NotFoundHandler())
+	t.Cleanup(kubelets.Close)
+	port := int(netip.MustParseAddrPort(kubelets.Listener.Addr().String()).Port())
+
+	reachable := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://"), fmt.Sprint("0.0.0.0:", port)}
+	var guests []pveapi.VM
+	for i := 1; i <= 3; i++ {
+		vm := pveapi.VM{ID: 100 + i, Name: fmt.Sprint("198.51.100.", i), Node: fmt.Sprint("pve-", i), UUID: uuid.NewString(), Status: "running"}
+		pve.Put(vm)
+		pve.started[vm.ID] = time.Now().Add(-time.Hour)
+		guests = append(guests, vm)
+		host := httptest.NewTLSServer(pve)
+		t.Cleanup(host.Close)
+		reachable = append(reachable, host.Listener.Addr().String())
+		page = strings.ReplaceAll(page, fmt.Sprint("10.0.0.1", i), host.Listener.Addr().String())
+	}
+	g.network = isolatedNetwork(t, reachable...)
+	g.run(ctx, t, "ip route add unreachable 198.51.100.0/24")
+	boot := func(vm pveapi.VM) *controlplane.NodeAgent {
+		g.run(ctx, t, "ip address add "+vm.Name+"/32 dev lo")
+		node, err := c.StartNode(ctx, controlplane.NodeOptions{Name: vm.Name, SystemUUID: vm.UUID, BootID: uuid.NewString(), Port: port})
+		must(t, err)
+		return node
+	}
+	boot(guests[0])
+	boot(guests[1])
+	hung := guests[2]
+	node := boot(hung)
+	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
+		_, block, _ := strings.Cut(page, "```"+language+"\n")
+		block, _, _ = strings.Cut(block, "```")
+		must(t, os.WriteFile(filepath.Join(g.dir, file), []byte(block), 0o600))
+	}
+	g.until(ctx, t, "kubectl get nodes", guests[0].Name, guests[1].Name, hung.Name)
+	g.run(ctx, t, "kubectl label node "+guests[0].Name+" node-role.kubernetes.io/control-plane=")
+	must(t, c.CreateStatefulSet(ctx, "default", "db", hung.Name))
+	_, err := c.WaitRunning(ctx, "default", "db-0", "")
+	must(t, err)
+
+	g.runInTerminal(ctx, t, g.block(t, "2. Generate the values", 0), "yes\n")
+	g.run(ctx, t, "grep '^ *powerOff: {whenSilent: true, recover: PowerOn}' values.yaml")
+	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Fence/' values.yaml")
+	g.step(ctx, t, "3. Deploy the controller", 0)
+	defer g.background(ctx, t, "bin/nodefence controller --listen="+g.podFlags(ctx, t))()
+	g.until(ctx, t, "kubectl get fencingmachine "+hung.Name+" -o jsonpath='{.status.mode} {.status.kubelet.address}'", fmt.Sprintf("Fence %s:%d", hung.Name, port))
+	// A replica must have seen a heartbeat, or it cannot tell a hang from the end of an outage.
+	lease := "kubectl -n kube-node-lease get lease " + hung.Name + " -o jsonpath='{.spec.renewTime}'"
+	g.run(ctx, t, fmt.Sprintf(`seen=$(%[1]s); while [ "$(%[1]s)" = "$seen" ]; do sleep 1; done`, lease))
+
+	must(t, node.Freeze())
+	g.run(ctx, t, "ip address delete "+hung.Name+"/32 dev lo")
+	began := time.Now()
+	g.until(ctx, t, "kubectl get node "+hung.Name+" -o jsonpath='{.spec.taints}'", corev1.TaintNodeOutOfService)
+	t.Logf("The node was tainted %s after the hang.", time.Since(began).Round(time.Second))
+	node.Kill()
+	_, err = c.WaitRunning(ctx, "default", "db-0", hung.Name)
+	must(t, err)
+	g.until(ctx, t, "kubectl get fencingcases -o jsonpath='{..timeline[*].reason}'", "PowerOnAccepted")
+	boot(hung)
+	g.until(ctx, t, "kubectl get node "+hung.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
+	g.until(ctx, t, `kubectl get fencingcases -o jsonpath='{range ..timeline[*]}{.at} {.reason}: {.message}{"\n"}{end}'`, "(powerOff.whenSilent)", "NodeRecovered")
+
+	pve.mu.Lock()
+	defer pve.mu.Unlock()
+	if want := []string{"stop " + hung.Name + ", tainted: false", "start " + hung.Name + ", tainted: true"}; !slices.Equal(pve.commands, want) {
+		t.Errorf("got the commands %q, want %q", pve.commands, want)
+	}
+}
