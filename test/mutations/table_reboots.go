@@ -1,0 +1,30 @@
+package main
+
+const (
+	restartFile   = "fencing/evidence_restart.go"
+	drainedFile   = "fencing/decide_drain.go"
+)
+
+// ofReboots covers restarts, drains and machines that return.
+var ofReboots = []mutation{
+	{"S4", "the whole proof window follows the last heartbeat", []edit{
+		{streakFile, "// In a longer gap, a machine could start and go off again.", "w.Streak.LeaseRenewedAt = o.Lease.RenewedAt"},
+		{proofFile, "lacks.require(span < hold || silent >= hold,", "lacks.require(true,"},
+	}},
+	{"S5", "the wait for a boot starts again after a restart", []edit{
+		{bootWaitFile, "restarted := d.restartSeen(e)", "restarted := d.restartSeen(e) && d.c.Boot.From.IsZero()"},
+		{checkBootFile, ", k.o.Now.Sub(k.lastStart()))", ")"},
+	}},
+	{"S5", "a changed reset time is a restart by any clock", []edit{
+		{restartFile, "restarted = hasBaseline && resetsDiffer(reset, k.Reset)", "restarted = reset.After(l.SeenAt)"},
+		{checkBootFile, " || k.resetChanged()", ""},
+	}},
+	{"S5", "a completed drain doubles the wait for a boot", []edit{{bootWaitFile, " || c.Boot.Drained", ""}, {checkBootFile, " || k.c.Boot.Drained", ""}}},
+	{"S5", "a machine that runs another Node is not powered off", []edit{
+		{"fencing/decide_renamed.go", `return d.renamed() != "" && !d.c.forced(d.o)`, "return false"},
+		{checkFile, "k.requireNoSuccessor()", ""},
+	}},
+	{"S10", "the taint stays if the heartbeats stop again", []edit{{recoveryFile, "!d.leaseFresh() || slices", "slices"}, {checkFile, "k.require(!late ||", "k.require(true || !late ||"}}},
+	{"S16", "an unsteady path silences no alert", []edit{{restartFile, "!k.Unsteady && (!restarted", "(!restarted"}}},
+	{"S16", "a forced deletion is no drain", []edit{{drainedFile, "!d.forceDeleted() && ", ""}}},
+}
