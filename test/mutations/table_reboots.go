@@ -1,8 +1,8 @@
 package main
 
 const (
-	restartFile   = "fencing/evidence_restart.go"
-	drainedFile   = "fencing/decide_drain.go"
+	restartFile = "fencing/evidence_restart.go"
+	drainedFile = "fencing/decide_drain.go"
 )
 
 // ofReboots covers restarts, drains and machines that return.
