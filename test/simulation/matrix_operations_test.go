@@ -224,10 +224,10 @@ func (p *product) setPassword(to string) {
 	}
 }
 
-// pauseVictim pauses node-1 for the given time, by the leader's clock.
+// pauseVictim pauses node-1 for the given time, by the clock of the replica that leads while node-1 is down.
 func (p *product) pauseVictim(lasts time.Duration) {
 	until := time.Now().Add(lasts)
-	if p.has(skewedReplica) && p.leaderNode() == p.replicaPods[0].node {
+	if p.has(skewedReplica) && !p.leaderFails {
 		until = until.Add(p.replicaSkew())
 	}
 	p.pauseRequest = p.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-1", Until: &metav1.Time{Time: until}})

@@ -62,6 +62,8 @@ type pageJudge struct {
 	// beats counts the heartbeats, of which the last came at beatAt. leaderAt is when a leader was last working.
 	beats            int64
 	beatAt, leaderAt time.Time
+	// mutedAt is when no replica could last send a page.
+	mutedAt time.Time
 	// problems are those that need a page now, by name.
 	problems map[string]*openProblem
 }
@@ -133,6 +135,9 @@ func (o *userOracle) noteSubjects() {
 		note(hidden, pageSubject{machineHidden, node})
 		note(hidden && node != o.withDeadBMC, pageSubject{kind: machineHidden})
 	}
+	if !slices.ContainsFunc(o.runningReplicas(), func(r *replicaPod) bool { return !o.servers[r.node].isolated }) {
+		o.mutedAt = time.Now()
+	}
 	leader := o.leaderNode()
 	note(leader == "" || o.servers[leader].isolated || o.apiState() != apiUp, pageSubject{kind: withoutALeader})
 }
@@ -193,9 +198,11 @@ func (o *userOracle) judgeProblem(name string, exists, ownPage, anyPage bool) *o
 		o.problems[name] = &openProblem{}
 	}
 	problem := o.problems[name]
+	if time.Since(o.mutedAt) < time.Minute { // The page may expire before a new leader sends it again.
+		problem.paged, ownPage = false, false
+	}
 	switch {
-	case !slices.ContainsFunc(o.runningReplicas(), func(r *replicaPod) bool { return !o.servers[r.node].isolated }):
-		problem.paged = false // Its page may expire.
+	case o.mutedAt.Equal(time.Now()):
 		return nil
 	case anyPage:
 		if problem.gap > handOver {

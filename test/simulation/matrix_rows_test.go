@@ -182,7 +182,7 @@ var networkRows = []faultRow{{
 }, {
 	name: "flapping-leader", title: "A machine loses power while the leader's link fails for 13 s of every minute", size: 6,
 	inject: (*product).flapLeader, lasts: minutes(5, 7),
-	confirm: reportsOverdue, withWatchdog: byMode{confirm: reportsOverdue.permitting(watchdogResets)},
+	confirm: reportsOverdue, withWatchdog: byMode{confirm: reportsOverdue.permitting("Storm " + watchdogResets)},
 }, {
 	name: "brief-management-outage", title: "The management network fails for up to 1 minute",
 	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(0.1, 1),
@@ -304,8 +304,15 @@ var cloudRows = []faultRow{{
 	confirm: plainFailover,
 }, {
 	name: "instance-vanishes", title: "A machine is deleted, and disappears before the proof", platforms: withVirtualMachines, size: 6,
-	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4), repair: func(p *product) { p.deleteNodeObject("node-1") },
-	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"},
+	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4),
+	repair: func(p *product) {
+		if p.storageFenced("node-1") { // Only a confirmation lifts the fence of a machine that never returns.
+			p.confirmFirstNode()
+			p.await(2*time.Minute, "the fence lifted", func() bool { return len(p.ceph.fences()) == 0 })
+		}
+		p.deleteNodeObject("node-1")
+	},
+	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"}, withStorageFencing: byMode{confirm: provedByStorage.permitting("MachineNotFound")},
 }}
 
 func (p *product) victim() *server { return p.servers["node-1"] }
