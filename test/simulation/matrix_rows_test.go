@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -306,11 +307,15 @@ var cloudRows = []faultRow{{
 	name: "instance-vanishes", title: "A machine is deleted, and disappears before the proof", platforms: withVirtualMachines, size: 6,
 	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4),
 	repair: func(p *product) {
-		if p.storageFenced("node-1") { // Only a confirmation lifts the fence of a machine that never returns.
-			p.confirmFirstNode()
-			p.await(2*time.Minute, "the fence lifted", func() bool { return len(p.ceph.fences()) == 0 })
+		if !p.storageFenced("node-1") {
+			p.deleteNodeObject("node-1")
+			return
 		}
-		p.deleteNodeObject("node-1")
+		// Only these requests lift the fence of a machine that never returns.
+		p.createRequest(v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"})
+		p.run(10 * time.Second)
+		p.confirmFirstNode()
+		p.await(2*time.Minute, "the Node deleted", func() bool { return p.node("node-1") == nil })
 	},
 	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"}, withStorageFencing: byMode{confirm: provedByStorage.permitting("MachineNotFound")},
 }}
