@@ -123,6 +123,7 @@ func (d *decider) advance() {
 	// 1. Repair and update the case's times, because everything below compares with them.
 	d.o.Lease = d.c.inferSent(d.o.Lease)
 	d.dropFutureTimes()
+	d.correctNotReadySince()
 	d.trackReadiness()
 	d.trackHeartbeats()
 	d.noteShutdown()
@@ -292,6 +293,16 @@ func (d *decider) trackReadiness() {
 	default:
 		d.c.NotReadySince = time.Time{}
 		d.c.ReadySince = time.Time{}
+	}
+}
+
+// correctNotReadySince replaces a time that precedes the node's last heartbeat, if this replica saw the node fail. An earlier
+// leader's clock was behind, so every wait would seem to be over.
+func (d *decider) correctNotReadySince() {
+	heartbeat, seen := d.o.Lease.SeenAt, d.o.Node.NotReadySeenAt
+	if since := d.c.NotReadySince; !since.IsZero() && since.Before(heartbeat) && seen.Sub(heartbeat) >= minOutage {
+		d.c.NotReadySince = seen
+		d.endWait()
 	}
 }
 

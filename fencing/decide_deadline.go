@@ -56,15 +56,10 @@ func (d *decider) watchDeadline() {
 
 // strandedSince returns the earliest time at which this replica or an earlier leader saw the node NotReady and silent.
 func (d *decider) strandedSince() time.Time {
-	heartbeat, notReady := d.o.Lease.SeenAt, d.o.Node.NotReadySeenAt
-	if notReady.IsZero() {
+	if d.o.Node.NotReadySeenAt.IsZero() {
 		return d.c.NotReadySince
 	}
-	since := earliest(d.c.NotReadySince, latest(notReady, heartbeat))
-	if notReady.Sub(heartbeat) >= minOutage { // This replica saw the node fail, so an earlier time is by another clock.
-		since = latest(since, heartbeat)
-	}
-	return since
+	return earliest(d.c.NotReadySince, latest(d.o.Node.NotReadySeenAt, d.o.Lease.SeenAt))
 }
 
 // reconnectsUntil returns until when the node may return or fail over without a new page, because a shared outage, a pause or

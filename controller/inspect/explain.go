@@ -78,8 +78,12 @@ func summary(fc *v1alpha1.FencingCase) []string {
 	case fenced:
 		return []string{"The node is fenced. " + taintOrigin(s), "Next: " + next(fc) + "."}
 	case s.Hold != nil:
-		return append([]string{fmt.Sprintf("The node is not fenced. Its case has been held (blocked) since %s with reason %s: %s.", clock(s.Hold.Since), s.Hold.Why(), strings.TrimSuffix(s.Hold.Message, "."))},
-			strings.Split(s.Hold.Remedy, "\n")...)
+		remedy, advice, advises := strings.Cut(s.Hold.Remedy, "\n")
+		text := []string{fmt.Sprintf("The node is not fenced. Its case has been held (blocked) since %s with reason %s: %s.", clock(s.Hold.Since), s.Hold.Why(), strings.TrimSuffix(s.Hold.Message, ".")), remedy}
+		if advises {
+			text = append(text, "Note: "+advice) // Stored text could otherwise start a heading.
+		}
+		return text
 	case s.Verdict != nil:
 		return []string{fmt.Sprintf("The node is not fenced yet: %s.", s.Verdict.Message)}
 	}

@@ -46,6 +46,9 @@ func TestCaptures(t *testing.T) {
 			c.Driver, c.Options, c.Expected = "bmc", []byte(gofish), &capture.Expected{Serial: c.Expected.Serial}
 			right, command := *c.Right, c.Right.Command
 			right.Conflict, right.Says, right.Command = false, "", ""
+			if filepath.Base(name) == "no-session-service.json" { // bmclib needs the option, which the message gives.
+				right = capture.Right{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
+			}
 			c.Right = &right
 			p := replay(t, c)
 			// The requests are for the service root, the login (possibly redirected), the collection, the system and the
