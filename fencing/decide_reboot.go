@@ -28,7 +28,7 @@ func (d *decider) forgetUnused() {
 func (d *decider) unmounted(v Volume) bool {
 	x := &d.c.Exposure
 	removed := func(name string) bool { return !slices.Contains(d.o.Workloads.Exclusive, name) }
-	return x.Restarted && v.unused() && !x.splitBrain() && !slices.ContainsFunc(x.Running, removed)
+	return x.Restarted && v.unused() && !d.forceDeleted() && !x.splitBrain() && !slices.ContainsFunc(x.Running, removed)
 }
 
 // sawRestart reports whether the readings show that the machine has restarted since its last heartbeat.
