@@ -5,28 +5,28 @@ import "fmt"
 // This file decides when an attempt to power a machine off or on has ended.
 
 // absorb stores r, and returns true, if r is the first result of the recorded attempt.
-func (a *PowerOffRecord) absorb(r *PowerOffResult) bool {
-	if r == nil || r.Provider != a.Provider || r.Attempt != a.Attempts || !a.EndedAt.IsZero() || r.StartedAt.Before(a.IntendedAt) {
+func (po *PowerOffRecord) absorb(r *PowerOffResult) bool {
+	if r == nil || r.Provider != po.Provider || r.Attempt != po.Attempts || !po.EndedAt.IsZero() || r.StartedAt.Before(po.IntendedAt) {
 		return false
 	}
-	a.EndedAt = r.EndedAt
-	a.Failure = r.Failure
+	po.EndedAt = r.EndedAt
+	po.Failure = r.Failure
 	return true
 }
 
 // awaitsResult reports whether the attempt's result is pending. An overdue result is declared lost,
 // with the given reason, and the next reading shows whether the command was sent.
 func (d *decider) awaitsResult(a *PowerOffRecord, lost Reason) bool {
-	if !a.EndedAt.IsZero() {
+	if !po.EndedAt.IsZero() {
 		return false
 	}
-	due := a.IntendedAt.Add(d.p.PowerOffTimeout + retryAction)
+	due := po.IntendedAt.Add(d.p.PowerOffTimeout + retryAction)
 	if d.o.Now.Before(due) {
 		d.wake(due)
 		return true
 	}
-	a.EndedAt = d.o.Now
-	a.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
-	d.note(Warning, lost, fmt.Sprintf("attempt %d may or may not have been sent", a.Attempts))
+	po.EndedAt = d.o.Now
+	po.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
+	d.note(Warning, lost, fmt.Sprintf("attempt %d may or may not have been sent", po.Attempts))
 	return false
 }

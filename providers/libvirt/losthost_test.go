@@ -87,7 +87,7 @@ func TestSearchWithADeadHost(t *testing.T) {
 func TestSearchWaitsForASlowHost(t *testing.T) {
 	for _, slow := range []time.Duration{2500 * time.Millisecond, 5500 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			d := &driver{front: providers.Front{Now: time.Now}}
+			d := &driver{front: providers.Adapter{Now: time.Now}}
 			hosts := []access{{endpoint: endpoint{host: "kvm-1"}}, {endpoint: endpoint{host: "kvm-2"}}}
 			for _, step := range []struct {
 				runsOn string

@@ -126,7 +126,7 @@ func TestSpreadingFaultCostsOneMachine(t *testing.T) {
 
 // The first machine is back and its case is closed, so only the hour protects the second.
 func TestFaultThatFollowsAWorkloadCostsOneMachineAnHour(t *testing.T) {
-	takeOver := func(w *world, leader *process) { leader.kill() }
+	takeOver := func(_ *world, leader *process) { leader.kill() }
 	for name, k := range map[string]struct {
 		records string
 		then    func(*world, *process)
