@@ -16,7 +16,7 @@ func (po *PowerOffRecord) absorb(r *PowerOffResult) bool {
 
 // awaitsResult reports whether the attempt's result is pending. An overdue result is declared lost,
 // with the given reason, and the next reading shows whether the command was sent.
-func (d *decider) awaitsResult(a *PowerOffRecord, lost Reason) bool {
+func (d *decider) awaitsResult(po *PowerOffRecord, lost Reason) bool {
 	if !po.EndedAt.IsZero() {
 		return false
 	}
