@@ -190,6 +190,11 @@ func TestShutOffIsNotAlwaysOff(t *testing.T) {
 	want(t, "migrated", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "options.hosts")
 	want(t, "migrated from a fixed host", fixed.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "options.fixedHost")
 	s.Change(state(5, 0))
+	want(t, "a remembered migration", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "options.hosts")
+	want(t, "a remembered migration from a fixed host", fixed.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "was migrated")
+	// A new leader has not seen the migration.
+	driver = newDriver(t, "{"+knownHostsOption(d)+"}", providers.TLS{})
+	fixed = newDriver(t, "{"+knownHostsOption(d)+`, "fixedHost": true}`, providers.TLS{})
 	want(t, "after a restart of the daemon", driver.Read(t.Context(), m), fencing.Unknown, fencing.Misconfigured, "options.fixedHost")
 	want(t, "after a restart of the daemon on a fixed host", fixed.Read(t.Context(), m), fencing.Off, 0, "shut off (unknown)")
 }
