@@ -44,7 +44,7 @@ func newConnection(base *rest.Config) (*connection, error) {
 		if err != nil {
 			return nil, err
 		}
-		return socket{conn, &c.received, context.AfterFunc(lifetime, func() { conn.Close() })}, nil
+		return &socket{conn, &c.received, context.AfterFunc(lifetime, func() { conn.Close() })}, nil
 	}
 	c.transport, err = rest.TransportFor(cfg)
 	return c, err
@@ -125,7 +125,7 @@ func (c *connection) provedAt() time.Time {
 	return w.at
 }
 
-// socket counts the bytes that it receives.
+// socket counts the bytes that it receives. Without TLS it is the net.Conn of a stream, and those are compared, so use a pointer.
 type socket struct {
 	net.Conn
 	received *atomic.Int64
@@ -133,14 +133,14 @@ type socket struct {
 }
 
 // Read implements net.Conn.
-func (s socket) Read(p []byte) (int, error) {
+func (s *socket) Read(p []byte) (int, error) {
 	n, err := s.Conn.Read(p)
 	s.received.Add(int64(n))
 	return n, err
 }
 
 // Close implements net.Conn.
-func (s socket) Close() error {
+func (s *socket) Close() error {
 	s.untrack()
 	return s.Conn.Close()
 }
