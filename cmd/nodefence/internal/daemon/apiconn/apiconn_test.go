@@ -234,3 +234,33 @@ func TestWritesReplaceChecks(t *testing.T) {
 		})
 	}
 }
+
+// Without TLS, as behind kubectl proxy, a watch and a write each have a bare socket of their own.
+func TestWriteDoesNotProveAnotherSocketWithoutTLS(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+		}
+	}))
+	defer server.Close()
+	c, err := newConnection(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.close()
+	for _, method := range []string{http.MethodGet, http.MethodPut} {
+		request, err := http.NewRequestWithContext(t.Context(), method, server.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response, err := c.open(request, func() {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+	}
+	if at := c.provedAt(); !at.IsZero() {
+		t.Errorf("got the connection proved at %s, want a check of the watch's socket", at)
+	}
+}
