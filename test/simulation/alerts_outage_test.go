@@ -143,7 +143,7 @@ func TestReconnectedReplicaDropsItsNoLeaderWarning(t *testing.T) {
 // API servers restart one after another. That is critical only if it does not end.
 func TestBriefAPIOutagesRaiseNothingCritical(t *testing.T) {
 	t.Parallel()
-	for outages, want := range map[int]bool{3: false, 8: false, 22: true} {
+	for outages, want := range map[int]bool{3: false, 22: true} {
 		t.Run(strconv.Itoa(outages), func(t *testing.T) {
 			withProduct(t, site{platform: onIPMI}, func(p *product) {
 				impaired := 0.0

@@ -373,7 +373,7 @@ func TestWarningBeforeDetach(t *testing.T) {
 		}
 		w.run(3 * time.Minute)
 		got := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachAhead))
-		if len(got) != 2 || !strings.Contains(got[1].message, "Power the machine off yourself") { // One Event is the timeline entry, and one has the remedy.
+		if len(got) != 2 || !strings.Contains(got[1].message, "power it off yourself now") { // One Event is the timeline entry, and one has the remedy.
 			t.Fatalf("got %d Events, want 2, with the remedy: %v; %s", len(got), got, w.describe())
 		}
 		if ahead := at.Sub(got[0].at); ahead > 2*time.Minute || ahead < 2*time.Minute-5*time.Second {

@@ -56,8 +56,9 @@ func (w *world) checkEnd(first *process) {
 	w.mu.Lock()
 	led := w.writers.terms[first.name] > 0 // A process that was paused during its startup becomes a standby.
 	w.mu.Unlock()
-	if led && w.holder() != first.name && !first.ended() && !first.isFrozen() {
-		w.t.Errorf("%s was deposed and is still running, want it to exit", first.name)
+	standsBy := first.logs.FilterMessageSnippet("continuing as a standby").Len() > 0
+	if led && w.holder() != first.name && !first.ended() && !first.isFrozen() && !standsBy {
+		w.t.Errorf("%s was deposed and is still in its term, want it to exit or stand by", first.name)
 	}
 }
 

@@ -332,9 +332,11 @@ func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 		resetAgo, pagesAfter time.Duration
 	}
 	forEach(t, map[string]variant{
-		"the BMC reports the start":        {reportsReset: true},
+		"the BMC reports the start":        {reportsReset: true, surveyed: true},
+		"a start without a baseline":       {reportsReset: true, pagesAfter: 5 * time.Minute},
 		"the BMC reports no reset time":    {pagesAfter: 5 * time.Minute},
-		"the BMC reports an earlier reset": {reportsReset: true, resetAgo: time.Hour, pagesAfter: time.Minute},
+		"an old reset without a baseline":  {reportsReset: true, resetAgo: time.Hour, pagesAfter: 5 * time.Minute},
+		"the BMC reports the same reset":   {reportsReset: true, surveyed: true, resetAgo: 24*time.Hour + 210*time.Second, pagesAfter: time.Minute},
 		"the reset is in the future":       {reportsReset: true, resetAgo: -6 * time.Hour, pagesAfter: 5 * time.Minute},
 		"a slow clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: 6 * time.Hour},
 		"a fast clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: -6 * time.Hour},
