@@ -79,10 +79,9 @@ func (d *decider) brokenPowerOffImminent() bool {
 // stoppingBroken reports whether the case has intended such a power-off, and the kubelet still sends heartbeats.
 func (d *decider) stoppingBroken() bool { return d.c.Live && !d.c.BrokenPowerOffAt.IsZero() }
 
-// awaitsBrokenStop reports whether those heartbeats are no reason to close the case. A recovery cancels the command, unless
-// the provider has already accepted it.
+// awaitsBrokenStop reports whether those heartbeats are no reason to close the case. After a recovery, the case still waits for
+// the command's result, because the provider may have accepted it.
 func (d *decider) awaitsBrokenStop() bool {
-	po := d.c.PowerOff
-	accepted := !po.EndedAt.IsZero() && po.Failure.Kind == NoFailure
-	return d.stoppingBroken() && (d.o.Node.Ready == ReadyFalse || accepted)
+	mayStop := d.c.PowerOff.Failure.Kind == NoFailure
+	return d.stoppingBroken() && (d.o.Node.Ready == ReadyFalse || mayStop)
 }
