@@ -28,7 +28,7 @@ func (d *decider) forgetUnused() {
 func (d *decider) unmounted(v Volume) bool {
 	x := &d.c.Exposure
 	removed := func(name string) bool { return !slices.Contains(d.o.Workloads.Exclusive, name) }
-	return x.Restarted && v.unused() && !d.forceDeleted() && !x.splitBrain() && !slices.ContainsFunc(x.Running, removed)
+	return x.Restarted && v.unused() && !x.splitBrain() && !slices.ContainsFunc(x.Running, removed)
 }
 
 // sawRestart reports whether the readings show that the machine has restarted since its last heartbeat.
@@ -42,7 +42,8 @@ func (d *decider) sawRestart() bool {
 		restarted, reliable := d.restarted()
 		return restarted && reliable
 	}
-	// A BMC that restarts can report a running machine as off, but it also fails some readings.
+	// A BMC that restarts can report a running machine as off. It usually fails some readings too, but that is too weak a
+	// safeguard if a pod may still be writing.
 	off := func(r *Evidence) bool { return r.SaysOff() && r.Match == e.Match }
-	return w.any(off) && !w.any((*Evidence).Failed)
+	return w.any(off) && !w.any((*Evidence).Failed) && !d.forceDeleted()
 }
