@@ -42,7 +42,7 @@ func TestPauseAtEveryCall(t *testing.T) {
 	}
 }
 
-// checkEnd checks that the incident left nothing behind, and that a deposed leader has exited.
+// checkEnd checks that the incident left nothing behind, and that a deposed leader has left its term.
 func (w *world) checkEnd(first *process) {
 	w.t.Helper()
 	if err := w.clean("node-1"); err != nil {
@@ -56,10 +56,15 @@ func (w *world) checkEnd(first *process) {
 	w.mu.Lock()
 	led := w.writers.terms[first.name] > 0 // A process that was paused during its startup becomes a standby.
 	w.mu.Unlock()
-	standsBy := first.logs.FilterMessageSnippet("continuing as a standby").Len() > 0
-	if led && w.holder() != first.name && !first.ended() && !first.isFrozen() && !standsBy {
+	if led && w.holder() != first.name && !first.isFrozen() && !first.leftItsTerm() {
 		w.t.Errorf("%s was deposed and is still in its term, want it to exit or stand by", first.name)
 	}
+}
+
+// leftItsTerm reports whether a former leader has exited or become a standby. Which it does after a pause depends on whether it
+// first notices its successor or the expiry of its Lease.
+func (p *process) leftItsTerm() bool {
+	return p.ended() || p.logs.FilterMessageSnippet("continuing as a standby").Len() > 0
 }
 
 // A leader sleeps through a storm. On waking it must neither take over its successor's cases nor end the storm.
@@ -77,7 +82,7 @@ func TestDeposedLeaderLeavesAStormAlone(t *testing.T) {
 				w.hangAll(w.nodes[:4])
 				w.await(2*time.Minute, "taken over", func() bool { return w.holder() == second.name })
 				w.await(3*time.Minute, "resumed", func() bool { return !first.isFrozen() })
-				w.await(noticeBound+5*time.Second, "exited", first.ended)
+				w.await(noticeBound+5*time.Second, "the end of its term", first.leftItsTerm)
 			})
 		})
 	}
