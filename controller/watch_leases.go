@@ -8,6 +8,7 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/tools/cache"
 
@@ -31,7 +32,9 @@ func (f *leaseFeed) HasSynced() bool { return f.synced.Load() }
 
 func (f *leaseFeed) run(ctx context.Context) {
 	leases := health.Track(&f.c.kube.Watches, "node Leases", f.from.Leases(corev1.NamespaceNodeLease))
-	cache.NewReflectorWithOptions(kube.ListWatch(f.c.kube.Client, leases), &coordinationv1.Lease{}, f, cache.ReflectorOptions{}).RunWithContext(ctx)
+	// No failover starts without this watch, and client-go's default back-off would prolong an outage by up to a minute.
+	retries := &wait.Backoff{Duration: 800 * time.Millisecond, Factor: 2, Jitter: 1, Steps: 4, Cap: 4 * time.Second}
+	cache.NewReflectorWithOptions(kube.ListWatch(f.c.kube.Client, leases), &coordinationv1.Lease{}, f, cache.ReflectorOptions{Backoff: retries}).RunWithContext(ctx)
 }
 
 // Add records a new Lease.

@@ -143,7 +143,7 @@ func TestReconnectedReplicaDropsItsNoLeaderWarning(t *testing.T) {
 // API servers restart one after another. That is critical only if it does not end.
 func TestBriefAPIOutagesRaiseNothingCritical(t *testing.T) {
 	t.Parallel()
-	for outages, want := range map[int]bool{3: false, 22: true} {
+	for outages, want := range map[int]bool{3: false, 8: false, 14: false, 22: true} {
 		t.Run(strconv.Itoa(outages), func(t *testing.T) {
 			withProduct(t, site{platform: onIPMI}, func(p *product) {
 				impaired := 0.0
@@ -267,4 +267,20 @@ func TestMessagesNameTheCurrentWorkloads(t *testing.T) {
 		w.run(time.Minute)
 		expectAffected("2 pods (")
 	})
+}
+
+// Whichever replica wins the election after the restart, the one on the failed node must not stay the leader.
+func TestLeaderOnAFailedNodeYieldsAgainAfterAnAPIRestart(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) {
+		withProduct(t, site{platform: onIPMI, leaderFails: true, seed: seed}, func(p *product) {
+			p.stopKubelet()
+			p.run(70 * time.Second)
+			p.interruptAPI(apiUnreachable, 35*time.Second)
+			p.run(2 * time.Minute)
+			if got := p.leaderNode(); got == "node-1" || got == "" {
+				p.t.Errorf("got the leader on %q, want it on a healthy node", got)
+			}
+		})
+	}
 }
