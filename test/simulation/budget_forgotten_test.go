@@ -142,3 +142,17 @@ func TestNodeIsForgottenAfterAnHourByTheLeadersOwnClock(t *testing.T) {
 		w.await(15*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
+
+// The standby reads a machine only if its node is the one that is unresponsive.
+func TestForgottenNodeDoesNotDelayTheNextLeader(t *testing.T) {
+	t.Parallel()
+	var took []time.Duration
+	for _, untidy := range [][]imperfection{nil, {forgottenNode}} {
+		withProduct(t, site{platform: onIPMI, leaderFails: true, imperfections: untidy}, func(p *product) {
+			took = append(took, p.timeFailover("node-1", usualFailover+takeoverTime))
+		})
+	}
+	if took[1] > took[0]+5*time.Second {
+		t.Errorf("got the taint after %s with a forgotten Node, want about %s, as without one", took[1], took[0])
+	}
+}

@@ -121,7 +121,7 @@ func (s *Standby) discard() {
 }
 
 // unresponsive returns the managed, untainted nodes for which a leader would open a case (late), and those together with the
-// ones that its power watch would have read (missed).
+// ones that its power watch would have read (missed). It omits forgotten Nodes.
 func (s *Standby) unresponsive() (missed, late []string) {
 	now := s.prober.Clock.Now()
 	for _, o := range s.prober.Kube.Nodes.GetStore().List() {
@@ -134,8 +134,9 @@ func (s *Standby) unresponsive() (missed, late []string) {
 		if !unknown && (!lease.Exists || lease.Age(now) < lease.LateAfter(0)*3/4) {
 			continue
 		}
-		switch a := s.prober.Fleet.Assign(n); {
-		case !a.Managed || kube.NodeFacts(n).Taint.Present:
+		switch a, facts := s.prober.Fleet.Assign(n), kube.NodeFacts(n); {
+		case !a.Managed || facts.Taint.Present:
+		case !facts.UnknownSince.IsZero() && now.Sub(facts.UnknownSince) >= fencing.ForgottenAfter && s.prober.Kube.Empty(n.Name):
 		case unknown || lease.Late(now, a.Policy.SuspectAfter):
 			missed, late = append(missed, n.Name), append(late, n.Name)
 		case a.Policy.WatchEvery > 0:
