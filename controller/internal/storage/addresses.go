@@ -282,8 +282,8 @@ func (in *Inspector) Survey(ctx context.Context, n *corev1.Node, p fencing.Polic
 		return s, warning(err.Error())
 	}
 	s.Covered, s.Unmet = found.covered[:min(len(found.covered), maxListed)], found.Unmet[:min(len(found.Unmet), maxListed)]
-	since, _ := upSince(n, s)
-	settled := len(s.Clients) == len(p.StorageFence) || in.Clock.Now().Sub(since) >= learnWithin
+	since, ready := upSince(n, s)
+	settled := len(s.Clients) == len(p.StorageFence) || ready && in.Clock.Now().Sub(since) >= learnWithin
 	for _, class := range p.StorageFence {
 		_, exists := d.classes[class]
 		if _, why := d.target(n, class, s.Clients); why != "" && (settled || !exists) {
