@@ -167,7 +167,7 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 		}
 	}
 	if kase.Held() && !kase.Hold.ToldForAll() {
-		add(alertHeld, kase.Hold.Alert(kase.Hold.Since), time.Time{})
+		add(alertHeld, kase.Hold.Alert(heldSince(kase)), time.Time{})
 	}
 	for i, e := range kase.Timeline {
 		switch {
@@ -182,6 +182,18 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 		}
 	}
 	return all
+}
+
+// heldSince dates the current hold as the timeline will once it has ended. A leader with a slow clock sets Hold.Since back, and the
+// ended hold would then look like a second one that has yet to fire.
+func heldSince(kase fencing.Case) time.Time {
+	since := kase.Hold.Since
+	for _, e := range kase.Timeline {
+		if message.IsHold(e) && e.Reason == kase.Hold.Reason && e.At.After(since) {
+			since = e.At
+		}
+	}
+	return since
 }
 
 // hasHold reports whether the case is or was held for the reason, which then has a FencingHeld alert.
