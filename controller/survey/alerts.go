@@ -47,6 +47,9 @@ type alertState struct {
 // open reports whether an alert about the machine is known to be open.
 func (a *alertState) open() bool { return !a.alerted.IsZero() || a.announced }
 
+// hasOwnAlert reports whether that alert is about this machine alone.
+func (a *alertState) hasOwnAlert() bool { return a.own || a.announced }
+
 // count adds a result. It returns true if the problem is not confirmed yet, so that the check must soon be repeated.
 func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed bool) {
 	// The machine may just have lost power, or its BMC may be starting, so the earlier failures confirm nothing.
@@ -94,7 +97,7 @@ func (s *Survey) resumeAlert(n *corev1.Node, now time.Time) (a alertState) {
 	return a
 }
 
-// inheritAlerts takes over the previous leader's alerts, and resolves those of nodes that are not checked. The caller holds mu.
+// inheritAlerts takes over the previous leader's alerts. The caller holds mu.
 func (s *Survey) inheritAlerts() {
 	for name, k := range s.nodes {
 		k.inherited = s.prober.Memory.Machines.Doubted(name)
@@ -106,8 +109,8 @@ func (s *Survey) inheritAlerts() {
 		}
 		k := s.nodes[name]
 		if k == nil {
-			s.forget(name)
-			continue
+			k = &surveyed{} // enrol resolves the alert, unless the node may be rebooting.
+			s.nodes[name], s.changed[name] = k, true
 		}
 		k.inherited = true
 		k.announced = true

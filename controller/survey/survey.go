@@ -164,6 +164,8 @@ func (s *Survey) dueNodes() []*corev1.Node {
 			k.failed = nil
 			k.withheld = false
 			due = append(due, n)
+		} else {
+			s.changed[name] = true // It stays enrolled only while it may be rebooting.
 		}
 	}
 	slices.SortFunc(due, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
@@ -186,6 +188,8 @@ func (s *Survey) enrol(now time.Time) {
 		if n == nil {
 			if enrolled {
 				s.setProblem(name, k, subject.Problem{})
+			}
+			if enrolled && !(k.hasOwnAlert() && s.mayBeRebooting(name)) {
 				delete(s.nodes, name)
 				s.forget(name)
 			}
@@ -210,6 +214,12 @@ func (s *Survey) reporting(name string) *corev1.Node {
 		return nil
 	}
 	return n
+}
+
+// mayBeRebooting reports whether a node that is not reporting is expected back. The alert about its machine then stays open, because
+// it would otherwise page again after every reboot.
+func (s *Survey) mayBeRebooting(name string) bool {
+	return s.prober.Kube.Exists(name) && s.prober.Clock.Now().Sub(s.prober.Memory.Nodes.NotReadySince(name)) < fencing.ForgottenAfter
 }
 
 // doubted reports whether one of the node's paths has reported its machine as off, and not as on since. Such a path may
