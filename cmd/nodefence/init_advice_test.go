@@ -74,7 +74,7 @@ func TestPinAcceptsItsOwnOutput(t *testing.T) {
 		r := newRoom(t)
 		file := r.unverified("node-1," + r.redfish(r.node("node-1")).Addr() + "\nnode-2," + r.vcenter(r.node("node-2")).Addr() + ",vSphere\n")
 		check := []string{"check", file, "--account", r.account("bmc")}
-		if _, got := r.expect(cli.ExitFindings, check...); !strings.Contains(strings.ReplaceAll(got, " ", ""), "nodefencepin--config"+file) { // The table wraps a long path.
+		if _, got := r.expect(cli.ExitFindings, check...); !strings.Contains(got, "run: nodefence pin --config "+file+" --from-cluster --write") {
 			t.Errorf("got %q, want a pin command with the file's path", got)
 		}
 		if _, got := r.expect(cli.ExitFindings, "pin", "--config", r.unverified("node-1,127.0.0.1:1\nnode-2,127.0.0.1:2\n"), "--write"); !strings.Contains(got, "Nothing was pinned") {

@@ -339,3 +339,36 @@ func TestAccountInsteadOfASecret(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAndRehearseAgreeAboutAnUnreachablePath(t *testing.T) {
+	t.Parallel()
+	for name, k := range map[string]struct {
+		mode, settings string
+		failsOver      bool
+	}{
+		"Levels":                  {"Fence", "}]\n", true},
+		"Any":                     {"Fence", "}]\n  combine: Any\n", true},
+		"All":                     {"Confirm", "}]\n  combine: All\n", false},
+		"a read-only path proves": {"Confirm", ", readOnly: true}]\n", true},
+		"but it cannot power off": {"Fence", ", readOnly: true}]\n", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newRehearsalCluster(t, k.mode)
+			text, err := os.ReadFile(h.config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			provider := regexp.MustCompile(`(?s)  driver:.*groups:`).FindString(string(text))
+			h.config = clitest.File(t, "nodefence.yaml", strings.NewReplacer("groups:", "- name: second\n"+provider, h.bmc.Addr(), "127.0.0.2:1").Replace(string(text))+
+				`  also: [{provider: second, machine: {nodes: {node-1: {address: "`+h.bmc.Addr()+`"}}}`+k.settings)
+			if out, errs, err := h.rehearse(t, "node-1"); (err == nil) != k.failsOver {
+				t.Errorf("rehearse: got error %v, want a failover: %t\n%s%s", err, k.failsOver, out, errs)
+			}
+			out, errs, err := run(t, "check", "--config", h.config, "--kubeconfig", h.kubeconfig, "-o", "json")
+			if clitest.ExitStatus(err) != cli.ExitFindings || strings.Contains(out, `"fenceable": false`) == k.failsOver {
+				t.Errorf("check: got error %v, want a finding, and a fenceable node: %t\n%s%s", err, k.failsOver, out, errs)
+			}
+		})
+	}
+}

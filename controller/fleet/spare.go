@@ -18,3 +18,16 @@ func (a Assignment) Spare(w Way, reason fencing.Reason, worksWithoutAHost func(p
 	}
 	return false
 }
+
+// Fallback returns the provider through which the node would fail over while the readings of w fail, or "". Unlike a spare, w
+// then still needs a repair. works reports whether another path has passed its check.
+func (a Assignment) Fallback(w Way, works func(provider string) bool) string {
+	i := slices.IndexFunc(a.Ways, func(other Way) bool {
+		// An outlet or a watchdog cannot prove every failure that w can.
+		return !other.Watchdog && !other.Supply && (!other.ReadOnly || !w.NeedsPowerOff(a.Policy)) && works(other.Provider)
+	})
+	if i < 0 || a.Policy.Combine == fencing.CombineAll {
+		return ""
+	}
+	return a.Ways[i].Provider
+}

@@ -39,7 +39,10 @@ func (f findings) problem(a fleet.Assignment) subject.Problem {
 	if len(a.Ways) == 0 || !slices.Contains(sharedReasons, f.result.Reason) {
 		return subject.Problem{}
 	}
-	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool { return f.byProvider[w.Provider].result == f.result })
+	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool {
+		own := f.byProvider[w.Provider].result
+		return own.Reason == f.result.Reason && strings.HasPrefix(f.result.Message, own.Message)
+	})
 	return subject.Problem{Provider: a.Ways[max(0, i)].Provider, Reason: f.result.Reason}
 }
 

@@ -7,13 +7,22 @@ import (
 
 // worst returns the most serious result of the node's management paths and of their combination.
 func (f findings) worst(a fleet.Assignment) (result fencing.Readiness) {
-	var ofHosts fencing.Readiness
+	var ofHosts, bypassed fencing.Readiness
 	for _, w := range a.Ways {
 		found := f.byProvider[w.Provider]
-		if !a.Spare(w, found.result.Reason, f.worksWithoutAHost) {
+		switch fallback := a.Fallback(w, f.works); {
+		case a.Spare(w, found.result.Reason, f.worksWithoutAHost):
+		case found.reading.Failed() && fallback != "":
+			found.result.Message += "; the node would fail over through provider " + fallback
+			bypassed = worstOf(bypassed, found.result)
+		default:
 			result = worstOf(result, found.result)
 		}
 		ofHosts = ofHosts.Worse(a.JudgeHostLoss(w, found.access))
+	}
+	if result.Ready() && bypassed.Reason != "" {
+		bypassed.Warning = true
+		return bypassed
 	}
 	if a.Warning != "" {
 		ofHosts = fencing.Readiness{Reason: fencing.ReasonSetting, Warning: true, Message: a.Warning}
@@ -36,7 +45,8 @@ func worstOf(results ...fencing.Readiness) (worst fencing.Readiness) {
 	return worst
 }
 
+func (f findings) works(provider string) bool { return f.byProvider[provider].result.Ready() }
+
 func (f findings) worksWithoutAHost(provider string) bool {
-	found := f.byProvider[provider]
-	return found.result.Ready() && found.access.OfflineHosts > 0
+	return f.works(provider) && f.byProvider[provider].access.OfflineHosts > 0
 }

@@ -86,6 +86,9 @@ type Notice struct {
 	// Resumed is set if a new leader found the event, so that its predecessor may already have sent
 	// it.
 	Resumed bool
+
+	// fenceable is set if the problem of a machine does not prevent fencing.
+	fenceable bool
 }
 
 // ReplayFor is how far back a new leader repeats events that its predecessor may not have sent. It
@@ -239,7 +242,7 @@ func OfMachine(node, group string, r fencing.Readiness, now time.Time) Notice {
 		e.Severity = fencing.Info
 		e.Message = "the machine can be fenced again"
 	}
-	return Notice{Kind: Machine, Entry: e, Node: node, Group: group, Over: r.Reason == ""}
+	return Notice{Kind: Machine, Entry: e, Node: node, Group: group, Over: r.Reason == "", fenceable: r.Warning}
 }
 
 // OfIllness returns the notice for a node that is or was degraded.

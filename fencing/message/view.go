@@ -130,7 +130,7 @@ func (n Notice) View(cluster string) View {
 		}
 		v.Command = "kubectl describe fencingmachine " + n.Node
 		v.Remedy = n.Entry.Reason.Mend(n.Node)
-		if r := n.Entry.Reason; r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting && r != fencing.ReasonStorageBlocked { // These warn of a future problem.
+		if r := n.Entry.Reason; !n.fenceable && r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting && r != fencing.ReasonStorageBlocked { // These warn of a future problem.
 			sentence = "If this node failed now, nodefence could not fence it. " + text.Sentence
 		}
 		if n.Over {

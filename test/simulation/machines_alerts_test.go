@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -291,4 +292,43 @@ groups: [{name: workers, selector: {}, provider: watchdog, mode: Confirm}]
 			})
 		})
 	}
+}
+
+// The FencingMachine and the alert must predict what a power loss then shows.
+func TestFenceableWithOneOfTwoPaths(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]string{"Any": "Any", "Levels": "Levels", "All": "All"}, func(w *world, combine string) {
+		w.config, w.receiver = surveyed(strings.Replace(secondProviderConfig, "Any", combine, 1))+channels, newReceiver()
+		for _, node := range w.nodes {
+			w.addToSecondProvider(node)
+		}
+		w.machines["other-node-1"].failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route"}
+		w.start()
+		w.run(15 * time.Minute)
+		condition, sent := w.fenceable("node-1"), w.receiver.allBodies()
+		w.crash("node-1")
+		failsOver := w.until(5*time.Minute, func() bool { return w.tainted("node-1") })
+		if failsOver != (combine != "All") || failsOver != (condition == "True Unreachable") {
+			w.t.Errorf("got the condition %q and a failover: %t, want them to agree, and a failover unless all paths are needed", condition, failsOver)
+		}
+		if strings.Contains(sent, "through provider bmcs") != failsOver || strings.Contains(sent, "could not fence") == failsOver {
+			w.t.Errorf("got %s, want an alert that predicts a failover: %t", sent, failsOver)
+		}
+	})
+}
+
+func TestPageAboutAMachineEndsWhenItsNodeStaysAway(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, size: 6, imperfections: []imperfection{deadBMC}}, func(p *product) {
+		resolved := func() bool {
+			return !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.pages() && !a.resolved })
+		}
+		p.cordon(p.withDeadBMC, true)
+		p.stopWorkload(p.withDeadBMC)
+		p.must(p.servers[p.withDeadBMC].ForceOff(byTest))
+		if p.until(fencing.ForgottenAfter, resolved) {
+			p.t.Error("the page ended while the node might have been rebooting, want it open")
+		}
+		p.await(2*time.Minute, "the end of the page", resolved)
+	})
 }

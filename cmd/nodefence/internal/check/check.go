@@ -225,11 +225,16 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	}
 	if f.output == "table" {
 		printWeaknesses(errs, results)
+		// The table wraps the command, so that it cannot be copied from there.
+		pin := f.nameFile("nodefence pin --config FILE --from-cluster --write")
+		if slices.ContainsFunc(results, func(r Result) bool { return strings.Contains(r.Message, pin) }) {
+			fmt.Fprintf(errs, "To verify and pin the certificates, run:\n  %s\n", pin)
+		}
 	}
 	if len(results) > 0 && !slices.ContainsFunc(results, func(r Result) bool { return r.Reachable }) {
 		fmt.Fprintf(errs, "If only the cluster can reach the machines, run the check there:\n  %s\n", cli.InPod(cl.Namespace(ctx, f.namespace), "check"))
 	}
-	if !reachable || slices.ContainsFunc(results, func(r Result) bool { return !r.Fenceable }) {
+	if !reachable || slices.ContainsFunc(results, Result.needsRepair) {
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	return nil

@@ -52,22 +52,35 @@ type Result struct {
 	access fencing.Access
 	// assignment is nil if the node has no usable group.
 	assignment *fleet.Assignment
+	// unread is set if the reading failed, and bypassed if the node is fenceable only through another path.
+	unread, bypassed bool
 }
 
 // excuseSpares turns the failure of a path that its node can do without into a warning, as the periodic check does.
 func excuseSpares(results []Result) {
-	worksWithoutAHost := map[[2]string]bool{}
+	working := map[[2]string]fencing.Access{}
 	for i := range results {
-		r := &results[i]
-		worksWithoutAHost[[2]string{r.Node, r.Provider}] = r.Fenceable && r.access.OfflineHosts > 0
+		if r := &results[i]; r.Fenceable {
+			working[[2]string{r.Node, r.Provider}] = r.access
+		}
 	}
 	for i := range results {
-		if r := &results[i]; !r.Fenceable && r.assignment != nil {
-			w, _ := r.assignment.Way(r.Provider) // The result came from this path.
-			r.Fenceable = r.assignment.Spare(w, fencing.Reason(r.Reason), func(provider string) bool { return worksWithoutAHost[[2]string{r.Node, provider}] })
+		r := &results[i]
+		if r.Fenceable || r.assignment == nil {
+			continue
+		}
+		w, _ := r.assignment.Way(r.Provider) // The result came from this path.
+		r.Fenceable = r.assignment.Spare(w, fencing.Reason(r.Reason), func(provider string) bool { return working[[2]string{r.Node, provider}].OfflineHosts > 0 })
+		fallback := r.assignment.Fallback(w, func(provider string) bool { _, works := working[[2]string{r.Node, provider}]; return works })
+		if !r.Fenceable && r.unread && fallback != "" {
+			r.Fenceable, r.bypassed = true, true
+			r.Message += "; the node would fail over through provider " + fallback
 		}
 	}
 }
+
+// needsRepair reports whether the result makes the command fail.
+func (r Result) needsRepair() bool { return !r.Fenceable || r.bypassed }
 
 // warn records a warning about a setting, unless r has a more urgent problem.
 func (r *Result) warn(w fencing.Readiness) {
@@ -90,6 +103,7 @@ func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Wa
 	r.Address = m.Address
 	if err != nil {
 		r.Reason, r.Message = string(fencing.ReasonMisconfigured), providers.CleanRaw(err.Error())
+		r.unread = true
 		return r
 	}
 	r.read(ctx, n, p, w, m)
@@ -122,7 +136,7 @@ func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w f
 	}
 	r.Milliseconds = max(1, took.Milliseconds())
 	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Said(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
-	r.access = access
+	r.access, r.unread = access, reading.Failed() || access.ReadTime > p.ReadTimeout
 	if !access.TrustedUntil.IsZero() {
 		r.TrustedUntil = &access.TrustedUntil
 	}
@@ -164,7 +178,7 @@ func resultsPage(results []Result) inspect.Page {
 	for i := range results {
 		r := &results[i]
 		row := inspect.Row{Cells: []string{r.Node, r.Group, r.Mode, cli.OrDash(r.Provider), cli.OrDash(r.Address), cli.OrDash(r.Identity), cli.OrDash(r.Power), fmt.Sprintf("%d ms", r.Milliseconds), cli.YesNo(r.Fenceable)}}
-		if !r.Fenceable {
+		if r.needsRepair() {
 			row.Tone = inspect.Alarming
 		}
 		all.Rows = append(all.Rows, row)
