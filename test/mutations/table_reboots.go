@@ -24,7 +24,11 @@ var ofReboots = []mutation{
 		{"fencing/decide_renamed.go", `return d.renamed() != "" && !d.c.forced(d.o)`, "return false"},
 		{checkFile, "k.requireNoSuccessor()", ""},
 	}},
+	{"S5", "a broken node's case awaits its power-off after a recovery", []edit{
+		{"fencing/decide_whenbroken.go", "mayStop := d.c", "mayStop := !d.c.PowerOff.EndedAt.IsZero() && d.c"},
+	}},
 	{"S10", "the taint stays if the heartbeats stop again", []edit{{recoveryFile, "!d.leaseFresh() || slices", "slices"}, {checkFile, "k.require(!late ||", "k.require(true || !late ||"}}},
 	{"S16", "an unsteady path silences no alert", []edit{{restartFile, "!k.Unsteady && (!restarted", "(!restarted"}}},
+	{"S16", "after a forced deletion, Off readings show no restart", []edit{{"fencing/decide_reboot.go", " && !d.forceDeleted()", ""}}},
 	{"S16", "a forced deletion is no drain", []edit{{drainedFile, "!d.forceDeleted() && ", ""}}},
 }
