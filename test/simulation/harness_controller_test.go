@@ -142,7 +142,7 @@ func (w *world) start() *process {
 	core, logs := observer.New(level)
 	p.logs = logs
 	p.config = config.NewStore(p.parse(w.config))
-	p.dumps = machines.NewDumps(metrics, nil)
+	p.dumps = machines.NewDumps(metrics, p.now)
 	p.hosts = w.dns.newCache()
 	if w.product != nil {
 		w.product.attach(p)

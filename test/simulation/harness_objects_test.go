@@ -153,7 +153,7 @@ func (w *world) renewLease(name string, at time.Time) {
 	if !ok {
 		w.t.Fatalf("got a stored %T, want the type of its resource", o)
 	}
-	l.Spec.RenewTime = &metav1.MicroTime{Time: at}
+	l.Spec.RenewTime = &metav1.MicroTime{Time: at.Truncate(time.Microsecond)}
 	w.update(leasesResource, l)
 }
 

@@ -70,8 +70,8 @@ func (r matrixRun) admits(i imperfection) bool {
 		return !r.has(fallbackWatchdog)
 	case lossElsewhere: // Three nodes would lose the quorum.
 		return r.row.otherLoss != expectation{} && r.size == 6
-	case restartDuringPage: // The leader's failure would be a third event.
-		return r.row.expects(r.site).outcome == alertsYou && !r.leaderFails
+	case restartDuringPage:
+		return r.row.expects(r.site).outcome == alertsYou
 	}
 	return true
 }

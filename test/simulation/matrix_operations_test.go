@@ -36,6 +36,16 @@ var operationRows = []faultRow{{
 	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0.1, 12), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
+	name: "dead-bmc-reboot", title: "A drained node reboots while the page about its dead BMC is open", needs: deadBMC, size: 6,
+	inject: func(p *product) {
+		p.cordon(p.withDeadBMC, true)
+		p.stopWorkload(p.withDeadBMC)
+		p.run(10 * time.Second)
+		p.must(p.servers[p.withDeadBMC].Reset(byTest))
+		p.scheduleIn(p.between(0, 2*time.Minute), func() { p.replicaOn(p.leaderNode()).process.cancel() }) // The next leader must keep the page too.
+	}, lasts: minutes(6, 7), repair: func(p *product) { p.cordon(p.withDeadBMC, false) },
+	confirm: pagesNobody,
+}, {
 	name: "undrained-reboot", title: "An uncordoned node reboots without a graceful node shutdown",
 	inject: func(p *product) { p.disarmWatchdog("node-1"); p.run(2 * time.Second); p.resetMachine() }, lasts: minutes(0.5, 1), repair: func(*product) {},
 	confirm: waitsForBoot, guide: interruptsBoot, otherLoss: plainFailover,
@@ -95,7 +105,9 @@ var operationRows = []faultRow{{
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
 	name: "password", title: "The password changes up to 90 s before or after its Secret",
-	inject: func(p *product) { p.setPassword("only one side has this") }, lasts: minutes(0.1, 1.5), repair: func(p *product) { p.setPassword(p.account().Password) },
+	inject: func(p *product) { p.setPassword("only one side has this") }, lasts: minutes(0.1, 1.5),
+	// A driver pauses after a rejected login, and the long proof window applies until its next reading.
+	repair:  func(p *product) { p.setPassword(p.account().Password); p.run(time.Minute) },
 	confirm: expectation{waits, holdAlert, "machine:CredentialsRefused"}, otherLoss: expectation{failsOver, 6 * time.Minute, "CredentialsRefused"},
 }, {
 	name: "etcd-defragmentation", title: "Defragmentation blocks etcd three times for 15 s",

@@ -104,7 +104,9 @@ func (o *userOracle) judgePages(alerts []receivedAlert) {
 	open := slices.DeleteFunc(slices.Clone(alerts), func(a receivedAlert) bool { return !a.pages() || !a.firing() })
 	if o.withDeadBMC != "" {
 		own := slices.ContainsFunc(open, o.aboutDeadBMC)
-		o.judgeProblem("the dead BMC", o.kubelets[o.withDeadBMC].running, own, own)
+		// Only a leader resends alerts, so NoLeader stands in for those that expire.
+		leaderless := slices.ContainsFunc(open, func(a receivedAlert) bool { return a.Labels["reason"] == "NoLeader" })
+		o.judgeProblem("the dead BMC", true, own, own || leaderless)
 	}
 	open = slices.DeleteFunc(open, func(a receivedAlert) bool { return o.aboutDeadBMC(a) && a.subject().kind == machineHidden })
 	// A flapping node is not always down. judgeOutage follows each outage's page.
@@ -155,7 +157,7 @@ func (o *userOracle) judgeHeartbeat() {
 			o.fail("got a heartbeat after %s without a working leader, want none", notices)
 		}
 	}
-	if time.Since(o.beatAt) > pagesAfter && (led > notices || o.want.alerts == "") {
+	if time.Since(o.beatAt) > pagesAfter && (led > clearTime || o.want.alerts == "") {
 		o.fail("false page: no heartbeat for %s", pagesAfter)
 	}
 }

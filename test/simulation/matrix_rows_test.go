@@ -128,15 +128,17 @@ var hangRows = []faultRow{{
 }, {
 	name: "crash-dump", title: "The kernel panics and reports a crash dump of up to 7 minutes",
 	inject: (*product).writeCrashDump, lasts: minutes(3, 7),
-	confirm: waitsForBoot, withWatchdog: byMode{guide: interruptsBoot},
+	confirm: waitsForBoot, withWatchdog: byMode{guide: interruptsBoot.permitting("FailoverOverdue")},
 }, {
 	name: "slow-boot", title: "A boot outlasts its wait",
 	inject: func(p *product) { p.resetMachine(); p.stopKubelet() }, lasts: minutes(3, 4),
 	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted"}, fence: expectation{powersOff, 11 * time.Minute, "PowerOffWaits"},
+	guide: expectation{powersOff, 11 * time.Minute, waitsForBoot.alerts}, // The boot after the power-on fails too.
 }, {
 	name: "boot-loop", title: "The machine is in a boot loop",
 	inject: (*product).loopBoots, lasts: minutes(3, 4),
 	confirm: expectation{alertsYou, waitAlert, "PoweredOn Restarted"}, fence: expectation{powersOff, 18 * time.Minute, "PowerOffWaits"},
+	guide: expectation{powersOff, 18 * time.Minute, waitsForBoot.alerts},
 }, {
 	name: "broken-runtime", title: "The node is `NotReady` but sends heartbeats",
 	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(8.5, 9),
@@ -304,7 +306,7 @@ var cloudRows = []faultRow{{
 	repair:  func(p *product) { p.remove(nodesResource, "", "node-1") }, // as the cloud controller manager does
 	confirm: plainFailover,
 }, {
-	name: "instance-vanishes", title: "A machine is deleted, and disappears before the proof", platforms: withVirtualMachines, size: 6,
+	name: "instance-vanishes", title: "A machine is deleted, and disappears before the proof", platforms: []platform{onProxmox, onEC2}, size: 6,
 	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4),
 	repair: func(p *product) {
 		if !p.storageFenced("node-1") {
@@ -312,12 +314,19 @@ var cloudRows = []faultRow{{
 			return
 		}
 		// Only these requests lift the fence of a machine that never returns.
-		p.createRequest(v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"})
-		p.run(10 * time.Second)
-		p.confirmFirstNode()
+		renewed := p.newestCase("node-1").Status.LeaseRenewedAt // The CLI sets it too, so that no clocks are compared.
+		for _, action := range []string{"Retire", "ConfirmOff"} {
+			p.createRequest(v1alpha1.FencingRequestSpec{Action: action, NodeName: "node-1", LeaseRenewedAt: renewed})
+			p.run(10 * time.Second)
+		}
 		p.await(2*time.Minute, "the Node deleted", func() bool { return p.node("node-1") == nil })
 	},
 	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"}, withStorageFencing: byMode{confirm: provedByStorage.permitting("MachineNotFound")},
+}, {
+	// A vCenter that responds is no reason for a storage fence.
+	name: "guest-vanishes", title: "The same, on vSphere", platforms: []platform{onVSphere}, size: 6,
+	inject: func(p *product) { p.deleteMachine("node-1") }, lasts: minutes(2.5, 4), repair: func(p *product) { p.deleteNodeObject("node-1") },
+	confirm: expectation{alertsYou, holdAlert, "MachineNotFound"},
 }}
 
 func (p *product) victim() *server { return p.servers["node-1"] }

@@ -138,16 +138,6 @@ const (
 	clearTime = 2 * time.Minute
 )
 
-// knownFailures maps a row to an imperfection with which it does not pass. The row runs without that imperfection.
-var knownFailures = map[string]imperfection{
-	// A pause ends at a time of day, so a leader whose clock is ahead ends it early.
-	"pause-expires": skewedReplica,
-	// The row's repair can delete the Node while its storage fence stands.
-	"instance-vanishes": storageFencing,
-	// Alertmanager can end the page about the BMC before a replica sends it again.
-	"switch-quorum": deadBMC,
-}
-
 // TestFaultMatrix runs single faults on the assembled product. To repeat a nightly run, pass its name as -run and its seed as
 // -matrix-seed, with -matrix-rounds 1.
 func TestFaultMatrix(t *testing.T) {
@@ -156,7 +146,6 @@ func TestFaultMatrix(t *testing.T) {
 	for round := range max(1, *matrixRounds) {
 		seed := first + round
 		for _, r := range coverMatrix(seed, *matrixRounds == 0) {
-			r.imperfections = slices.DeleteFunc(slices.Clone(r.imperfections), func(i imperfection) bool { return knownFailures[r.row.name] == i })
 			t.Run(fmt.Sprintf("%s/seed=%d", r, seed), func(t *testing.T) {
 				t.Parallel()
 				r.seed = seed<<32 | uint64(crc32.ChecksumIEEE([]byte(r.String())))
@@ -204,6 +193,9 @@ func (p *product) runFault(row faultRow, report func(finding string)) {
 	repaired := time.Now()
 	row.repair(p)
 	p.until(time.Hour, lossRepaired)
+	if p.has(restartDuringPage) && want.has("Storm") {
+		row.clears = max(row.clears, stormClears) // A new leader restarts the cooldown.
+	}
 	o.awaitRecovery(cmp.Or(row.clears, clearTime))
 	if len(o.findings) > 0 {
 		return
@@ -231,7 +223,10 @@ func (o *userOracle) scheduleOtherLoss(after, deadline time.Duration) (done func
 	repaired := false
 	o.scheduleIn(after, func() {
 		o.t.Log(time.Now().Format(time.TimeOnly), node, "loses power")
-		failedOver := o.expectFailover(node, deadline+o.takeoverAfter(node))
+		if leader := o.leaderNode(); leader == "" || leader == node || !o.servers[leader].running() { // The operation may have stopped it.
+			deadline += takeoverTime
+		}
+		failedOver := o.expectFailover(node, deadline)
 		o.must(o.servers[node].ForceOff(byTest))
 		o.repeat(5*time.Second, func() bool {
 			if repaired = failedOver(); repaired {

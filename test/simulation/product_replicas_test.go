@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/test/lab"
 )
 
 // apiState is how the API server appears to a client.
@@ -124,6 +125,7 @@ func (p *product) stepContainer(r *replicaPod) {
 		r.boot = k.boots
 	}
 	switch {
+	case s.Power() == lab.Suspended: // The process survives a live migration.
 	case !s.running():
 		p.killReplica(r)
 	case r.process == nil:
