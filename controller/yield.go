@@ -59,7 +59,11 @@ func (r *Runner) Run(ctx context.Context) error {
 		r.settings.Election.After = yieldDelay
 		var keepLeadUntil time.Time
 		if c.election.GaveAway() {
-			keepLeadUntil = c.clock.Now().Add(yieldDelay + keepLeadFor)
+			if c.clock.Now().Sub(c.regainedAt()) < fencing.LateAfter {
+				// The other replicas are still reconnecting, and no action could start in this time anyway (S6).
+				r.settings.Election.After = fencing.LateAfter
+			}
+			keepLeadUntil = c.clock.Now().Add(r.settings.Election.After + keepLeadFor)
 		}
 		if err := r.newController(keepLeadUntil); err != nil {
 			return err

@@ -63,7 +63,9 @@ func (d *decider) blocked() bool {
 		d.hold(ReasonPaused, n.Paused)
 		d.wake(n.PausedUntil.Add(time.Second))
 	case n.Host:
-		d.holdAfter(d.p.HoldAfter, ReasonOwnNode, "the leader is running on this node, and no other replica has taken over")
+		if !d.waitsForView() { // After an outage, the other replicas need time to take over.
+			d.holdAfter(d.p.HoldAfter, ReasonOwnNode, "the leader is running on this node, and no other replica has taken over")
+		}
 	case claimed != "" && !forced && matters && d.o.Now.Before(d.claimsSettledAt()):
 		d.wake(d.claimsSettledAt())
 	case claimed != "" && !forced && matters:

@@ -236,7 +236,7 @@ var ofOne = []mutation{
 		{electionFile, "if left := e.Remaining(); left < deadline+leaseMargin {", "if left := e.Remaining(); false {"},
 	}},
 	{"S8", "a leader does not fence its own node", []edit{
-		{stepsFile, "	case n.Host:\n		d.holdAfter", "	case false:\n		d.holdAfter"},
+		{stepsFile, "	case n.Host:\n		if", "	case false:\n		if"},
 		{checkFile, "k.require(!k.o.Node.Host,", "k.require(true,"},
 		{"controller/yield.go", "if o.Node.Host &&", "if false &&"},
 	}},

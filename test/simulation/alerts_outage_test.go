@@ -281,6 +281,9 @@ func TestLeaderOnAFailedNodeYieldsAgainAfterAnAPIRestart(t *testing.T) {
 			if got := p.leaderNode(); got == "node-1" || got == "" {
 				p.t.Errorf("got the leader on %q, want it on a healthy node", got)
 			}
+			if strings.Contains(p.alertmanager.String(), "OwnNode") {
+				p.t.Error("got the page OwnNode, want the first page to stay")
+			}
 		})
 	}
 }

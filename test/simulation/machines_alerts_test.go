@@ -91,7 +91,7 @@ func TestDeadBMCIsReportedDespiteChangesOfLeader(t *testing.T) {
 	})
 }
 
-// The next leader does not check the machine of an unresponsive node, so it must not keep that alert open.
+// The next leader does not check the machine of an unresponsive node, so it must not keep that alert open indefinitely.
 func TestInheritedAlertEndsIfItsNodeHasFailed(t *testing.T) {
 	t.Parallel()
 	withInitSettings(t, "Confirm", 3, func(w *world) {
@@ -102,7 +102,7 @@ func TestInheritedAlertEndsIfItsNodeHasFailed(t *testing.T) {
 		w.crash("node-1")
 		w.run(time.Minute)
 		w.start()
-		w.await(time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
+		w.await(fencing.ForgottenAfter+time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
 	})
 }
 
