@@ -126,11 +126,11 @@ func (w *World) expectAlerts(names ...string) error {
 	return nil
 }
 
-// expectOnlyAlert checks that the named alert fired once, and that all other alerts were informational.
-func (w *World) expectOnlyAlert(name string) error {
+// expectOnlyAlert checks that the named alerts fired once, and that all other alerts were informational.
+func (w *World) expectOnlyAlert(names ...string) error {
 	seen := w.alertNames(func(a alert) bool { return a.Labels["severity"] != "info" })
-	if w.alerts != nil && !slices.Equal(seen, []string{name}) {
-		return failf("got alerts %v, want only one %s", seen, name)
+	if w.alerts != nil && !slices.Equal(seen, names) {
+		return failf("got alerts %v, want %v", seen, names)
 	}
 	return nil
 }

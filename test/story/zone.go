@@ -39,7 +39,7 @@ type outage struct {
 
 // ZoneOutage cuts the power of a zone whose BMCs have their own supply. nodefence must fence the nodes concurrently.
 func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
-	w.Timeline.Title("Zone "+zone+" loses power", "The zone's workloads fail over concurrently, and the other zones are unaffected.\nYou get one alert for the whole outage. Then power is restored.")
+	w.Timeline.Title("Zone "+zone+" loses power", "The zone's workloads fail over concurrently, and the other zones are unaffected.\nNobody is paged. Then power is restored.")
 	o, err := w.loseZone(ctx, zone, app)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func ZoneOutageWithBMCs(ctx context.Context, w *World, zone, app string) error {
 	for _, n := range o.lost {
 		n.BMC.Unreachable(false)
 	}
-	return o.restore(ctx)
+	return o.restore(ctx, "FencingStorm")
 }
 
 // loseZone places a workload on every node, then cuts the power of one zone.
@@ -116,9 +116,9 @@ func (o *outage) awaitFailover(ctx context.Context) error {
 	})
 }
 
-// restore powers the zone on, and checks that there was only one alert and that the other zones were unaffected.
-func (o *outage) restore(ctx context.Context) error {
-	if err := o.w.expectOnlyAlert("FencingStorm"); err != nil {
+// restore powers the zone on, and checks that there were only the given pages and that the other zones were unaffected.
+func (o *outage) restore(ctx context.Context, pages ...string) error {
+	if err := o.w.expectOnlyAlert(pages...); err != nil {
 		return err
 	}
 	if err := each(ctx, o.lost, func(ctx context.Context, n *Node) error {
