@@ -68,7 +68,9 @@ func (d *decider) trackBoot() {
 func (d *decider) restartSeen(newest Evidence) bool {
 	if d.c.RestartedAt.IsZero() {
 		stopping := func(e *Evidence) bool { return e.Power == PoweringOff && e.Match != IdentityMismatch }
-		return !stopping(&newest) && (d.c.Verdict.Kind == Rebooting || newest.Hints.starting() || d.c.Witness(newest.Provider).any(stopping))
+		// An outlet's verdict is never Rebooting.
+		stopped := func(e *Evidence) bool { return stopping(e) || e.SaysOff() && e.Match != IdentityMismatch }
+		return !stopping(&newest) && (d.c.Verdict.Kind == Rebooting || newest.Hints.starting() || d.c.Witness(newest.Provider).any(stopped))
 	}
 	var last *Evidence
 	return d.c.Witness(newest.Provider).any(func(e *Evidence) bool {
