@@ -28,7 +28,9 @@ func (d *decider) forceDeleted() bool {
 
 // trackDrain stores what the next leader could not observe.
 func (d *decider) trackDrain() {
-	d.c.Exposure.ForceDeleted = d.forceDeleted()
+	if x := &d.c.Exposure; !x.ForceDeleted && d.forceDeleted() {
+		x.ForceDeleted, x.Restarted = true, false // A restart now needs better evidence; see sawRestart.
+	}
 	d.c.Boot.Drained = d.c.Boot.Drained || d.drained() && len(d.o.Workloads.Attachments) > 0
 }
 

@@ -104,8 +104,8 @@ func (d *decider) trackExposure() {
 			x.Running = append([]string(nil), w.Exclusive[:min(len(w.Exclusive), maxExposed)]...)
 		}
 	}
-	x.Restarted = x.Restarted || d.sawRestart()
 	d.trackDrain()
+	x.Restarted = x.Restarted || d.sawRestart()
 	if d.bootSucceeded() {
 		x.Running = nil
 	}
