@@ -13,19 +13,14 @@ import (
 // A replica whose node is cut off sees no leader, but cannot reach the channels either. When its network returns, it must look
 // for the leader again before it delivers that warning.
 
-const (
-	// isolatedAfter is how long a channel must have been unreachable to suggest that the replica was cut off.
-	isolatedAfter = 3 * time.Second
-	// reconnectTime is how long the replica then has to reach the API server.
-	reconnectTime = 20 * time.Second
-)
+// reconnectTime is how long the replica has to reach the API server, once it has reached a channel.
+const reconnectTime = 20 * time.Second
 
-var errReconnecting = sender.Failure{Text: "the channel was unreachable, so the replica is looking for the leader again", After: reconnectTime}
+var errReconnecting = sender.Failure{Text: "the replica may have been cut off until now, so it is looking for the leader again", After: reconnectTime}
 
-// isolationGate postpones a channel's first HTTP request once, if its connection comes late.
+// isolationGate postpones a channel's first HTTP request once. It does so even if the connection is prompt, because the network
+// may have returned during the last request to the API server.
 type isolationGate struct {
-	// began is when the first attempt began.
-	began time.Time
 	// connected is set by the first connection.
 	connected atomic.Bool
 	// sending counts the attempts that may have delivered something.
@@ -33,10 +28,7 @@ type isolationGate struct {
 }
 
 // pass calls send, which makes one attempt.
-func (g *isolationGate) pass(ctx context.Context, now func() time.Time, send func(context.Context) error) error {
-	if g.began.IsZero() {
-		g.began = now()
-	}
+func (g *isolationGate) pass(ctx context.Context, send func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var postponed atomic.Bool
@@ -45,7 +37,7 @@ func (g *isolationGate) pass(ctx context.Context, now func() time.Time, send fun
 	err := send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialling() },
 		GotConn: func(c httptrace.GotConnInfo) {
-			if g.connected.Swap(true) || now().Sub(g.began) < isolatedAfter {
+			if g.connected.Swap(true) {
 				g.sending.Add(1)
 				return
 			}

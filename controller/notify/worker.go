@@ -216,7 +216,7 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 			return err
 		}
 		if w.s.mayBeIsolated {
-			err = w.gate.pass(ctx, w.s.Now, try)
+			err = w.gate.pass(ctx, try)
 		} else {
 			err = try(ctx)
 		}

@@ -123,7 +123,7 @@ func TestPageDoesNotDependOnTheLeadersClock(t *testing.T) {
 // The other replica leads throughout, so the warning that the isolated one could not deliver is out of date.
 func TestReconnectedReplicaDropsItsNoLeaderWarning(t *testing.T) {
 	t.Parallel()
-	for _, isolated := range []time.Duration{110 * time.Second, 170 * time.Second, 5 * time.Minute} {
+	for _, isolated := range []time.Duration{88 * time.Second, 92 * time.Second, 96 * time.Second, 110 * time.Second, 170 * time.Second, 5 * time.Minute} {
 		t.Run(isolated.String(), func(t *testing.T) {
 			withProduct(t, site{platform: onIPMI, leaderFails: true}, func(p *product) {
 				p.victim().isolated = true
