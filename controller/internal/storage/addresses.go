@@ -34,7 +34,9 @@ type Inspector struct {
 
 // directory is a snapshot of the classes, and of which node uses which address.
 type directory struct {
-	readAt  time.Time
+	readAt time.Time
+	// nodes is how many Nodes there were. A deleted Node must not keep its addresses.
+	nodes   int
 	classes map[string]fenceClass
 	// networks holds the network of each Ceph cluster, by its ID.
 	networks map[string]network
@@ -66,7 +68,7 @@ func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for the list of client addresses: %w", ctx.Err())
 	}
-	if d := in.directory; d != nil && !d.readAt.Before(asked.Add(-maxAge)) && !d.readAt.After(in.Clock.Now()) {
+	if d := in.directory; d != nil && d.nodes <= len(in.Kube.Nodes.GetStore().ListKeys()) && !d.readAt.Before(asked.Add(-maxAge)) && !d.readAt.After(in.Clock.Now()) {
 		return d, nil
 	}
 	readAt := in.Clock.Now()
@@ -78,6 +80,7 @@ func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*
 	for _, name := range in.Kube.Nodes.GetStore().ListKeys() {
 		if n, ok := in.Kube.Node(name); ok {
 			d.addNode(n, in.learned(n))
+			d.nodes++
 		}
 	}
 	in.directory = d
