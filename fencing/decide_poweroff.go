@@ -29,7 +29,7 @@ func (d *decider) considerPowerOff() {
 // seconds, so no alert is due yet.
 func (d *decider) returning() bool {
 	switch d.c.Hold.Reason {
-	case ReasonPowerOffWaits, ReasonCrashDump, ReasonBudget, ReasonQuorum, ReasonOverdue: // No power-off is pending any more.
+	case ReasonPowerOffWaits, ReasonCrashDump, ReasonBudget, ReasonQuorum, ReasonOverdue, ReasonStorm: // No power-off is pending any more.
 		d.clearHold()
 	}
 	if d.c.Held() {

@@ -180,6 +180,9 @@ func (o *userOracle) judgeOutage(node string, open []receivedAlert) {
 		problem.notReady += time.Second
 	}
 	problem.shared = problem.shared || covered && !own
+	if !own && slices.ContainsFunc(open, func(a receivedAlert) bool { return a.Labels["reason"] == "Storm" }) {
+		problem.paged = false // The storm's page has replaced its own, so it gets the time to reconnect after the storm.
+	}
 	switch {
 	case problem.notReady <= pageDeadline, covered, problem.paged:
 	case problem.shared && problem.reconnecting < reconnectGrace:

@@ -169,6 +169,16 @@ var networkRows = []faultRow{{
 	inject: isolating("node-1", "node-2"), lasts: minutes(4, 9),
 	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits Storm"}, withWatchdog: byMode{confirm: reportsReset.permitting("Storm")},
 }, {
+	name: "switch-returns", title: "The same, and they report `Ready` only after their first heartbeat", size: 6,
+	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3), platforms: withVirtualMachines,
+	repair: func(p *product) {
+		for _, node := range p.nodes[:2] {
+			s := p.servers[node]
+			s.isolated, p.kubelets[node].postsFrom = false, s.reconnectsAt.Add(5*time.Second)
+		}
+	},
+	confirm: reportsRunning, fence: expectation{alertsYou, holdAlert, "Storm"},
+}, {
 	name: "long-switch", title: "A switch disconnects two of six nodes for longer", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: expectation{powersOff, 12 * time.Minute, "Storm PowerOffWaits Budget"},
@@ -248,6 +258,7 @@ var maintenanceRows = []faultRow{{
 		p.run(time.Minute)
 		p.deletePods("node-1")
 	}, lasts: minutes(1.5, 1.6),
+	clears:  2 * clearTime, // A critical alert that ends before its delivery still fires for 2 minutes.
 	repair:  (*product).bootAndUncordon,
 	confirm: expectation{alertsYou, holdAlert, "PoweredOn PowerOffWaits critical:PossibleSplitBrain critical:DetachAhead"},
 }, {

@@ -166,6 +166,9 @@ func (p *product) runFault(row faultRow, report func(finding string)) {
 	want := row.expects(p.site)
 	if p.has(lossElsewhere) {
 		want = want.permitting(row.otherLoss.alerts)
+		if row.otherLoss.alerts == "" { // No page is due before that failover.
+			want.deadline = max(want.deadline, row.otherLoss.deadline)
+		}
 	}
 	deadline := want.deadline + p.takeoverAfter("node-1")
 	o := p.newOracle(want, report)
