@@ -27,7 +27,9 @@ func (d *decider) recentFailures() int {
 func (d *decider) unplannedFailure() bool {
 	n := &d.o.Node
 	planned := n.Draining() || n.Paused != "" || !d.c.ShutdownAt.IsZero()
-	return (d.c.noted(wholeCase, ReasonNodeNotReady) || n.BootID != d.c.BootID) && !planned && !d.c.noted(wholeCase, ReasonStorm)
+	// A stale view is noted as a storm too, and must not end an open warning.
+	shared := d.c.noted(wholeCase, ReasonStorm) && d.c.Hold.Reason != ReasonFlapping
+	return (d.c.noted(wholeCase, ReasonNodeNotReady) || n.BootID != d.c.BootID) && !planned && !shared
 }
 
 // endFailure closes the case of a node that has returned or rebooted, unless the node is flapping.

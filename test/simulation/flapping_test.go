@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -143,5 +144,28 @@ func TestEachFailureWarnsOfItsEvictions(t *testing.T) {
 			}
 		}
 		w.t.Errorf("got no EvictionAhead warning that names the new Job, want one\n%s", w.describe())
+	})
+}
+
+func TestAPIRestartDoesNotEndThePageAboutAFlappingNode(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI}, func(p *product) {
+		paged := func() bool {
+			return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["reason"] == "NodeFlapping" && a.firing() })
+		}
+		for range 2 {
+			p.stopKubelet()
+			p.run(55 * time.Second)
+			p.repair("node-1")
+			p.run(time.Minute)
+		}
+		p.stopKubelet()
+		p.await(holdAlert, "the page", paged)
+		p.interruptAPI(apiUnreachable, 15*time.Second)
+		p.run(15 * time.Second)
+		p.repair("node-1")
+		if p.until(5*time.Minute, func() bool { return !paged() }) {
+			p.t.Error("the page ended with the node's return, want it open until the node is stable")
+		}
 	})
 }
