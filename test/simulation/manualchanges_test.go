@@ -295,6 +295,7 @@ func TestCaseIsDeletedDuringAnUntaint(t *testing.T) {
 	for _, after := range []time.Duration{time.Second, 12 * time.Second} {
 		t.Run(after.String(), func(t *testing.T) {
 			inWorld(t, func(w *world) {
+				w.everySecond = w.deliverWatches
 				p := w.start()
 				w.run(30 * time.Second)
 				w.crash("node-1")
