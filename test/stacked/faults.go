@@ -133,6 +133,8 @@ func (t trial) justifies(n notification) bool {
 	switch {
 	case n.Reason == "Storm":
 		return t.has(balancer) // All heartbeats really stop.
+	case n.Reason == "NoLeader": // The replica that is cut off still reaches the channel, and cannot know of its successor.
+		return t.has(partition)
 	case n.Reason == "PowerOffWaits", n.Reason == "PowerOffIntended":
 		return t.has(partition|diskFailure) && n.Node == "node-1"
 	}
