@@ -127,7 +127,9 @@ var operationRows = []faultRow{{
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
 	name: "migration", title: "Guests migrate, and their former host shuts down", platforms: hypervisorPlatforms,
-	inject: (*product).evacuateHost, lasts: minutes(1, 6), repair: (*product).returnHost,
+	inject: (*product).evacuateHost, lasts: minutes(1, 6),
+	// On Proxmox, the host is also the first path, whose return would restart a proof that is in progress.
+	repair:  func(p *product) { p.run(usualFailover); p.returnHost() },
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
 	name: "vcenter-update", title: "A vCenter update takes up to 10 minutes", platforms: []platform{onVSphere},

@@ -33,9 +33,7 @@ type nodeTruth struct {
 	lab.State
 	// failed is set if the node cannot return by itself, or its watchdog has just reset it. A machine that is booting for any other
 	// reason, or reconnecting, has not failed.
-	failed bool
-	// unresponsive is set while the kubelet sends no heartbeats.
-	unresponsive                    bool
+	failed                          bool
 	running, tainted, storageFenced bool
 	watchdogBoot                    int
 }
@@ -56,7 +54,7 @@ func (o *userOracle) fail(format string, args ...any) {
 
 func (o *userOracle) truthOf(node string) nodeTruth {
 	s, k := o.servers[node], o.kubelets[node]
-	now := nodeTruth{State: s.State(), unresponsive: !k.running, running: s.running(), watchdogBoot: s.watchdogBoot}
+	now := nodeTruth{State: s.State(), running: s.running(), watchdogBoot: s.watchdogBoot}
 	now.tainted, now.storageFenced = o.outOfService(node), o.storageFenced(node)
 	now.failed = now.Hung || s.isolated || s.kubeletStopped || k.notReady || s.watchdogBoot == s.boot() && !k.running
 	return now
@@ -110,7 +108,7 @@ var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will
 func (o *userOracle) judgePowerOff(node string, before nodeTruth, alerts []receivedAlert) {
 	o.powerOffs++
 	switch {
-	case o.want.outcome == mayInterrupt && (before.unresponsive || before.failed):
+	case o.want.outcome == mayInterrupt && (before.failed || time.Since(o.lastTrue[pageSubject{nodeDown, node}]) <= leasePeriod+handOver): // The Node lags behind.
 	case !before.failed:
 		o.fail("%s was powered off while it was healthy, booting or reconnecting", node)
 	case o.want.outcome != powersOff:
@@ -137,7 +135,7 @@ func (o *userOracle) expectFailover(node string, deadline time.Duration) (over f
 	began, judged := time.Now(), false
 	o.observers = append(o.observers, func() {
 		took := time.Since(began).Round(time.Second)
-		switch left := o.leftOn(node) == 0; {
+		switch left := o.leftOn(node) == 0 || o.revivedByWatchdog(node); {
 		case judged, !left && took < deadline+10*time.Minute:
 			return
 		case !left:
@@ -152,10 +150,16 @@ func (o *userOracle) expectFailover(node string, deadline time.Duration) (over f
 	return func() bool { return judged }
 }
 
+// revivedByWatchdog reports whether the node is back after its watchdog's reset, which ends the outage as a failover would.
+func (o *userOracle) revivedByWatchdog(node string) bool {
+	s := o.servers[node]
+	return s.watchdogBoot == s.boot() && s.online() && o.schedulable(node)
+}
+
 // awaitFailover requires the workload of node-1 to leave by the deadline, after a power-off if the row expects one.
 func (o *userOracle) awaitFailover(deadline time.Duration) {
 	o.until(time.Hour, o.expectFailover("node-1", deadline))
-	if o.want.outcome == powersOff && o.powerOffs == 0 {
+	if o.want.outcome == powersOff && o.powerOffs == 0 && !o.revivedByWatchdog("node-1") {
 		o.fail("got no power-off, want one")
 	}
 }

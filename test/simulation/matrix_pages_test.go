@@ -51,6 +51,11 @@ func (a receivedAlert) concerns(node string) bool {
 	return node == "" || a.Labels["node"] == "" || a.Labels["node"] == node
 }
 
+// continues reports whether the alert has returned so soon after an earlier one that Alertmanager's grouping hides the gap.
+func (a receivedAlert) continues(earlier receivedAlert) bool {
+	return a.String() == earlier.String() && a.firedAt.Sub(earlier.EndsAt) < 10*time.Second
+}
+
 // pageJudge is the oracle's memory of problems and pages.
 type pageJudge struct {
 	// maxSilence is the row's deadline for the first page. It is zero while the fault is being injected.
@@ -92,6 +97,7 @@ func (o *userOracle) judgePages(alerts []receivedAlert) {
 		case !a.pages(), o.aboutDeadBMC(a):
 		case !o.want.permits(a):
 			o.fail("false page: %s", a)
+		case s.kind == withoutALeader && slices.ContainsFunc(alerts[:o.judged], a.continues): // The replicas see a new leader seconds apart.
 		case time.Since(o.lastTrue[s]) > pageLag:
 			o.fail("false page: %s, which is permitted only while %s", a, s.kind)
 		}

@@ -154,7 +154,7 @@ var hangRows = []faultRow{{
 }}
 
 // reportsOverdue applies if something keeps restarting the proof. The node is NotReady within a minute.
-var reportsOverdue = expectation{waits, pageDeadline + time.Minute, waitsForBoot.alerts + " FailoverOverdue"}
+var reportsOverdue = expectation{waits, pageDeadline + time.Minute, waitsForBoot.alerts + " FailoverOverdue OffNotProved"}
 
 // reportsReset applies to an isolated machine that its watchdog resets.
 var reportsReset = expectation{alertsYou, waitAlert, "PoweredOn Restarted PowerOffWaits " + watchdogResets}

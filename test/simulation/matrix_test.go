@@ -226,7 +226,8 @@ func (o *userOracle) scheduleOtherLoss(after, deadline time.Duration) (done func
 	repaired := false
 	o.scheduleIn(after, func() {
 		o.t.Log(time.Now().Format(time.TimeOnly), node, "loses power")
-		if leader := o.leaderNode(); leader == "" || leader == node || !o.servers[leader].running() { // The operation may have stopped it.
+		// The operation may change the leader too.
+		if leader := o.leaderNode(); leader == "" || leader == node || !o.servers[leader].running() || o.servers[leader].kubeletStopped {
 			deadline += takeoverTime
 		}
 		failedOver := o.expectFailover(node, deadline)
@@ -246,7 +247,7 @@ func (p *product) restartAPIDuringPage(deadline time.Duration) {
 	p.until(deadline, func() bool {
 		return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.pages() && a.firing() && !p.aboutDeadBMC(a) })
 	})
-	p.run(p.between(0, 30*time.Second))
+	p.run(p.between(leasePeriod+handOver, 30*time.Second)) // Another node's page may be one heartbeat later.
 	p.t.Log(time.Now().Format(time.TimeOnly), "the API server restarts")
 	p.interruptAPI(apiUnreachable, p.between(12*time.Second, 35*time.Second))
 	p.run(2 * time.Minute)
