@@ -29,6 +29,9 @@ func (d *decider) stranded() bool {
 // the outage. An operator who ends a pause expects that to show immediately.
 func (d *decider) keepsPage() bool {
 	h := d.c.Hold
+	if h.Reason == ReasonStorm { // watchDeadline would only take it again.
+		return d.stranded() && d.inStorm() && !d.o.Now.Before(d.pageDue()) && d.storm() != ""
+	}
 	return reasonTable[h.Reason].severity == warning && h.Reason != ReasonPaused && !h.AlertedAt.IsZero() && d.stranded()
 }
 
@@ -38,12 +41,7 @@ func (d *decider) watchDeadline() {
 	if !d.stranded() || d.premature || reason.pages() && reason != ReasonOverdue || d.awaitsDrainedNode() {
 		return
 	}
-	since := d.strandedSince()
-	due := latest(since.Add(pageWithin), d.c.reconnectsUntil())
-	if d.c.noted(oneFailure, ReasonAwaitingHA) {
-		due = latest(due, since.Add(platformRestartWithin))
-	}
-	if d.o.Now.Before(due) && reason != ReasonOverdue {
+	if due := d.pageDue(); d.o.Now.Before(due) && reason != ReasonOverdue {
 		d.wake(due)
 		return
 	}
@@ -51,7 +49,17 @@ func (d *decider) watchDeadline() {
 		d.hold(ReasonStorm, why) // The storm's alert lists the node.
 		return
 	}
-	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(since)+"; "+cmp.Or(d.waitsFor, d.causes[rankStep].message, d.c.Verdict.Message))
+	d.hold(ReasonOverdue, "the node has been NotReady since "+clock(d.strandedSince())+"; "+cmp.Or(d.waitsFor, d.causes[rankStep].message, d.c.Verdict.Message))
+}
+
+// pageDue returns the deadline.
+func (d *decider) pageDue() time.Time {
+	since := d.strandedSince()
+	due := latest(since.Add(pageWithin), d.c.reconnectsUntil())
+	if d.c.noted(oneFailure, ReasonAwaitingHA) {
+		due = latest(due, since.Add(platformRestartWithin))
+	}
+	return due
 }
 
 // strandedSince returns the earliest time at which this replica or an earlier leader saw the node NotReady and silent.
