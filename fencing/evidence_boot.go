@@ -17,8 +17,11 @@ func (d *decider) learnBootTime() string {
 	if took <= 0 || took > longestStart || !d.c.Boot.UnseenSince.IsZero() || d.c.Boot.Resumed && took < d.lastBootTime() {
 		return ""
 	}
-	d.started = took
 	limit := 2 * d.p.StartWithin
+	if took > limit && d.c.noted(oneFailure, ReasonStorm) { // The machine may have spent that time waiting for its network.
+		return ""
+	}
+	d.started = took
 	if limit == 0 || took <= limit {
 		return ""
 	}

@@ -98,6 +98,7 @@ func (o *userOracle) judgePages(alerts []receivedAlert) {
 		case !o.want.permits(a):
 			o.fail("false page: %s", a)
 		case s.kind == withoutALeader && slices.ContainsFunc(alerts[:o.judged], a.continues): // The replicas see a new leader seconds apart.
+		case a.Labels["reason"] == "CredentialsRefused" && time.Since(o.lastTrue[s]) <= pageLag+30*time.Second: // Secrets are polled.
 		case time.Since(o.lastTrue[s]) > pageLag:
 			o.fail("false page: %s, which is permitted only while %s", a, s.kind)
 		}

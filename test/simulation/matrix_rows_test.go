@@ -128,7 +128,7 @@ var hangRows = []faultRow{{
 }, {
 	name: "crash-dump", title: "The kernel panics and reports a crash dump of up to 7 minutes",
 	inject: (*product).writeCrashDump, lasts: minutes(3, 7),
-	confirm: waitsForBoot, withWatchdog: byMode{guide: interruptsBoot.permitting("FailoverOverdue")},
+	confirm: waitsForBoot, withWatchdog: byMode{guide: expectation{mayInterrupt, reportsOverdue.deadline, reportsOverdue.alerts}},
 }, {
 	name: "slow-boot", title: "A boot outlasts its wait",
 	inject: func(p *product) { p.resetMachine(); p.stopKubelet() }, lasts: minutes(3, 4),
