@@ -186,7 +186,7 @@ func (c *cephWorld) step() {
 			if !c.tainted(node) {
 				delete(c.movedIn, node)
 			}
-		case !wasMoved && c.tainted(node) && c.node(node).Status.NodeInfo.BootID == c.node(node).Annotations["nodefence.io/out-of-service-boot-id"]:
+		case !wasMoved && c.tainted(node) && bootID(node, boot) == c.node(node).Annotations["nodefence.io/out-of-service-boot-id"]:
 			c.movedIn[node] = boot
 		case wasMoved && (!c.blocked(node) || !c.tainted(node)):
 			c.violateFor(node, "S19: its old boot is running; got blocklisted %t and tainted %t, want both", c.blocked(node), c.tainted(node))

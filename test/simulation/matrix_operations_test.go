@@ -130,7 +130,7 @@ var operationRows = []faultRow{{
 	inject: (*product).evacuateHost, lasts: minutes(1, 6),
 	// On Proxmox, the host is also the first path, whose return would restart a proof that is in progress.
 	repair:  func(p *product) { p.run(usualFailover); p.returnHost() },
-	confirm: pagesNobody, otherLoss: plainFailover,
+	confirm: pagesNobody, otherLoss: expectation{failsOver, usualFailover + 10*time.Second, ""}, // That path must first time out.
 }, {
 	name: "vcenter-update", title: "A vCenter update takes up to 10 minutes", platforms: []platform{onVSphere},
 	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(4, 10), repair: func(p *product) { p.restartEndpoint(1) },
