@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nodefence/nodefence/controller/fleet"
@@ -35,7 +36,8 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 	var known map[path]*rejectedLogin
 	for sleep(ctx, findRejectionsEvery) {
 		rejected := map[path]*rejectedLogin{}
-		for _, kase := range c.memory.Cases.Open() {
+		for _, node := range slices.Sorted(slices.Values(c.kube.Nodes.GetStore().ListKeys())) {
+			kase, _ := c.memory.Cases.Get(node) // This includes a case that is not stored yet, whose Secret may change before it is.
 			for i := range kase.Witnesses {
 				newest, _ := kase.Witnesses[i].Newest()
 				n, there := c.kube.Node(kase.Node)

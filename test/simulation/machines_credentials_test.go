@@ -84,3 +84,13 @@ func TestWrongCorrectionsAreTriedOnceAMinute(t *testing.T) {
 		}
 	})
 }
+
+func TestSecretCorrectedBeforeTheCaseIsStored(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI}, func(p *product) {
+		p.setPassword("only one side has this")
+		p.run(35 * time.Second)
+		p.scheduleIn(25*time.Second, func() { p.setPassword(p.account().Password) })
+		p.timeFailover("node-1", 4*time.Minute)
+	})
+}
