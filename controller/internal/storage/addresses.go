@@ -35,8 +35,8 @@ type Inspector struct {
 // directory is a snapshot of the classes, and of which node uses which address.
 type directory struct {
 	readAt time.Time
-	// nodes is how many Nodes there were. A deleted Node must not keep its addresses.
-	nodes   int
+	// nodes names the Nodes that existed then.
+	nodes   []string
 	classes map[string]fenceClass
 	// networks holds the network of each Ceph cluster, by its ID.
 	networks map[string]network
@@ -58,7 +58,7 @@ type report struct {
 	connected bool
 }
 
-// readDirectory returns a directory that is at most maxAge old. Concurrent callers share one read.
+// readDirectory returns a directory that is at most maxAge old, and has no deleted Node. Concurrent callers share one read.
 func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*directory, error) {
 	asked := in.Clock.Now()
 	in.initLock.Do(func() { in.lock = make(chan struct{}, 1) })
@@ -68,7 +68,7 @@ func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for the list of client addresses: %w", ctx.Err())
 	}
-	if d := in.directory; d != nil && d.nodes <= len(in.Kube.Nodes.GetStore().ListKeys()) && !d.readAt.Before(asked.Add(-maxAge)) && !d.readAt.After(in.Clock.Now()) {
+	if d := in.directory; d != nil && !d.readAt.Before(asked.Add(-maxAge)) && !d.readAt.After(in.Clock.Now()) && !slices.ContainsFunc(d.nodes, in.deleted) {
 		return d, nil
 	}
 	readAt := in.Clock.Now()
@@ -80,11 +80,16 @@ func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*
 	for _, name := range in.Kube.Nodes.GetStore().ListKeys() {
 		if n, ok := in.Kube.Node(name); ok {
 			d.addNode(n, in.learned(n))
-			d.nodes++
+			d.nodes = append(d.nodes, name)
 		}
 	}
 	in.directory = d
 	return d, nil
+}
+
+func (in *Inspector) deleted(node string) bool {
+	_, exists := in.Kube.Node(node)
+	return !exists
 }
 
 // loadDirectory reads everything but the nodes from the API server.
