@@ -142,3 +142,16 @@ func TestOnlySettledNodesStartAStorm(t *testing.T) {
 		}
 	}
 }
+
+// An outage within the budget has an alert, but no cooldown. Every Lease looks late after an API server restart.
+func TestStaleViewStartsNoCooldown(t *testing.T) {
+	b := fencing.DefaultPolicy().Budget
+	outage, _ := fencing.Storm{}.Next(b, fencing.ClusterView{Now: at(0), Nodes: fencing.Counts{Nodes: 6, NotReady: 2}, Holding: 2})
+	allLate := fencing.Counts{Nodes: 6, NotReady: 2, Late: 4, Unnoticed: 4}
+	for after, want := range map[time.Duration]bool{0: false, fencing.LateAfter - time.Second: false, fencing.LateAfter: true} {
+		next, _ := outage.Next(b, fencing.ClusterView{Now: at(60).Add(after), RegainedAt: at(60), Nodes: allLate, Holding: 2})
+		if got := !next.SeenFor("").IsZero(); got != want {
+			t.Errorf("%s after the API server returned: got cooldown %t, want %t", after, got, want)
+		}
+	}
+}
