@@ -31,7 +31,7 @@ type alertState struct {
 	// last is the reason of the last result, and failures counts the consecutive results that confirm a problem.
 	last     fencing.Reason
 	failures int
-	// unavailableSince is when the provider became unavailable. One other failure does not reset it.
+	// unavailableSince is when the provider became unavailable. One other failure or warning does not reset it.
 	unavailableSince time.Time
 	// alerted is when this leader last reported the problem, and alertedFor is its reason.
 	alerted    time.Time
@@ -54,7 +54,7 @@ func (a *alertState) hasOwnAlert() bool { return a.own || a.announced }
 func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed bool) {
 	// The machine may just have lost power, or its BMC may be starting, so the earlier failures confirm nothing.
 	mayBeOff := result.Reason == fencing.ReasonOffWhileReady && a.last != result.Reason
-	mayBeStarting := unavailable(a.last) && !unavailable(result.Reason) && !result.Ready()
+	mayBeStarting := unavailable(a.last) && !unavailable(result.Reason)
 	if mayBeOff || mayBeStarting {
 		a.failures = 0
 	}
@@ -69,7 +69,7 @@ func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed
 		}
 		return a.failures == 1 || now.Sub(a.unavailableSince) < unavailableFor
 	}
-	if result.Ready() || a.failures > 1 {
+	if a.failures != 1 {
 		a.unavailableSince = time.Time{}
 	}
 	return a.failures == 1
