@@ -169,6 +169,9 @@ func (p *product) runFault(row faultRow, report func(finding string)) {
 		if row.otherLoss.alerts == "" { // No page is due before that failover.
 			want.deadline = max(want.deadline, row.otherLoss.deadline)
 		}
+		if want.has("PowerOffWaits") && p.mode != confirmMode { // No power-off is announced while two nodes are down.
+			want = expectation{want.outcome, reportsOverdue.deadline, want.alerts + " FailoverOverdue"}
+		}
 	}
 	deadline := want.deadline + p.takeoverAfter("node-1")
 	o := p.newOracle(want, report)
