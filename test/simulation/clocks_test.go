@@ -52,10 +52,12 @@ func TestNewLeaderHasAnotherClock(t *testing.T) {
 		w.skew = 0
 		w.start()
 		changed := time.Now()
-		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		// The final safety check would delay an early taint, so the intention must not be early either.
+		w.await(2*time.Minute, "a taint intended", func() bool { return w.newestCase("node-1").Status.State != "Suspected" })
 		if held := time.Since(changed); held < time.Minute {
-			t.Errorf("got a taint %s after the change of leader, want at least 1 minute", held)
+			t.Errorf("got a taint intended %s after the change of leader, want at least 1 minute", held)
 		}
+		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }
 
