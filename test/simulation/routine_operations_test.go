@@ -174,13 +174,7 @@ func (q *sequence) drain(mark func(), detaches bool) {
 	}
 	q.after(0, mark)
 	q.after(time.Second, func() { q.changePod(q.slot.pod, func(p *corev1.Pod) { p.DeletionTimestamp = new(metav1.Now()) }) })
-	q.after(q.seconds(1, 30), func() {
-		q.changePod(q.slot.pod, func(p *corev1.Pod) {
-			p.Status.Phase = corev1.PodSucceeded
-			p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}}
-		})
-		q.remove(podsResource, "default", q.slot.pod)
-	})
+	q.after(q.seconds(1, 30), func() { q.finishPod(q.slot.pod) })
 	detach := func() {
 		if !q.back {
 			q.deleteAttachments(q.name)

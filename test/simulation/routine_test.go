@@ -113,9 +113,19 @@ func (r *routine) setUpNode(s *slot) {
 	r.machine(s.node).set(func(m *machine) { m.reportsReset, m.resetAt = s.reportsResets, time.Now().Add(-time.Hour) })
 	r.kubelets[s.node].renewed = time.Now().Add(-r.seconds(0, 9))
 	r.bindVolume(s.node)
+	r.finishPod("db-" + s.node)
 	r.removeAllPods(s.node)
 	r.ownedPod(s.node, "logs-"+s.node, "DaemonSet", "logs", nil)
 	r.schedule(s)
+}
+
+// finishPod deletes a pod as its kubelet does. After a forced deletion, the node's next drain would not count as complete.
+func (r *routine) finishPod(name string) {
+	r.changePod(name, func(p *corev1.Pod) {
+		p.Status.Phase = corev1.PodSucceeded
+		p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}}
+	})
+	r.remove(podsResource, "default", name)
 }
 
 func (r *routine) removeAllPods(node string) {
@@ -128,7 +138,7 @@ func (r *routine) removeAllPods(node string) {
 func (r *routine) schedule(s *slot) {
 	r.deleteAttachments(s.node)
 	r.addWorkload(s.node)
-	r.remove(podsResource, "default", "db-"+s.node)
+	r.finishPod("db-" + s.node)
 	r.readyPod(s.node, s.pod, "StatefulSet", "db", nil)
 	r.changePod(s.pod, func(p *corev1.Pod) {
 		p.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-" + s.node}}}}
