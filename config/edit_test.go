@@ -72,6 +72,29 @@ groups:
 	}
 }
 
+// YAML takes a lone CR for a line break. If the editor did not, it would pin the certificate for the next node.
+func TestPinsWithMixedLineEndings(t *testing.T) {
+	old, accepted := `"`+strings.Repeat("ab", 32)+`"`, strings.Repeat("12", 32)
+	text := `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers: [{name: bmcs, driver: redfish, credentials: {secret: {name: bmc}}}]
+groups:
+- name: all
+  selector: {}
+  provider: bmcs
+  machine:
+    nodes:
+      a: {address: 127.0.0.1, fingerprint: ` + old + `}
+      b: {address: 127.0.0.2, fingerprint: ` + old + "}\n"
+	for ending, written := range map[string]string{"\r": "\n", "\r\r": "\n\n", "\r\r\n": "\n\r\n", "\n\r": "\n\n", "\r\n": "\r\n"} {
+		c := mustParse(t, "# site"+ending+text)
+		got, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", accepted}})
+		if want := "# site" + written + strings.Replace(text, old, `"`+accepted+`"`, 1); err != nil || string(got) != want {
+			t.Errorf("%q: got error %v and\n%q\nwant\n%q", ending, err, got, want)
+		}
+	}
+}
+
 func TestPinsNeedAnEntry(t *testing.T) {
 	c := mustParse(t, good)
 	_, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", strings.Repeat("ab", 32)}})

@@ -60,7 +60,8 @@ func checkProblems(t *testing.T, input string, err error) {
 	if !errors.As(err, &e) || len(e.Problems) == 0 {
 		t.Fatalf("got %v, want an *Error with problems", err)
 	}
-	lines := strings.Count(input, "\n") + 1
+	text, _ := decodeText([]byte(input)) // If that fails, no problem has a line.
+	lines := bytes.Count(text, []byte("\n")) + 1
 	for i, p := range e.Problems {
 		switch {
 		case p.Message == "" || strings.Contains(p.String(), "\n"):
@@ -218,6 +219,8 @@ func write(t *testing.T, name, text string) {
 
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(good))
+	f.Add([]byte("\"\r"))
+	f.Add([]byte("\r\r\ra: &b c\n"))
 	text, err := os.ReadFile("testdata/refused.txt")
 	if err != nil {
 		f.Fatal(err)
