@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 // Problem is one error in a configuration file.
@@ -114,12 +116,23 @@ func (p *problems) addLine(path string, line int, format string, args ...any) {
 			return
 		}
 	}
-	problem := Problem{Path: path, Line: line, Message: fmt.Sprintf(format, args...)}
+	problem := Problem{Path: path, Line: line, Message: shorten(fmt.Sprintf(format, args...))}
 	// Report a problem only once, even if several checks find it.
 	if !p.seen[problem] {
 		p.seen[problem] = true
 		p.found = append(p.found, problem)
 	}
+}
+
+// maxMessage bounds a problem's message, in bytes. Libraries quote whole values in their errors.
+const maxMessage = 1200
+
+// shorten removes the middle of a long message, because the cause may come before or after the quoted value.
+func shorten(message string) string {
+	if len(message) <= maxMessage {
+		return message
+	}
+	return fencing.Truncate(message, maxMessage/2) + strings.ToValidUTF8(message[len(message)-maxMessage/2:], "")
 }
 
 // err returns the problems as an *Error, or nil.
