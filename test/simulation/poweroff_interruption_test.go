@@ -59,33 +59,40 @@ func TestWaitContinuesWhenAStandbyTakesOver(t *testing.T) {
 }
 
 // A blackout stops all three machines, and nodefence with them. node-1 needs 2 minutes longer to boot than the others, which
-// is still within powerOff.startWithin. Its BMC reports the reset.
+// is still within powerOff.startWithin. If its BMC reports no reset, the only sign of the blackout is that the replica did not see
+// the heartbeats stop.
 func TestSilentHostMayBootAfterABlackout(t *testing.T) {
-	withShippedSettings(t, "Fence", func(w *world) {
-		for _, n := range w.nodes {
-			controlPlaneMarkers["both"](w, n)
-			w.machine(n).set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-72*time.Hour) })
-		}
-		leader := w.startWhenSilent("node-2")
-		w.run(time.Minute)
-		leader.kill()
-		w.crashAll(w.nodes)
-		w.setPort(errDropped, w.nodes...)
-		w.nodeControllerDown = true
-		w.run(20 * time.Minute)
-		for _, n := range w.nodes {
-			w.machine(n).set(func(m *machine) { m.power, m.resetAt = fencing.On, time.Now() })
-		}
-		w.run(150 * time.Second)
-		w.boot("node-2")
-		w.boot("node-3")
-		w.setPort(nil, "node-2", "node-3")
-		w.scheduleIn(65*time.Second, func() { w.nodeControllerDown = false })
-		w.run(20 * time.Second)
-		w.start()
-		w.run(100 * time.Second)
-		w.expectNotPoweredOff("node-1")
-	})
+	for name, reportsReset := range map[string]bool{"reported reset": true, "unreported reset": false} {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Fence", func(w *world) { w.bootAfterBlackout(reportsReset) })
+		})
+	}
+}
+
+func (w *world) bootAfterBlackout(reportsReset bool) {
+	for _, n := range w.nodes {
+		controlPlaneMarkers["both"](w, n)
+		w.machine(n).set(func(m *machine) { m.reportsReset, m.resetAt = reportsReset, time.Now().Add(-72*time.Hour) })
+	}
+	leader := w.startWhenSilent("node-2")
+	w.run(time.Minute)
+	leader.kill()
+	w.crashAll(w.nodes)
+	w.setPort(errDropped, w.nodes...)
+	w.nodeControllerDown = true
+	w.run(20 * time.Minute)
+	for _, n := range w.nodes {
+		w.machine(n).set(func(m *machine) { m.power, m.resetAt = fencing.On, time.Now() })
+	}
+	w.run(150 * time.Second)
+	w.boot("node-2")
+	w.boot("node-3")
+	w.setPort(nil, "node-2", "node-3")
+	w.scheduleIn(65*time.Second, func() { w.nodeControllerDown = false })
+	w.run(20 * time.Second)
+	w.start()
+	w.run(100 * time.Second)
+	w.expectNotPoweredOff("node-1")
 }
 
 // An operator pauses a hung node, switches its machine off, runs diagnostics, and replaces a part. The pause ends 1 minute
