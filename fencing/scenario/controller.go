@@ -73,6 +73,7 @@ func (w *World) crash(back time.Duration) {
 				}
 			}
 			n.standby.takeOver()
+			n.recordStandbyTrouble()
 			n.resumeStormWatch()
 			n.reconcile()
 		})

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -76,6 +77,22 @@ func (w *World) standbyReads() {
 
 // takeOver makes the standby the leader.
 func (s *standby) takeOver() { *s = standby{absence: s.absence + 1, handed: s.readings} }
+
+// recordStandbyTrouble adds the trouble that the standby has seen to the records of the paths, as the controller does.
+func (w *World) recordStandbyTrouble() {
+	for _, b := range w.providers {
+		var seen fencing.PathRecord
+		for _, r := range w.standby.handedBy(b.provider) {
+			seen = seen.After(w.policy, b.source(w), *r, fencing.NodeFacts{}, fencing.LeaseFacts{})
+		}
+		at := cmp.Or(seen.Retry.Since, seen.AwayAt)
+		for _, other := range w.providers {
+			if at.After(other.record.AwayAt) && (other == b || b.source(w).SameBMC(other.source(w))) {
+				other.record.AwayAt = at
+			}
+		}
+	}
+}
 
 // handedBy returns the standby's readings by one provider.
 func (s *standby) handedBy(provider string) (all []*fencing.Reading) {

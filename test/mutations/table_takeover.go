@@ -7,6 +7,7 @@ var ofTakeoverAndOutage = []mutation{
 	{"S1", "a new sign of a BMC restart restarts the proof on its other paths", []edit{{"fencing/evidence_offproof.go", "if begins {", "if begins && false {"}}},
 	{"S1", "a standby's readings count only if the case has read nothing but Off", []edit{{standbyFile, " || !d.c.onlyReadOff(d.o.Sources)", ""}}},
 	{"S1", "a standby's failed reading requires the long proof window", []edit{{decideFile, "d.noteStandbyTrouble()", ""}}},
+	{"S1", "a standby's failed reading also affects a later case", []edit{{"controller/internal/standby/standby.go", "s.recordTrouble(node, to)", ""}}},
 	{"S4", "a standby's readings must be later than the last heartbeat", []edit{{standbyFile, " || !d.o.Lease.SeenAt.Before(r.AskedAt)", ""}}},
 	{"S9", "a decision with an action is stored immediately", []edit{{"controller/memory/cases_deferred.go", "slices.ContainsFunc(dec.Actions, acts)", "slices.ContainsFunc(dec.Actions[:0], acts)"}}},
 	{"S9", "a deferred decision is stored when it is due", []edit{{"controller/memory/cases_deferred.go", "if !now.Before(d.Due) {", "if false {"}}},

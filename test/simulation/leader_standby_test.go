@@ -334,3 +334,27 @@ func TestStandbyFencesAfterABMCOutage(t *testing.T) {
 		})
 	})
 }
+
+// Only the standby sees the BMC restart. The kubelet is back at the takeover, so the new leader's first decision opens no case.
+// It then hangs again, while the BMC still reports Off.
+func TestStandbyTroubleOutlastsTheFirstDecision(t *testing.T) {
+	withShippedSettings(t, "Confirm", func(w *world) {
+		w.discardCalls = false
+		r := w.startReplicas(0)
+		r.killLeader()
+		w.hang("node-1")
+		w.setReachable("node-1", false)
+		w.await(25*time.Second, "read by the standby", func() bool { return len(w.readings(r.standby)) > 0 })
+		w.run(time.Second)
+		w.kubelets["node-1"].running = true
+		w.setReachable("node-1", true)
+		w.reportFalseOff(0, "node-1")
+		w.await(time.Minute, "taken over", func() bool { return w.holder() == r.standby.name })
+		w.run(time.Second)
+		w.hang("node-1")
+		w.run(90 * time.Second)
+		if w.taints > 0 {
+			w.t.Errorf("got a taint, want none\n%s", w.describe())
+		}
+	})
+}

@@ -6,6 +6,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -287,6 +288,7 @@ func (s *Standby) HandOver() {
 	defer s.mu.Unlock()
 	s.update()
 	for node, to := range s.nodes {
+		s.recordTrouble(node, to)
 		for provider, all := range to.byProvider {
 			if to.incomplete {
 				all = slices.DeleteFunc(all, func(r *fencing.Reading) bool { return !r.Failed() })
@@ -300,4 +302,31 @@ func (s *Standby) HandOver() {
 	}
 	s.discard()
 	s.handedOver = true
+}
+
+// recordTrouble adds the trouble in a series to the records of the node's paths. Only the first decision sees the readings,
+// and the node may have no case then, but a later case needs the long proof window too (S1).
+func (s *Standby) recordTrouble(node string, from *series) {
+	n, there := s.prober.Kube.Node(node)
+	if !there {
+		return
+	}
+	a := s.prober.Assign(n, fencing.Case{})
+	sources := a.Sources()
+	for _, source := range sources {
+		var seen fencing.PathRecord
+		for _, r := range from.byProvider[source.Provider] {
+			seen = seen.After(a.Policy, source, *r, fencing.NodeFacts{}, fencing.LeaseFacts{})
+		}
+		at := cmp.Or(seen.Retry.Since, seen.AwayAt)
+		for _, other := range sources {
+			if !at.IsZero() && (other.Provider == source.Provider || source.SameBMC(other)) {
+				s.prober.Memory.Statements.Update(node, other, func(h *memory.PathState) {
+					if at.After(h.AwayAt) {
+						h.AwayAt = at
+					}
+				})
+			}
+		}
+	}
 }
