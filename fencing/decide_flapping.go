@@ -61,14 +61,24 @@ func (d *decider) failureCounts() bool {
 	return d.unplannedFailure()
 }
 
+// continuesLastFailure reports whether the case opened for a node that was already broken when its last case closed, which has
+// counted that failure.
+func (d *decider) continuesLastFailure() bool {
+	c := &d.c
+	return c.Live && c.LiveChangedAt.IsZero() && c.OpenedAt.Sub(d.o.Health.RecoveredAt) <= brokenAfter+retryAction
+}
+
 // endFailure closes the case of a node that has returned or rebooted, and leaves the count for the next one. If the node is flapping,
 // a case that has not acted stays open instead.
 func (d *decider) endFailure(closeCase func()) {
 	c := &d.c
 	failures := 0
-	if d.failureCounts() {
+	switch counts := d.failureCounts(); {
+	case counts && d.continuesLastFailure():
+		failures = c.Failures
+	case counts:
 		failures = min(c.Failures+1, flapFailures)
-	} else if !c.untouched() && d.o.Node.NotReady() {
+	case !c.untouched() && d.o.Node.NotReady():
 		failures = 1 // The next case reports the node if it does not become Ready.
 	}
 	if failures < flapFailures || !c.untouched() {
@@ -84,6 +94,7 @@ func (d *decider) endFailure(closeCase func()) {
 	c.Failures = flapFailures
 	if !c.Live || c.BootID != d.o.Node.BootID {
 		d.forgetFailure()
+		d.note(Info, ReasonFlapping, "the kubelet reports again, but the case stays open because the node keeps failing")
 	}
 	d.hold(ReasonFlapping, fmt.Sprintf("the node has failed and returned at least %d times in a row; this warning ends once it has been Ready for %s", flapFailures, flapWindow))
 	d.wake(d.leaseLate())
@@ -105,7 +116,6 @@ func (d *decider) forgetFailure() {
 		w.Readings = w.Readings[max(0, len(w.Readings)-1):]
 	}
 	d.setVerdict()
-	d.note(Info, ReasonFlapping, "the kubelet reports again, but the case stays open because the node keeps failing")
 }
 
 // flapCovers reports whether the warning about a flapping node stands in for a hold. It does so for the warnings that each

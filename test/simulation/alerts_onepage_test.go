@@ -31,6 +31,54 @@ func TestStrayHeartbeatsKeepThePageOpen(t *testing.T) {
 	})
 }
 
+// An operator who is paged for a hang resets the machine. Its kubelet first reports NotReady, for seconds or until a repair.
+func TestPageLastsUntilARebootedNodeIsReady(t *testing.T) {
+	t.Parallel()
+	for _, notReadyFor := range []time.Duration{20 * time.Second, 3 * time.Minute} {
+		t.Run(notReadyFor.String(), func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI, withPager: true}, func(p *product) {
+				j := p.judged()
+				p.hangKernel()
+				p.await(pageDeadline, "paged", p.pagerRings)
+				p.rebootIntoNotReady()
+				if p.until(notReadyFor, func() bool { return !p.pagerRings() }) {
+					p.t.Errorf("the page ended while the node was NotReady, want it open")
+				}
+				p.kubelets["node-1"].notReady = false
+				j.awaitRecovery(clearTime)
+				broken := slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["reason"] == "NodeBroken" })
+				if cases := len(p.cases()); cases != 1 || (broken && notReadyFor < time.Minute) {
+					p.t.Errorf("got %d cases and the alerts %v, want one case, and no second page for an ordinary boot", cases, p.alertmanager.all())
+				}
+			})
+		})
+	}
+}
+
+// The node is NotReady for 2 minutes after each boot, which is part of the failure that caused the boot.
+func TestSlowStartIsNoSecondFailure(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI}, func(p *product) {
+		for failure := 1; failure <= 3; failure++ {
+			p.rebootIntoNotReady()
+			p.run(2 * time.Minute)
+			p.kubelets["node-1"].notReady = false
+			p.run(time.Minute)
+			if got, want := p.heldFor("node-1") == "NodeFlapping", failure == 3; got != want {
+				p.t.Errorf("got NodeFlapping: %t after failure %d, want %t", got, failure, want)
+			}
+		}
+	})
+}
+
+// rebootIntoNotReady resets node-1, and waits until its kubelet reports from the new boot that the node is not Ready.
+func (p *product) rebootIntoNotReady() {
+	before := p.node("node-1").Status.NodeInfo.BootID
+	p.resetMachine()
+	p.kubelets["node-1"].notReady = true
+	p.await(10*time.Minute, "booted", func() bool { return p.node("node-1").Status.NodeInfo.BootID != before })
+}
+
 // Two spot instances are reclaimed together, and need a minute to shut down. Both then fail over by themselves.
 func TestInstancesThatShutDownTogetherPageNobody(t *testing.T) {
 	t.Parallel()

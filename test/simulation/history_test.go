@@ -79,6 +79,7 @@ func (h history) judge(t *testing.T, rule string, stopAtFirst bool) (result hist
 		ended := func() bool { return stopAtFirst && len(result.findings) > 0 }
 		if h.play(p, ended); !ended() {
 			p.repairAll()
+			j.startMachinesLeftOff()
 			j.awaitRecovery(flapWindow + 2*clearTime)
 		}
 		if len(result.findings) > 0 {
@@ -89,6 +90,18 @@ func (h history) judge(t *testing.T, rule string, stopAtFirst bool) (result hist
 		return f.rule == lostQuorum && !h.keepsQuorumInConfirmMode(t, f.at.Sub(result.began))
 	})
 	return result
+}
+
+// startMachinesLeftOff plays an operator who returns to a machine that nodefence has powered off after its repair.
+func (j *judge) startMachinesLeftOff() {
+	j.repeat(time.Minute, func() bool {
+		for node, r := range j.records {
+			if !r.on.within(2 * time.Minute) {
+				j.repair(node)
+			}
+		}
+		return true
+	})
 }
 
 func (h history) keepsQuorumInConfirmMode(t *testing.T, after time.Duration) (kept bool) {

@@ -47,7 +47,7 @@ var judgeExceptions = []judgeException{{
 	},
 }, {
 	name: "API server outage before a page", rules: []judgeRule{latePage},
-	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end.",
+	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If the outage also hid the failure from every replica, the 3 minutes start when `NoLeader` ends.",
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
 	applies: func(*judge, finding) bool { return true },
 }, {

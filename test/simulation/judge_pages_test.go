@@ -200,11 +200,21 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	case problem.overdue <= deadline, covered, problem.paged:
 	case problem.shared && problem.reconnecting < reconnectGrace:
 		problem.reconnecting += time.Second
-	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline:
+	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline, problem.shared && j.failedUnseen(r):
 		j.fail(latePage, r.name, "%s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	default:
 		j.fail(missingPage, r.name, "S14: %s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	}
+}
+
+// leaderRanBefore reports whether the leader's process was already running at that time.
+func (j *judge) leaderRanBefore(at time.Time) bool {
+	return slices.ContainsFunc(j.runningReplicas(), func(p *replicaPod) bool { return p.node == j.leader && p.startedAt.Before(at) })
+}
+
+// failedUnseen reports whether the node's heartbeats stopped while no leader could store a case, and the leader has only just learned of it.
+func (j *judge) failedUnseen(r *nodeRecord) bool {
+	return j.noLeader.within(pageDeadline) && r.silent.from.After(j.noLeader.from.Add(-pageLag)) && !j.leaderRanBefore(r.silent.from)
 }
 
 // brokenPowerOffDue reports whether only other nodes or a limit can keep whenBroken from having acted. A new leader, an outage of the
@@ -216,7 +226,8 @@ func (j *judge) brokenPowerOffDue(r *nodeRecord) bool {
 		}
 	}
 	undisturbed := !j.noLeader.to.After(r.failure.from) && !r.hidden.to.After(r.failure.from) && !r.announced.to.After(r.failure.from)
-	return j.mode == guideMode && !j.onlyConfirm && r.broken.lasts(pageDeadline) && r.failure.boot == r.now.boot && undisturbed
+	applies := j.mode == guideMode && !j.onlyConfirm && r.failure.boot == r.now.boot && j.leaderRanBefore(r.failure.from)
+	return applies && r.broken.lasts(pageDeadline) && undisturbed
 }
 
 // judgeDetachWarning requires a page before Kubernetes detaches a volume from a boot that is still running.
@@ -228,7 +239,7 @@ func (j *judge) judgeDetachWarning(c *judgedChannel, r *nodeRecord) {
 // judgeFlappingWarning requires a page after the third failure in a row.
 func (j *judge) judgeFlappingWarning(c *judgedChannel, r *nodeRecord) {
 	staysAway := r.now.tainted && r.failure.lasts(flapWindow-time.Minute)
-	flapping := r.plainFailures >= 3 && r.failure.within(flapWindow-time.Minute) && !r.announced.to.After(r.failure.from) && !staysAway
+	flapping := r.plainFailures >= 3 && r.plainFailure.within(flapWindow-time.Minute) && !r.announced.to.After(r.failure.from) && !staysAway
 	j.requirePage(c, problemKey{"the repeated failures of ", r.name}, flapping, flapping && c.covers(r.name), time.Minute)
 }
 

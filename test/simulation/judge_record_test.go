@@ -81,6 +81,7 @@ type nodeRecord struct {
 	failure failureRecord
 	// failures counts the latest absences in a row, and plainFailures those that were certainly unplanned and the node's own.
 	failures, plainFailures int
+	plainFailure            span
 	// slowBoots counts the latest boots in a row that outlasted powerOff.startWithin. returnedIn is the last boot with heartbeats.
 	slowBoots, returnedIn int
 	// forceDeleted is set if the workload's pod was removed without its kubelet or a taint.
@@ -238,7 +239,7 @@ func (j *judge) recordFailure(r *nodeRecord) {
 		if sinceReturn > flapWindow+time.Minute {
 			r.failures = 0
 		}
-		if sinceReturn > flapWindow-time.Minute {
+		if !r.plainFailure.within(flapWindow - time.Minute) {
 			r.plainFailures = 0
 		}
 		r.failures++
@@ -257,5 +258,6 @@ func (j *judge) recordFailure(r *nodeRecord) {
 		f.seen = false
 		r.plainFailures++
 	}
+	r.plainFailure.note(f.holds && f.seen && !f.explained)
 	r.flapping.note(r.failures >= 3 && f.within(flapWindow))
 }

@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"time"
 
@@ -146,7 +148,7 @@ func (p *product) stepSystemPods(node string) {
 
 // systemPodOn returns a copy of the stored pod, or nil.
 func (p *product) systemPodOn(s systemPod, node string) *corev1.Pod {
-	o, _ := p.api.get(podsResource, metav1.NamespaceSystem, s.name+"-"+node) // The only error is "not found".
+	o, _ := p.api.get(podsResource, metav1.NamespaceSystem, s.nameOn(node)) // The only error is "not found".
 	pod, _ := o.(*corev1.Pod)
 	return pod.DeepCopy()
 }
@@ -165,13 +167,21 @@ func podReadiness(isReady bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse}}
 }
 
+// nameOn returns the pod's name. Longhorn names an instance manager after a checksum, so no other pod looks like its replica.
+func (s systemPod) nameOn(node string) string {
+	if s.ownerKind == "InstanceManager" {
+		return fmt.Sprintf("%s-%.16x", s.name, sha256.Sum256([]byte(node)))
+	}
+	return s.name + "-" + node
+}
+
 // on returns a running pod that mounts a host path and, unless it is static, its token.
 func (s systemPod) on(node string) *corev1.Pod {
 	running := corev1.ContainerStatus{Name: "main", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
 	hostPath := corev1.Volume{Name: "host", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/" + s.name}}}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: s.name + "-" + node, Namespace: metav1.NamespaceSystem,
+			Name: s.nameOn(node), Namespace: metav1.NamespaceSystem,
 			OwnerReferences: []metav1.OwnerReference{{Kind: s.ownerKind, Name: s.name, Controller: new(true)}},
 		},
 		Spec:   corev1.PodSpec{NodeName: node, Tolerations: s.tolerations, Volumes: []corev1.Volume{hostPath}},

@@ -36,7 +36,8 @@ func (p *product) apiState() apiState {
 type replicaPod struct {
 	node string
 	// process is nil while the container is not running.
-	process *process
+	process   *process
+	startedAt time.Time
 	// boot is the boot of the node in which the kubelet last received the pod from the API server.
 	boot       int
 	restartsAt time.Time
@@ -130,6 +131,7 @@ func (p *product) stepContainer(r *replicaPod) {
 		p.killReplica(r)
 	case r.process == nil:
 		if !r.evicted && !s.kubeletStopped && !k.notReady && r.boot == k.boots && time.Now().After(r.restartsAt) {
+			r.startedAt = time.Now()
 			p.startOn(r.node)
 		}
 	case r.process.ended():
