@@ -100,7 +100,8 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, v
 }
 
-// find returns the machine, through a batch if it belongs to a scale set.
+// find returns the machine, through a batch if it belongs to a uniform scale set. Azure's lists include the state of
+// other machines only for a whole subscription, and not reliably.
 func (d *driver) find(ctx context.Context, m providers.Machine) (machine, error) {
 	p, err := d.locate(m)
 	if err != nil {
