@@ -24,11 +24,8 @@ func (d *decider) stepBroken() {
 	case d.o.Now.Before(due):
 		d.powerOffDue = due
 		d.wake(due)
-		u := afterEviction
-		if due.Sub(d.o.Now) > d.p.HoldAfter { // Another node's trouble may have restarted the wait.
-			u = d.urgencyOnceDue(afterEviction)
-		}
-		d.holdBroken("powerOff.whenBroken applies from "+clock(due), u)
+		// Another node's trouble may have restarted the wait.
+		d.holdBroken("powerOff.whenBroken applies from "+clock(due), d.urgencyOnceDue(afterEviction))
 	case !d.stoppable() || (!found && (!spent || d.c.PowerOff.Attempts == 0)):
 		u := whenStuck
 		if d.brokenPowerOffImminent() {
@@ -43,9 +40,12 @@ func (d *decider) stepBroken() {
 
 // urgencyOnceDue returns immediately if only the rest of the cluster has prevented the power-off so far, and otherwise until.
 func (d *decider) urgencyOnceDue(until urgency) urgency {
-	due := latest(d.o.Health.BrokenSince, d.o.Cluster.RegainedAt).Add(brokenAfter + d.p.PowerOffAfter)
-	if d.o.Now.Before(due) {
-		d.wake(due)
+	h := &d.o.Health
+	due := latest(h.BrokenSince, d.o.Cluster.RegainedAt).Add(brokenAfter + d.p.PowerOffAfter)
+	possible := latest(d.brokenWaitEnds(h.BrokenSince), d.nextBrokenPowerOff())
+	imminent := !h.OtherTrouble.Ongoing && possible.Sub(d.o.Now) <= 2*d.p.HoldAfter // The failover would overtake a page.
+	d.wake(due)
+	if d.o.Now.Before(due) || imminent {
 		return until
 	}
 	return immediately

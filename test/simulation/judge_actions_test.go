@@ -21,6 +21,8 @@ var hourlyLimits = map[shortcut]int{silentShortcut: 2, brokenShortcut: 1}
 const (
 	// silentWait and brokenWait are the least time for which a node must have failed before a shortcut applies.
 	silentWait, brokenWait = 30 * time.Second, 2 * time.Minute
+	// probeLag is the time between two probes of a kubelet's port. The exception "Late power-off" states it.
+	probeLag = 5 * time.Second
 	// clockSlack allows for the steps of the simulation.
 	clockSlack = 2 * time.Second
 	// An outage of up to watchdogSpares resets no machine, and one of up to storageSpares fences no storage.
@@ -83,7 +85,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	case r.drained.holds && silence < 2*startWithin-clockSlack:
 		j.fail(drainedTooSoon, r.name, "%s was powered off %s into its absence", r.name, silence.Round(time.Second))
 	case silence >= startWithin-clockSlack && !j.visiblyBooting(r, silence):
-	case r.before.online:
+	case r.before.online && !r.offline.within(probeLag):
 		j.judgeBrokenShortcut(r, silence)
 	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), r.offline.length() < silentWait-clockSlack:
 		wrong("before its wait had passed")
@@ -122,6 +124,9 @@ func (j *judge) countShortcut(r *nodeRecord, s shortcut) {
 var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will not power[^.;]* before) (\d\d:\d\d:\d\d)`)
 
 func (j *judge) judgeAnnouncedTime(r *nodeRecord) {
+	if r.broken.within(clockSlack) { // The announcement was for a kubelet that has since returned.
+		return
+	}
 	now := time.Now().UTC()
 	if j.has(skewedReplica) { // The announcement may be by the fast clock.
 		now = now.Add(max(0, j.replicaSkew()))

@@ -1,9 +1,6 @@
 package simulation
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // judgeException is a rare outcome that breaks a rule of the judge, and that the docs state as a limit. No exception may cover a
 // wrong taint or a missing page.
@@ -17,18 +14,11 @@ type judgeException struct {
 
 var judgeExceptions = []judgeException{{
 	name: "Late power-off", rules: []judgeRule{wrongPowerOff},
-	outcome: "A machine is powered off up to 12 s after its kubelet has returned.",
-	why:     "The Node lags behind its kubelet, and a BMC accepts no preconditions.",
+	outcome: "A machine is powered off up to 12 s after its kubelet or its network has returned.",
+	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
 		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && time.Since(r.returnedAt) <= reconnectLag
-	},
-}, {
-	name: "Shortcut after a page", rules: []judgeRule{beforeItsTime},
-	outcome: "A machine is powered off before the time that its page announced.",
-	why:     "`whenSilent` or `whenBroken` began to apply meanwhile, for example because its hourly limit ended.",
-	applies: func(j *judge, _ finding) bool {
-		return slices.ContainsFunc(slices.Concat(j.shortcuts[silentShortcut], j.shortcuts[brokenShortcut]), time.Now().Equal)
 	},
 }, {
 	name: "Corrected password", rules: []judgeRule{falsePage},

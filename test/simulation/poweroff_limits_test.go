@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -129,6 +130,39 @@ func TestBrokenNodeBeyondTheLimitPagesWhenDue(t *testing.T) {
 		w.expectHeldAsBroken("node-2", "less than 1 hour ago")
 		w.expectAlerts("FencingHeld", 1)
 		w.expectNotPoweredOff("node-2")
+	})
+}
+
+func TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd(t *testing.T) {
+	t.Parallel()
+	withLongBrokenPowerOff(t, func(w *world) {
+		w.startSettled()
+		w.failOverBroken("node-1", 3*time.Minute)
+		limitEnds := w.newestCase("node-1").Status.BrokenPowerOffAt.Add(time.Hour)
+		w.run(time.Until(limitEnds) - 140*time.Second)
+		w.failOverBroken("node-2", 3*time.Minute)
+		if active, ended := w.receiver.alerts("FencingHeld"); active+ended > 0 {
+			w.t.Errorf("got %d pages, want none for a power-off that is 20 s late\n%s", active+ended, w.describe())
+		}
+	})
+}
+
+// The hourly limit ends after on-call has been told when the machine will be powered off. The judge checks that time.
+func TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, mode: guideMode, size: 6}, func(p *product) {
+		p.judged()
+		var limitEnds time.Time
+		for _, node := range []string{"node-1", "node-2"} {
+			p.must(p.servers[node].Hang(byTest))
+			p.await(2*time.Minute, "tainted", func() bool { return p.tainted(node) })
+			limitEnds = cmp.Or(limitEnds, time.Now().Add(time.Hour))
+			p.run(20 * time.Minute)
+		}
+		p.run(time.Until(limitEnds) - 4*time.Minute)
+		p.hangKernel()
+		p.await(pageDeadline, "paged", p.pagerRings)
+		p.await(4*time.Minute, "tainted", func() bool { return p.tainted("node-1") })
 	})
 }
 
