@@ -25,9 +25,17 @@
 // decide_taint.go (the taint is intended), check.go and check_proof.go (it is verified),
 // decide_tainted.go (the workloads leave) and decide_untaint.go (the node returns).
 //
-// Outside that path, explain.go lists the rules that apply to a case, readiness.go judges healthy
-// machines, disruption.go records the affected workloads, and degraded.go decides on draining nodes
-// that still run.
+// The rules for a taint are implemented twice:
+//
+//	    Decide                                                    Check
+//	S1  evidence_offproof.go (lacking, window), evidence_path.go  check_proof.go (lacksProof), check_path.go
+//	S2  evidence_offproof.go (absorbReading), evidence_retry.go   check_proof.go (offRun, excused)
+//	S3  evidence_source.go (accepts)                              check_proof.go (identityAccepted)
+//	S4  evidence_offproof.go (lacking), decide_taint.go           check.go (checkTaint), lacksProof
+//
+// Apart from the state machine, explain.go lists the rules that apply to a case, readiness.go judges
+// healthy machines, disruption.go records the affected workloads, and degraded.go decides on draining
+// nodes that still run.
 //
 // [Decide], [Check] and the types that they use are meant for other programs. The remaining names
 // serve the controller's implementation.
