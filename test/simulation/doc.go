@@ -1,5 +1,5 @@
 // Package simulation runs the whole controller in virtual time, against an API server with versions, conflicts and
-// watches, and machines whose true state is known. It uses no network. docs/development/testing.md shows how to add a test.
+// watches, and machines whose true state is known. It uses no network.
 //
 // # Harness
 //
@@ -21,6 +21,22 @@
 //
 // The other files contain the tests by topic, and the helpers that only they use. The random_* files form one test
 // suite, and so do the routine_* files.
+//
+// # Adding a test
+//
+// Put the test in the file of its topic, and start it with t.Parallel. inWorld creates node-1 to node-3 in Confirm mode,
+// each with a workload and a volume. To change the configuration, set w.config before the controller starts.
+// withShippedSettings instead runs with both the defaults and the settings of nodefence init, and connects an Alertmanager.
+//
+//	inWorld(t, func(w *world) {
+//		w.startSettled() // or startLeaderAndStandby
+//		w.crash("node-1")
+//		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+//	})
+//
+// TestStandbyFencesAfterABMCOutage is a longer example. A failed await prints the unmet condition, each case's timeline on a
+// clock that starts at 12:00:00, and the controllers' logs unless w.discardCalls is set. A message that begins with a number
+// such as "S1:" reports a violated safety rule.
 //
 // # The assembled product
 //
@@ -47,6 +63,10 @@
 //	judge_conditions_test.go       the condition that justifies each page
 //	judge_pages_test.go            the rules for false, missing, interrupted and stale pages
 //	judge_exceptions_test.go       the published exceptions to those rules
+//
+// A failed history prints the judge's findings, the shortest list of steps that breaks the same rule, and a command that
+// repeats them. -history-shrink=false skips the search for that list, and -history-rule reports only one rule's findings.
+// A seed draws the same history only while history_draw_test.go and the rows stay the same.
 //
 // # Random faults
 //
