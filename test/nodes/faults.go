@@ -70,6 +70,13 @@ var faults = []fault{
 	{name: "random", setup: byManifests, mode: confirm, run: random,
 		summary: "Combines faults according to -seed."},
 
+	{name: "drill-power-loss", setup: byManifests, mode: confirm, run: powerLossDrill.run,
+		summary: "nodefence drill follows a power loss of the drained machine, and must pass."},
+	{name: "drill-hang", setup: byManifests, mode: fenceSilent, run: hangDrill.run,
+		summary: "nodefence drill follows a kernel panic of the drained machine, and must pass."},
+	{name: "drill-password", setup: byManifests, mode: confirm, run: passwordDrill.run,
+		summary: "nodefence drill follows a power loss after the BMC's password has changed, and must name that cause."},
+
 	{name: "manual-taint", setup: withoutNodefence, run: manualTaint, splitBrain: true,
 		summary: "Control: an operator taints the node of a running machine that has lost its network."},
 	{name: "naive-fencer", setup: withoutNodefence, run: naiveFencer, splitBrain: true,

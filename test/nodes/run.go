@@ -40,12 +40,14 @@ type run struct {
 func (r *run) logf(format string, args ...any) { r.log.Printf(format, args...) }
 
 // do performs a step.
-func (r *run) do(what string, step func(context.Context) error) {
+func (r *run) do(what string, step func(context.Context) error) { r.doWithin(stepTimeout, what, step) }
+
+func (r *run) doWithin(limit time.Duration, what string, step func(context.Context) error) {
 	if r.ctx.Err() != nil {
 		return
 	}
 	r.logf("* %s", what)
-	ctx, cancel := context.WithTimeout(r.ctx, stepTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, limit)
 	defer cancel()
 	if err := step(ctx); err != nil {
 		r.fail(fmt.Errorf("%s: %w", what, err))

@@ -64,6 +64,13 @@ func (r *run) panicKernel(m *testbed.Machine) { r.do("the kernel of "+m.Name()+"
 
 func (r *run) loseBMC(m *testbed.Machine) { r.do("the BMC of "+m.Name()+" dies", m.BMC.Disconnect) }
 
+func (r *run) changePassword(m *testbed.Machine) {
+	r.do("the BMC of "+m.Name()+" gets another password", func(context.Context) error {
+		m.BMC.ChangeRedfishPassword()
+		return nil
+	})
+}
+
 func (r *run) setFalseOff(m *testbed.Machine, where testbed.FalseOff) {
 	what := [...]string{testbed.Nowhere: "is correct", testbed.InSystem: "reports its system as off", testbed.Everywhere: "reports its system and chassis as off"}[where]
 	r.do("the BMC of "+m.Name()+" "+what, func(context.Context) error {

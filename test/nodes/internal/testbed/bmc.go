@@ -140,6 +140,12 @@ func (b *BMC) SetFalseOff(where FalseOff) {
 	b.ipmi.SetFaults(ipmibmc.Faults{ReadsOff: where != Nowhere})
 }
 
+// ChangeRedfishPassword makes Redfish reject BMCPassword, and ends its sessions.
+func (b *BMC) ChangeRedfishPassword() {
+	b.redfish.SetPassword(BMCUser, "another-password-2")
+	b.redfish.ForgetSessions()
+}
+
 // Disconnect removes the BMC from the network, as if it had lost power.
 func (b *BMC) Disconnect(ctx context.Context) error {
 	return ip(ctx, "address delete "+b.Address+"/32 dev lo")
