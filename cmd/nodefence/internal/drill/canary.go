@@ -98,7 +98,11 @@ func (d *drill) statefulSet(name string, s *situation) *appsv1.StatefulSet {
 	labels := ownLabels()
 	labels["app.kubernetes.io/instance"] = name
 	onNode := corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{d.node}}}}
-	size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m"), corev1.ResourceMemory: resource.MustParse("32Mi")}
+	size := func(cpu string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu), corev1.ResourceMemory: resource.MustParse("32Mi")}
+	}
+	// A ResourceQuota may require limits. They also throttle the container runtime while it starts the pod, which the drill times.
+	resources := corev1.ResourceRequirements{Requests: size("10m"), Limits: size("1")}
 	pod := corev1.PodSpec{
 		Affinity:                      &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{onNode}}}},
 		Tolerations:                   tolerations(s),
@@ -106,7 +110,7 @@ func (d *drill) statefulSet(name string, s *situation) *appsv1.StatefulSet {
 		TerminationGracePeriodSeconds: ptr.To[int64](1), // 0 would make every deletion a forced one
 		SecurityContext:               &corev1.PodSecurityContext{RunAsNonRoot: ptr.To(true), SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
 		Containers: []corev1.Container{{
-			Name: "canary", Image: d.image, Resources: corev1.ResourceRequirements{Requests: size, Limits: size},
+			Name: "canary", Image: d.image, Resources: resources,
 			SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: ptr.To(false), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}},
 		}},
 	}
