@@ -26,7 +26,7 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	n.Quiet = n.Quiet || w.sentBefore(&n)
 	due := w.due(&n, now)
 	v := w.view(n)
-	if isCritical(v.View) && !w.queue.isOpen(v) { // The notice that opens a critical alert is never a mere reminder.
+	if n.Entry.Severity > fencing.Info && !n.Over && !w.queue.isOpen(v) { // The notice that opens an alert is never a mere reminder.
 		due, v.Again = true, false
 	}
 	wanted := due && !n.Quiet && w.ch.Wants(n)

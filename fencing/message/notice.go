@@ -124,7 +124,8 @@ func OfDecision(dec fencing.Decision) []Notice {
 func held(kase fencing.Case, alert fencing.Entry) Notice {
 	first := alert.At
 	for _, e := range kase.Timeline {
-		if IsHold(e) && e.Reason == alert.Reason && e.At.Before(first) {
+		announced := IsHold(e) && e.Reason == alert.Reason && e.Severity >= alert.Severity // A shared hold had no alert of its own.
+		if announced && e.At.Before(first) {
 			first = e.At
 		}
 	}

@@ -134,7 +134,6 @@ func TestBrokenNodeBeyondTheLimitPagesWhenDue(t *testing.T) {
 }
 
 func TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd(t *testing.T) {
-	t.Parallel()
 	withLongBrokenPowerOff(t, func(w *world) {
 		w.startSettled()
 		w.failOverBroken("node-1", 3*time.Minute)
@@ -160,10 +159,43 @@ func TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff(t *testing.T) {
 			p.run(20 * time.Minute)
 		}
 		p.run(time.Until(limitEnds) - 4*time.Minute)
-		p.hangKernel()
+		p.victim().isolated = true
 		p.await(pageDeadline, "paged", p.pagerRings)
 		p.await(4*time.Minute, "tainted", func() bool { return p.tainted("node-1") })
 	})
+}
+
+// The second node's hold first shares the other's page. Its own page is then no reminder, which a pager would not get for hours.
+func TestSharedHoldReachesThePagerOnceItIsAlone(t *testing.T) {
+	t.Parallel()
+	faults := map[string]func(p *product, node string){
+		"NodeBroken": func(p *product, node string) { p.kubelets[node].notReady = true },
+		"Unreachable": func(p *product, node string) {
+			p.setEndpointDown(numberOf(node), true)
+			p.must(p.servers[node].ForceOff(byTest))
+		},
+	}
+	for reason, inject := range faults {
+		t.Run(reason, func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI, size: 8, withPager: true}, func(p *product) {
+				failed := []string{"node-1", "node-4", "node-5"}
+				for _, node := range failed {
+					inject(p, node)
+					p.run(5 * time.Second)
+				}
+				p.run(8 * time.Minute)
+				for _, node := range failed[:2] {
+					p.setEndpointDown(numberOf(node), false)
+					p.repair(node)
+				}
+				p.await(12*time.Minute, "node-5 on the pager", func() bool {
+					return slices.ContainsFunc(p.pager.all(), func(a receivedAlert) bool {
+						return a.firing() && a.Labels["node"] == "node-5" && a.Labels["reason"] == reason
+					})
+				})
+			})
+		})
+	}
 }
 
 // A rollout breaks the container runtime everywhere. The page moves on when its own node is repaired.
