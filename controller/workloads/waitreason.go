@@ -10,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 const (
@@ -57,6 +58,14 @@ func (p *downWorkload) launched() bool {
 	return p.Kind == virtualMachine && (p.scan.Running > 0 || p.scan.Waiting != "")
 }
 
+// startsLate reports whether a pod has only just begun to wait, so long after the failover that a wait reason would page
+// immediately. It gets some time to start first, as when its node has returned.
+func (o *outage) startsLate(p *downWorkload, now time.Time) bool {
+	free := cmp.Or(p.ReleasedAt, o.kase.Taint.EvacuatedAt, o.kase.ClosedAt)
+	late := !free.IsZero() && now.Sub(free) >= message.StuckAfter-replaceWithin
+	return late && p.WaitsFor == "" && !p.launched() && now.Sub(p.scan.changedAt) < replaceWithin
+}
+
 // dueQueries returns the workloads to query now, those that have waited longest first.
 func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
 	a.outages.mu.Lock()
@@ -68,6 +77,9 @@ func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
 				continue
 			}
 			p := downWorkload{Lost: kube.Lost{Case: name, Node: o.node, Outage: w}, scan: *s}
+			if o.startsLate(&p, now) {
+				continue
+			}
 			free := !w.ReleasedAt.IsZero() || o.closed != nil && !w.Unready
 			tainted := !o.kase.Taint.AppliedAt.IsZero() && !w.Unready
 			// Without a replacement, the old pod and the controller get some time first.

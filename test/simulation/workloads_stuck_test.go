@@ -302,6 +302,24 @@ func TestStuckWorkloadsAreOneAlert(t *testing.T) {
 	})
 }
 
+// The replacement pod appears long after the failover, as it does if it must wait for its node. It needs a moment to start.
+func TestALatePodGetsTimeToStart(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.config, w.receiver = baseConfig+channels, newReceiver()
+		w.readyPod("node-1", "shop-0", "Shop", "shop", nil) // nodefence cannot read this kind, so no reason is known yet.
+		w.start()
+		w.run(30 * time.Second)
+		w.crash("node-1")
+		w.run(10 * time.Minute)
+		w.pendingShop("ContainerCreating", "")
+		w.run(50 * time.Second)
+		w.expectAlerts(stuckAlert, 0)
+		w.run(time.Minute)
+		w.expectAlerts(stuckAlert, 1)
+	})
+}
+
 // A pod that was failing before its node did is not the failover's problem.
 func TestAWorkloadThatWasBrokenBeforeIsNotStuck(t *testing.T) {
 	t.Parallel()
