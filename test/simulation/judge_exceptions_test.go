@@ -1,9 +1,13 @@
 package simulation
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // judgeException is a rare outcome that breaks a rule of the judge, and that the docs state as a limit. No exception may cover a
-// wrong taint or a missing page.
+// wrong taint or a silent outage.
 type judgeException struct {
 	name  string
 	rules []judgeRule
@@ -19,6 +23,13 @@ var judgeExceptions = []judgeException{{
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
 		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && time.Since(r.returnedAt) <= reconnectLag
+	},
+}, {
+	name: "Unreported boot of a member", rules: []judgeRule{lostQuorum},
+	outcome: "`whenSilent` interrupts the unannounced reboot of a control plane machine, which returns later. If another member's announced reboot falls into that delay, etcd loses its quorum until one of them is back.",
+	why:     "A silent host cannot vote, and IPMI does not show a warm reboot, so the machine looks hung.",
+	applies: func(j *judge, f finding) bool {
+		return j.platform == onIPMI && slices.ContainsFunc(j.shortcuts[silentShortcut], j.records[f.node].poweredOffAt.Equal)
 	},
 }, {
 	name: "Corrected password", rules: []judgeRule{falsePage},
@@ -54,6 +65,22 @@ var judgeExceptions = []judgeException{{
 	why:     "The new leader starts `budget.cooldown` again.",
 	applies: func(j *judge, f finding) bool {
 		return f.page.Labels["reason"] == "Storm" && time.Since(j.leaderSince) <= stormCooldown+pageLag
+	},
+}, {
+	name: "Failure after a storm", rules: []judgeRule{missingPage},
+	outcome: "A failure does not count towards `NodeFlapping` if `Storm` was still open, and the node returned without a failover.",
+	why:     "The node may be a straggler of the outage that the storm has reported.",
+	applies: func(j *judge, f finding) bool {
+		r := j.records[f.node]
+		return strings.Contains(f.text, repeatedFailures) && r.plainFailures-r.failuresInStorm < 3
+	},
+}, {
+	name: "Machine warning during a case", rules: []judgeRule{stalePage},
+	outcome: "`MachineNotFenceable` can outlast its cause for as long as the node is down or flapping.",
+	why:     "The warning ends with a periodic check, which skips a node that has an open case.",
+	applies: func(j *judge, f finding) bool {
+		inCase := j.evaluate(func(_ *judge, r *nodeRecord) span { return r.failure.or(r.flapping) }, f.page)
+		return f.page.aboutMachine() && inCase.within(machineDeadline)
 	},
 }, {
 	name: "Watchdog coverage after an outage", rules: []judgeRule{noRecovery},

@@ -236,11 +236,13 @@ func (j *judge) judgeDetachWarning(c *judgedChannel, r *nodeRecord) {
 	j.requirePage(c, problemKey{"the forced detach from ", r.name}, endangered, endangered && c.covers(r.name), detachDeadline)
 }
 
+const repeatedFailures = "the repeated failures of "
+
 // judgeFlappingWarning requires a page after the third failure in a row.
 func (j *judge) judgeFlappingWarning(c *judgedChannel, r *nodeRecord) {
 	staysAway := r.now.tainted && r.failure.lasts(flapWindow-time.Minute)
 	flapping := r.plainFailures >= 3 && r.plainFailure.within(flapWindow-time.Minute) && !r.announced.to.After(r.failure.from) && !staysAway
-	j.requirePage(c, problemKey{"the repeated failures of ", r.name}, flapping, flapping && c.covers(r.name), time.Minute)
+	j.requirePage(c, problemKey{repeatedFailures, r.name}, flapping, flapping && c.covers(r.name), time.Minute)
 }
 
 func (j *judge) judgeLeaderPage(c *judgedChannel) {

@@ -82,6 +82,8 @@ type nodeRecord struct {
 	// failures counts the latest absences in a row, and plainFailures those that were certainly unplanned and the node's own.
 	failures, plainFailures int
 	plainFailure            span
+	// failuresInStorm counts those of plainFailures that ended by themselves while Storm was open.
+	failuresInStorm int
 	// slowBoots counts the latest boots in a row that outlasted powerOff.startWithin. returnedIn is the last boot with heartbeats.
 	slowBoots, returnedIn int
 	// forceDeleted is set if the workload's pod was removed without its kubelet or a taint.
@@ -103,6 +105,8 @@ type failureRecord struct {
 	// explained is set if maintenance or a shared outage may have caused the failure, and seen once it is long enough to count.
 	explained, seen bool
 	wasNotReady     bool
+	// inStorm is set if Storm was open during the failure, and failedOver if the node was tainted.
+	inStorm, failedOver bool
 }
 
 // clusterRecord is what has happened to the cluster as a whole.
@@ -234,7 +238,7 @@ func (j *judge) recordFailure(r *nodeRecord) {
 	sinceReturn := time.Since(f.to)
 	f.note(r.down.holds && !j.apiDown.holds || r.notReady.holds || r.now.tainted)
 	if f.began() {
-		f.boot, f.explained, f.seen = r.before.boot, !r.before.workload, false
+		*f = failureRecord{span: f.span, boot: r.before.boot, explained: !r.before.workload, wasNotReady: f.wasNotReady}
 		// nodefence dates the beginning and the end of a failure somewhat later.
 		if sinceReturn > flapWindow+time.Minute {
 			r.failures = 0
@@ -250,6 +254,7 @@ func (j *judge) recordFailure(r *nodeRecord) {
 	switch {
 	case f.holds:
 		f.explained = f.explained || r.announced.holds || j.severalDown.holds || j.apiDown.within(time.Minute) || r.broken.holds
+		f.inStorm, f.failedOver = f.inStorm || j.channels[0].hasReason("Storm"), f.failedOver || r.now.tainted
 		f.seen = f.seen || r.notReady.lasts(leasePeriod) && !j.noLeader.holds
 		if f.explained {
 			r.plainFailures = 0
@@ -257,7 +262,11 @@ func (j *judge) recordFailure(r *nodeRecord) {
 	case f.seen && !f.explained:
 		f.seen = false
 		r.plainFailures++
+		if f.inStorm && !f.failedOver {
+			r.failuresInStorm++
+		}
 	}
+	r.failuresInStorm = min(r.failuresInStorm, r.plainFailures)
 	r.plainFailure.note(f.holds && f.seen && !f.explained)
 	r.flapping.note(r.failures >= 3 && f.within(flapWindow))
 }
