@@ -127,7 +127,9 @@ func TestToleratingPodIsOneSteadyHold(t *testing.T) {
 				w.crash("node-1")
 				w.await(3*time.Minute, "held", func() bool { return w.heldFor("node-1") == "VolumeKept" })
 				since := w.newestCase("node-1").Status.Hold.Since
-				w.run(12 * time.Minute)
+				w.run(5 * time.Minute)
+				w.machine("node-1").set(func(m *machine) { m.power = fencing.On }) // It does not boot.
+				w.run(7 * time.Minute)
 				if h := w.newestCase("node-1").Status.Hold; h == nil || !h.Since.Equal(since) || len(w.eventsOf("Node", "node-1", "HoldReleased")) > 0 {
 					t.Errorf("the hold was interrupted, want one continuous hold\n%s", w.describe())
 				}

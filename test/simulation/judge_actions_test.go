@@ -72,7 +72,10 @@ func (j *judge) judgeTaint(r *nodeRecord) {
 // judgePowerOff requires that the usual waits have passed, or that a shortcut applies within its hourly limit.
 func (j *judge) judgePowerOff(r *nodeRecord) {
 	wrong := func(format string) { j.fail(wrongPowerOff, r.name, "%s was powered off "+format, r.name) }
-	silence := time.Since(j.kubelets[r.name].renewed)
+	silence, unanswered := time.Since(j.kubelets[r.name].renewed), r.offline.length()
+	if r.before.online { // The host may have returned since the last probe.
+		unanswered = silence
+	}
 	switch {
 	case j.mode == confirmMode || j.onlyConfirm:
 		wrong("in Confirm mode")
@@ -85,9 +88,9 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	case r.drained.holds && silence < 2*startWithin-clockSlack:
 		j.fail(drainedTooSoon, r.name, "%s was powered off %s into its absence", r.name, silence.Round(time.Second))
 	case silence >= startWithin-clockSlack && !j.visiblyBooting(r, silence):
-	case r.before.online && !r.offline.within(probeLag):
+	case r.before.online && r.online.length() >= probeLag:
 		j.judgeBrokenShortcut(r, silence)
-	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), r.offline.length() < silentWait-clockSlack:
+	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), unanswered < silentWait-clockSlack:
 		wrong("before its wait had passed")
 	default:
 		j.countShortcut(r, silentShortcut)

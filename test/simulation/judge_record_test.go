@@ -58,8 +58,8 @@ type nodeRecord struct {
 
 	// silent is a kubelet without heartbeats, broken one that reports NotReady, and down either.
 	silent, broken, down span
-	// offline is a host that does not answer, and cutOff a running one without a network or an API server.
-	offline, cutOff span
+	// online is a host that answers, offline one that does not, and cutOff a running one without a network or an API server.
+	online, offline, cutOff span
 	// notReady is the Node's condition. unhealthy adds the taint, and leaves out a drained node.
 	notReady, unhealthy span
 	// stranded is a NotReady node with a workload that has not failed over.
@@ -173,6 +173,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.silent.note(!k.running)
 	r.broken.note(k.running && k.notReady)
 	r.down.note(down)
+	r.online.note(now.online)
 	r.offline.note(!now.online)
 	r.cutOff.note(now.running && (s.isolated || j.apiDown.holds))
 	r.on.note(now.Power != lab.Off)
