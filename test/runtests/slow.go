@@ -14,11 +14,13 @@ const slowSimulations = `
 	TestBlockedCaseReservesNoBudget
 	TestBriefAPIOutagesRaiseNothingCritical
 	TestBrokenNodeMustBeTheOnlyUnhealthyOne
+	TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd
 	TestCompletedDrainAnnouncesAReboot
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
 	TestDeletingTheNodeOfARenamedMachine
 	TestEachDistributionLosesOnlyOneMember
 	TestEndAtEveryCall
+	TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff
 	TestEvacuatedMachineThatDoesNotBootPagesNobody
 	TestFailedMachineRanTheAPIServer
 	TestFalseOffOfABrokenNodeLeadsToNoTaint
@@ -79,8 +81,10 @@ const slowSimulations = `
 	TestResetIsSeenByAnyClock
 	TestRestartsAreLeftAlone
 	TestSameSeedSameTimeline
+	TestSharedHoldReachesThePagerOnceItIsAlone
 	TestSlowBMCWithAFalseOffCausesNoTaint
 	TestSlowBootsAreReportedBeforeAFailure
+	TestSlowStartIsNoSecondFailure
 	TestSpreadingFalseOffPreventsTheTaint
 	TestStatefulSetNodesGoFirst
 	TestStoppedKubeletThatWillReturnKeepsItsMachine

@@ -15,6 +15,12 @@ type shortcut string
 
 const silentShortcut, brokenShortcut shortcut = "whenSilent", "whenBroken"
 
+// countedPowerOff is a power-off that counts towards the limit of a shortcut.
+type countedPowerOff struct {
+	node string
+	at   time.Time
+}
+
 // hourlyLimits apply to clusters of up to 200 nodes.
 var hourlyLimits = map[shortcut]int{silentShortcut: 2, brokenShortcut: 1}
 
@@ -116,9 +122,12 @@ func (j *judge) judgeBrokenShortcut(r *nodeRecord, lasted time.Duration) {
 }
 
 func (j *judge) countShortcut(r *nodeRecord, s shortcut) {
+	if slices.ContainsFunc(j.shortcuts[s], func(p countedPowerOff) bool { return p.node == r.name && !p.at.Before(r.failure.from) }) {
+		return // Someone has started the machine before its proof, so this is another attempt.
+	}
 	// A power-off is dated by its intent, which precedes the command.
-	recent := slices.DeleteFunc(j.shortcuts[s], func(at time.Time) bool { return time.Since(at) > time.Hour-pageLag })
-	j.shortcuts[s] = append(recent, time.Now())
+	recent := slices.DeleteFunc(j.shortcuts[s], func(p countedPowerOff) bool { return time.Since(p.at) > time.Hour-pageLag })
+	j.shortcuts[s] = append(recent, countedPowerOff{r.name, time.Now()})
 	if count := len(j.shortcuts[s]); count > hourlyLimits[s] {
 		j.fail(overTheLimit, r.name, "%s made power-off number %d within an hour by %s", r.name, count, s)
 	}

@@ -18,18 +18,19 @@ type judgeException struct {
 
 var judgeExceptions = []judgeException{{
 	name: "Late power-off", rules: []judgeRule{wrongPowerOff},
-	outcome: "A machine is powered off up to 12 s after its kubelet or its network has returned.",
+	outcome: "A machine is powered off up to 12 s after its kubelet, its container runtime or its network has returned.",
 	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
-		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && time.Since(r.returnedAt) <= reconnectLag
+		returned := time.Since(r.returnedAt) <= reconnectLag || r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
+		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && returned
 	},
 }, {
 	name: "Unreported boot of a member", rules: []judgeRule{lostQuorum},
 	outcome: "`whenSilent` interrupts the unannounced reboot of a control plane machine, which returns later. If another member's announced reboot falls into that delay, etcd loses its quorum until one of them is back.",
 	why:     "A silent host cannot vote, and IPMI does not show a warm reboot, so the machine looks hung.",
 	applies: func(j *judge, f finding) bool {
-		return j.platform == onIPMI && slices.ContainsFunc(j.shortcuts[silentShortcut], j.records[f.node].poweredOffAt.Equal)
+		return j.platform == onIPMI && slices.Contains(j.shortcuts[silentShortcut], countedPowerOff{f.node, j.records[f.node].poweredOffAt})
 	},
 }, {
 	name: "Corrected password", rules: []judgeRule{falsePage},

@@ -74,7 +74,7 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 		j.forgePowerOff()
 	})
 	expectFinding(t, site{mode: guideMode}, "number 3 within an hour", func(j *judge) {
-		j.shortcuts[silentShortcut] = []time.Time{time.Now(), time.Now()}
+		j.shortcuts[silentShortcut] = []countedPowerOff{{"node-2", time.Now()}, {"node-3", time.Now()}}
 		j.hangKernel()
 		j.run(2 * time.Minute)
 	})

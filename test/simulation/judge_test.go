@@ -13,8 +13,8 @@ type judge struct {
 	clusterRecord
 	records  map[string]*nodeRecord
 	channels []*judgedChannel
-	// shortcuts has the times of the power-offs that skipped the usual waits.
-	shortcuts map[shortcut][]time.Time
+	// shortcuts has the power-offs that skipped the usual waits.
+	shortcuts map[shortcut][]countedPowerOff
 	powerOffs int
 	// beats counts the heartbeats, of which the last came at beatAt.
 	beats  int64
@@ -64,7 +64,7 @@ func (f finding) String() string {
 
 // newJudge judges the rest of the run. It passes each finding to report.
 func (p *product) newJudge(report func(finding)) *judge {
-	j := &judge{product: p, report: report, records: map[string]*nodeRecord{}, shortcuts: map[shortcut][]time.Time{}, beatAt: time.Now()}
+	j := &judge{product: p, report: report, records: map[string]*nodeRecord{}, shortcuts: map[shortcut][]countedPowerOff{}, beatAt: time.Now()}
 	for _, node := range p.nodes {
 		j.records[node] = &nodeRecord{name: node}
 	}
