@@ -225,6 +225,28 @@ func TestLeaderOnTheUnresponsiveNode(t *testing.T) {
 	})
 }
 
+// The last reading in the case is Off, but the machine has booted since, and now runs the only replica.
+func TestLeaderOnANodeThatHasReturnedPagesNobody(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.config = noBootWaitConfig
+		first := w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		w.await(5*time.Minute, "read as off", func() bool {
+			return w.state("node-1") == "PoweringOff" && w.newestCase("node-1").Status.Verdict.Reason == "OffNotProved"
+		})
+		first.kill()
+		w.run(time.Minute)
+		w.boot("node-1")
+		w.startOn("node-1")
+		w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		if events := w.eventsOf("Node", "node-1", "OwnNode"); len(events) > 0 {
+			t.Errorf("got %+v, want no warning about a node that is Ready", events)
+		}
+	})
+}
+
 // Without a standby, the leader keeps handling other nodes and reports its own.
 func TestOnlyReplicaOnTheUnresponsiveNode(t *testing.T) {
 	t.Parallel()
