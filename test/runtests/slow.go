@@ -84,6 +84,7 @@ const slowSimulations = `
 	TestSharedHoldReachesThePagerOnceItIsAlone
 	TestSlowBMCWithAFalseOffCausesNoTaint
 	TestSlowBootsAreReportedBeforeAFailure
+	TestShortHistories
 	TestSlowStartIsNoSecondFailure
 	TestSpreadingFalseOffPreventsTheTaint
 	TestStatefulSetNodesGoFirst

@@ -23,6 +23,14 @@ var (
 // that keeps hanging, a member that boots beside a drain, and repeated failures that begin during a storm's cooldown.
 var sampledHistories = []uint64{204, 113, 137, 4009, 4034}
 
+// shortHistories are the steps of other histories that each need several faults to show one mistake.
+var shortHistories = map[string]struct {
+	seed  uint64
+	steps string
+}{
+	"a replica that lists the Nodes late keeps the time of the failure": {1798587677279, "1,2"},
+}
+
 // TestHistories composes the rows of the fault matrix at random, and lets the judge check the result. A failure names its seed, and
 // the shortest history that still fails.
 func TestHistories(t *testing.T) {
@@ -38,25 +46,40 @@ func TestHistories(t *testing.T) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			h := drawHistory(seed)
-			if *historySteps != "" {
-				h.steps = slices.DeleteFunc(h.steps, func(s historyStep) bool {
-					return !slices.Contains(strings.Split(*historySteps, ","), strconv.Itoa(s.number))
-				})
-			}
-			result := h.judge(t, *historyRule, false)
-			for _, f := range result.findings {
-				t.Error(f)
-			}
-			if len(result.findings) == 0 {
-				return
-			}
-			if *historyShrink && *historySteps == "" {
-				h, result = h.shrink(t, result)
-			}
-			t.Logf("%s\n%s\nTo repeat it: %s%s", result.findings[0], h.describe(result.began), h.command(), result.transcript)
+			runHistory(t, seed, *historySteps)
 		})
 	}
+}
+
+func TestShortHistories(t *testing.T) {
+	t.Parallel()
+	for name, h := range shortHistories {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runHistory(t, h.seed, h.steps)
+		})
+	}
+}
+
+// runHistory judges the listed steps of a history, or all of them if the list is empty.
+func runHistory(t *testing.T, seed uint64, steps string) {
+	h := drawHistory(seed)
+	if steps != "" {
+		h.steps = slices.DeleteFunc(h.steps, func(s historyStep) bool {
+			return !slices.Contains(strings.Split(steps, ","), strconv.Itoa(s.number))
+		})
+	}
+	result := h.judge(t, *historyRule, false)
+	for _, f := range result.findings {
+		t.Error(f)
+	}
+	if len(result.findings) == 0 {
+		return
+	}
+	if *historyShrink && steps == "" {
+		h, result = h.shrink(t, result)
+	}
+	t.Logf("%s\n%s\nTo repeat it: %s%s", result.findings[0], h.describe(result.began), h.command(), result.transcript)
 }
 
 // historyResult is the outcome of one run of a history.

@@ -207,9 +207,9 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	}
 }
 
-// leaderRanBefore reports whether the leader's process was already running at that time.
+// leaderRanBefore reports whether the leader has been watching the cluster since before that time.
 func (j *judge) leaderRanBefore(at time.Time) bool {
-	return slices.ContainsFunc(j.runningReplicas(), func(p *replicaPod) bool { return p.node == j.leader && p.startedAt.Before(at) })
+	return slices.ContainsFunc(j.runningReplicas(), func(p *replicaPod) bool { return p.node == j.leader && p.stateSince.Before(at) })
 }
 
 // failedUnseen reports whether the node's heartbeats stopped while no leader could store a case, and the leader has only just learned of it.
@@ -226,7 +226,7 @@ func (j *judge) brokenPowerOffDue(r *nodeRecord) bool {
 		}
 	}
 	undisturbed := !j.noLeader.to.After(r.failure.from) && !r.hidden.to.After(r.failure.from) && !r.announced.to.After(r.failure.from)
-	applies := j.mode == guideMode && !j.onlyConfirm && r.failure.boot == r.now.boot && j.leaderRanBefore(r.failure.from)
+	applies := j.mode == guideMode && !j.onlyConfirm && r.failure.boot == r.now.boot && j.leader != r.name && j.leaderRanBefore(r.failure.from)
 	return applies && r.broken.lasts(pageDeadline) && undisturbed
 }
 

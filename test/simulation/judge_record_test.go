@@ -136,6 +136,9 @@ func (j *judge) recordCluster() {
 	leader, apiDown := j.leaderNode(), j.apiState() != apiUp
 	if leader != j.leader {
 		j.leaderSince = time.Now()
+		if deposed := j.replicaOn(j.leader); deposed != nil {
+			deposed.stateSince = time.Now()
+		}
 	}
 	if leader != j.leader || apiDown != j.apiDown.holds || j.requests != j.seenRequests {
 		j.leader, j.seenRequests, j.changedAt = leader, j.requests, time.Now()

@@ -36,8 +36,9 @@ func (p *product) apiState() apiState {
 type replicaPod struct {
 	node string
 	// process is nil while the container is not running.
-	process   *process
-	startedAt time.Time
+	process *process
+	// stateSince is when the process started or last lost the leadership. It remembers nothing from before then.
+	stateSince time.Time
 	// boot is the boot of the node in which the kubelet last received the pod from the API server.
 	boot       int
 	restartsAt time.Time
@@ -131,7 +132,7 @@ func (p *product) stepContainer(r *replicaPod) {
 		p.killReplica(r)
 	case r.process == nil:
 		if !r.evicted && !s.kubeletStopped && !k.notReady && r.boot == k.boots && time.Now().After(r.restartsAt) {
-			r.startedAt = time.Now()
+			r.stateSince = time.Now()
 			p.startOn(r.node)
 		}
 	case r.process.ended():
