@@ -238,7 +238,7 @@ func (d *draft) group(part Group) {
 	}
 	d.selector(g.selects, part.role)
 	d.line(2, "provider: %s", g.Name)
-	d.line(2, "mode: Observe # later Confirm, and optionally Fence")
+	d.line(2, "mode: Observe # Confirm also taints nodes, and Fence also powers machines off")
 	d.line(2, "machine:")
 	switch {
 	case len(g.Pairs) == 0:

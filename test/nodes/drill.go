@@ -36,8 +36,6 @@ var (
 	powerLossDrill = drill{fault: "power-loss", inject: (*run).losePower, repair: (*run).restorePower}
 	hangDrill      = drill{fault: "hang", inject: (*run).panicKernel, repair: (*run).restorePower}
 	passwordDrill  = drill{fault: "power-loss", status: 2, cause: "CredentialsRefused", inject: func(r *run, m *testbed.Machine) {
-		// This canary stays on the node. containerd could not remove it if the power loss truncated its new CNI cache file.
-		r.watchFor(40 * time.Second)
 		r.changePassword(m)
 		r.losePower(m)
 	}}

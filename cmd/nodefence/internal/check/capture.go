@@ -172,7 +172,7 @@ func (f captureFlags) destination(out, errs io.Writer) (save func([]byte) error,
 	case f.watch == 0 || f.file != defaultCaptureFile:
 		return nil, fmt.Errorf("%w; %s", err, advice)
 	}
-	cli.PrintWrapped(errs, "note: this directory is read-only, so the results are only printed; %s", advice)
+	cli.PrintWrapped(errs, "note: the current directory is read-only, as in the controller's pod, so the results are only printed; %s", advice)
 	return nil, nil
 }
 

@@ -24,7 +24,7 @@ const (
 )
 
 const watchInstructions = `Watching for up to %s. nodefence changes nothing, so do these steps yourself:
-  1. Power-cycle the machine through its BMC, and wait until the kubelet reports a new boot.
+  1. Power-cycle the machine through its BMC. Wait for the kubelet's new boot, and 30 s more.
   2. Restart the BMC, and wait until it has reported On for a minute.
   3. Press Ctrl-C.
 

@@ -260,6 +260,9 @@ func printFindings(out io.Writer, format string, findings []installation.Finding
 	}
 	page := slices.DeleteFunc(inspect.Page{table, problems}, func(p inspect.Part) bool { return len(p.Rows) == 0 })
 	text := page.Text(cli.StyleOf(out))
+	if len(problems.Rows) == 0 {
+		text += "\nNo problems or warnings.\n"
+	}
 	if len(remedies) > 0 {
 		text += "\nHow to fix:\n" // not wrapped, so that the commands can be copied
 	}

@@ -33,6 +33,9 @@ const (
 	canarySlow  = 15 * time.Second
 	// canaryStop bounds the wait for a deleted canary on a node that is Ready.
 	canaryStop = 30 * time.Second
+	// canarySettles is how long Linux may keep the files of a new pod in memory (vm.dirty_expire_centisecs, and the next
+	// writeback). If the fault truncates them, containerd cannot remove the pod after the reboot.
+	canarySettles = 40 * time.Second
 )
 
 var statefulSets = appsv1.SchemeGroupVersion.WithResource("statefulsets")
@@ -245,7 +248,11 @@ func (d *drill) whyNotRunning(ctx context.Context, pod *corev1.Pod) string {
 		why, of = "its pod is "+string(pod.Status.Phase), strings.TrimSuffix(pod.Name, "-0")
 		for _, c := range pod.Status.ContainerStatuses {
 			if w := c.State.Waiting; w != nil && w.Message != "" {
-				return fmt.Sprintf("%s (%s: %s)", why, w.Reason, fencing.Truncate(w.Message, fencing.MaxRawLength))
+				why = fmt.Sprintf("%s (%s: %s)", why, w.Reason, fencing.Truncate(w.Message, fencing.MaxRawLength))
+				if strings.Contains(w.Reason, "Image") {
+					why += "; to use an image from your own registry, start the drill again with --image"
+				}
+				return why
 			}
 		}
 	}
@@ -306,23 +313,29 @@ func (d *drill) deleteClaims(ctx context.Context) error {
 // awaitPods waits briefly for the deleted canaries' pods to stop, so that the next drill finds the node empty.
 func (d *drill) awaitPods(ctx context.Context) error {
 	var left []corev1.Pod
+	onReadyNode := func(p corev1.Pod) bool {
+		n, err := d.api.CoreV1().Nodes().Get(ctx, p.Spec.NodeName, metav1.GetOptions{})
+		return err == nil && kube.IsReady(n)
+	}
 	err := poll(ctx, canaryStop, func(ctx context.Context) (bool, error) {
 		pods, err := d.api.CoreV1().Pods(d.namespace).List(ctx, ownObjects)
 		if err != nil {
 			return false, fmt.Errorf("list the canaries' pods: %w", err)
 		}
 		left = pods.Items
-		return !slices.ContainsFunc(left, func(p corev1.Pod) bool {
-			n, err := d.api.CoreV1().Nodes().Get(ctx, p.Spec.NodeName, metav1.GetOptions{})
-			return err == nil && kube.IsReady(n)
-		}), nil
+		return !slices.ContainsFunc(left, onReadyNode), nil
 	})
 	if err != nil && !errors.Is(err, errTimeout) {
 		return err
 	}
 	for i := range left {
-		if node := left[i].Spec.NodeName; node != "" {
-			d.say("The pod %s/%s stays until %s returns or is fenced. Do not force-delete it.", d.namespace, left[i].Name, node)
+		switch pod := &left[i]; {
+		case pod.Spec.NodeName == "":
+		case onReadyNode(*pod):
+			d.say("warning: %s is Ready, but its kubelet has not removed the pod %s/%s, which blocks another drill of that node: %s. Fix that error on the node.",
+				pod.Spec.NodeName, d.namespace, pod.Name, d.whyNotRunning(ctx, pod))
+		default:
+			d.say("The pod %s/%s stays until %s returns or is fenced. Do not force-delete it.", d.namespace, pod.Name, pod.Spec.NodeName)
 		}
 	}
 	return nil

@@ -78,6 +78,12 @@ func (d *drill) perform(ctx context.Context) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.say("Waiting %s for the node to write the canary's files to its disk.", canarySettles)
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(canarySettles):
+	}
 	// The canary may have taken minutes to start.
 	if _, _, err := d.checkNode(ctx); err != nil {
 		return nil, err

@@ -179,7 +179,7 @@ func TestDrillRefusesAnUnsuitableNode(t *testing.T) {
 		"no other node is Ready": func(c *fakeCluster, _ *drill) { c.change(cordon, "node-2", "node-3") },
 		"--storage-class":        func(_ *fakeCluster, d *drill) { d.storageClass = "absent" },
 		"Confirm mode yet":       func(c *fakeCluster, _ *drill) { c.record("Observe", "True", "Ready") },
-		"ImagePullBackOff: no such image": func(c *fakeCluster, _ *drill) {
+		"ImagePullBackOff: no such image); to use an image from your own registry": func(c *fakeCluster, _ *drill) {
 			waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff", Message: "no such image"}}
 			c.fake.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 				return true, &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{State: waiting}}}}, nil
@@ -220,6 +220,23 @@ func TestDrillRefusesAnUnsuitableNode(t *testing.T) {
 	}
 }
 
+func TestDrillExplainsACanaryThatTheKubeletCannotRemove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		c.addPod("nodefence-drill-abcde-0", ownLabels())
+		c.must(c.objects.Add(&corev1.Event{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "nodefence", Name: "failed"}, InvolvedObject: corev1.ObjectReference{Name: "nodefence-drill-abcde-0"},
+			Type: corev1.EventTypeWarning, Reason: "FailedKillPod", Message: "failed to destroy network for sandbox",
+		}))
+		var progress strings.Builder
+		d := c.drill()
+		d.progress = &progress
+		if _, err := d.run(t.Context()); err == nil || !strings.Contains(progress.String(), "FailedKillPod") {
+			t.Errorf("got the error %v after %q, want a refusal, and the kubelet's error", err, &progress)
+		}
+	})
+}
+
 func TestDrillWaitsForThePeriodicCheck(t *testing.T) {
 	for reason, cause := range map[string]string{"Ready": "NoFault", "CredentialsRefused": "CredentialsRefused", "WrongMachine": "WrongMachine"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -240,7 +257,7 @@ func TestDrillCleansUpAfterAnInterrupt(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		go func() {
 			defer interrupt()
-			time.Sleep(20 * time.Second)
+			time.Sleep(canarySettles + 20*time.Second)
 			if _, err := c.drill().run(t.Context()); err == nil || !strings.Contains(err.Error(), "another drill is running") {
 				t.Errorf("a second drill: got the error %v, want a refusal", err)
 			}

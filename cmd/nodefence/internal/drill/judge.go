@@ -303,7 +303,7 @@ func (j *judge) powersOn() bool {
 func (j *judge) askForRepair() {
 	j.enter(awaitingReturn)
 	if j.powersOn() {
-		j.say("nodefence powers the machine on again.")
+		j.say("Waiting for the node to return. You need not start its machine, because nodefence does that.")
 	} else {
 		j.say("Now %s.", j.fault.repair(j.times.PowerOff != nil))
 	}
