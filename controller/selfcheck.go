@@ -43,6 +43,8 @@ type selfCheck struct {
 	regained time.Time
 	// reported is when this leader last reported each open problem.
 	reported map[fencing.Reason]time.Time
+	// settled is set once this leader has been found to work.
+	settled bool
 }
 
 // startSelfCheck checks the leader until ctx ends or stop is called.
@@ -169,6 +171,12 @@ func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 	case found.Problem != "":
 		impaired = s.update(fencing.ReasonImpaired, impaired, "the leader "+s.health.Identity+" "+found.Problem, now)
 	case !found.Failing && now.Sub(s.began) > health.ForgetAfter:
+		if !s.settled && impaired.Message == "" { // An impaired leader may have alerted, and then failed to record that.
+			n := message.OfController(fencing.ReasonImpaired, "", now)
+			n.Quiet = true
+			s.reporter.Notifier.Tell(n)
+		}
+		s.settled = true
 		impaired = s.update(fencing.ReasonImpaired, impaired, "", now)
 	}
 	configuration := s.update(fencing.ReasonConfigurationRefused, before.Configuration, s.rejection(), now)
