@@ -184,10 +184,27 @@ func (t table[T, L]) Watch(ctx context.Context, opts metav1.ListOptions) (watch.
 		w, err = t.p.w.api.watchFrom(t.p.name, t.resource, t.ns, opts.ResourceVersion)
 		return nil, err
 	})
+	t.p.noteWatch(t.resource.Resource+"/"+t.ns, err)
 	if err != nil {
 		return nil, err
 	}
 	return w, nil
+}
+
+func (p *process) noteWatch(what string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failedWatches = slices.DeleteFunc(p.failedWatches, func(other string) bool { return other == what })
+	if err != nil {
+		p.failedWatches = append(p.failedWatches, what)
+	}
+}
+
+// retriesWatch reports whether the latest attempt to start one of the process's watches has failed.
+func (p *process) retriesWatch() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.failedWatches) > 0
 }
 
 // client is a process's connection to the API server.

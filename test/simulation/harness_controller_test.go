@@ -78,6 +78,8 @@ type process struct {
 	mu    sync.Mutex
 	calls int
 	dead  bool
+	// failedWatches names the resources whose watch has not been started again since it failed.
+	failedWatches []string
 	// endAt is the number of the call at which the process ends, or zero for never.
 	endAt  int
 	ending ending

@@ -29,6 +29,8 @@ var shortHistories = map[string]struct {
 	steps string
 }{
 	"a replica that lists the Nodes late keeps the time of the failure": {1798587677279, "1,2"},
+	"a proof that a new leader restarts pages nobody":                   {1798589109689, "1,2"},
+	"the next leader resolves an alert that was never recorded":         {1798589109461, "1,2,3,4,5,6,7"},
 }
 
 // TestHistories composes the rows of the fault matrix at random, and lets the judge check the result. A failure names its seed, and

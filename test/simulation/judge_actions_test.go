@@ -37,6 +37,7 @@ const (
 
 func (j *judge) judgeActions(r *nodeRecord) {
 	now, before := r.now, r.before
+	j.recordAnnouncement(r)
 	switch {
 	case now.tainted && !before.tainted:
 		j.judgeTaint(r)
@@ -88,7 +89,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	case r.paused.lasts(clockSlack):
 		wrong("during its pause")
 	case r.broken.within(clockSlack):
-		j.judgeBrokenShortcut(r, r.broken.length())
+		j.judgeBrokenShortcut(r, max(r.broken.length(), r.notReady.length()))
 	case r.silent.began():
 		wrong("while it was healthy")
 	case r.drained.holds && silence < 2*startWithin-clockSlack:
@@ -135,24 +136,26 @@ func (j *judge) countShortcut(r *nodeRecord, s shortcut) {
 
 var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will not power[^.;]* before) (\d\d:\d\d:\d\d)`)
 
-func (j *judge) judgeAnnouncedTime(r *nodeRecord) {
-	if r.broken.within(clockSlack) { // The announcement was for a kubelet that has since returned.
+// recordAnnouncement keeps the time in the newest page about the node. The text changes as soon as a power-off is intended.
+func (j *judge) recordAnnouncement(r *nodeRecord) {
+	if !r.silent.holds {
 		return
 	}
+	for _, a := range slices.Backward(j.channels[0].open) {
+		if at := announcedPowerOff.FindStringSubmatch(a.Annotations["description"]); at != nil && a.concerns(r.name) && !a.firedAt.Before(r.failure.from) {
+			r.powerOffAt, r.powerOffAnnouncedAt = at[1], time.Now()
+			return
+		}
+	}
+}
+
+func (j *judge) judgeAnnouncedTime(r *nodeRecord) {
 	now := time.Now().UTC()
 	if j.has(skewedReplica) { // The announcement may be by the fast clock.
 		now = now.Add(max(0, j.replicaSkew()))
 	}
-	for _, a := range slices.Backward(j.alertmanager.all()) { // The newest announcement counts.
-		at := announcedPowerOff.FindStringSubmatch(a.Annotations["description"])
-		void := a.Labels["reason"] == "Storm" && !a.firing() // A storm's time applies only while the storm lasts.
-		if at == nil || void || !a.concerns(r.name) || a.firedAt.Before(r.failure.from) {
-			continue
-		}
-		if now.Format(time.TimeOnly) < at[1] { // No run reaches midnight.
-			j.fail(beforeItsTime, r.name, "%s was powered off before the announced time, %s", r.name, at[1])
-		}
-		return
+	if time.Since(r.powerOffAnnouncedAt) <= pageLag && now.Format(time.TimeOnly) < r.powerOffAt { // No run reaches midnight.
+		j.fail(beforeItsTime, r.name, "%s was powered off before the announced time, %s", r.name, r.powerOffAt)
 	}
 }
 

@@ -51,7 +51,7 @@ var warningConditions = []pageCondition{
 	},
 	{reasons: "NodeFlapping", text: "a node keeps failing", problem: func(_ *judge, r *nodeRecord) span { return r.flapping }},
 	{reasons: "Storm", text: "several nodes are down", problem: func(j *judge, _ *nodeRecord) span { return j.severalDown }, lingers: stormCooldown},
-	{reasons: "NoLeader ControllerImpaired", text: "no leader is working", problem: func(j *judge, _ *nodeRecord) span { return j.noLeader }},
+	{reasons: "NoLeader", text: "no leader is working", problem: func(j *judge, _ *nodeRecord) span { return j.noLeader }},
 	// A failing channel is retried every 3 minutes.
 	{reasons: "NotificationsFail", text: "a channel is down", problem: func(j *judge, _ *nodeRecord) span { return j.channels[0].blocked }, lingers: 3 * time.Minute},
 }
@@ -59,6 +59,10 @@ var warningConditions = []pageCondition{
 var criticalConditions = []pageCondition{
 	// A critical alert that ends before its delivery still fires for 2 minutes.
 	{reasons: "PossibleSplitBrain DetachAhead", text: "data is at risk", problem: func(_ *judge, r *nodeRecord) span { return r.overlap }, lingers: 2 * time.Minute},
+	{
+		reasons: "ControllerImpaired", text: "the leader cannot watch the cluster or write to it",
+		problem: func(j *judge, _ *nodeRecord) span { return j.noLeader.or(j.watchDown) }, lingers: 2 * time.Minute,
+	},
 }
 
 // machineConditions are for the warnings about healthy nodes, which end with the next periodic check.

@@ -53,12 +53,21 @@ var judgeExceptions = []judgeException{{
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
 	applies: func(*judge, finding) bool { return true },
 }, {
-	name: "Expired `NoLeader`", rules: []judgeRule{stalePage, noRecovery},
-	outcome: "In Alertmanager, `NoLeader` can stay for up to 5 minutes after a leader has returned.",
-	why:     "If the replica that raised it has stopped, the alert may only expire.",
+	name: "Slow watch after an outage", rules: []judgeRule{falsePage},
+	outcome: "Shortly after an outage of the API server, a page can be about a node that has just returned.",
+	why:     "client-go waits for up to 1 minute before it retries a watch, so the cached Node is out of date.",
+	applies: func(j *judge, f finding) bool {
+		r := j.records[f.node]
+		return r != nil && j.watchDown.within(pageLag) && !r.notReady.to.Before(j.watchDown.from)
+	},
+}, {
+	name: "Expired alert", rules: []judgeRule{stalePage, noRecovery},
+	outcome: "In Alertmanager, `NoLeader`, `ControllerImpaired` and `Storm` can stay for up to 5 minutes after their cause, and then expire.",
+	why:     "The replica that raised the alert has stopped or lost the leadership.",
 	applies: func(j *judge, f finding) bool {
 		expires := !f.page.firing() || j.noLeader.within(resolveTimeout+pageLag)
-		return f.page.Labels["alertname"] == "FencingImpaired" && f.page.Labels["reason"] == "NoLeader" && expires && j.replicaLostAt.After(f.page.firedAt)
+		ofTheCluster := f.page.Labels["alertname"] == "FencingImpaired" || f.page.Labels["alertname"] == "FencingStorm"
+		return ofTheCluster && expires && latest(j.replicaLostAt, j.noLeader.to).After(f.page.firedAt)
 	},
 }, {
 	name: "Storm after a change of leader", rules: []judgeRule{stalePage},

@@ -96,6 +96,9 @@ type nodeRecord struct {
 	returnedAt time.Time
 	// poweredOffAt is the time of nodefence's power-off, until the host is online again.
 	poweredOffAt time.Time
+	// powerOffAt is the time of day that a page has announced for the power-off, last at powerOffAnnouncedAt.
+	powerOffAt          string
+	powerOffAnnouncedAt time.Time
 }
 
 type failureRecord struct {
@@ -114,6 +117,8 @@ type clusterRecord struct {
 	apiDown, noLeader, severalDown, noQuorum span
 	// noSender is the time without any replica that has a network.
 	noSender span
+	// watchDown is the time in which the leader waits to retry a watch.
+	watchDown span
 	// changedAt is when anything but nodefence last changed the state of a machine, its management path or the control plane, or
 	// made a request.
 	changedAt    time.Time
@@ -149,6 +154,7 @@ func (j *judge) recordCluster() {
 	}
 	j.replicas = replicas
 	j.apiDown.note(apiDown)
+	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(leader == "" || j.servers[leader].isolated || apiDown)
 	j.noSender.note(!slices.ContainsFunc(j.replicaPods, func(r *replicaPod) bool { return r.process != nil && !j.servers[r.node].isolated }))

@@ -225,24 +225,25 @@ func TestLeaderOnTheUnresponsiveNode(t *testing.T) {
 	})
 }
 
-// The last reading in the case is Off, but the machine has booted since, and now runs the only replica.
-func TestLeaderOnANodeThatHasReturnedPagesNobody(t *testing.T) {
+// The machine has booted and runs the only replica, which leads just before the kubelet reports.
+func TestLeaderOnANodeThatIsReturningPagesNobody(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		w.config = noBootWaitConfig
 		first := w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(5*time.Minute, "read as off", func() bool {
-			return w.state("node-1") == "PoweringOff" && w.newestCase("node-1").Status.Verdict.Reason == "OffNotProved"
-		})
+		w.await(5*time.Minute, "powering off", func() bool { return w.state("node-1") == "PoweringOff" })
 		first.kill()
 		w.run(time.Minute)
+		w.machine("node-1").set(func(m *machine) { m.power, m.latency = fencing.On, 8*time.Second })
+		second := w.startOn("node-1")
+		w.await(2*time.Minute, "elected", func() bool { return w.holder() == second.name })
+		w.run(5 * time.Second)
 		w.boot("node-1")
-		w.startOn("node-1")
-		w.await(2*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if events := w.eventsOf("Node", "node-1", "OwnNode"); len(events) > 0 {
-			t.Errorf("got %+v, want no warning about a node that is Ready", events)
+			t.Errorf("got %+v, want no warning about a node that is returning", events)
 		}
 	})
 }

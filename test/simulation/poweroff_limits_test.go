@@ -149,7 +149,7 @@ func TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd(t *testing.T) {
 // The hourly limit ends after on-call has been told when the machine will be powered off. The judge checks that time.
 func TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff(t *testing.T) {
 	t.Parallel()
-	withProduct(t, site{platform: onIPMI, mode: guideMode, size: 6}, func(p *product) {
+	withProduct(t, site{platform: onProxmox, mode: guideMode, size: 6}, func(p *product) {
 		p.judged()
 		var limitEnds time.Time
 		for _, node := range []string{"node-1", "node-2"} {
@@ -159,7 +159,7 @@ func TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff(t *testing.T) {
 			p.run(20 * time.Minute)
 		}
 		p.run(time.Until(limitEnds) - 4*time.Minute)
-		p.victim().isolated = true
+		p.hangKernel()
 		p.await(pageDeadline, "paged", p.pagerRings)
 		p.await(4*time.Minute, "tainted", func() bool { return p.tainted("node-1") })
 	})
@@ -177,20 +177,29 @@ func TestSharedHoldReachesThePagerOnceItIsAlone(t *testing.T) {
 	}
 	for reason, inject := range faults {
 		t.Run(reason, func(t *testing.T) {
-			withProduct(t, site{platform: onIPMI, size: 8, withPager: true}, func(p *product) {
+			s := site{platform: onIPMI, size: 8, withPager: true}
+			if reason == "NodeBroken" {
+				s.mode = guideMode // Only whenBroken shares these pages.
+			}
+			withProduct(t, s, func(p *product) {
 				failed := []string{"node-1", "node-4", "node-5"}
 				for _, node := range failed {
 					inject(p, node)
 					p.run(5 * time.Second)
 				}
 				p.run(8 * time.Minute)
-				for _, node := range failed[:2] {
+				shared := slices.IndexFunc(failed, func(node string) bool { return p.newestCase(node).Status.Hold.Shared })
+				if shared < 0 {
+					p.t.Fatalf("got no shared hold\n%s", p.describe())
+				}
+				last := failed[shared]
+				for _, node := range slices.Delete(failed, shared, shared+1) {
 					p.setEndpointDown(numberOf(node), false)
 					p.repair(node)
 				}
-				p.await(12*time.Minute, "node-5 on the pager", func() bool {
+				p.await(12*time.Minute, last+" on the pager", func() bool {
 					return slices.ContainsFunc(p.pager.all(), func(a receivedAlert) bool {
-						return a.firing() && a.Labels["node"] == "node-5" && a.Labels["reason"] == reason
+						return a.firing() && a.Labels["node"] == last && a.Labels["reason"] == reason
 					})
 				})
 			})
