@@ -216,7 +216,11 @@ func (j *judge) recordNode(r *nodeRecord) {
 
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
-		if time.Since(now.LastReset) < startWithin-time.Minute { // nodefence may date a boot from the last heartbeat before it.
+		began := now.LastReset
+		if j.platform != onRedfish && j.platform != onVSphere { // An unreported boot loop looks like one long boot.
+			began = latest(r.on.from, r.silent.from)
+		}
+		if time.Since(began) < startWithin-time.Minute { // nodefence may date a boot from the last heartbeat before it.
 			r.slowBoots = 0
 		}
 	}
