@@ -22,7 +22,8 @@ var judgeExceptions = []judgeException{{
 	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
-		returned := time.Since(r.returnedAt) <= reconnectLag || r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
+		repaired := !r.broken.within(clockSlack) && r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
+		returned := repaired || time.Since(r.returnedAt) <= reconnectLag
 		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && returned
 	},
 }, {
