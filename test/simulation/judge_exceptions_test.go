@@ -7,7 +7,7 @@ import (
 )
 
 // judgeException is a rare outcome that breaks a rule of the judge, and that the docs state as a limit. No exception may cover a
-// wrong taint or a silent outage.
+// wrong taint or a missing page.
 type judgeException struct {
 	name  string
 	rules []judgeRule
@@ -52,7 +52,7 @@ var judgeExceptions = []judgeException{{
 	name: "API server outage before a page", rules: []judgeRule{latePage},
 	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If the outage also hid the failure from every replica, the 3 minutes start when `NoLeader` ends.",
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
-	applies: func(*judge, finding) bool { return true },
+	applies: func(_ *judge, f finding) bool { return !strings.Contains(f.text, repeatedFailures) },
 }, {
 	name: "Slow watch after an outage", rules: []judgeRule{falsePage},
 	outcome: "Shortly after an outage of the API server, a page can be about a node that has just returned.",
@@ -78,13 +78,10 @@ var judgeExceptions = []judgeException{{
 		return f.page.Labels["reason"] == "Storm" && time.Since(j.leaderSince) <= stormCooldown+pageLag
 	},
 }, {
-	name: "Failure after a storm", rules: []judgeRule{missingPage},
-	outcome: "A failure does not count towards `NodeFlapping` if `Storm` was still open, and the node returned without a failover.",
+	name: "Failure after a storm", rules: []judgeRule{latePage},
+	outcome: "`NodeFlapping` comes one failure later if the node returned from one without a failover, while `Storm` was still open.",
 	why:     "The node may be a straggler of the outage that the storm has reported.",
-	applies: func(j *judge, f finding) bool {
-		r := j.records[f.node]
-		return strings.Contains(f.text, repeatedFailures) && r.plainFailures-r.failuresInStorm < 3
-	},
+	applies: func(_ *judge, f finding) bool { return strings.Contains(f.text, repeatedFailures) },
 }, {
 	name: "Machine warning during a case", rules: []judgeRule{stalePage},
 	outcome: "`MachineNotFenceable` can outlast its cause for as long as the node is down or flapping.",

@@ -242,7 +242,11 @@ const repeatedFailures = "the repeated failures of "
 func (j *judge) judgeFlappingWarning(c *judgedChannel, r *nodeRecord) {
 	staysAway := r.now.tainted && r.failure.lasts(flapWindow-time.Minute)
 	flapping := r.plainFailures >= 3 && r.plainFailure.within(flapWindow-time.Minute) && !r.announced.to.After(r.failure.from) && !staysAway
-	j.requirePage(c, problemKey{repeatedFailures, r.name}, flapping, flapping && c.covers(r.name), time.Minute)
+	certain := flapping && r.plainFailures-r.failuresInStorm >= 3
+	if flapping && !certain && !r.plainFailure.within(time.Minute) && !c.covers(r.name) {
+		j.fail(latePage, r.name, "%s gets %s%s only after another one", c.name, repeatedFailures, r.name)
+	}
+	j.requirePage(c, problemKey{repeatedFailures, r.name}, certain, certain && c.covers(r.name), time.Minute)
 }
 
 func (j *judge) judgeLeaderPage(c *judgedChannel) {
