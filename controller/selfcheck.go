@@ -30,6 +30,8 @@ const (
 	remindEvery = 5 * time.Minute
 	// stepAsideEvery limits the changes of leader, because each restarts the proofs.
 	stepAsideEvery = 10 * time.Minute
+	// settleAfter is how long a leader works before it resolves an alert that it has no record of.
+	settleAfter = 10 * time.Minute
 )
 
 var errNoHeartbeats = errors.New("the connection that carries the Leases keeps failing, or has stopped delivering them")
@@ -43,7 +45,7 @@ type selfCheck struct {
 	regained time.Time
 	// reported is when this leader last reported each open problem.
 	reported map[fencing.Reason]time.Time
-	// settled is set once this leader has been found to work.
+	// settled is set once resolveUnrecorded has run.
 	settled bool
 }
 
@@ -171,13 +173,8 @@ func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 	case found.Problem != "":
 		impaired = s.update(fencing.ReasonImpaired, impaired, "the leader "+s.health.Identity+" "+found.Problem, now)
 	case !found.Failing && now.Sub(s.began) > health.ForgetAfter:
-		if !s.settled && impaired.Message == "" { // An impaired leader may have alerted, and then failed to record that.
-			n := message.OfController(fencing.ReasonImpaired, "", now)
-			n.Quiet = true
-			s.reporter.Notifier.Tell(n)
-		}
-		s.settled = true
 		impaired = s.update(fencing.ReasonImpaired, impaired, "", now)
+		s.resolveUnrecorded(now)
 	}
 	configuration := s.update(fencing.ReasonConfigurationRefused, before.Configuration, s.rejection(), now)
 	s.health.Publish(func(r *health.Record) { r.Impaired, r.Configuration = impaired, configuration })
@@ -186,6 +183,17 @@ func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 	} else {
 		s.metrics.Impaired.Set(1)
 	}
+}
+
+// resolveUnrecorded resolves the alert of an earlier leader, which may have been too impaired to record it. It waits until the
+// incident that caused the change of leader has passed, because that may also affect the channels.
+func (s *selfCheck) resolveUnrecorded(now time.Time) {
+	if s.settled || now.Sub(s.began) < settleAfter {
+		return
+	}
+	n := message.OfController(fencing.ReasonImpaired, "", now)
+	n.Quiet, s.settled = true, true
+	s.reporter.Notifier.Tell(n)
 }
 
 // update reports the start, the continuation or, if why is empty, the end of a problem. It returns the new state.
