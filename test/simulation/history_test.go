@@ -30,6 +30,7 @@ var shortHistories = map[string]struct {
 }{
 	"a replica that lists the Nodes late keeps the time of the failure": {1798587677279, "1,2"},
 	"a proof that a new leader restarts pages nobody":                   {1798589109689, "1,2"},
+	"a power-off that is seconds away pages nobody":                     {1798591814141, "7,8,9,10"},
 	"the next leader resolves an alert that was never recorded":         {1798589109461, "1,2,3,4,5,6,7"},
 }
 
