@@ -49,6 +49,15 @@ var judgeExceptions = []judgeException{{
 		return r != nil && j.has(skewedReplica) && time.Until(j.servers[f.node].pausedUntil).Abs() <= j.replicaSkew().Abs()
 	},
 }, {
+	name: "Repeated page after a fast clock", rules: []judgeRule{falsePage},
+	outcome: "After a leader whose clock was minutes ahead, the next leader can send a resolved critical page once more.",
+	why:     "The page looks recent, and nodefence prefers a duplicate to a lost critical page.",
+	applies: func(j *judge, f finding) bool {
+		repeats := slices.ContainsFunc(j.pager.all(), func(a receivedAlert) bool { return a.String() == f.page.String() && a.firedAt.Before(j.leaderSince) })
+		newLeader := time.Since(j.leaderSince) <= pageLag
+		return j.has(skewedReplica) && newLeader && f.page.Labels["severity"] == "critical" && repeats
+	},
+}, {
 	name: "API server outage before a page", rules: []judgeRule{latePage},
 	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If the outage also hid the failure from every replica, the 3 minutes start when `NoLeader` ends.",
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",

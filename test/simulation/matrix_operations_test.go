@@ -187,7 +187,12 @@ var operationRows = []faultRow{{
 	name: "nodefence-upgrade", title: "nodefence is upgraded",
 	inject: func(p *product) {
 		for i, r := range p.runningReplicas() {
-			p.scheduleIn(time.Duration(i)*20*time.Second, r.process.cancel)
+			stop := r.process.cancel
+			p.scheduleIn(time.Duration(i)*20*time.Second, func() {
+				if p.apiState() == apiUp { // A rollout needs the API server.
+					stop()
+				}
+			})
 		}
 	}, lasts: minutes(0.5, 0.7), repair: func(*product) {},
 	confirm: pagesNobody, otherLoss: expectation{failsOver, usualFailover + takeoverTime, noPage},

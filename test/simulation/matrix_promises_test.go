@@ -60,6 +60,9 @@ func (j *judge) runFault(row faultRow) {
 	if row.restartsBMCs && j.platform == onRedfish {
 		j.run(time.Until(repaired.Add(10 * time.Minute)))
 	}
+	if paused := j.servers["node-1"].pausedUntil; j.has(skewedReplica) && !paused.IsZero() { // The exception "Pause with a wrong clock" applies.
+		j.run(max(0, time.Until(paused.Add(-j.replicaSkew()))))
+	}
 	j.run(j.between(time.Minute, 75*time.Second))
 	nodes := slices.DeleteFunc(slices.Clone(j.nodes), func(node string) bool { return j.node(node) == nil || node == j.withDeadBMC })
 	node := nodes[j.random.IntN(2)*j.random.IntN(len(nodes))] // More often than not, the same node fails again.
