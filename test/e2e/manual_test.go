@@ -233,7 +233,7 @@ func (n *newcomer) followTutorial(ctx context.Context, t *testing.T) {
 	n.run(ctx, t, "mv cluster original && "+shellBlocks(t, "../../docs/runbook.md")["Get the configuration file"][0])
 	n.step(ctx, t, "Enable failover", 0)
 	n.mount(ctx, t)
-	n.passDrill(ctx, t, n.block(t, "Hang the machine", 0), "nodefence powers the machine on again", map[string]func(){
+	n.passDrill(ctx, t, n.block(t, "Hang the machine", 0), "You need not start its machine", map[string]func(){
 		"Now hang": func() { must(t, n.node.Hang("the reader")) },
 	})
 	n.step(ctx, t, "Return the node to service", 0)

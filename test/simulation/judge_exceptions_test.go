@@ -53,7 +53,7 @@ var judgeExceptions = []judgeException{{
 	outcome: "After a leader whose clock was minutes ahead, the next leader can send a resolved critical page once more.",
 	why:     "The page looks recent, and nodefence prefers a duplicate to a lost critical page.",
 	applies: func(j *judge, f finding) bool {
-		repeats := slices.ContainsFunc(j.pager.all(), func(a receivedAlert) bool { return a.String() == f.page.String() && a.firedAt.Before(j.leaderSince) })
+		repeats := j.withPager && slices.ContainsFunc(j.pager.all(), func(a receivedAlert) bool { return a.String() == f.page.String() && a.firedAt.Before(j.leaderSince) })
 		newLeader := time.Since(j.leaderSince) <= pageLag
 		return j.has(skewedReplica) && newLeader && f.page.Labels["severity"] == "critical" && repeats
 	},
