@@ -126,7 +126,8 @@ var hangRows = []faultRow{{
 }, {
 	name: "recurring-hang", title: "The machine hangs for the third time, each time 3 minutes after its return",
 	inject: (*product).hangThreeTimes, lasts: minutes(3, 4), clears: flapWindow + clearTime,
-	confirm: expectation{alertsYou, waitAlert, mayPage}, fence: fencesAfterWait,
+	// If the resets go unreported, the earlier hangs count as slow boots, which extend the wait.
+	confirm: expectation{alertsYou, waitAlert, mayPage}, fence: expectation{powersOff, 9 * time.Minute, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{mayInterrupt, waitAlert, mayPage}},
 }, {
 	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: []platform{onRedfish},
