@@ -129,6 +129,8 @@ func (k *checker) requireQuorum() {
 func (k *checker) requireNoDump() {
 	_, asked := k.validRequest(RequestPowerOff)
 	silent := k.o.Now.Sub(k.c.NotReadySince)
-	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+max(k.p.PowerOffAfter, k.p.StartWithin)
+	reported := k.o.Node.DumpSeenAt
+	ofThisFailure := !reported.IsZero() && k.o.Lease.SeenAt.Sub(reported) <= dumpFresh
+	said := !asked && ofThisFailure && k.o.Now.Sub(reported) < dumpFresh+max(k.p.PowerOffAfter, k.p.StartWithin)
 	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)
 }

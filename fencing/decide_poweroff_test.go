@@ -40,6 +40,33 @@ func TestTimeWithoutALeaderIsNoFailedPowerOff(t *testing.T) {
 	}
 }
 
+// TestStoredReadingOfAnyAgeIsNoFailedPowerOff gives a new leader a case whose power-off is overdue, because its last leader was
+// blocked.
+func TestStoredReadingOfAnyAgeIsNoFailedPowerOff(t *testing.T) {
+	p, blocked := hung()
+	for _, second := range []float64{300, 600, 900} {
+		blocked = decideAfterOn(p, blocked, second, func(o *fencing.Observation) { o.Node.Host = true }).Case
+	}
+	for age := range 130 {
+		if got := decide(p, blocked, float64(900+age), nil).Case.Hold.Reason; got == fencing.ReasonPowerOffFailed {
+			t.Errorf("with a reading that is %d s old: got the hold %s, want a new reading first", age, got)
+		}
+	}
+}
+
+// TestAnnouncedTimeRulesOutTheShortcuts checks what a later decision, or another leader, needs to keep the time in a page.
+func TestAnnouncedTimeRulesOutTheShortcuts(t *testing.T) {
+	p, c := hung()
+	p.StartWithin = 5 * time.Minute
+	if before := decideAfterOn(p, c, 100, nil).Case; before.Held() || before.Boot.FullWait != "" {
+		t.Fatalf("before the page: got the hold %q and the full wait %q, want neither", before.Hold.Reason, before.Boot.FullWait)
+	}
+	paged := decideAfterOn(p, c, 200, nil).Case
+	if paged.Hold.Reason != fencing.ReasonPowerOffWaits || paged.Boot.FullWait == "" || paged.Boot.NotBroken == "" {
+		t.Errorf("got the hold %q and the wait %+v, want PowerOffWaits with both shortcuts ruled out", paged.Hold.Reason, paged.Boot)
+	}
+}
+
 // TestPowerOffGrace checks that a running machine's grace period starts when its node becomes NotReady, however late
 // the provider responds. For a rebooting machine, it starts at the restart.
 func TestPowerOffGrace(t *testing.T) {

@@ -143,6 +143,9 @@ func (a *leaderAlert) tell(ctx context.Context, notice message.Notice, quiet boo
 		a.raised = false
 		quiet = true
 	}
+	if !notice.Over && !a.raised {
+		a.close() // A sender that still has a quiet resolution would deliver the warning without an isolationGate.
+	}
 	notice.Quiet = quiet
 	a.last, a.raised = notice, a.raised || !notice.Over
 	if a.sender == nil {
