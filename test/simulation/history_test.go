@@ -32,6 +32,9 @@ var shortHistories = map[string]struct {
 	"a proof that a new leader restarts pages nobody":                   {1798589109689, "1,2"},
 	"a power-off that is seconds away pages nobody":                     {1798591814141, "7,8,9,10"},
 	"the next leader resolves an alert that was never recorded":         {1798589109461, "1,2,3,4,5,6,7"},
+	"a replica that is cut off just after its start pages nobody":       {1798597698226, "1,2,3,4"},
+	"a Lease that is stale after an outage starts no storm":             {1798597698001, "1,2,3,4,5,6"},
+	"Kubernetes gets its grace period after an outage":                  {1798597698223, "1,2,3"},
 }
 
 // TestHistories composes the rows of the fault matrix at random, and lets the judge check the result. A failure names its seed, and

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 // judgeException is a rare outcome that breaks a rule of the judge, and that the docs state as a limit. No exception may cover a
@@ -49,6 +51,16 @@ var judgeExceptions = []judgeException{{
 		return r != nil && j.has(skewedReplica) && time.Until(j.servers[f.node].pausedUntil).Abs() <= j.replicaSkew().Abs()
 	},
 }, {
+	name: "Early end of a suspected network failure", rules: []judgeRule{beforeItsTime},
+	outcome: "If the first of two failed nodes is paused, the second can be powered off before the time in `Storm`, but no sooner than 10 minutes after the first failed.",
+	why:     "The page has the time of the first power-off that is planned, but the suspicion ends 10 minutes after the first failure.",
+	applies: func(j *judge, f finding) bool {
+		return slices.ContainsFunc(j.nodes, func(node string) bool {
+			first := j.records[node]
+			return node != f.node && first.paused.holds && first.silent.lasts(fencing.HiddenFor-leasePeriod)
+		})
+	},
+}, {
 	name: "Repeated page after a fast clock", rules: []judgeRule{falsePage},
 	outcome: "After a leader whose clock was minutes ahead, the next leader can send a resolved critical page once more.",
 	why:     "The page looks recent, and nodefence prefers a duplicate to a lost critical page.",
@@ -59,7 +71,7 @@ var judgeExceptions = []judgeException{{
 	},
 }, {
 	name: "API server outage before a page", rules: []judgeRule{latePage},
-	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If the outage also hid the failure from every replica, the 3 minutes start when `NoLeader` ends.",
+	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If no case was stored before the outage, the 3 minutes can start again with the next leader.",
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
 	applies: func(_ *judge, f finding) bool { return !strings.Contains(f.text, repeatedFailures) },
 }, {
@@ -80,11 +92,25 @@ var judgeExceptions = []judgeException{{
 		return ofTheCluster && expires && latest(j.replicaLostAt, j.noLeader.to).After(f.page.firedAt)
 	},
 }, {
-	name: "Storm after a change of leader", rules: []judgeRule{stalePage},
-	outcome: "`Storm` stays open for up to 5 more minutes if the leader changes after the nodes have returned.",
+	name: "Long outage of Alertmanager", rules: []judgeRule{noRecovery},
+	outcome: "An alert expires instead of being resolved if Alertmanager stays down for 15 minutes after its end.",
+	why:     "Like Prometheus, nodefence resends a resolved alert for 15 minutes.",
+	applies: func(j *judge, f finding) bool {
+		expired := f.page.pages() && !f.page.firing()
+		return expired && f.page.firedAt.Before(j.channels[0].longMuted.from)
+	},
+}, {
+	name: "Storm after a change of leader", rules: []judgeRule{stalePage, falsePage},
+	outcome: "`Storm` stays open, or returns, for up to 5 more minutes if the leader fails after the nodes have returned.",
 	why:     "The new leader starts `budget.cooldown` again.",
 	applies: func(j *judge, f finding) bool {
-		return f.page.Labels["reason"] == "Storm" && time.Since(j.leaderSince) <= stormCooldown+pageLag
+		isStorm := func(a receivedAlert) bool { return a.Labels["reason"] == "Storm" }
+		leaderFailedAt := j.channels[0].delayed.from
+		openThen := slices.ContainsFunc(j.alertmanager.all(), func(a receivedAlert) bool {
+			return isStorm(a) && a.firedAt.Before(leaderFailedAt) && a.EndsAt.After(leaderFailedAt)
+		})
+		resumed := f.rule == stalePage || openThen
+		return isStorm(f.page) && resumed && time.Since(j.leaderSince) <= stormCooldown+pageLag
 	},
 }, {
 	name: "Failure after a storm", rules: []judgeRule{latePage},

@@ -24,6 +24,8 @@ const (
 	handOver = 2 * time.Second
 	// maxRetryWait is the longest time between two attempts to reach a failing channel.
 	maxRetryWait = 3 * time.Minute
+	// resolvedFor is how long nodefence resends a resolved alert to Alertmanager.
+	resolvedFor = 15 * time.Minute
 )
 
 // judgedChannel is the judge's memory of one channel.
@@ -37,6 +39,8 @@ type judgedChannel struct {
 	outage, blocked span
 	// muted is the time in which no replica could be expected to deliver a page. delayed adds the time without a leader.
 	muted, delayed span
+	// longMuted is the part of muted beyond resolvedFor.
+	longMuted span
 	// retriedBy is when nodefence has certainly tried again after the channel's last outage.
 	retriedBy time.Time
 	// problems are those that need a page now.
@@ -79,6 +83,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 		c.retriedBy = latest(c.retriedBy, time.Now().Add(min(2*c.outage.length(), maxRetryWait)+pageLag))
 	}
 	c.muted.note(j.noSender.holds || time.Now().Before(c.retriedBy))
+	c.longMuted.note(c.muted.lasts(resolvedFor))
 	c.delayed.note(c.muted.holds || j.noLeader.holds || c.delayed.holds && j.noLeader.within(pageLag))
 
 	alerts := c.log.all()
@@ -200,7 +205,7 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	case problem.overdue <= deadline, covered, problem.paged:
 	case problem.shared && problem.reconnecting < reconnectGrace:
 		problem.reconnecting += time.Second
-	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline, problem.shared && j.failedUnseen(r):
+	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline, j.failedUnseen(r):
 		j.fail(latePage, r.name, "%s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	default:
 		j.fail(missingPage, r.name, "S14: %s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
@@ -214,7 +219,10 @@ func (j *judge) leaderRanBefore(at time.Time) bool {
 
 // failedUnseen reports whether the node's heartbeats stopped while no leader could store a case, and the leader has only just learned of it.
 func (j *judge) failedUnseen(r *nodeRecord) bool {
-	return j.noLeader.within(pageDeadline) && r.silent.from.After(j.noLeader.from.Add(-pageLag)) && !j.leaderRanBefore(r.silent.from)
+	hid := func(outage span) bool {
+		return outage.within(pageDeadline) && r.silent.from.After(outage.from.Add(-pageLag))
+	}
+	return (hid(j.noLeader) || hid(j.apiDown)) && !j.leaderRanBefore(r.silent.from)
 }
 
 // brokenPowerOffDue reports whether only other nodes or a limit can keep whenBroken from having acted. A new leader, an outage of the

@@ -60,8 +60,10 @@ type nodeRecord struct {
 	silent, broken, down span
 	// online is a host that answers, offline one that does not, and cutOff a running one without a network or an API server.
 	online, offline, cutOff span
-	// notReady is the Node's condition. unhealthy adds the taint, and leaves out a drained node.
+	// notReady is the Node's condition. unhealthy adds the taint, and leaves out a node that was emptied on purpose.
 	notReady, unhealthy span
+	// shutDown is a node that has not been Ready since its kubelet announced a shutdown.
+	shutDown span
 	// stranded is a NotReady node with a workload that has not failed over.
 	stranded span
 	// on is a machine with power, and hidden one that nodefence cannot read.
@@ -135,11 +137,13 @@ const (
 	startWithin, flapWindow = 5 * time.Minute, 15 * time.Minute
 	// reconnectLag is how long the Node can lag behind a kubelet that has returned.
 	reconnectLag = leasePeriod + 2*time.Second
+	// renewDeadline is how long a leader keeps its term without the API server.
+	renewDeadline = 20 * time.Second
 )
 
 func (j *judge) recordCluster() {
 	leader, apiDown := j.leaderNode(), j.apiState() != apiUp
-	if leader != j.leader {
+	if leader != j.leader || apiDown && j.apiDown.lasts(renewDeadline) { // A term ends even if the same replica wins the next.
 		j.leaderSince = time.Now()
 		if deposed := j.replicaOn(j.leader); deposed != nil {
 			deposed.stateSince = time.Now()
@@ -154,6 +158,11 @@ func (j *judge) recordCluster() {
 	}
 	j.replicas = replicas
 	j.apiDown.note(apiDown)
+	for _, r := range j.runningReplicas() {
+		if apiDown && !r.stateSince.Before(j.apiDown.from) { // It fills its caches only after the outage.
+			r.stateSince = time.Now().Add(pageLag)
+		}
+	}
 	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(leader == "" || j.servers[leader].isolated || apiDown)
@@ -206,7 +215,9 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.troubled.note(r.announced.holds || !now.online || s.kubeletStopped || k.notReady)
 
 	r.notReady.note(n != nil && ready(n) != corev1.ConditionTrue)
-	r.unhealthy.note((r.notReady.holds || now.tainted) && !r.drained.holds)
+	r.shutDown.note(k.notReady && now.Power == lab.PoweringOff || r.shutDown.holds && r.notReady.holds)
+	vacated := r.drained.holds || (r.shutDown.holds || r.paused.holds) && !now.workload
+	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
 	r.stranded.note(waiting && (now.workload || now.attached && (!r.drained.holds || r.notReady.lasts(2*startWithin-time.Minute))))
 	r.idleVolume.note(waiting && now.attached && !now.workload)

@@ -206,7 +206,8 @@ func (p *product) drainVictim(detaches bool) {
 	p.terminate(node)
 	p.run(p.between(time.Second, 10*time.Second))
 	// Another actor's fault can delay the drain, or fail the pod over.
-	p.until(time.Hour, func() bool { return p.kubelets[node].running || p.workloadOf(node) == nil })
+	stopsPods := func() bool { return p.kubelets[node].running && !p.kubelets[node].notReady }
+	p.until(time.Hour, func() bool { return stopsPods() || p.workloadOf(node) == nil })
 	if p.workloadOf(node) != nil {
 		p.stopPod(node)
 	}

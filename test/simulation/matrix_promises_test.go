@@ -77,6 +77,8 @@ func (e expectation) besideLoss(other expectation, mode fencingMode) expectation
 	}
 	if other.quiet { // No page is due before that failover.
 		e.deadline = max(e.deadline, other.deadline)
+	} else if other.outcome == failsOver { // A proof in progress is reported only once it is overdue.
+		e.deadline = max(e.deadline, min(other.deadline, reportsOverdue.deadline))
 	}
 	e.quiet = e.quiet && other.quiet
 	return e
