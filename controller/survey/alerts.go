@@ -52,10 +52,11 @@ func (a *alertState) hasOwnAlert() bool { return a.own || a.announced }
 
 // count adds a result. It returns true if the problem is not confirmed yet, so that the check must soon be repeated.
 func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed bool) {
-	// The machine may just have lost power, or its BMC may be starting, so the earlier failures confirm nothing.
-	mayBeOff := result.Reason == fencing.ReasonOffWhileReady && a.last != result.Reason
+	// The machine or its kubelet may just have stopped, or its BMC may be starting, so the earlier failures confirm nothing.
+	showsStop := result.Reason == fencing.ReasonOffWhileReady || result.Reason == fencing.ReasonSetting
+	mayHaveStopped := showsStop && a.last != result.Reason
 	mayBeStarting := unavailable(a.last) && !unavailable(result.Reason)
-	if mayBeOff || mayBeStarting {
+	if mayHaveStopped || mayBeStarting {
 		a.failures = 0
 	}
 	a.last = result.Reason

@@ -31,3 +31,16 @@ func TestOutageConfirmsNoOtherProblem(t *testing.T) {
 		}
 	}
 }
+
+// A check may find a machine or a kubelet that stopped seconds ago, before its node has a case.
+func TestAnotherFailureDoesNotConfirmASignOfAStop(t *testing.T) {
+	for _, sign := range []fencing.Reason{fencing.ReasonOffWhileReady, fencing.ReasonSetting} {
+		var a alertState
+		for i, reason := range []fencing.Reason{fencing.ReasonForbidden, sign, sign} {
+			confirmed := !a.count(fencing.Readiness{Reason: reason}, time.Unix(int64(60*i), 0))
+			if want := i == 2; confirmed != want {
+				t.Errorf("%s, check %d: got confirmed %t, want %t", sign, i+1, confirmed, want)
+			}
+		}
+	}
+}
