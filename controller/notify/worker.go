@@ -269,6 +269,9 @@ func (w *worker) drop(n int, why string) {
 // backOff waits before a retry, and returns false if ctx ends first. A new critical notice shortens
 // the backoff, but not the delay that the service requested.
 func (w *worker) backOff(ctx context.Context, backoff, requested time.Duration) bool {
+	if w.s.mayBeIsolated { // The warning is already late when the replica's network returns.
+		backoff = min(backoff, reconnectTime)
+	}
 	least := max(requested, time.Second)
 	return delay.Sleep(ctx, least) && w.pause(ctx, backoff-least)
 }
