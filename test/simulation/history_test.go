@@ -35,6 +35,7 @@ var shortHistories = map[string]struct {
 	"a replica that is cut off just after its start pages nobody":       {1798597698226, "1,2,3,4"},
 	"a Lease that is stale after an outage starts no storm":             {1798597698001, "1,2,3,4,5,6"},
 	"Kubernetes gets its grace period after an outage":                  {1798597698223, "1,2,3"},
+	"a replica whose network returns reports a lost quorum soon":        {1798601973081, "1,2,3,4,5,6,7"},
 }
 
 // TestHistories composes the rows of the fault matrix at random, and lets the judge check the result. A failure names its seed, and

@@ -82,7 +82,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 	if c.outage.holds {
 		c.retriedBy = latest(c.retriedBy, time.Now().Add(min(2*c.outage.length(), maxRetryWait)+pageLag))
 	}
-	c.muted.note(j.noSender.holds || time.Now().Before(c.retriedBy))
+	c.muted.note(!j.hasSender(c) || time.Now().Before(c.retriedBy))
 	c.longMuted.note(c.muted.lasts(resolvedFor))
 	c.delayed.note(c.muted.holds || j.noLeader.holds || c.delayed.holds && j.noLeader.within(pageLag))
 
@@ -107,6 +107,14 @@ func (j *judge) judgePages(c *judgedChannel) {
 		}
 	}
 	j.judgeOpenPages(c)
+}
+
+// hasSender reports whether a replica has a network and the channel's credentials. Otherwise only a dead man's switch can page.
+func (j *judge) hasSender(c *judgedChannel) bool {
+	needsSecret := c.log == j.pager || j.has(channelSecret)
+	return slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool {
+		return !j.servers[r.node].isolated && (!needsSecret || !r.lacksSecrets)
+	})
 }
 
 // continues reports whether the alert has returned so soon after an earlier one that Alertmanager's grouping hides the gap.

@@ -117,8 +117,6 @@ type failureRecord struct {
 // clusterRecord is what has happened to the cluster as a whole.
 type clusterRecord struct {
 	apiDown, noLeader, severalDown, noQuorum span
-	// noSender is the time without any replica that has a network.
-	noSender span
 	// watchDown is the time in which the leader waits to retry a watch.
 	watchDown span
 	// changedAt is when anything but nodefence last changed the state of a machine, its management path or the control plane, or
@@ -166,7 +164,6 @@ func (j *judge) recordCluster() {
 	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(leader == "" || j.servers[leader].isolated || apiDown)
-	j.noSender.note(!slices.ContainsFunc(j.replicaPods, func(r *replicaPod) bool { return r.process != nil && !j.servers[r.node].isolated }))
 }
 
 func (j *judge) recordNode(r *nodeRecord) {

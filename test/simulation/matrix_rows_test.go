@@ -67,7 +67,11 @@ var powerRows = []faultRow{{
 	confirm: plainFailover,
 }, {
 	name: "graceful-shutdown", title: "A graceful node shutdown stops all pods",
-	inject: func(p *product) { p.announceShutdown(); p.stopWorkload(p.target()) }, lasts: minutes(0.5, 3),
+	inject: func(p *product) {
+		if p.announceShutdown(); !p.victim().kubeletStopped { // Another fault of a history may have stopped it.
+			p.stopWorkload(p.target())
+		}
+	}, lasts: minutes(0.5, 3),
 	confirm: pagesNobody,
 }, {
 	name: "incomplete-shutdown", title: "A graceful node shutdown of 20 s leaves pods behind",

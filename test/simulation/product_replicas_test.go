@@ -39,6 +39,8 @@ type replicaPod struct {
 	process *process
 	// stateSince is when the process started or last lost the leadership. It remembers nothing from before then.
 	stateSince time.Time
+	// lacksSecrets is set until the process has been able to read from the API server.
+	lacksSecrets bool
 	// boot is the boot of the node in which the kubelet last received the pod from the API server.
 	boot       int
 	restartsAt time.Time
@@ -132,7 +134,7 @@ func (p *product) stepContainer(r *replicaPod) {
 		p.killReplica(r)
 	case r.process == nil:
 		if !r.evicted && !s.kubeletStopped && !k.notReady && r.boot == k.boots && time.Now().After(r.restartsAt) {
-			r.stateSince = time.Now()
+			r.stateSince, r.lacksSecrets = time.Now(), true
 			p.startOn(r.node)
 		}
 	case r.process.ended():
@@ -184,6 +186,7 @@ func (p *product) stepConnection(r *replicaPod) {
 	if isolated {
 		state = apiUnreachable
 	}
+	r.lacksSecrets = r.lacksSecrets && state != apiUp && state != apiReadOnly
 	if state != r.api {
 		r.api, r.apiSince = state, time.Now()
 		r.process.fault.Store(nil)
