@@ -57,7 +57,7 @@ func (c criticalRecord) notice() message.Notice {
 	return message.Notice{Kind: message.Held, Entry: e, Node: c.Node, Case: fencing.Case{Name: c.Case, Node: c.Node}}
 }
 
-// settleAfter is how long a new leader has to find that a storm, or a node's degradation, continues.
+// settleAfter is how long a new leader has to find that a storm, a node's degradation or a channel's failure continues.
 const settleAfter = 5 * time.Minute
 
 // stormKey is the storm's key in lastNotified.
@@ -122,7 +122,6 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 		return !ofProvider && !isNode(name)
 	}
 	stormy := false
-	ill := false
 	for _, w := range n.workers {
 		for name, node := range w.previous.Open {
 			if !isCase(name) {
@@ -140,22 +139,40 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			}
 		}
 		stormy = stormy || !w.previous.Storm.IsZero()
-		ill = ill || len(w.previous.Ill) > 0
 		w.wake()
 	}
-	if term := n.term; ill && term != nil {
-		n.running.Go(func() {
-			if delay.Sleep(term, settleAfter) {
-				n.settleIllness()
-			}
-		})
+	term, b := n.term, n.conditions
+	if term == nil {
+		return
 	}
-	if term, b := n.term, n.conditions; stormy && term != nil {
-		n.running.Go(func() {
-			if delay.Sleep(term, settleAfter) && !b.sawStorm() {
-				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
-			}
-		})
+	n.running.Go(func() {
+		if !delay.Sleep(term, settleAfter) {
+			return
+		}
+		n.settleIllness()
+		n.settleChannels()
+		if stormy && !b.sawStorm() {
+			n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
+		}
+	})
+}
+
+// settleChannels resolves the alert about each channel that is not failing. The previous leader may have stopped before it had
+// recorded that alert, or before it had delivered the resolution.
+func (n *Notifier) settleChannels() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	states := map[string]*health{}
+	for name, w := range n.workers {
+		states[name] = &w.health
+	}
+	if n.s.Heartbeat != nil && n.s.Heartbeat() != (config.Heartbeat{}) {
+		states[message.HeartbeatChannel] = &n.heartbeat
+	}
+	for name, state := range states {
+		if failing, _ := state.get(); failing == nil {
+			n.forget(name)
+		}
 	}
 }
 

@@ -160,6 +160,25 @@ func TestRemovingAFailingChannelResolvesItsAlert(t *testing.T) {
 	})
 }
 
+// The leader stops after the channel has recovered, so its record does not show the alert that is still open on the pager.
+func TestNextLeaderResolvesAnUnrecordedChannelAlert(t *testing.T) {
+	eachService(t, isPager, func(t *testing.T, v virtual) {
+		first := v.startLeader(t, "")
+		first.Tell(message.OfChannel("other", "no response", time.Now()))
+		time.Sleep(time.Minute)
+		first.end()
+		if open, _ := v.open(); len(open) != 1 {
+			t.Fatalf("got the open alerts %v, want one", open)
+		}
+		v.channel += "- {name: other, kind: Webhook, url: 'http://service.test/other'}\n"
+		v.startLeader(t, "").Settle(func(string) bool { return true }, func(string) bool { return true })
+		time.Sleep(6 * time.Minute)
+		if open, _ := v.open(); len(open) != 0 {
+			t.Errorf("got the open alerts %v, want none", open)
+		}
+	})
+}
+
 // TestNextLeaderAndMachines checks that the next leader repeats no notification about a machine, and resolves the
 // alerts of machines whose Nodes were deleted.
 func TestNextLeaderAndMachines(t *testing.T) {

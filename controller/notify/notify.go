@@ -131,7 +131,7 @@ func (n *Notifier) broadcast(except string, notices ...message.Notice) {
 	n.broadcastLocked(except, notices...)
 }
 
-// forget resolves the alerts about a failing channel that was removed. The caller holds n.mu.
+// forget resolves the alerts about a failing channel without a message. The caller holds n.mu.
 func (n *Notifier) forget(name string) { n.broadcastLocked(name, message.OfRemoved(name, n.s.Now())) }
 
 func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {

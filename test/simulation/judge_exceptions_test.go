@@ -113,6 +113,13 @@ var judgeExceptions = []judgeException{{
 		return isStorm(f.page) && resumed && time.Since(j.leaderSince) <= stormCooldown+pageLag
 	},
 }, {
+	name: "Channel alert after a change of leader", rules: []judgeRule{stalePage},
+	outcome: "On a pager, `NotificationsFail` stays open for up to 5 more minutes if the leader stops just as the channel recovers.",
+	why:     "The new leader has no record of the alert, and first waits to see whether the channel fails.",
+	applies: func(j *judge, f finding) bool {
+		return f.page.Labels["reason"] == "NotificationsFail" && time.Since(j.leaderSince) <= 5*time.Minute+2*pageLag
+	},
+}, {
 	name: "Failure after a storm", rules: []judgeRule{latePage},
 	outcome: "`NodeFlapping` comes one failure later if the node returned from one without a failover, while `Storm` was still open.",
 	why:     "The node may be a straggler of the outage that the storm has reported.",
