@@ -131,8 +131,19 @@ func (d *decider) flapCovers(r Reason) bool {
 	return r.recurs() && flaps && d.c.untouched()
 }
 
-// failedRecently reports whether the node's heartbeats last stopped or resumed within flapWindow.
-func (d *decider) failedRecently() bool { return d.o.Now.Sub(d.c.failedAt()) < flapWindow }
+// flapsAndIsDown reports whether a flapping node has failed again, and its workloads wait for a failover.
+func (d *decider) flapsAndIsDown() bool { return d.c.Flapping() && d.failedRecently() && d.stranded() }
+
+// failedRecently reports whether the node last failed or returned within flapWindow.
+func (d *decider) failedRecently() bool { return d.o.Now.Before(d.c.flapEnds()) }
+
+// flapEnds returns when flapWindow will have passed since the node's heartbeats stopped or resumed, or since it broke.
+func (c *Case) flapEnds() time.Time {
+	if c.Live {
+		return latest(c.failedAt(), c.NotReadySince).Add(flapWindow)
+	}
+	return c.failedAt().Add(flapWindow)
+}
 
 // recurs reports whether the reason describes a running machine with a failing node, and so comes and goes with its heartbeats.
 func (r Reason) recurs() bool {

@@ -40,8 +40,8 @@ func TestTimeWithoutALeaderIsNoFailedPowerOff(t *testing.T) {
 	}
 }
 
-// TestStoredReadingOfAnyAgeIsNoFailedPowerOff gives a new leader a case whose power-off is overdue, because its last leader was
-// blocked.
+// TestStoredReadingOfAnyAgeIsNoFailedPowerOff checks a new leader whose case has an overdue power-off, because the last leader
+// was blocked.
 func TestStoredReadingOfAnyAgeIsNoFailedPowerOff(t *testing.T) {
 	p, blocked := hung()
 	for _, second := range []float64{300, 600, 900} {
