@@ -92,6 +92,20 @@ var judgeExceptions = []judgeException{{
 		return ofTheCluster && expires && latest(j.replicaLostAt, j.noLeader.to).After(f.page.firedAt)
 	},
 }, {
+	name: "Gap after a time without a leader", rules: []judgeRule{brokenPage, falsePage},
+	outcome: "In Alertmanager, a node's alert that expired while there was no leader can return up to 1 minute after `NoLeader` has ended. `NoLeader` itself can return briefly in that minute.",
+	why:     "Any replica can resolve `NoLeader`, and may do so before the next leader has loaded the cases.",
+	applies: func(j *judge, f finding) bool {
+		returned := strings.HasPrefix(f.text, "on Alertmanager") && j.channels[0].covers(f.node)
+		if f.rule == falsePage {
+			returned = strings.HasPrefix(f.text, "Alertmanager") && f.page.Labels["reason"] == "NoLeader"
+		}
+		justEnded := slices.ContainsFunc(j.alertmanager.all(), func(a receivedAlert) bool {
+			return a.Labels["reason"] == "NoLeader" && !a.firing() && time.Since(a.EndsAt) <= time.Minute
+		})
+		return returned && justEnded
+	},
+}, {
 	name: "Long outage of Alertmanager", rules: []judgeRule{noRecovery},
 	outcome: "An alert expires instead of being resolved if Alertmanager stays down for 15 minutes after its end.",
 	why:     "Like Prometheus, nodefence resends a resolved alert for 15 minutes.",

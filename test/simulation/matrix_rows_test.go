@@ -68,7 +68,8 @@ var powerRows = []faultRow{{
 }, {
 	name: "graceful-shutdown", title: "A graceful node shutdown stops all pods",
 	inject: func(p *product) {
-		if p.announceShutdown(); !p.victim().kubeletStopped { // Another fault of a history may have stopped it.
+		p.announceShutdown()
+		if !p.victim().kubeletStopped && p.workloadOf(p.target()) != nil { // Another step of a history may have come first.
 			p.stopWorkload(p.target())
 		}
 	}, lasts: minutes(0.5, 3),
