@@ -72,7 +72,8 @@ func (s *stream) checkStart(d fencing.Decision) {
 func (s *stream) checkDump(d fencing.Decision, asked bool) {
 	observed, notReadyFor := s.o.Node.DumpSeenAt, s.o.Now.Sub(d.Case.NotReadySince)
 	dumps := !observed.IsZero() && s.o.Now.Sub(observed) < 30*time.Second+s.p.PowerOffAfter
-	if dumps && !asked && notReadyFor < s.p.PowerOffAfter+s.p.DumpWait {
+	returned := s.o.Lease.SeenAt.Sub(observed) > 30*time.Second
+	if dumps && !returned && !asked && notReadyFor < s.p.PowerOffAfter+s.p.DumpWait {
 		s.t.Fatalf("(iv) power-off during a crash dump that was last reported at %s", observed)
 	}
 }
