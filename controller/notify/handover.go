@@ -57,7 +57,7 @@ func (c criticalRecord) notice() message.Notice {
 	return message.Notice{Kind: message.Held, Entry: e, Node: c.Node, Case: fencing.Case{Name: c.Case, Node: c.Node}}
 }
 
-// settleAfter is how long a new leader has to find that a storm, a node's degradation or a channel's failure continues.
+// settleAfter is how long a new leader has to find that a storm, or a node's degradation, continues.
 const settleAfter = 5 * time.Minute
 
 // stormKey is the storm's key in lastNotified.
@@ -150,9 +150,12 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			return
 		}
 		n.settleIllness()
-		n.settleChannels()
 		if stormy && !b.sawStorm() {
 			n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
+		}
+		// These resolutions are rarely needed, so they wait until whatever ended the last term no longer affects the channels.
+		if delay.Sleep(term, settleAfter) {
+			n.settleChannels()
 		}
 	})
 }

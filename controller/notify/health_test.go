@@ -172,7 +172,7 @@ func TestNextLeaderResolvesAnUnrecordedChannelAlert(t *testing.T) {
 		}
 		v.channel += "- {name: other, kind: Webhook, url: 'http://service.test/other'}\n"
 		v.startLeader(t, "").Settle(func(string) bool { return true }, func(string) bool { return true })
-		time.Sleep(6 * time.Minute)
+		time.Sleep(11 * time.Minute)
 		if open, _ := v.open(); len(open) != 0 {
 			t.Errorf("got the open alerts %v, want none", open)
 		}

@@ -128,10 +128,10 @@ var judgeExceptions = []judgeException{{
 	},
 }, {
 	name: "Channel alert after a change of leader", rules: []judgeRule{stalePage},
-	outcome: "On a pager, `NotificationsFail` stays open for up to 5 more minutes if the leader stops just as the channel recovers.",
+	outcome: "On a pager, `NotificationsFail` stays open for up to 10 more minutes if the leader stops just as the channel recovers.",
 	why:     "The new leader has no record of the alert, and first waits to see whether the channel fails.",
 	applies: func(j *judge, f finding) bool {
-		return f.page.Labels["reason"] == "NotificationsFail" && time.Since(j.leaderSince) <= 5*time.Minute+2*pageLag
+		return f.page.Labels["reason"] == "NotificationsFail" && time.Since(j.leaderSince) <= 10*time.Minute+2*pageLag
 	},
 }, {
 	name: "Failure after a storm", rules: []judgeRule{latePage},
