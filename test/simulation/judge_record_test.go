@@ -216,7 +216,9 @@ func (j *judge) recordNode(r *nodeRecord) {
 	vacated := r.drained.holds || (r.shutDown.holds || r.paused.holds) && !now.workload
 	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
-	r.stranded.note(waiting && (now.workload || now.attached && (!r.drained.holds || r.notReady.lasts(2*startWithin-time.Minute))))
+	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
+	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(2*startWithin-time.Minute)
+	r.stranded.note(waiting && (now.workload || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
@@ -225,7 +227,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
 		began := now.LastReset
-		if j.platform != onRedfish && j.platform != onVSphere { // An unreported boot loop looks like one long boot.
+		if j.platform != onRedfish { // Only Redfish reports a warm reboot. Elsewhere, a boot loop looks like one long boot.
 			began = latest(r.on.from, r.silent.from)
 		}
 		if time.Since(began) < startWithin-time.Minute { // nodefence may date a boot from the last heartbeat before it.
