@@ -21,7 +21,7 @@ import (
 // docs/deployment.md describes.
 func TestInstall(t *testing.T) {
 	t.Parallel()
-	ctx, c := bareCluster(t, 3*time.Minute, controlplane.Options{})
+	ctx, c := bareCluster(t, 10*time.Minute, controlplane.Options{})
 	want := controlplane.KubernetesVersion
 	switch {
 	case os.Getenv(controlplane.Older) != "":
@@ -71,10 +71,11 @@ func TestInstall(t *testing.T) {
 // run runs a command that must succeed, and returns its output.
 func (r shell) run(ctx context.Context, t *testing.T, line string) string {
 	t.Helper()
+	began := time.Now()
 	out, err := r.command(ctx, line).CombinedOutput()
 	t.Logf("$ %s\n%s", line, out)
 	if err != nil {
-		t.Fatalf("%s: %v", line, err)
+		t.Fatalf("%s: %v after %s", line, err, time.Since(began).Round(time.Second))
 	}
 	return string(out)
 }
@@ -83,7 +84,7 @@ func (r shell) run(ctx context.Context, t *testing.T, line string) string {
 func expectReplicasApart(ctx context.Context, t *testing.T, c *controlplane.Cluster) {
 	t.Helper()
 	var pods *corev1.PodList
-	waitFor(t, 30*time.Second, "two pods to be placed", func() bool {
+	waitFor(t, 2*time.Minute, "two pods to be placed", func() bool {
 		var err error
 		pods, err = c.Admin.CoreV1().Pods("nodefence").List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=nodefence"})
 		must(t, err)

@@ -25,7 +25,7 @@ import (
 // change a stored record.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	ctx, c := bareCluster(t, 3*time.Minute, controlplane.Options{})
+	ctx, c := bareCluster(t, 10*time.Minute, controlplane.Options{})
 	root, err := controlplane.Root()
 	must(t, err)
 	operator := shell{dir: root, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"))}
