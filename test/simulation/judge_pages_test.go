@@ -113,7 +113,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 func (j *judge) hasSender(c *judgedChannel) bool {
 	needsSecret := c.log == j.pager || j.has(channelSecret)
 	return slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool {
-		return !j.servers[r.node].isolated && (!needsSecret || !r.lacksSecrets)
+		return !j.servers[r.node].isolated && (!needsSecret || !r.lacksSecrets || r.api.readable())
 	})
 }
 

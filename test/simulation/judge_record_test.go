@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -128,6 +130,9 @@ type clusterRecord struct {
 	// replicas counts the running replicas, which last became fewer at replicaLostAt.
 	replicas      int
 	replicaLostAt time.Time
+	// states has one line for each change of state, which summarizes the cluster for the report of a failure.
+	states []string
+	state  string
 }
 
 const (
@@ -164,6 +169,35 @@ func (j *judge) recordCluster() {
 	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(leader == "" || j.servers[leader].isolated || apiDown)
+}
+
+// recordState notes a change of the leader, the API server, a replica or a node.
+func (j *judge) recordState() {
+	state := fmt.Sprintf("leader %q, API server up: %t, replicas on", j.leader, !j.apiDown.holds)
+	for _, r := range j.runningReplicas() {
+		state += " " + r.node
+	}
+	for _, node := range j.nodes {
+		if r := j.records[node]; r.troubled.holds || r.failure.holds {
+			state += fmt.Sprintf("; %s: boot %d%s", node, r.now.boot, r.describe())
+		}
+	}
+	if state != j.state {
+		j.state, j.states = state, append(j.states, time.Now().Format(time.TimeOnly)+" "+state)
+	}
+}
+
+func (r *nodeRecord) describe() (text string) {
+	facts := map[string]bool{
+		"off": !r.on.holds, "offline": r.offline.holds, "silent": r.silent.holds, "broken": r.broken.holds, "NotReady": r.notReady.holds,
+		"cordoned": r.cordoned.holds, "paused": r.paused.holds, "empty": !r.now.workload, "detached": !r.now.attached, "tainted": r.now.tainted,
+	}
+	for _, name := range slices.Sorted(maps.Keys(facts)) {
+		if facts[name] {
+			text += " " + name
+		}
+	}
+	return text
 }
 
 func (j *judge) recordNode(r *nodeRecord) {

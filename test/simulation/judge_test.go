@@ -86,6 +86,7 @@ func (j *judge) observe() {
 		j.recordNode(j.records[node])
 	}
 	j.recordOutages()
+	j.recordState()
 	for _, node := range j.nodes {
 		j.judgeActions(j.records[node])
 	}

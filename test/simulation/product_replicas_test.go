@@ -25,6 +25,11 @@ const (
 	apiReadOnly
 )
 
+func (s apiState) readable() bool { return s == apiUp || s == apiReadOnly }
+
+// copiesSecretsWithin is the time between a standby's attempts to copy the channels' Secrets, plus the timeout of one.
+const copiesSecretsWithin = 75 * time.Second
+
 func (p *product) apiState() apiState {
 	if p.apiFault == apiUp && !p.hasQuorum() {
 		return apiWithoutEtcd
@@ -39,7 +44,7 @@ type replicaPod struct {
 	process *process
 	// stateSince is when the process started or last lost the leadership. It remembers nothing from before then.
 	stateSince time.Time
-	// lacksSecrets is set until the process has been able to read from the API server.
+	// lacksSecrets is set if the process started without an API server, until it has had the time to copy its Secrets.
 	lacksSecrets bool
 	// boot is the boot of the node in which the kubelet last received the pod from the API server.
 	boot       int
@@ -134,7 +139,7 @@ func (p *product) stepContainer(r *replicaPod) {
 		p.killReplica(r)
 	case r.process == nil:
 		if !r.evicted && !s.kubeletStopped && !k.notReady && r.boot == k.boots && time.Now().After(r.restartsAt) {
-			r.stateSince, r.lacksSecrets = time.Now(), true
+			r.stateSince, r.lacksSecrets = time.Now(), s.isolated || !p.apiState().readable()
 			p.startOn(r.node)
 		}
 	case r.process.ended():
@@ -186,12 +191,12 @@ func (p *product) stepConnection(r *replicaPod) {
 	if isolated {
 		state = apiUnreachable
 	}
-	r.lacksSecrets = r.lacksSecrets && state != apiUp && state != apiReadOnly
 	if state != r.api {
 		r.api, r.apiSince = state, time.Now()
 		r.process.fault.Store(nil)
 		p.api.delayWatches(r.process.name, time.Now())
 	}
+	r.lacksSecrets = r.lacksSecrets && (!state.readable() || time.Since(r.apiSince) <= copiesSecretsWithin)
 	switch state {
 	case apiUnreachable:
 		r.process.failServer(serverFault{main: true, leases: true}, reconnectTime)
