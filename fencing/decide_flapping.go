@@ -92,9 +92,13 @@ func (d *decider) endFailure(closeCase func()) {
 		return
 	}
 	c.Failures = flapFailures
-	if !c.Live || c.BootID != d.o.Node.BootID {
+	if rebooted := c.BootID != d.o.Node.BootID; !c.Live || rebooted {
+		message := "the kubelet reports again, but the case stays open because the node keeps failing"
+		if rebooted && !c.Live {
+			message += d.learnBootTime()
+		}
 		d.forgetFailure()
-		d.note(Info, ReasonFlapping, "the kubelet reports again, but the case stays open because the node keeps failing")
+		d.note(Info, ReasonFlapping, message)
 	}
 	d.hold(ReasonFlapping, fmt.Sprintf("the node has failed and returned at least %d times in a row; this warning ends once it has been Ready for %s", flapFailures, flapWindow))
 	d.wake(d.leaseLate())

@@ -75,6 +75,30 @@ func TestMachineThatAlwaysBootsSlowlyIsReported(t *testing.T) {
 	})
 }
 
+// The third failure makes the node flap, so its case stays open after the reboot.
+func TestQuickBootOfAFlappingNodeEndsTheWarningAboutSlowOnes(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onProxmox, mode: guideMode}, func(p *product) {
+		for range 2 {
+			p.hangKernel()
+			awaitVictimsFailover(p)
+			p.victim().bootsUntil = time.Now().Add(12 * time.Minute)
+			awaitVictimsReturn(p, 15*time.Minute)
+			p.run(time.Minute)
+		}
+		p.resetMachine()
+		p.victim().bootsUntil = time.Now().Add(90 * time.Second)
+		p.run(3 * time.Minute)
+		if got := p.heldFor("node-1"); got != "NodeFlapping" {
+			t.Fatalf("got the hold %q after the reboot, want NodeFlapping", got)
+		}
+		p.run(35 * time.Minute)
+		for _, a := range firingPages(p) {
+			t.Errorf("got %s long after a quick boot, want no page", a)
+		}
+	})
+}
+
 // The node stays isolated after its power cycle. The guide promises that nobody is paged.
 func TestIsolatedNodeThatHasFailedOverIsNoOutage(t *testing.T) {
 	t.Parallel()
