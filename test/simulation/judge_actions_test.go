@@ -95,7 +95,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	case r.drained.holds && silence < 2*startWithin-clockSlack:
 		j.fail(drainedTooSoon, r.name, "%s was powered off %s into its absence", r.name, silence.Round(time.Second))
 	case silence >= startWithin-clockSlack && !j.visiblyBooting(r, silence):
-	case r.before.online && r.online.length() >= probeLag:
+	case r.online.within(2*probeLag) && r.online.length() >= probeLag: // The host may also have died since the last completed probe.
 		j.judgeBrokenShortcut(r, silence)
 	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), unanswered < silentWait-clockSlack:
 		wrong("before its wait had passed")
