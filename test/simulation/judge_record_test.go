@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/test/lab"
@@ -127,6 +128,9 @@ type clusterRecord struct {
 	leader       string
 	leaderSince  time.Time
 	seenRequests int
+	// leaseVersion is the version of the leader's Lease since renewedAt.
+	leaseVersion string
+	renewedAt    time.Time
 	// replicas counts the running replicas, which last became fewer at replicaLostAt.
 	replicas      int
 	replicaLostAt time.Time
@@ -168,12 +172,22 @@ func (j *judge) recordCluster() {
 	}
 	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
 	j.noQuorum.note(!j.hasQuorum())
-	j.noLeader.note(leader == "" || j.servers[leader].isolated || apiDown)
+	j.noLeader.note(j.termEnded() || leader == "" || j.servers[leader].isolated || apiDown)
+}
+
+// termEnded reports whether the leader's Lease has gone without a renewal for too long. It names its last holder until the next election.
+func (j *judge) termEnded() bool {
+	if o, err := j.api.get(leasesResource, electionNamespace, j.election.Name); err == nil {
+		if lease, ok := o.(*coordinationv1.Lease); ok && lease.ResourceVersion != j.leaseVersion {
+			j.leaseVersion, j.renewedAt = lease.ResourceVersion, time.Now()
+		}
+	}
+	return time.Since(j.renewedAt) > renewDeadline
 }
 
 // recordState notes a change of the leader, the API server, a replica or a node.
 func (j *judge) recordState() {
-	state := fmt.Sprintf("leader %q, API server up: %t, replicas on", j.leader, !j.apiDown.holds)
+	state := fmt.Sprintf("leader %q, working: %t, API server up: %t, replicas on", j.leader, !j.noLeader.holds, !j.apiDown.holds)
 	for _, r := range j.runningReplicas() {
 		state += " " + r.node
 	}
