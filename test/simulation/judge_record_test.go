@@ -261,7 +261,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 
 	r.notReady.note(n != nil && ready(n) != corev1.ConditionTrue)
 	r.shutDown.note(k.notReady && now.Power == lab.PoweringOff || r.shutDown.holds && r.notReady.holds)
-	vacated := r.drained.holds || (r.shutDown.holds || r.paused.holds) && !now.workload
+	// A kubelet that has returned stops a force-deleted pod, although nodefence may not trust the drain yet.
+	vacated := !now.workload && (r.cordoned.holds && !r.forceDeleted || r.shutDown.holds || r.paused.holds)
 	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
