@@ -185,9 +185,8 @@ func (j *judge) sharesIncident(c *judgedChannel, a receivedAlert) bool {
 // judgeOutage requires a page while a node's workload is down.
 func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	s := j.servers[r.name]
-	faulty := r.offline.holds || s.kubeletStopped || s.renamed || j.kubelets[r.name].notReady
 	// A stray heartbeat does not end an outage.
-	down := j.node(r.name) != nil && r.now.workload && !r.now.tainted && (faulty || r.notReady.holds && time.Now().Before(j.kubelets[r.name].postsFrom))
+	down := j.node(r.name) != nil && r.now.workload && !r.now.tainted && (j.faulty(r) || r.notReady.holds && time.Now().Before(j.kubelets[r.name].postsFrom))
 	// The page about a pause ends with the pause, and the deadline then applies.
 	own := down && c.has(func(a receivedAlert) bool {
 		return a.Labels["node"] == r.name && a.Labels["reason"] != "Paused" && !a.aboutMachine()
@@ -211,6 +210,7 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	}
 	switch {
 	case problem.overdue <= deadline, covered, problem.paged:
+	case problem.reported && j.noLeader.holds: // Only a leader can resend an expired alert. judgeLeaderPage limits this time.
 	case problem.shared && problem.reconnecting < reconnectGrace:
 		problem.reconnecting += time.Second
 	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline, j.failedUnseen(r):
@@ -347,7 +347,7 @@ func (j *judge) judgeHeartbeat() {
 	noChannel := !j.withPager && j.channels[0].outage.lasts(pagesAfter)
 	if beats := j.heartbeats.Load(); beats != j.beats {
 		j.beats, j.beatAt = beats, time.Now()
-		if j.noLeader.lasts(notices) {
+		if j.noLeader.lasts(notices) && time.Since(j.renewedAt) > notices { // A term may be shorter than a step.
 			j.fail(wrongHeartbeat, "", "got a heartbeat after %s without a working leader, want none", notices)
 		}
 		for _, r := range j.records {

@@ -267,7 +267,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 	waiting := r.notReady.holds && !now.tainted
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
 	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(2*startWithin-time.Minute)
-	r.stranded.note(waiting && (now.workload || now.attached && !routine))
+	leftover := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
+	r.stranded.note(waiting && (now.workload || leftover || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
@@ -306,10 +307,17 @@ func (j *judge) recordOutages() {
 	}
 }
 
+// faulty reports whether the node has a fault of its own.
+func (j *judge) faulty(r *nodeRecord) bool {
+	s := j.servers[r.name]
+	return r.offline.holds || s.kubeletStopped || s.renamed || j.kubelets[r.name].notReady
+}
+
 func (j *judge) recordFailure(r *nodeRecord) {
 	f := &r.failure
 	sinceReturn := time.Since(f.to)
-	f.note(r.down.holds && !j.apiDown.holds || r.notReady.holds || r.now.tainted)
+	// Without the API server, healthy kubelets are silent too.
+	f.note(r.down.holds && (!j.apiDown.holds || j.faulty(r)) || r.notReady.holds || r.now.tainted)
 	if f.began() {
 		*f = failureRecord{span: f.span, boot: r.before.boot, explained: !r.before.workload, wasNotReady: f.wasNotReady}
 		// nodefence dates the beginning and the end of a failure somewhat later.
