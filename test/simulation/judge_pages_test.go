@@ -80,7 +80,11 @@ func (j *judge) judgePages(c *judgedChannel) {
 	c.outage.note(c.log.down)
 	c.blocked.note(c.log.down || slices.ContainsFunc(j.replicaPods, func(r *replicaPod) bool { return r.process != nil && j.servers[r.node].isolated }))
 	if c.outage.holds {
-		c.retriedBy = latest(c.retriedBy, time.Now().Add(min(2*c.outage.length(), maxRetryWait)+pageLag))
+		failing := c.outage.length()
+		if c.muted.holds { // The back-off of an earlier outage may continue.
+			failing = max(failing, c.muted.length())
+		}
+		c.retriedBy = latest(c.retriedBy, time.Now().Add(min(2*failing, maxRetryWait)+pageLag))
 	}
 	c.muted.note(!j.hasSender(c) || time.Now().Before(c.retriedBy))
 	c.longMuted.note(c.muted.lasts(resolvedFor))

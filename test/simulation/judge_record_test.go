@@ -187,10 +187,11 @@ func (j *judge) termEnded() bool {
 
 // recordState notes a change of the leader, the API server, a replica or a node.
 func (j *judge) recordState() {
-	state := fmt.Sprintf("leader %q, working: %t, API server up: %t, replicas on", j.leader, !j.noLeader.holds, !j.apiDown.holds)
+	state := fmt.Sprintf("leader %q, replicas on", j.leader)
 	for _, r := range j.runningReplicas() {
 		state += " " + r.node
 	}
+	state += trueFacts(map[string]bool{"no working leader": j.noLeader.holds, "API server down": j.apiDown.holds, "Alertmanager down": j.alertmanager.down})
 	for _, node := range j.nodes {
 		if r := j.records[node]; r.troubled.holds || r.failure.holds {
 			state += fmt.Sprintf("; %s: boot %d%s", node, r.now.boot, r.describe())
@@ -201,14 +202,17 @@ func (j *judge) recordState() {
 	}
 }
 
-func (r *nodeRecord) describe() (text string) {
-	facts := map[string]bool{
+func (r *nodeRecord) describe() string {
+	return trueFacts(map[string]bool{
 		"off": !r.on.holds, "offline": r.offline.holds, "silent": r.silent.holds, "broken": r.broken.holds, "NotReady": r.notReady.holds,
 		"cordoned": r.cordoned.holds, "paused": r.paused.holds, "empty": !r.now.workload, "detached": !r.now.attached, "tainted": r.now.tainted,
-	}
+	})
+}
+
+func trueFacts(facts map[string]bool) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(facts)) {
 		if facts[name] {
-			text += " " + name
+			text += ", " + name
 		}
 	}
 	return text
@@ -349,5 +353,6 @@ func (j *judge) recordFailure(r *nodeRecord) {
 	}
 	r.failuresInStorm = min(r.failuresInStorm, r.plainFailures)
 	r.plainFailure.note(f.holds && f.seen && !f.explained)
-	r.flapping.note(r.failures >= 3 && f.within(flapWindow))
+	// A new leader cannot know for how long the node has been back.
+	r.flapping.note(r.failures >= 3 && f.within(flapWindow) || r.flapping.holds && j.noLeader.within(flapWindow))
 }
