@@ -295,10 +295,11 @@ func (p *product) updateBIOS() {
 	p.drainVictim(detached)
 	s := p.victim()
 	p.resetMachine()
-	s.bootsUntil = time.Now().Add(time.Hour)
+	until := time.Now().Add(time.Hour)
+	s.bootsUntil = until
 	p.scheduleIn(9*time.Minute, func() { p.setEndpointDown(p.endpoint(), true) })
 	p.repeat(p.between(2*time.Minute, 5*time.Minute), func() bool {
-		updating := !s.bootsUntil.IsZero()
+		updating := s.bootsUntil.Equal(until)
 		if updating {
 			p.must(s.PowerCycle(byTest, p.between(5*time.Second, time.Minute)))
 		}
