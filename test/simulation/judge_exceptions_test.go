@@ -75,12 +75,18 @@ var judgeExceptions = []judgeException{{
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
 	applies: func(_ *judge, f finding) bool { return !strings.Contains(f.text, repeatedFailures) },
 }, {
-	name: "Slow watch after an outage", rules: []judgeRule{falsePage},
-	outcome: "Shortly after an outage of the API server, a page can be about a node that has just returned.",
-	why:     "client-go waits for up to 1 minute before it retries a watch, so the cached Node is out of date.",
+	name: "Slow watch after an outage", rules: []judgeRule{falsePage, stalePage},
+	outcome: "Shortly after an outage of the API server, a page can be about a node that has just returned. A node that is drained and rebooted in that time can raise `PossibleSplitBrain` until it returns.",
+	why:     "client-go waits for up to 1 minute before it retries a watch, so the cached Node is out of date, and nodefence cannot see whether a pod was stopped.",
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
-		return r != nil && j.watchDown.within(pageLag) && !r.notReady.to.Before(j.watchDown.from)
+		if r == nil {
+			return false
+		}
+		if f.page.Labels["reason"] == "PossibleSplitBrain" {
+			return r.removedUnseen && !r.now.workload && r.failure.holds
+		}
+		return f.rule == falsePage && j.watchDown.within(pageLag) && !r.notReady.to.Before(j.watchDown.from)
 	},
 }, {
 	name: "Expired alert", rules: []judgeRule{stalePage, noRecovery},

@@ -93,6 +93,8 @@ type nodeRecord struct {
 	slowBoots, returnedIn int
 	// forceDeleted is set if the workload's pod was removed without its kubelet or a taint.
 	forceDeleted bool
+	// removedUnseen is set if a replica was waiting to retry a watch when that pod was last removed, in whichever way.
+	removedUnseen bool
 	// forceDeletedAt and forceDeletedIn are the time and the boot of that removal, for as long as it spoils a drain: until the
 	// kubelet has sent a heartbeat 6 minutes later, or from another boot.
 	forceDeletedAt time.Time
@@ -249,6 +251,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.renamed.note(s.renamed && n != nil)
 
 	if r.before.workload && !now.workload {
+		r.removedUnseen = slices.ContainsFunc(j.runningReplicas(), func(p *replicaPod) bool { return p.process.retriesWatch() })
 		if r.forceDeleted = !k.running && !now.tainted; r.forceDeleted {
 			r.forceDeletedAt, r.forceDeletedIn = time.Now(), now.boot
 		}
