@@ -65,7 +65,8 @@
 //	judge_exceptions_test.go       the published exceptions to those rules
 //
 // A failed history prints the judge's findings, the shortest list of steps that breaks the same rule, and a command that
-// repeats them. -history-shrink=false skips the search for that list, and -history-rule reports only one rule's findings.
+// repeats them. The alerts, the cases and each change of the cluster's true state follow. -history-shrink=false skips the
+// search for that list, and -history-rule reports only one rule's findings.
 // A seed draws the same history only while history_draw_test.go and the rows stay the same.
 //
 // # Random faults

@@ -113,7 +113,7 @@ func (h history) judge(t *testing.T, rule string, stopAtFirst bool) (result hist
 			j.awaitRecovery(flapWindow + 2*clearTime)
 		}
 		if len(result.findings) > 0 {
-			result.transcript = p.transcript() + "\nstate of the cluster:\n\t" + strings.Join(j.states, "\n\t")
+			result.transcript = p.transcript() + j.states.String()
 		}
 	})
 	result.findings = slices.DeleteFunc(result.findings, func(f finding) bool {

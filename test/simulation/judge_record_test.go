@@ -1,8 +1,6 @@
 package simulation
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -136,9 +134,6 @@ type clusterRecord struct {
 	// replicas counts the running replicas, which last became fewer at replicaLostAt.
 	replicas      int
 	replicaLostAt time.Time
-	// states has one line for each change of state, which summarizes the cluster for the report of a failure.
-	states []string
-	state  string
 }
 
 const (
@@ -185,39 +180,6 @@ func (j *judge) termEnded() bool {
 		}
 	}
 	return time.Since(j.renewedAt) > renewDeadline
-}
-
-// recordState notes a change of the leader, the API server, a replica or a node.
-func (j *judge) recordState() {
-	state := fmt.Sprintf("leader %q, replicas on", j.leader)
-	for _, r := range j.runningReplicas() {
-		state += " " + r.node
-	}
-	state += trueFacts(map[string]bool{"no working leader": j.noLeader.holds, "API server down": j.apiDown.holds, "Alertmanager down": j.alertmanager.down})
-	for _, node := range j.nodes {
-		if r := j.records[node]; r.troubled.holds || r.failure.holds {
-			state += fmt.Sprintf("; %s: boot %d%s", node, r.now.boot, r.describe())
-		}
-	}
-	if state != j.state {
-		j.state, j.states = state, append(j.states, time.Now().Format(time.TimeOnly)+" "+state)
-	}
-}
-
-func (r *nodeRecord) describe() string {
-	return trueFacts(map[string]bool{
-		"off": !r.on.holds, "offline": r.offline.holds, "silent": r.silent.holds, "broken": r.broken.holds, "NotReady": r.notReady.holds,
-		"cordoned": r.cordoned.holds, "paused": r.paused.holds, "empty": !r.now.workload, "detached": !r.now.attached, "tainted": r.now.tainted,
-	})
-}
-
-func trueFacts(facts map[string]bool) (text string) {
-	for _, name := range slices.Sorted(maps.Keys(facts)) {
-		if facts[name] {
-			text += ", " + name
-		}
-	}
-	return text
 }
 
 func (j *judge) recordNode(r *nodeRecord) {

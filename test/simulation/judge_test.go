@@ -23,6 +23,7 @@ type judge struct {
 	findings []finding
 	excused  []string
 	report   func(finding)
+	states   stateLog
 }
 
 // judgeRule names a rule of the judge, or a promise of a row.
