@@ -115,6 +115,28 @@ func TestHourlyLimitOfSilentHostsOutlastsTheLeader(t *testing.T) {
 	})
 }
 
+// A node that has returned keeps its taint, and so its share of the budget, for untaint.stableFor.
+func TestSilentHostThatWaitsForTheBudgetPagesOnlyIfThatLasts(t *testing.T) {
+	t.Parallel()
+	for stableFor, pages := range map[string]bool{"90s": false, "4m": true} {
+		t.Run(stableFor, func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, site{platform: onVSphere, mode: guideMode, size: 4}, func(p *product) {
+				p.reconfigure("  mode: Fence\n", "  mode: Fence\n  untaint: {stableFor: "+stableFor+"}\n")
+				p.hangKernel()
+				awaitVictimsFailover(p)
+				p.await(3*time.Minute, "node-1 Ready", func() bool { return ready(p.node("node-1")) == corev1.ConditionTrue })
+				p.must(p.servers["node-4"].Hang(byTest))
+				p.await(time.Minute+pageDeadline, "a failover or a page", func() bool { return p.tainted("node-4") || p.pagerRings() })
+				if got := p.pagerRings(); got != pages || pages && p.heldFor("node-4") != "Budget" {
+					t.Errorf("got a page: %t, and the hold %q, want a page for Budget: %t", got, p.heldFor("node-4"), pages)
+				}
+				p.await(3*time.Minute, "node-4 tainted", func() bool { return p.tainted("node-4") })
+			})
+		})
+	}
+}
+
 // The guide promises a failover within 3 minutes. If the hourly limit forbids it, a person must take over at about that time, but
 // not while a container runtime may still be restarting.
 func TestBrokenNodeBeyondTheLimitPagesWhenDue(t *testing.T) {
