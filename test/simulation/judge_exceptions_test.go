@@ -145,6 +145,14 @@ var judgeExceptions = []judgeException{{
 	why:     "The node may be a straggler of the outage that the storm has reported.",
 	applies: func(_ *judge, f finding) bool { return strings.Contains(f.text, repeatedFailures) },
 }, {
+	name: "Failure counted twice", rules: []judgeRule{falsePage, stalePage},
+	outcome: "`NodeFlapping` comes one failure early if an unresponsive node returns with a broken runtime, and nodefence has no leader in the next 2 minutes.",
+	why:     "The case of the broken node opens late, so it looks like a new failure.",
+	applies: func(j *judge, f finding) bool {
+		r := j.records[f.node]
+		return f.page.Labels["reason"] == "NodeFlapping" && r.failures == 2 && r.brokenWithoutLeader.within(2*flapWindow) && r.failure.within(flapWindow+clearTime)
+	},
+}, {
 	name: "Machine warning during a case", rules: []judgeRule{stalePage},
 	outcome: "`MachineNotFenceable` can outlast its cause for as long as the node is down or flapping.",
 	why:     "The warning ends with a periodic check, which skips a node that has an open case.",
