@@ -461,6 +461,7 @@ func (p *product) servicePaused(left time.Duration) {
 	p.victim().bootsUntil = time.Now().Add(work)
 	for range 2 {
 		p.run(work / 2)
+		p.must(p.victim().PowerOn(byTest)) // A leader with a fast clock ends the pause early, and may have powered the machine off.
 		p.resetMachine()
 	}
 	p.run(boot)
@@ -501,7 +502,11 @@ func (p *product) hangThreeTimes() {
 		p.hangKernel()
 		p.run(100 * time.Second)
 		p.repair(p.target())
-		p.await(15*time.Minute, "back in service", func() bool { return p.schedulable(p.target()) })
+		back := func() bool { return p.schedulable(p.target()) }
+		if !p.until(10*time.Minute, back) { // The boot has outlasted the wait, and Fence mode leaves the machine off.
+			p.repair(p.target())
+		}
+		p.await(10*time.Minute, "back in service", back)
 		p.run(3 * time.Minute)
 	}
 	p.hangKernel()
