@@ -8,6 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -72,6 +73,7 @@ func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy
 			})
 			return found.reading, func() { result.(chan inspection) <- found }
 		}
+		ctx = priority.With(ctx, priority.Watch)
 	}
 	return a.askAndTest(ctx, node, w), func() {}
 }
