@@ -185,6 +185,9 @@ type PowerOffRecord struct {
 	EndedAt time.Time `json:"EndedAt"`
 	// Failure is why the command was not accepted. It is set only with EndedAt.
 	Failure Failure `json:"Failure"`
+	// Doubt, if not empty, says why someone else may have powered the machine off since the command. It outlasts the
+	// readings that showed this, and forbids a power-on (S5).
+	Doubt string `json:"Doubt,omitzero"`
 }
 
 // TaintRecord describes the case's taint. Each time is zero until its event has happened.

@@ -29,6 +29,11 @@ type Witness struct {
 	// that is certainly off, or zero. ChassisOn is set once that has lasted for followsWithin.
 	ChassisOnSince time.Time `json:"ChassisOnSince"`
 	ChassisOn      bool      `json:"ChassisOn"`
+	// ConflictSince is when an Off reading first had a conflict. It is zero once the source of the conflict, such as the
+	// chassis, has agreed with an Off (S2).
+	ConflictSince time.Time `json:"ConflictSince,omitzero"`
+	// DoubtfulReset is the latest reset time that first appeared after failed readings, by the provider's clock, or zero.
+	DoubtfulReset time.Time `json:"DoubtfulReset,omitzero"`
 	// LateRenewal is used only for an observation whose Lease is not tracked.
 	LateRenewal time.Time `json:"LateRenewal"`
 	// FirstOffAt is the response time of the first Off reading that began after the latest

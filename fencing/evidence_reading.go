@@ -48,6 +48,9 @@ type Hints struct {
 	// ChassisOn is set if the only conflict is a chassis that reports On. Source.ChassisOn then
 	// cancels the conflict.
 	ChassisOn bool `json:"ChassisOn"`
+	// ChassisUnread is set on an Off that could not be, or was not, compared with the chassis. Such a reading does not end
+	// an earlier conflict (S2).
+	ChassisUnread bool `json:"ChassisUnread,omitzero"`
 	// HostFailover is set if the platform's HA protects the machine, and its cluster has lost a host. A restart is then
 	// probably HA's, even if no reading saw the machine on that host.
 	HostFailover bool `json:"HostFailover,omitzero"`

@@ -608,6 +608,10 @@ spec:
                     description: Number of attempts through that provider.
                     format: int32
                     type: integer
+                  doubt:
+                    description: Why someone else may have powered the machine off
+                      after this power-off. nodefence then does not start it.
+                    type: string
                   endedAt:
                     description: When the latest attempt ended.
                     format: date-time
@@ -673,6 +677,10 @@ spec:
                     description: Number of attempts through that provider.
                     format: int32
                     type: integer
+                  doubt:
+                    description: Why someone else may have powered the machine off
+                      after this power-off. nodefence then does not start it.
+                    type: string
                   endedAt:
                     description: When the latest attempt ended.
                     format: date-time
@@ -1130,6 +1138,16 @@ spec:
                         chassis report On while the machine is certainly off.
                       format: date-time
                       type: string
+                    conflictSince:
+                      description: When an Off reading first had a conflict. Cleared
+                        when the source of the conflict agrees with an Off.
+                      format: date-time
+                      type: string
+                    doubtfulReset:
+                      description: A reset time that first appeared after failed readings,
+                        so that it may only date a restart of the provider.
+                      format: date-time
+                      type: string
                     firstOffAt:
                       description: Time of the first Off reading after nodefence's
                         latest power-off.
@@ -1183,6 +1201,10 @@ spec:
                           chassisOn:
                             description: True if the only conflict with an Off reading
                               is a chassis that reports On.
+                            type: boolean
+                          chassisUnread:
+                            description: True if an Off reading was not compared with
+                              the chassis.
                             type: boolean
                           conflict:
                             description: Describes a second source, such as the chassis

@@ -78,18 +78,19 @@ func fromPower(p fencing.PowerOffRecord) *PowerOff {
 	if p.Attempts == 0 {
 		return nil
 	}
-	return &PowerOff{Provider: p.Provider, Attempts: int32(p.Attempts), IntendedAt: micro(p.IntendedAt), EndedAt: micro(p.EndedAt), Failure: fromFailure(p.Failure)}
+	return &PowerOff{Provider: p.Provider, Attempts: int32(p.Attempts), IntendedAt: micro(p.IntendedAt), EndedAt: micro(p.EndedAt), Failure: fromFailure(p.Failure), Doubt: p.Doubt}
 }
 
 func (r *reader) power(path string, p *PowerOff) fencing.PowerOffRecord {
 	if p == nil {
 		return fencing.PowerOffRecord{}
 	}
-	return fencing.PowerOffRecord{Provider: p.Provider, Attempts: int(p.Attempts), IntendedAt: timeOf(p.IntendedAt), EndedAt: timeOf(p.EndedAt), Failure: r.failure(path+".failure", p.Failure)}
+	return fencing.PowerOffRecord{Provider: p.Provider, Attempts: int(p.Attempts), IntendedAt: timeOf(p.IntendedAt), EndedAt: timeOf(p.EndedAt), Failure: r.failure(path+".failure", p.Failure), Doubt: p.Doubt}
 }
 
 func fromWitness(w *fencing.Witness) Witness {
 	out := Witness{Provider: w.Provider, Path: w.Path, OffSince: micro(w.OffSince), OffBootID: w.OffBootID, Refusals: int32(w.Refusals), FirstOffAt: micro(w.FirstOffAt), WrongSince: micro(w.WrongSince), AwayAt: micro(w.AwayAt), LateRenewal: micro(w.LateRenewal),
+		ConflictSince: micro(w.ConflictSince), DoubtfulReset: micro(w.DoubtfulReset),
 		AwakeSince: micro(w.AwakeSince), ChassisOnSince: micro(w.ChassisOnSince), ChassisOn: w.ChassisOn, RetrySince: micro(w.Retry.Since), RetryUntil: micro(w.Retry.Until)}
 	if k := w.Streak; k.Count > 0 {
 		out.Streak = &Streak{Provider: k.Provider, Count: int32(k.Count), First: metav1.NewMicroTime(k.First), Last: metav1.NewMicroTime(k.Last),
@@ -109,7 +110,7 @@ func fromEvidence(e fencing.Evidence) Reading {
 		UUID: e.Identity.UUID, Serial: e.Identity.Serial, InstanceID: e.Identity.InstanceID,
 		Identity: e.Match.String(), IdentityReason: e.MatchReason,
 		LastReset: micro(e.Hints.LastReset), BootProgress: e.Hints.BootProgress, Awake: optionalDuration(e.Hints.Awake), RestorePolicy: e.Hints.RestorePolicy.String(),
-		Conflict: e.Hints.Conflict, ChassisOn: e.Hints.ChassisOn, HostFailover: e.Hints.HostFailover, Failure: fromFailure(e.Failure), Raw: e.Raw, Watchdog: fromWatchdog(e.Watchdog),
+		Conflict: e.Hints.Conflict, ChassisOn: e.Hints.ChassisOn, ChassisUnread: e.Hints.ChassisUnread, HostFailover: e.Hints.HostFailover, Failure: fromFailure(e.Failure), Raw: e.Raw, Watchdog: fromWatchdog(e.Watchdog),
 	}
 }
 
@@ -248,6 +249,7 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 
 func (r *reader) witness(path string, in *Witness) fencing.Witness {
 	w := fencing.Witness{Provider: in.Provider, Path: in.Path, OffSince: timeOf(in.OffSince), OffBootID: in.OffBootID, Refusals: int(in.Refusals), FirstOffAt: timeOf(in.FirstOffAt), WrongSince: timeOf(in.WrongSince), AwayAt: timeOf(in.AwayAt), LateRenewal: timeOf(in.LateRenewal),
+		ConflictSince: timeOf(in.ConflictSince), DoubtfulReset: timeOf(in.DoubtfulReset),
 		AwakeSince: timeOf(in.AwakeSince), ChassisOnSince: timeOf(in.ChassisOnSince), ChassisOn: in.ChassisOn, Retry: fencing.Retry{Since: timeOf(in.RetrySince), Until: timeOf(in.RetryUntil)}}
 	if k := in.Streak; k != nil {
 		w.Streak = fencing.Streak{Provider: k.Provider, Count: int(k.Count), First: k.First.UTC(), Last: k.Last.UTC(),
@@ -264,7 +266,7 @@ func (r *reader) evidence(path string, in *Reading) *fencing.Evidence {
 		Reading: fencing.Reading{
 			Provider: in.Provider, Driver: in.Driver, Address: in.Address, AskedAt: in.AskedAt.UTC(), AnsweredAt: timeOf(in.AnsweredAt),
 			Identity: fencing.Identity{UUID: in.UUID, Serial: in.Serial, InstanceID: in.InstanceID},
-			Hints:    fencing.Hints{LastReset: timeOf(in.LastReset), BootProgress: in.BootProgress, Awake: durationOf(in.Awake), Conflict: in.Conflict, ChassisOn: in.ChassisOn, HostFailover: in.HostFailover},
+			Hints:    fencing.Hints{LastReset: timeOf(in.LastReset), BootProgress: in.BootProgress, Awake: durationOf(in.Awake), Conflict: in.Conflict, ChassisOn: in.ChassisOn, ChassisUnread: in.ChassisUnread, HostFailover: in.HostFailover},
 			Failure:  r.failure(path+".failure", in.Failure), Raw: in.Raw, Watchdog: in.Watchdog.read(),
 		},
 		MatchReason: in.IdentityReason,

@@ -297,6 +297,9 @@ type PowerOff struct {
 	// Why the latest attempt failed. Absent if the provider accepted the command.
 	// +optional
 	Failure *Failure `json:"failure,omitempty"`
+	// Why someone else may have powered the machine off after this power-off. nodefence then does not start it.
+	// +optional
+	Doubt string `json:"doubt,omitempty"`
 }
 
 // Taint records the history of the node's out-of-service taint.

@@ -48,6 +48,12 @@ type Witness struct {
 	// True once that has lasted long enough to conclude that the chassis always reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
+	// When an Off reading first had a conflict. Cleared when the source of the conflict agrees with an Off.
+	// +optional
+	ConflictSince *metav1.MicroTime `json:"conflictSince,omitempty"`
+	// A reset time that first appeared after failed readings, so that it may only date a restart of the provider.
+	// +optional
+	DoubtfulReset *metav1.MicroTime `json:"doubtfulReset,omitempty"`
 	// First renewal of the node's Lease that nodefence saw while the provider reported the machine as off.
 	// +optional
 	LateRenewal *metav1.MicroTime `json:"lateRenewal,omitempty"`
@@ -160,6 +166,9 @@ type Reading struct {
 	// True if the only conflict with an Off reading is a chassis that reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
+	// True if an Off reading was not compared with the chassis.
+	// +optional
+	ChassisUnread bool `json:"chassisUnread,omitempty"`
 	// True if HA protects the machine, and its cluster has lost a host.
 	// +optional
 	HostFailover bool `json:"hostFailover,omitempty"`

@@ -1276,6 +1276,14 @@ func (in *Witness) DeepCopyInto(out *Witness) {
 		in, out := &in.ChassisOnSince, &out.ChassisOnSince
 		*out = (*in).DeepCopy()
 	}
+	if in.ConflictSince != nil {
+		in, out := &in.ConflictSince, &out.ConflictSince
+		*out = (*in).DeepCopy()
+	}
+	if in.DoubtfulReset != nil {
+		in, out := &in.DoubtfulReset, &out.DoubtfulReset
+		*out = (*in).DeepCopy()
+	}
 	if in.LateRenewal != nil {
 		in, out := &in.LateRenewal, &out.LateRenewal
 		*out = (*in).DeepCopy()
