@@ -12,12 +12,11 @@ import (
 	"github.com/nodefence/nodefence/providers/capture"
 )
 
-// beyond are the captures with several systems, which this driver must reject (docs/providers/bmc.md).
+// multiSystemCaptures are the captures with several systems, which this driver must reject (docs/providers/bmc.md).
 var multiSystemCaptures = []string{"second-system-silent.json", "second-system-silent-configured.json", "member-is-a-log.json", "twins-with-one-serial.json"}
 
-// TestCaptures replays the responses of real BMCs. It expects the redfish driver's results, except for conflicts
-// with the chassis, which this driver does not read. If a capture has a command, the test also powers the machine
-// off.
+// TestCaptures replays the responses of real BMCs. It expects the redfish driver's results. If a capture has a
+// command, the test also powers the machine off.
 func TestCaptures(t *testing.T) {
 	files, err := filepath.Glob("../redfish/testdata/captures/*.json")
 	if err != nil || len(files) == 0 {
@@ -45,24 +44,24 @@ func TestCaptures(t *testing.T) {
 			}
 			c.Driver, c.Options, c.Expected = "bmc", []byte(gofish), &capture.Expected{Serial: c.Expected.Serial}
 			right, command := *c.Right, c.Right.Command
-			right.Conflict, right.Says, right.Command = false, "", ""
+			right.Says, right.Command = "", ""
 			if filepath.Base(name) == "no-session-service.json" { // bmclib needs the option, which the message gives.
 				right = capture.Right{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
 			}
 			c.Right = &right
 			p := replay(t, c)
-			// The requests are for the service root, the login (possibly redirected), the collection, the system and the
-			// logout.
-			if n := len(p.Asked); n > 6 {
-				t.Errorf("got %d requests, want at most 6: %q", n, p.Asked)
+			// The requests are for the service root, the login (possibly redirected), the collection, the system, the
+			// chassis and the logout.
+			if n := len(p.Asked); n > 7 {
+				t.Errorf("got %d requests, want at most 7: %q", n, p.Asked)
 			}
 			if command == "" {
 				return
 			}
-			const system = "GET /redfish/v1/Systems/1"
-			on := c.Answers[system]
-			on.Body = bytes.ReplaceAll(on.Body, []byte(`"Off"`), []byte(`"On"`))
-			c.Answers[system] = on
+			for request, on := range c.Answers {
+				on.Body = bytes.ReplaceAll(on.Body, []byte(`"Off"`), []byte(`"On"`))
+				c.Answers[request] = on
+			}
 			right.Power, right.Command = fencing.On, command
 			replay(t, c)
 		})

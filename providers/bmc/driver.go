@@ -29,6 +29,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/providers/internal/crosscheck"
 	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
@@ -43,13 +44,14 @@ var About = providers.About{
 }
 
 type driver struct {
-	front   providers.Adapter
-	opts    options
-	tls     providers.TLS
-	dial    hosts.DialFunc
-	manners providers.HTTPQuirks
-	logins  *logins.Guard
-	logouts logouts.Queue
+	front     providers.Adapter
+	opts      options
+	tls       providers.TLS
+	dial      hosts.DialFunc
+	manners   providers.HTTPQuirks
+	logins    *logins.Guard
+	logouts   logouts.Queue
+	conflicts crosscheck.Conflicts
 }
 
 // New returns the driver for one provider entry.
@@ -92,22 +94,35 @@ type result struct {
 	trusted time.Time
 	// readTime is the value for fencing.Access.ReadTime.
 	readTime time.Duration
+
+	// The cross-check sets the following fields. warning is the value for fencing.Access.Foreseen.
+	hints               fencing.Hints
+	chassisRaw, warning string
+	chassisTook         time.Duration
 }
 
-// Read logs in, reads the system's power state and serial number, and logs out.
+// Read logs in, reads the system's power state and serial number, cross-checks the chassis, and logs out.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	r, _ := d.Survey(ctx, m, false)
+	r, _ := d.read(ctx, m, crosscheck.OnTimeout)
 	return r
 }
 
-// Survey is like Read. bmclib does not report the account's privileges.
+// Survey is like Read, but waits longer for the chassis. bmclib does not report the account's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fencing.Reading, fencing.Access) {
+	return d.read(ctx, m, time.Minute)
+}
+
+// read takes a reading. onTimeout limits the cross-check of a machine that has power.
+func (d *driver) read(ctx context.Context, m providers.Machine, onTimeout time.Duration) (fencing.Reading, fencing.Access) {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		a.asked = d.front.Now()
 		err := d.readSystem(ctx, s, m, a)
 		a.trusted = s.x.certificateExpiry()
-		return err
+		if err != nil {
+			return err
+		}
+		return d.compareChassis(ctx, s, a, onTimeout)
 	})
 	r.AnsweredAt = d.front.Now()
 	if a.driver != "" {
@@ -122,8 +137,9 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 	r.AnsweredAt = a.done
 	r.Power = a.power
 	r.Identity.Serial = a.serial
-	r.Raw = providers.CleanRaw(fmt.Sprintf("power state %q, serial %q", a.word, a.serial))
-	return r, fencing.Access{TrustedUntil: a.trusted, ReadTime: a.done.Sub(began)}
+	r.Hints = a.hints
+	r.Raw = providers.CleanRaw(strings.TrimSpace(fmt.Sprintf("power state %q, serial %q %s", a.word, a.serial, a.chassisRaw)))
+	return r, fencing.Access{TrustedUntil: a.trusted, ReadTime: a.done.Sub(began) + a.chassisTook, Foreseen: a.warning}
 }
 
 // command is a bmclib power command and its target states.
@@ -275,8 +291,7 @@ func newSession(x *proxy, name string, m providers.Machine, d *driver) *session 
 	user, password := m.Credentials.Username, m.Credentials.Password
 	switch name {
 	case redfish.ProviderName:
-		s.driver = redfish.New(host, user, password, logr.Discard(), redfish.WithHttpClient(x.client()),
-			redfish.WithUseBasicAuth(d.opts.BasicAuth), redfish.WithEtagMatchDisabled(d.opts.DisableEtagMatch))
+		s.driver = redfish.New(host, user, password, logr.Discard(), redfish.WithHttpClient(x.client()), redfish.WithUseBasicAuth(d.opts.BasicAuth))
 	case dell.ProviderName:
 		s.driver = dell.New(host, user, password, logr.Discard(), dell.WithHttpClient(x.client()), dell.WithUseBasicAuth(d.opts.BasicAuth))
 	case openbmc.ProviderName:

@@ -19,6 +19,14 @@ func parseRefusal(e *common.Error, redact func(string) string) (fencing.FailureK
 	return redfishdoc.ParseError(e.HTTPReturnedStatusCode, []byte(body), redact)
 }
 
+// adviceFor returns the next step after an error from bmclib, or "".
+func adviceFor(kind fencing.FailureKind, err error) string {
+	if redfishdoc.PasswordExpired([]byte(firstCause(err).Error())) { // gofish's errors quote the response
+		return redfishdoc.ChangePassword
+	}
+	return advice[kind]
+}
+
 // advice is the next step for each kind of failure.
 var advice = map[fencing.FailureKind]string{
 	fencing.Unauthorized: "check the username and password",

@@ -169,15 +169,15 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, gofish)
-			if name == "412 with If-Match" {
-				s.Driver = newDriver(t, `{"drivers":["gofish"],"disableEtagMatch":true}`)
-			}
 			s.Set(c.quirk)
 			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
 			if got := labend.Power(s.Machines[0]); got != c.power {
 				t.Errorf("the machine is %v, want %v", got, c.power)
+			}
+			if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.IfMatch != "" }); n != 0 {
+				t.Errorf("got %d requests with If-Match, want none unless the BMC demands it", n)
 			}
 			s.Clear()
 			if r := s.Read(); r.Power != c.power {

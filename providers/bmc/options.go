@@ -21,8 +21,10 @@ type options struct {
 	Inventory string `json:"inventory"`
 	// Use HTTP basic authentication instead of a Redfish session. Each request then counts as a login attempt.
 	BasicAuth bool `json:"basicAuth"`
-	// Omit If-Match from the first attempt. By default, the driver repeats a power-off once without If-Match after a 412
-	// response, or with it after a 428 response.
+	// Do not cross-check the chassis power state. A failed power-off can then read Off. By default, the driver ignores only
+	// [the chassis of certain vendors](#interpret-power-states).
+	IgnoreChassis *bool `json:"ignoreChassis"`
+	// Has no effect. The driver sends If-Match only after a 412 or 428 response.
 	DisableEtagMatch bool `json:"disableEtagMatch"`
 }
 

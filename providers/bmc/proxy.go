@@ -3,6 +3,7 @@ package bmc
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -65,6 +66,8 @@ type proxy struct {
 	loginStatus int
 	// token and session are the X-Auth-Token and the path of the open session.
 	token, session string
+	// getHeader is the header of bmclib's latest GET, which has the credentials.
+	getHeader http.Header
 	// responses counts the complete responses, and waited sums their response times.
 	responses int
 	waited    time.Duration
@@ -172,6 +175,8 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	header.Del("Accept-Encoding")
 	// gofish closes the connection after each request, but TLS handshakes are expensive for a BMC.
 	header.Del("Connection")
+	// Some BMCs reject If-Match, and OpenBMC's bmcweb of 2023 crashes on it.
+	header.Del("If-Match")
 	if len(body) == 0 {
 		body = nil
 	}
@@ -183,7 +188,8 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	if to := redfishapi.Slash(x.base, path, a.Status, a.Header.Get("Location")); err == nil && to != "" {
 		a, err = send(to)
 	}
-	if err == nil && req.Method == http.MethodPost && x.toggleIfMatch(a.Status, header) {
+	if etag := x.demandedETag(req, a.Status); err == nil && etag != "" {
+		header.Set("If-Match", etag)
 		a, err = send(req.URL.RequestURI()) // 412 and 428 mean that nothing was done
 	}
 	if token := a.Header.Get("X-Auth-Token"); token != "" && req.Method == http.MethodPost {
@@ -205,6 +211,9 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	}
 	if token := a.Header.Get("X-Auth-Token"); login && token != "" {
 		x.token, x.session = token, a.Header.Get("Location")
+		if x.session == "" && logouts.OpenedDespiteError(a) {
+			x.logouts.Abandon(x.base)
+		}
 	}
 	if err == nil && x.got > maxBytes {
 		err = errTooMuchData
@@ -219,6 +228,7 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	case isDocument && !isObject(a.Body):
 		a.Status, a.Body = http.StatusBadGateway, noObject(req.URL.Path)
 	case isDocument:
+		x.getHeader = header
 		a.Body = x.recordSystem(path, a.Body)
 	case login && x.loginStatus == 0:
 		x.loginStatus = a.Status
@@ -226,20 +236,16 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	return a, nil
 }
 
-// toggleIfMatch removes If-Match after 412 or adds it after 428, and reports whether it did. Some
-// BMCs reject the header. Others require an ETag from the body, which bmclib does not read.
-func (x *proxy) toggleIfMatch(status int, header http.Header) bool {
+// demandedETag returns the system's ETag if the status of a command demands If-Match, or else "". bmclib knows only the ETag
+// in the header, and some BMCs report it only in the body.
+func (x *proxy) demandedETag(req *http.Request, status int) string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	switch {
-	case status == http.StatusPreconditionFailed && header.Get("If-Match") != "":
-		header.Del("If-Match")
-	case status == http.StatusPreconditionRequired && header.Get("If-Match") == "" && len(x.systems) > 0 && x.systems[len(x.systems)-1].ETag != "":
-		header.Set("If-Match", x.systems[len(x.systems)-1].ETag)
-	default:
-		return false
+	demanded := status == http.StatusPreconditionFailed || status == http.StatusPreconditionRequired
+	if req.Method != http.MethodPost || !demanded || len(x.systems) == 0 {
+		return ""
 	}
-	return true
+	return cmp.Or(req.Header.Get("If-Match"), x.systems[len(x.systems)-1].ETag)
 }
 
 func isObject(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 // sessionFunc is the part of a call that needs a session.
@@ -79,7 +80,7 @@ func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine,
 		}
 		err = d.recordFailure(ctx, c, err)
 		switch {
-		case !reusable(err):
+		case d.mustRenew(s, c, err):
 			d.discard(ctx, s, c)
 		case c.shared && providers.KindOf(err) != fencing.TimedOut:
 			d.checkIn(s, c, 0) // together, the machines of one endpoint would use up its sessions
@@ -137,11 +138,13 @@ func (d *driver) recordFailure(ctx context.Context, c *conn, err error) error {
 func (c *conn) withoutSecrets(err error) *providers.Problem {
 	p := providers.ProblemOf(err)
 	// A gap in the fixed advice would reveal a password such as "password".
-	if before, after, advised := strings.Cut(p.Text, advice[p.Kind]); advised {
-		p.Text = c.redact(before) + advice[p.Kind] + c.redact(after)
-	} else {
-		p.Text = c.redact(p.Text)
+	for _, fixed := range []string{redfishdoc.ChangePassword, advice[p.Kind]} {
+		if before, after, advised := strings.Cut(p.Text, fixed); advised {
+			p.Text = c.redact(before) + fixed + c.redact(after)
+			return p
+		}
 	}
+	p.Text = c.redact(p.Text)
 	return p
 }
 
@@ -160,11 +163,25 @@ func (c *conn) sessionExpired(ctx context.Context, err error) bool {
 	return false
 }
 
-// reusable reports whether to keep the session after a call that returned err.
-func reusable(err error) bool {
+// renewalPause is the least time between two sessions that end because of an error response.
+const renewalPause = time.Minute
+
+// mustRenew reports whether to end the session after a call that returned err. Most error responses have nothing to do with
+// the session. But a BMC may report a stale session as any error, or apply a new role only at login, so the driver
+// occasionally tries a new one.
+func (d *driver) mustRenew(s *session, c *conn, err error) bool {
 	switch providers.KindOf(err) {
 	case fencing.NoFailure, fencing.Busy, fencing.Ambiguous, fencing.WrongMachine, fencing.TimedOut, fencing.Unreachable, fencing.Untrusted:
-		return true // a new session would not help
+		return false // a new session would not help
+	case fencing.Unauthorized:
+		return true
 	}
-	return false
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !s.current(c) || time.Since(s.renewedAt) < renewalPause {
+		return false
+	}
+	s.renewedAt = time.Now()
+	s.keepUntil = s.renewedAt.Add(d.opts.keep()) // so that the next call finds renewedAt
+	return true
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
@@ -113,6 +114,10 @@ func (c *conn) write(ctx context.Context, method, path string, body []byte, head
 	if to := redfishapi.Slash(c.base, path, a.Status, a.Header.Get("Location")); to != "" {
 		a, err = c.send(ctx, method, to, body, header)
 	}
+	if c.token == "" && !c.basic && logouts.OpenedDespiteError(a) {
+		c.token = a.Header.Get("X-Auth-Token")
+		c.session = redfishapi.SessionPath(path, a.Header, a.Body)
+	}
 	switch a.Status {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
 	default:
@@ -143,7 +148,11 @@ func (c *conn) responseProblem(request string, a providers.Answer) *providers.Pr
 	if kind == fencing.Failed && a.Status >= 200 && a.Status < 300 {
 		kind = fencing.Malformed
 	}
-	p := providers.Problemf(kind, "%s: %s; %s", request, description, advice[kind])
+	remedy := advice[kind]
+	if redfishdoc.PasswordExpired(a.Body) {
+		remedy = redfishdoc.ChangePassword
+	}
+	p := providers.Problemf(kind, "%s: %s; %s", request, description, remedy)
 	p.Code, p.Refused = strconv.Itoa(a.Status), a.Status < http.StatusInternalServerError
 	if kind == fencing.Busy {
 		p.RetryAfter = providers.RetryAfter(a.Header, c.now())

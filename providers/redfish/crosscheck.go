@@ -4,28 +4,19 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
-	"slices"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/crosscheck"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 const (
-	// maxChassis limits the chassis that are read per system.
-	maxChassis = 2
-	// onCheckTimeout keeps the chassis from delaying an On, which is valid without it. After a timeout,
-	// On readings skip the chassis for onCheckPause.
-	onCheckTimeout = 2 * time.Second
-	onCheckPause   = 5 * time.Minute
-)
+	// onCheckPause is how long On readings skip a chassis that has timed out.
+	onCheckPause = 5 * time.Minute
 
-// The remedies for a cross-check that keeps timing out.
-const (
-	chassisRemedy = "raise proof.timeout and proof.freshness, or set ignoreChassis if the chassis never responds"
-	uptimeRemedy  = "raise proof.timeout and proof.freshness, or restart the BMC if its Manager never responds"
+	uptimeRemedy = "raise proof.timeout and proof.freshness, or restart the BMC if its Manager never responds"
 )
 
 // stage says what the next Off reading of a system cross-checks. To spare the BMC, each reads either the chassis or the
@@ -80,7 +71,7 @@ func (d *driver) crossCheck(ctx context.Context, c *conn, s *system, r *fencing.
 		return d.crossCheckOff(ctx, c, s, r)
 	}
 	if state := d.updateChecks(c, s, startOver); s.Power == fencing.On && !c.now().Before(state.skipUntil) {
-		ctx, cancel := context.WithTimeout(ctx, onCheckTimeout)
+		ctx, cancel := context.WithTimeout(ctx, crosscheck.OnTimeout)
 		defer cancel()
 		if d.compareChassis(ctx, c, s, r) != nil {
 			d.updateChecks(c, s, func(state *checkState) { state.skipUntil = c.now().Add(onCheckPause) })
@@ -93,6 +84,7 @@ func (d *driver) crossCheckOff(ctx context.Context, c *conn, s *system, r *fenci
 	current := d.updateChecks(c, s, func(*checkState) {}).stage
 	if current == uptimeNext && len(s.Managers) == 1 {
 		r.Hints.Awake, err = c.uptime(ctx, *s)
+		r.Hints.ChassisUnread = !d.opts.IgnoreChassis
 	} else {
 		err = d.compareChassis(ctx, c, s, r)
 	}
@@ -103,7 +95,7 @@ func (d *driver) crossCheckOff(ctx context.Context, c *conn, s *system, r *fenci
 		if err == nil {
 			r.Hints.Awake, err = c.uptime(ctx, *s)
 		}
-		r.Hints.ChassisOn = err == nil && s.conflictsOnlyWithOn()
+		r.Hints.ChassisOn = err == nil && r.Hints.ChassisOn
 		if err != nil {
 			r.Hints.Conflict = providers.CleanRaw(r.Hints.Conflict + "; " + c.redact(err.Error()))
 		}
@@ -117,36 +109,18 @@ func (d *driver) crossCheckOff(ctx context.Context, c *conn, s *system, r *fenci
 	return err
 }
 
-// conflictsOnlyWithOn reports whether every chassis that contradicts s reports On.
-func (s *system) conflictsOnlyWithOn() bool {
-	return !slices.ContainsFunc(s.chassis, func(c redfishdoc.Chassis) bool { return c.Conflict(s.System) != "" && c.Power != fencing.On })
-}
-
-// compareChassis fills in s.chassis, and adds their states and the first conflict to r. It returns an error if a
-// chassis does not respond. It skips one that is absent, forbidden or invalid, because many accounts and devices show none.
+// compareChassis fills in s.chassis, and adds their states and any conflict to r. It returns an error if a chassis does not
+// respond.
 func (d *driver) compareChassis(ctx context.Context, c *conn, s *system, r *fencing.Reading) (lost error) {
 	if d.opts.IgnoreChassis {
 		return nil
 	}
-	raw := s.Raw
-	for _, path := range s.Chassis[:min(len(s.Chassis), maxChassis)] {
-		a, err := c.get(ctx, path)
-		if err != nil {
-			raw += fmt.Sprintf(" %s not read: %s", path, providers.KindOf(err))
-			lost = cmp.Or(lost, unanswered(a, err, "the chassis", chassisRemedy))
-			continue
-		}
-		chassis, err := redfishdoc.ParseChassis(path, a.Body)
-		if err != nil {
-			raw += fmt.Sprintf(" %s not understood", path)
-			continue
-		}
-		s.chassis = append(s.chassis, chassis)
-		raw += fmt.Sprintf(" %s PowerState=%q", path, chassis.PowerText)
-		r.Hints.Conflict = cmp.Or(r.Hints.Conflict, providers.CleanRaw(c.redact(chassis.Conflict(s.System))))
-	}
-	r.Raw = providers.CleanRaw(c.redact(raw))
-	return lost
+	found := crosscheck.Read(ctx, c.get, s.System)
+	s.chassis = found.Own
+	d.conflicts.Compare(c.base, s.System, found, &r.Hints)
+	r.Hints.Conflict = providers.CleanRaw(c.redact(r.Hints.Conflict))
+	r.Raw = providers.CleanRaw(c.redact(s.Raw + found.Raw))
+	return found.Lost
 }
 
 // uptime returns how long the system's BMC has been running, or 0 if it does not report that. It returns an error if the
@@ -160,32 +134,11 @@ func (c *conn) uptime(ctx context.Context, s system) (time.Duration, error) {
 		return 0, err // the BMC may still be starting
 	}
 	if err != nil {
-		return 0, unanswered(a, err, "the BMC's uptime", uptimeRemedy)
+		return 0, crosscheck.Unanswered(a, err, "the BMC's uptime", uptimeRemedy)
 	}
 	uptime, _ := redfishdoc.ParseUptime(s.Managers[0], a.Body)
 	return uptime, nil
 }
-
-// unanswered returns the problem for a cross-check that got no response, or nil for any other error.
-func unanswered(a providers.Answer, err error, what, remedy string) error {
-	p := providers.ProblemOf(err)
-	switch {
-	case a.Status == http.StatusGatewayTimeout, a.Status == http.StatusRequestTimeout, a.Status == 0 && p.Kind == fencing.Failed:
-		p.Kind = fencing.TimedOut // the BMC's web server gave up first
-	case p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable:
-		return nil
-	}
-	p.Text = fmt.Sprintf("an Off does not count without a check of %s: %s; if this persists, %s", what, p.Text, remedy)
-	return p
-}
-
-// alwaysOnVendors have chassis that report On while their system is off: Cisco's UCS C-series, and
-// the emulator of OpenStack's sushy-tools.
-var alwaysOnVendors = []string{"Cisco Systems", "Cisco Systems Inc", "Cisco Systems Inc.", "Sushy Emulator"}
-
-// OpenBMC did the same until 2019 (openbmc/bmcweb#27). It reports the hardware vendor's name, so it
-// is recognized by its Manager's path and the Chassis schema that it used until the end of that year.
-const openBMCManager, earlyChassisType = "/redfish/v1/Managers/bmc", "#Chassis.v1_4_0.Chassis"
 
 // chassisWarning returns advice if the chassis of a running machine may always report On, or else "".
 // It goes by the vendor, because the fault shows only once the machine is off.
@@ -194,15 +147,9 @@ func (d *driver) chassisWarning(s system) string {
 		return ""
 	}
 	for _, c := range s.chassis {
-		vendor := s.Manufacturer
-		if slices.Contains(c.Managers, openBMCManager) && c.Type == earlyChassisType {
-			vendor = "OpenBMC before 2020"
-		} else if !slices.Contains(alwaysOnVendors, vendor) {
-			continue
-		}
-		if c.Power == fencing.On && c.ContainsOnly(s.System) {
-			return fmt.Sprintf("the chassis of %s may always report On, which blocks every proof. Power off one machine per model: "+
-				"set ignoreChassis to true on the provider if its chassis still reports On, with options: {ignoreChassis: true}, and otherwise to false", vendor)
+		if vendor := crosscheck.AlwaysOnVendor(s.System, c); vendor != "" && c.Power == fencing.On {
+			return fmt.Sprintf("the chassis of %s may always report On, which blocks every proof. Shut down one machine per model, and verify without its BMC that it is off. "+
+				"Only if its chassis still reports On, set ignoreChassis to true on the provider, with options: {ignoreChassis: true}; otherwise set it to false", vendor)
 		}
 	}
 	return ""

@@ -19,6 +19,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hosts"
+	"github.com/nodefence/nodefence/providers/internal/crosscheck"
 	"github.com/nodefence/nodefence/providers/internal/logins"
 	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
@@ -35,13 +36,14 @@ var About = providers.About{
 // driver polls BMCs. It does not subscribe to events, because they prove nothing, each BMC would
 // have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
-	front   providers.Adapter
-	dial    hosts.DialFunc
-	opts    options
-	tls     providers.TLS
-	manners providers.HTTPQuirks
-	logins  *logins.Guard
-	logouts logouts.Queue
+	front     providers.Adapter
+	dial      hosts.DialFunc
+	opts      options
+	tls       providers.TLS
+	manners   providers.HTTPQuirks
+	logins    *logins.Guard
+	logouts   logouts.Queue
+	conflicts crosscheck.Conflicts
 	// ignoreChassisSet is true if the configuration sets ignoreChassis to either value.
 	ignoreChassisSet bool
 

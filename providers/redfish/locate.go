@@ -25,7 +25,7 @@ type system struct {
 	askedAt, answeredAt time.Time
 	// omitted explains why Identity lacks an identifier that the system reported, or is "".
 	omitted string
-	// chassis are those that the cross-check has read.
+	// chassis are the system's own, if the cross-check has read them.
 	chassis []redfishdoc.Chassis
 }
 

@@ -284,6 +284,9 @@ func (c *conn) createSession(ctx context.Context, path string) error {
 func (d *driver) logOut(ctx context.Context, c *conn) {
 	if c.session == "" {
 		c.http.Close()
+		if c.token != "" {
+			d.logouts.Abandon(c.base)
+		}
 		return
 	}
 	ended := *c

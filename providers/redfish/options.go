@@ -22,7 +22,8 @@ type options struct {
 	// Send the username and password with each request instead of opening a session. Use this only if the BMC's sessions
 	// do not work.
 	BasicAuth bool `json:"basicAuth"`
-	// Do not cross-check the chassis power state. Use this only if the chassis is known to disagree with the machine.
+	// Do not cross-check the chassis power state. A failed power-off can then read Off, so use this only for
+	// [a chassis that always reports On](#handle-a-chassis-that-always-reports-on).
 	IgnoreChassis bool `json:"ignoreChassis"`
 	// The maximum size of a response, from 16384 to 16777216 bytes.
 	MaxBodyBytes int64 `json:"maxBodyBytes"`

@@ -26,6 +26,8 @@ type session struct {
 	expiry *time.Timer
 	// keepUntil is when the session ends if no further call uses it.
 	keepUntil time.Time
+	// renewedAt is when an error response last caused a logout.
+	renewedAt time.Time
 	// opened is the conn that logged in, or nil. It is never modified.
 	opened *conn
 	// pending is the latest login, which may have ended.

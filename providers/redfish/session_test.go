@@ -354,3 +354,38 @@ func TestSessionsOfAFullBMC(t *testing.T) {
 	}
 	wantPower(t, s.Read(), fencing.On)
 }
+
+// TestErrorResponsesRarelyCostALogin also checks that the first error renews the session, which may be stale.
+func TestErrorResponsesRarelyCostALogin(t *testing.T) {
+	for _, q := range []rf.Quirk{rf.InternalError, rf.ExpiredPassword, rf.NotFound, rf.HTMLBody} {
+		inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+			s.Set(q)
+			for range 24 {
+				wantPower(t, s.Read(), fencing.Unknown)
+				time.Sleep(5 * time.Second)
+			}
+			s.Clear()
+			wantPower(t, s.Read(), fencing.On)
+			if s.logIns() != 3 {
+				t.Errorf("%s for 2 minutes: got %d logins, want the first and one per minute", q.Name, s.logIns())
+			}
+			s.close()
+		})
+	}
+}
+
+func TestSessionsOfFailedLoginsAreLimitedAndClosed(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
+		s.Set(rf.UserLookupFails)
+		for range 8 {
+			wantPower(t, s.Read(), fencing.Unknown)
+			time.Sleep(5 * time.Second)
+		}
+		if s.OpenSessions() != 4 {
+			t.Errorf("got %d open sessions, want the limit of 4", s.OpenSessions())
+		}
+		s.Clear()
+		wantPower(t, s.Read(), fencing.On)
+		s.close()
+	})
+}

@@ -66,6 +66,18 @@ func (q *Queue) End(ctx context.Context, endpoint string, logOut func(context.Co
 	waitBriefly(ctx, done)
 }
 
+// Abandon counts a session whose path is unknown as unclosed, until it expires.
+func (q *Queue) Abandon(endpoint string) {
+	q.End(context.Background(), endpoint, func(context.Context) int { return 0 })
+}
+
+// OpenedDespiteError reports whether a failed login has opened a session. OpenBMC does that while its user service is down
+// (openbmc/bmcweb 7debb89, redfish_sessions.hpp, processAfterSessionCreation).
+func OpenedDespiteError(login providers.Answer) bool {
+	failed := login.Status >= http.StatusBadRequest && login.Status != http.StatusUnauthorized
+	return failed && login.Header.Get("X-Auth-Token") != ""
+}
+
 // Admit prepares a login. It repeats the endpoint's failed logouts, and returns an error if limit sessions remain unclosed.
 func (q *Queue) Admit(ctx context.Context, endpoint string, limit int) error {
 	if _, ok := q.cisco.Load(endpoint); ok {

@@ -48,7 +48,7 @@ func (c Chassis) Conflict(s System) string {
 	if !c.ContainsOnly(s) || !notOff && !notOn {
 		return ""
 	}
-	return fmt.Sprintf("the system %s reports %s, but its chassis %s reports %s; check the machine, and set ignoreChassis if this chassis always reports that", s.Path, s.Power, c.Path, c.PowerText)
+	return fmt.Sprintf("the system %s reports %s, but its chassis %s reports %s; the machine may be running", s.Path, s.Power, c.Path, c.PowerText)
 }
 
 // ParseUptime returns how long the Manager at path has been running, by its own clock. It returns 0

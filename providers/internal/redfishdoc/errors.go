@@ -1,6 +1,7 @@
 package redfishdoc
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -62,7 +63,15 @@ const (
 	SetBasicAuth = "set basicAuth on the provider, with options: {basicAuth: true}"
 	// NoSessions is the advice for a service without sessions.
 	NoSessions = "the BMC does not support sessions; " + SetBasicAuth
+	// ChangePassword is the advice for an expired password.
+	ChangePassword = "the account's password has expired; change it on the BMC, and then in the Secret"
 )
+
+// PasswordExpired reports whether an error response has the Base registry's message for an expired password. Its status is
+// 403, as for a missing privilege.
+func PasswordExpired(body []byte) bool {
+	return bytes.Contains(body, []byte(`.PasswordChangeRequired"`))
+}
 
 // LacksSessions reports whether the status of a login means that the service has no sessions.
 func LacksSessions(status int) bool {
