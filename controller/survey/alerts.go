@@ -42,10 +42,12 @@ type alertState struct {
 	inherited, announced bool
 	// withheld is set if only a pause has kept the last result from being reported.
 	withheld bool
+	// muted is set while the machine is still being set up. Its problem is then logged, but sent to no channel.
+	muted bool
 }
 
 // open reports whether an alert about the machine is known to be open.
-func (a *alertState) open() bool { return !a.alerted.IsZero() || a.announced }
+func (a *alertState) open() bool { return a.announced || !a.muted && !a.alerted.IsZero() }
 
 // hasOwnAlert reports whether that alert is about this machine alone.
 func (a *alertState) hasOwnAlert() bool { return a.own || a.announced }
@@ -131,11 +133,12 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (sto
 	}
 	now := s.prober.Clock.Now()
 	before := k.alertState
+	k.noteGrade(a, result)
 	unconfirmed := k.count(result, now)
-	// A passing fault must not end the alert about a problem that the machine probably still has.
-	passing := paused || unavailable(result.Reason) || unconfirmed && k.problem != (subject.Problem{})
-	if result.Reason == "" || !passing {
-		s.setProblem(n.Name, k, found.problem(a))
+	var problem subject.Problem
+	// A paused machine joins a problem, so that the end of the pause raises one alert. It leaves one only if it is repaired.
+	if !k.muted {
+		problem = s.join(n.Name, k, found.problem(a), unconfirmed || paused && result.Reason != "")
 	}
 	wait := s.interval(n.Name, now, p)
 	if s.noteCoverage(k, a, found, now) {
@@ -150,9 +153,12 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (sto
 		wait = min(machines.SurveyAgain, wait)
 	default:
 		report = k.raise(result.Reason, paused, now)
-		shared := !passing && s.share(n.Name, k, result, now)
+		shared := !paused && s.share(n.Name, k, problem, result, now)
 		if report {
-			k.own = !shared
+			k.own = !shared && !k.muted
+		}
+		if !shared && !paused {
+			s.setProblem(n.Name, &k.outage, subject.Problem{})
 		}
 	}
 	own := k.own

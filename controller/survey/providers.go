@@ -15,11 +15,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// A wrong setting, account or CA of a provider affects all of its machines, and is fixed in one place. So machines that share
-// such a problem also share one alert.
-
-// sharedReasons are the problems that a provider's settings can cause.
-var sharedReasons = []fencing.Reason{fencing.ReasonSetting, fencing.ReasonMisconfigured, fencing.ReasonRefused, fencing.ReasonForbidden, fencing.ReasonUntrusted}
+// A wrong setting, account or CA, or a failed management network, affects many machines of a provider, and is fixed in one place.
+// So machines with the same problem share one alert.
 
 // maxNamed is how many of the nodes a provider's alert names.
 const maxNamed = 3
@@ -36,7 +33,8 @@ type providerAlert struct {
 // problem returns the result as a problem of its provider, or the zero value if the machines cannot share it. A result that no
 // single path explains belongs to the first.
 func (f findings) problem(a fleet.Assignment) subject.Problem {
-	if len(a.Ways) == 0 || !slices.Contains(sharedReasons, f.result.Reason) {
+	uncovered := f.result.Reason == fencing.ReasonNotCovered // A provider's message about that is only Info.
+	if len(a.Ways) == 0 || f.result.Reason == "" || uncovered {
 		return subject.Problem{}
 	}
 	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool {
@@ -46,17 +44,44 @@ func (f findings) problem(a fleet.Assignment) subject.Problem {
 	return subject.Problem{Provider: a.Ways[max(0, i)].Provider, Reason: f.result.Reason}
 }
 
-// setProblem records which problem a node has, if any. It resolves the alert that the node was the last to need. The caller
-// holds mu.
-func (s *Survey) setProblem(node string, k *surveyed, p subject.Problem) {
-	if k.problem == p {
+// join records the problem that a check has found, or that it found none. It returns the problem whose alert may cover the machine.
+// The caller holds mu.
+func (s *Survey) join(node string, k *surveyed, p subject.Problem, unconfirmed bool) subject.Problem {
+	if unavailable(p.Reason) {
+		// A BMC that was already dead has another cause than a later outage, and must not keep that alert open.
+		alreadyDead := k.hasOwnAlert() && (k.alertedFor == "" || unavailable(k.alertedFor))
+		if alreadyDead {
+			p = subject.Problem{}
+		}
+		s.setProblem(node, &k.outage, p)
+		return p
+	}
+	// A passing fault must not end the alert about a problem that the machine probably still has.
+	if !unconfirmed {
+		s.setProblem(node, &k.outage, subject.Problem{})
+	}
+	if !unconfirmed || k.problem == (subject.Problem{}) {
+		s.setProblem(node, &k.problem, p)
+	}
+	return k.problem
+}
+
+// leaveProblems removes a node that is no longer checked from its providers' alerts. The caller holds mu.
+func (s *Survey) leaveProblems(node string, k *surveyed) {
+	s.setProblem(node, &k.problem, subject.Problem{})
+	s.setProblem(node, &k.outage, subject.Problem{})
+}
+
+// setProblem replaces a node's current problem. It resolves the alert that the node was the last to need. The caller holds mu.
+func (s *Survey) setProblem(node string, current *subject.Problem, p subject.Problem) {
+	if *current == p {
 		return
 	}
-	if former := s.problems[k.problem]; former != nil {
+	if former := s.problems[*current]; former != nil {
 		delete(former.nodes, node)
-		s.resolveIfUnused(k.problem)
+		s.resolveIfUnused(*current)
 	}
-	k.problem = p
+	*current = p
 	if p == (subject.Problem{}) {
 		return
 	}
@@ -78,15 +103,15 @@ func (s *Survey) resolveIfUnused(p subject.Problem) {
 }
 
 // share reports whether the provider's alert covers a confirmed problem, and sends that alert if it is due. The caller holds mu.
-func (s *Survey) share(node string, k *surveyed, result fencing.Readiness, now time.Time) bool {
-	a := s.problems[k.problem]
+func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fencing.Readiness, now time.Time) bool {
+	a := s.problems[p]
 	if a == nil || !a.open && (len(a.nodes) < 2 || k.announced) { // The previous leader may have reported the nodes one by one.
 		return false
 	}
 	if a.alerted.IsZero() || now.Sub(a.alerted) >= remindEvery {
 		a.open = true
 		a.alerted = now
-		s.reporter.Notifier.Tell(k.problem.Notice(a.describe(node, result), now))
+		s.reporter.Notifier.Tell(p.Notice(a.describe(node, result), now))
 	}
 	return true
 }
@@ -115,11 +140,16 @@ func (s *Survey) inheritProblem(p subject.Problem) {
 		n, there := s.prober.Kube.Node(name)
 		known, _ := s.prober.Memory.Machines.Get(name)
 		c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
-		if !there || c == nil || c.Reason != string(p.Reason) || k.problem != (subject.Problem{}) {
+		current := &k.problem
+		if unavailable(p.Reason) {
+			current = &k.outage
+		}
+		if !there || c == nil || c.Reason != string(p.Reason) || *current != (subject.Problem{}) {
 			continue
 		}
 		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {
-			s.setProblem(name, k, p)
+			s.setProblem(name, current, p)
+			k.best = faultless // A reported problem is never muted.
 		}
 	}
 	s.resolveIfUnused(p)

@@ -71,9 +71,12 @@ type surveyed struct {
 	// repeat requests another check right after the one in flight.
 	repeat bool
 	alertState
-	// problem is its key in Survey.problems, or zero.
-	problem  subject.Problem
-	watchdog watchdogState
+	// best is the best result so far.
+	best grade
+	// problem and outage are its keys in Survey.problems, or zero. outage is for an unavailable provider, which hides whether the
+	// other problem continues.
+	problem, outage subject.Problem
+	watchdog        watchdogState
 	// claimedSince is when the checks began to find another controller's claim, or zero.
 	claimedSince time.Time
 	// settings is a hash of the settings on which the check depends, and accounts are its sources of credentials.
@@ -192,7 +195,7 @@ func (s *Survey) enrol(now time.Time) {
 		k, enrolled := s.nodes[name]
 		if n == nil {
 			if enrolled {
-				s.setProblem(name, k, subject.Problem{})
+				s.leaveProblems(name, k)
 			}
 			if enrolled && !(k.hasOwnAlert() && s.mayBeRebooting(name)) {
 				delete(s.nodes, name)
@@ -201,7 +204,7 @@ func (s *Survey) enrol(now time.Time) {
 			continue
 		}
 		if !enrolled {
-			k = &surveyed{due: now.Add(spread(name, now, period(s.prober.Fleet.Assign(n).Policy))), alertState: s.resumeAlert(n, now)}
+			k = &surveyed{due: now.Add(spread(name, now, period(s.prober.Fleet.Assign(n).Policy))), alertState: s.resumeAlert(n, now), best: s.storedGrade(n)}
 			s.nodes[name] = k
 			s.resumeMetrics(n)
 		}
@@ -381,7 +384,7 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 func (s *Survey) checkDisabled(ctx context.Context, n *corev1.Node, a fleet.Assignment, mayRead bool) (complete bool) {
 	s.mu.Lock()
 	if k := s.nodes[n.Name]; k != nil {
-		s.setProblem(n.Name, k, subject.Problem{})
+		s.leaveProblems(n.Name, k)
 		k.alertState, k.watchdog = alertState{}, watchdogState{}
 	}
 	s.mu.Unlock()

@@ -227,6 +227,55 @@ func TestProblemOfAProviderIsOneMessage(t *testing.T) {
 	}
 }
 
+func (w *world) failAllReadings(kind fencing.FailureKind) {
+	for _, node := range w.nodes {
+		w.failReadings(node, kind)
+	}
+}
+
+func TestFailedManagementNetworkIsOneAlertBesideADeadBMC(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Confirm", func(w *world) {
+		w.addNodes(6)
+		leader := w.startSettled()
+		w.failReadings("node-1", fencing.Unreachable)
+		w.await(35*time.Minute, "an alert", w.warnsOfAMachine)
+		w.failAllReadings(fencing.Unreachable)
+		w.run(35 * time.Minute)
+		w.replaceLeader(leader)
+		w.run(5 * time.Minute)
+		w.expectAlerts(machineAlert, 2)
+		w.failAllReadings(fencing.NoFailure)
+		w.failReadings("node-1", fencing.Unreachable)
+		w.run(20 * time.Minute)
+		w.expectAlerts(machineAlert, 1)
+		w.expectAlerts("provider:bmcs", 0)
+	})
+}
+
+func TestObserveModeAlertsOnlyOnceProtectionIsLostOrExpected(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]bool{"the machines have worked": true, "the mode changes": false}, func(w *world, worked bool) {
+		w.config, w.receiver = shippedSettings("Observe")["init"]+channels, newReceiver()
+		w.failAllReadings(fencing.Untrusted)
+		leader := w.start()
+		w.run(5 * time.Minute)
+		leader = w.replaceLeader(leader)
+		w.run(5 * time.Minute)
+		if worked {
+			w.failAllReadings(fencing.NoFailure)
+			w.run(2 * time.Minute)
+			w.failAllReadings(fencing.Untrusted)
+		} else {
+			w.config = shippedSettings("Confirm")["init"] + channels
+		}
+		w.expectNothingSent()
+		w.replaceLeader(leader)
+		w.run(3 * time.Minute)
+		w.expectAlerts(machineAlert, 1)
+	})
+}
+
 func TestFilteredKubeletPortIsReportedOnlyInFenceMode(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[string]bool{"Observe": false, "Confirm": false, "Fence": true} {
