@@ -16,11 +16,13 @@ import (
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers/all"
 )
 
 const (
 	secretPagerURL     = "opsgenie://127.0.0.1/" + clitest.Canary
+	secretChatURL      = "mattermost://127.0.0.1/" + clitest.Canary
 	secretHeartbeatURL = "https://127.0.0.1/" + clitest.Canary
 )
 
@@ -37,6 +39,7 @@ func productionRoom(t *testing.T) (*room, []string) {
 	r.nodes[0].Labels["node-role.kubernetes.io/control-plane"] = ""
 	for name, text := range map[string]string{
 		"racks.csv": rows, "bmc.yaml": "username: admin\npassword: " + clitest.Canary + "\n", "pager.url": secretPagerURL + "\n", "heartbeat.url": secretHeartbeatURL + "\n",
+		"chat.url": secretChatURL,
 	} {
 		r.must(os.WriteFile(name, []byte(text), 0o600))
 	}
@@ -47,7 +50,7 @@ func productionRoom(t *testing.T) (*room, []string) {
 func TestInitWritesAProductionSetup(t *testing.T) {
 	for _, install := range []string{"--helm", "--helm --namespace fencing", ""} {
 		r, args := productionRoom(t)
-		out, _ := r.expect(0, append(args, strings.Fields(install+" --unattended --watchdog --pager pager.url --heartbeat heartbeat.url")...)...)
+		out, _ := r.expect(0, append(args, strings.Fields(install+" --unattended --watchdog --pager pager.url --chat chat.url --heartbeat heartbeat.url")...)...)
 		var result onboard.InitResult
 		r.must(json.Unmarshal([]byte(out), &result))
 		if strings.Contains(out, clitest.Canary) {
@@ -58,6 +61,13 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 		p := cfg.Groups[0].Policy()
 		if p.Mode != fencing.Observe || !p.PowerOffWhenSilent || !p.PowerOffWhenBroken || p.Recover != fencing.PowerOnAgain {
 			t.Errorf("%q: got the policy %+v, want the unattended settings in Observe mode", install, p)
+		}
+		unfenceable := message.Notice{Kind: message.Machine, Entry: fencing.Entry{Severity: fencing.Warning, Reason: fencing.ReasonUntrusted}}
+		failedOver := message.Notice{Kind: message.Step, Entry: fencing.Entry{Reason: fencing.ReasonTaintApplied}}
+		for _, ch := range cfg.Notifications {
+			if ch.Cluster == "" || !ch.Wants(unfenceable) || ch.Wants(failedOver) != (ch.Name == "chat") {
+				t.Errorf("%q: got the channel %+v, want the cluster's name, lost protection, and failovers only in the chat", install, ch)
+			}
 		}
 		if got := cli.DriversOf(cfg, "redfish"); !slices.Equal(got, []string{"redfish", "watchdog"}) {
 			t.Errorf("%q: got the drivers %q, want a watchdog after the BMC", install, got)
@@ -83,7 +93,7 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 			}
 		}
 		encoded := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
-		for _, want := range []string{"kind: Namespace", "password: " + encoded(clitest.Canary), "url: " + encoded(secretPagerURL), "url: " + encoded(secretHeartbeatURL)} {
+		for _, want := range []string{"kind: Namespace", "password: " + encoded(clitest.Canary), "url: " + encoded(secretPagerURL), "url: " + encoded(secretChatURL), "url: " + encoded(secretHeartbeatURL)} {
 			if !strings.Contains(applied, want) {
 				t.Errorf("%q: the commands %q apply nothing with %q", install, result.Next, want)
 			}
@@ -105,6 +115,7 @@ func TestInitAndManifestsRejectBadProductionFlags(t *testing.T) {
 		generate + " --watchdog":                        "at least 3 physical machines",
 		generate + " --pager " + secretPagerURL:         "write it to a file",
 		generate + " --heartbeat " + secretHeartbeatURL: "write it to a file",
+		generate + " --chat " + secretChatURL:           "--chat: expected a file with a URL",
 		generate + " --pager bmc.yaml":                  "--pager: expected a file with a URL",
 		generate + " --heartbeat pager.url":             "begins with http",
 		"init --config paged.yaml --unattended":         "cannot be combined",
@@ -138,6 +149,25 @@ func TestUnattendedSettingsSpareClouds(t *testing.T) {
 		if want := g.Name != "hetzner"; g.Policy().PowerOffWhenSilent != want || !strings.Contains(got, "local disks: hetzner") {
 			t.Errorf("group %s: want whenSilent: %t, and a note about the cloud, in %s", g.Name, want, got)
 		}
+	}
+}
+
+func TestUnattendedControlPlaneGuestsGetTimeToReboot(t *testing.T) {
+	r := newRoom(t)
+	for i := range 3 {
+		r.cloudNode(fmt.Sprint("guest-", i), fmt.Sprint("vsphere://4c4c4544-0039-5910-804a-b9c04f4c363", i))
+	}
+	r.nodes[0].Labels["node-role.kubernetes.io/control-plane"] = ""
+	out, _ := r.expect(0, "init", "--unattended")
+	cfg, err := config.Parse([]byte(out), all.Registry())
+	r.must(err)
+	var got []string
+	for i := range cfg.Groups {
+		p := cfg.Groups[i].Policy()
+		got = append(got, fmt.Sprint(p.Group, " ", p.PowerOffWhenSilent, p.StartWithin))
+	}
+	if want := []string{"vsphere-workers true 5m0s", "vsphere-control-plane false 2m0s"}; !slices.Equal(got, want) {
+		t.Errorf("got whenSilent and startWithin %q, want %q", got, want)
 	}
 }
 

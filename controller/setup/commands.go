@@ -28,7 +28,7 @@ func (n Names) Next(p Plan) []string {
 			"kubectl wait fencingmachines --all --for=condition=Fenceable --timeout=10m")
 	}
 	commands = append(commands, "nodefence check"+config+" --cluster")
-	if n.Pager != "" || n.Heartbeat != "" {
+	if len(n.urls()) > 0 {
 		commands = append(commands, "nodefence notify test"+config)
 	}
 	return commands
@@ -39,16 +39,18 @@ func (n Names) Next(p Plan) []string {
 func (n Names) Test(p Plan) []string {
 	g, node := p.testNode()
 	commands := []string{"kubectl drain " + node + " --ignore-daemonsets --delete-emptydir-data"}
+	drill := "nodefence drill " + node
+	commands = append(commands, drill)
 	if readsOffInRestart(g) {
 		commands = append(commands, "# While the next command runs, power cycle the machine, restart its BMC, and then press Ctrl-C.",
-			"kubectl -n "+n.Namespace+" exec -it deployment/nodefence -- /nodefence capture "+node+" --watch 30m")
+			"kubectl -n "+n.Namespace+" exec -it deployment/nodefence -- /nodefence capture "+node+" --watch 30m",
+			"# Wait 15 minutes. Otherwise the next drill is slower, and pages on-call because the node keeps failing.")
 	}
 	mode, fault := "Confirm", ""
 	if g.unattended {
 		mode, fault = "Fence", " --fault hang"
 	}
-	drill := "nodefence drill " + node
-	commands = append(commands, drill, "# In "+shellWord(n.File)+", change each group's mode from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
+	commands = append(commands, "# In "+shellWord(n.File)+", change each group's mode from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
 	if g.watchdog {
 		commands = append(commands, "# Prepare each machine as in docs/providers/watchdog.md, and then test it. This resets it.", "nodefence watchdog test "+node+" --drain")
 	}

@@ -28,8 +28,10 @@ type Names struct {
 	Values bool
 	// Release is the name of the installed Helm release, and Image that of the controller's image. Both may be empty.
 	Release, Image string
-	// Pager and Heartbeat are the files with the URLs of a paging service and of a dead man's switch. Both may be empty.
-	Pager, Heartbeat string
+	// Pager, Chat and Heartbeat are the files with the URLs of a paging service, a chat and a dead man's switch. Each may be empty.
+	Pager, Chat, Heartbeat string
+	// Cluster names the cluster in notifications. It may be empty.
+	Cluster string
 }
 
 // ChangeThis marks a setting that the operator must fill in.

@@ -150,9 +150,13 @@ func (d *draft) powerOff(g Group, probesPorts bool) {
 		slowLogins = " # a power-off needs at least three BMC logins; a longer timeout also needs a longer --leader-lease"
 	)
 	if g.unattended {
-		d.comment(2, "In mode Fence, a hung or broken node fails over without an operator, and its machine is started again. Drain a node before you reboot it.")
+		d.comment(2, "In mode Fence, a hung or broken node fails over without an operator, and its machine is started again. "+
+			"Drain a node before you reboot it, and enable the kubelet's graceful node shutdown. Otherwise nodefence can interrupt %s. "+
+			"If control plane nodes reboot on a timer, that can cost the etcd quorum.", g.interruptedReboot())
 	}
 	switch {
+	case g.unattended && g.controlPlaneGuests():
+		d.line(2, "powerOff: {startWithin: 2m, whenBroken: true, recover: PowerOn}")
 	case g.unattended && g.Driver == "tinkerbell":
 		d.line(2, "powerOff: {"+unattended+", timeout: 22s}"+slowLogins)
 	case g.unattended:
@@ -162,6 +166,19 @@ func (d *draft) powerOff(g Group, probesPorts bool) {
 	case probesPorts && g.guests():
 		d.silentGuests(g.role)
 	}
+}
+
+func (g Group) controlPlaneGuests() bool { return g.guests() && g.role.with != "" }
+
+// interruptedReboot describes the reboots that look like a hang with the unattended settings.
+func (g Group) interruptedReboot() string {
+	switch {
+	case g.controlPlaneGuests():
+		return "a reboot that takes longer than startWithin"
+	case g.guests():
+		return "the reboot, which hypervisors do not report"
+	}
+	return "the reboot, because IPMI and some Redfish BMCs report no resets"
 }
 
 // watchdog writes only a comment unless watchdogs were requested, because they reset machines in every mode.

@@ -3,6 +3,7 @@ package setup
 // The Secrets that hold the URLs.
 const (
 	pagerSecret     = "pager"
+	chatSecret      = "chat"
 	heartbeatSecret = "heartbeat"
 )
 
@@ -10,7 +11,7 @@ const (
 type urlFile struct{ secret, file string }
 
 func (n Names) urls() (all []urlFile) {
-	for _, u := range []urlFile{{pagerSecret, n.Pager}, {heartbeatSecret, n.Heartbeat}} {
+	for _, u := range []urlFile{{pagerSecret, n.Pager}, {chatSecret, n.Chat}, {heartbeatSecret, n.Heartbeat}} {
 		if u.file != "" {
 			all = append(all, u)
 		}
@@ -18,17 +19,17 @@ func (n Names) urls() (all []urlFile) {
 	return all
 }
 
-// paging writes the pager's channel and the dead man's switch.
+// paging writes the channels and the dead man's switch.
 func (d *draft) paging(names Names) {
-	if names.Pager != "" {
+	if names.Pager != "" || names.Chat != "" {
 		d.line(0, "")
 		d.line(0, "notifications:")
-		d.line(0, "- name: oncall")
-		d.line(2, "kind: Shoutrrr")
-		d.line(2, "severity: Warning # a failover that needs you is a warning; a successful one is Info")
-		d.comment(2, "Once all machines can be fenced, add Machine to be paged when a healthy node no longer could be.")
-		d.line(2, "notices: [Held, Step, Closed, Storm, Channel]")
-		d.credentials(pagerSecret, names)
+	}
+	if names.Pager != "" {
+		d.channel("oncall", pagerSecret, "Warning # a failover that needs you, or lost protection", names)
+	}
+	if names.Chat != "" {
+		d.channel("chat", chatSecret, "Info # also successful failovers, and what mode Observe would have done", names)
 	}
 	if names.Heartbeat != "" {
 		d.line(0, "")
@@ -36,4 +37,14 @@ func (d *draft) paging(names Names) {
 		d.line(0, "heartbeat:")
 		d.credentials(heartbeatSecret, names)
 	}
+}
+
+func (d *draft) channel(name, secret, severity string, names Names) {
+	d.line(0, "- name: %s", name)
+	d.line(2, "kind: Shoutrrr")
+	if names.Cluster != "" {
+		d.line(2, "cluster: %s # begins each message; no two clusters may have the same name", yamlString(names.Cluster))
+	}
+	d.line(2, "severity: %s", severity)
+	d.credentials(secret, names)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 
 	"github.com/spf13/pflag"
@@ -50,6 +51,16 @@ func (a *Access) Loader() clientcmd.ClientConfig {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = a.Kubeconfig
 	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &a.overrides)
+}
+
+// ClusterName returns the kubeconfig's name for the selected cluster, or "" if there is none.
+func (a *Access) ClusterName() string {
+	raw, err := a.Loader().RawConfig()
+	selected := raw.Contexts[cmp.Or(a.overrides.CurrentContext, raw.CurrentContext)]
+	if err != nil || selected == nil {
+		return ""
+	}
+	return selected.Cluster
 }
 
 // Impersonates reports whether --as or --as-group was given.

@@ -29,7 +29,7 @@ type initFlags struct {
 	columns                          []string
 	accept, file, config             string
 	namespace, output, image         string
-	pager, heartbeat                 string
+	pager, chat, heartbeat           string
 	unattended, watchdog             bool
 	ipmi, fileOnly, unverified, helm bool
 	basicAuth, rsaKeyExchange        bool
@@ -47,9 +47,12 @@ with a comment that explains each setting. Then print the commands that create i
 install it and test it. Neither the cluster nor any machine is changed.
 
 For production, add --pager and --heartbeat, so that someone is paged when a failover needs an
-operator or nodefence is down. With --unattended, hung and broken nodes fail over by themselves once
-you change the mode to Fence. With --watchdog, so does a server whose BMC is dead, but a tested
-watchdog resets an isolated machine in every mode. The only edit that remains is the mode.
+operator, protection is lost or nodefence is down. Add --chat to see successful failovers too.
+Notifications name the cluster as your kubeconfig does, with a suffix if that name is a common default.
+
+With --unattended, hung and broken nodes fail over by themselves once you change the mode to Fence.
+That can interrupt the reboot of a node that is not drained. With --watchdog, a server whose BMC is
+dead fails over too, but a tested watchdog resets an isolated machine in every mode.
 
 An inventory can be a CSV or Excel file, an Ansible inventory, a NetBox or Ironic export,
 Kubernetes manifests (Metal3, Tinkerbell, OpenShift, Medik8s), or a plain list of addresses.
@@ -88,7 +91,7 @@ With --file-only: 0 if every entry was used; 2 if some were skipped.`,
   nodefence init --inventory racks.xlsx --unverified --helm --out values.yaml
 
   # Add the settings for production
-  nodefence init --inventory racks.xlsx --unverified --unattended --pager pager.url --heartbeat heartbeat.url
+  nodefence init --inventory racks.xlsx --unverified --unattended --pager pager.url --chat chat.url --heartbeat heartbeat.url
 
   # Show what init reads from a file, with the addresses in the column "iDRAC"
   nodefence init --inventory racks.xlsx --column address=iDRAC --file-only
@@ -134,6 +137,7 @@ With --file-only: 0 if every entry was used; 2 if some were skipped.`,
 	fl.BoolVar(&f.unattended, "unattended", false, "add the settings with which mode Fence promptly fails over hung and broken servers and hypervisor guests")
 	fl.BoolVar(&f.watchdog, "watchdog", false, "add the watchdog provider to each group of servers, and run its agent")
 	fl.StringVar(&f.pager, "pager", "", "file with the URL of a paging service, such as pagerduty://events.pagerduty.com/KEY; adds a channel for warnings")
+	fl.StringVar(&f.chat, "chat", "", "file with the URL of a chat or a mail server; adds a channel that also reports successful failovers")
 	fl.StringVar(&f.heartbeat, "heartbeat", "", "file with the URL of a dead man's switch, which alerts you if nodefence is down")
 	cli.AddNamespaceFlag(fl, &f.namespace)
 	cli.AddOutputFlag(cmd, &f.output, cli.TextFormats)
@@ -176,7 +180,7 @@ func (i *initRun) validate() error {
 	case i.unverified && i.ipmi:
 		return errors.New(`--unverified cannot find out which machines lack Redfish; instead of --ipmi, put IPMI in a "Protocol" column`)
 	case (i.config != "" || i.fileOnly) && i.addsSettings():
-		return errors.New("--config and --file-only write no configuration, so they cannot be combined with --unattended, --watchdog, --pager or --heartbeat")
+		return errors.New("--config and --file-only write no configuration, so they cannot be combined with --unattended, --watchdog, --pager, --chat or --heartbeat")
 	case i.timeout <= 0:
 		return fmt.Errorf("--timeout: must be positive, but is %s", i.timeout)
 	case i.pause < 0:
@@ -305,7 +309,7 @@ func (i *initRun) findInstallation(ctx context.Context) {
 	}
 	i.names = setup.Names{
 		Namespace: i.namespace, File: cmp.Or(i.file, "nodefence.yaml"), Accounts: map[string]string{}, Values: i.helm, Image: i.image, Release: installed.Release,
-		Pager: i.pager, Heartbeat: i.heartbeat,
+		Pager: i.pager, Chat: i.chat, Heartbeat: i.heartbeat, Cluster: clusterName(i.ClusterName(), i.cl.Config),
 	}
 }
 
