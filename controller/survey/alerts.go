@@ -140,6 +140,9 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (sto
 	if !k.muted {
 		problem = s.join(n.Name, k, found.problem(a), unconfirmed || paused && result.Reason != "")
 	}
+	if k.suggestsCommonCause(result) {
+		s.checkPeers(problem, samplePeers, now)
+	}
 	wait := s.interval(n.Name, now, p)
 	if s.noteCoverage(k, a, found, now) {
 		wait = min(uncoveredFor, wait)

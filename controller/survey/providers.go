@@ -109,11 +109,52 @@ func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fenci
 		return false
 	}
 	if a.alerted.IsZero() || now.Sub(a.alerted) >= remindEvery {
+		if !a.open && !result.Ready() { // The operator needs the whole list, for example to pin every certificate at once.
+			s.checkPeers(p, len(s.nodes), now)
+		}
 		a.open = true
 		a.alerted = now
 		s.reporter.Notifier.Tell(p.Notice(a.describe(node, result), now))
 	}
 	return true
+}
+
+// samplePeers is how many other machines are checked to see whether a problem has a common cause.
+const samplePeers = 3
+
+// suggestsCommonCause reports whether to check other machines before this result is confirmed. Their own checks may be a whole
+// period away, so the first machine would otherwise raise an alert of its own.
+func (a *alertState) suggestsCommonCause(result fencing.Readiness) bool {
+	switch {
+	case result.Reason == fencing.ReasonOffWhileReady, result.Reason == fencing.ReasonSetting: // The machine may just have stopped.
+		return false
+	case unavailable(result.Reason):
+		return a.failures == 2
+	}
+	return a.failures == 1
+}
+
+// checkPeers brings forward the checks of the provider's other machines. Those with the problem count towards the limit.
+// The caller holds mu.
+func (s *Survey) checkPeers(p subject.Problem, limit int, now time.Time) {
+	a := s.problems[p]
+	if a == nil || a.open {
+		return
+	}
+	var peers []string
+	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
+		if len(peers)+len(a.nodes) > limit {
+			break
+		}
+		n := s.reporting(name)
+		if k := s.nodes[name]; n == nil || k.inFlight || k.last == p.Reason {
+			continue
+		}
+		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {
+			peers = append(peers, name)
+		}
+	}
+	s.checkSoon(peers, now)
 }
 
 // describe names the nodes, and quotes the result of one.

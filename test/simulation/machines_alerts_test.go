@@ -253,6 +253,26 @@ func TestFailedManagementNetworkIsOneAlertBesideADeadBMC(t *testing.T) {
 	})
 }
 
+func TestCommonCauseIsOneMessageAlthoughChecksAreMinutesApart(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Confirm", func(w *world) {
+		w.addNodes(6)
+		w.startSettled()
+		w.run(time.Hour)
+		w.failAllReadings(fencing.Untrusted)
+		w.await(20*time.Minute, "an alert", w.warnsOfAMachine)
+		w.run(2 * time.Minute)
+		for _, node := range w.nodes {
+			if got := w.fenceable(node); got != "False Untrusted" {
+				w.t.Errorf("%s: got %q, want every machine checked soon after the alert", node, got)
+			}
+		}
+		if got := strings.Count(w.receiver.allBodies(), `"kind":"Machine"`); got != 1 {
+			w.t.Errorf("got %d messages, want 1", got)
+		}
+	})
+}
+
 func TestObserveModeAlertsOnlyOnceProtectionIsLostOrExpected(t *testing.T) {
 	t.Parallel()
 	forEach(t, map[string]bool{"the machines have worked": true, "the mode changes": false}, func(w *world, worked bool) {
