@@ -164,8 +164,8 @@ func (w *worker) keepFiring(labels string, a *alert, now time.Time) {
 func (w *worker) markFired(alerts []alert) {
 	for _, a := range alerts {
 		// An Alertmanager that stops during its group_wait has notified nobody.
-		if now := w.s.Now(); now.Sub(a.since) >= resendEvery {
-			w.ledger.note(a.page, true, now)
+		if w.s.Now().Sub(a.since) >= resendEvery {
+			w.notePage(a.page, true)
 		}
 		labels := fmt.Sprint(a.Labels)
 		if f, critical := w.firing[labels]; a.late {

@@ -81,8 +81,8 @@ func checkURL(text string) error {
 	return nil
 }
 
-// Test sends one test message and passes each response to Settings.Answered. A pager receives a
-// real critical alert, which is resolved after Settings.Ring or as soon as ctx ends.
+// Test sends one test message and passes each response to Settings.Answered. It has the severity of the channel's
+// least urgent page, so that it takes the same route. A pager receives a real alert, which is resolved after Settings.Ring or as soon as ctx ends.
 func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 	if s.Answered == nil {
 		s.Answered = func(string, string) {}
@@ -93,6 +93,7 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 		return err
 	}
 	test := message.OfTest(w.s.Now())
+	test.Entry.Severity = max(fencing.Warning, ch.Severity)
 	if ch.Kind == config.Alertmanager {
 		a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At})
 		if err = w.postAlerts(ctx, c, []alert{a}); err == nil {
@@ -107,7 +108,6 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 	w.to = to
 	sending := ctx
 	if to.pager {
-		test.Entry.Severity = fencing.Critical
 		sending = context.WithoutCancel(ctx) // An interrupted request may open an alert that is never resolved.
 	}
 	v := test.View(ch.Cluster)

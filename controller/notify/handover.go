@@ -25,6 +25,8 @@ type channelRecord struct {
 	Lately []string `json:"lately,omitempty"`
 	// Open maps each case with an open alert to its node.
 	Open map[string]string `json:"open,omitempty"`
+	// Paged has the cases whose page the channel has delivered. Only nodefence drill reads it.
+	Paged map[string]bool `json:"paged,omitempty"`
 	// Critical describes each critical alert of those cases, by the alert's name.
 	Critical map[string]criticalRecord `json:"critical,omitempty"`
 	// Machines maps the subject.Name of each alert about machines to the reason.
@@ -220,6 +222,7 @@ func (w *worker) record() channelRecord {
 	if w.ch.Kind == config.Alertmanager {
 		s.MachineAlerts = w.conditions.machineAlerts()
 	}
+	s.Paged = w.ledger.pagedCases(w.ch.Name)
 	s.Fails, s.Misses = w.health.get()
 	return s
 }

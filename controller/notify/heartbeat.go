@@ -40,7 +40,7 @@ func (n *Notifier) SendHeartbeat(ctx context.Context) {
 	}
 	n.s.Metrics.begin(message.HeartbeatChannel)
 	if stuck != "" {
-		n.s.Log.Warn("not reporting to the dead man's switch, because no channel accepts a pending page", zap.String("page", stuck))
+		n.s.Log.Warn("not reporting to the dead man's switch, because a pending page cannot be delivered", zap.String("page", stuck))
 		return
 	}
 	_, err := n.s.requestHeartbeat(ctx, h)

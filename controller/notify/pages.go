@@ -1,16 +1,39 @@
 package notify
 
 import (
+	"cmp"
+	"context"
 	"maps"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// pageKey names the page that v is, or returns "" if v is none. A page is a warning or a critical notice for the cluster's
+// pagingSchemes are the Shoutrrr services that ring a phone, or that may forward to one that does.
+var pagingSchemes = []string{"pagerduty", "opsgenie", "jsm", "pushover", "ntfy", "gotify", "twilio", "generic"}
+
+// CanPage reports whether a channel can wake someone, unlike a chat or email. It returns true if the URL cannot be read.
+func CanPage(ctx context.Context, ch *config.Channel, secrets config.SecretGetter) bool {
+	c, err := ch.Secrets(ctx, secrets)
+	return err != nil || !isChat(ch, c.Password)
+}
+
+func isChat(ch *config.Channel, address string) bool {
+	u, err := url.Parse(address)
+	if ch.Kind != config.Shoutrrr || err != nil || u.Scheme == "" {
+		return false
+	}
+	service, _, _ := strings.Cut(u.Scheme, "+")
+	return !slices.Contains(pagingSchemes, service)
+}
+
+// pageKey identifies a page, or returns "" if v is not one. A page is a warning or a critical notice for the cluster's
 // operators. The warning about the heartbeat is none, because withholding the heartbeat would keep it from ending.
 func pageKey(v message.View) string {
 	if v.Over || v.Severity == fencing.Info.String() || v.Namespace != "" || v.Channel == message.HeartbeatChannel {
@@ -22,28 +45,55 @@ func pageKey(v message.View) string {
 // pageLedger records what the channels have done with each page. They share it, because one channel suffices to deliver a page.
 type pageLedger struct {
 	mu    sync.Mutex
-	pages map[string]pageResult
+	pages map[routedPage]pageResult
+}
+
+// routedPage is a page on its way either to the chats or to the paging channels.
+type routedPage struct {
+	key  string
+	chat bool
 }
 
 // pageResult says when a channel last accepted a page, and when one last rejected it for good.
-type pageResult struct{ accepted, rejected time.Time }
+type pageResult struct {
+	accepted, rejected time.Time
+	// by is the first channel that accepted it.
+	by string
+}
 
-func newPageLedger() *pageLedger { return &pageLedger{pages: map[string]pageResult{}} }
+func newPageLedger() *pageLedger { return &pageLedger{pages: map[routedPage]pageResult{}} }
 
-// note records a channel's final response to a page. An empty key is ignored.
-func (l *pageLedger) note(key string, accepted bool, now time.Time) {
+// notePage records the service's final response to a page. An empty key is ignored.
+func (w *worker) notePage(key string, accepted bool) {
 	if key == "" {
 		return
 	}
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	page := routedPage{key, w.chat.Load()}
+	r := w.ledger.pages[page]
+	if accepted {
+		r.accepted = w.s.Now()
+		r.by = cmp.Or(r.by, w.ch.Name)
+	} else {
+		r.rejected = w.s.Now()
+	}
+	w.ledger.pages[page] = r
+}
+
+// pagedCases returns the cases with a page that this paging channel was the first to accept.
+func (l *pageLedger) pagedCases(channel string) map[string]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := l.pages[key]
-	if accepted {
-		r.accepted = now
-	} else {
-		r.rejected = now
+	cases := map[string]bool{}
+	for page, r := range l.pages {
+		rest, ofCase := strings.CutPrefix(page.key, "case/")
+		if ofCase && !page.chat && r.by == channel {
+			name, _, _ := strings.Cut(rest, "/")
+			cases[name] = true
+		}
 	}
-	l.pages[key] = r
+	return cases
 }
 
 // openPage is a page that is queued, or whose problem continues.
@@ -54,31 +104,36 @@ type openPage struct {
 }
 
 // stuckPage returns the key of a page that no channel has accepted, and that each channel that wants it fails to deliver.
+// Chats count only if no paging channel wants the page.
 // It returns "" if there is none. It also removes the pages that have ended from the ledger.
 func (n *Notifier) stuckPage() (stuck string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	open := map[string]openPage{}
+	open := map[routedPage]openPage{}
 	conditions := n.conditions.all()
 	for _, w := range n.workers {
 		failing, _ := w.health.get()
 		for key, since := range w.wantedPages(conditions) {
-			p := open[key]
+			page := routedPage{key, w.chat.Load()}
+			p := open[page]
 			if since.After(p.since) {
 				p.since = since
 			}
 			p.deliverable = p.deliverable || failing == nil
-			open[key] = p
+			open[page] = p
 		}
 	}
 	n.ledger.mu.Lock()
 	defer n.ledger.mu.Unlock()
-	maps.DeleteFunc(n.ledger.pages, func(key string, _ pageResult) bool { _, known := open[key]; return !known })
-	for key, p := range open {
-		r := n.ledger.pages[key]
+	maps.DeleteFunc(n.ledger.pages, func(page routedPage, _ pageResult) bool { _, known := open[page]; return !known })
+	for page, p := range open {
+		if _, hasPager := open[routedPage{key: page.key}]; page.chat && hasPager {
+			continue
+		}
+		r := n.ledger.pages[page]
 		accepted, rejected := !r.accepted.Before(p.since), !r.rejected.Before(p.since)
 		if !accepted && (rejected || !p.deliverable) {
-			stuck = max(stuck, key)
+			stuck = max(stuck, page.key)
 		}
 	}
 	return stuck

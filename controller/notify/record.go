@@ -40,6 +40,7 @@ func pack(all map[string]channelRecord) []byte {
 			s.Open, s.Machines = firstKeys(s.Open, limit), firstKeys(s.Machines, limit)
 			s.Ill, s.Critical = firstKeys(s.Ill, limit), firstKeys(s.Critical, limit)
 			s.MachineAlerts = firstKeys(s.MachineAlerts, limit)
+			s.Paged = firstKeys(s.Paged, limit)
 			all[name] = s
 		}
 		var out bytes.Buffer
@@ -75,6 +76,16 @@ func unpack(record []byte) map[string]channelRecord {
 		return map[string]channelRecord{}
 	}
 	return all
+}
+
+// PagedBy returns a paging channel that, according to a record, has accepted a current page about the case, or "".
+func PagedBy(record []byte, kase string) (channel string) {
+	for name, s := range unpack(record) {
+		if s.Paged[kase] {
+			channel = max(channel, name)
+		}
+	}
+	return channel
 }
 
 // Outages returns the failing channels in a record, with total outages first.

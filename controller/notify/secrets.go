@@ -11,6 +11,7 @@ import (
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/internal/delay"
 	apihealth "github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/providers"
 )
 
 const (
@@ -62,10 +63,19 @@ func withCopies(from config.SecretGetter) config.SecretGetter {
 	return &secretCopies{from: from, last: map[types.NamespacedName]map[string][]byte{}}
 }
 
+// readSecrets returns the channel's secrets, and updates w.chat.
+func (w *worker) readSecrets(ctx context.Context) (providers.Credentials, error) {
+	c, err := w.ch.Secrets(ctx, w.s.Secrets)
+	if err == nil {
+		w.chat.Store(isChat(&w.ch, c.Password))
+	}
+	return c, err
+}
+
 // copySecrets reads the channel's Secret before it is needed, until ctx ends.
 func (w *worker) copySecrets(ctx context.Context) {
 	for ok := true; ok; ok = delay.Sleep(ctx, copySecretsEvery) {
-		_, _ = w.ch.Secrets(ctx, w.s.Secrets) // The next notification reports a failure.
+		_, _ = w.readSecrets(ctx) // The next notification reports a failure.
 	}
 }
 

@@ -146,7 +146,7 @@ func TestMatrixKeepsItsLogin(t *testing.T) {
 	})
 }
 
-// TestPushPriority checks that a critical notice gets a priority that alerts, unless the URL sets one.
+// TestPushPriority checks that a page gets a priority that alerts, unless the URL sets one.
 func TestPushPriority(t *testing.T) {
 	quiet := ntfy()
 	quiet.channel = selfHosted("ntfy://HOST/ID?scheme=http&priority=2")
@@ -154,10 +154,10 @@ func TestPushPriority(t *testing.T) {
 		s                 *serviceSpec
 		warning, critical string
 	}{
-		{ntfy(), "Priority:[Default]", "Priority:[Max]"},
+		{ntfy(), "Priority:[High]", "Priority:[Max]"},
 		{quiet, "Priority:[Low]", "Priority:[Low]"},
-		{gotify(), `"priority": 0`, `"priority": 8`},
-		{pushover(), "", "priority=1"},
+		{gotify(), `"priority": 7`, `"priority": 8`},
+		{pushover(), "priority=1", "priority=1"},
 	} {
 		handle := tt.s.handle
 		tt.s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {

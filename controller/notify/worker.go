@@ -62,6 +62,8 @@ type channelState struct {
 	previous channelRecord
 	pending  chan struct{}
 	health   health
+	// chat is set once the URL has shown that the channel cannot page.
+	chat atomic.Bool
 	// started is when the channel began to run under this leader.
 	started time.Time
 	// gate is used if Settings.mayBeIsolated is set.
@@ -213,7 +215,7 @@ func (w *worker) settle(m *outgoing) {
 // notePages records the service's final response to the pages in m.
 func (w *worker) notePages(m *outgoing, accepted bool) {
 	for _, it := range m.items {
-		w.ledger.note(pageKey(it.view), accepted, w.s.Now())
+		w.notePage(pageKey(it.view), accepted)
 	}
 }
 
@@ -252,7 +254,7 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 func (w *worker) secrets(ctx context.Context) (providers.Credentials, error) {
 	reading, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
-	c, err := w.ch.Secrets(reading, w.s.Secrets)
+	c, err := w.readSecrets(reading)
 	if err != nil {
 		return c, sender.Failure{Text: err.Error(), Refused: true}
 	}

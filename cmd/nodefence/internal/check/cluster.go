@@ -87,6 +87,7 @@ func clusterFindings(ctx context.Context, f checkFlags, cfg *config.Configuratio
 	findings = append(findings, secretFindings(ctx, cfg, cl)...)
 	findings = append(findings, pagingFindings(ctx, cfg, cl.API)...)
 	findings = append(findings, nodesFinding(ctx, cl), leader)
+	findings = append(findings, fenceableFindings(ctx, cl.Dynamic)...)
 	findings = append(findings, storageFindings(ctx, cfg, cl.API.CoreV1(), cl.Dynamic)...)
 	return append(findings, failoverToolFindings(ctx, &toolScan{api: cl.API.CoreV1().RESTClient()})...), nil
 }

@@ -48,8 +48,9 @@ A dead man's switch expects further requests once it has received one.
 For an Alertmanager, the command also warns about settings that can hide a page, such as an inhibition
 rule that does not compare the label node. These warnings do not affect the exit status.
 
-A pager receives a real alert with the highest urgency. The alert is resolved immediately, or
-after the duration of --ring. Many phones ring only if an alert stays open for a few seconds.
+The message is a warning, like the page about a node that needs you, so it takes the same route.
+A channel that accepts only critical messages gets a critical one. A pager receives a real alert,
+which is resolved after the duration of --ring, or when you press Ctrl-C.
 
 Exit status: 0 if every message was accepted; 2 if one was not, or the configuration is not
 valid; 1 if the command itself failed.`,
@@ -63,7 +64,7 @@ valid; 1 if the command itself failed.`,
 	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", configUsage)
 	cli.AddNamespaceFlag(cmd.Flags(), &f.namespace)
 	a.AddClusterFlags(cmd.Flags())
-	cmd.Flags().DurationVar(&ring, "ring", 0, "how long to keep a pager alert open (default: resolve it immediately)")
+	cmd.Flags().DurationVar(&ring, "ring", 30*time.Second, "how long to keep a pager alert open, so that a phone can ring")
 	return cmd
 }
 

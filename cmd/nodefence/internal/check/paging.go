@@ -14,11 +14,12 @@ import (
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/installation"
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// pagingFindings reports whether anyone would be paged for a held case, and if nodefence itself were down. Its problems are
+// pagingFindings reports whether anyone would be paged for a held case, for lost protection, and if nodefence itself were down. Its problems are
 // only warnings, because Prometheus may page instead.
 func pagingFindings(ctx context.Context, cfg *config.Configuration, api kube.API) []installation.Finding {
 	secrets := kube.SecretReader{Client: api}
@@ -27,7 +28,7 @@ func pagingFindings(ctx context.Context, cfg *config.Configuration, api kube.API
 	for i := range cfg.Notifications {
 		routes = append(routes, routeOf(ctx, &cfg.Notifications[i], secrets, inside))
 	}
-	return []installation.Finding{pagerFinding(cfg.Groups, routes), switchFinding(ctx, cfg.Heartbeat, secrets, inside)}
+	return []installation.Finding{pagerFinding(cfg.Groups, routes), switchFinding(ctx, cfg.Heartbeat, secrets, inside), lostProtectionFinding(cfg.Groups, routes)}
 }
 
 // route is a channel, and what is known of its destination. A channel whose URL cannot be read gets the benefit of the
@@ -37,15 +38,11 @@ type route struct {
 	chat, inside bool
 }
 
-var (
-	// pagingSchemes are the Shoutrrr services that ring a phone, or that may forward to one that does.
-	pagingSchemes = []string{"pagerduty", "opsgenie", "jsm", "pushover", "ntfy", "gotify", "twilio", "generic"}
-	// hostSchemes are the Shoutrrr services whose URL names a server. The others have a token or a chat in that place.
-	hostSchemes = []string{"pagerduty", "opsgenie", "jsm", "ntfy", "gotify", "generic", "http", "https", "smtp", "matrix", "mattermost", "rocketchat", "signal"}
-)
+// hostSchemes are the Shoutrrr services whose URL names a server. The others have a token or a chat in that place.
+var hostSchemes = []string{"pagerduty", "opsgenie", "jsm", "ntfy", "gotify", "generic", "http", "https", "smtp", "matrix", "mattermost", "rocketchat", "signal"}
 
 func routeOf(ctx context.Context, ch *config.Channel, secrets config.SecretGetter, inside hostSet) route {
-	r := route{Channel: ch}
+	r := route{Channel: ch, chat: !notify.CanPage(ctx, ch, secrets)}
 	address := ch.URL
 	if ch.Kind == config.Shoutrrr {
 		c, _ := ch.Secrets(ctx, secrets)
@@ -56,7 +53,6 @@ func routeOf(ctx context.Context, ch *config.Channel, secrets config.SecretGette
 		return r
 	}
 	service, _, _ := strings.Cut(u.Scheme, "+")
-	r.chat = ch.Kind == config.Shoutrrr && !slices.Contains(pagingSchemes, service)
 	r.inside = slices.Contains(hostSchemes, service) && inside.has(u.Hostname())
 	return r
 }
@@ -137,6 +133,29 @@ func pagerFinding(groups []config.Group, routes []route) installation.Finding {
 		f.Message = "the channels that can page for " + held + " run inside the cluster, so a node failure may leave only chat or email: " + named
 	case paged:
 		f.Status, f.Message, f.Remedy = installation.OK, "the warning about "+held+" goes to "+named, ""
+	}
+	return f
+}
+
+// lostProtectionFinding reports whether a paging channel accepts the warning that a group's machines cannot be fenced.
+func lostProtectionFinding(groups []config.Group, routes []route) installation.Finding {
+	var unheard []string
+	for i := range groups {
+		pages := func(r route) bool {
+			wants := func(reason fencing.Reason) bool {
+				return r.Wants(message.Notice{Kind: message.Machine, Group: groups[i].Name, Entry: fencing.Entry{Severity: fencing.Warning, Reason: reason}})
+			}
+			return !r.chat && wants(fencing.ReasonRefused) && wants(fencing.ReasonUntrusted) && wants(fencing.ReasonUnreachable)
+		}
+		if !slices.ContainsFunc(routes, pages) {
+			unheard = append(unheard, groups[i].Name)
+		}
+	}
+	f := installation.Finding{Status: installation.OK, What: "paging for lost protection"}
+	if len(unheard) > 0 {
+		f.Status = installation.Weak
+		f.Message = "no paging channel accepts Machine notices, so an expired password or a new certificate would page nobody in these groups: " + cli.JoinNames(unheard)
+		f.Remedy = "let a paging channel accept Machine notices, for example by deleting its notices line (docs/notifications.md)"
 	}
 	return f
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,7 @@ func TestPagingFindings(t *testing.T) {
 		{secret("pager", "notices: [Step]"), "heartbeat: {credentials: {secret: {name: absent}}}", "no channel accepts", "cannot be read"},
 		{secret("pager", "namespaces: [shop]"), outside, "no channel accepts", ""},
 		{secret("pager", "groups: [workers, forgotten]"), outside, "of group databases,", ""},
+		{secret("pager", "notices: [Held]") + secret("chat", ""), outside, "", ""},
 		{secret("chat", ""), outside, "only to chat or email", ""},
 		{secret("ntfy", "") + at("am.monitoring"), outside, "all channels", ""},
 		{secret("chat", "") + at("am.monitoring.svc"), outside, "may leave only chat", ""},
@@ -60,6 +62,10 @@ func TestPagingFindings(t *testing.T) {
 			t.Fatal(err)
 		}
 		findings := pagingFindings(t.Context(), cfg, cl.API)
+		unheard := strings.Contains(c.channels, "notices") || slices.Contains([]string{"no channel accepts", "of group databases,", "only to chat or email"}, c.pager)
+		if f := findings[2]; (f.Status == installation.Weak) != unheard {
+			t.Errorf("%s: got %+v, want a warning about Machine notices: %t", c.channels, f, unheard)
+		}
 		for i, want := range []string{c.pager, c.deadMan} {
 			status := installation.Weak
 			if want == "" {

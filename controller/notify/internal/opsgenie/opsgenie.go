@@ -55,7 +55,7 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 		Message: m.Headline(maxMessage), Description: message.Cut(strings.TrimSpace(m.Text+"\n"+c.Description), maxDescription), Alias: alias,
 		Responders: c.Responders, VisibleTo: c.VisibleTo, Actions: c.Actions, Tags: c.Tags, Details: details,
 		Entity: cmp.Or(c.Entity, m.View.Node), Source: cmp.Or(c.Source, "nodefence"), User: c.User, Note: c.Note,
-		Priority: cmp.Or(c.Priority, m.BySeverity("P5", "P3", "P1")),
+		Priority: cmp.Or(c.Priority, m.BySeverity("P5", "P2", "P1")),
 	}
 	if m.View.Over {
 		to += "/" + url.PathEscape(alias) + "/close?identifierType=alias"

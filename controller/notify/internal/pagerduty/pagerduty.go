@@ -95,7 +95,8 @@ func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	e := event{
 		RoutingKey: c.IntegrationKey, Action: "trigger", DedupKey: m.Key, Client: c.Client, ClientURL: c.ClientURL, Links: s.links, Images: s.images,
 		Payload: payload{
-			Summary: m.Full(maxSummary), Severity: m.BySeverity("info", "warning", "critical"),
+			// With dynamic notifications, the severity warning has a low urgency, and never escalates.
+			Summary: m.Full(maxSummary), Severity: m.BySeverity("info", "error", "critical"),
 			Source: cmp.Or(c.Source, m.View.Node, m.View.Cluster, "nodefence"), Details: json.RawMessage(c.Details),
 		},
 	}

@@ -107,13 +107,13 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	return "success", nil
 }
 
-// criticalPriority is the priority at which each push service alerts the user. Gotify's default is silent.
-var criticalPriority = map[string]string{"ntfy": "5", "pushover": "1", "gotify": "8"}
+// priorities make each push service alert the user. Gotify's default is silent, and Pushover's obeys quiet hours.
+var priorities = map[string]struct{ warning, critical string }{"ntfy": {"4", "5"}, "pushover": {"1", "1"}, "gotify": {"7", "8"}}
 
 // format returns the text and the parameters for a service.
 func (s Sender) format(service string, m *sender.Message) (string, types.Params) {
 	params := types.Params{}
-	if p := m.BySeverity("", "", criticalPriority[service]); p != "" && !strings.Contains(strings.ToLower(s.URL), "priority=") {
+	if p := m.BySeverity("", priorities[service].warning, priorities[service].critical); p != "" && !strings.Contains(strings.ToLower(s.URL), "priority=") {
 		params["priority"] = p
 	}
 	switch service {

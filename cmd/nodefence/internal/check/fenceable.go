@@ -1,0 +1,46 @@
+package check
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// fenceableFindings reports the machines that the controller could not fence, by reason. They are only warnings, because the exit
+// status is about the installation.
+func fenceableFindings(ctx context.Context, client dynamic.Interface) (findings []installation.Finding) {
+	const what = "fenceable machines"
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	machines, err := kube.NewMachineClient(client).Select(ctx, "")
+	if err != nil && !apierrors.IsNotFound(err) { // Another finding reports a missing CRD.
+		f := unknownFinding(what, err)
+		f.Status = installation.Weak
+		findings = append(findings, f)
+	}
+	nodes := map[string][]string{}
+	for _, m := range machines {
+		c := apimeta.FindStatusCondition(m.Status.Conditions, memory.Fenceable)
+		if c != nil && c.Status == metav1.ConditionFalse {
+			nodes[c.Reason] = append(nodes[c.Reason], m.Name)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(nodes)) {
+		findings = append(findings, installation.Finding{
+			Status: installation.Weak, What: what, Remedy: fencing.Reason(reason).Mend(""),
+			Message: reason + ": nodefence could not fence these nodes if they failed now: " + cli.JoinNames(nodes[reason]),
+		})
+	}
+	return findings
+}
