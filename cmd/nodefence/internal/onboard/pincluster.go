@@ -15,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -79,7 +80,10 @@ func (p *Pin) useRecord(s v1alpha1.FencingMachineStatus) {
 	}
 	c := s.Providers[at].UntrustedCertificate
 	if c == nil {
-		if fenceable.Status != metav1.ConditionTrue {
+		switch {
+		case fenceable.Reason == string(fencing.ReasonUnaddressed): // The controller records a new address before it has checked it.
+			p.fail(notChecked)
+		case fenceable.Status != metav1.ConditionTrue:
 			p.fail(fenceable.Reason + ": " + fenceable.Message)
 		}
 		return
