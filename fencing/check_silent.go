@@ -48,7 +48,7 @@ func (k *checker) probedThroughout(first, last time.Time) bool {
 	gone := n.Ready == ReadyUnknown && k.o.Lease.RenewedAt.Equal(k.c.LeaseRenewedAt)
 	verified := port.VerifiedBootID != "" && port.VerifiedBootID == n.BootID
 	fresh := k.o.Now.Sub(last) <= k.p.Freshness+k.p.PowerOffTimeout
-	return gone && verified && fresh && !last.Before(first.Add(silentFor))
+	return gone && verified && fresh && !last.Before(first.Add(SilentFor))
 }
 
 // watchdogArmed reports whether the node's last boot ended with its watchdog armed, which explains a restart.

@@ -33,8 +33,8 @@ func (d *decider) deadKubeletDue() (due time.Time, dead bool) {
 		return time.Time{}, false
 	}
 	due = d.brokenWaitEnds(d.o.Lease.SeenAt)
-	if port.RefusedAt.Sub(port.RefusedSince) < silentFor { // A new leader needs probes of its own.
-		due = latest(due, latest(port.RefusedSince.Add(silentFor), d.o.Now.Add(retryAction)))
+	if port.RefusedAt.Sub(port.RefusedSince) < SilentFor { // A new leader needs probes of its own.
+		due = latest(due, latest(port.RefusedSince.Add(SilentFor), d.o.Now.Add(retryAction)))
 	}
 	return due, true
 }

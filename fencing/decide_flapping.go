@@ -17,6 +17,14 @@ const (
 // close after a failover, the node's next case continues the warning.
 func (c *Case) Flapping() bool { return c.Failures >= flapFailures }
 
+// FlapsAgainUntil returns until when the next failure after this closed case would make its node flapping, or zero.
+func (c *Case) FlapsAgainUntil() time.Time {
+	if c.Open() || c.Failures < flapFailures-1 {
+		return time.Time{}
+	}
+	return c.ClosedAt.Add(flapWindow)
+}
+
 // recentFailures returns the count that a new case continues.
 func (d *decider) recentFailures() int {
 	if d.o.Now.Sub(d.o.Health.RecoveredAt) >= flapWindow {

@@ -27,8 +27,8 @@ type PortFacts struct {
 }
 
 const (
-	// silentFor is how long the probes must agree. By then, the other nodes behind a dead switch count as unresponsive.
-	silentFor = 30 * time.Second
+	// SilentFor is how long the probes must agree. By then, the other nodes behind a dead switch count as unresponsive.
+	SilentFor = 30 * time.Second
 	// promptInterval is the time between readings just after a power-off.
 	promptInterval = time.Second
 )
@@ -105,7 +105,7 @@ func (d *decider) hostSilent() bool {
 // portSilent reports whether the host has stopped answering on the network.
 func (d *decider) portSilent() bool {
 	port := &d.o.Port
-	lasts := port.SilentAt.Sub(port.SilentSince) >= silentFor && d.o.Now.Sub(port.SilentAt) <= d.p.Freshness
+	lasts := port.SilentAt.Sub(port.SilentSince) >= SilentFor && d.o.Now.Sub(port.SilentAt) <= d.p.Freshness
 	return d.probesApply() && port.NotSilent == "" && port.Reference && lasts
 }
 

@@ -26,8 +26,14 @@ func nextShortcut(earlier []time.Time, limit int) time.Time {
 	return slices.SortedFunc(slices.Values(earlier), time.Time.Compare)[len(earlier)-limit].Add(shortcutWindow)
 }
 
+// NextSilentPowerOff returns when Policy.PowerOffWhenSilent may skip its waits again in a cluster with that many nodes, or zero if
+// the earlier power-offs are too few to limit it.
+func NextSilentPowerOff(earlier []time.Time, nodes int) time.Time {
+	return nextShortcut(earlier, max(maxSilentPowerOffs, nodes/100))
+}
+
 func (d *decider) nextSilentPowerOff() time.Time {
-	return nextShortcut(d.o.Health.SilentPowerOffs, max(maxSilentPowerOffs, d.o.Cluster.Nodes/100))
+	return NextSilentPowerOff(d.o.Health.SilentPowerOffs, d.o.Cluster.Nodes)
 }
 
 func (d *decider) nextBrokenPowerOff() time.Time {

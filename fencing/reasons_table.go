@@ -177,7 +177,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "The machine's provider is unreachable.",
 		why:          "A BMC without power looks the same as a broken network, so neither proves that the machine is off.",
 		first:        "Check that the BMC or provider has power and a network connection.",
-		unresponsive: confirmManually,
+		unresponsive: "If a BMC is dead, look at the server's lights or its PDU. " + confirmManually,
 	}},
 	ReasonHostUnreachable: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "A host that may be running the virtual machine is unreachable.",
@@ -194,6 +194,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "The provider's TLS certificate is not trusted.",
 		why:          "An endpoint that cannot be authenticated may belong to another machine.",
 		first:        "Verify the certificate, then set the provider's CA bundle or pin the fingerprint.",
+		then:         "To pin it, run nodefence pin --config FILE --from-cluster --write, and apply that file.",
 		unresponsive: confirmManually,
 	}},
 	ReasonRefused: {warning, perCase, alertHeld, declines, noRule, "S2", wording{

@@ -394,6 +394,12 @@ spec:
                   group has no watchdog provider.
                 maxLength: 1024
                 type: string
+              watchdogBoundSeconds:
+                description: |-
+                  Time within which the watchdog resets the machine, in seconds.
+                  Absent unless a watchdog covers the machine.
+                format: int64
+                type: integer
             type: object
         type: object
     served: true

@@ -69,6 +69,10 @@ type FencingMachineStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Watchdog string `json:"watchdog,omitempty"`
+	// Time within which the watchdog resets the machine, in seconds.
+	// Absent unless a watchdog covers the machine.
+	// +optional
+	WatchdogBoundSeconds int64 `json:"watchdogBoundSeconds,omitempty"`
 	// Whether a storage fence covers the node and its workloads. Absent if the group does not fence storage.
 	// +optional
 	Storage *MachineStorage `json:"storage,omitempty"`

@@ -37,6 +37,8 @@ type Node struct {
 	Paused string
 	// Gone is set if the node has been unresponsive for fencing.ForgottenAfter, and has no out-of-service taint.
 	Gone bool
+	// Drilled is set if the node has the taint of nodefence drill.
+	Drilled bool
 }
 
 // broken reports whether the kubelet itself reports NotReady. Kubernetes marks an unresponsive node Unknown.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/internal/coverage"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -28,6 +29,8 @@ type Status struct {
 	Paused []PausedNode `json:"paused"`
 	// Forgotten names the Nodes that have long been unresponsive, and have nothing to fail over.
 	Forgotten []string `json:"forgotten,omitempty"`
+	// Drilled names the nodes with the taint of nodefence drill.
+	Drilled []string `json:"drilled,omitempty"`
 	// Warnings lists the nodes that could be fenced, but need a setting or have another problem.
 	Warnings []NotFenceable `json:"warnings,omitempty"`
 	// Channels lists the failing notification channels.
@@ -125,6 +128,9 @@ func (c Cluster) Status() Status {
 		if n.Gone && !busy[n.Name] {
 			s.Forgotten = append(s.Forgotten, n.Name)
 		}
+		if n.Drilled {
+			s.Drilled = append(s.Drilled, n.Name)
+		}
 		if n.Paused != "" {
 			s.Paused = append(s.Paused, PausedNode{Node: n.Name, Why: n.Paused})
 		}
@@ -186,6 +192,13 @@ func (s Status) Page(now time.Time) Page {
 	if len(s.Forgotten) > 0 {
 		page = append(page, Part{Title: "Forgotten Nodes", Text: []string{ForgottenAdvice(s.Forgotten)}})
 	}
+	if nodes := strings.Join(s.Drilled, " "); nodes != "" {
+		page = append(page, Part{Title: "Nodes with the taint of a drill", Text: []string{
+			"These nodes accept no new pods: " + nodes + ". If no drill is running, one was killed. To return them to service, run:",
+			"kubectl delete statefulsets,pvc -A -l " + kube.DrillTaint,
+			"kubectl taint node " + nodes + " " + kube.DrillTaint + "-",
+		}})
+	}
 	return slices.Concat(page, s.channels(now), s.watchdog(), s.advice())
 }
 
@@ -234,6 +247,10 @@ func (s Status) notFenceable(now time.Time) Page {
 	p := Part{Title: "Nodes that could not be fenced if they failed now", Head: []string{"node", "reason", "age", "message"}}
 	for _, n := range s.NotFenceable {
 		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{n.Node, n.Reason, age(now, n.Since), n.facts()}})
+		remedy := fencing.Reason(n.Reason).Mend("")
+		if line := n.Reason + ": " + remedy; remedy != "" && !slices.Contains(p.Text, line) {
+			p.Text = append(p.Text, line)
+		}
 	}
 	return Page{p}
 }

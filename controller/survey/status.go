@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	for _, w := range a.Ways {
 		if w.Watchdog {
 			s.Watchdog = watchdogCoverage(f.byProvider[w.Provider])
+			s.WatchdogBoundSeconds = watchdogBoundSeconds(f.byProvider[w.Provider])
 		}
 		known := before.ForSource(w.Source)
 		if w.Usable() && !known.HasAddress(w.Address) {
@@ -72,11 +74,20 @@ func watchdogCoverage(f finding) string {
 	return "covered, with a bound of " + f.reading.Watchdog.Bound.String()
 }
 
+// watchdogBoundSeconds returns 0 if the watchdog does not cover the machine.
+func watchdogBoundSeconds(f finding) int64 {
+	if !f.result.Ready() {
+		return 0
+	}
+	return int64(math.Ceil(f.reading.Watchdog.Bound.Seconds()))
+}
+
 // unsurveyed returns the status of a machine whose periodic check is disabled.
 func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.FencingMachineStatus {
 	s.Group, s.Mode = groupAndMode(a)
 	s.Conditions = slices.Clone(s.Conditions)
 	s.Watchdog, s.Storage, s.Kubelet = "", nil, nil
+	s.WatchdogBoundSeconds = 0
 	apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionUnknown, Reason: "NotSurveyed",
 		Message: "no group selects the node, or the group's periodic check (survey.every) is disabled"})
 	return s

@@ -38,7 +38,10 @@ const (
 	canarySettles = 40 * time.Second
 )
 
-var statefulSets = appsv1.SchemeGroupVersion.WithResource("statefulsets")
+var (
+	statefulSets = appsv1.SchemeGroupVersion.WithResource("statefulsets")
+	deployments  = appsv1.SchemeGroupVersion.WithResource("deployments")
+)
 
 func ownLabels() map[string]string { return map[string]string{drillKey: "true"} }
 
@@ -160,6 +163,10 @@ func (d *drill) create(ctx context.Context, set *appsv1.StatefulSet) error {
 	if !metav1.HasAnnotation(namespace.ObjectMeta, "openshift.io/sa.scc.uid-range") {
 		set.Spec.Template.Spec.SecurityContext.RunAsUser = ptr.To[int64](65535)
 	}
+	set.Spec.Template.Spec.ImagePullSecrets, err = d.pullSecrets(ctx)
+	if err != nil {
+		return err
+	}
 	if d.storageClass != "" {
 		claim := &corev1.PersistentVolumeClaim{ObjectMeta: set.ObjectMeta, Spec: corev1.PersistentVolumeClaimSpec{
 			StorageClassName: &d.storageClass, AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
@@ -175,6 +182,20 @@ func (d *drill) create(ctx context.Context, set *appsv1.StatefulSet) error {
 	}
 	_, err = d.statefulSets().Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{})
 	return err
+}
+
+// pullSecrets returns those of the controller, unless it runs outside the cluster.
+func (d *drill) pullSecrets(ctx context.Context) ([]corev1.LocalObjectReference, error) {
+	object, err := d.dynamic.Resource(deployments).Namespace(d.namespace).Get(ctx, "nodefence", metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the controller's imagePullSecrets: %w", err)
+	}
+	var controller appsv1.Deployment
+	err = runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &controller)
+	return controller.Spec.Template.Spec.ImagePullSecrets, err
 }
 
 // checkDestination returns an error if no other node could take the canary, which would waste the user's fault.

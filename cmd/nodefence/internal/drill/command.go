@@ -51,14 +51,16 @@ and prints a verdict with the time of each step.
 Drain the node first, and leave it cordoned. A cordon disables powerOff.whenSilent, so the drill
 replaces the cordon with the taint nodefence.io/drill:NoSchedule, and restores it afterwards. The
 drill refuses a node with other workloads that would have to move, or whose loss could cost the
-etcd quorum.
+etcd quorum. It withdraws its request for the fault if that risk arises while it waits.
 
-The controller treats the fault like any other, so an expected hold can page on-call. If the mode
-does not act on the fault, that hold is the pass. A reboot or a graceful shutdown is inconclusive.
+The drill passes only if it observes every step under "Expected", in order. If the mode does not act
+on the fault, it expects a hold. If that hold should page on-call, a paging channel must accept the
+page. If you then run confirm-off or fence, the drill judges the failover too. Another fault, a
+reboot or a graceful shutdown is inconclusive.
 
-The drill removes what it created, also after Ctrl-C, and cleans up after an earlier drill that was
-killed. It never force-deletes the canary, which stays Terminating while its node is down. You need
-cluster administrator access. The command contacts only the API server.
+The drill removes what it created, also after Ctrl-C or the loss of its terminal, and cleans up after
+an earlier drill that was killed. It never force-deletes the canary, which stays Terminating while
+its node is down. You need cluster administrator access. The command contacts only the API server.
 
 Exit status: 0 if the drill passed; 1 if it could not start; 2 if it failed; 3 if it was
 inconclusive.`,
@@ -69,7 +71,9 @@ inconclusive.`,
   # Test a hang, with a volume that must move too
   nodefence drill node-3 --fault hang --storage-class ceph-block -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.run(cmd.Context(), args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+			ctx, progress, stop := interruptOnLostTerminal(cmd.Context(), cmd.ErrOrStderr())
+			defer stop()
+			return f.run(ctx, args[0], cmd.OutOrStdout(), progress)
 		},
 		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
 	}
@@ -79,7 +83,7 @@ inconclusive.`,
 	fl.StringVar((*string)(&f.fault), "fault", string(powerLoss), "the fault that you will cause: "+strings.Join(faults, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("fault", cobra.FixedCompletions(faults, cobra.ShellCompDirectiveNoFileComp)) // cannot fail: the flag exists
 	fl.StringVar(&f.storageClass, "storage-class", "", "give the canary a 1 GiB volume of this StorageClass")
-	fl.StringVar(&f.image, "image", "registry.k8s.io/pause:3.10", "container image of the canary")
+	fl.StringVar(&f.image, "image", "registry.k8s.io/pause:3.10", "container image of the canary, which is pulled with the controller's imagePullSecrets")
 	fl.DurationVar(&f.timeout, "timeout", 15*time.Minute, "how long to wait for you to cause the fault, and again for the node to return")
 	fl.StringVar(&f.config, "config", "", "the controller's configuration file, or Helm values file (default: the installed ConfigMap)")
 	return cmd

@@ -2,7 +2,7 @@
 //
 // drill.go has the steps in order. preflight.go refuses an unsuitable node, and forecast.go says what should happen.
 // canary.go, taint.go and lock.go own what a drill creates. observe.go polls the cluster, and judge.go, which does no I/O,
-// turns those observations into a result.
+// turns those observations into a result. expected.go has the one rule by which a drill passes.
 //
-// The controller knows nothing of drills, so a drill shows what a real failure would do.
+// The controller fences a drilled node like any other, so a drill shows what a real failure would do.
 package drill

@@ -17,6 +17,9 @@ import (
 // pollInterval is the time between observations, and therefore the precision of the reported times.
 const pollInterval = time.Second
 
+// quorumInterval is the time between checks of the quorum, each of which lists all nodes.
+const quorumInterval = 5 * time.Second
+
 // drill is one run of the command.
 type drill struct {
 	options
@@ -30,15 +33,15 @@ type drill struct {
 
 // run performs the drill, and removes what it created. An error means that the drill could not start.
 func (d *drill) run(ctx context.Context) (*result, error) {
-	held, err := d.lock(ctx)
+	locked, err := d.lock(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r, err := d.perform(held.ctx)
-	if err != nil && held.ctx.Err() != nil {
-		err = fmt.Errorf("interrupted before the drill started: %w", context.Cause(held.ctx))
+	r, err := d.perform(locked.ctx)
+	if err != nil && locked.ctx.Err() != nil {
+		err = fmt.Errorf("interrupted before the drill started: %w", context.Cause(locked.ctx))
 	}
-	if left := held.release(d.cleanUp); left != nil {
+	if left := locked.release(d.cleanUp); left != nil {
 		warning := fmt.Sprintf("the drill could not remove everything that it created, so run it again to clean up: %v", left)
 		d.say("warning: %s", warning)
 		if r != nil {
@@ -67,12 +70,17 @@ func (d *drill) perform(ctx context.Context) (*result, error) {
 	for _, warning := range r.Warnings {
 		d.say("warning: %s", warning)
 	}
+	for _, note := range f.notes {
+		d.say("note: %s", note)
+	}
 	if err := d.taint(ctx); err != nil {
 		return nil, err
 	}
-	// A pod may have arrived before the taint did.
-	if err := d.checkEmpty(ctx); err != nil {
-		return nil, err
+	// Without a cordon, a pod may have arrived before the taint did.
+	if !s.node.Spec.Unschedulable {
+		if err := d.checkEmpty(ctx); err != nil {
+			return nil, err
+		}
 	}
 	c, err := d.startCanary(ctx, s)
 	if err != nil {
@@ -84,18 +92,21 @@ func (d *drill) perform(ctx context.Context) (*result, error) {
 		return nil, ctx.Err()
 	case <-time.After(canarySettles):
 	}
-	// The canary may have taken minutes to start.
-	if _, _, err := d.checkNode(ctx); err != nil {
-		return nil, err
-	}
-	w := &observer{drill: d, canary: c}
+	w := &observer{drill: d, canary: c, readsPages: f.pageWithin > 0}
 	j, err := d.awaitHeartbeat(ctx, w, &f)
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(d.progress, "\n%s\n\n", d.fault.instructions(d.node))
+	// The canary may have taken minutes to start.
+	if _, _, err := d.checkNode(ctx); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(d.progress, "\n%s\n\n", f.instructions(d.node))
 	d.follow(ctx, w, j)
 	j.report(r)
+	if ctx.Err() != nil && f.skipsWaits && !j.seen.has(tainted) {
+		d.postponeCordon(context.WithoutCancel(ctx), w, j)
+	}
 	return r, nil
 }
 
@@ -119,6 +130,7 @@ func (d *drill) awaitHeartbeat(ctx context.Context, w *observer, f *forecast) (*
 // follow observes the cluster until the judge has reached a conclusion. It outlasts errors, because the fault may interrupt
 // the API server.
 func (d *drill) follow(ctx context.Context, w *observer, j *judge) {
+	quorumChecked := time.Now()
 	for j.conclusion == nil {
 		select {
 		case <-ctx.Done():
@@ -133,7 +145,32 @@ func (d *drill) follow(ctx context.Context, w *observer, j *judge) {
 		case ctx.Err() == nil:
 			j.miss(time.Now(), err)
 		}
+		if err == nil && j.asksForMember() && time.Since(quorumChecked) >= quorumInterval {
+			d.recheckQuorum(ctx, j)
+			quorumChecked = time.Now()
+		}
 	}
+}
+
+// recheckQuorum withdraws the request for the fault if it has become dangerous. The observations show any other error.
+func (d *drill) recheckQuorum(ctx context.Context, j *judge) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	_, _, err := d.checkNode(ctx)
+	if errors.Is(err, errQuorum) {
+		j.withdraw(err)
+	}
+}
+
+// postponeCordon waits until the node is known to run, or is tainted. If the user has hung it before interrupting the drill, the
+// cordon would disable powerOff.whenSilent, and on-call would be paged.
+func (d *drill) postponeCordon(ctx context.Context, w *observer, j *judge) {
+	left := max(0, j.deadline-j.elapsed())
+	d.say("Waiting up to %s for a heartbeat or the taint, because the cordon would delay the failover of a hung node.", left)
+	_ = poll(ctx, left, func(ctx context.Context) (bool, error) { // The cleanup follows in any case.
+		o, err := w.observe(ctx)
+		return err == nil && (o.node.Taint.Present || !o.renewedAt.Equal(j.renewedAt)), nil
+	})
 }
 
 func (d *drill) say(format string, args ...any) { cli.PrintWrapped(d.progress, format, args...) }

@@ -296,3 +296,33 @@ func TestDrillCleansUpAfterAKilledDrill(t *testing.T) {
 		}))
 	})
 }
+
+func TestCanaryHasTheControllersPullSecrets(t *testing.T) {
+	c := newFakeCluster(t)
+	var controller unstructured.Unstructured
+	c.must(controller.UnmarshalJSON([]byte(`{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"namespace": "nodefence", "name": "nodefence"},
+		"spec": {"template": {"spec": {"imagePullSecrets": [{"name": "private-registry"}]}}}}`)))
+	c.must(c.dynamic.Tracker().Create(deployments, &controller, "nodefence"))
+	d := c.drill()
+	c.must(d.create(t.Context(), d.statefulSet("canary", &situation{node: &corev1.Node{}})))
+	if set, err := d.statefulSets().Get(t.Context(), "canary", metav1.GetOptions{}); !strings.Contains(fmt.Sprint(set), "private-registry") {
+		t.Errorf("got %v and the error %v, want the controller's imagePullSecrets", set, err)
+	}
+}
+
+func TestInterruptedHangKeepsTheCordonOffUntilTheTaint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		c.fake.PrependReactor("get", "leases", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &coordinationv1.Lease{}, nil })
+		time.AfterFunc(time.Minute-time.Millisecond, func() {
+			c.change(func(n *corev1.Node) {
+				n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeOutOfService, Effect: corev1.TaintEffectNoExecute}}
+			}, "node-1")
+		})
+		d, began := c.drill(), time.Now()
+		d.postponeCordon(t.Context(), &observer{drill: d}, newJudge(&forecast{deadline: 2 * time.Minute}, d.timeout, &observation{now: began}, d.say))
+		if got := time.Since(began); got != time.Minute {
+			t.Errorf("got a wait of %s, want it to end with the taint after 1m0s", got)
+		}
+	})
+}

@@ -27,17 +27,32 @@ Do not reset the machine until the drill tells you.`,
 tells you.`,
 }
 
-func (f fault) instructions(node string) string {
-	return strings.ReplaceAll(instructions[f], "NODE", node)
+// metal3PowerLoss replaces a "Force Off", which the baremetal-operator would undo.
+const metal3PowerLoss = `Now cut the power of NODE through Metal3, which would undo a "Force Off" in the BMC. In the
+management cluster, run this for the node's BareMetalHost:
+
+  kubectl -n NAMESPACE annotate baremetalhost HOST reboot.metal3.io/nodefence='{"mode":"hard"}'
+
+Leave the annotation until the drill tells you.`
+
+// instructions says how to cause the fault.
+func (f *forecast) instructions(node string) string {
+	text := instructions[f.fault]
+	if f.metal3 && f.fault == powerLoss {
+		text = metal3PowerLoss
+	}
+	return strings.ReplaceAll(text, "NODE", node)
 }
 
 // repair says how to bring the machine back if nodefence does not.
-func (f fault) repair(poweredOff bool) string {
+func (f *forecast) repair(poweredOff bool) string {
 	switch {
-	case f == unplug:
+	case f.fault == unplug:
 		return "plug the machine in, and power it on"
-	case f == hang && !poweredOff:
+	case f.fault == hang && !poweredOff:
 		return "reset the machine"
+	case f.metal3:
+		return "power the machine on: remove the annotation reboot.metal3.io/nodefence from its BareMetalHost, whose spec.online must be true"
 	}
 	return "power the machine on"
 }

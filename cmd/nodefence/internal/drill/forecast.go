@@ -8,26 +8,21 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// These are the delays and limits that the policy does not set. The tests compare each forecast with the real decisions.
+// These are the delays outside nodefence. The tests compare each forecast with the real decisions.
 const (
 	// margin covers the writes of a case, and the drill's polling.
 	margin = 15 * time.Second
 	// nodeMonitorPeriod is how often Kubernetes looks for missed heartbeats.
 	nodeMonitorPeriod = 5 * time.Second
-	// silentFor is how long powerOff.whenSilent probes the kubelet's port.
-	silentFor = 30 * time.Second
+	// deliverWithin covers retries, and the minute for which Alertmanager must keep an alert before it counts as accepted.
+	deliverWithin = 3 * time.Minute
 	// failoverOfLeaders covers the new leaders of Kubernetes' own controllers after the loss of a control plane node.
 	failoverOfLeaders = 45 * time.Second
 	// openStackShutdown is how long Nova waits for a hung guest before it stops the guest.
 	openStackShutdown = time.Minute
-
-	// maxSilentPowerOffs is how often powerOff.whenSilent skips its waits in an hour, unless 1% of the nodes is more.
-	maxSilentPowerOffs = 2
-	// flapFailures failures make a node flapping, if each comes within flapWindow of the last return.
-	flapFailures = 3
-	flapWindow   = 15 * time.Minute
 )
 
 // forecast is what the configuration implies for a fault.
@@ -36,31 +31,47 @@ type forecast struct {
 	policy fencing.Policy
 	// holds are the reasons for which the case should be held, the usual one first. It is empty if the node should fail over.
 	holds []fencing.Reason
-	// powerOff is set if nodefence should power the machine off, and skipsWaits if powerOff.whenSilent should apply.
-	powerOff, skipsWaits bool
+	// expected is what the drill must observe, in order.
+	expected []milestone
+	// pageWithin bounds the time from the hold to an accepted page.
+	pageWithin time.Duration
+	// skipsWaits is set if powerOff.whenSilent should apply.
+	skipsWaits bool
+	// metal3 is set if Metal3 controls the machine's power, and cloudTaints if the cloud applies the out-of-service taint too.
+	metal3, cloudTaints bool
+	// controlPlane is set if the fault affects the quorum.
+	controlPlane bool
 	// watchdog is set if a watchdog covers the machine.
 	watchdog bool
 	// deadline is the time from the last heartbeat to the taint or the hold.
 	deadline time.Duration
 	// lateAfter is how old the last heartbeat is when the node counts as unresponsive.
 	lateAfter time.Duration
-	warnings  []string
+	// warnings also appear in the result. notes say which pages are possible.
+	warnings, notes []string
 }
 
 // forecast returns the expected outcome of the fault.
 func (s *situation) forecast(of fault) forecast {
 	p := &s.policy
-	bound, covered := s.watchdogBound()
-	f := forecast{fault: of, policy: *p, watchdog: covered, lateAfter: s.lease.LateAfter(p.SuspectAfter)}
+	bound := time.Duration(s.machine.WatchdogBoundSeconds) * time.Second
+	covered := bound > 0
+	f := forecast{
+		fault: of, policy: *p, watchdog: covered, lateAfter: s.lease.LateAfter(p.SuspectAfter), controlPlane: s.controlPlane,
+		metal3: slices.Contains(s.drivers, "metal3"), cloudTaints: slices.Contains(s.drivers, "azure"),
+	}
 	notReady := s.grace + nodeMonitorPeriod
 	readsPower := slices.ContainsFunc(s.drivers, func(driver string) bool { return driver != "watchdog" })
 	switch {
 	case covered && (of == unplug || !readsPower):
 		f.expectProof(max(notReady, f.lateAfter+bound+p.ReadTimeout+p.ReadInterval), notReady)
 	case of == powerLoss:
+		f.expected = []milestone{readOff}
 		f.expectProof(f.lateAfter+proofTime(p, p.Hold), notReady)
 	case of == hang && p.Mode == fencing.Fence:
-		f.powerOff = true
+		if !covered { // A watchdog may give the proof first.
+			f.expected = []milestone{poweredOff}
+		}
 		f.expectProof(s.powerOffTime(&f, notReady)+p.PowerOffTimeout+proofTime(p, p.HoldAfterPowerOff), notReady)
 	case of == hang:
 		f.holds = []fencing.Reason{fencing.ReasonPoweredOn, fencing.ReasonSupplied}
@@ -68,6 +79,11 @@ func (s *situation) forecast(of fault) forecast {
 	default:
 		f.holds = []fencing.Reason{fencing.ReasonUnreachable, fencing.ReasonNotCovered, fencing.ReasonStorageBlocked, fencing.ReasonSupplied}
 		f.deadline = max(notReady, f.lateAfter+time.Duration(len(s.drivers))*p.ReadTimeout) + p.HoldAfter
+	}
+	if len(f.holds) > 0 {
+		s.expectHold(&f)
+	} else {
+		f.expected = append(f.expected, failover...)
 	}
 	f.deadline += margin
 	if s.controlPlane {
@@ -85,15 +101,36 @@ func (f *forecast) warn(format string, args ...any) {
 }
 
 // expectProof sets the outcome of a proof that is complete at the given time.
-func (f *forecast) expectProof(proved, notReady time.Duration) {
+func (f *forecast) expectProof(proof, notReady time.Duration) {
+	f.expected = append(f.expected, proved)
 	switch p := &f.policy; {
 	case p.Mode == fencing.Observe:
-		f.holds, f.deadline = []fencing.Reason{fencing.ReasonObserveOnly}, max(proved, notReady)
+		f.holds, f.deadline = []fencing.Reason{fencing.ReasonObserveOnly}, max(proof, notReady)
 	case p.Fast:
-		f.deadline = proved
+		f.deadline = proof
 	default:
-		f.deadline = max(proved, notReady)
+		f.deadline = max(proof, notReady)
 	}
+}
+
+// expectHold adds the hold, and its page if a paging channel wants that.
+func (s *situation) expectHold(f *forecast) {
+	f.expected = append(f.expected, held)
+	page := message.Notice{Kind: message.Held, Group: s.policy.Group, Entry: fencing.Hold{Reason: f.holds[0]}.Alert(s.now)}
+	if page.Entry.Severity == fencing.Info {
+		f.notes = append(f.notes, fmt.Sprintf("the canary stays down while the machine boots again, so a slow boot may page on-call for %s", fencing.ReasonRestarted))
+		return
+	}
+	for _, ch := range s.pagers {
+		if ch.Wants(page) {
+			f.pageWithin = max(f.pageWithin, ch.GroupWait.Duration+deliverWithin)
+		}
+	}
+	if f.pageWithin == 0 {
+		f.warn("no paging channel is configured for this hold, so nodefence pages nobody, and the drill expects no page")
+		return
+	}
+	f.expected = append(f.expected, paged)
 }
 
 // proofTime returns the time from a machine's first Off reading to its proof.
@@ -110,14 +147,15 @@ func (s *situation) powerOffTime(f *forecast, notReady time.Duration) (after tim
 	if s.mayFenceSilentHost() {
 		why := s.whyFullWait()
 		if f.skipsWaits = why == ""; f.skipsWaits {
-			return after + max(notReady, f.lateAfter+silentFor+p.ReadInterval)
+			return after + max(notReady, f.lateAfter+fencing.SilentFor+p.ReadInterval)
 		}
-		f.warn("powerOff.whenSilent will not shorten this failover, so on-call may be paged first: %s", why)
+		f.warn("powerOff.whenSilent will not shorten this failover: %s", why)
 	}
+	f.notes = append(f.notes, "nodefence may page on-call while it waits to power the machine off")
 	boot := p.StartWithin // A slow boot in the past extends it.
 	for _, path := range s.machine.Providers {
 		if r := path.Restarts; r != nil && r.Longest != nil {
-			boot = min(max(boot, r.Longest.Duration*3/2), 2*p.StartWithin)
+			boot = max(boot, p.BootWait(r.Longest.Duration))
 		}
 	}
 	return after + max(notReady+p.PowerOffAfter, f.lateAfter+boot)
@@ -132,26 +170,22 @@ func (s *situation) whyFullWait() string {
 	if k := s.machine.Kubelet; k == nil || k.Address == "" || k.BootID != s.node.Status.NodeInfo.BootID {
 		return "the periodic check has not reached the kubelet's port; see kubectl describe fencingmachine " + s.node.Name
 	}
-	var recent []time.Time
+	var earlier []time.Time
 	for i := range s.cases {
-		if at := s.cases[i].SilentPowerOffAt; s.now.Sub(at) < time.Hour {
-			recent = append(recent, at)
-		}
+		earlier = append(earlier, s.cases[i].SilentPowerOffAt)
 	}
-	limit := max(maxSilentPowerOffs, s.nodes/100)
-	if len(recent) < limit {
+	left := fencing.NextSilentPowerOff(earlier, s.nodes).Sub(s.now)
+	if left <= 0 {
 		return ""
 	}
-	slices.SortFunc(recent, time.Time.Compare)
-	return fmt.Sprintf("it skips the waits only %d times an hour, and earlier failures or drills have used that up for the next %s",
-		limit, recent[len(recent)-limit].Add(time.Hour).Sub(s.now).Round(time.Second))
+	return fmt.Sprintf("earlier failures or drills have used up its hourly limit for the next %s", left.Round(time.Second))
 }
 
 // warnAboutCluster adds the warnings about earlier failures, other nodes, and what the drill does not show.
 func (s *situation) warnAboutCluster(f *forecast) {
 	for i := range s.cases {
 		c := &s.cases[i]
-		if left := c.ClosedAt.Add(flapWindow).Sub(s.now); c.NodeUID == string(s.node.UID) && c.Failures >= flapFailures-1 && left > 0 {
+		if left := c.FlapsAgainUntil().Sub(s.now); c.NodeUID == string(s.node.UID) && left > 0 {
 			f.warn("earlier failures or drills make this at least the node's third failure in a row, so nodefence will also page on-call for %s; to avoid that, wait %s",
 				fencing.ReasonFlapping, left.Round(time.Second))
 			break
@@ -171,13 +205,6 @@ func (s *situation) warnAboutCluster(f *forecast) {
 	}
 }
 
-// watchdogBound returns the time within which a watchdog resets the machine, if one covers it.
-func (s *situation) watchdogBound() (bound time.Duration, covered bool) {
-	text, covered := strings.CutPrefix(s.machine.Watchdog, "covered, with a bound of ")
-	bound, err := time.ParseDuration(text)
-	return bound, covered && err == nil
-}
-
 // physical reports whether the node may be a physical machine.
 func (s *situation) physical() bool {
 	return slices.ContainsFunc(s.drivers, func(driver string) bool {
@@ -185,16 +212,18 @@ func (s *situation) physical() bool {
 	})
 }
 
-// summary describes the expected outcome in a sentence or two.
+// summary lists the expected steps.
 func (f *forecast) summary() string {
-	within := fmt.Sprintf("within %s of the last heartbeat", f.deadline)
-	switch {
-	case f.powerOff:
-		return "nodefence powers the machine off, proves it off and taints the node " + within + ". The canary then starts on another node."
-	case len(f.holds) == 0:
-		return "nodefence proves that the machine has stopped and taints the node " + within + ". The canary then starts on another node."
-	case f.holds[0] == fencing.ReasonObserveOnly:
-		return fmt.Sprintf("nodefence proves that the machine has stopped, and holds (blocks) the case as %s %s. The canary stays on the node.", f.holds[0], within)
+	var steps []string
+	for _, m := range f.expected {
+		step := milestones[m].expected
+		if m == held {
+			step += " as " + string(f.holds[0])
+		}
+		if m == held || m == tainted {
+			step += fmt.Sprintf(" within %s of the last heartbeat", f.deadline)
+		}
+		steps = append(steps, step)
 	}
-	return fmt.Sprintf("nodefence holds (blocks) the case as %s %s, and warns on-call. The canary stays on the node.", f.holds[0], within)
+	return strings.Join(steps, "; ") + "."
 }

@@ -23,11 +23,13 @@ type stage int
 const (
 	awaitingFault stage = iota
 	awaitingOutcome
+	awaitingPage
+	awaitingRequest
 	awaitingCanary
 	awaitingReturn
 )
 
-var stageNames = [...]string{"the fault", "nodefence", "the canary to start on another node", "the node to return"}
+var stageNames = [...]string{"the fault", "nodefence", "a paging channel to accept the page", "the requested taint", "the canary to start on another node", "the node to return"}
 
 // judge turns observations into a conclusion. It reads no clock, and only prints progress.
 type judge struct {
@@ -53,17 +55,15 @@ type judge struct {
 	wasNotReady bool
 	printed     map[fencing.Entry]bool
 	printedAt   time.Time
-	times       times
-	// outcome says what has passed so far, or is empty.
-	outcome    string
-	conclusion *conclusion
+	seen        sightings
+	conclusion  *conclusion
 }
 
 // newJudge returns a judge for the observations after o, which must be the first to show its heartbeat.
 func newJudge(f *forecast, timeout time.Duration, o *observation, printf func(string, ...any)) *judge {
 	return &judge{
 		forecast: *f, timeout: timeout, printf: printf, stageSince: o.now, before: o.node, renewedAt: o.renewedAt, heartbeat: o.now,
-		last: o, printed: map[fencing.Entry]bool{}, printedAt: o.now,
+		last: o, printed: map[fencing.Entry]bool{}, printedAt: o.now, seen: sightings{},
 	}
 }
 
@@ -73,8 +73,9 @@ func (j *judge) step(o *observation) {
 		j.missing, j.blind = false, j.blind+o.now.Sub(j.last.now)
 	}
 	j.last = o
-	if o.node.UID != j.before.UID {
-		j.conclude(inconclusive, "NodeDeleted", "the Node was deleted")
+	// Some platforms delete the Node of a stopped machine.
+	if j.nodeDeleted() && !j.seen.has(tainted) && o.kase.Taint.AppliedAt.IsZero() {
+		j.conclude(inconclusive, "NodeDeleted", "the Node was deleted before nodefence had tainted it")
 		return
 	}
 	if j.stage == awaitingFault {
@@ -83,11 +84,12 @@ func (j *judge) step(o *observation) {
 	if j.stage != awaitingFault {
 		j.record(o)
 		j.checkSafety(o)
+		j.followOperator(o)
 	}
 	for _, next := range []struct {
 		stage stage
 		judge func(*observation)
-	}{{awaitingOutcome, j.awaitOutcome}, {awaitingCanary, j.awaitCanary}, {awaitingReturn, j.awaitReturn}} {
+	}{{awaitingOutcome, j.awaitOutcome}, {awaitingPage, j.awaitPage}, {awaitingRequest, j.awaitRequest}, {awaitingCanary, j.awaitCanary}, {awaitingReturn, j.awaitReturn}} {
 		if j.stage == next.stage && j.conclusion == nil {
 			next.judge(o)
 		}
@@ -97,10 +99,27 @@ func (j *judge) step(o *observation) {
 	}
 }
 
+func (j *judge) nodeDeleted() bool { return j.last.node.UID != j.before.UID }
+
+// asksForMember reports whether the user may be about to stop a control plane node.
+func (j *judge) asksForMember() bool {
+	return j.controlPlane && j.stage == awaitingFault && j.conclusion == nil
+}
+
+// withdraw ends the request for the fault. It says so immediately, because the cleanup precedes the result.
+func (j *judge) withdraw(why error) {
+	j.conclude(inconclusive, string(fencing.ReasonQuorum), why.Error())
+	j.conclusion.Remedy = "Do not cause the fault. If you already have, " + j.repair(false) + " immediately."
+	j.say("The quorum is at risk. %s", j.conclusion.Remedy)
+}
+
 // miss records a failed observation.
 func (j *judge) miss(now time.Time, err error) {
 	if !j.missing {
 		j.printf("warning: the drill cannot read the cluster, and keeps trying: %v", err)
+		if j.asksForMember() {
+			j.printf("If you have not caused the fault yet, press Ctrl-C instead, because another control plane node may have failed.")
+		}
 	}
 	j.missing = true
 	if now.Sub(j.last.now) >= j.timeout {
@@ -156,19 +175,51 @@ func (j *judge) record(o *observation) {
 		}
 	}
 	j.wasNotReady = j.wasNotReady || o.node.Ready != fencing.ReadyTrue
-	mark := func(step **int, happened bool) {
-		if happened && *step == nil {
-			*step = new(int(j.elapsed().Seconds()))
+	mark := func(m milestone, happened bool, detail string) {
+		if happened && !j.seen.has(m) {
+			j.seen[m] = sighting{int(j.elapsed().Seconds()), detail}
 		}
 	}
-	t := &j.times
-	mark(&t.PowerOff, c.PowerOff.Attempts > 0)
-	mark(&t.Proof, c.Verdict.Kind == fencing.VerdictOff || !c.Taint.IntendedAt.IsZero())
-	mark(&t.Hold, j.heldAsExpected(c))
-	mark(&t.Taint, o.node.Taint.Case != "" || !c.Taint.AppliedAt.IsZero())
-	mark(&t.PodRunning, o.canary == canaryMoved)
-	mark(&t.NodeReady, j.wasNotReady && o.node.Ready == fencing.ReadyTrue)
-	mark(&t.TaintRemoved, t.Taint != nil && !o.node.Taint.Present && (!c.Taint.RemovedAt.IsZero() || t.NodeReady != nil))
+	taintsByItself := !c.Taint.IntendedAt.IsZero() && len(c.Requests) == 0
+	mark(readOff, hasReadOff(c), "")
+	mark(poweredOff, c.PowerOff.Attempts > 0, "")
+	mark(proved, c.Verdict.Kind == fencing.VerdictOff || taintsByItself, "")
+	mark(held, j.heldAsExpected(c), string(c.Hold.Reason))
+	mark(paged, j.seen.has(held) && o.pagedBy != "", o.pagedBy)
+	mark(tainted, o.node.Taint.Case != "" || !c.Taint.AppliedAt.IsZero(), "")
+	mark(moved, o.canary == canaryMoved, o.canaryDetail)
+	mark(nodeReady, j.wasNotReady && o.node.Ready == fencing.ReadyTrue, "")
+	mark(untainted, j.seen.has(tainted) && j.seen.has(nodeReady) && !o.node.Taint.Present, "")
+}
+
+// hasReadOff reports whether a provider has reported the power as off. A watchdog's proof does not show that.
+func hasReadOff(c *fencing.Case) bool {
+	off := func(e *fencing.Evidence) bool { return e.Power == fencing.Off && e.Driver != "watchdog" }
+	return c.Verdict.Reason == fencing.ReasonProvedOff || slices.ContainsFunc(c.Witnesses, func(w fencing.Witness) bool { return slices.ContainsFunc(w.Readings, off) })
+}
+
+// followOperator expects a failover once an operator has ended the expected hold, by a request or by switching the machine off.
+func (j *judge) followOperator(o *observation) {
+	if j.stage <= awaitingOutcome {
+		return
+	}
+	steppedIn := len(o.kase.Requests) > 0 || j.seen.has(tainted)
+	if steppedIn && !slices.Contains(j.expected, tainted) {
+		j.expected = slices.Concat(j.expected, failover)
+		j.say("The drill now expects a failover too. Leave the machine as it is.")
+		j.enter(awaitingRequest)
+	}
+}
+
+func (j *judge) awaitRequest(o *observation) {
+	switch {
+	case j.seen.has(tainted):
+		j.enter(awaitingCanary)
+	case j.seen.has(nodeReady):
+		j.conclusion = j.seen.verdict(j.expected)
+	case o.now.Sub(j.stageSince) >= j.timeout:
+		j.failWithCase(&o.kase, fmt.Sprintf("the node is not tainted %s after the operator's request", j.timeout))
+	}
 }
 
 func (j *judge) heldAsExpected(c *fencing.Case) bool {
@@ -187,14 +238,17 @@ func (j *judge) checkSafety(o *observation) {
 	c := &o.kase
 	critical := slices.IndexFunc(c.Timeline, func(e fencing.Entry) bool { return e.Severity == fencing.Critical })
 	gone := o.canary == canaryLeft || o.canary == canaryMoved
-	sameBoot := j.times.NodeReady != nil && o.node.BootID != "" && o.node.BootID == j.before.BootID
+	sameBoot := j.seen.has(nodeReady) && o.node.BootID != "" && o.node.BootID == j.before.BootID
+	foreign := o.node.Taint.Present && o.node.Taint.Case == ""
 	switch {
-	case o.node.Taint.Present && o.node.Taint.Case == "":
+	case foreign && j.cloudTaints:
+		j.conclude(inconclusive, string(fencing.ReasonForeignTaint), "the node was tainted before nodefence could do it, probably by Azure's cloud controller manager (docs/providers/azure.md)")
+	case foreign:
 		j.fail(fencing.ReasonForeignTaint, "something other than nodefence applied the out-of-service taint")
-	case gone && j.times.Taint == nil && o.renewedAt.Equal(j.renewedAt):
+	case gone && !j.seen.has(tainted) && o.renewedAt.Equal(j.renewedAt):
 		j.conclude(failed, "MovedWithoutProof", "something force-deleted the canary before nodefence had tainted the node")
 		j.conclusion.Remedy = "Run nodefence check --cluster, which lists the tools that fail over without proof (docs/storage.md)."
-	case sameBoot && j.times.Proof != nil:
+	case sameBoot && (j.seen.has(proved) || j.seen.has(tainted)):
 		j.fail(fencing.ReasonContradiction, "the node returned without a reboot, so the machine was running while it was reported as off")
 	case critical >= 0:
 		j.fail(cmp.Or(c.Hold.Reason, c.Timeline[critical].Reason), c.Timeline[critical].Message)
@@ -204,23 +258,22 @@ func (j *judge) checkSafety(o *observation) {
 func (j *judge) awaitOutcome(o *observation) {
 	c := &o.kase
 	resumed := !o.renewedAt.Equal(j.renewedAt)
-	if j.times.Taint == nil && j.otherEvent(o) {
+	automatic := j.seen.has(tainted) && len(c.Requests) == 0
+	if !automatic && j.otherEvent(o) {
 		return
 	}
 	switch other := j.otherFault(c); {
 	case other != "":
 		j.conclude(inconclusive, "OtherFault", other)
-	case j.times.Taint != nil && len(j.holds) > 0:
+	case j.seen.has(tainted) && len(j.holds) > 0:
 		j.conclude(inconclusive, "OtherConfiguration", "nodefence tainted the node, so it does not use the configuration that the drill read")
-	case j.times.Taint != nil:
-		j.outcome = "nodefence tainted the node"
+	case j.seen.has(tainted):
 		j.enter(awaitingCanary)
-	case j.times.Hold != nil:
-		j.outcome = fmt.Sprintf("nodefence held the case as expected (%s), and did not taint the node", c.Hold.Reason)
-		j.askForRepair()
+	case j.seen.has(held):
+		j.enter(awaitingPage)
 	case resumed && !j.wasNotReady:
 		j.say("The heartbeats have resumed.")
-		j.stage, j.times = awaitingFault, times{}
+		j.stage, j.seen = awaitingFault, sightings{}
 		j.renewedAt, j.heartbeat = o.renewedAt, o.now
 	case resumed:
 		j.conclude(inconclusive, "Rebooted", "the node rebooted or recovered before nodefence could finish, but it must stay down until the drill tells you")
@@ -240,8 +293,10 @@ var passingHolds = []fencing.Reason{
 func (j *judge) otherFault(c *fencing.Case) string {
 	readsOff := c.Verdict.Reason == fencing.ReasonProvedOff
 	switch {
-	case j.fault == hang && readsOff && j.times.PowerOff == nil:
+	case j.fault == hang && readsOff && !j.seen.has(poweredOff):
 		return "the machine went off by itself, so it did not hang"
+	case j.fault != hang && j.seen.has(poweredOff):
+		return "the machine was still on, so nodefence powered it off; to test a hang, use --fault hang"
 	case j.fault == unplug && readsOff:
 		return fmt.Sprintf("provider %s still responded, so the drill did not test a dead BMC", c.Verdict.Provider)
 	}
@@ -261,7 +316,7 @@ func (j *judge) missDeadline(c *fencing.Case) {
 	case !c.Open():
 		j.conclude(failed, "NoCase", missed+", and nodefence has opened no case")
 		j.conclusion.Remedy = "Run nodefence status, and read the controller's log."
-	case j.skipsWaits && j.times.PowerOff == nil && c.Verdict.Reason == fencing.ReasonPoweredOn:
+	case j.skipsWaits && !j.seen.has(poweredOff) && c.Verdict.Reason == fencing.ReasonPoweredOn:
 		j.conclude(failed, string(fencing.ReasonPowerOffWaits), missed+", because powerOff.whenSilent did not apply: "+
 			cmp.Or(c.Boot.FullWait, "the leader could not compare the silent port with that of a healthy node"))
 		j.conclusion.Remedy = "See the conditions for a silent host in docs/safety.md. nodefence still powers the machine off, but later."
@@ -285,11 +340,29 @@ func (j *judge) failWithCase(c *fencing.Case, what string) {
 	}
 }
 
+func (j *judge) awaitPage(o *observation) {
+	switch {
+	case j.seen.has(paged):
+		j.say("Channel %s has accepted the page.", j.seen[paged].detail)
+		j.askForRepair()
+	case !slices.Contains(j.expected, paged):
+		j.askForRepair()
+	case j.seen.has(nodeReady), o.kase.Hold.ToldForAll(): // The case no longer has a page of its own.
+		j.conclusion = j.seen.verdict(j.expected)
+	case o.now.Sub(j.stageSince) >= j.pageWithin:
+		why := fmt.Sprintf("%s, but no paging channel accepted the page within %s", j.seen.describe(j.expected), j.pageWithin)
+		for _, outage := range o.outages {
+			why += fmt.Sprintf("; channel %s: %s", outage.Channel, outage.Answer)
+		}
+		j.conclude(failed, "NotificationsFail", why)
+		j.conclusion.Remedy = "Run nodefence status, which lists the failing channels, and then nodefence notify test."
+	}
+}
+
 func (j *judge) awaitCanary(o *observation) {
 	switch {
 	case o.canary == canaryMoved:
 		j.say("The canary is running on %s.", o.canaryDetail)
-		j.outcome = "nodefence tainted the node, and the canary failed over to " + o.canaryDetail
 		j.askForRepair()
 	case o.now.Sub(j.stageSince) >= moveWithin:
 		j.fail(fencing.ReasonWorkloadsStuck, fmt.Sprintf("the canary is not running %s after the taint: %s", moveWithin, cmp.Or(o.canaryDetail, "its pod is still on the failed node")))
@@ -297,47 +370,54 @@ func (j *judge) awaitCanary(o *observation) {
 }
 
 func (j *judge) powersOn() bool {
-	return j.times.PowerOff != nil && j.policy.Recover == fencing.PowerOnAgain
+	return j.seen.has(poweredOff) && j.policy.Recover == fencing.PowerOnAgain
 }
 
 func (j *judge) askForRepair() {
 	j.enter(awaitingReturn)
-	if j.powersOn() {
+	switch {
+	case j.nodeDeleted(), j.seen.has(nodeReady):
+	case j.powersOn():
 		j.say("Waiting for the node to return. You need not start its machine, because nodefence does that.")
-	} else {
-		j.say("Now %s.", j.fault.repair(j.times.PowerOff != nil))
+	case j.fault == unplug && !j.seen.has(tainted) && j.policy.Mode != fencing.Observe:
+		j.say("Now you can practise nodefence confirm-off, with the machine unplugged. To end the drill instead, %s.", j.repair(false))
+	default:
+		j.say("Now %s.", j.repair(j.seen.has(poweredOff)))
 	}
 }
 
 func (j *judge) awaitReturn(o *observation) {
 	c := &o.kase
-	back := j.times.NodeReady != nil && o.node.Ready == fencing.ReadyTrue
+	back := j.seen.has(nodeReady) && o.node.Ready == fencing.ReadyTrue
 	switch {
 	case back && !o.node.Taint.Present:
-		j.conclude(passed, "", j.outcome+"; the node is Ready again")
+		j.conclusion = j.seen.verdict(j.expected)
+	case j.nodeDeleted():
+		j.conclusion = j.seen.verdict(j.expected[:slices.Index(j.expected, moved)+1])
+		j.conclusion.Message += "; the Node was deleted, so it cannot return"
 	case back:
 		limit := j.policy.MaxWait + j.policy.StableFor + margin
-		if j.elapsed()-time.Duration(*j.times.NodeReady)*time.Second > limit+j.blind {
+		if j.elapsed()-time.Duration(j.seen[nodeReady].seconds)*time.Second > limit+j.blind {
 			j.conclude(failed, "TaintStays", fmt.Sprintf("the node has been Ready for %s, but still has the out-of-service taint", limit))
 		}
 	case c.Hold.Reason == fencing.ReasonPowerOnFailed:
 		j.failWithCase(c, "the case is held (blocked)")
 	case o.now.Sub(j.stageSince) < j.timeout:
 	case j.powersOn():
-		j.conclude(failed, "NoReturn", fmt.Sprintf("%s, but the node did not return within %s, although nodefence should have powered it on", j.outcome, j.timeout))
+		j.conclude(failed, "NoReturn", fmt.Sprintf("%s, but the node did not return within %s, although nodefence should have powered it on", j.seen.describe(j.expected), j.timeout))
 	default:
 		j.giveUp("NoReturn", fmt.Sprintf("the node did not return within %s", j.timeout))
 	}
 }
 
-// giveUp ends a drill that cannot be followed to its end. An expected hold has passed by then, because it leaves nodefence
-// nothing to undo.
+// giveUp ends a drill that cannot be followed to its end. It can still pass, because a hold leaves nodefence nothing to undo.
 func (j *judge) giveUp(cause, why string) {
-	switch {
-	case j.stage == awaitingReturn && j.times.Taint == nil:
-		j.conclude(passed, "", j.outcome+"; "+why)
-	case j.outcome != "":
-		j.conclude(inconclusive, cause, j.outcome+", but "+why)
+	switch c, observed := j.seen.verdict(j.expected), j.seen.describe(j.expected); {
+	case c.Verdict == passed:
+		c.Message += "; " + why
+		j.conclusion = c
+	case observed != "":
+		j.conclude(inconclusive, cause, observed+", but "+why)
 	default:
 		j.conclude(inconclusive, cause, why)
 	}
@@ -367,14 +447,14 @@ func (j *judge) fail(reason fencing.Reason, message string) {
 
 // report completes the result after the conclusion.
 func (j *judge) report(r *result) {
-	r.conclusion, r.Seconds, r.Case = *j.conclusion, j.times, j.last.kase.Name
+	r.conclusion, r.Seconds, r.Case = *j.conclusion, j.seen.times(), j.last.kase.Name
 	if j.longWindow {
 		r.Warnings = append(r.Warnings, "the proof needed the long window (proof.holdDomain), which extended the deadline; if the BMC has restarted, repeat the drill 10 minutes later")
 	}
 	if j.blind > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the drill could not read the cluster for %s, so its times may be too long by that much", j.blind.Round(time.Second)))
 	}
-	if j.stage != awaitingFault && j.times.NodeReady == nil {
-		r.Warnings = append(r.Warnings, "the node has not returned yet, and nodefence still handles its case; if the machine is down, "+j.fault.repair(j.times.PowerOff != nil))
+	if j.stage != awaitingFault && !j.seen.has(nodeReady) {
+		r.Warnings = append(r.Warnings, "the node has not returned yet; if the machine is down, "+j.repair(j.seen.has(poweredOff)))
 	}
 }

@@ -11,10 +11,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
+	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
@@ -38,6 +40,8 @@ type exercise struct {
 	absent bool
 	// earlier is how often the node has just had the same fault.
 	earlier int
+	// prepare changes the situation before the forecast.
+	prepare func(*situation)
 	// flapped is set by play if the case counted the node as flapping.
 	flapped bool
 }
@@ -66,7 +70,7 @@ func (e *exercise) play(t *testing.T) (r *result, progress string) {
 	exec(probe, losesPower+"\nrun 1m")
 	s := healthySituation(&policy)
 	if strings.Contains(e.setUp, watchdog) {
-		s.drivers, s.machine.Watchdog = append(s.drivers, "watchdog"), "covered, with a bound of 46s"
+		s.drivers, s.machine.WatchdogBoundSeconds = append(s.drivers, "watchdog"), 46
 	}
 	repair := func() {
 		exec(w, "bmc ok\n"+map[bool]string{true: "machine reset", false: "machine on"}[w.Facts().Power == fencing.On])
@@ -82,6 +86,9 @@ func (e *exercise) play(t *testing.T) (r *result, progress string) {
 		exec(w, "run 3m\nworkloads return")
 	}
 	s.now, s.node.UID = w.Facts().Now, types.UID(w.Facts().Node.UID)
+	if e.prepare != nil {
+		e.prepare(s)
+	}
 	f := s.forecast(e.fault)
 
 	began, renewedAt := w.Facts().Now, w.Facts().Now
@@ -192,6 +199,22 @@ func TestJudgeNamesTheCause(t *testing.T) {
 	blindUntil := func(end time.Duration) func(*observation, time.Duration) bool {
 		return func(_ *observation, elapsed time.Duration) bool { return elapsed < 5*time.Second || elapsed > end }
 	}
+	withPager := func(s *situation) {
+		s.pagers = []*config.Channel{{Severity: fencing.Warning, Notices: []message.Kind{message.Held}}}
+	}
+	// confirmedOff stands for a request after 2 minutes, and the node's return after 8.
+	confirmedOff := func(canary canaryState) func(*observation, time.Duration) bool {
+		return func(o *observation, elapsed time.Duration) bool {
+			if elapsed > 2*time.Minute {
+				o.kase.Requests, o.kase.Timeline = []fencing.Granted{{}}, nil
+				o.node.Taint, o.canary, o.canaryDetail = fencing.TaintFacts{Present: true, Case: "ours"}, canary, "node-2"
+			}
+			if elapsed > 8*time.Minute {
+				o.node.Taint, o.node.Ready, o.node.BootID = fencing.TaintFacts{}, fencing.ReadyTrue, "next boot"
+			}
+			return true
+		}
+	}
 	const observe = "policy mode=Observe\n"
 	for name, c := range map[string]struct {
 		exercise
@@ -228,6 +251,20 @@ func TestJudgeNamesTheCause(t *testing.T) {
 		"BMC outlives the plug":   {exercise{fault: unplug, does: losesPower}, inconclusive, "OtherFault", "still responded"},
 		"no return after a taint": {exercise{does: losesPower, absent: true}, inconclusive, "NoReturn", "failed over to node-2"},
 		"API server stays down":   {exercise{does: losesPower, distort: blindUntil(time.Hour)}, inconclusive, "ClusterUnreadable", ""},
+
+		"dead pager":      {exercise{fault: hang, does: hangs, prepare: withPager}, failed, "NotificationsFail", "no paging channel accepted"},
+		"no pager":        {exercise{fault: hang, does: hangs}, passed, "", "expects no page"},
+		"page is not due": {exercise{setUp: observe, does: losesPower, prepare: withPager}, passed, "", "ObserveOnly"},
+		"accepted page":   {exercise{fault: hang, does: hangs, prepare: withPager, distort: after(2*time.Minute, func(o *observation) { o.pagedBy = "oncall" })}, passed, "", "by channel oncall"},
+
+		"confirm-off":             {exercise{fault: unplug, does: unplugged, absent: true, distort: confirmedOff(canaryMoved)}, passed, "", "Unreachable; nodefence tainted the node; the canary failed over"},
+		"stuck after confirm-off": {exercise{fault: unplug, does: unplugged, absent: true, distort: confirmedOff(canaryLeft)}, failed, "WorkloadsStuck", ""},
+		"confirm-off, dead pager": {exercise{fault: unplug, does: unplugged, absent: true, prepare: withPager, distort: confirmedOff(canaryMoved)}, inconclusive, "NotObserved", "accepts the page"},
+
+		"hang, not a power loss":      {exercise{setUp: withInit + unattended, does: hangs}, inconclusive, "OtherFault", "still on"},
+		"only the watchdog proves it": {exercise{setUp: watchdog + "policy hold=2m\n", does: unplugged}, inconclusive, "NotObserved", "reads as off"},
+		"Azure taints first":          {exercise{does: losesPower + "\ntaint foreign", prepare: func(s *situation) { s.drivers = []string{"azure"} }}, inconclusive, "ForeignTaint", "Azure"},
+		"Metal3 keeps the host off":   {exercise{does: losesPower, absent: true, prepare: func(s *situation) { s.drivers = []string{"metal3"} }}, inconclusive, "NoReturn", "remove the annotation"},
 
 		"no return after a hold": {exercise{setUp: observe, does: losesPower, absent: true}, passed, "", "did not return"},
 		"API server outage":      {exercise{does: losesPower, distort: blindUntil(2 * time.Minute)}, passed, "", "could not read the cluster for"},
@@ -290,5 +327,64 @@ func TestPageShowsTheVerdictAndTheTimes(t *testing.T) {
 				t.Errorf("%q: the page lacks %q", does, want)
 			}
 		}
+	}
+}
+
+// The volume's only copy is on the drilled node. nodefence starts the machine again, and only then can the canary run elsewhere.
+// After a lasting failure, the workload would stay down.
+func TestCanaryThatNeedsItsOldNodeDoesNotPass(t *testing.T) {
+	e := exercise{setUp: withInit + unattended, fault: hang, does: hangs, distort: func(o *observation, _ time.Duration) bool {
+		if o.canary == canaryMoved && o.node.Ready != fencing.ReadyTrue {
+			o.canary, o.canaryDetail = canaryLeft, "its pod is Pending (FailedAttachVolume)"
+		}
+		return true
+	}}
+	if r, progress := e.play(t); r.Verdict == passed {
+		t.Errorf("got %+v, want no pass for a canary that ran only after its old node had returned\n%s", r.conclusion, progress)
+	}
+}
+
+// A canary that starts after the power-on, while the machine is still booting, has failed over.
+func TestCanaryThatStartsDuringTheBootPasses(t *testing.T) {
+	e := exercise{setUp: withInit + unattended, fault: hang, does: hangs, distort: func(o *observation, _ time.Duration) bool {
+		if o.canary == canaryMoved && o.now.Sub(o.kase.Taint.EvacuatedAt) < 10*time.Second {
+			o.canary, o.canaryDetail = canaryLeft, "its pod is Pending"
+		}
+		return true
+	}}
+	if r, progress := e.play(t); r.Verdict != passed {
+		t.Errorf("got %+v, want a pass\n%s", r.conclusion, progress)
+	}
+}
+
+// On KubeVirt, the Node of a stopped machine is deleted once its workloads have left, and the machine registers a new one.
+func TestDrillPassesIfTheNodeIsDeletedAfterTheFailover(t *testing.T) {
+	e := exercise{setUp: "policy mode=Confirm\n" + withInit, fault: powerLoss, does: losesPower}
+	e.distort = func(o *observation, _ time.Duration) bool {
+		switch {
+		case o.canary != canaryMoved:
+		case o.node.Ready == fencing.ReadyTrue:
+			o.node.UID, o.node.Taint = "the new Node", fencing.NodeFacts{}.Taint
+		default:
+			o.node = fencing.NodeFacts{}
+		}
+		return true
+	}
+	if r, progress := e.play(t); r.Verdict != passed {
+		t.Errorf("got %+v, want a pass\n%s", r.conclusion, progress)
+	}
+}
+
+// A Node that is deleted before the taint shows no failover.
+func TestDrillDoesNotPassIfTheNodeIsDeletedBeforeTheTaint(t *testing.T) {
+	e := exercise{setUp: "policy mode=Confirm\n", fault: powerLoss, does: losesPower}
+	e.distort = func(o *observation, elapsed time.Duration) bool {
+		if elapsed > 25*time.Second {
+			*o = observation{now: o.now, canary: o.canary}
+		}
+		return true
+	}
+	if r, progress := e.play(t); r.Verdict == passed {
+		t.Errorf("got %+v, want no pass\n%s", r.conclusion, progress)
 	}
 }

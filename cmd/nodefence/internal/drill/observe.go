@@ -9,7 +9,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/controller/people"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // observeTimeout is short, because the API server that a request went to may be the one that has failed.
@@ -28,6 +31,9 @@ type observation struct {
 	canary canaryState
 	// canaryDetail is the node of a moved canary, or the problem of one that has left.
 	canaryDetail string
+	// pagedBy is a paging channel that has accepted a page about the case, or empty. outages are the failing channels.
+	pagedBy string
+	outages []message.Outage
 }
 
 type canaryState int
@@ -48,6 +54,8 @@ type observer struct {
 	*drill
 	canary   canary
 	lastCase fencing.Case
+	// readsPages is set if the drill expects a page.
+	readsPages bool
 }
 
 // observe reads effects before their causes: the pod, then the Node, then the case. An effect is therefore never seen
@@ -60,23 +68,45 @@ func (w *observer) observe(ctx context.Context) (o observation, err error) {
 		return o, err
 	}
 	o.canary, o.canaryDetail = w.stateOf(ctx, pod)
-	n, err := w.api.CoreV1().Nodes().Get(ctx, w.node, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		o.now = time.Now()
-		return o, nil
-	}
-	if err != nil {
-		return o, err
-	}
-	lease, err := w.nodeLease(ctx)
-	if err != nil {
+	if err := w.readNode(ctx, &o); err != nil {
 		return o, err
 	}
 	if err := w.readCase(ctx); err != nil {
 		return o, err
 	}
-	o.now, o.node, o.renewedAt, o.kase = time.Now(), kube.NodeFacts(n), lease.RenewedAt, w.lastCase
-	return o, nil
+	o.now, o.kase = time.Now(), w.lastCase
+	if w.readsPages {
+		err = w.readPages(ctx, &o)
+	}
+	return o, err
+}
+
+func (w *observer) readNode(ctx context.Context, o *observation) error {
+	n, err := w.api.CoreV1().Nodes().Get(ctx, w.node, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	lease, err := w.nodeLease(ctx)
+	o.node, o.renewedAt = kube.NodeFacts(n), lease.RenewedAt
+	return err
+}
+
+// readPages reads the leader's record of its deliveries.
+func (w *observer) readPages(ctx context.Context, o *observation) error {
+	lease, err := w.api.CoordinationV1().Leases(w.namespace).Get(ctx, kube.StormLease, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	record := []byte(lease.Annotations[people.ToldAnnotation])
+	o.pagedBy = notify.PagedBy(record, o.kase.Name)
+	o.outages = notify.Outages(record)
+	return nil
 }
 
 func (w *observer) stateOf(ctx context.Context, pod *corev1.Pod) (canaryState, string) {
@@ -109,7 +139,7 @@ func (w *observer) readCase(ctx context.Context) error {
 		}
 		return err
 	}
-	cases, err := w.listCases(ctx, "status.state!=Closed")
+	cases, err := w.listCases(ctx, openCases)
 	for i := range cases {
 		if c := &cases[i]; c.Node == w.node && c.Open() {
 			w.lastCase = *c

@@ -15,12 +15,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/election"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/controller/requests"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -44,6 +46,10 @@ type situation struct {
 	unhealthy []string
 	// cases are the stored cases of all nodes.
 	cases []fencing.Case
+	// pagers are the channels that can wake someone.
+	pagers []*config.Channel
+	// needsWatchdog is set if the configuration relies on a watchdog to prove the fault.
+	needsWatchdog bool
 }
 
 // awaitController returns the situation once the controller's periodic check is up to date. A drill often follows a change
@@ -96,11 +102,28 @@ func (s *situation) lag() string {
 func (s *situation) unfenceable() *conclusion {
 	c := apimeta.FindStatusCondition(s.machine.Conditions, memory.Fenceable)
 	if c == nil || c.Status != metav1.ConditionFalse {
-		return nil
+		return s.uncovered()
 	}
 	return &conclusion{
 		Verdict: failed, Cause: c.Reason, Remedy: fencing.Reason(c.Reason).Mend(s.node.Name),
 		Message: "the periodic check shows that nodefence could not fence the node, so you need not cause the fault: " + c.Message,
+	}
+}
+
+// uncovered is unfenceable for a fault that needs the watchdog.
+func (s *situation) uncovered() *conclusion {
+	switch {
+	case !s.needsWatchdog || s.machine.WatchdogBoundSeconds > 0:
+		return nil
+	case s.machine.Watchdog == "":
+		return &conclusion{
+			Verdict: inconclusive, Cause: string(fencing.ReasonNotCovered), Remedy: "Enable the periodic check (survey.every), and apply the configuration.",
+			Message: "the controller has not checked the machine's watchdog, so the drill cannot know what to expect",
+		}
+	}
+	return &conclusion{
+		Verdict: failed, Cause: string(fencing.ReasonNotCovered), Remedy: fencing.ReasonNotCovered.Mend(s.node.Name),
+		Message: "only the watchdog could prove this fault, but the controller reports no time bound for it, so you need not cause the fault: " + s.machine.Watchdog,
 	}
 }
 
@@ -116,6 +139,12 @@ func (d *drill) inspect(ctx context.Context) (*situation, error) {
 	for _, step := range []func(context.Context, *situation) error{d.checkLeader, d.readLease, d.readCases, d.readMachine, d.checkStorageClass} {
 		if err := step(ctx, s); err != nil {
 			return nil, err
+		}
+	}
+	s.needsWatchdog = d.fault == unplug && slices.Contains(s.drivers, "watchdog")
+	for i := range d.config.Notifications {
+		if ch := &d.config.Notifications[i]; notify.CanPage(ctx, ch, kube.SecretReader{Client: d.api}) {
+			s.pagers = append(s.pagers, ch)
 		}
 	}
 	return s, d.checkEmpty(ctx)
@@ -151,10 +180,7 @@ func (d *drill) checkNode(ctx context.Context) (*situation, *kube.Cluster, error
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the pause requests: %w", cli.ExplainNotInstalled(err))
 	}
-	if err := d.checkUndisturbed(ctx, cluster, s, pauses); err != nil {
-		return nil, nil, err
-	}
-	return s, cluster, d.checkQuorum(cluster, s, pauses)
+	return s, cluster, errors.Join(d.checkUndisturbed(ctx, cluster, s, pauses), d.checkQuorum(ctx, cluster, s, pauses))
 }
 
 // checkUndisturbed returns an error if the node has failed, or if someone else is working on it.
@@ -182,9 +208,11 @@ func healthy(n *corev1.Node) bool {
 	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !f.ShuttingDown
 }
 
+var errQuorum = errors.New("could cost the quorum")
+
 // checkQuorum applies the rule for a power-off (S7) to the user's fault, and records the state of the other nodes. A drill
 // can wait, so any announced work on another member rules it out.
-func (d *drill) checkQuorum(cluster *kube.Cluster, s *situation, pauses []*v1alpha1.FencingRequest) error {
+func (d *drill) checkQuorum(ctx context.Context, cluster *kube.Cluster, s *situation, pauses []*v1alpha1.FencingRequest) error {
 	for _, name := range cluster.Nodes.GetStore().ListKeys() {
 		s.nodes++
 		if n, _ := cluster.Node(name); !healthy(n) {
@@ -196,9 +224,17 @@ func (d *drill) checkQuorum(cluster *kube.Cluster, s *situation, pauses []*v1alp
 	if !s.controlPlane {
 		return nil
 	}
+	cases, err := d.listCases(ctx, openCases)
+	if err != nil {
+		return err
+	}
+	// A case opens long before Kubernetes marks a failed node.
+	hasCase := func(name string) bool {
+		return slices.ContainsFunc(cases, func(c fencing.Case) bool { return c.Node == name && c.Open() })
+	}
 	steady := func(name string) bool {
 		n, exists := cluster.Node(name)
-		if !exists || !healthy(n) {
+		if !exists || !healthy(n) || hasCase(name) {
 			return false
 		}
 		group := ""
@@ -208,7 +244,7 @@ func (d *drill) checkQuorum(cluster *kube.Cluster, s *situation, pauses []*v1alp
 		return !n.Spec.Unschedulable && len(kube.NodeFacts(n).Claims) == 0 && requests.PausedBy(n, pauses, group, s.now) == ""
 	}
 	if why := plane.Quorum(d.node, steady).Forbids(); why != "" {
-		return fmt.Errorf("losing node %s could cost the quorum: %s; choose a worker, or wait until the other control plane nodes are healthy, and neither cordoned, claimed nor paused", d.node, why)
+		return fmt.Errorf("losing node %s %w: %s; choose a worker, or wait until the other control plane nodes are healthy, and neither cordoned, claimed nor paused", d.node, errQuorum, why)
 	}
 	return nil
 }
@@ -260,6 +296,8 @@ func (d *drill) readCases(ctx context.Context, s *situation) (err error) {
 	}
 	return err
 }
+
+const openCases = "status.state!=Closed"
 
 // listCases returns the readable cases that match a field selector, and possibly others.
 func (d *drill) listCases(ctx context.Context, fields string) ([]fencing.Case, error) {

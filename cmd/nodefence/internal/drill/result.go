@@ -50,6 +50,7 @@ type times struct {
 	PowerOff     *int `json:"powerOff,omitempty"`
 	Proof        *int `json:"proof,omitempty"`
 	Hold         *int `json:"hold,omitempty"`
+	Page         *int `json:"page,omitempty"`
 	Taint        *int `json:"taint,omitempty"`
 	PodRunning   *int `json:"podRunning,omitempty"`
 	NodeReady    *int `json:"nodeReady,omitempty"`
@@ -88,7 +89,7 @@ func (r *result) page() inspect.Page {
 		name  string
 		after *int
 	}{
-		{"power-off", t.PowerOff}, {"proof", t.Proof}, {"hold", t.Hold}, {"taint", t.Taint},
+		{"power-off", t.PowerOff}, {"proof", t.Proof}, {"hold", t.Hold}, {"page accepted", t.Page}, {"taint", t.Taint},
 		{"canary running on another node", t.PodRunning}, {"node Ready", t.NodeReady}, {"taint removed", t.TaintRemoved},
 	} {
 		if step.after != nil {

@@ -13,11 +13,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/kube"
 )
 
 const (
 	// drillKey is the key of the drill's taint, and of the label on its objects.
-	drillKey = "nodefence.io/drill"
+	drillKey = kube.DrillTaint
 	// wasCordoned is the taint's value if it replaced a cordon. Whichever drill removes the taint then restores the cordon.
 	wasCordoned = "cordoned"
 )

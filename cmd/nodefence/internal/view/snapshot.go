@@ -125,6 +125,7 @@ func (s snapshot) view(now time.Time) inspect.Cluster {
 	}
 	for _, n := range s.nodes {
 		v := inspect.Node{Name: n.Name, Paused: requests.PausedBy(n, s.requests, groups[n.Name], now), Gone: cli.LongGone(n, now)}
+		v.Drilled = slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == kube.DrillTaint })
 		for _, c := range n.Status.Conditions {
 			if c.Type == corev1.NodeReady {
 				v.Ready = string(c.Status)

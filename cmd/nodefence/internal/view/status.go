@@ -131,7 +131,7 @@ func NewStatusCommand() *cobra.Command {
   - how many nodes in each group are Ready and could be fenced
   - the open cases, why any of them is held (blocked), and what to do
   - the machines that could not be fenced if they failed now
-  - the paused nodes
+  - the paused nodes, and those with the taint of a drill
   - the notification channels that are failing` + namespaceHelp + cli.ViewExitHelp,
 		Example: `  nodefence status
   nodefence status --watch
