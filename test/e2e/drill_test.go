@@ -23,6 +23,9 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
+// drillBootTime lets the canary start before a restarted machine returns, as a drill requires.
+const drillBootTime = 45 * time.Second
+
 // drillDisks are a StorageClass and one volume for a canary.
 const drillDisks = `apiVersion: storage.k8s.io/v1
 kind: StorageClass
@@ -60,7 +63,7 @@ func TestDrillsOfOneServer(t *testing.T) {
 	var bmc *redfishbmc.BMC
 	for i := 1; i <= 3; i++ {
 		name := fmt.Sprint("198.51.100.", i)
-		m := lab.New(lab.Config{Name: name, OS: &addressedHost{guide: g, name: name, port: port}})
+		m := lab.New(lab.Config{Name: name, BootTime: drillBootTime, OS: &addressedHost{guide: g, name: name, port: port}})
 		t.Cleanup(m.Close)
 		b, err := redfishbmc.Start(redfishbmc.Config{Systems: []redfishbmc.System{{Machine: m}}})
 		must(t, err)

@@ -13,12 +13,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -27,12 +29,12 @@ import (
 )
 
 // TestManual runs the commands of docs/manual and docs/maintenance.md as they are printed, with the default timers. It installs
-// nodefence on three servers, passes the drills, upgrades and uninstalls. Only the node's name, the user of a rotated password and the
+// nodefence on three servers, passes the drills, repairs changed certificates, upgrades and uninstalls. Only the node's name, the user of a rotated password and the
 // duration of a watch are replaced. The commands run in a network namespace that reaches the API server and the pager, but no BMC.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	peers.Require(t, "ip")
-	ctx, c := bareCluster(t, 30*time.Minute, controlplane.Options{})
+	ctx, c := bareCluster(t, 45*time.Minute, controlplane.Options{})
 	n := newNewcomer(ctx, t, c)
 	n.install(ctx, t)
 	stop := n.startController(ctx, t)
@@ -42,8 +44,9 @@ func TestManual(t *testing.T) {
 	n.followTutorial(ctx, t)
 
 	n.step(ctx, t, "Grant access", 0)
+	n.repairChangedCertificates(ctx, t)
 	n.maintain(ctx, t)
-	n.choose(n.servers[1]) // A third failure of the tutorial's node would be reported as flapping.
+	n.choose(n.servers[1]) // The checklist advises another node for each drill.
 	n.practiseHeldCase(ctx, t, func() {
 		stop()
 		n.until(ctx, t, "kubectl -n nodefence get lease nodefence -o jsonpath='held by [{.spec.holderIdentity}]'", "held by []")
@@ -73,9 +76,9 @@ type newcomer struct {
 	servers []rackServer
 	// node is the server that the pages call node-3.
 	node rackServer
-	// pages has the notifications, and pings counts the requests to the dead man's switch.
-	pages sharedBuffer
-	pings atomic.Int32
+	// pages and chat have the notifications, and pings counts the requests to the dead man's switch.
+	pages, chat sharedBuffer
+	pings       atomic.Int32
 }
 
 // rackServer is a machine with its BMC. Its node is named after its address, as addressedHost requires.
@@ -110,9 +113,14 @@ func newNewcomer(ctx context.Context, t *testing.T, c *controlplane.Cluster) *ne
 
 	pager := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&n.pages, r.Body) }))
 	t.Cleanup(pager.Close)
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(&n.chat, r.Body)
+		_, _ = io.WriteString(w, "ok")
+	}))
+	t.Cleanup(chat.Close)
 	deadMansSwitch := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { n.pings.Add(1) }))
 	t.Cleanup(deadMansSwitch.Close)
-	public := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://"), pager.Listener.Addr().String(), deadMansSwitch.Listener.Addr().String()}
+	public := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://"), pager.Listener.Addr().String(), chat.Listener.Addr().String(), deadMansSwitch.Listener.Addr().String()}
 	n.network = isolatedNetwork(t, public...)
 	n.startServers(ctx, t, public)
 	n.choose(n.servers[2])
@@ -127,6 +135,7 @@ func newNewcomer(ctx context.Context, t *testing.T, c *controlplane.Cluster) *ne
 	must(t, os.Mkdir(filepath.Join(n.dir, "cluster"), 0o755))
 	for name, text := range map[string]string{
 		"racks.xlsx": string(inventory), "cluster/bmc.yaml": labAccount,
+		"cluster/chat.url":  "mattermost://" + chat.Listener.Addr().String() + "/hook?disabletls=yes\n",
 		"cluster/pager.url": "generic+" + pager.URL + "\n", "cluster/heartbeat.url": deadMansSwitch.URL + "\n",
 	} {
 		must(t, os.WriteFile(filepath.Join(n.dir, name), []byte(text), 0o600))
@@ -144,7 +153,7 @@ func (n *newcomer) startServers(ctx context.Context, t *testing.T, public []stri
 	n.inPod = &guide{shell: shell{dir: n.dir, env: n.env}, cluster: n.cluster}
 	for i := 1; i <= 3; i++ {
 		name := fmt.Sprint("198.51.100.", i)
-		m := lab.New(lab.Config{Name: name, OS: &addressedHost{guide: n.inPod, name: name, port: port}})
+		m := lab.New(lab.Config{Name: name, BootTime: drillBootTime, OS: &addressedHost{guide: n.inPod, name: name, port: port}})
 		t.Cleanup(m.Close)
 		bmc, err := redfishbmc.Start(redfishbmc.Config{Systems: []redfishbmc.System{{Machine: m}}})
 		must(t, err)
@@ -188,7 +197,7 @@ func (n *newcomer) install(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.step(ctx, t, "Generate the configuration", 0)
 	n.step(ctx, t, "Deploy the controller", 0)
-	n.run(ctx, t, "rm cluster/bmc.yaml cluster/pager.url cluster/heartbeat.url")
+	n.run(ctx, t, "rm cluster/bmc.yaml cluster/pager.url cluster/chat.url cluster/heartbeat.url")
 }
 
 // pin checks that the BMCs get no request until their certificates are accepted.
@@ -221,14 +230,14 @@ func (n *newcomer) verify(ctx context.Context, t *testing.T) {
 func (n *newcomer) followTutorial(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.step(ctx, t, draining, 0)
-	const readOnly = `mount --bind -o ro . . && cd "$PWD" && ` // like the pod's root file system
-	capture := n.podCommand(ctx, t, n.block(t, "Measure the hardware", 0))
-	n.inPod.until(ctx, t, "unshare --mount sh -c '"+readOnly+capture+"'", "directory is read-only", "proof.holdDomain")
-
 	n.passDrill(ctx, t, n.block(t, "Cut the power in Observe mode", 0), "ObserveOnly", map[string]func(){
 		"Now cut the power":        func() { must(t, n.node.ForceOff("the reader")) },
 		"Now power the machine on": func() { must(t, n.node.PowerOn("the reader")) },
 	})
+	const readOnly = `mount --bind -o ro . . && cd "$PWD" && ` // like the pod's root file system
+	capture := n.podCommand(ctx, t, n.block(t, "Measure the hardware", 0))
+	n.inPod.until(ctx, t, "unshare --mount sh -c '"+readOnly+capture+"'", "directory is read-only", "proof.holdDomain")
+
 	// The runbook's copy of the values must work in place of the original.
 	n.run(ctx, t, "mv cluster original && "+shellBlocks(t, "../../docs/runbook.md")["Get the configuration file"][0])
 	n.step(ctx, t, "Enable failover", 0)
@@ -237,6 +246,38 @@ func (n *newcomer) followTutorial(ctx context.Context, t *testing.T) {
 		"Now hang": func() { must(t, n.node.Hang("the reader")) },
 	})
 	n.step(ctx, t, "Return the node to service", 0)
+	fenced, _ := fencing.ReasonTaintApplied.Text()
+	if !strings.Contains(n.chat.String(), fenced.Sentence) || strings.Contains(n.pages.String(), fenced.Sentence) {
+		t.Errorf("got the chat %q and the pages %q, want the failover only in the chat", n.chat.String(), n.pages.String())
+	}
+}
+
+// repairChangedCertificates is the second month: every BMC gets a new certificate, and on-call runs the command in the page.
+func (n *newcomer) repairChangedCertificates(ctx context.Context, t *testing.T) {
+	t.Helper()
+	earlier := len(n.pages.String())
+	pages := func() string { return n.pages.String()[earlier:] }
+	var untrusted, ready []string
+	for _, s := range n.servers {
+		must(t, s.bmc.SetCertificate(redfishbmc.CertOtherName))
+		s.bmc.RestartBMC(30*time.Second, 0) // That ends the open connections, as on real hardware.
+		untrusted = append(untrusted, s.Name()+"=Untrusted")
+		ready = append(ready, s.Name()+"=Ready")
+	}
+	pin := regexp.MustCompile(`nodefence pin [^,]+`)
+	waitFor(t, 20*time.Minute, "a page with the pin command", func() bool { return pin.MatchString(pages()) })
+	n.until(ctx, t, machineReasons, untrusted...)
+	if out := n.run(ctx, t, "nodefence check cluster/values.yaml --cluster"); !strings.Contains(out, "Untrusted") {
+		t.Error("check --cluster does not report the unfenceable machines")
+	}
+	n.runInTerminal(ctx, t, strings.Replace(pin.FindString(pages()), "FILE", "cluster/values.yaml", 1), "yes\n")
+	n.reconfigure(ctx, t)
+	n.until(ctx, t, machineReasons, ready...)
+	waitFor(t, 3*time.Minute, "the end of the page", func() bool { return strings.Contains(pages(), "no longer have this problem") })
+	t.Log(pages())
+	if got := len(pin.FindAllString(pages(), -1)); got != 1 || !strings.Contains(pages(), "] Several machines") {
+		t.Errorf("got %d pages, want one that names the cluster", got)
+	}
 }
 
 // passDrill runs a drill, and follows each instruction when the drill prints it. The output must contain want.
@@ -302,16 +343,17 @@ func (n *newcomer) practiseHeldCase(ctx context.Context, t *testing.T, whileTain
 	t.Helper()
 	name := n.node.Name()
 	n.step(ctx, t, draining, 0)
-	n.passDrill(ctx, t, n.block(t, practising, 0), "Unreachable", map[string]func(){
+	n.passDrill(ctx, t, n.block(t, practising, 0), "page accepted", map[string]func(){
 		"Now pull all power cords": func() {
 			n.node.bmc.Set(redfishbmc.HangForever)
 			must(t, n.node.PowerLoss("the reader"))
 		},
-		"Now plug the machine in": func() {
+		"Now you can practise": func() {
 			waitFor(t, 3*time.Minute, "a page with the confirm-off command", func() bool { return strings.Contains(n.pages.String(), "confirm-off "+name) })
 			n.until(ctx, t, n.block(t, practising, 1), "Unreachable", "nodefence confirm-off "+name)
 			n.step(ctx, t, practising, 2)
-			n.until(ctx, t, "kubectl -n nodefence get pods -l nodefence.io/drill --field-selector spec.nodeName!="+name, "Running")
+		},
+		"Now plug the machine in": func() {
 			whileTainted()
 			n.node.bmc.Clear()
 			must(t, n.node.PowerRestore("the reader"))
