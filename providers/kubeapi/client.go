@@ -191,9 +191,10 @@ func (c *Client) Patch(ctx context.Context, kind schema.GroupVersionResource, na
 	})
 }
 
-// Put sends a body to a subresource that returns no object.
+// Put sends a body to a subresource that returns no object. It accepts any media type, because KubeVirt declares none for stop
+// and start, and would respond with status 406.
 func (c *Client) Put(ctx context.Context, path, body string) error {
-	return Explain("PUT "+path, c.raw.Put().AbsPath(path).SetHeader("Content-Type", "application/json").
+	return Explain("PUT "+path, c.raw.Put().AbsPath(path).SetHeader("Content-Type", "application/json").SetHeader("Accept", "application/json, */*").
 		Body([]byte(body)).MaxRetries(0).Do(ctx).Error())
 }
 

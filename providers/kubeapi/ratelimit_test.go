@@ -84,6 +84,10 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		tooManyRequests(w)
 		return
 	}
+	if strings.HasPrefix(r.URL.Path, "/apis/subresources.kubevirt.io/") {
+		serveVirtAPI(w, r)
+		return
+	}
 	fields := s.object(r)
 	if fields == "" {
 		writeStatus(w, http.StatusNotFound)
