@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/nodefence/nodefence/internal/priority"
 )
 
 // DefaultGather is how long the first Get of a batch waits for others.
@@ -40,9 +42,15 @@ type Batch[G, K comparable, V any] struct {
 	Gather time.Duration
 
 	mu   sync.Mutex
-	open map[G]*batchCall[K, V]
+	open map[batchLane[G]]*batchCall[K, V]
 	// delayed is each group's latest running call that has waited for a Budget.
-	delayed map[G]*batchCall[K, V]
+	delayed map[batchLane[G]]*batchCall[K, V]
+}
+
+// batchLane keeps the lookups of cases apart from those of healthy machines, whose calls are larger and may be skipped.
+type batchLane[G comparable] struct {
+	group  G
+	urgent bool
 }
 
 // onDelay is the context key of a func() that Budget.Take calls before it waits.
@@ -61,6 +69,7 @@ type batchCall[K comparable, V any] struct {
 	cancel  context.CancelFunc
 	send    *time.Timer
 	keys    []K
+	callers priority.Group
 	waiting int
 	// deadline is the latest of the callers' deadlines, and zero if any caller has none.
 	deadline time.Time
@@ -82,8 +91,9 @@ func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 	if batched, ok := ctx.Value(onBatch{}).(func()); ok {
 		batched()
 	}
-	c := b.join(ctx, group, key)
-	defer b.leave(group, c)
+	lane := batchLane[G]{group, priority.Of(ctx) == priority.Case}
+	c := b.join(ctx, lane, key)
+	defer b.leave(lane, c)
 	select {
 	case <-c.done:
 		a := c.results[key]
@@ -93,26 +103,27 @@ func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 	}
 }
 
-// join adds key to the group's open call, and opens one if necessary.
-func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K, V] {
+// join adds key to the lane's open call, and opens one if necessary.
+func (b *Batch[G, K, V]) join(ctx context.Context, lane batchLane[G], key K) *batchCall[K, V] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	deadline, _ := ctx.Deadline()
-	c := b.open[group]
+	c := b.open[lane]
 	if c == nil {
 		if b.open == nil {
-			b.open, b.delayed = map[G]*batchCall[K, V]{}, map[G]*batchCall[K, V]{}
+			b.open, b.delayed = map[batchLane[G]]*batchCall[K, V]{}, map[batchLane[G]]*batchCall[K, V]{}
 		}
 		c = &batchCall[K, V]{done: make(chan struct{}), deadline: deadline}
 		// The first caller may leave before the others.
 		c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 		c.send = time.AfterFunc(cmp.Or(b.Gather, DefaultGather), func() {
-			b.awaitDelayed(group, c)
-			b.run(group, c)
+			b.awaitDelayed(lane, c)
+			b.run(lane, c)
 		})
-		b.open[group] = c
+		b.open[lane] = c
 	}
 	c.waiting++
+	c.callers = append(c.callers, priority.CallOf(ctx))
 	if deadline.IsZero() || !c.deadline.IsZero() && deadline.After(c.deadline) {
 		c.deadline = deadline
 	}
@@ -121,16 +132,16 @@ func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K,
 	}
 	c.keys = append(c.keys, key)
 	if len(c.keys) >= b.Most {
-		delete(b.open, group)
+		delete(b.open, lane)
 		if c.send.Stop() {
-			go b.run(group, c)
+			go b.run(lane, c)
 		}
 	}
 	return c
 }
 
 // leave cancels the call when its last caller leaves.
-func (b *Batch[G, K, V]) leave(group G, c *batchCall[K, V]) {
+func (b *Batch[G, K, V]) leave(lane batchLane[G], c *batchCall[K, V]) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.waiting--
@@ -138,17 +149,17 @@ func (b *Batch[G, K, V]) leave(group G, c *batchCall[K, V]) {
 		return
 	}
 	c.cancel()
-	if b.open[group] == c {
+	if b.open[lane] == c {
 		c.send.Stop()
-		delete(b.open, group)
+		delete(b.open, lane)
 	}
 }
 
-// awaitDelayed keeps c open until the group's delayed call returns. It leaves c at least half of its time, because that
+// awaitDelayed keeps c open until the lane's delayed call returns. It leaves c at least half of its time, because that
 // call may hang.
-func (b *Batch[G, K, V]) awaitDelayed(group G, c *batchCall[K, V]) {
+func (b *Batch[G, K, V]) awaitDelayed(lane batchLane[G], c *batchCall[K, V]) {
 	b.mu.Lock()
-	ahead, deadline := b.delayed[group], c.deadline
+	ahead, deadline := b.delayed[lane], c.deadline
 	b.mu.Unlock()
 	if ahead == nil {
 		return
@@ -161,28 +172,28 @@ func (b *Batch[G, K, V]) awaitDelayed(group G, c *batchCall[K, V]) {
 }
 
 // run closes the call to new lookups and makes it.
-func (b *Batch[G, K, V]) run(group G, c *batchCall[K, V]) {
+func (b *Batch[G, K, V]) run(lane batchLane[G], c *batchCall[K, V]) {
 	b.mu.Lock()
-	if b.open[group] == c {
-		delete(b.open, group)
+	if b.open[lane] == c {
+		delete(b.open, lane)
 	}
 	keys, deadline := c.keys, c.deadline
 	b.mu.Unlock()
-	ctx := context.WithValue(c.ctx, onDelay{}, func() {
+	ctx := context.WithValue(priority.With(c.ctx, c.callers), onDelay{}, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.delayed[group] = c
+		b.delayed[lane] = c
 	})
 	if !deadline.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	c.results = b.fetch(ctx, group, keys)
+	c.results = b.fetch(ctx, lane.group, keys)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.delayed[group] == c {
-		delete(b.delayed, group)
+	if b.delayed[lane] == c {
+		delete(b.delayed, lane)
 	}
 	close(c.done)
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 )
 
 // Budget keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is
@@ -26,19 +28,31 @@ type Budget struct {
 type account struct {
 	calls       *rate.Limiter
 	pausedUntil time.Time
+	// waiting counts the requests in takeSpare, by level.
+	waiting [priority.Case]atomic.Int32
 }
 
 // minPatience is how long Take waits if the context has no later deadline.
 const minPatience = time.Second
 
 // Take waits until the account may send a request. If that would outlast both the context's deadline and 1 second, it
-// immediately returns a *Problem of kind Busy with RetryAfter set.
+// immediately returns a *Problem of kind Busy with RetryAfter set. The controller's readings of healthy machines get only
+// spare capacity, and give up sooner.
 func (b *Budget) Take(ctx context.Context, name string) error {
 	patience := minPatience
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = max(patience, time.Until(deadline))
 	}
-	for limit := time.Now().Add(patience); ; {
+	limit := time.Now().Add(patience)
+	call := priority.CallOf(ctx)
+	taken, err := b.takeSpare(ctx, call, name, limit)
+	if taken || err != nil {
+		return err
+	}
+	for {
+		if pause := b.pause(name); pause > 0 {
+			call.Paused(pause)
+		}
 		token, delay := b.reserve(name, limit)
 		err := awaitBudget(ctx, delay, limit)
 		switch {
@@ -47,7 +61,7 @@ func (b *Budget) Take(ctx context.Context, name string) error {
 				token.Cancel()
 			}
 			return err
-		case token != nil && !b.paused(name): // a pause may have begun during the wait
+		case token != nil && b.pause(name) <= 0: // a pause may have begun during the wait
 			return nil
 		}
 	}
@@ -59,9 +73,7 @@ func awaitBudget(ctx context.Context, delay time.Duration, limit time.Time) erro
 	case delay <= 0:
 		return nil
 	case delay > time.Until(limit):
-		p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
-		p.RetryAfter, p.Throttled = delay, true
-		return p
+		return rateLimited(delay)
 	}
 	if notify, ok := ctx.Value(onDelay{}).(func()); ok {
 		notify()
@@ -72,6 +84,12 @@ func awaitBudget(ctx context.Context, delay time.Duration, limit time.Time) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func rateLimited(retryAfter time.Duration) *Problem {
+	p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
+	p.RetryAfter, p.Throttled = retryAfter, true
+	return p
 }
 
 // reserve returns a token and the time until it is valid. During a pause it returns no token and the rest of the
@@ -92,10 +110,11 @@ func (b *Budget) reserve(name string, limit time.Time) (*rate.Reservation, time.
 	return token, delay
 }
 
-func (b *Budget) paused(name string) bool {
+// pause returns the time until the end of the account's last pause.
+func (b *Budget) pause(name string) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return time.Now().Before(b.account(name).pausedUntil)
+	return time.Until(b.account(name).pausedUntil)
 }
 
 // Rest pauses the requests of a throttled account for d. It never shortens a pause.

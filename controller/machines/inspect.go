@@ -8,7 +8,6 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -45,7 +44,7 @@ func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Way) (_ fe
 		if !ok {
 			return fencing.Reading{}, fencing.Access{}, false
 		}
-		a.Read(n.Name, assignment, w.Provider)
+		a.startReading(n.Name, assignment, w.Provider)
 	}
 }
 
@@ -60,20 +59,29 @@ func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, 
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
-// askOrInspect takes a reading, and extends it if Inspect is waiting. Inspect never extends a case's reading, because
-// that takes longer. Call deliver once the reading is recorded.
-func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.Way) (_ fencing.Reading, deliver func()) {
-	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
-	if kase, _ := a.Memory.Cases.Get(node); !kase.Open() {
-		if result, waiting := a.inspections.LoadAndDelete(pathOf{node, w.Provider}); waiting {
-			var found inspection
-			found.reading = a.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-				r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
-				return r
-			})
-			return found.reading, func() { result.(chan inspection) <- found }
-		}
-		ctx = priority.With(ctx, priority.Watch)
+// inspector returns the channel on which Inspect is waiting for the path's next reading, or nil. Inspect never extends a case's
+// reading, because that takes longer.
+func (a *Prober) inspector(path pathOf) chan inspection {
+	if result, waiting := a.inspections.Load(path); waiting && !a.hasCase(path.node) {
+		return result.(chan inspection)
 	}
-	return a.askAndTest(ctx, node, w), func() {}
+	return nil
+}
+
+// askOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
+func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.Way, inspector chan inspection) (_ fencing.Reading, deliver func()) {
+	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
+	if inspector == nil {
+		return a.askAndTest(ctx, node, w), nil
+	}
+	var found inspection
+	found.reading = a.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+		r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
+		return r
+	})
+	return found.reading, func() {
+		if a.inspections.CompareAndDelete(pathOf{node, w.Provider}, inspector) {
+			inspector <- found
+		}
+	}
 }

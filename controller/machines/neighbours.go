@@ -38,9 +38,23 @@ type route struct {
 // routeGroup counts the nodes that share a route.
 type routeGroup struct {
 	// off counts the nodes that are reported as off, or tainted.
-	off    int
-	living map[string][]string // by failure domain
-	alive  int
+	off int
+	// healthy has the healthy nodes, and byDomain those of each named failure domain.
+	healthy  nodeSet
+	byDomain map[string]nodeSet
+}
+
+type nodeSet map[string]bool
+
+func (c *routeGroup) addHealthy(node, domain string) {
+	c.healthy[node] = true
+	if domain == "" {
+		return
+	}
+	if c.byDomain[domain] == nil {
+		c.byDomain[domain] = nodeSet{}
+	}
+	c.byDomain[domain][node] = true
 }
 
 func newNeighbours(c *Prober, limit, perNetwork int) *Neighbours {
@@ -129,31 +143,26 @@ func (h *Neighbours) Count(states map[string]memory.NeighbourState) {
 			key, _, _ := h.groupOf(to.provider, to)
 			c := h.groups[key]
 			if c == nil {
-				c = &routeGroup{living: map[string][]string{}}
+				c = &routeGroup{healthy: nodeSet{}, byDomain: map[string]nodeSet{}}
 				h.groups[key] = c
 			}
 			if s.Off {
 				c.off++
 			}
-			if s.Down {
-				continue
+			if !s.Down {
+				c.addHealthy(node, s.Domain)
 			}
-			c.alive++
-			c.living[s.Domain] = append(c.living[s.Domain], node)
 		}
 	}
 }
 
 // references returns the healthy nodes in the failure domain, or all healthy nodes if it has none.
 // name is the key of their round.
-func (c *routeGroup) references(key, domain string) (nodes []string, name string) {
-	if near := c.living[domain]; domain != "" && len(near) > 0 {
+func (c *routeGroup) references(key, domain string) (nodes nodeSet, name string) {
+	if near := c.byDomain[domain]; len(near) > 0 {
 		return near, key + " " + domain
 	}
-	for _, some := range c.living {
-		nodes = append(nodes, some...)
-	}
-	return nodes, key
+	return c.healthy, key
 }
 
 // Show adds to each source its path's record, and what is known of its neighbours.
@@ -183,7 +192,7 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 	references, called := group.references(key, domain)
 	n = fencing.Neighbours{Way: name, Server: server, Off: group.off, Living: len(references)}
 	self := h.prober.Memory.Nodes.Standing(node)
-	if !self.Down && slices.Contains(references, node) {
+	if !self.Down && references[node] {
 		n.Living--
 	}
 	if self.Off {

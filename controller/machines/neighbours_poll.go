@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 )
 
 const (
@@ -69,8 +71,8 @@ func (h *Neighbours) Ask(node, provider string) {
 	if last != nil {
 		last.last = nil
 	}
-	references = slices.DeleteFunc(slices.Clone(references), func(other string) bool { return other == node })
-	r := &round{begun: h.prober.Clock.Now(), asked: last.next(references, group.off), last: last}
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(references)), func(other string) bool { return other == node })
+	r := &round{begun: h.prober.Clock.Now(), asked: last.next(others, group.off), last: last}
 	h.rounds[name] = r
 	h.mu.Unlock()
 	h.prober.Background(func(ctx context.Context) {
@@ -122,6 +124,7 @@ func (h *Neighbours) beginReading(ctx context.Context, node, provider string) bo
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	for !h.prober.Memory.Mailbox.BeginReading(node, provider) {
+		h.prober.capacity.promote(pathOf{node, provider})
 		select {
 		case <-ctx.Done():
 			return false
@@ -136,11 +139,12 @@ func (h *Neighbours) read(ctx context.Context, n *corev1.Node, a fleet.Assignmen
 	ctx, cancel := context.WithTimeout(ctx, a.Policy.ReadTimeout)
 	defer cancel()
 	begin := h.prober.Clock.Now()
-	r := h.prober.Ask(ctx, w, w.Driver.Read)
+	caller := &priority.Reader{Urgency: priority.Case.Level, OnPause: func(pause time.Duration) { h.prober.capacity.yield(w.Provider, pause) }}
+	r := h.prober.Ask(priority.With(ctx, caller), w, w.Driver.Read)
 	h.prober.Metrics.ObserveReading(r, h.prober.Clock.Now().Sub(begin))
 	h.prober.Hear(n, a.Policy, w.Source, r)
-	h.prober.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { kase, _ := h.prober.Memory.Cases.Get(node); return kase.Open() })
-	if kase, _ := h.prober.Memory.Cases.Get(node); kase.Open() {
+	h.prober.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { return h.prober.hasCase(node) })
+	if h.prober.hasCase(node) {
 		h.prober.Wake(node) // The neighbour has just failed, so the reading is part of its own proof.
 	}
 }

@@ -85,6 +85,18 @@ func TestNeighbours(t *testing.T) {
 	}
 }
 
+// Every reconcile counts the reference machines while any node is down, so that must not copy their names.
+func TestCountingNeighboursCopiesNothing(t *testing.T) {
+	allocations := func(nodes int) float64 {
+		own := func(i int) string { return fmt.Sprint("i-", i) }
+		p := proberWithNodes(nodes, 1, cloud{}, own, own)
+		return testing.AllocsPerRun(10, func() { p.Neighbours.of("node-0", own(0), "p") })
+	}
+	if few, many := allocations(2), allocations(200); many > few {
+		t.Errorf("got %v allocations with 200 nodes, want %v as with 2", many, few)
+	}
+}
+
 // TestReferenceMachineReadings checks how the readings of reference machines are counted. On confirms the path. Off is a
 // false reading once the kubelet has renewed its Lease twice; until then, the machine may just have failed.
 func TestReferenceMachineReadings(t *testing.T) {

@@ -7,7 +7,6 @@ package machines
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -55,6 +54,7 @@ type Prober struct {
 	// pauses has a channel for each path that has just returned a cached state. It is closed when the path may be read again.
 	pauses      *sync.Map
 	permissions *permissions
+	capacity    *capacity
 }
 
 // SurveyAgain is the delay before a failed periodic check is repeated. Only the second failure is
@@ -66,6 +66,7 @@ func New(a Prober, limit, perNetwork int) *Prober {
 	a.inspections, a.batching, a.pauses = &sync.Map{}, &sync.Map{}, &sync.Map{}
 	a.permissions = &permissions{byNode: map[string]map[string]*permission{}}
 	a.gate = NewGate(limit, perNetwork)
+	a.capacity = &capacity{gate: NewGate(limit, perNetwork)}
 	a.Neighbours = newNeighbours(&a, limit, perNetwork)
 	if a.Records == nil {
 		a.Records = a.Kube.Dynamic
@@ -75,8 +76,19 @@ func New(a Prober, limit, perNetwork int) *Prober {
 	return &a
 }
 
-// Read queries a machine in the background, then queues its node.
+// Read queries a machine in the background, then queues its node. Unless the node has a case, the reading may be postponed.
 func (a *Prober) Read(node string, assignment fleet.Assignment, provider string) {
+	path := pathOf{node, provider}
+	if a.hasCase(node) {
+		a.capacity.promote(path)
+	} else if _, postponed := a.capacity.postponed.Load(path); postponed {
+		return
+	}
+	a.startReading(node, assignment, provider)
+}
+
+// startReading starts a reading, unless one is in progress.
+func (a *Prober) startReading(node string, assignment fleet.Assignment, provider string) {
 	w, ok := assignment.Way(provider)
 	if !ok || !w.Usable() || !a.Memory.Mailbox.BeginReading(node, provider) {
 		return
@@ -110,25 +122,30 @@ func (a *Prober) continueProof(node, provider string, last time.Time) {
 }
 
 // readOnce takes one reading, or two if it stalls during a proof. It puts them in the mailbox, queues the node and returns
-// the newest.
+// the newest, or zero if the reading was skipped.
 func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
 	path := pathOf{node, w.Provider}
 	a.awaitPause(ctx, path)
-	defer a.gate.Enter(ctx, w.Address)()
+	t, end := a.beginAttempt(ctx, path, w.Address)
+	defer end()
 	stack.GrowForReading()
-	deliveries, started := make(chan func(), 2), a.Clock.Now()
-	readings := overlap.Read(ctx, p, a.lastInProof(node, w.Provider), started, func(ctx context.Context) fencing.Reading {
+	last := a.lastInProof(node, w.Provider)
+	if last.SaysOff() {
+		t.promote() // Neither of two overlapping readings may be skipped.
+	}
+	outcomes, started := make(chan outcome, 2), a.Clock.Now()
+	readings := overlap.Read(ctx, p, last, started, func(ctx context.Context) fencing.Reading {
 		ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 		defer cancel()
-		begin := a.Clock.Now()
-		r, deliver := a.askOrInspect(ctx, node, p, w)
-		deliveries <- deliver
-		if !r.Failed() || !errors.Is(ctx.Err(), context.Canceled) {
-			a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
-		}
+		r, o := a.query(ctx, t, node, p, w)
+		outcomes <- o
 		return r
 	})
-	close(deliveries)
+	first := <-outcomes
+	if first.skipFor > 0 {
+		a.postpone(node, p, w, first.skipFor)
+		return fencing.Reading{}
+	}
 	if readings[len(readings)-1].AskedAt.Before(started) {
 		a.pause(path)
 	}
@@ -141,8 +158,8 @@ func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w 
 	}
 	a.Memory.Mailbox.EndReadings(node, w.Provider, readings)
 	a.Wake(node)
-	for deliver := range deliveries {
-		deliver()
+	if first.deliver != nil {
+		first.deliver()
 	}
 	return readings[len(readings)-1]
 }

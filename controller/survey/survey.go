@@ -28,6 +28,7 @@ import (
 	"github.com/nodefence/nodefence/controller/people"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -319,7 +320,7 @@ func (s *Survey) staleClaim(n *corev1.Node, p fencing.Policy) fencing.Readiness 
 }
 
 // readAll reads every management path and keeps the worst result, because any of them may be
-// needed. complete is false if another reading is in flight, or the term has ended.
+// needed. complete is false if another reading is in flight, a reading was skipped, or the term has ended.
 func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment) (f findings, complete bool) {
 	f.byProvider = map[string]finding{}
 	node := n.Name
@@ -351,31 +352,44 @@ func (s *Survey) readPath(ctx context.Context, n *corev1.Node, p fencing.Policy,
 	case p.WatchEvery > 0 && !w.Watchdog:
 		f.reading, f.access, complete = s.prober.Inspect(ctx, n, w)
 	case s.prober.Memory.Mailbox.BeginReading(node, w.Provider):
-		f, complete = s.readOne(ctx, n, p, w), true
+		f, complete = s.readOne(ctx, n, p, w)
 	}
 	f.record = s.prober.Memory.Statements.Of(node, w.Source)
 	f.record.Wrong = !f.record.WrongSince(kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node)).IsZero()
 	return f, complete
 }
 
-func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) (f finding) {
+// readOne reads a path that has no power watch. complete is false if a rate limit had no spare capacity.
+func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) (f finding, complete bool) {
 	node := n.Name
 	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 	defer cancel()
+	open := func() bool { kase, _ := s.prober.Memory.Cases.Get(node); return kase.Open() }
+	defer func() {
+		if open() {
+			s.prober.Wake(node)
+		}
+	}()
+	caller := &priority.Reader{Urgency: func() priority.Level {
+		if open() {
+			return priority.Case
+		}
+		return priority.Check
+	}}
 	begin := s.prober.Clock.Now()
-	f.reading = s.prober.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	f.reading = s.prober.Ask(priority.With(ctx, caller), w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, f.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	})
+	if f.reading.Failure.Throttled && caller.WasSkipped() {
+		s.prober.Memory.Mailbox.EndReadings(node, w.Provider, nil)
+		return finding{}, false
+	}
 	s.prober.Metrics.ObserveReading(f.reading, s.prober.Clock.Now().Sub(begin))
 	s.prober.Hear(n, p, w.Source, f.reading)
 	// A case that opened meanwhile uses this as its first reading.
-	open := func() bool { kase, _ := s.prober.Memory.Cases.Get(node); return kase.Open() }
 	s.prober.Memory.Mailbox.EndSurvey(node, w.Provider, f.reading, open)
-	if open() {
-		s.prober.Wake(node)
-	}
-	return f
+	return f, true
 }
 
 // checkDisabled stops reporting on a machine whose periodic check is disabled. Its recorded

@@ -5,6 +5,7 @@ package priority
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,6 +20,9 @@ const (
 	// Case is every other call, such as an open case's readings and commands.
 	Case
 )
+
+// SkippedCode is the error code of a request that was skipped.
+const SkippedCode = "NoSpareCapacity"
 
 // Caller is the party that waits for a reading. Its methods are called concurrently, and must not block.
 type Caller interface {
@@ -38,6 +42,32 @@ func (Level) Paused(time.Duration) {}
 
 // Skipped ignores the report.
 func (Level) Skipped() {}
+
+// Reader is a Caller that remembers a skipped request.
+type Reader struct {
+	// Urgency implements Level.
+	Urgency func() Level
+	// OnPause, if set, implements Paused.
+	OnPause func(time.Duration)
+
+	skipped atomic.Bool
+}
+
+// Level calls Urgency.
+func (r *Reader) Level() Level { return r.Urgency() }
+
+// Paused calls OnPause.
+func (r *Reader) Paused(d time.Duration) {
+	if r.OnPause != nil {
+		r.OnPause(d)
+	}
+}
+
+// Skipped records the report.
+func (r *Reader) Skipped() { r.skipped.Store(true) }
+
+// WasSkipped reports whether any request was skipped.
+func (r *Reader) WasSkipped() bool { return r.skipped.Load() }
 
 // Call is one reading, which may consist of several requests.
 type Call struct {
@@ -63,6 +93,9 @@ func CallOf(ctx context.Context) *Call {
 
 // Of returns the current level of the context's call.
 func Of(ctx context.Context) Level { return CallOf(ctx).Level() }
+
+// ForCase reports whether the controller has marked the call as a case's, so that its node may be unhealthy.
+func ForCase(ctx context.Context) bool { return ctx.Value(callKey{}) != nil && Of(ctx) == Case }
 
 // Group is the Caller of a shared call.
 type Group []Caller

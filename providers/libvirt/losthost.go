@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/sightings"
 )
@@ -26,6 +27,9 @@ func (d *driver) search(caller context.Context, hosts []access, w selector, get 
 	deadline, _ := ctx.Deadline()
 	s := hostSearch{get: get, ruledOut: ruledOut, giveUpAt: deadline.Add(-time.Until(deadline) / 4), cancel: cancel, replies: replies{}}
 	one, err := findOnHosts(ctx, hosts, w, s.query)
+	if skipped := s.replies.hosts(domain.skipped); len(skipped) > 0 { // An incomplete search is no evidence.
+		return domain{}, s.replies[skipped[0]].err
+	}
 
 	lost := s.replies.hosts(domain.unanswered)
 	switch holders, home := s.replies.hosts(domain.holdsMemory), s.replies[last.Host]; {
@@ -46,6 +50,11 @@ func (d *driver) search(caller context.Context, hosts []access, w selector, get 
 	}
 	one.err = err
 	return d.history.record(w, one, s.replies, d.allHostsKnown()), err
+}
+
+// skipped reports whether the host was not queried, to leave its rate limit to more urgent readings.
+func (d domain) skipped() bool {
+	return d.err != nil && providers.ProblemOf(d.err).Code == priority.SkippedCode
 }
 
 // replies are the hosts' records of one domain, by host.

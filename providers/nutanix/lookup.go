@@ -1,6 +1,7 @@
 package nutanix
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -42,12 +43,24 @@ func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[s
 	found := map[selector]vmStatus{}
 	for i, s := range statuses {
 		s.clusters = clusters
+		s.err = cmp.Or(s.err, s.throttled())
 		s.askedAt = t.askedAt
 		s.answeredAt = t.now()
 		s.trustedUntil = t.trustedUntil
 		found[all[i]] = s
 	}
 	return found, nil
+}
+
+// throttled returns the error of a rate limit that kept one of the machine's clusters from being read. That casts no doubt on
+// the cluster.
+func (s vmStatus) throttled() error {
+	for _, v := range append([]vm{s.vm}, s.namesakes...) {
+		if err := s.clusters[v.Cluster.ID].err; err != nil && providers.ProblemOf(err).Throttled {
+			return err
+		}
+	}
+	return nil
 }
 
 // find reads a few machines by UUID, which has a higher rate limit than a list. A list finds all others, and those

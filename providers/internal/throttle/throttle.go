@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -30,7 +31,8 @@ const (
 type waitLimit struct{}
 
 // Do calls send when the account's budget allows it. While a rate limit rejects the request, Do pauses the whole
-// account and calls send again. If the deadline does not allow that, it returns a throttled Problem.
+// account and calls send again. If the deadline does not allow that, it returns a throttled Problem. So it does after the first
+// rejection of the power watch.
 //
 // send must be safe to repeat, and must take a reading's AskedAt itself, so that it is that of the last attempt.
 // For power commands, use Switch.
@@ -57,8 +59,14 @@ func Do(ctx context.Context, b *providers.Budget, account string, send func() er
 			}
 			return err
 		}
+		if p.Code == priority.SkippedCode { // by a Wait inside send, so the endpoint has rejected nothing
+			return p
+		}
 		p.RetryAfter = pause(p, attempt)
 		b.Rest(account, p.RetryAfter)
+		if priority.Of(ctx) == priority.Watch {
+			return p
+		}
 		rejection = p
 	}
 }

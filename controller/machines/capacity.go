@@ -1,0 +1,175 @@
+package machines
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
+)
+
+// The readings of healthy machines use only the capacity that cases leave. A skipped reading is recorded nowhere, so it is
+// neither a failure nor evidence.
+
+const (
+	// skipTick schedules the next attempt after a skipped reading. All are due at the same instants, so that they can share calls.
+	skipTick = 5 * time.Second
+	// maxSkip bounds the pause that an endpoint can ask of the power watch.
+	maxSkip = 5 * time.Minute
+	// yieldFor is how long a provider's power watch stops after the endpoint's own rate limit has delayed a case. It covers a
+	// proof with the default window.
+	yieldFor = 40 * time.Second
+)
+
+// capacity is the state that puts cases first.
+type capacity struct {
+	// gate precedes Prober.gate for healthy machines, so that their backlog never forms in front of a case.
+	gate *Gate
+	// running has the *attempt of each path that is being read.
+	running sync.Map
+	// postponed has the paths that are waiting after a skipped reading.
+	postponed sync.Map
+	// yields has, by provider, the time.Time until which the power watch stops.
+	yields sync.Map
+	// warnings has a *rate.Sometimes for each provider whose power watch has fallen behind.
+	warnings sync.Map
+}
+
+// attempt is a reading that may be skipped unless a case needs it.
+type attempt struct {
+	// optional ends when promote is called, because a case needs the reading or its path.
+	optional context.Context
+	promote  context.CancelFunc
+}
+
+// level returns the urgency of a reading that began at the given level.
+func (t *attempt) level(initial priority.Level) priority.Level {
+	if t.optional.Err() != nil {
+		return priority.Case
+	}
+	return initial
+}
+
+// promote gives the path's reading in progress the priority of a case.
+func (c *capacity) promote(path pathOf) {
+	if t, running := c.running.Load(path); running {
+		t.(*attempt).promote()
+	}
+}
+
+// yield stops the provider's power watch for a while after a pause.
+func (c *capacity) yield(provider string, pause time.Duration) {
+	c.yields.Store(provider, time.Now().Add(pause+yieldFor))
+}
+
+func (c *capacity) yielding(provider string) bool {
+	until, known := c.yields.Load(provider)
+	return known && time.Now().Before(until.(time.Time))
+}
+
+func (a *Prober) hasCase(node string) bool {
+	kase, _ := a.Memory.Cases.Get(node)
+	return kase.Open()
+}
+
+// beginAttempt waits until the limits on concurrent queries allow a reading.
+func (a *Prober) beginAttempt(ctx context.Context, path pathOf, address string) (_ *attempt, end func()) {
+	t := &attempt{}
+	t.optional, t.promote = context.WithCancel(ctx)
+	a.capacity.running.Store(path, t)
+	leaveOuter := func() {}
+	if a.hasCase(path.node) {
+		t.promote()
+	} else {
+		leaveOuter = a.capacity.gate.Enter(t.optional, address)
+	}
+	leave := a.gate.Enter(ctx, address)
+	return t, func() {
+		leave()
+		leaveOuter()
+		a.capacity.running.CompareAndDelete(path, t)
+		t.promote()
+	}
+}
+
+// outcome is what remains to be done after a query.
+type outcome struct {
+	// skipFor is the time until the next attempt if the reading was skipped, and otherwise zero.
+	skipFor time.Duration
+	// deliver, if set, passes the reading to the periodic check. Call it once the reading is recorded.
+	deliver func()
+}
+
+// query takes a reading with the priority of whoever needs it.
+func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.Way) (fencing.Reading, outcome) {
+	level := priority.Watch
+	inspector := a.inspector(pathOf{node, w.Provider})
+	if inspector != nil {
+		level = priority.Check
+	}
+	caller := &priority.Reader{
+		Urgency: func() priority.Level { return t.level(level) },
+		OnPause: func(pause time.Duration) {
+			if t.level(level) == priority.Case {
+				a.capacity.yield(w.Provider, pause)
+			}
+		},
+	}
+	if caller.Level() == priority.Watch && a.capacity.yielding(w.Provider) {
+		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
+	}
+	begin := a.Clock.Now()
+	r, deliver := a.askOrInspect(priority.With(ctx, caller), node, p, w, inspector)
+	if r.Failure.Throttled && caller.WasSkipped() {
+		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
+	}
+	if !r.Failed() || !errors.Is(ctx.Err(), context.Canceled) {
+		a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
+	}
+	if r.Failure.Throttled && caller.Level() == priority.Watch { // The periodic check reports an endpoint that keeps rejecting.
+		return fencing.Reading{}, outcome{skipFor: max(untilTick(max(skipTick, p.WatchEvery)), min(r.Failure.RetryAfter, maxSkip))}
+	}
+	return r, outcome{deliver: deliver}
+}
+
+// untilTick returns the time until the last skipTick within d.
+func untilTick(d time.Duration) time.Duration {
+	now := time.Now()
+	return now.Add(d).Truncate(skipTick).Sub(now)
+}
+
+// postpone ends a skipped reading, and queues the node when it may be read again.
+func (a *Prober) postpone(node string, p fencing.Policy, w fleet.Way, wait time.Duration) {
+	path := pathOf{node, w.Provider}
+	a.capacity.postponed.Store(path, true)
+	a.Memory.Mailbox.EndReadings(node, w.Provider, nil)
+	if a.hasCase(node) {
+		a.Wake(node)
+	}
+	a.warnIfBehind(node, p, w)
+	a.Background(func(ctx context.Context) {
+		delay.Sleep(ctx, wait)
+		a.capacity.postponed.Delete(path)
+		a.Wake(node)
+	})
+}
+
+// warnIfBehind logs, once an hour, that the power watch has missed a whole interval.
+func (a *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.Way) {
+	last := a.Memory.Statements.Of(node, w.Source).AskedAt
+	if last.IsZero() || a.Clock.Now().Sub(last) <= 2*p.WatchEvery {
+		return
+	}
+	hourly, _ := a.capacity.warnings.LoadOrStore(w.Provider, &rate.Sometimes{Interval: time.Hour})
+	hourly.(*rate.Sometimes).Do(func() {
+		a.Log.Warn("a rate limit slows the power watch, so a proof may start only when the node's Lease is late; raise proof.watch or the limit",
+			zap.String("provider", w.Provider))
+	})
+}
