@@ -321,7 +321,7 @@ func TestTokens(t *testing.T) {
 	for _, call := range c.Calls()[before:] {
 		names = append(names, call.Name)
 	}
-	if got, want := strings.Join(names, ", "), "show, os-stop, log in, os-stop"; got != want {
+	if got, want := strings.Join(names, ", "), "show, actions, os-stop, log in, os-stop"; got != want {
 		t.Errorf("calls for a power-off with a revoked token: got %q, want %q", got, want)
 	}
 }
@@ -339,19 +339,20 @@ func TestCommands(t *testing.T) {
 		kind   fencing.FailureKind
 		calls  string
 	}{
-		"stop":                      {false, nil, fencing.NoFailure, "show, os-stop"},
-		"stop one in ERROR":         {false, put(openstackapi.Server{VM: "error", Power: 1}), fencing.NoFailure, "show, os-stop"},
+		"stop":                      {false, nil, fencing.NoFailure, "show, actions, os-stop"},
+		"stop one in ERROR":         {false, put(openstackapi.Server{VM: "error", Power: 1}), fencing.NoFailure, "show, actions, os-stop"},
 		"stop one that is stopping": {false, put(openstackapi.Server{VM: "active", Power: 1, Task: "powering-off"}), fencing.NoFailure, "show"},
 		"stop a stopped one":        {false, put(openstackapi.Server{VM: "stopped", Power: 4}), fencing.NoFailure, "show"},
-		"stop a rescued one":        {false, put(openstackapi.Server{VM: "rescued", Power: 1}), fencing.Failed, "show, os-stop, show"},
-		"stop a locked one":         {false, put(openstackapi.Server{VM: "active", Power: 1, Locked: true}), fencing.Failed, "show, os-stop, show"},
-		"stop during a backup":      {false, put(openstackapi.Server{VM: "active", Power: 1, Task: "image_uploading"}), fencing.Busy, "show, os-stop, show"},
+		"stop a rescued one":        {false, put(openstackapi.Server{VM: "rescued", Power: 1}), fencing.Failed, "show, actions, os-stop, show, actions"},
+		"stop a locked one":         {false, put(openstackapi.Server{VM: "active", Power: 1, Locked: true}), fencing.Failed, "show, actions, os-stop, show, actions"},
+		"stop during a backup":      {false, put(openstackapi.Server{VM: "active", Power: 1, Task: "image_uploading"}), fencing.Busy, "show, actions, os-stop, show, actions"},
 		"stop a paused one":         {false, put(openstackapi.Server{VM: "paused", Power: 3}), fencing.Failed, "show"},
 		"start one in ERROR":        {true, put(openstackapi.Server{VM: "error", Power: 4}), fencing.Failed, "show, os-start, show"},
 		"start a shelved one":       {true, put(openstackapi.Server{VM: "shelved", Power: 4}), fencing.Failed, "show, os-start, show"},
-		"unproved":                  {false, func(_ *openstackapi.Cloud, m *providers.Machine) { m.Expected.InstanceID = "" }, fencing.Ambiguous, "show"},
+		"start one without a host":  {true, put(openstackapi.Server{VM: "shelved_offloaded", Power: 4}), fencing.Failed, "show, os-start, show"},
+		"unproved":                  {false, func(_ *openstackapi.Cloud, m *providers.Machine) { m.Expected.InstanceID = "" }, fencing.Ambiguous, "show, actions"},
 		"unproved, and allowed": {false, func(_ *openstackapi.Cloud, m *providers.Machine) { m.Expected.InstanceID, m.AllowUnproved = "", true },
-			fencing.NoFailure, "show, os-stop"},
+			fencing.NoFailure, "show, actions, os-stop"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, m := project(t), machine(one)
@@ -388,7 +389,7 @@ func TestLostCommandResponse(t *testing.T) {
 		if (err == nil) != executed || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("executed %t: got error %v, want nil if executed, and otherwise an unconfirmed command", executed, err)
 		}
-		if got, want := calls(c), "log in, show, show"; got != want { // The mock does not record the aborted call.
+		if got, want := strings.ReplaceAll(calls(c), ", actions", ""), "log in, show, show"; got != want { // The mock does not record the aborted call.
 			t.Errorf("calls: got %q, want %q", got, want)
 		}
 	}

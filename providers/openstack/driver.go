@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 	"github.com/nodefence/nodefence/providers/internal/logins"
@@ -72,7 +73,10 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
 // Read queries the server, batched with concurrent readings.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	r, _ := d.read(ctx, m)
+	r, s := d.read(ctx, m)
+	if r.Power == fencing.On && priority.Of(ctx) == priority.Watch {
+		d.lastHealthy.note(s.ID, r.AskedAt)
+	}
 	return r
 }
 
@@ -121,7 +125,9 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if r.Failed() {
 		return r, fencing.Access{}
 	}
-	d.lastHealthy.note(s.ID, r.AskedAt)
+	if !priority.ForCase(ctx) { // A case calls Survey to test the permission to power off.
+		d.lastHealthy.note(s.ID, r.AskedAt)
+	}
 	_, acc, _ := d.locate(m) // the reading has validated m
 	if err := d.api.checkActionsAccess(ctx, acc, s.ID); err != nil {
 		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read the server's action history", err).Failure()
@@ -150,35 +156,59 @@ func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
 // PowerOff stops the server. Nova always attempts a graceful shutdown first, and cuts the power
 // after the timeout of the image or the cloud.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
-	return d.command(ctx, m, "power off", d.api.stop, func(s server, power fencing.PowerState) bool {
-		return power == fencing.Off || s.Task.text == taskPoweringOff
+	return d.command(ctx, m, "power off", func(ctx context.Context, acc access, s server) (providers.Target, error) {
+		power, doubt := s.power()
+		t := s.target(acc, d.api.stop)
+		t.Done = power == fencing.Off || s.Task.text == taskPoweringOff
+		switch {
+		case t.Done, t.Against != nil:
+		case s.stale() && doubt != nil: // A stop that is queued for a dead host can take effect after an evacuation.
+			t.Against = doubt
+		default:
+			history, err := d.api.actions(ctx, acc, s.ID)
+			if err != nil {
+				return t, err
+			}
+			t.Against = checkStop(history, d.lastHealthy.last(s.ID))
+		}
+		return t, nil
 	})
 }
 
 // PowerOn starts the server.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
-	return d.command(ctx, m, "power on", d.api.start, func(_ server, power fencing.PowerState) bool {
-		return power == fencing.On || power == fencing.PoweringOn
+	return d.command(ctx, m, "power on", func(_ context.Context, acc access, s server) (providers.Target, error) {
+		power, _ := s.power()
+		t := s.target(acc, d.api.start)
+		t.Done = power == fencing.On || power == fencing.PoweringOn
+		return t, nil
 	})
 }
 
-// command calls send unless done reports that the server is in or entering the requested state.
-// Nova rejects stopping a stopped server.
-func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, done func(server, fencing.PowerState) bool) error {
+// command runs a power command. plan must set Done if the server is in or entering the requested state, because Nova
+// would reject the command.
+func (d *driver) command(ctx context.Context, m providers.Machine, op string, plan func(context.Context, access, server) (providers.Target, error)) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			s, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
-			power, _ := s.power()
-			t := providers.Target{
-				Name: s.ID, Identity: fencing.Identity{InstanceID: s.ID}, Proof: providers.ByProviderID, Done: done(s, power),
-				Send: func(ctx context.Context) error { return send(ctx, acc, s.ID) },
+			if err != nil {
+				return providers.Target{}, err
 			}
-			if power == fencing.Suspended {
-				t.Against = providers.Problemf(fencing.Failed, "%s is %s, so Nova cannot stop or start it: resume, unpause or delete it", s.ID, s.Status)
-			}
-			return t, err
+			return plan(ctx, acc, s)
 		})
 	})
+}
+
+// target returns what a stop and a start have in common.
+func (s server) target(acc access, send func(context.Context, access, string) error) providers.Target {
+	t := providers.Target{
+		Name: s.ID, Identity: fencing.Identity{InstanceID: s.ID}, Proof: providers.ByProviderID,
+		Send: func(ctx context.Context) error { return send(ctx, acc, s.ID) },
+	}
+	if power, _ := s.power(); power == fencing.Suspended {
+		t.Against = providers.Problemf(fencing.Failed, "%s is %s, so Nova cannot stop or start it: resume, unpause or delete it", s.ID, s.Status)
+	}
+	return t
 }
 
 // CheckAddress implements providers.Addressed.

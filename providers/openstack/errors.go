@@ -38,7 +38,7 @@ var (
 	novaStatuses = map[int]diagnosis{
 		http.StatusUnauthorized: {fencing.Unauthorized, "the application credential is wrong or has expired, or its access rules do not allow this call; " +
 			"the rules need the project ID if Nova's URL has one, and work only if Nova sets [keystone_authtoken] service_type"},
-		http.StatusForbidden:     {fencing.Forbidden, "the application credential lacks the required role: reading needs --role reader, even with --role member; see docs/providers/openstack.md"},
+		http.StatusForbidden:     {fencing.Forbidden, "the application credential lacks a role: stopping and starting need --role member, and reading needs --role reader"},
 		http.StatusNotFound:      {fencing.NotFound, notFoundAdvice},
 		http.StatusNotAcceptable: {fencing.Failed, "Nova is older than microversion " + microversion},
 	}

@@ -17,7 +17,7 @@ import (
 // only the new host, where the server may be stopped while the old copy is still writing. Nova
 // relies on the operator to power off the old host
 // (https://docs.openstack.org/api-ref/compute/#evacuate-server-evacuate-action). A server that was
-// evacuated since its Node was last healthy is therefore not proved off.
+// evacuated since its Node was last healthy is therefore neither proved off nor stopped.
 
 // action is an entry in a server's history
 // (https://docs.openstack.org/api-ref/compute/#list-actions-for-server).
@@ -26,8 +26,8 @@ type action struct {
 	Start string `json:"start_time"`
 }
 
-// actionTime is Nova's time format, in UTC.
-const actionTime = "2006-01-02T15:04:05.999999"
+// zonelessTime is Nova's time format, in UTC.
+const zonelessTime = "2006-01-02T15:04:05.999999"
 
 // evacuationMargin is how long after an evacuation a healthy Node proves that the server runs on
 // the new host. Kubernetes notices a failure up to a minute late, and clocks differ.
@@ -54,17 +54,34 @@ func (w *lastHealthy) last(id string) time.Time {
 	return w.at[id]
 }
 
-// checkEvacuation returns an error if the server may still be running on a previous host.
-func checkEvacuation(actions []action, healthyAt time.Time) error {
+// recentEvacuation finds an evacuation from which the Node is not known to have recovered.
+func recentEvacuation(actions []action, healthyAt time.Time) (start string, found bool) {
 	for _, a := range actions {
 		if a.Name != "evacuate" {
 			continue
 		}
-		at, err := time.Parse(actionTime, a.Start)
+		at, err := time.Parse(zonelessTime, a.Start)
 		if err != nil || healthyAt.Before(at.Add(evacuationMargin)) {
-			return providers.Problemf(fencing.Failed, "the server was evacuated (%s) and may still be running on its previous host. Only if you have verified "+
-				"that this host is off, run nodefence confirm-off or start the server", a.Start)
+			return a.Start, true
 		}
+	}
+	return "", false
+}
+
+// checkEvacuation returns an error if the server may still be running on a previous host.
+func checkEvacuation(actions []action, healthyAt time.Time) error {
+	if start, found := recentEvacuation(actions, healthyAt); found {
+		return providers.Problemf(fencing.Failed, "the server was evacuated (%s) and may still be running on its previous host. Only if you have verified "+
+			"that this host is off, run nodefence confirm-off or start the server", start)
+	}
+	return nil
+}
+
+// checkStop returns an error if a stop would undo the cloud's recovery, and no proof could follow.
+func checkStop(actions []action, healthyAt time.Time) error {
+	if start, found := recentEvacuation(actions, healthyAt); found {
+		return providers.Problemf(fencing.Failed, "the server was evacuated (%s) and may be booting. A stop would prove nothing about its previous host. "+
+			"If the node does not return, check the server's console", start)
 	}
 	return nil
 }

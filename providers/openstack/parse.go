@@ -54,7 +54,7 @@ const (
 
 const taskPoweringOff = "powering-off"
 
-// starting contains the tasks that end with a running server, during which it can read as shut down
+// starting contains the tasks that end with a running server, during which power_state keeps its previous value
 // (https://docs.openstack.org/nova/latest/reference/vm-states.html).
 var starting = map[string]bool{
 	"powering-on": true, "spawning": true, "unshelving": true, "restoring": true,
@@ -62,11 +62,17 @@ var starting = map[string]bool{
 	"rebooting_hard": true, "reboot_pending_hard": true, "reboot_started_hard": true,
 }
 
+// rebuilding contains the tasks of a rebuild or an evacuation.
+var rebuilding = map[string]bool{"rebuilding": true, "rebuild_block_device_mapping": true, "rebuild_spawning": true}
+
 // power returns the power state, or why it is Unknown.
 func (s server) power() (fencing.PowerState, error) {
 	switch {
 	case !s.VM.present || !s.Task.present || s.Power == nil:
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "Nova returned no state for %s: the part of the cloud that stores it may be down", s.ID)
+	case rebuilding[s.Task.text] && s.VM.text != "stopped":
+		// Until an evacuation ends, host_status is that of the dead host. A stopped server stays stopped.
+		return fencing.PoweringOn, nil
 	case s.stale():
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova's record of %s may be stale: the compute service on its host is %q instead of UP; ask the cloud's operator about that host", s.ID, s.Host.text)
 	case s.VM.text == "paused", s.VM.text == "suspended":
@@ -78,6 +84,9 @@ func (s server) power() (fencing.PowerState, error) {
 	case powerRunning:
 		if s.Task.text == taskPoweringOff {
 			return fencing.PoweringOff, nil
+		}
+		if starting[s.Task.text] {
+			return fencing.PoweringOn, nil
 		}
 		return fencing.On, nil
 	case powerPaused, powerSuspended:

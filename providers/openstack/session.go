@@ -73,23 +73,29 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 	if out.Err != nil {
 		return nil, explain(ctx, op, out.Err, keystoneStatuses, a.now(), creds.Password)
 	}
-	s := &session{}
-	token, err := out.ExtractToken()
-	if err == nil {
-		s.token = token.ID
-		s.expires = token.ExpiresAt
-		var catalog *tokens.ServiceCatalog
-		catalog, err = out.ExtractServiceCatalog()
-		if err == nil {
-			s.catalog = catalog.Entries
-		}
+	var token struct {
+		ExpiresAt string                `json:"expires_at"`
+		Catalog   []tokens.CatalogEntry `json:"catalog"`
 	}
+	err := out.ExtractInto(&token)
+	s := &session{token: out.Header.Get("X-Subject-Token"), expires: parseExpiry(token.ExpiresAt), catalog: token.Catalog}
 	if err != nil || s.token == "" || s.expires.IsZero() {
 		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no token, so it did not come from Keystone", op)
 	}
 	roles, err := out.ExtractRoles()
 	s.onlyReader = err == nil && len(roles) == 1 && strings.EqualFold(roles[0].Name, "reader")
 	return s, nil
+}
+
+// parseExpiry returns a token's expiry, or zero. Keystone omits the time zone if the token ends with its application
+// credential (issue_token in keystone/token/provider.py, 22.0.2).
+func parseExpiry(text string) time.Time {
+	for _, layout := range []string{time.RFC3339, zonelessTime} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at
+		}
+	}
+	return time.Time{}
 }
 
 // compute returns Nova's URL from the session's catalog.

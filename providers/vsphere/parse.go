@@ -162,6 +162,9 @@ func (v vm) power() (fencing.PowerState, error) {
 		if hasTask("VirtualMachine.powerOff") {
 			return fencing.PoweringOff, nil
 		}
+		if hasTask("VirtualMachine.reset") { // the machine stays poweredOn throughout
+			return fencing.PoweringOn, nil
+		}
 		return fencing.On, nil
 	case types.VirtualMachinePowerStateSuspended:
 		return fencing.Suspended, nil // it can resume with its memory (S12)

@@ -40,6 +40,7 @@ func TestPower(t *testing.T) {
 		{"poweredOff", "connected", "connected", "", fencing.Off},
 		{"poweredOff", "connected", "connected", "VirtualMachine.relocate", fencing.Off},
 		{"poweredOff", "connected", "connected", "VirtualMachine.powerOn", fencing.PoweringOn},
+		{"poweredOn", "connected", "connected", "VirtualMachine.reset", fencing.PoweringOn},
 		{"poweredOff", "connected", "connected", "VirtualMachine.reset", fencing.PoweringOn},
 		{"poweredOff", "connected", "connected", "vm.Snapshot.revert", fencing.PoweringOn},
 		{"suspended", "connected", "connected", "", fencing.Suspended},

@@ -67,6 +67,8 @@ const slowSimulations = `
 	TestPowerLossTakesTheLeader
 	TestPowerOffOutlastsABackupLock
 	TestPowerWatchStaysBatched
+	TestPowerWatchUsesOnlySpareCapacity
+	TestRecoveredMachineMayBoot
 	TestPoweredOffMachineCountsForHours
 	TestProblemOfAProviderIsOneMessage
 	TestRackIsNotPoweredOffWhileItBootsAfterAnOutage

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -21,6 +22,8 @@ type Server struct {
 	// CellDown is set if the database of the server's cell is unreachable. Before microversion 2.69, lists then omit the
 	// server, and requests for it fail.
 	CellDown bool
+	// OtherProject servers are in no list, and only administrators can request them.
+	OtherProject bool
 	// Locked servers can be stopped by administrators only.
 	Locked bool
 	// Evacuated is when the server was evacuated from an unreachable host.
@@ -29,6 +32,9 @@ type Server struct {
 	Next *Server
 	// Told modifies the server's resource before it is sent, to simulate a degraded cloud.
 	Told func(map[string]any)
+
+	// stopQueued is set while a stop is waiting for a host that is down.
+	stopQueued bool
 }
 
 // statuses maps vm_state to status
@@ -67,9 +73,11 @@ func (c *Cloud) nova(r *http.Request, call Call) (int, any, *fault) {
 		return 0, nil, &fault{http.StatusUnauthorized, "error", "The request you have made requires authentication."}
 	case !slices.Contains(c.regions, call.Region) || call.Name == "":
 		return 0, nil, &fault{http.StatusNotFound, "itemNotFound", "The resource could not be found."}
+	case who.of.OnlyMember && r.Method == http.MethodGet:
+		return 0, nil, &fault{http.StatusForbidden, "forbidden", "Policy doesn't allow os_compute_api:servers:show to be performed."}
 	case call.Name == "list":
 		return c.list(r.URL.Query(), who.of)
-	case s == nil:
+	case s == nil, s.OtherProject && !who.of.Admin:
 		return 0, nil, &fault{http.StatusNotFound, "itemNotFound", "Instance " + call.ID + " could not be found."}
 	case s.CellDown:
 		return 0, nil, &fault{http.StatusInternalServerError, "computeFault", "Unexpected API Error."}
@@ -88,7 +96,7 @@ func (c *Cloud) list(query url.Values, who Credential) (int, any, *fault) {
 	if err != nil || limit > c.perPage {
 		limit = c.perPage
 	}
-	order := slices.DeleteFunc(slices.Clone(c.order), func(id string) bool { return c.servers[id].CellDown })
+	order := slices.DeleteFunc(slices.Clone(c.order), func(id string) bool { return c.servers[id].CellDown || c.servers[id].OtherProject })
 	from := 0
 	if marker := query.Get("marker"); marker != "" {
 		from = slices.Index(order, marker) + 1
@@ -134,6 +142,8 @@ func (c *Cloud) act(s *Server, name string, who Credential) (int, any, *fault) {
 		return 0, nil, &fault{http.StatusForbidden, "forbidden", "Policy doesn't allow os_compute_api:servers:" + name[3:] + " to be performed."}
 	case s.Locked && !who.Admin:
 		return 0, nil, &fault{http.StatusConflict, "conflictingRequest", "Instance " + s.ID + " is locked"}
+	case s.VM == "shelved_offloaded", s.Task == "scheduling": // It has no host (check_instance_host in nova/compute/api.py).
+		return 0, nil, &fault{http.StatusConflict, "conflictingRequest", "Instance " + s.ID + " is not ready"}
 	case !slices.Contains(from, s.VM):
 		return refuse("vm_state", s.VM)
 	case s.Task != "":
@@ -142,6 +152,7 @@ func (c *Cloud) act(s *Server, name string, who Credential) (int, any, *fault) {
 	next := *s
 	if name == "os-stop" {
 		s.Task = "powering-off"
+		s.stopQueued = s.Host == "DOWN"
 		next.VM = "stopped"
 		next.Power = 4
 	} else {
@@ -173,7 +184,7 @@ func (s *Server) observe(who Credential) map[string]any {
 	if s.Told != nil {
 		s.Told(out)
 	}
-	if s.Next != nil && host == "UP" {
+	if s.Next != nil && (host == "UP" || strings.HasPrefix(s.Task, "rebuild")) { // The new host executes an evacuation.
 		*s = *s.Next
 	}
 	return out

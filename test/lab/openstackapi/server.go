@@ -4,6 +4,8 @@
 // It follows the Identity API v3 (https://docs.openstack.org/api-ref/identity/v3/) and the Compute API at microversion
 // 2.16 (https://docs.openstack.org/api-ref/compute/). Nova has no rate limit of its own, so Cloud.EnforceLimits turns
 // on an example of an operator's proxy: 20 requests per second.
+//
+// Transitions and roles follow Keystone 22.0.2 and Nova 26.2.2 with enforce_new_defaults, which test/openstack runs.
 package openstackapi
 
 import (
@@ -25,10 +27,18 @@ import (
 // Credential is an application credential.
 type Credential struct {
 	ID, Secret string
-	// ReadOnly credentials have the role reader, others the role member.
+	// ReadOnly credentials have the role reader, others also the role member.
 	ReadOnly bool
+	// OnlyMember credentials lack the role reader, so they cannot read (nova/policies/base.py).
+	OnlyMember bool
+	// Expires is when the credential expires, or zero.
+	Expires time.Time
 	// Admin credentials see host_status, and may stop locked servers.
 	Admin bool
+}
+
+func (c Credential) expiresBefore(t time.Time) bool {
+	return !c.Expires.IsZero() && c.Expires.Before(t)
 }
 
 // Call is one parsed request.
@@ -230,11 +240,16 @@ func (c *Cloud) logIn(w http.ResponseWriter, body []byte) (int, any, *fault) {
 	switch {
 	case i < 0:
 		return 0, nil, &fault{http.StatusNotFound, "error", "Could not find Application Credential: " + asked.ID + "."}
-	case c.credentials[i].Secret != asked.Secret:
+	case c.credentials[i].Secret != asked.Secret, c.credentials[i].expiresBefore(time.Now()):
 		return 0, nil, &fault{http.StatusUnauthorized, "error", "The request you have made requires authentication."}
 	}
 	name := fmt.Sprintf("gAAAAAB-token-%d", len(c.calls))
 	ends := time.Now().Add(c.life)
+	layout := "2006-01-02T15:04:05.000000Z"
+	if c.credentials[i].expiresBefore(ends) { // keystone/token/provider.py, issue_token
+		ends = c.credentials[i].Expires
+		layout = "2006-01-02T15:04:05.999999"
+	}
 	c.tokens[name] = token{c.credentials[i], ends}
 	var endpoints []map[string]string
 	for _, region := range c.regions {
@@ -244,13 +259,16 @@ func (c *Cloud) logIn(w http.ResponseWriter, body []byte) (int, any, *fault) {
 			})
 		}
 	}
-	roles := []map[string]string{{"id": "1", "name": "reader"}}
+	var roles []map[string]string
+	if !c.credentials[i].OnlyMember {
+		roles = append(roles, map[string]string{"id": "1", "name": "reader"})
+	}
 	if !c.credentials[i].ReadOnly {
 		roles = append(roles, map[string]string{"id": "2", "name": "member"})
 	}
 	w.Header().Set("X-Subject-Token", name)
 	return http.StatusCreated, map[string]any{"token": map[string]any{
-		"methods": []string{"application_credential"}, "expires_at": ends.UTC().Format("2006-01-02T15:04:05.000000Z"),
+		"methods": []string{"application_credential"}, "expires_at": ends.UTC().Format(layout),
 		"roles": roles,
 		"catalog": []any{
 			map[string]any{"type": "identity", "name": "keystone", "endpoints": []any{}},
