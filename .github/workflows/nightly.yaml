@@ -14,6 +14,7 @@ jobs:
         - nightly PART=guides
         - nightly PART=installations
         - nightly PART=integrations
+        - nightly PART=openstack
         - nightly PART=stacked
         - nightly PART=pages
         - nightly PART=image

@@ -123,13 +123,7 @@ func install(ctx context.Context, w want) error {
 		why, _ := os.ReadFile(failed)
 		return fmt.Errorf("not retrying, because installing %s failed within the last 10 minutes: %s", w.pkg, why)
 	}
-	updated := filepath.Join(dir, "updated")
-	if !fresh(updated, time.Hour) {
-		if err := run(ctx, "apt-get", "update"); err == nil {
-			_ = os.WriteFile(updated, nil, 0o600)
-		}
-		// Continue after a failed update, because the existing package lists may be sufficient.
-	}
+	updateLists(ctx, dir)
 	err = run(ctx, "apt-get", "install", "-y", "--no-install-recommends",
 		"-o", "Dpkg::Lock::Timeout=60", w.pkg)
 	if err != nil {
@@ -141,6 +135,14 @@ func install(ctx context.Context, w want) error {
 	}
 	_ = os.Remove(failed)
 	return nil
+}
+
+// updateLists updates the package lists once an hour. It ignores a failure, because the existing lists may be sufficient.
+func updateLists(ctx context.Context, dir string) {
+	updated := filepath.Join(dir, "updated")
+	if !fresh(updated, time.Hour) && run(ctx, "apt-get", "update") == nil {
+		_ = os.WriteFile(updated, nil, 0o600)
+	}
 }
 
 func fresh(file string, age time.Duration) bool {

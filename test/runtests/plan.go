@@ -60,7 +60,7 @@ var unit = []step{{packages: only("./..."), skip: exactly(slowTests...), flags: 
 
 // integration returns the plan of `make test-integration`. It does not repeat the tests of `make test`.
 func integration(tests []test) []step {
-	ownSteps := only("./test/e2e", "./test/controlplane", "./test/impact", "./test/stacked", "./test/watchdog", "./test/lab/ceph")
+	ownSteps := only("./test/e2e", "./test/controlplane", "./test/impact", "./test/stacked", "./test/watchdog", "./test/lab/ceph", "./test/openstack")
 	var packages, names, withSlowTests []string
 	for _, t := range tests {
 		if slices.Contains(slowTests, t.name) {
@@ -100,6 +100,7 @@ func parts(tests []test) []part {
 		{"guides", []step{scenarios(guides)}},
 		{"installations", []step{scenarios(installations)}},
 		{"integrations", []step{scenarios(integrations), {packages: only("./test/lab/ceph"), tag: integrationTag}}},
+		{"openstack", []step{{packages: only("./test/openstack"), tag: integrationTag}}},
 		{"stacked", []step{{packages: only("./test/stacked"), tag: integrationTag, flags: "-parallel 2"}}},
 		{"pages", []step{{module: "test/page", packages: only("./...")}}},
 		{"image", []step{{module: "test/image", packages: only("./...")}}},
