@@ -47,6 +47,7 @@
 //	product_init_test.go           the configuration from nodefence init, and the real drivers
 //	product_guide_test.go          the configurations from docs/unattended-failover.md
 //	product_platforms_test.go      BMCs, hypervisors and EC2 on an in-memory network
+//	product_firmware_test.go       lost links, false Off readings and other habits of real BMCs
 //	product_replicas_test.go       the Deployment, and each replica's connections
 //	product_imperfections_test.go  wrong clocks, a forgotten Node, watchdogs and other standing conditions
 //	product_pods_test.go           the system pods of real installations
@@ -55,6 +56,7 @@
 //	product_actors_test.go         how one fault can hit any node, and run beside others
 //	matrix_rows_test.go            the faults, with their outcomes and deadlines
 //	matrix_operations_test.go      the routine operations, in the same form
+//	matrix_firmware_test.go        the faults of BMCs, in the same form
 //	matrix_promises_test.go        the check of a row's outcome and deadline
 //	matrix_cover_test.go           the choice of platforms, modes, clusters and imperfections
 //	history_draw_test.go           how a seed becomes a site and its steps
@@ -67,7 +69,8 @@
 // A failed history prints the judge's findings, the shortest list of steps that breaks the same rule, and a command that
 // repeats them. The alerts, the cases and each change of the cluster's true state follow. -history-shrink=false skips the
 // search for that list, and -history-rule reports only one rule's findings.
-// A seed draws the same history only while history_draw_test.go and the rows stay the same.
+// A seed draws the same history only while history_draw_test.go and the rows stay the same, so keep a regression by
+// pasting the printed steps into history_stored_test.go.
 //
 // # Random faults
 //

@@ -31,9 +31,9 @@ type historyStep struct {
 const (
 	// nodeFaults can outlast a power cycle, or the patience of nodefence.
 	nodeFaults = "power-loss hang hang hang kubelet-stops dead-kubelet isolated-node broken-runtime broken-runtime lasting-broken-runtime dead-bmc " +
-		"incomplete-shutdown undetected-shutdown graceful-shutdown slow-boot boot-loop crash-dump slow-boot-after-hang"
+		"incomplete-shutdown undetected-shutdown graceful-shutdown slow-boot boot-loop crash-dump slow-boot-after-hang false-off failed-power-off"
 	briefFaults = "reported-restart unreported-restart memory-pressure brief-isolation short-isolation interrupted-drain forced-deletion " +
-		"flapping bmc-restart pause-ends"
+		"flapping bmc-restart pause-ends bmc-restart-in-outage bmc-services"
 	nodeOperations = "kured kured-unreported slow-drain slow-drain drained-reboot undrained-reboot kubeadm k3s talos runtime-upgrade long-runtime-upgrade " +
 		"bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
 	sharedEvents = "switch switch-storm switch-quorum api-restart api-outage etcd-full brief-management-outage management-outage dead-host isolated-host " +
@@ -72,7 +72,7 @@ func drawHistory(seed uint64) history {
 func (d *historyDrawer) drawSite(seed uint64) {
 	on := onIPMI // It costs the least CPU time.
 	if d.random.IntN(2) == 0 {
-		on = oneOf(d.random, onVSphere, onVSphere, onVSphere, onRedfish, onProxmox, onEC2)
+		on = oneOf(d.random, onVSphere, onVSphere, onVSphere, onRedfish, onOpenBMC, onOpenBMC, onProxmox, onEC2)
 	}
 	d.site = site{platform: on, seed: seed, size: oneOf(d.random, 3, 3, 3, 4, 4, 5, 6), mode: oneOf(d.random, confirmMode, fenceMode, fenceMode, guideMode, guideMode, guideMode)}
 	if d.mode == guideMode && on == onEC2 { // The guide excludes clouds.
@@ -86,7 +86,14 @@ func (d *historyDrawer) drawSite(seed uint64) {
 	if d.onBareMetal() && d.random.IntN(4) == 0 {
 		d.slowServer = d.anyNode()
 	}
-	for _, i := range []imperfection{forgottenNode, channelSecret} {
+	possible := []imperfection{forgottenNode, channelSecret}
+	if d.onBareMetal() {
+		possible = append(possible, sharedPort, falseOffAfterRestart)
+	}
+	if on == onRedfish && d.random.IntN(2) == 0 {
+		d.imperfections = append(d.imperfections, noResetTime)
+	}
+	for _, i := range possible {
 		if d.random.IntN(4) == 0 {
 			d.imperfections = append(d.imperfections, i)
 		}
@@ -99,7 +106,8 @@ func (d *historyDrawer) anyNode() string { return fmt.Sprint("node-", 1+d.random
 func (d *historyDrawer) anyRow(lists ...string) faultRow {
 	for names := strings.Fields(oneOf(d.random, lists...)); ; {
 		row := rowNamed(oneOf(d.random, names...))
-		if (row.platforms == nil || slices.Contains(row.platforms, d.platform)) && row.size <= d.size {
+		onPlatform := row.platforms == nil || slices.Contains(row.platforms, d.platform)
+		if onPlatform && row.size <= d.size && (row.needs == "" || d.has(row.needs)) {
 			return row
 		}
 	}

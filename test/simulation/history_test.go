@@ -19,41 +19,22 @@ var (
 	historyShrink = flag.Bool("history-shrink", true, "search for the shortest history that still fails")
 )
 
-// sampledHistories are the seeds that run by default. They contain a broken member beside a drain, a drained Talos node, a guest
-// that keeps hanging, a member that boots beside a drain, and repeated failures that begin during a storm's cooldown.
-var sampledHistories = []uint64{204, 113, 137, 4009, 4034}
-
-// shortHistories are the steps of other histories that each need several faults to show one mistake.
-var shortHistories = map[string]struct {
-	seed  uint64
-	steps string
-}{
-	"a replica that lists the Nodes late keeps the time of the failure": {1798587677279, "1,2"},
-	"a proof that a new leader restarts pages nobody":                   {1798589109689, "1,2"},
-	"a power-off that is seconds away pages nobody":                     {1798591814141, "7,8,9,10"},
-	"the next leader resolves an alert that was never recorded":         {1798589109461, "1,2,3,4,5,6,7"},
-	"a replica that is cut off just after its start pages nobody":       {1798597698226, "1,2,3,4"},
-	"a Lease that is stale after an outage starts no storm":             {1798597698001, "1,2,3,4,5,6"},
-	"Kubernetes gets its grace period after an outage":                  {1798597698223, "1,2,3"},
-	"a replica whose network returns reports a lost quorum soon":        {1798601973081, "1,2,3,4,5,6,7"},
-}
-
 // TestHistories composes the rows of the fault matrix at random, and lets the judge check the result. A failure names its seed, and
 // the shortest history that still fails.
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	seeds := sampledHistories[:sampleSize(1, 5, 5)]
+	histories := sampledHistories[:sampleSize(1, 5, 5)]
 	if *historyCount > 0 {
 		first := cmp.Or(*historySeed, uint64(time.Now().Unix())*1000)
-		seeds = nil
+		histories = nil
 		for i := range *historyCount {
-			seeds = append(seeds, first+i)
+			histories = append(histories, drawHistory(first+i).only(*historySteps))
 		}
 	}
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+	for _, h := range histories {
+		t.Run(fmt.Sprint("seed=", h.seed), func(t *testing.T) {
 			t.Parallel()
-			runHistory(t, seed, *historySteps)
+			h.check(t, *historyShrink && *historySteps == "")
 		})
 	}
 }
@@ -63,19 +44,21 @@ func TestShortHistories(t *testing.T) {
 	for name, h := range shortHistories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			runHistory(t, h.seed, h.steps)
+			h.check(t, false)
 		})
 	}
 }
 
-// runHistory judges the listed steps of a history, or all of them if the list is empty.
-func runHistory(t *testing.T, seed uint64, steps string) {
-	h := drawHistory(seed)
-	if steps != "" {
-		h.steps = slices.DeleteFunc(h.steps, func(s historyStep) bool {
-			return !slices.Contains(strings.Split(steps, ","), strconv.Itoa(s.number))
-		})
-	}
+// only returns a drawn history with the listed steps, or with all of them if the list is empty.
+func (h history) only(numbers string) history {
+	h.steps = slices.DeleteFunc(h.steps, func(s historyStep) bool {
+		return numbers != "" && !slices.Contains(strings.Split(numbers, ","), strconv.Itoa(s.number))
+	})
+	return h
+}
+
+// check fails the test for each of the judge's findings.
+func (h history) check(t *testing.T, shrink bool) {
 	result := h.judge(t, *historyRule, false)
 	for _, f := range result.findings {
 		t.Error(f)
@@ -83,10 +66,10 @@ func runHistory(t *testing.T, seed uint64, steps string) {
 	if len(result.findings) == 0 {
 		return
 	}
-	if *historyShrink && steps == "" {
+	if shrink {
 		h, result = h.shrink(t, result)
 	}
-	t.Logf("%s\n%s\nTo repeat it: %s%s", result.findings[0], h.describe(result.began), h.command(), result.transcript)
+	t.Logf("%s\nThis history began at %s:\n%s%s%s", result.findings[0], result.began.Format(time.TimeOnly), h.literal(), h.command(), result.transcript)
 }
 
 // historyResult is the outcome of one run of a history.
@@ -185,19 +168,14 @@ func (h history) shrink(t *testing.T, result historyResult) (history, historyRes
 	return h, result
 }
 
-func (h history) describe(began time.Time) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %s, %d nodes, %s, pager=%t, Alertmanager on %q, slow server %q, %v", h.mode, h.platform, h.size, h.distribution, h.withPager, h.alertmanagerNode, h.slowServer, h.imperfections)
-	for _, s := range h.steps {
-		fmt.Fprintf(&b, "\n\tstep %d at %s: %s on %s for %s", s.number, began.Add(s.at-h.steps[0].at).Format(time.TimeOnly), s.row.name, s.node, s.lasts)
-	}
-	return b.String()
-}
-
+// command says how to repeat a drawn history. It returns "" for a stored one, whose steps have no numbers.
 func (h history) command() string {
+	if h.steps[0].number == 0 {
+		return ""
+	}
 	var numbers []string
 	for _, s := range h.steps {
 		numbers = append(numbers, strconv.Itoa(s.number))
 	}
-	return fmt.Sprintf("go test ./test/simulation -run TestHistories -histories 1 -history-seed %d -history-steps %s", h.seed, strings.Join(numbers, ","))
+	return fmt.Sprintf("To repeat it: go test ./test/simulation -run TestHistories -histories 1 -history-seed %d -history-steps %s", h.seed, strings.Join(numbers, ","))
 }

@@ -107,7 +107,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 // visiblyBooting reports whether the BMC shows a recent restart, and the waits of this failure have not reached their limit.
 func (j *judge) visiblyBooting(r *nodeRecord, silence time.Duration) bool {
 	sinceReset := time.Since(r.before.LastReset)
-	return j.platform == onRedfish && sinceReset > pageLag && sinceReset < startWithin-clockSlack && silence < 3*startWithin
+	return j.reportsResets() && sinceReset > pageLag && sinceReset < startWithin-clockSlack && silence < 3*startWithin
 }
 
 func (j *judge) judgeBrokenShortcut(r *nodeRecord, lasted time.Duration) {

@@ -27,11 +27,16 @@ var warningConditions = []pageCondition{
 		reasons: "PoweredOn Restarted", text: "workloads are down on a machine that is on",
 		problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.on },
 	}, {
-		reasons: "NoReading Unreachable HostUnreachable CredentialsRefused MachineNotFound PowerOffFailed NotCovered StorageFenceBlocked", text: "workloads are down on a machine that cannot be read",
+		reasons: "NoReading StateUnknown ProviderFailed Unreachable HostUnreachable CredentialsRefused MachineNotFound PowerOffFailed NotCovered StorageFenceBlocked", text: "workloads are down on a machine that cannot be read",
 		problem: isStranded, cause: func(j *judge, r *nodeRecord) span { return r.hidden.or(j.noLeader) },
 	}, {
 		reasons: "Budget Quorum", text: "workloads are down while another node is unavailable",
 		problem: isStranded, cause: (*judge).otherUnavailable,
+	},
+	{reasons: "WitnessesDisagree", text: "workloads are down after a failed power-off", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.unstoppable }},
+	{
+		reasons: "SwitchedOffByWhom PowerOnFailed", text: "a machine stays off whose power-off nodefence could not follow",
+		problem: (*judge).mayBeLeftOff, cause: (*judge).powerOffUnobserved,
 	},
 	{reasons: "Paused", text: "workloads are down on a paused node", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.paused }},
 	{reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.broken }},
@@ -122,4 +127,22 @@ func (j *judge) otherUnavailable(r *nodeRecord) (newest span) {
 		}
 	}
 	return newest
+}
+
+// mayBeLeftOff includes the time in which nodefence cannot see that someone has started the machine.
+func (j *judge) mayBeLeftOff(r *nodeRecord) span {
+	if r.leftOff.to.After(r.failure.from) {
+		return r.leftOff.or(r.hidden).or(r.paused)
+	}
+	return r.leftOff
+}
+
+// powerOffUnobserved returns the time for which the machine has been left off, if more than a brief loss of its BMC's link has
+// kept nodefence from following the power-off.
+func (j *judge) powerOffUnobserved(r *nodeRecord) span {
+	commandAt := r.leftOff.from.Add(-pageLag)
+	if r.longHidden.or(j.noLeader).to.After(commandAt) || j.leaderSince.After(commandAt) {
+		return j.mayBeLeftOff(r)
+	}
+	return span{}
 }

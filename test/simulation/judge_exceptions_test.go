@@ -31,9 +31,9 @@ var judgeExceptions = []judgeException{{
 }, {
 	name: "Unreported boot of a member", rules: []judgeRule{lostQuorum},
 	outcome: "`whenSilent` interrupts the unannounced reboot of a control plane machine, which returns later. If another member's announced reboot falls into that delay, etcd loses its quorum until one of them is back.",
-	why:     "A silent host cannot vote, and IPMI and hypervisors do not show a warm reboot, so the machine looks hung.",
+	why:     "A silent host cannot vote, and IPMI, hypervisors and many Redfish BMCs do not show a warm reboot, so the machine looks hung.",
 	applies: func(j *judge, f finding) bool {
-		return j.platform != onRedfish && slices.Contains(j.shortcuts[silentShortcut], countedPowerOff{f.node, j.records[f.node].poweredOffAt})
+		return !j.reportsResets() && slices.Contains(j.shortcuts[silentShortcut], countedPowerOff{f.node, j.records[f.node].poweredOffAt})
 	},
 }, {
 	name: "Corrected password", rules: []judgeRule{falsePage},

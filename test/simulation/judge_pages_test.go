@@ -16,6 +16,8 @@ const (
 	detachDeadline = 4*time.Minute + pageLag
 	// leaderDeadline is the time until NoLeader, and machineDeadline the time until a warning about an unreadable machine.
 	leaderDeadline, machineDeadline = 3*time.Minute + 2*pageLag, 20 * time.Minute
+	// powerOnDeadline is how long a machine may stay off after its failover: untaint.maxWait, and the time for its volumes to detach.
+	powerOnDeadline = 6 * time.Minute
 	// pageLag is how long after the end of a problem a page about it may still begin. A Node's status lags behind its kubelet.
 	pageLag = 20 * time.Second
 	// reconnectGrace is how long, in total, a node may then go without a page because a shared outage has ended.
@@ -105,6 +107,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 		j.judgeOutage(c, r)
 		j.judgeDetachWarning(c, r)
 		j.judgeFlappingWarning(c, r)
+		j.judgeMachineLeftOff(c, r)
 		if c.log == j.alertmanager { // The pager's filters leave these out.
 			j.judgeMachineWarning(c, r)
 			j.judgeAbsenceAlert(c, r)
@@ -254,6 +257,12 @@ func (j *judge) brokenPowerOffDue(r *nodeRecord) bool {
 func (j *judge) judgeDetachWarning(c *judgedChannel, r *nodeRecord) {
 	endangered := r.idleVolume.holds && r.on.holds && r.failure.boot == r.now.boot
 	j.requirePage(c, problemKey{"the forced detach from ", r.name}, endangered, endangered && c.covers(r.name), detachDeadline)
+}
+
+// judgeMachineLeftOff requires that nodefence starts what it has stopped, or pages.
+func (j *judge) judgeMachineLeftOff(c *judgedChannel, r *nodeRecord) {
+	due := r.leftOff.holds && !r.stranded.holds
+	j.requirePage(c, problemKey{"the machine that was left off, ", r.name}, due, due && c.covers(r.name), powerOnDeadline)
 }
 
 const repeatedFailures = "the repeated failures of "

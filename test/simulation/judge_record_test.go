@@ -71,6 +71,10 @@ type nodeRecord struct {
 	stranded span
 	// on is a machine with power, and hidden one that nodefence cannot read.
 	on, hidden span
+	// longHidden leaves out the brief loss of a link after a change of the power state.
+	longHidden span
+	// leftOff is a machine that nodefence has powered off, and should start. unstoppable is one whose power-off fails.
+	leftOff, unstoppable span
 	// announced is a cordon, a pause or a shutdown. troubled adds every fault of the node itself.
 	cordoned, paused, drained, announced, troubled span
 	// idleVolume is attached to a NotReady node that has no pod for it, so that Kubernetes will detach it.
@@ -212,6 +216,9 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.cutOff.note(now.running && (s.isolated || j.apiDown.holds))
 	r.on.note(now.Power != lab.Off)
 	r.hidden.note(hidden)
+	r.longHidden.note(hidden && s.bmc.linkDownUntil.IsZero())
+	r.leftOff.note(n != nil && j.owedPowerOn(r.name))
+	r.unstoppable.note(s.bmc.buttonIgnored)
 	r.fenced.note(now.storageFenced)
 	r.renamed.note(s.renamed && n != nil)
 
@@ -249,7 +256,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
 		began := now.LastReset
-		if j.platform != onRedfish { // Only Redfish reports a warm reboot. Elsewhere, a boot loop looks like one long boot.
+		if !j.reportsResets() { // A boot loop then looks like one long boot.
 			began = latest(r.on.from, r.silent.from)
 		}
 		if time.Since(began) < startWithin-time.Minute { // nodefence may date a boot from the last heartbeat before it.
@@ -262,7 +269,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 // hides reports whether a fault keeps nodefence from reading the node's machine.
 func (p *product) hides(node string) bool {
 	onLostHost := p.hostLost && numberOf(node)%3 == 1
-	return p.unmanaged[node] || p.wrongPassword || onLostHost || p.servers[node].vanished
+	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost
+	return unreachable || p.servers[node].vanished || p.servers[node].bmc.hidesPower()
 }
 
 // recordOutages follows what depends on several nodes.

@@ -73,7 +73,7 @@ func (p *product) newJudge(report func(finding)) *judge {
 	if p.withPager {
 		j.channels = append(j.channels, &judgedChannel{name: "the pager", log: p.pager, problems: map[problemKey]*openProblem{}})
 	}
-	p.observers = append(p.observers, j.observe)
+	p.observers, p.trustsPowerOn = append(p.observers, j.observe), true
 	j.observe()
 	return j
 }

@@ -53,7 +53,7 @@ func (r faultRow) cells() (all []matrixRun) {
 var (
 	// costlyImperfections occur once in a row, and never together. The others are in about half of the runs that admit them.
 	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
-	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage)
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, falseOffAfterRestart)
 )
 
 // admits reports whether the imperfection can be added to the run.
@@ -63,8 +63,12 @@ func (r matrixRun) admits(i imperfection) bool {
 	}
 	switch i {
 	case slowBMCClocks, wrongBMCClocks: // IPMI reports no times.
-		return r.platform == onRedfish && r.bmcClockOffset() == 0
-	case deadBMC, fallbackWatchdog, fastWatchdog:
+		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
+	case noResetTime: // The row must not rely on a reported reset.
+		return r.platform == onRedfish && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
+	case falseOffAfterRestart:
+		return r.onBareMetal() && r.row.restartsBMCs
+	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
 		return r.onBareMetal()
 	case storageFencing:
 		return !r.has(fallbackWatchdog)
@@ -140,7 +144,7 @@ func (c pairCover) addBest(cells ...matrixRun) (matrixRun, bool) {
 
 // cost estimates a run's relative CPU time. It is negligible on IPMI and EC2.
 func (r matrixRun) cost() int {
-	return r.size * map[platform]int{onRedfish: 1, onVSphere: 2, onProxmox: 4}[r.platform]
+	return r.size * map[platform]int{onRedfish: 1, onVSphere: 2, onProxmox: 4}[r.platform.driver()]
 }
 
 // coverMatrix returns runs that cover every pair of values, and every pair of a row and an imperfection. A sample has only one run for

@@ -27,7 +27,7 @@ const detached, attached = true, false
 
 var operationRows = []faultRow{{
 	// kubereboot/kured, cmd/kured/main.go, rebootAsRequired: cordon, drain, and reboot without waiting for the volumes.
-	name: "kured", title: "kured drains and reboots a node for up to 9 minutes, and Redfish reports the reset", platforms: []platform{onRedfish},
+	name: "kured", title: "kured drains and reboots a node for up to 9 minutes, and Redfish reports the reset", platforms: withRedfish,
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
@@ -113,7 +113,7 @@ var operationRows = []faultRow{{
 	}, lasts: minutes(2.2, 2.5), repair: func(*product) {},
 	confirm: pagesNobody, otherLoss: afterAPIRestart,
 }, {
-	name: "bmc-certificate", title: "You pause a node, replace its BMC's certificate and pin the new one", platforms: []platform{onRedfish},
+	name: "bmc-certificate", title: "You pause a node, replace its BMC's certificate and pin the new one", platforms: withRedfish,
 	inject: (*product).replaceBMCCertificate, lasts: minutes(1, 5), repair: (*product).endPause,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {

@@ -57,7 +57,7 @@ func (j *judge) runFault(row faultRow) {
 		return
 	}
 
-	if row.restartsBMCs && j.platform == onRedfish {
+	if row.restartsBMCs && (j.platform.driver() == onRedfish || j.has(falseOffAfterRestart)) {
 		j.run(time.Until(repaired.Add(10 * time.Minute)))
 	}
 	if paused := j.servers["node-1"].pausedUntil; j.has(skewedReplica) && !paused.IsZero() { // The exception "Pause with a wrong clock" applies.

@@ -18,7 +18,7 @@ var faultGroups = []struct {
 	name string
 	rows []faultRow
 }{
-	{"power", powerRows}, {"hangs", hangRows}, {"network", networkRows}, {"outages", outageRows},
+	{"power", powerRows}, {"hangs", hangRows}, {"firmware", firmwareRows}, {"network", networkRows}, {"outages", outageRows},
 	{"virtual", slices.Concat(cloudRows, neighbourRows, hostRows)}, {"maintenance", maintenanceRows}, {"thresholds", thresholdRows},
 	{"operations", operationRows},
 }
@@ -104,7 +104,7 @@ var powerRows = []faultRow{{
 	inject: (*product).dieAgain, lasts: minutes(1.5, 3),
 	confirm: pagesNobody,
 }, {
-	name: "bmc-restart", title: "The machine loses power soon after its BMC has restarted", platforms: []platform{onRedfish}, restartsBMCs: true,
+	name: "bmc-restart", title: "The machine loses power soon after its BMC has restarted", platforms: withRedfish, restartsBMCs: true,
 	inject: func(p *product) { p.restartEndpoint(p.endpoint()); p.run(p.between(0, 5*time.Minute)); p.losePower() }, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, longFailover, noPage},
 }}
@@ -135,7 +135,7 @@ var hangRows = []faultRow{{
 	confirm: expectation{alertsYou, waitAlert, mayPage}, fence: expectation{powersOff, 9 * time.Minute, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{mayInterrupt, waitAlert, mayPage}},
 }, {
-	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: []platform{onRedfish},
+	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: withRedfish,
 	inject: func(p *product) {
 		p.resetMachine()
 		p.victim().bootsUntil = time.Now().Add(p.between(0, 9*time.Minute))
@@ -283,7 +283,7 @@ var maintenanceRows = []faultRow{{
 	repair:  (*product).bootAndUncordon,
 	confirm: expectation{alertsYou, holdAlert, mayPage},
 }, {
-	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: []platform{onRedfish}, size: 6,
+	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6,
 	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,
 	confirm: expectation{alertsYou, waitAlert, mayPage},
 }, {
@@ -409,7 +409,7 @@ func (p *product) writeCrashDump() {
 // stops its virtual machine.
 func (p *product) loopBoots() {
 	restart := p.resetMachine
-	if p.random.IntN(2) == 0 && (p.platform == onRedfish || p.platform == onIPMI) {
+	if p.random.IntN(2) == 0 && p.onBareMetal() {
 		restart = func() { p.must(p.victim().PowerCycle(byTest, p.between(5*time.Second, 8*time.Second))) }
 	}
 	p.stopKubelet()

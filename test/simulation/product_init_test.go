@@ -65,7 +65,7 @@ func (p *product) runInit(entries []inventoryEntry) string {
 		if p.byName {
 			e.host = dnsName(e.host)
 		}
-		rows = append(rows, inventory.Machine{Address: e.host, Driver: string(p.platform), IPMI: p.platform == onIPMI})
+		rows = append(rows, inventory.Machine{Address: e.host, Driver: string(p.platform.driver()), IPMI: p.platform == onIPMI})
 	}
 	endpoints, _ := setup.Gather(rows, nodes)
 	setup.Assign(endpoints, []setup.Account{{Name: "bmc"}})
@@ -87,6 +87,11 @@ func (p *product) runInit(entries []inventoryEntry) string {
 func (s site) powersOffSilent(node string) bool {
 	guestWorker := slices.Contains(hypervisorPlatforms, s.platform) && numberOf(node) <= s.size-3
 	return s.mode == guideMode || s.mode == whenSilentMode || s.mode == fenceMode && guestWorker
+}
+
+// powersOn reports whether powerOff.recover is PowerOn for a node.
+func (s site) powersOn(node string) bool {
+	return !s.onlyConfirm && (s.mode == guideMode || s.mode == fenceMode && s.powersOffSilent(node))
 }
 
 // configure returns init's configuration with the operator's changes: the mode and the channels. On EC2, an access key replaces

@@ -26,11 +26,21 @@ const (
 	onProxmox platform = "proxmox"
 	onVSphere platform = "vsphere"
 	onEC2     platform = "aws"
+	// onOpenBMC is the redfish driver against OpenBMC on x86.
+	onOpenBMC platform = "openbmc"
 )
 
+func (on platform) driver() platform {
+	if on == onOpenBMC {
+		return onRedfish
+	}
+	return on
+}
+
 var (
-	allPlatforms        = []platform{onRedfish, onIPMI, onProxmox, onVSphere, onEC2}
-	bareMetal           = []platform{onRedfish, onIPMI}
+	allPlatforms        = []platform{onRedfish, onOpenBMC, onIPMI, onProxmox, onVSphere, onEC2}
+	bareMetal           = []platform{onRedfish, onOpenBMC, onIPMI}
+	withRedfish         = []platform{onRedfish, onOpenBMC}
 	withVirtualMachines = []platform{onProxmox, onVSphere, onEC2}
 )
 
@@ -61,7 +71,7 @@ type inventoryEntry struct{ host, fingerprint string }
 func (p *product) startPlatform() []inventoryEntry {
 	return map[platform]func() []inventoryEntry{
 		onRedfish: p.startRedfish, onIPMI: p.startIPMI, onProxmox: p.startProxmox, onVSphere: p.startVSphere, onEC2: p.startEC2,
-	}[p.platform]()
+	}[p.platform.driver()]()
 }
 
 // addEndpoint puts a host on the management network, and returns its address.
@@ -85,8 +95,8 @@ func (p *product) startRedfish() (entries []inventoryEntry) {
 			Listener: p.net.Listen(p.addEndpoint(host, 443, 0)), ClockOffset: p.bmcClockOffset(),
 		})
 		p.must(err)
-		b.Set(redfishbmc.Slow(cmp.Or(p.latency, 200*time.Millisecond)))
 		p.redfish[node], p.stops = b, append(p.stops, func() { p.must(b.Close()) })
+		p.setFirmwareFaults(node)
 		entries = append(entries, inventoryEntry{host, b.Fingerprint()})
 	}
 	return entries
@@ -225,8 +235,8 @@ func (p *product) restartEndpoint(n int) {
 	p.net.CloseConnections(p.managementHosts[n-1])
 	p.setEndpointDown(n, false)
 	switch p.platform {
-	case onRedfish:
-		p.redfish[p.nodes[n-1]].RestartBMC(0, 0)
+	case onRedfish, onOpenBMC, onIPMI:
+		p.finishBMCRestart(p.nodes[n-1])
 	case onVSphere:
 		p.vcenter.ForgetSessions()
 	}

@@ -95,6 +95,8 @@ type installation struct {
 	wrongPassword, hostLost bool
 	// heartbeats counts the requests to the dead man's switch.
 	heartbeats *atomic.Int64
+	// trustsPowerOn is set if the operator leaves it to nodefence to start what it has stopped.
+	trustsPowerOn bool
 	// observers are called every second.
 	observers []func()
 }
@@ -105,6 +107,7 @@ const byTest = "the test"
 // server is the true state of a node's machine.
 type server struct {
 	*lab.Machine
+	bmc bmcState
 	// isolated cuts the node off from the cluster's network. Its BMC is on another network.
 	isolated bool
 	// kubeletStopped stops only the kubelet.
@@ -258,6 +261,7 @@ func (p *product) step() {
 	p.nodeControllerDown = time.Since(p.apiDownAt) < gracePeriod
 	p.stepWatchdogs()
 	for _, node := range p.nodes {
+		p.stepBMC(node)
 		p.stepKubelet(node)
 		p.stepWorkload(node)
 		p.stepSystemPods(node)
@@ -347,7 +351,38 @@ func (p *product) repair(node string) {
 	if s.State().Hung || s.running() && p.storageFenced(node) {
 		p.must(s.Reset(byTest))
 	}
-	p.must(s.PowerOn(byTest))
+	if !p.leftToNodefence(node) {
+		p.must(s.PowerOn(byTest))
+		return
+	}
+	offSince := s.State().OffSince
+	p.repeat(30*time.Second, func() bool {
+		stillOff := s.State().OffSince.Equal(offSince)
+		if stillOff && !p.leftToNodefence(node) {
+			p.must(s.PowerOn(byTest))
+		}
+		return stillOff
+	})
+}
+
+// owedPowerOn reports whether nodefence has powered a machine off, and is configured to start it again.
+func (p *product) owedPowerOn(node string) bool {
+	s := p.servers[node]
+	st := s.State()
+	return st.Power == lab.Off && st.LastOffBy != byTest && p.powersOn(node) && time.Now().After(s.pausedUntil)
+}
+
+// leftToNodefence reports whether the operator has no reason to start a machine. Without a quorum, nodefence cannot do it.
+func (p *product) leftToNodefence(node string) bool {
+	paged := p.pagedAbout(node, "SwitchedOffByWhom", "PowerOnFailed")
+	return p.trustsPowerOn && p.owedPowerOn(node) && !paged && p.hasQuorum()
+}
+
+// pagedAbout reports whether on-call has an open page about the node, for one of the reasons.
+func (p *product) pagedAbout(node string, reasons ...string) bool {
+	return slices.ContainsFunc(cmp.Or(p.pager, p.alertmanager).all(), func(a receivedAlert) bool {
+		return a.pages() && a.firing() && a.Labels["node"] == node && slices.Contains(reasons, a.Labels["reason"])
+	})
 }
 
 // timeFailover cuts a machine's power, and returns the time until its node is tainted.

@@ -74,6 +74,8 @@ type system struct {
 	mu          sync.Mutex
 	staleUntil  time.Time // reads On until then
 	offAccepted bool      // a shutdown is accepted but pending
+	// buttonPressedAt is when OpenBMC last began a ForceOff.
+	buttonPressedAt time.Time
 }
 
 // StartOne runs a service for one machine, at /redfish/v1/Systems/1.
@@ -213,11 +215,13 @@ func (b *BMC) RestartBMC(down, readsOff time.Duration) {
 
 // startedAt returns the end of the last restart, or a fixed past date.
 func (b *BMC) startedAt() time.Time {
+	return cmp.Or(b.restartedAt(), time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
+}
+
+// restartedAt returns the end of the last restart, or zero.
+func (b *BMC) restartedAt() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.downUntil.IsZero() {
-		return time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	}
 	return b.downUntil
 }
 

@@ -1,0 +1,183 @@
+package simulation
+
+// These histories are written out, so that no change to the generator can alter them. A failed history prints itself in this form.
+
+// shortHistories each need several faults to show one mistake.
+var shortHistories = map[string]history{
+	"Kubernetes gets its grace period after an outage": {site{
+		platform: "aws", mode: "Fence", size: 4, seed: 1798597698223, distribution: "talos-cilium",
+		leaderFails: false, deadMansSwitch: true, withPager: true,
+	}, []historyStep{
+		stepAt(0, "kured-unreported", "node-4", 452, 7903481578458447500),
+		stepAt(32, "etcd-defragmentation", "node-2", 107, 2410670094550121657),
+		stepAt(44, "kubelet-stops", "node-4", 194, 15371014762537941922),
+	}},
+	"a Lease that is stale after an outage starts no storm": {site{
+		platform: "proxmox", mode: "guide", size: 3, seed: 1798597698001, distribution: "talos-cilium",
+		leaderFails: true, deadMansSwitch: true, withPager: false, alertmanagerNode: "node-3",
+	}, []historyStep{
+		stepAt(0, "hang", "node-2", 290, 4561370722206644472),
+		stepAt(588, "hang", "node-2", 493, 3934211693345323362),
+		stepAt(1292, "hang", "node-2", 129, 3684488913959217601),
+		stepAt(1614, "hang", "node-2", 192, 14905663918905881569),
+		stepAt(2646, "lasting-broken-runtime", "node-3", 476, 5383018293894707386),
+		stepAt(2690, "etcd-full", "node-2", 225, 886326349734838359),
+	}},
+	"a power-off that is seconds away pages nobody": {site{
+		platform: "ipmi", mode: "guide", size: 4, seed: 1798591814141, distribution: "talos-cilium",
+		leaderFails: false, deadMansSwitch: true, withPager: true, alertmanagerNode: "node-1",
+	}, []historyStep{
+		stepAt(0, "graceful-shutdown", "node-4", 116, 2051776427229749081),
+		stepAt(249, "kubelet-stops", "node-1", 581, 13145801906982467551),
+		stepAt(278, "forced-deletion", "node-1", 96, 1479918789169056286),
+		stepAt(360, "brief-isolation", "node-1", 7, 760849860686350965),
+	}},
+	"a proof that a new leader restarts pages nobody": {site{
+		platform: "redfish", mode: "guide", size: 6, seed: 1798589109689, distribution: "k3s-longhorn",
+		leaderFails: true, deadMansSwitch: true, withPager: false,
+	}, []historyStep{
+		stepAt(0, "incomplete-shutdown", "node-3", 455, 7431133942053275937),
+		stepAt(38, "pause-ends", "node-1", 0, 6939680564590766241),
+	}},
+	"a replica that is cut off just after its start pages nobody": {site{
+		platform: "ipmi", mode: "Confirm", size: 4, seed: 1798597698226, distribution: "talos-cilium",
+		leaderFails: false, deadMansSwitch: true, withPager: true, slowServer: "node-3",
+	}, []historyStep{
+		stepAt(0, "talos", "node-1", 78, 1311088115162569781),
+		stepAt(308, "interrupted-drain", "node-3", 51, 9553679497538343401),
+		stepAt(318, "isolated-node", "node-1", 435, 3836562428197024777),
+		stepAt(388, "crash-dump", "node-3", 239, 16406871963881913779),
+	}},
+	"a replica that lists the Nodes late keeps the time of the failure": {site{
+		platform: "ipmi", mode: "Fence", size: 3, seed: 1798587677279, distribution: "kubeadm-calico",
+		leaderFails: true, deadMansSwitch: true, withPager: false, slowServer: "node-3",
+	}, []historyStep{
+		stepAt(0, "slow-boot-after-hang", "node-1", 1337, 17085117236527691335),
+		stepAt(70, "interrupted-drain", "node-2", 42, 10126034957082884941),
+	}},
+	"a replica whose network returns reports a lost quorum soon": {site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 1798601973081, distribution: "kubeadm-calico",
+		leaderFails: false, deadMansSwitch: true, withPager: true, alertmanagerNode: "node-3", imperfections: []imperfection{"forgotten-node"},
+	}, []historyStep{
+		stepAt(0, "crash-dump", "node-3", 979, 9898794109299012169),
+		stepAt(1108, "incomplete-shutdown", "node-3", 206, 12413391780499460069),
+		stepAt(1639, "incomplete-shutdown", "node-3", 301, 14536217261425955106),
+		stepAt(2466, "incomplete-shutdown", "node-3", 4, 18230916479587449336),
+		stepAt(3343, "slow-drain", "node-1", 346, 392815427748621725),
+		stepAt(4483, "bios-update", "node-1", 689, 7485737991602650684),
+		stepAt(4531, "isolated-node", "node-2", 378, 13668535719265826606),
+	}},
+	"the next leader resolves an alert that was never recorded": {site{
+		platform: "ipmi", mode: "Fence", size: 3, seed: 1798589109461, distribution: "k3s-longhorn",
+		leaderFails: false, deadMansSwitch: true, withPager: true,
+	}, []historyStep{
+		stepAt(0, "runtime-upgrade", "node-2", 10, 2187345036968232117),
+		stepAt(10, "hang", "node-1", 115, 3060300480279941093),
+		stepAt(798, "kubeadm", "node-1", 89, 7059131283076675285),
+		stepAt(835, "kubelet-stops", "node-1", 124, 11083517409679268609),
+		stepAt(1044, "api-restart", "node-2", 42, 8280146912977615400),
+		stepAt(1054, "kubeadm", "node-1", 82, 11967465728030860245),
+		stepAt(1082, "graceful-shutdown", "node-2", 1238, 8621186524489019281),
+	}},
+}
+
+// sampledHistories are the whole histories that run by default.
+var sampledHistories = []history{
+	// A member is broken during a drain.
+	{site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 204, distribution: "talos-cilium",
+		leaderFails: true, deadMansSwitch: true, withPager: true, imperfections: []imperfection{"forgotten-node", "channel-secret"},
+	}, []historyStep{
+		stepAt(0, "slow-drain", "node-1", 148, 1450113561076485031),
+		stepAt(27, "broken-runtime", "node-2", 672, 6884656903047138986),
+		stepAt(990, "incomplete-shutdown", "node-2", 478, 3930041144254880692),
+		stepAt(2055, "slow-boot-after-hang", "node-2", 301, 1490199168329552502),
+		stepAt(2677, "slow-boot-after-hang", "node-1", 215, 4104694271928530243),
+		stepAt(3213, "slow-boot-after-hang", "node-3", 437, 5874086155705813423),
+		stepAt(4064, "boot-loop", "node-3", 1417, 14477464876750847171),
+		stepAt(5938, "boot-loop", "node-3", 407, 16316932689331906052),
+		stepAt(6863, "boot-loop", "node-3", 252, 13837762468271553648),
+	}},
+	// A Talos node is drained.
+	{site{
+		platform: "ipmi", mode: "Fence", size: 4, seed: 113, distribution: "talos-cilium",
+		leaderFails: false, deadMansSwitch: true, withPager: true, imperfections: []imperfection{"forgotten-node"},
+	}, []historyStep{
+		stepAt(0, "slow-drain", "node-2", 418, 13526446826810111005),
+		stepAt(742, "slow-drain", "node-1", 182, 12500674591769765563),
+		stepAt(807, "slow-boot", "node-4", 209, 12008690798148797211),
+		stepAt(1248, "slow-drain", "node-4", 80, 3620903927072758927),
+		stepAt(1652, "slow-drain", "node-3", 270, 6903216576131992512),
+		stepAt(2220, "broken-runtime", "node-4", 286, 518211135991360594),
+		stepAt(2866, "broken-runtime", "node-3", 829, 664706591718329801),
+		stepAt(4055, "broken-runtime", "node-2", 518, 463283187449672293),
+		stepAt(4933, "broken-runtime", "node-1", 337, 17204818833723828325),
+		stepAt(5360, "broken-runtime", "node-2", 319, 9148283934363798924),
+		stepAt(5376, "slow-drain", "node-3", 409, 4222403540942470635),
+	}},
+	// A guest keeps hanging.
+	{site{
+		platform: "vsphere", mode: "guide", size: 3, seed: 137, distribution: "kubeadm-calico",
+		leaderFails: true, deadMansSwitch: true, withPager: true, alertmanagerNode: "node-1",
+	}, []historyStep{
+		stepAt(0, "slow-drain", "node-3", 191, 14403303512738689735),
+		stepAt(77, "hang", "node-3", 180, 12425219099338272966),
+		stepAt(859, "hang", "node-3", 129, 2258334444402139637),
+		stepAt(1222, "hang", "node-3", 153, 7104429889842282898),
+		stepAt(1797, "hang", "node-3", 654, 17053082962394462153),
+		stepAt(2386, "k3s", "node-3", 30, 1965252630291960993),
+		stepAt(2754, "hang", "node-2", 179, 13473391626718050546),
+		stepAt(2765, "slow-drain", "node-3", 152, 6769451652963491087),
+		stepAt(3649, "brief-isolation", "node-3", 5, 6757803019884861264),
+		stepAt(3996, "brief-isolation", "node-3", 8, 9706823256418018913),
+		stepAt(4241, "brief-isolation", "node-3", 11, 15017734193159502129),
+		stepAt(4438, "kubeadm", "node-2", 78, 12399916131370920020),
+		stepAt(4475, "memory-pressure", "node-2", 14, 14471362964055397936),
+		stepAt(4551, "slow-boot-after-hang", "node-1", 406, 5204131902010163687),
+		stepAt(5155, "flapping", "node-1", 410, 4867901809116591029),
+		stepAt(5676, "flapping", "node-3", 415, 11506736307212710253),
+		stepAt(6202, "flapping", "node-2", 406, 15337292544884566799),
+	}},
+	// A member boots during a drain.
+	{site{
+		platform: "redfish", mode: "guide", size: 5, seed: 4009, distribution: "k3s-longhorn",
+		leaderFails: true, deadMansSwitch: true, withPager: false, alertmanagerNode: "node-4",
+	}, []historyStep{
+		stepAt(0, "broken-runtime", "node-3", 519, 10354847906122203824),
+		stepAt(352, "incomplete-shutdown", "node-1", 406, 11892875968333908551),
+		stepAt(699, "broken-runtime", "node-5", 529, 3762697944954078958),
+		stepAt(1408, "broken-runtime", "node-2", 338, 11619590549002386537),
+		stepAt(1926, "broken-runtime", "node-1", 554, 6622542111915516986),
+		stepAt(2660, "broken-runtime", "node-4", 94, 7651460358397452902),
+		stepAt(3555, "slow-drain", "node-5", 230, 17482377482180567787),
+		stepAt(3617, "hang", "node-3", 278, 6545451762546780191),
+		stepAt(4522, "kubelet-stops", "node-2", 164, 3841780415998913063),
+		stepAt(4652, "dead-kubelet", "node-3", 187, 3912300164414516947),
+		stepAt(5202, "slow-drain", "node-5", 282, 5095137890609190095),
+		stepAt(5207, "hang", "node-4", 548, 5457998333195502741),
+	}},
+	// Repeated failures begin during a storm's cooldown.
+	{site{
+		platform: "vsphere", mode: "guide", size: 4, seed: 4034, distribution: "k3s-longhorn",
+		leaderFails: false, deadMansSwitch: true, withPager: true, alertmanagerNode: "node-3",
+	}, []historyStep{
+		stepAt(0, "forced-deletion", "node-1", 93, 3260616637182513453),
+		stepAt(95, "hang", "node-2", 259, 4099370064434767575),
+		stepAt(542, "runtime-upgrade", "node-3", 32, 3869118102818768740),
+		stepAt(703, "runtime-upgrade", "node-1", 33, 9644214224606187653),
+		stepAt(865, "runtime-upgrade", "node-4", 64, 16086404978596723989),
+		stepAt(1058, "runtime-upgrade", "node-2", 54, 428779412477634557),
+		stepAt(1783, "short-isolation", "node-3", 33, 6660504024874208612),
+		stepAt(2020, "short-isolation", "node-4", 43, 10541955388388395737),
+		stepAt(2026, "hang", "node-2", 93, 6970840632929475959),
+		stepAt(2267, "short-isolation", "node-2", 35, 9588679772841865340),
+		stepAt(2506, "short-isolation", "node-1", 23, 4837427464660910395),
+		stepAt(3317, "long-snapshot-backup", "node-1", 45, 12264197839231584717),
+		stepAt(3356, "forced-deletion", "node-4", 94, 3083613694852886794),
+		stepAt(3403, "isolated-node", "node-2", 178, 10362754314682698219),
+		stepAt(3753, "kubelet-stops", "node-2", 1365, 543534945545525040),
+		stepAt(5423, "kubelet-stops", "node-2", 430, 12468379457240521245),
+		stepAt(6284, "kubelet-stops", "node-2", 135, 8205114729318611658),
+		stepAt(6680, "kubelet-stops", "node-2", 297, 12641588836080857300),
+	}},
+}

@@ -1,0 +1,98 @@
+package simulation
+
+import (
+	"time"
+
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+)
+
+// afterLinkLoss is what a lost link adds to a failover at most, with the long proof window that follows it.
+const afterLinkLoss = maxLinkLoss + 2*time.Minute
+
+var onlyOpenBMC = []platform{onOpenBMC}
+
+// firmwareRows are the faults of BMCs that respond.
+var firmwareRows = []faultRow{{
+	name: "link-loss", title: "The machine loses power, and its BMC loses its link for up to 40 s", needs: sharedPort,
+	inject: (*product).losePower, lasts: minutes(0, 1), nextFailover: longFailover + maxLinkLoss,
+	confirm: expectation{failsOver, longFailover + maxLinkLoss, noPage},
+}, {
+	name: "hang-link-loss", title: "The machine hangs, and its power-off has the same effect", needs: sharedPort,
+	inject: (*product).hangKernel, lasts: minutes(2, 3), nextFailover: longFailover + maxLinkLoss,
+	confirm: reportsRunning, fence: expectation{powersOff, 9 * time.Minute, mayPage},
+	silent:       expectation{powersOff, fencesSilent.deadline + afterLinkLoss, mayPage},
+	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{powersOff, fencesSilent.deadline + afterLinkLoss, mayPage}},
+}, {
+	name: "false-off", title: "A kubelet stops, and its BMC restarts and reads Off for up to 115 s", needs: falseOffAfterRestart, restartsBMCs: true,
+	inject: func(p *product) { p.restartBMC(); p.stopKubelet() }, lasts: minutes(4, 4.5),
+	confirm: reportsOverdue,
+}, {
+	name: "bmc-restart-in-outage", title: "A drained node's kubelet stops with a volume attached, and its BMC restarts", platforms: bareMetal, restartsBMCs: true,
+	inject: func(p *product) {
+		p.drainVictim(attached)
+		p.stopKubelet()
+		p.run(p.between(30*time.Second, time.Minute))
+		p.restartBMC()
+	}, lasts: minutes(5, 6), repair: (*product).bootAndUncordon,
+	confirm: expectation{alertsYou, 5 * time.Minute, mayPage},
+}, {
+	name: "failed-power-off", title: "A kubelet stops, a power-off fails while the system reads Off, and the chassis then disappears", platforms: onlyOpenBMC,
+	inject: (*product).failPowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,
+	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage},
+}, {
+	name: "bmc-services", title: "The services of a BMC fail one by one, each for up to 1 minute", platforms: onlyOpenBMC,
+	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
+	confirm: pagesNobody,
+}}
+
+// restartBMC returns when the target's BMC responds again.
+func (p *product) restartBMC() {
+	p.setEndpointDown(p.endpoint(), true)
+	p.run(p.between(30*time.Second, time.Minute))
+	p.restartEndpoint(p.endpoint())
+}
+
+// failPowerOff stops the kubelet of a machine that ignores its power button. Soon after a power-off command, the BMC's inventory service
+// stops, and the leader is replaced.
+func (p *product) failPowerOff() {
+	node, bmc := p.target(), &p.victim().bmc
+	bmc.buttonIgnored = true
+	p.setFirmwareFaults(node)
+	p.stopKubelet()
+	p.repeat(10*time.Second, func() bool {
+		if !bmc.buttonIgnored || !p.pagedAbout(node, "WitnessesDisagree") {
+			return bmc.buttonIgnored
+		}
+		p.setFirmwareFaults(node, inventoryDown...)
+		if leader := p.replicaOn(p.leaderNode()); leader != nil && leader.process != nil && p.apiState() == apiUp {
+			leader.process.cancel()
+		}
+		return false
+	})
+}
+
+// repairPowerButton cuts the machine's power at its source, and starts the machine again.
+func (p *product) repairPowerButton() {
+	p.victim().bmc.buttonIgnored = false
+	p.setFirmwareFaults(p.target())
+	p.losePower()
+	p.run(time.Minute)
+	p.repair(p.target())
+}
+
+var inventoryDown = []redfishbmc.Quirk{redfishbmc.ChassisUnlinked, redfishbmc.NotFound.At(redfishbmc.AreaChassis)}
+
+// failServices stops the inventory, the state service, the object mapper and the user manager in a random order.
+func (p *product) failServices() {
+	services := [][]redfishbmc.Quirk{
+		inventoryDown, {redfishbmc.PowerStateMissing},
+		{redfishbmc.InternalError.At(redfishbmc.AreaSystem | redfishbmc.AreaChassis)}, {redfishbmc.InternalError.At(redfishbmc.Everything &^ redfishbmc.AreaRoot)},
+	}
+	for _, i := range p.random.Perm(len(services)) {
+		p.victim().bmc.serviceDown = true
+		p.setFirmwareFaults(p.target(), services[i]...)
+		p.run(p.between(10*time.Second, time.Minute))
+	}
+	p.victim().bmc.serviceDown = false
+	p.setFirmwareFaults(p.target())
+}

@@ -1,0 +1,92 @@
+package simulation
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/ipmibmc"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+)
+
+// These imperfections are habits of real BMCs.
+const (
+	// sharedPort is a BMC on the host's network port. It loses its link for up to maxLinkLoss whenever the power changes.
+	sharedPort imperfection = "shared-port"
+	// falseOffAfterRestart is a BMC that reads Off after its own restart, for longer than proof.hold but less than proof.holdDomain.
+	falseOffAfterRestart imperfection = "false-off"
+	// noResetTime is a Redfish BMC without LastResetTime and BootProgress.
+	noResetTime imperfection = "no-reset-time"
+)
+
+const maxLinkLoss = 40 * time.Second
+
+// bmcState is the true state of a server's BMC.
+type bmcState struct {
+	// sawOff is the power state in the last step.
+	sawOff bool
+	// linkDownUntil and falseOffUntil are zero unless that fault is in progress.
+	linkDownUntil, falseOffUntil time.Time
+	// serviceDown is set while a failed service hides the power state, and buttonIgnored while every power-off fails.
+	serviceDown, buttonIgnored bool
+}
+
+func (b bmcState) hidesPower() bool {
+	return !b.linkDownUntil.IsZero() || !b.falseOffUntil.IsZero() || b.serviceDown
+}
+
+// reportsResets reports whether the platform shows a warm reboot.
+func (s site) reportsResets() bool { return s.platform.driver() == onRedfish && !s.has(noResetTime) }
+
+// setFirmwareFaults gives a node's Redfish BMC the site's usual behaviour, and the given faults.
+func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
+	quirks := slices.Concat([]redfishbmc.Quirk{redfishbmc.Slow(cmp.Or(p.latency, 200*time.Millisecond))}, faults)
+	if p.servers[node].bmc.buttonIgnored {
+		quirks = append(quirks, redfishbmc.ButtonIgnored)
+	}
+	if p.platform == onOpenBMC {
+		quirks = append(quirks, redfishbmc.OpenBMC()...)
+	}
+	if p.has(noResetTime) {
+		quirks = append(quirks, redfishbmc.LastResetMissing, redfishbmc.BootProgressMissing)
+	}
+	if p.has(falseOffAfterRestart) {
+		quirks = append(quirks, redfishbmc.ChassisSharesFalseOff)
+	}
+	p.redfish[node].Set(quirks...)
+}
+
+// finishBMCRestart gives a node's BMC the state that it has after a restart.
+func (p *product) finishBMCRestart(node string) {
+	var readsOff time.Duration
+	if p.has(falseOffAfterRestart) {
+		readsOff = p.between(45*time.Second, 115*time.Second)
+		p.servers[node].bmc.falseOffUntil = time.Now().Add(readsOff)
+	}
+	if p.platform.driver() == onRedfish {
+		p.redfish[node].RestartBMC(0, readsOff)
+	} else if readsOff > 0 {
+		p.ipmi[node].SetFaults(ipmibmc.Faults{ReadsOff: true})
+	}
+}
+
+// stepBMC begins and ends the faults that a node's BMC has by itself.
+func (p *product) stepBMC(node string) {
+	b, host := &p.servers[node].bmc, managementHost(numberOf(node))
+	expired := func(until time.Time) bool { return !until.IsZero() && time.Now().After(until) }
+	if off := p.servers[node].Power() == lab.Off; off != b.sawOff && p.has(sharedPort) {
+		b.sawOff, b.linkDownUntil = off, time.Now().Add(p.between(time.Second, maxLinkLoss-time.Second))
+		p.net.SetDown(host, true)
+	}
+	if expired(b.linkDownUntil) {
+		b.linkDownUntil = time.Time{}
+		p.net.SetDown(host, p.unmanaged[node])
+	}
+	if expired(b.falseOffUntil) {
+		b.falseOffUntil = time.Time{}
+		if p.platform == onIPMI {
+			p.ipmi[node].SetFaults(ipmibmc.Faults{})
+		}
+	}
+}
