@@ -1,6 +1,9 @@
 package fencing
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // checkPowerOn allows starting only a machine that nodefence powered off, that is still off, whose
 // node is tainted and empty, and that no operator wants off.
@@ -25,16 +28,27 @@ func (k *checker) checkPowerOn() {
 	k.requireStillOff()
 }
 
-// requireOffByUs requires an accepted power-off, and a proof that began with the first Off after
-// it.
+// requireOffByUs requires an accepted power-off, an Off soon after it, and no sign of power since that Off or since the command's
+// retry interval.
 func (k *checker) requireOffByUs() {
 	po := k.c.PowerOff
-	since := k.c.Taint.OffSince
 	sent := po.Attempts > 0 && !po.EndedAt.IsZero() && po.Failure.Kind == NoFailure && po.Provider == k.c.PowerOn.Provider
 	k.require(sent, "S5", "%s has not powered the machine off for this case", k.c.PowerOn.Provider)
-	shown := since.Sub(po.EndedAt)
-	w := k.c.Witness(k.c.Taint.Provider)
-	k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt), "S5", "the machine went off by itself, or someone else powered it off")
+	k.require(po.Doubt == "", "S5", "someone else may have powered the machine off: %s", po.Doubt)
+	k.require(k.c.Taint.BootID == "", "S5", "the machine has been started since the taint")
+	var off time.Time
+	for _, w := range k.c.Witnesses {
+		if after := w.FirstOffAt.Sub(po.EndedAt); after > 0 && after <= maxUnread {
+			off = latest(off, w.FirstOffAt)
+		}
+	}
+	if off.IsZero() {
+		k.require(false, "S5", "the machine went off by itself, or someone else powered it off")
+		return
+	}
+	for _, s := range k.o.Sources {
+		k.requireNeverOn(s, earliest(off, po.EndedAt.Add(k.p.PowerOffRetry)))
+	}
 }
 
 // requireStillOff requires a recent Off reading from the provider that will start the machine, and
@@ -54,17 +68,15 @@ func (k *checker) requireStillOff() {
 			match, why := any.Expected.Match(e.Identity)
 			k.require(match != IdentityMismatch, "S3", "%s: %s", any.Provider, why)
 		}
-		k.requireNeverOn(any)
 	}
 	if w := k.c.Witness(k.c.Taint.Provider); w != nil {
 		e, _ := w.Newest()
-		k.require(e.Hints.LastReset.Equal(k.c.Taint.LastReset), "S5", "the machine was reset after the taint, so someone else has started it")
+		k.require(!e.reportsReset() || e.Hints.LastReset.Equal(k.c.Taint.LastReset), "S5", "the machine was reset after the taint, so someone else has started it")
 	}
 }
 
-// requireNeverOn requires that the source has not seen the machine with power since the proof
-// began.
-func (k *checker) requireNeverOn(s Source) {
+// requireNeverOn requires that the source has not seen the machine with power since that time.
+func (k *checker) requireNeverOn(s Source, since time.Time) {
 	w := k.c.Witness(s.Provider)
 	if w == nil || s.Supply {
 		return
@@ -72,6 +84,6 @@ func (k *checker) requireNeverOn(s Source) {
 	for _, e := range w.Readings {
 		inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off
 		match, _ := s.Expected.Match(e.Identity)
-		k.require(inconclusive || !k.identityAccepted(s, match) || !e.AskedAt.After(k.c.Taint.OffSince), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
+		k.require(inconclusive || !k.identityAccepted(s, match) || !e.AskedAt.After(since), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
 	}
 }

@@ -66,8 +66,13 @@ func TestCheckPowerOn(t *testing.T) {
 			c.PowerOff.Failure.Kind = fencing.Forbidden
 		}},
 		{"powered off by another provider", "S5", "has not powered", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "pdu" }},
-		{"off long after", "S5", "by itself, or someone else", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.PowerOffRetry = time.Second }},
-		{"off, on and off", "S5", "by itself, or someone else", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].FirstOffAt = at(112) }},
+		{"off long after", "S5", "by itself, or someone else", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.PowerOff.EndedAt = c.Witnesses[0].FirstOffAt.Add(-181 * time.Second)
+		}},
+		{"off, on and off", "S5", "someone else may have", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.PowerOff.Doubt = "it had power again"
+		}},
+		{"proved off a second time", "S5", "started since the taint", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.BootID = "boot-1" }},
 		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Requests = []fencing.Granted{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
 		}},

@@ -108,6 +108,7 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
 	lacks.requireAwake(s, k.c.Witness(s.Provider).AwakeSince, span, run)
+	lacks.require(s.ChassisOn || k.c.Witness(s.Provider).ConflictSince.IsZero(), "S2", "%s: the chassis has not agreed since it contradicted an Off", s.Provider)
 	wrong := k.contradictedSince(s)
 	lacks.require(wrong.IsZero(), "S6", "%s has reported the machine as off since %s, when it was running", s.Provider, wrong.UTC().Format(time.RFC3339))
 	lacks.require(k.agentRenewals(oldest.AnsweredAt) < aliveRenewals, "S11", "the watchdog agent has renewed its Lease twice since %s first reported Off", s.Provider)
@@ -203,7 +204,7 @@ func (k *checker) offByUs(s Source, oldest *Evidence) bool {
 		return false
 	}
 	for _, e := range w.Readings {
-		if e.Power == Off && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {
+		if e.SaysOff() && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {
 			return false
 		}
 	}

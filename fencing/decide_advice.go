@@ -27,7 +27,7 @@ func (d *decider) advice() string {
 	}
 	confirms := w.unresponsive == confirmManually || h.Reason == ReasonHostUnreachable
 	switch {
-	case confirms && d.c.Taint.on():
+	case (confirms || h.Reason == ReasonWitnessConflict) && d.c.Taint.on():
 		w.unresponsive = ""
 	case d.modeNow() != Observe:
 	case confirms && d.o.Unaddressed != "": // The mode may only be the fallback for a node without a usable group.

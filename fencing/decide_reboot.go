@@ -43,7 +43,7 @@ func (d *decider) sawRestart() bool {
 	}
 	if e.reportsReset() {
 		restarted, reliable := d.restarted()
-		return restarted && reliable
+		return restarted && reliable && d.restartCorroborated(w)
 	}
 	// A BMC that restarts can report a running machine as off. It usually fails some readings too, but that is too weak a
 	// safeguard if a pod may still be writing.
@@ -51,4 +51,16 @@ func (d *decider) sawRestart() bool {
 	// Later readings displace those failures, so a full history counts only with its first On.
 	complete := len(w.Readings) < MaxReadings || w.Readings[len(w.Readings)-2].Power != On
 	return complete && w.any(off) && !w.any((*Evidence).Failed) && !d.forceDeleted()
+}
+
+// restartCorroborated reports whether anything but the reset time suggests a restart. OpenBMC changes that time even for a request
+// that the host ignores (S16, S18).
+func (d *decider) restartCorroborated(w *Witness) bool {
+	announced := d.drained() || !d.c.ShutdownAt.IsZero()
+	newest, _ := w.Newest()
+	booted := func(e *Evidence) bool {
+		progressed := e.Hints.BootProgress != "" && newest.Hints.BootProgress != "" && e.Hints.BootProgress != newest.Hints.BootProgress
+		return e.Match == newest.Match && (e.SaysOff() || e.Hints.starting() || progressed)
+	}
+	return announced || d.renamed() != "" || w.any(booted)
 }

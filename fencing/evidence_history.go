@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -36,7 +35,7 @@ type Witness struct {
 	DoubtfulReset time.Time `json:"DoubtfulReset,omitzero"`
 	// LateRenewal is used only for an observation whose Lease is not tracked.
 	LateRenewal time.Time `json:"LateRenewal"`
-	// FirstOffAt is the response time of the first Off reading that began after the latest
+	// FirstOffAt is the response time of the first Off without a conflict that began after the latest
 	// power-off ended, or zero. Only a streak that starts with that reading can be the result of
 	// the power-off.
 	FirstOffAt time.Time `json:"FirstOffAt"`
@@ -176,27 +175,6 @@ func (c *Case) endStreaks() {
 	}
 }
 
-// A chassis that reports On vetoes the Off reading of its only system (S2). This catches a
-// restarted BMC that reports a running machine as off. But some chassis always report On, and their
-// nodes could never be tainted. The veto is therefore lifted for a chassis that kept reporting On
-// while its machine was certainly off.
-//
-// That certainty cannot come from a provider, because another provider may lead to the same BMC. It
-// requires a taint on a manual confirmation, followed by a new boot. A new boot alone is not
-// enough: a machine can be reset without having been off.
-//
-// Without the veto, a proof needs a provider that knows the power state: it has just reported On,
-// or has been up for bmcWarmUp. A restarted BMC satisfies neither, so this protects even if the
-// veto was lifted wrongly.
-
-const (
-	// followsWithin is longer than a chassis needs to agree with its system, even if the BMC
-	// restarts meanwhile.
-	followsWithin = 2 * time.Minute
-	// shortestRestart is shorter than any BMC's restart, which boots an operating system.
-	shortestRestart = 20 * time.Second
-)
-
 // evidence bounds a reading and matches its identity with the expected one. before holds the
 // earlier readings.
 func (s Source) evidence(r Reading, before []*Evidence) Evidence {
@@ -206,73 +184,4 @@ func (s Source) evidence(r Reading, before []*Evidence) Evidence {
 	}
 	e.Match, e.MatchReason = e.matchAfter(before, s.Expected)
 	return e
-}
-
-// noteAwake updates AwakeSince. A provider that reports On knows the power state, however recently
-// it started.
-func (w *Witness) noteAwake(e Evidence) {
-	if e.Failed() {
-		return
-	}
-	last := w.lastAnswer()
-	started := e.AnsweredAt.Add(-e.Hints.Awake)
-	restarted := e.AskedAt.Sub(last) >= shortestRestart || (e.Hints.Awake > 0 && started.After(last))
-	if w.AwakeSince.IsZero() || restarted || started.Before(w.AwakeSince) {
-		w.AwakeSince = started
-	}
-	if e.Power == On && e.Match != IdentityMismatch {
-		w.AwakeSince = earliest(w.AwakeSince, e.AskedAt.Add(-bmcWarmUp))
-	}
-}
-
-// lastAnswer returns the response time of the newest successful reading, or zero.
-func (w *Witness) lastAnswer() time.Time {
-	for i := len(w.Readings) - 1; i >= 0; i-- {
-		if e := w.Readings[i]; !e.Failed() {
-			return e.AnsweredAt
-		}
-	}
-	return time.Time{}
-}
-
-// chassisDoubt returns why an Off that the chassis does not confirm is no proof yet, or "".
-func (w *Witness) chassisDoubt() string {
-	e, _ := w.Newest()
-	since := w.Streak.CountedFrom // This bound applies if readings are so far apart that a restart may hide between them.
-	if !w.AwakeSince.IsZero() {
-		since = earliest(since, w.AwakeSince)
-	}
-	awake := w.Streak.Last.Sub(since)
-	if !e.Hints.ChassisOn || awake >= bmcWarmUp {
-		return ""
-	}
-	return fmt.Sprintf("the machine's chassis always reports On, so its BMC must have a known uptime of %s, but has only %s (set ignoreChassis to skip this wait)",
-		bmcWarmUp, max(0, awake).Round(time.Second))
-}
-
-// noteChassis tracks whether the chassis keeps reporting On for a machine that is certainly off.
-func (c *Case) noteChassis(w *Witness, e Evidence) {
-	_, confirmed := c.granted(RequestConfirmOff)
-	certain := confirmed && c.unverified()
-	switch {
-	case !certain, e.Power != Off, e.Failed(), e.Match == IdentityMismatch:
-	case !e.Hints.ChassisOn:
-		w.ChassisOnSince = time.Time{}
-		w.ChassisOn = false // The chassis follows its system.
-	case w.ChassisOnSince.IsZero():
-		w.ChassisOnSince = e.AskedAt
-	case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:
-		w.ChassisOn = true
-	}
-}
-
-// chassisOn returns the providers whose chassis always reports On. Call it only once the node is
-// back from a new boot.
-func (c *Case) chassisOn() (providers []string) {
-	for _, w := range c.Witnesses {
-		if w.ChassisOn && c.proof() == ProofManual {
-			providers = append(providers, w.Provider)
-		}
-	}
-	return providers
 }

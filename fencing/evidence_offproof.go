@@ -114,6 +114,9 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	if h.Retry.pending() && !trouble.IsZero() {
 		w.endStreak()
 	}
+	w.trackConflict(s, &e)
+	w.noteReset(e, !trouble.IsZero())
+	c.followPowerOff(p, s, e)
 	w.noteAwake(e)
 	c.noteChassis(w, e)
 	if n := len(w.Readings); h.Retry.pending() && e.lost() && n > 1 && w.Readings[n-2].lost() {
@@ -122,7 +125,7 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	w.Readings = append(w.Readings, &e)
 	h.Refusals = max(w.Refusals, s.Watched.Refusals-1) // The power watch may have been refused before the case.
 	w.setRecord(h.after(p, s, e, o.Node, o.Lease))
-	if po := c.PowerOff; r.Power == Off && !po.EndedAt.IsZero() && w.FirstOffAt.IsZero() && r.AskedAt.After(po.EndedAt) {
+	if po := c.PowerOff; e.SaysOff() && !po.EndedAt.IsZero() && w.FirstOffAt.IsZero() && r.AskedAt.After(po.EndedAt) {
 		w.FirstOffAt = r.AnsweredAt
 	}
 	if s.reportsPower(e) {
@@ -262,8 +265,10 @@ func bounded(r Reading) Reading {
 func (w *Witness) boundReadings() {
 	for len(w.Readings) > MaxReadings {
 		oldest := 0
-		if last, _ := w.lastPowerReading(); last.Power == Suspended && last.AskedAt.Equal(w.Readings[0].AskedAt) {
-			oldest++ // It stays suspended, however long the provider fails to respond (S12).
+		// However long the provider fails, a suspended machine stays so (S12), and the next Off is compared with the last (S5).
+		last, _ := w.lastPowerReading()
+		if needed := last.Power == Suspended || !w.FirstOffAt.IsZero(); needed && last.AskedAt.Equal(w.Readings[0].AskedAt) {
+			oldest++
 		}
 		for oldest < 2 && w.Streak.begins(w.Readings[oldest]) {
 			oldest++

@@ -96,7 +96,20 @@ func (c *Case) restarted(s *Source, l *LeaseFacts) (restarted, reliable bool) {
 	repeated := w.any(func(r *Evidence) bool { return r.AskedAt.Before(e.AskedAt) && r.Hints.LastReset.Equal(reset) })
 	// One heartbeat after the change is too few to mark the path, because it may have been in flight.
 	outlived := l.renewalsSince(k.ChangedAt) > 0 && l.RenewedAt.Equal(c.LeaseRenewedAt)
-	return restarted, !k.Unsteady && (!restarted || (repeated && !outlived))
+	confirmed := repeated && !outlived && resetsDiffer(reset, w.DoubtfulReset)
+	return restarted, !k.Unsteady && (!restarted || confirmed)
+}
+
+// noteReset updates DoubtfulReset with a reading that is not in the history yet. OpenBMC sets the reset time whenever the BMC or its
+// power service starts, although the host keeps running.
+func (w *Witness) noteReset(e Evidence, trouble bool) {
+	last, read := w.Newest()
+	omitted := read && !last.Failed() && !last.reportsReset()
+	interrupted := trouble || omitted || !w.AwayAt.IsZero()
+	known := func(r *Evidence) bool { return !resetsDiffer(e.Hints.LastReset, r.Hints.LastReset) }
+	if interrupted && e.reportsReset() && !w.any(known) {
+		w.DoubtfulReset = e.Hints.LastReset
+	}
 }
 
 // restarted is Case.restarted for the source that the verdict rests on.

@@ -67,6 +67,7 @@ func TestRestartRule(t *testing.T) {
 		for second := 15.0; second <= 25; second += 5 {
 			kase = decideAfterOn(policy(), kase, second, func(o *fencing.Observation) {
 				o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = c.starts, at(c.reset)
+				o.Node.ShuttingDown = true // A reset time alone silences nothing.
 				o.Lease.Tracked, o.Lease.Sent[0] = true, at(0)
 			}).Case
 		}

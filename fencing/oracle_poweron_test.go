@@ -30,18 +30,21 @@ func (h *history) mayPowerOn(p fencing.Policy, o fencing.Observation, name strin
 	// A provider must have reported Off in time, and none may have reported power since.
 	return slices.ContainsFunc(o.Sources, func(s fencing.Source) bool {
 		all := h.readings[s.Provider]
-		first := slices.IndexFunc(all, func(r observed) bool { return r.Power == fencing.Off && r.AskedAt.After(h.ended) })
-		return first >= 0 && all[first].AnsweredAt.Sub(h.ended) <= p.PowerOffRetry && !h.aliveSince(p, o, all[first])
+		first := slices.IndexFunc(all, func(r observed) bool {
+			return r.Power == fencing.Off && !r.Failed() && !r.vetoed(s) && r.AskedAt.After(h.ended)
+		})
+		inTime := first >= 0 && all[first].AnsweredAt.Sub(h.ended) <= 3*time.Minute
+		return inTime && !h.aliveSince(p, o, all[first].AnsweredAt) && !h.aliveSince(p, o, h.ended.Add(p.PowerOffRetry))
 	})
 }
 
-func (h *history) aliveSince(p fencing.Policy, o fencing.Observation, first observed) bool {
+func (h *history) aliveSince(p fencing.Policy, o fencing.Observation, since time.Time) bool {
 	for _, s := range o.Sources {
 		for _, r := range h.readings[s.Provider] {
 			match, _ := s.Expected.Match(r.Identity)
 			right := match == fencing.IdentityProved || match == fencing.IdentityUnproved && (p.AllowUnproved || s.AllowUnproved)
 			dead := r.Failure.Kind != fencing.NoFailure || r.Power == fencing.Off || r.Power == fencing.Unknown
-			if !dead && right && !s.Supply && r.AskedAt.After(first.AnsweredAt) {
+			if !dead && right && !s.Supply && r.AskedAt.After(since) {
 				return true
 			}
 		}

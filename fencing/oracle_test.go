@@ -297,7 +297,8 @@ func (h *history) followsOwnPowerOff(p fencing.Policy, source fencing.Source, fi
 		return false
 	}
 	return !slices.ContainsFunc(h.readings[source.Provider], func(r observed) bool {
-		return r.Power == fencing.Off && r.AskedAt.After(h.ended) && r.AskedAt.Before(first.AskedAt)
+		off := r.Power == fencing.Off && !r.Failed() && !r.vetoed(source)
+		return off && r.AskedAt.After(h.ended) && r.AskedAt.Before(first.AskedAt)
 	})
 }
 

@@ -264,7 +264,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "The machine's power readings conflict with each other.",
 		why:          "For example, the system reads Off while its chassis reads On. The machine is not proved off while any reading says that it is on. Some chassis always report On. nodefence learns this after a manual confirmation, once the node is back.",
 		first:        "Check the machine's power state yourself.",
-		then:         "If the machine is running, restart its BMC.",
+		then:         "If it has power, power its chassis off through the BMC, or else unplug it. nodefence continues automatically once the readings agree on Off.",
 		unresponsive: "Only if it is off, override the conflicting reading: nodefence confirm-off NODE --force --reason WHY",
 	}},
 	ReasonSuspended: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
@@ -521,14 +521,14 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "The machine may be unable to boot, isolated from the network, or running a kubelet that reports NotReady. No workload is waiting for it.",
 		first:    "Check the machine's console and its network during working hours.",
 	}},
-	ReasonPowerOnFailed: {infoOnce, perCase, alertHeld, declines, "S5", noRule, wording{
+	ReasonPowerOnFailed: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence could not power the machine back on.",
 		why:      "nodefence powered the machine off, and has stopped trying to start it.",
 		impact:   "The node stays out of service. Its workloads have already left it.",
-		first:    "Power the machine on yourself when you need the node.",
+		first:    "Check the machine's BMC or provider, and power the machine on yourself.",
 		then:     "nodefence removes the taint once the node is back.",
 	}},
-	ReasonOffByWhom: {infoOnce, perCase, alertHeld, declines, "S5", noRule, wording{
+	ReasonOffByWhom: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence cannot tell who powered the machine off, so it will not power it on.",
 		why:      "nodefence starts only machines that it has definitely powered off itself, because someone may be working on the machine.",
 		impact:   "The node stays out of service.",

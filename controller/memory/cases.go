@@ -202,7 +202,8 @@ func (b *Cases) Keep(kase fencing.Case) bool {
 func newDistrust(before, after fencing.Case) bool {
 	return slices.ContainsFunc(after.Witnesses, func(w fencing.Witness) bool {
 		old := before.Witness(w.Provider)
-		return old != nil && (old.WrongSince.IsZero() && !w.WrongSince.IsZero() || old.AwayAt.IsZero() && !w.AwayAt.IsZero())
+		began := func(before, now time.Time) bool { return before.IsZero() && !now.IsZero() }
+		return old != nil && (began(old.WrongSince, w.WrongSince) || began(old.AwayAt, w.AwayAt) || began(old.ConflictSince, w.ConflictSince))
 	})
 }
 

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,7 +69,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	a.string("conflict", &b.conflict)
 	says := string(b.chassis)
 	a.string("chassis", &says)
-	if says != "" && says != string(truthful) && says != string(alwaysOn) {
+	if !slices.Contains([]chassis{"", truthful, alwaysOn, missing}, chassis(says)) {
 		a.fail(fmt.Errorf("unknown chassis behaviour %q", says))
 	}
 	b.chassis = chassis(says)

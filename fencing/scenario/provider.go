@@ -65,6 +65,7 @@ type chassis string
 const (
 	truthful chassis = "truthful"
 	alwaysOn chassis = "On"
+	missing  chassis = "missing"
 )
 
 // reply returns the provider's reading. The power state is sampled at the time of the query.
@@ -94,6 +95,7 @@ func (w *World) reply(b *bmc) fencing.Reading {
 		r.Hints.Conflict = "its chassis reports On"
 		r.Hints.ChassisOn = true
 	}
+	r.Hints.ChassisUnread = r.Power == fencing.Off && b.chassis == missing
 	if b.flap && b.readCount%2 == 0 {
 		r.Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "the request timed out"}
 	}

@@ -154,6 +154,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.Drained, c.Boot.FullWait == "", c.Boot.NotBroken == "")
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))
 	}
+	k.booleans(c.PowerOff.Doubt == "")
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
 	k.times(c.OpenedAt, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,
@@ -183,8 +184,8 @@ func (k *keyMaker) ofExposure(x *fencing.Exposure, w *World) {
 // ofWitness hashes only the newest reading, because the streak summarises the others.
 func (k *keyMaker) ofWitness(v *fencing.Witness, w *World) {
 	k.numbers(min(v.Streak.Count, w.policy.Readings), min(v.Refusals, 6))
-	k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.FirstOffAt, v.AwayAt, v.Retry.Since, v.Retry.Until)
-	k.booleans(v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisOn,
+	k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.ConflictSince, v.FirstOffAt, v.AwayAt, v.Retry.Since, v.Retry.Until)
+	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisOn,
 		v.Streak.LeaseRenewedAt.Equal(w.lease.RenewedAt), v.Streak.LastReset.Equal(w.machine.reset))
 	e, ok := v.Newest()
 	if !ok {

@@ -1,0 +1,111 @@
+package fencing
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// A chassis that reports On vetoes the Off reading of its only system (S2). This catches a
+// restarted BMC that reports a running machine as off. But some chassis always report On, and their
+// nodes could never be tainted. The veto is therefore lifted for a chassis that kept reporting On
+// while its machine was certainly off.
+//
+// That certainty cannot come from a provider, because another provider may lead to the same BMC. It
+// requires a taint on a manual confirmation, followed by a new boot. A new boot alone is not
+// enough: a machine can be reset without having been off.
+//
+// Without the veto, a proof needs a provider that knows the power state: it has just reported On,
+// or has been up for bmcWarmUp. A restarted BMC satisfies neither, so this protects even if the
+// veto was lifted wrongly.
+
+const (
+	// followsWithin is longer than a chassis needs to agree with its system, even if the BMC
+	// restarts meanwhile.
+	followsWithin = 2 * time.Minute
+	// shortestRestart is shorter than any BMC's restart, which boots an operating system.
+	shortestRestart = 20 * time.Second
+)
+
+// noteAwake updates AwakeSince. A provider that reports On knows the power state, however recently
+// it started.
+func (w *Witness) noteAwake(e Evidence) {
+	if e.Failed() {
+		return
+	}
+	last := w.lastAnswer()
+	started := e.AnsweredAt.Add(-e.Hints.Awake)
+	restarted := e.AskedAt.Sub(last) >= shortestRestart || (e.Hints.Awake > 0 && started.After(last))
+	if w.AwakeSince.IsZero() || restarted || started.Before(w.AwakeSince) {
+		w.AwakeSince = started
+	}
+	if e.Power == On && e.Match != IdentityMismatch {
+		w.AwakeSince = earliest(w.AwakeSince, e.AskedAt.Add(-bmcWarmUp))
+	}
+}
+
+// lastAnswer returns the response time of the newest successful reading, or zero.
+func (w *Witness) lastAnswer() time.Time {
+	for i := len(w.Readings) - 1; i >= 0; i-- {
+		if e := w.Readings[i]; !e.Failed() {
+			return e.AnsweredAt
+		}
+	}
+	return time.Time{}
+}
+
+// chassisDoubt returns why an Off that the chassis does not confirm is no proof yet, or "".
+func (w *Witness) chassisDoubt() string {
+	e, _ := w.Newest()
+	since := w.Streak.CountedFrom // This bound applies if readings are so far apart that a restart may hide between them.
+	if !w.AwakeSince.IsZero() {
+		since = earliest(since, w.AwakeSince)
+	}
+	awake := w.Streak.Last.Sub(since)
+	if !e.Hints.ChassisOn || awake >= bmcWarmUp {
+		return ""
+	}
+	return fmt.Sprintf("the machine's chassis always reports On, so its BMC must have a known uptime of %s, but has only %s",
+		bmcWarmUp, max(0, awake).Round(time.Second))
+}
+
+// noteChassis tracks whether the chassis keeps reporting On for a machine that is certainly off.
+func (c *Case) noteChassis(w *Witness, e Evidence) {
+	_, confirmed := c.granted(RequestConfirmOff)
+	certain := confirmed && c.unverified()
+	switch {
+	case !certain, e.Power != Off, e.Failed(), e.Match == IdentityMismatch, e.Hints.ChassisUnread:
+	case !e.Hints.ChassisOn:
+		w.ChassisOnSince = time.Time{}
+		w.ChassisOn = false // The chassis follows its system.
+	case w.ChassisOnSince.IsZero():
+		w.ChassisOnSince = e.AskedAt
+	case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:
+		w.ChassisOn = true
+	}
+}
+
+// chassisOn returns the providers whose chassis always reports On. Call it only once the node is
+// back from a new boot.
+func (c *Case) chassisOn() (providers []string) {
+	for _, w := range c.Witnesses {
+		if w.ChassisOn && c.proof() == ProofManual {
+			providers = append(providers, w.Provider)
+		}
+	}
+	return providers
+}
+
+// trackConflict updates ConflictSince, and adds a standing conflict to an Off that was not compared with the chassis. After a failed
+// power-off, the chassis is the only sign that the machine is running, so its absence must not complete a proof (S2).
+func (w *Witness) trackConflict(s Source, e *Evidence) {
+	switch {
+	case e.Power != Off, e.Failed(), e.Match == IdentityMismatch:
+	case e.Hints.Conflict != "":
+		w.ConflictSince = cmp.Or(w.ConflictSince, e.AnsweredAt)
+	case !e.Hints.ChassisUnread, s.ChassisOn:
+		w.ConflictSince = time.Time{}
+	case !w.ConflictSince.IsZero():
+		e.Hints.Conflict = "the system reports Off, but its chassis contradicted that at " + clock(w.ConflictSince) + " and has not agreed since"
+	}
+}

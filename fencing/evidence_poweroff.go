@@ -1,0 +1,44 @@
+package fencing
+
+import (
+	"fmt"
+	"time"
+)
+
+// maxUnread is how long a machine may go unread after a power-off that is still attributed to nodefence (S5). It covers a BMC's
+// restart or a change of leader, and leaves a person little time to begin work on the machine.
+const maxUnread = 3 * time.Minute
+
+// followPowerOff records the first reason to doubt that the machine is off because of nodefence's command. The reading must not be
+// in the history yet.
+func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {
+	po := &c.PowerOff
+	if !po.accepted() || po.Doubt != "" || !e.AskedAt.After(po.EndedAt) {
+		return
+	}
+	w := c.Witness(s.Provider)
+	last, _ := w.lastPowerReading()
+	wasOff, overdue := !w.FirstOffAt.IsZero(), e.AskedAt.Sub(po.EndedAt) > p.PowerOffRetry
+	// OpenBMC sets the reset time when it accepts the command, and again when the power drops.
+	reset := last.reportsReset() && e.reportsReset() && e.Hints.LastReset.Sub(last.Hints.LastReset).Abs() > p.PowerOffRetry
+	switch unread := e.AskedAt.Sub(latest(po.EndedAt, c.lastReadAt())); {
+	case s.reportsPower(e) && wasOff:
+		po.Doubt = "the machine had power again at " + clock(e.AskedAt) + ", after it had read Off"
+	case s.reportsPower(e) && overdue:
+		po.Doubt = fmt.Sprintf("the machine still had power more than %s after the command", p.PowerOffRetry)
+	case !e.SaysOff():
+	case unread > maxUnread:
+		po.Doubt = fmt.Sprintf("the machine's power state was unknown for %s after the command", unread.Round(time.Second))
+	case wasOff && reset:
+		po.Doubt = "the machine's reset time changed after it had read Off"
+	}
+}
+
+// lastReadAt returns when any provider last reported a power state, or zero.
+func (c *Case) lastReadAt() (at time.Time) {
+	for i := range c.Witnesses {
+		e, _ := c.Witnesses[i].lastPowerReading()
+		at = latest(at, e.AnsweredAt)
+	}
+	return at
+}
