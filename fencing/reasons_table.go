@@ -206,7 +206,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonForbidden: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider account lacks a required privilege.",
 		why:          "The provider is reachable, but denies the request for this account.",
-		first:        "Grant the account the privilege that the provider's documentation page lists.",
+		first:        "Grant the account the privilege that the provider's documentation page lists, or change its password if that has expired.",
 		unresponsive: confirmManually,
 	}},
 	ReasonBusy: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{

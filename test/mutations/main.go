@@ -125,7 +125,7 @@ var suites = []suite{
 	{"scenario and table tests", []string{"./fencing", "-test.skip", "TestRandom|TestDrawn"}},
 	{"property-based tests", []string{"./fencing", "-test.run", "TestRandom|TestDrawn"}},
 	{"watchdog tests", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
-	{"driver tests", []string{"./providers/hosts", "./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-test.short"}},
+	{"driver tests", []string{"./providers/hosts", "./providers/internal/crosscheck", "./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-test.short"}},
 	{"lost host tests", []string{"./providers/proxmox", "./providers/libvirt", "./providers/kubevirt", "./providers/kubeapi", "./providers/openstack", "-test.run", "StatisticsExpire|RunningCopy|DeadHost|Harvester|DownCell|AnEvacuation"}},
 	{"Redfish cross-check tests", []string{"./providers/redfish", "-test.run", "CrossCheck"}},
 	{"IPMI session tests", []string{"./providers/ipmi", "-test.run", "KeptSession|LostSession"}},
