@@ -46,6 +46,9 @@ func (c *Controller) decide(seen *observed) fencing.Decision {
 		if seen.assignment.Policy.PowerOffWhenBroken {
 			seen.Health.PagedWith = c.kubelets.PagedWith(node)
 		}
+		if seen.kase.Open() {
+			seen.Health.OtherPages = c.kubelets.OtherPages(node)
+		}
 		dec := fencing.Decide(seen.assignment.Policy, seen.kase, seen.Observation)
 		c.memory.Line.Set(node, dec)
 		c.countPowerOffs(&dec.Case, seen.Now) // A write that fails may still take effect.

@@ -102,6 +102,8 @@ type Case struct {
 	// ReadySince is when its current Ready period was first seen, or zero. At most one of the two
 	// is set.
 	ReadySince time.Time `json:"ReadySince" lifetime:"boot"`
+	// MemberDownSince is since when a control plane node has been NotReady without a pause, or zero.
+	MemberDownSince time.Time `json:"MemberDownSince,omitzero" lifetime:"case"`
 	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with
 	// Ready=False, or zero.
 	SpeaksSince time.Time `json:"SpeaksSince" lifetime:"failure"`
@@ -207,6 +209,8 @@ type TaintRecord struct {
 	// reset time that the provider reported then.
 	OffSince  time.Time `json:"OffSince"`
 	LastReset time.Time `json:"LastReset"`
+	// Unplanned is set if the node was neither drained nor in a drill, so that the failover counts as one of its day.
+	Unplanned bool `json:"Unplanned,omitzero"`
 	// Effect is fixed when the taint is intended.
 	Effect TaintEffect `json:"Effect"`
 	// IntendedAt is stored before the Node is patched (S9). It is zero for an adopted or withdrawn
@@ -302,7 +306,7 @@ func (c Case) ReportedOff() bool { return c.Open() && (c.readsOff() || c.Taint.o
 // Explained reports whether the node's failure does not suggest a network problem: its machine is
 // proved off, or it was empty and drained or shut down (S6). A storage fence explains nothing.
 func (c Case) Explained(n NodeFacts) bool {
-	parked := c.Hold.Reason == ReasonNothingToMove && (n.Draining() || !c.ShutdownAt.IsZero())
+	parked := c.heldEmpty() && (n.Draining() || !c.ShutdownAt.IsZero())
 	stillOff := !c.ProvedOffAt.IsZero() && c.Verdict.Reason == ReasonOffNotProved // A new leader repeats the proof.
 	taintedAsOff := c.Taint.on() && !c.Verdict.Kind.alive() && !c.Storage.Stands()
 	return c.Open() && (c.Verdict.Kind == VerdictOff || stillOff || taintedAsOff || parked)

@@ -35,7 +35,7 @@ func (k *checker) requireOffByUs() {
 	sent := po.Attempts > 0 && !po.EndedAt.IsZero() && po.Failure.Kind == NoFailure && po.Provider == k.c.PowerOn.Provider
 	k.require(sent, "S5", "%s has not powered the machine off for this case", k.c.PowerOn.Provider)
 	k.require(po.Doubt == "", "S5", "someone else may have powered the machine off: %s", po.Doubt)
-	k.require(k.c.Taint.BootID == "", "S5", "the machine has been started since the taint")
+	k.require(k.c.Taint.RecoveringSince.IsZero(), "S5", "the machine has been started since the taint")
 	var off time.Time
 	for _, w := range k.c.Witnesses {
 		if after := w.FirstOffAt.Sub(po.EndedAt); after > 0 && after <= maxUnread {

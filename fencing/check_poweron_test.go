@@ -72,7 +72,7 @@ func TestCheckPowerOn(t *testing.T) {
 		{"off, on and off", "S5", "someone else may have", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.PowerOff.Doubt = "it had power again"
 		}},
-		{"proved off a second time", "S5", "started since the taint", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.BootID = "boot-1" }},
+		{"proved off a second time", "S5", "started since the taint", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.RecoveringSince = at(132) }},
 		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Requests = []fencing.Granted{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
 		}},

@@ -41,6 +41,11 @@ func (d *decider) awaitsDrainedNode() bool {
 	if !d.drained() || beingFenced || d.c.Live || len(d.o.Workloads.Kept) > 0 {
 		return false
 	}
+	return d.rebootExpected()
+}
+
+// rebootExpected reports whether the wait for a drained node is in progress.
+func (d *decider) rebootExpected() bool {
 	until := d.c.NotReadySince.Add(max(2*d.startWithin(), unmountWait+time.Minute))
 	d.wake(until)
 	return d.o.Now.Before(until)

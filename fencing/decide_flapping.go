@@ -11,6 +11,8 @@ const (
 	flapFailures = 3
 	// flapWindow is how long a node must be back for its next failure not to continue the row.
 	flapWindow = 15 * time.Minute
+	// failoverWindow is the time in which flapFailures failovers make a node flapping, even if they form no row.
+	failoverWindow = 24 * time.Hour
 )
 
 // Flapping reports whether the node's failures raise one warning together (S14). The case then stays open across them. If it has to
@@ -31,6 +33,23 @@ func (d *decider) recentFailures() int {
 		return 0
 	}
 	return d.o.Health.Failures
+}
+
+// countFailover records whether the taint that has just been applied counts, and warns if the node fails over too often (S14).
+func (d *decider) countFailover() {
+	c := &d.c
+	c.Taint.Unplanned = !d.o.Node.Draining() && !d.o.Node.InDrill
+	var earlier []string
+	for _, at := range d.o.Health.Failovers {
+		if d.o.Now.Sub(at) < failoverWindow {
+			earlier = append(earlier, clock(at))
+		}
+	}
+	if !c.Taint.Unplanned || len(earlier)+1 < flapFailures || d.pagedElsewhere(ReasonFlapping, d.o.Now.Add(-sameCauseWithin)) {
+		return
+	}
+	c.Failures = flapFailures
+	d.hold(ReasonFlapping, fmt.Sprintf("the node has failed over %d times within 24 hours; %s", len(earlier)+1, listing("earlier failovers", earlier)))
 }
 
 // handOverWithin is how long a flapping node may be without a case after a failover. It covers a change of leader.
@@ -108,7 +127,7 @@ func (d *decider) endFailure(closeCase func()) {
 		d.forgetFailure()
 		d.note(Info, ReasonFlapping, message)
 	}
-	d.hold(ReasonFlapping, fmt.Sprintf("the node has failed and returned at least %d times in a row; this warning ends once it has been Ready for %s", flapFailures, flapWindow))
+	d.hold(ReasonFlapping, fmt.Sprintf("the node has failed and returned at least %d times; this warning ends once it has been Ready for %s", flapFailures, flapWindow))
 	d.wake(d.leaseLate())
 }
 
@@ -149,12 +168,12 @@ func (d *decider) flapsAndIsDown() bool { return d.c.Flapping() && d.failedRecen
 // failedRecently reports whether the node last failed or returned within flapWindow.
 func (d *decider) failedRecently() bool { return d.o.Now.Before(d.c.flapEnds()) }
 
-// flapEnds returns when flapWindow will have passed since the node's heartbeats stopped or resumed, or since it broke.
+// flapEnds returns when flapWindow will have passed since the node's heartbeats stopped or resumed, or since it broke or failed over.
 func (c *Case) flapEnds() time.Time {
 	if c.Live {
 		return latest(c.failedAt(), c.NotReadySince).Add(flapWindow)
 	}
-	return c.failedAt().Add(flapWindow)
+	return latest(c.failedAt(), c.Taint.AppliedAt).Add(flapWindow)
 }
 
 // recurs reports whether the reason describes a running machine with a failing node, and so comes and goes with its heartbeats.

@@ -56,7 +56,9 @@ func (d *decider) sawRestart() bool {
 // restartCorroborated reports whether anything but the reset time suggests a restart. OpenBMC changes that time even for a request
 // that the host ignores (S16, S18).
 func (d *decider) restartCorroborated(w *Witness) bool {
-	announced := d.drained() || !d.c.ShutdownAt.IsZero()
+	pods := &d.o.Workloads
+	emptied := d.o.Node.Draining() && pods.Known && pods.Idle == len(pods.Leaving)
+	announced := emptied || !d.c.ShutdownAt.IsZero()
 	newest, _ := w.Newest()
 	booted := func(e *Evidence) bool {
 		progressed := e.Hints.BootProgress != "" && newest.Hints.BootProgress != "" && e.Hints.BootProgress != newest.Hints.BootProgress

@@ -177,7 +177,7 @@ func (d *decider) holdDeletedAlive() bool {
 	if readable && x.splitBrain() && d.c.ProvedOffAt.IsZero() {
 		d.setVerdict()
 	}
-	emptied := d.c.Hold.Reason == ReasonNothingToMove && !x.splitBrain()
+	emptied := d.c.heldEmpty() && !x.splitBrain()
 	if d.c.NotReadySince.IsZero() || !d.c.ProvedOffAt.IsZero() || emptied || d.terminated(readable) {
 		return false
 	}

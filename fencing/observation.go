@@ -75,6 +75,8 @@ type NodeFacts struct {
 	PausedUntil time.Time `json:"PausedUntil"`
 	// Claims are the signs that other controllers are handling the node.
 	Claims []Claim `json:"Claims"`
+	// InDrill is set while the node has the taint of nodefence drill.
+	InDrill bool `json:"InDrill,omitzero"`
 	// Cordoned is set while the node is unschedulable.
 	Cordoned bool `json:"Cordoned"`
 	// ShuttingDown is set while the kubelet reports a graceful shutdown.
@@ -224,6 +226,8 @@ type Workloads struct {
 	// Leftovers names the pods that Exclusive omits only because the node is draining: the drain cannot keep them away, and they
 	// have no state that another node could reach.
 	Leftovers []string `json:"Leftovers,omitzero"`
+	// LastReplicas names the replicas that a drain has left and the taint would not evict, if no other replica is Ready.
+	LastReplicas []string `json:"LastReplicas,omitzero"`
 	// Replaceable lists the exclusive pods that start on another node as soon as they are terminating.
 	Replaceable []VolumeUser `json:"Replaceable,omitzero"`
 	// Removers names the tools in use on the node that can remove those without a proof.

@@ -73,6 +73,7 @@ const (
 	ReasonClaimed        Reason = "ClaimedByAnother"
 	ReasonRenamed        Reason = "MachineRenamed"
 	ReasonCordoned       Reason = "Cordoned"
+	ReasonQuorumAtRisk   Reason = "QuorumAtRisk"
 	ReasonNothingToMove  Reason = "NothingToMove"
 	ReasonRetireWaits    Reason = "RetireWaits"
 	ReasonCrashDump      Reason = "CrashDump"
@@ -466,7 +467,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "The node has an out-of-service taint that nodefence did not apply.",
 		why:      "Whoever applied the taint must remove it. nodefence does not.",
 		impact:   "While the taint stays, Kubernetes force-detaches volumes from the node, even if it is healthy.",
-		first:    "Find out who applied the taint.",
+		first:    "Find out who applied the taint, and whether other nodes have it too.",
 		then:     "Only once the node is Ready again, remove it: kubectl taint node NODE node.kubernetes.io/out-of-service-",
 	}},
 	ReasonTaintRemoved: {warning, perCase, alertHeld, declines, "S10", noRule, wording{
@@ -520,6 +521,13 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "The workloads have left the node, but it has not returned to service.",
 		why:      "The machine may be unable to boot, isolated from the network, or running a kubelet that reports NotReady. No workload is waiting for it.",
 		first:    "Check the machine's console and its network during working hours.",
+	}},
+	ReasonQuorumAtRisk: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
+		sentence: "The control plane cannot survive the loss of another member.",
+		why:      "This member has been NotReady for 30 minutes without a pause.",
+		impact:   "One more failure or reboot stops etcd, the API server and nodefence.",
+		first:    "Repair or replace this member, and do not reboot the others meanwhile.",
+		then:     "If the work is planned, run: nodefence pause NODE --for 4h --reason WHY",
 	}},
 	ReasonPowerOnFailed: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence could not power the machine back on.",

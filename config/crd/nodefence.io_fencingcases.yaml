@@ -173,6 +173,10 @@ spec:
                   fullWait:
                     description: Why powerOff.whenSilent cannot skip the wait.
                     type: string
+                  limited:
+                    description: True if the wait was reported because powerOff.whenSilent
+                      had reached its hourly limit.
+                    type: boolean
                   notBroken:
                     description: Why powerOff.whenBroken cannot shorten the wait for
                       a dead kubelet.
@@ -571,6 +575,11 @@ spec:
                 type: string
               liveChangedAt:
                 description: When the heartbeats of such a node last stopped or resumed.
+                format: date-time
+                type: string
+              memberDownSince:
+                description: Since when a control plane node has been NotReady without
+                  a pause.
                 format: date-time
                 type: string
               namespaces:
@@ -1014,6 +1023,10 @@ spec:
                       is stuck on the node.
                     format: date-time
                     type: string
+                  unplanned:
+                    description: True if the node was neither drained nor in a drill.
+                      Three such failovers within 24 hours raise a warning.
+                    type: boolean
                   untaintIntendedAt:
                     description: When nodefence recorded its decision to remove the
                       taint.

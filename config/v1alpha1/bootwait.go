@@ -35,6 +35,9 @@ type BootWait struct {
 	// Why powerOff.whenBroken cannot shorten the wait for a dead kubelet.
 	// +optional
 	NotBroken string `json:"notBroken,omitempty"`
+	// True if the wait was reported because powerOff.whenSilent had reached its hourly limit.
+	// +optional
+	Limited bool `json:"limited,omitempty"`
 	// When nodefence last expected to power the machine off.
 	// +optional
 	PowerOffAt *metav1.MicroTime `json:"powerOffAt,omitempty"`
@@ -45,7 +48,7 @@ func fromBootWait(b fencing.BootWait) *BootWait {
 		return nil
 	}
 	return &BootWait{From: micro(b.From), Spent: optionalDuration(b.Spent), UnseenSince: micro(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, PowerOffAt: micro(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: micro(b.PowerOffAt)}
 }
 
 func (b *BootWait) toBootWait() fencing.BootWait {
@@ -53,5 +56,5 @@ func (b *BootWait) toBootWait() fencing.BootWait {
 		return fencing.BootWait{}
 	}
 	return fencing.BootWait{From: timeOf(b.From), Spent: durationOf(b.Spent), UnseenSince: timeOf(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, PowerOffAt: timeOf(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: timeOf(b.PowerOffAt)}
 }

@@ -34,6 +34,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	}
 	s.BootWait, s.Progress = fromBootWait(c.Boot), fromProgress(c.Progress)
 	s.SystemUUID, s.ReplacedAt = c.SystemUUID, micro(c.ReplacedAt)
+	s.MemberDownSince = micro(c.MemberDownSince)
 	s.ProvedOffAt, s.Exposure = micro(c.ProvedOffAt), fromExposure(c.Exposure)
 	s.ShutdownAnnouncedAt, s.RestartedAt = micro(c.ShutdownAt), micro(c.RestartedAt)
 	s.DeletionIntendedAt, s.DeletionAssessed = micro(c.DeletionIntendedAt), c.DeletionAssessed
@@ -58,6 +59,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	if t := c.Taint; t != (fencing.TaintRecord{}) {
 		s.Taint = &Taint{Provider: t.Provider, Proof: t.Proof.String(), RecoveringSince: micro(t.RecoveringSince), BootID: t.BootID, OffSince: micro(t.OffSince), LastReset: micro(t.LastReset), Effect: t.Effect.String(), IntendedAt: micro(t.IntendedAt), AppliedAt: micro(t.AppliedAt),
 			WithdrawnAt: micro(t.WithdrawnAt), EvacuatedAt: micro(t.EvacuatedAt), StuckAt: micro(t.StuckAt), UntaintIntendedAt: micro(t.UntaintIntendedAt), RemovedAt: micro(t.RemovedAt)}
+		s.Taint.Unplanned = t.Unplanned
 		s.Taint.FirstProof, s.Taint.FirstProvider = t.FirstProof.String(), t.FirstProvider
 	}
 	for i := range c.Witnesses {
@@ -147,6 +149,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	}
 	c.Boot, c.Progress = s.BootWait.toBootWait(), s.Progress.toProgress()
 	c.SystemUUID, c.ReplacedAt = s.SystemUUID, timeOf(s.ReplacedAt)
+	c.MemberDownSince = timeOf(s.MemberDownSince)
 	c.Early, c.Storage = s.Early, s.Storage.toStorage()
 	c.ProvedOffAt, c.Exposure = timeOf(s.ProvedOffAt), s.Exposure.toExposure()
 	c.ShutdownAt, c.RestartedAt = timeOf(s.ShutdownAnnouncedAt), timeOf(s.RestartedAt)
@@ -178,6 +181,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	if t := s.Taint; t != nil {
 		c.Taint = fencing.TaintRecord{Provider: t.Provider, RecoveringSince: timeOf(t.RecoveringSince), BootID: t.BootID, OffSince: timeOf(t.OffSince), LastReset: timeOf(t.LastReset), IntendedAt: timeOf(t.IntendedAt), AppliedAt: timeOf(t.AppliedAt),
 			WithdrawnAt: timeOf(t.WithdrawnAt), EvacuatedAt: timeOf(t.EvacuatedAt), StuckAt: timeOf(t.StuckAt), UntaintIntendedAt: timeOf(t.UntaintIntendedAt), RemovedAt: timeOf(t.RemovedAt)}
+		c.Taint.Unplanned = t.Unplanned
 		c.Taint.FirstProvider = t.FirstProvider
 		r.text("status.taint.firstProof", &c.Taint.FirstProof, t.FirstProof)
 		r.text("status.taint.proof", &c.Taint.Proof, t.Proof)

@@ -109,6 +109,9 @@ type FencingCaseStatus struct {
 	// When another machine took over the Node, if the case is waiting for a confirmation that the former machine is off.
 	// +optional
 	ReplacedAt *metav1.MicroTime `json:"replacedAt,omitempty"`
+	// Since when a control plane node has been NotReady without a pause.
+	// +optional
+	MemberDownSince *metav1.MicroTime `json:"memberDownSince,omitempty"`
 	// When the case was opened.
 	// +optional
 	OpenedAt *metav1.MicroTime `json:"openedAt,omitempty"`
@@ -310,6 +313,9 @@ type Taint struct {
 	// Provider that gave that proof.
 	// +optional
 	FirstProvider string `json:"firstProvider,omitempty"`
+	// True if the node was neither drained nor in a drill. Three such failovers within 24 hours raise a warning.
+	// +optional
+	Unplanned bool `json:"unplanned,omitempty"`
 	// Provider whose readings proved the machine off.
 	// +optional
 	Provider string `json:"provider,omitempty"`

@@ -21,6 +21,7 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonBroken:        fencing.ReasonPoweredOn,
 	fencing.ReasonFlapping:      fencing.ReasonPoweredOn,
 	fencing.ReasonPowerOffWaits: fencing.ReasonPoweredOn,
+	fencing.ReasonQuorumAtRisk:  fencing.ReasonQuorum,
 	fencing.ReasonNotReturned:   fencing.ReasonPoweredOn,
 
 	fencing.ReasonHostUnreachable: fencing.ReasonUnreachable,

@@ -317,6 +317,10 @@ func (in *FencingCaseStatus) DeepCopyInto(out *FencingCaseStatus) {
 		in, out := &in.ReplacedAt, &out.ReplacedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.MemberDownSince != nil {
+		in, out := &in.MemberDownSince, &out.MemberDownSince
+		*out = (*in).DeepCopy()
+	}
 	if in.OpenedAt != nil {
 		in, out := &in.OpenedAt, &out.OpenedAt
 		*out = (*in).DeepCopy()

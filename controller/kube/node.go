@@ -20,6 +20,7 @@ func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 		Taint:        taintFacts(n),
 		Claims:       nodeClaims(n),
 		Cordoned:     cordonedByOthers(n),
+		InDrill:      slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == DrillTaint }),
 		ShuttingDown: shuttingDown(n),
 		Deletion:     deletionFacts(n),
 	}

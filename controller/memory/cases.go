@@ -332,7 +332,7 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 		case h.Reason == fencing.ReasonStorm:
 			seen.Holding++
 			seen.Why = min(cmp.Or(seen.Why, h.Message), h.Message) // The alert must announce the earliest power-off.
-		case h.ToldForAll() && h.Reason != fencing.ReasonBroken: // Another case has that warning.
+		case h.ToldForAll() && !slices.Contains(pagedByFirstCase, h.Reason):
 			seen.Waiting = append(seen.Waiting, node)
 			seen.WaitingFor = max(seen.WaitingFor, h.Message)
 		}
@@ -378,3 +378,6 @@ func (b *Cases) IsBlocked(node string) bool {
 	_, blocked := b.blocked[node]
 	return blocked
 }
+
+// pagedByFirstCase lists the shared holds that another case's warning covers, and not the alert about an outage.
+var pagedByFirstCase = []fencing.Reason{fencing.ReasonBroken, fencing.ReasonQuorumAtRisk, fencing.ReasonForeignTaint}

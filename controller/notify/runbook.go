@@ -71,7 +71,7 @@ var reasonSections = map[string][]fencing.Reason{
 	"Workloads may be running twice": {fencing.ReasonSplitBrain, fencing.ReasonEvictionAhead, fencing.ReasonClosedNodeDeleted},
 	"The machine does not come back": {
 		fencing.ReasonPowerOnFailed, fencing.ReasonPowerOnRefused, fencing.ReasonPowerOnLost, fencing.ReasonOffByWhom, fencing.ReasonRelapsed,
-		fencing.ReasonUntaintWithdrawn, fencing.ReasonNotReturned,
+		fencing.ReasonUntaintWithdrawn, fencing.ReasonNotReturned, fencing.ReasonQuorumAtRisk,
 	},
 	"The taint is not removed": {fencing.ReasonForeignTaint, fencing.ReasonStorageFenced},
 	"A node is degraded":       {fencing.ReasonIll, fencing.ReasonIllCordoned, fencing.ReasonIllDrainStuck},

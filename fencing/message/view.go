@@ -154,6 +154,9 @@ func (n Notice) View(cluster string) View {
 		if !n.Over && c.Verdict.Message != "" {
 			v.Machine = c.Verdict.Power() + " (" + oneLine(c.Verdict.Message) + ")"
 		}
+		if c.Boot.Limited && c.State == fencing.Suspected && n.Entry.Reason == c.Hold.Reason && !n.Over {
+			sentence = cmp.Or(atHourlyLimit[n.Entry.Reason], sentence)
+		}
 		if n.needsOutage() {
 			v.separator = isDown
 		}
@@ -210,6 +213,12 @@ func (v View) Escaped(escape func(string) string) View {
 		*text = escape(*text)
 	}
 	return v
+}
+
+// atHourlyLimit has the sentences that lead a page while powerOff.whenSilent is at its limit.
+var atHourlyLimit = map[fencing.Reason]string{
+	fencing.ReasonPowerOffWaits: "The hourly limit of quick power-offs is reached, so this node's failover is delayed.",
+	fencing.ReasonFlapping:      "The hourly limit of quick power-offs is reached, and the node keeps failing.",
 }
 
 // describeChannel completes the view of a channel or a heartbeat that fails or has recovered, and returns its sentence.

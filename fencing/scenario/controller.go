@@ -161,6 +161,9 @@ func (w *World) reconcile() {
 		if d.Case.Failures > 0 || old.Flapping() {
 			w.health.Failures, w.health.RecoveredAt = d.Case.Failures, w.now
 		}
+		if d.Case.Taint.Unplanned {
+			w.health.Failovers = append(slices.Clip(w.health.Failovers), d.Case.Taint.AppliedAt)
+		}
 		if used := shortcutsOf(&d.Case); used != (shortcuts{}) {
 			w.closedShortcuts = append(slices.Clip(w.closedShortcuts), used)
 		}

@@ -104,6 +104,7 @@ func (k *keyMaker) ofMachine(w *World) {
 	k.booleans(m.alive, m.generation == m.heartbeatGeneration, w.node.BootID == bootOf(m.boots))
 	k.times(m.reset, w.health.BrokenSince, w.health.ForceDeletedAt)
 	k.numbers(w.health.Failures)
+	k.times(w.health.Failovers...)
 	if w.policy.PowerOffWhenSilent {
 		k.booleans(m.hung, w.ctl.port.NotSilent == "", w.ctl.port.NotRefused == "")
 		k.times(w.ctl.port.SilentSince, w.ctl.port.RefusedSince)
@@ -154,9 +155,9 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.Drained, c.Boot.FullWait == "", c.Boot.NotBroken == "")
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))
 	}
-	k.booleans(c.PowerOff.Doubt == "")
+	k.booleans(c.PowerOff.Doubt == "", c.Taint.Unplanned, c.Boot.Limited)
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
-	k.times(c.OpenedAt, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
+	k.times(c.OpenedAt, c.MemberDownSince, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,
 		c.Taint.OffSince, c.Taint.IntendedAt, c.Taint.WithdrawnAt, c.Taint.AppliedAt, c.Taint.EvacuatedAt, c.Taint.StuckAt, c.Taint.UntaintIntendedAt, c.Taint.RemovedAt)
 	k.words(c.Verdict.Provider, c.PowerOn.Provider, c.Taint.Provider)

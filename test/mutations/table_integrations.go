@@ -24,6 +24,7 @@ var ofIntegrations = []mutation{
 	{"S5", "a power command is repeated only if it was certainly not executed", []edit{{throttleFile, "!p.Throttled || !p.Refused ||", "!p.Throttled ||"}}},
 	{"S5", "a rate-limited power-off is not treated as accepted", []edit{{"providers/powercommand.go", "if p.Throttled && p.Refused {", "if false {"}}},
 	{"S5", "the wait for a rate limit before a power command is limited", []edit{{throttleFile, "maxCommandWait = 15 * time.Second", "maxCommandWait = time.Hour"}}},
+	{"S5", "a server that Nova has just evacuated is not stopped", []edit{{"providers/openstack/driver.go", "t.Against = checkStop(", "_ = checkStop("}}},
 	{"S14", "each critical reason has its own alert key", []edit{{"controller/notify/alertkeys.go", `if isCritical(v) && v.Reason != "" {`, "if false {"}}},
 	{"S14", "a critical notification survives a long channel outage", []edit{{"controller/notify/queue.go", "it.expires = now.Add(maxImportantAge)", "it.expires = now.Add(maxAge)"}}},
 	{"S14", "a critical notification survives a leader change", []edit{{"controller/notify/filter.go", "w.replayCritical(n.Case, now)", "_ = now"}}},

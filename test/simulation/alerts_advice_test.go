@@ -32,6 +32,7 @@ func TestAlertAdviceWorks(t *testing.T) {
 		{"hang/operator", allPlatforms, site{}, hang, "PoweredOn", (*product).runAdvisedCommand, time.Minute},
 		{"hang/Fence", bareMetal, site{mode: fenceMode}, hang, "PowerOffWaits", (*product).runAdvisedCommand, time.Minute},
 		{"hang/slow BMC", onlyRedfish, site{readOnly: true, latency: 2 * time.Second}, hang, "PoweredOn", (*product).followDenial, 90 * time.Second},
+		{"Off in a powered chassis", onlyOpenBMC, site{mode: fenceMode}, (*product).hangWithFalseOff, "WitnessesDisagree", (*product).powerChassisOff, time.Minute},
 		{"dead BMC", bareMetal, reader, (*product).failWithBMC, "Unreachable", (*product).runAdvisedCommand, 30 * time.Second},
 		{"dead host", hypervisorPlatforms, reader, func(p *product) { p.killHost(withoutHA) }, "HostUnreachable", (*product).runAdvisedCommand, 30 * time.Second},
 		{"password/confirm", onlyRedfish, reader, (*product).failWithNewPassword, "CredentialsRefused", (*product).runAdvisedCommand, 30 * time.Second},
@@ -146,4 +147,18 @@ func (p *product) pinNamedCertificate(alert string) {
 		r.process.reload(string(text))
 		go old.Close()
 	}
+}
+
+// hangWithFalseOff imitates openbmc/phosphor-state-manager a518bd3, host_check.cpp: a host that is hung when its BMC starts reads Off,
+// so another restart of the BMC changes nothing.
+func (p *product) hangWithFalseOff() {
+	p.hangKernel()
+	p.setFirmwareFaults("node-1", redfishbmc.ReadsOff)
+}
+
+func (p *product) powerChassisOff(alert string) {
+	if !strings.Contains(alert, "power its chassis off") || strings.Contains(alert, "ignoreChassis") {
+		p.t.Fatalf("got the advice %q, want that to power the chassis off, and not to ignore it", alert)
+	}
+	p.losePower()
 }

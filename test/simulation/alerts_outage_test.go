@@ -22,13 +22,15 @@ func (p *product) pagerRings() bool {
 }
 
 // countRequests starts a service on the host, and counts the requests that it accepts.
-func (p *product) countRequests(host string) *atomic.Int64 {
+func (p *product) countRequests(host string) *atomic.Int64 { return p.countRequestsAt(host + ":80") }
+
+func (p *product) countRequestsAt(address string) *atomic.Int64 {
 	var requests atomic.Int64
-	l := p.net.Listen(host + ":80")
+	l := p.net.Listen(address)
 	go func() { // It ends with the network.
 		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			requests.Add(1)
-			_, _ = io.WriteString(w, "{}")
+			_, _ = io.WriteString(w, `{"ok": true}`)
 		}))
 	}()
 	return &requests

@@ -76,7 +76,8 @@ func newCeph(w *world) *cephWorld {
 	for _, node := range w.nodes {
 		c.setInternalIP(node)
 		c.publish(node, cephAddress(node))
-		w.create(pvsResource, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + node}, Spec: corev1.PersistentVolumeSpec{PersistentVolumeSource: corev1.PersistentVolumeSource{
+		claim := &corev1.ObjectReference{Namespace: "default", Name: "data-" + node}
+		w.create(pvsResource, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + node}, Spec: corev1.PersistentVolumeSpec{ClaimRef: claim, PersistentVolumeSource: corev1.PersistentVolumeSource{
 			CSI: &corev1.CSIPersistentVolumeSource{Driver: cephDriver, VolumeHandle: node, VolumeAttributes: map[string]string{"clusterID": "one"}}}}})
 		w.create(pvcsResource, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data-" + node}, Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "pv-" + node}})
 		w.remove(podsResource, "kube-system", "agent-"+node)

@@ -78,8 +78,10 @@ func (d *historyDrawer) drawSite(seed uint64) {
 	if d.mode == guideMode && on == onEC2 { // The guide excludes clouds.
 		d.mode = fenceMode
 	}
-	d.distribution, d.leaderFails, d.deadMansSwitch = oneOf(d.random, distributions...), d.random.IntN(3) == 0, true
-	d.withPager = d.random.IntN(5) > 0
+	d.distribution, d.leaderFails, d.followsManual = oneOf(d.random, distributions...), d.random.IntN(3) == 0, true
+	if d.mode == guideMode && d.onBareMetal() && d.random.IntN(2) == 0 {
+		d.imperfections = append(d.imperfections, fallbackWatchdog)
+	}
 	if d.random.IntN(2) == 0 {
 		d.alertmanagerNode = d.anyNode()
 	}
@@ -197,14 +199,14 @@ func (s historyStep) perform(p *product) {
 
 func TestHistoriesUseEachListedRow(t *testing.T) {
 	used := map[string]bool{}
-	for seed := range uint64(300) {
+	for seed := range uint64(1000) {
 		for _, s := range drawHistory(seed).steps {
 			used[s.row.name] = true
 		}
 	}
 	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents}, " ")) {
 		if !used[name] {
-			t.Errorf("got no step with the row %s in 300 histories, want one", name)
+			t.Errorf("got no step with the row %s in 1,000 histories, want one", name)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func stepAt(at int, row, node string, lasts int, seed uint64) historyStep {
 func (h history) literal() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "{site{\n\tplatform: %q, mode: %q, size: %d, seed: %d, distribution: %q,\n", h.platform, h.mode, h.size, h.seed, h.distribution)
-	fmt.Fprintf(&b, "\tleaderFails: %t, deadMansSwitch: %t, withPager: %t,", h.leaderFails, h.deadMansSwitch, h.withPager)
+	fmt.Fprintf(&b, "\tleaderFails: %t, followsManual: %t, deadMansSwitch: %t, withPager: %t,", h.leaderFails, h.followsManual, h.deadMansSwitch, h.withPager)
 	if h.alertmanagerNode != "" {
 		fmt.Fprintf(&b, " alertmanagerNode: %q,", h.alertmanagerNode)
 	}

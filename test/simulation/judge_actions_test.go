@@ -92,9 +92,9 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 		j.judgeBrokenShortcut(r, max(r.broken.length(), r.notReady.length()))
 	case r.silent.began():
 		wrong("while it was healthy")
-	case r.drained.holds && silence < 2*startWithin-clockSlack:
+	case r.drained.holds && silence < 2*j.bootWait(r.name)-clockSlack:
 		j.fail(drainedTooSoon, r.name, "%s was powered off %s into its absence", r.name, silence.Round(time.Second))
-	case silence >= startWithin-clockSlack && !j.visiblyBooting(r, silence):
+	case silence >= j.bootWait(r.name)-clockSlack && !j.visiblyBooting(r, silence):
 	case r.online.within(2*probeLag) && r.online.length() >= probeLag: // The host may also have died since the last completed probe.
 		j.judgeBrokenShortcut(r, silence)
 	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), unanswered < silentWait-clockSlack:

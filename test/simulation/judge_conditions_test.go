@@ -42,7 +42,8 @@ var warningConditions = []pageCondition{
 	{reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.broken }},
 	{reasons: "SilentButReady", text: "a kubelet sends no heartbeats", problem: func(_ *judge, r *nodeRecord) span { return r.silent.or(r.stranded) }},
 	{reasons: "MachineRenamed", text: "a machine runs another Node", problem: func(_ *judge, r *nodeRecord) span { return r.renamed }},
-	{reasons: "VolumeKept", text: "a pod stays on a failed node", problem: func(_ *judge, r *nodeRecord) span { return r.stuckReplica }},
+	{reasons: "VolumeKept", text: "a pod stays on a failed node", problem: func(_ *judge, r *nodeRecord) span { return r.stuckReplica.or(r.lastReplica) }},
+	{reasons: "QuorumAtRisk", text: "a member has been down for 30 minutes", problem: func(_ *judge, r *nodeRecord) span { return r.lostMember }},
 	{reasons: "StorageFenced", text: "a node is cut off from its storage", problem: func(_ *judge, r *nodeRecord) span { return r.fenced }},
 	{
 		reasons: "StorageFenceIntended", text: "a node is, or is about to be, cut off from its storage",
@@ -131,6 +132,9 @@ func (j *judge) otherUnavailable(r *nodeRecord) (newest span) {
 
 // mayBeLeftOff includes the time in which nodefence cannot see that someone has started the machine.
 func (j *judge) mayBeLeftOff(r *nodeRecord) span {
+	if r.unstoppable.to.After(r.failure.from) { // Someone else has completed the power-off.
+		return r.offline
+	}
 	if r.leftOff.to.After(r.failure.from) {
 		return r.leftOff.or(r.hidden).or(r.paused)
 	}
@@ -141,7 +145,7 @@ func (j *judge) mayBeLeftOff(r *nodeRecord) span {
 // kept nodefence from following the power-off.
 func (j *judge) powerOffUnobserved(r *nodeRecord) span {
 	commandAt := r.leftOff.from.Add(-pageLag)
-	if r.longHidden.or(j.noLeader).to.After(commandAt) || j.leaderSince.After(commandAt) {
+	if r.longHidden.or(j.noLeader).or(r.unstoppable).to.After(commandAt) || j.leaderSince.After(commandAt) {
 		return j.mayBeLeftOff(r)
 	}
 	return span{}

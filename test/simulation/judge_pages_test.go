@@ -73,9 +73,13 @@ func (c *judgedChannel) hasReason(reason string) bool {
 	return c.has(func(a receivedAlert) bool { return a.Labels["reason"] == reason })
 }
 
-// covers reports whether an open page draws attention to an outage of the node.
+// covers reports whether an open page draws attention to an outage of the node: one about its case, about a storm, or about
+// nodefence's inability to act.
 func (c *judgedChannel) covers(node string) bool {
-	return c.has(func(a receivedAlert) bool { return a.concerns(node) && !a.aboutMachine() })
+	return c.has(func(a receivedAlert) bool {
+		own := a.Labels["node"] == node && !a.aboutMachine()
+		return own || slices.Contains([]string{"Storm", "NoLeader", "ControllerImpaired"}, a.Labels["reason"])
+	})
 }
 
 func (j *judge) judgePages(c *judgedChannel) {
@@ -108,8 +112,9 @@ func (j *judge) judgePages(c *judgedChannel) {
 		j.judgeDetachWarning(c, r)
 		j.judgeFlappingWarning(c, r)
 		j.judgeMachineLeftOff(c, r)
-		if c.log == j.alertmanager { // The pager's filters leave these out.
-			j.judgeMachineWarning(c, r)
+		j.judgeMachineWarning(c, r)
+		j.judgeLostProtection(c, r)
+		if c.log == j.alertmanager { // It alone gets Info, which is enough for a lost worker.
 			j.judgeAbsenceAlert(c, r)
 		}
 	}
@@ -263,6 +268,17 @@ func (j *judge) judgeDetachWarning(c *judgedChannel, r *nodeRecord) {
 func (j *judge) judgeMachineLeftOff(c *judgedChannel, r *nodeRecord) {
 	due := r.leftOff.holds && !r.stranded.holds
 	j.requirePage(c, problemKey{"the machine that was left off, ", r.name}, due, due && c.covers(r.name), powerOnDeadline)
+}
+
+// judgeLostProtection requires a page about a member that stays down, a third failover within a day, and a replica that stays on a
+// drained node.
+func (j *judge) judgeLostProtection(c *judgedChannel, r *nodeRecord) {
+	// nodefence counts from when a leader first sees the member down in its current boot.
+	j.requirePage(c, problemKey{"the lost member ", r.name}, r.lostMember.holds, r.lostMember.holds && c.covers(r.name), 5*time.Minute)
+	repeats := r.plainFailovers >= 3 && r.plainFailover.within(5*time.Minute) && !r.announced.to.After(r.failure.from)
+	j.requirePage(c, problemKey{"the third failover of ", r.name}, repeats, repeats && (c.covers(r.name) || c.hasReason("NodeFlapping")), 2*time.Minute)
+	// The wait for a drained node doubles if its earlier boots were slow.
+	j.requirePage(c, problemKey{"the replica on the drained ", r.name}, r.lastReplica.holds, r.lastReplica.holds && c.covers(r.name), 2*startWithin+time.Minute)
 }
 
 const repeatedFailures = "the repeated failures of "

@@ -86,6 +86,14 @@ type nodeRecord struct {
 	fenced, renamed    span
 	flapping, slowBoot span
 
+	// memberDown is a NotReady control plane node without a pause, and lostMember the part of that beyond 30 minutes.
+	memberDown, lostMember span
+	// lastReplica is a pod that stays on a drained node beyond the wait for its reboot, without a pause.
+	lastReplica span
+	// failovers counts the taints of the uncordoned node, and plainFailovers those in a failure without any announcement.
+	failovers, plainFailovers int
+	plainFailover             span
+
 	// failure is the node's latest absence, until it is Ready and untainted.
 	failure failureRecord
 	// failures counts the latest absences in a row, and plainFailures those that were certainly unplanned and the node's own.
@@ -245,7 +253,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
-	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(2*startWithin-time.Minute)
+	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(j.drainedWait(r.name)-time.Minute)
 	leftover := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
 	r.stranded.note(waiting && (now.workload || leftover || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
@@ -253,17 +261,36 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
 	r.stuckReplica.note(r.notReady.holds && (!r.drained.holds || now.tainted) && j.runsPodOf("ReplicaSet", r.name))
 
+	j.recordProtection(r)
+
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
 		began := now.LastReset
 		if !j.reportsResets() { // A boot loop then looks like one long boot.
 			began = latest(r.on.from, r.silent.from)
 		}
-		if time.Since(began) < startWithin-time.Minute { // nodefence may date a boot from the last heartbeat before it.
+		if time.Since(began) < j.bootWait(r.name)-time.Minute { // nodefence may date a boot from the last heartbeat before it.
 			r.slowBoots = 0
 		}
 	}
 	r.slowBoot.note(r.slowBoots >= 2)
+}
+
+// drainedWait returns for how long a drained node is expected back.
+func (s site) drainedWait(node string) time.Duration { return max(2*s.bootWait(node), 7*time.Minute) }
+
+func (j *judge) recordProtection(r *nodeRecord) {
+	r.memberDown.note(r.notReady.holds && !r.paused.holds && slices.Contains(j.controlPlane(), r.name))
+	r.lostMember.note(r.memberDown.lasts(30*time.Minute - pageLag))
+	overdue := r.cordoned.holds && r.silent.holds && r.notReady.lasts(j.drainedWait(r.name)-pageLag)
+	r.lastReplica.note(overdue && !r.paused.holds && j.runsPodOf("ReplicaSet", r.name))
+	failedOver := r.now.tainted && !r.before.tainted && !r.cordoned.lasts(clockSlack)
+	if failedOver {
+		r.failovers++
+	}
+	if r.plainFailover.note(failedOver && !r.announced.to.After(r.failure.from)); r.plainFailover.holds {
+		r.plainFailovers++
+	}
 }
 
 // hides reports whether a fault keeps nodefence from reading the node's machine.
@@ -330,5 +357,6 @@ func (j *judge) recordFailure(r *nodeRecord) {
 	r.failuresInStorm = min(r.failuresInStorm, r.plainFailures)
 	r.plainFailure.note(f.holds && f.seen && !f.explained)
 	// A new leader cannot know for how long the node has been back.
-	r.flapping.note(r.failures >= 3 && f.within(flapWindow) || r.flapping.holds && j.noLeader.within(flapWindow))
+	repeats := r.failures >= 3 || r.failovers >= 3 && (r.now.tainted || r.flapping.holds)
+	r.flapping.note(repeats && f.within(flapWindow) || r.flapping.holds && j.noLeader.within(flapWindow))
 }

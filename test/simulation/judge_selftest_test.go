@@ -114,6 +114,19 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 			p.repair("node-1")
 			p.stopKubelet()
 		}, 11*time.Minute),
+		"the lost member": dropping((*product).losePower, 37*time.Minute),
+		"the third failover": dropping(func(p *product) {
+			for range 3 {
+				p.repair("node-1")
+				p.run(5 * time.Minute)
+				p.timeFailover("node-1", usualFailover)
+			}
+		}, 3*time.Minute),
+		"the replica on the drained": dropping(func(p *product) {
+			p.distribution = kubeadmCalico
+			p.drainVictim(detached)
+			p.losePower()
+		}, 23*time.Minute),
 		"the problem did not": func(j *judge) { j.unplug(); j.run(waitAlert); j.dropPages(true); j.run(7 * time.Minute) },
 		"ended, and returned": func(j *judge) {
 			j.unplug()
@@ -126,6 +139,7 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 	} {
 		expectFinding(t, site{withPager: true}, want, scenario)
 	}
+	expectFinding(t, manualsSite(3), "was left off", func(j *judge) { j.forgePowerOff(); j.run(8 * time.Minute) })
 	expectFinding(t, site{deadMansSwitch: true}, "got no heartbeat", func(j *judge) { j.net.SetDown("127.0.2.9", true); j.run(4 * time.Minute) })
 	expectFinding(t, site{deadMansSwitch: true}, "without a working leader", func(j *judge) {
 		j.apiFault = apiUnreachable

@@ -34,8 +34,8 @@ func (r faultRow) cells() (all []matrixRun) {
 			for _, size := range []int{3, 6} {
 				if (r.platforms == nil || slices.Contains(r.platforms, on)) && (r.size == 0 || r.size == size) {
 					all = append(all,
-						matrixRun{r, site{mode: mode, platform: on, size: size}},
-						matrixRun{r, site{mode: mode, platform: on, size: size, leaderFails: true}})
+						matrixRun{r, site{followsManual: true, mode: mode, platform: on, size: size}},
+						matrixRun{r, site{followsManual: true, mode: mode, platform: on, size: size, leaderFails: true}})
 				}
 			}
 		}
@@ -113,6 +113,19 @@ func crossImperfections(random *rand.Rand, runs, cells []matrixRun, sample bool)
 		}
 		if n >= 0 && !sample {
 			runs = append(runs, cells[n].with(i))
+		}
+	}
+	// The manual's settings run with and without --watchdog.
+	for _, watchdog := range []bool{false, true} {
+		unattended := func(r matrixRun) bool { return r.mode == guideMode && r.onBareMetal() }
+		covered := slices.ContainsFunc(runs, func(r matrixRun) bool { return unattended(r) && r.has(fallbackWatchdog) == watchdog })
+		n := slices.IndexFunc(cells, func(r matrixRun) bool { return unattended(r) && r.platform == onIPMI && r.admits(fallbackWatchdog) })
+		switch {
+		case sample, covered, n < 0:
+		case watchdog:
+			runs = append(runs, cells[n].with(fallbackWatchdog))
+		default:
+			runs = append(runs, cells[n])
 		}
 	}
 	return runs

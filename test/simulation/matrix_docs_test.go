@@ -75,30 +75,36 @@ func failureTable(rows []faultRow) string {
 	return b.String()
 }
 
-// describe returns what the row expects in a mode. It names the sites that differ: guests, the guest workers for which init enables
-// whenSilent, and servers on which a watchdog delays the failover.
+// describe returns what the row expects in a mode. It names the sites that differ: guests, the guests for which init changes
+// whenSilent, and servers on which a watchdog changes the failover or can reset a machine.
 func (r faultRow) describe(mode fencingMode) string {
-	var servers, guests, workers, watchdog string
+	var servers, guests, workers, members, watchdog string
 	for _, run := range r.cells() {
 		switch want := r.expects(run.site); {
 		case run.mode != mode:
 		case mode == fenceMode && run.powersOffSilent("node-1"):
 			workers = want.String()
+		case mode == guideMode && run.memberGuest("node-1"):
+			members = want.String()
 		case !run.onBareMetal():
 			guests = want.String()
 		default:
 			servers = want.String()
-			if slower := r.expects(run.with(fallbackWatchdog).site); slower.outcome == powersOff && slower.deadline > want.deadline {
-				watchdog = "<br>with a watchdog: " + slower.within()
+			other := r.expects(run.with(fallbackWatchdog).site)
+			if other.String() != servers && other.outcome != waits && other.outcome != alertsYou {
+				watchdog = "<br>with a watchdog: " + other.String()
 			}
 		}
 	}
-	text := cmp.Or(servers, guests, workers, "not tested")
+	text := cmp.Or(servers, guests, workers, members, "not tested")
 	if servers != "" && guests != "" && servers != guests {
 		text = "servers: " + servers + "<br>guests: " + guests
 	}
 	if workers != "" && workers != cmp.Or(guests, text) {
 		text += "<br>guest workers: " + workers
+	}
+	if members != "" && members != cmp.Or(guests, text) {
+		text += "<br>control plane guests: " + members
 	}
 	return text + watchdog
 }

@@ -33,8 +33,8 @@ var firmwareRows = []faultRow{{
 		p.stopKubelet()
 		p.run(p.between(30*time.Second, time.Minute))
 		p.restartBMC()
-	}, lasts: minutes(5, 6), repair: (*product).bootAndUncordon,
-	confirm: expectation{alertsYou, 5 * time.Minute, mayPage},
+	}, lasts: minutes(4, 5), repair: (*product).bootAndUncordon,
+	confirm: warnsOfDetach,
 }, {
 	name: "failed-power-off", title: "A kubelet stops, a power-off fails while the system reads Off, and the chassis then disappears", platforms: onlyOpenBMC,
 	inject: (*product).failPowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,

@@ -119,6 +119,8 @@ func (j *judge) pagesForImperfection(a receivedAlert) bool {
 	switch a.Labels["reason"] {
 	case "StorageFenceIntended":
 		return j.has(storageFencing)
+	case "VolumeKept": // The distribution's operator has returned to the drained node.
+		return j.records[a.Labels["node"]].lastReplica.within(clearTime)
 	case "NodeBroken": // The other node's failure prevents powerOff.whenBroken.
 		return j.has(lossElsewhere) && j.mode == guideMode
 	}

@@ -112,7 +112,7 @@ var powerRows = []faultRow{{
 var hangRows = []faultRow{{
 	name: "hang", title: "The machine hangs",
 	inject: (*product).hangKernel, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent, member: fencesBroken,
 	withWatchdog: byMode{confirm: waitsForBoot, guide: fencesSilent},
 }, {
 	name: "kubelet-stops", title: "Only the kubelet stops",
@@ -126,7 +126,7 @@ var hangRows = []faultRow{{
 	name: "slow-boot-after-hang", title: "The machine hangs, and its next boot takes up to 10 minutes longer",
 	inject: func(p *product) { p.hangKernel(); p.victim().bootsUntil = time.Now().Add(time.Hour) }, lasts: minutes(6, 10),
 	repair:  func(p *product) { p.victim().bootsUntil = time.Time{}; p.repair(p.target()) },
-	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent, member: fencesBroken,
 	withWatchdog: byMode{confirm: waitsForBoot, fence: expectation{powersOff, 11 * time.Minute, mayPage}, guide: fencesSilent},
 }, {
 	name: "recurring-hang", title: "The machine hangs for the third time, each time 3 minutes after its return",
@@ -184,7 +184,7 @@ var reportsReset = expectation{alertsYou, waitAlert, mayPage}
 var networkRows = []faultRow{{
 	name: "isolated-node", title: "One node loses its network",
 	inject: isolating("node-1"), lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent,
+	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent, member: fencesBroken,
 	withWatchdog: byMode{confirm: reportsReset, fence: expectation{powersOff, 11 * time.Minute, mayPage}, guide: fencesSilent},
 }, {
 	name: "switch", title: "A switch disconnects two of six nodes for up to 9 minutes", size: 6,

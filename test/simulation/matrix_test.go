@@ -50,10 +50,12 @@ type expectation struct {
 const noPage, mayPage = true, false
 
 // byMode contains an expectation for each mode. Each defaults to the one before it.
-type byMode struct{ confirm, fence, silent, guide expectation }
+type byMode struct{ confirm, fence, silent, guide, member expectation }
 
 func (b byMode) in(s site) expectation {
 	switch {
+	case s.mode == guideMode && s.memberGuest("node-1"):
+		return cmp.Or(b.member, b.guide, b.fence, b.confirm)
 	case s.mode == guideMode:
 		return cmp.Or(b.guide, b.silent, b.fence, b.confirm)
 	case s.powersOffSilent("node-1"):
@@ -88,6 +90,8 @@ type faultRow struct {
 	nextFailover time.Duration
 	// Each of these defaults to the one before it. silent applies wherever whenSilent does, as for init's guest workers.
 	confirm, fence, silent, guide expectation
+	// member applies to an unattended control plane guest, which has no whenSilent. It defaults to guide, and then to fence.
+	member expectation
 	// withWatchdog and withStorageFencing, if set, replace those on a site that has the fallback.
 	withWatchdog, withStorageFencing byMode
 	// otherLoss is what a routine operation expects if node-2 loses power meanwhile. It is zero for a fault.
@@ -104,7 +108,7 @@ func (r faultRow) end(p *product) {
 }
 
 func (r faultRow) expects(s site) expectation {
-	want := byMode{r.confirm, r.fence, r.silent, r.guide}.in(s)
+	want := byMode{r.confirm, r.fence, r.silent, r.guide, r.member}.in(s)
 	switch {
 	case s.has(fallbackWatchdog):
 		return cmp.Or(r.withWatchdog.in(s), want)
@@ -144,7 +148,7 @@ func TestFaultMatrix(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/seed=%d", r, seed), func(t *testing.T) {
 				t.Parallel()
 				r.seed = seed<<32 | uint64(crc32.ChecksumIEEE([]byte(r.String())))
-				r.byName, r.apiServerFails, r.deadMansSwitch, r.withPager = r.row.byName, (r.seed+seed)%3 == 0, true, true
+				r.byName, r.apiServerFails = r.row.byName, (r.seed+seed)%3 == 0
 				r.distribution = distributions[(r.seed>>4+seed)%uint64(len(distributions))]
 				if r.has(storageFencing) && r.distribution == k3sLonghorn { // That site uses Ceph. Longhorn's pods have not opted in (S19).
 					r.distribution = kubeadmCalico

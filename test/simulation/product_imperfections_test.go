@@ -35,7 +35,8 @@ const (
 )
 
 func (s site) has(i imperfection) bool {
-	return slices.Contains(s.imperfections, i) || i == fallbackWatchdog && (s.has(fastWatchdog) || s.mode == guideMode && s.onBareMetal())
+	byGuide := s.mode == guideMode && s.onBareMetal() && !s.followsManual
+	return slices.Contains(s.imperfections, i) || i == fallbackWatchdog && (s.has(fastWatchdog) || byGuide)
 }
 
 func (s site) onBareMetal() bool { return slices.Contains(bareMetal, s.platform) }
@@ -73,7 +74,7 @@ func (p *product) addImperfections() {
 			Data:       map[string][]byte{"username": []byte("nodefence"), "password": []byte(password)},
 		})
 		const credentials = "credentials: {secret: {namespace: nodefence, name: oncall}}"
-		p.config = strings.NewReplacer("{name: oncall,", "{name: oncall, "+credentials+",", "  name: oncall\n", "  name: oncall\n  "+credentials+"\n").Replace(p.config)
+		p.config = strings.NewReplacer("kind: Alertmanager,", "kind: Alertmanager, "+credentials+",", "  name: oncall\n", "  name: oncall\n  "+credentials+"\n").Replace(p.config)
 	}
 	if p.has(fallbackWatchdog) {
 		p.watchdogs = newWatchdogCluster(p.world)
@@ -82,7 +83,7 @@ func (p *product) addImperfections() {
 			p.watchdogs.each(p.watchdogs.hosts, func(h *watchdogHost) { h.disk = []byte(strings.Replace(testedWatchdog, ": 11", ": 6", 1)) })
 		}
 		p.stops = append(p.stops, func() { p.watchdogs.each(p.watchdogs.hosts, func(h *watchdogHost) { h.agent = nil }) })
-		if p.mode != guideMode {
+		if p.mode != guideMode && !p.followsManual {
 			p.config = strings.NewReplacer(
 				"\nproviders:\n", "\nproviders:\n- {name: watchdog, driver: watchdog}\n", "\n  proof:\n", "\n  also: [{provider: watchdog}]\n  proof:\n",
 			).Replace(p.config)

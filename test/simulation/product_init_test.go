@@ -53,7 +53,7 @@ func (p *product) drivers(of *process) providers.Registry {
 	return registry
 }
 
-// runInit takes the steps of nodefence init, with its default flags, and returns the configuration that it writes.
+// runInit takes the steps of nodefence init, and returns the configuration that it writes.
 func (p *product) runInit(entries []inventoryEntry) string {
 	var nodes []setup.Node
 	for _, name := range p.nodes {
@@ -80,13 +80,52 @@ func (p *product) runInit(entries []inventoryEntry) string {
 	if len(plan.Missing) > 0 {
 		p.t.Fatalf("init found no machine for %+v; it left out %+v", plan.Missing, setup.Strays(nodes, endpoints, machines, pairs))
 	}
-	return plan.Draft(setup.Names{Namespace: electionNamespace, File: "nodefence.yaml"})
+	names := setup.Names{Namespace: electionNamespace, File: "nodefence.yaml"}
+	if !p.followsManual {
+		return plan.Draft(names)
+	}
+	if p.unattended() {
+		_, err := plan.Unattended()
+		p.must(err)
+	}
+	if p.has(fallbackWatchdog) {
+		p.must(plan.UseWatchdogs())
+	}
+	names.Pager, names.Chat, names.Heartbeat, names.Cluster = "pager.url", "chat.url", "heartbeat.url", manualsCluster
+	return plan.Draft(names)
+}
+
+const manualsCluster, deadMansSwitchHost, manualsChatHost = "production", "127.0.2.9", "127.0.2.8"
+
+// unattended reports whether init is run with --unattended, which it refuses for clouds.
+func (s site) unattended() bool { return s.followsManual && s.mode != fenceMode && s.platform != onEC2 }
+
+// memberGuest reports whether --unattended gives a node a short powerOff.startWithin instead of whenSilent.
+func (s site) memberGuest(node string) bool {
+	return s.unattended() && !s.onBareMetal() && numberOf(node) > s.size-3
+}
+
+// bootWait returns powerOff.startWithin for a node.
+func (s site) bootWait(node string) time.Duration {
+	if s.memberGuest(node) {
+		return 2 * time.Minute
+	}
+	return startWithin
+}
+
+// startManualsChannels starts the services that the manual connects, and stores their URLs.
+func (p *product) startManualsChannels() {
+	p.startPager()
+	p.storeURL("pager", pagerURL())
+	p.heartbeats, p.chatMessages = p.countRequests(deadMansSwitchHost), p.countRequestsAt(manualsChatHost+":443")
+	p.storeURL("heartbeat", "http://"+dnsName(deadMansSwitchHost)+"/ping")
+	p.storeURL("chat", "https://"+slackHost+"/triggers/T0/1/token")
 }
 
 // powersOffSilent reports whether whenSilent applies to a node. init enables it for the workers on a hypervisor.
 func (s site) powersOffSilent(node string) bool {
 	guestWorker := slices.Contains(hypervisorPlatforms, s.platform) && numberOf(node) <= s.size-3
-	return s.mode == guideMode || s.mode == whenSilentMode || s.mode == fenceMode && guestWorker
+	return (s.mode == guideMode && !s.memberGuest(node)) || s.mode == whenSilentMode || (s.mode == fenceMode && guestWorker)
 }
 
 // powersOn reports whether powerOff.recover is PowerOn for a node.
@@ -101,7 +140,10 @@ func (p *product) configure(entries []inventoryEntry) string {
 		s.Data["username"], s.Data["password"] = []byte(p.account().Username), []byte(p.account().Password)
 	})
 	mode := string(p.mode)
-	if p.mode == whenSilentMode {
+	switch p.mode {
+	case guideMode:
+		mode = "Fence"
+	case whenSilentMode:
 		mode = "Fence\n  powerOff: {whenSilent: true}"
 	}
 	text := strings.NewReplacer(
@@ -111,7 +153,12 @@ func (p *product) configure(entries []inventoryEntry) string {
 	if p.edit != nil {
 		text = p.edit(text)
 	}
-	text += "notifications:\n- {name: oncall, kind: Alertmanager, url: 'http://" + dnsName(alertmanagerHost) + "'}\n"
+	alertmanager := "kind: Alertmanager, url: 'http://" + dnsName(alertmanagerHost) + "'}\n"
+	if p.followsManual {
+		p.startManualsChannels()
+		return strings.Replace(text, "\nnotifications:\n", "\nnotifications:\n- {name: alertmanager, "+alertmanager, 1)
+	}
+	text += "notifications:\n- {name: oncall, " + alertmanager
 	if p.withPager {
 		text += p.startPager()
 	}

@@ -22,12 +22,17 @@ func (p *product) startPager() (channel string) {
 	p.pager = &alertLog{}
 	l := p.net.Listen(pagingHost + ":443")
 	go func() { _ = http.Serve(l, http.HandlerFunc(p.pager.serveEvent)) }() // It ends with the network.
-	p.storeURL("paging", "pagerduty://"+dnsName(pagingHost)+"/"+strings.Repeat("0", 32))
-	return "- {name: paging, kind: Shoutrrr, severity: Warning, notices: [Held, Step, Closed, Storm, Channel], credentials: {secret: {namespace: nodefence, name: paging}}}\n"
+	p.storeURL("paging", pagerURL())
+	return "- {name: paging, kind: Shoutrrr, severity: Warning, credentials: {secret: {namespace: nodefence, name: paging}}}\n"
 }
+
+func pagerURL() string { return "pagerduty://" + dnsName(pagingHost) + "/" + strings.Repeat("0", 32) }
 
 // processKey is the key of the process in each context that derives from the process's own.
 type processKey struct{}
+
+// slackHost is the name by which nodefence recognises Slack. It leads to a stand-in.
+const slackHost = "hooks.slack.com"
 
 // productTransport sends a request through the in-memory network of the process that makes it, without TLS.
 type productTransport struct{}
@@ -45,7 +50,7 @@ func (productTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("the simulation has no network for this request")
 	}
 	dial := func(_ context.Context, network, address string) (net.Conn, error) {
-		return from.w.product.dialer(from)(r.Context(), network, address)
+		return from.w.product.dialer(from)(r.Context(), network, strings.Replace(address, slackHost, dnsName(manualsChatHost), 1))
 	}
 	return (&http.Transport{DialTLSContext: dial, DisableKeepAlives: true}).RoundTrip(r)
 }
@@ -62,7 +67,16 @@ func (e pagerEvent) reason() string {
 	if strings.Contains(e.Key, "/channel/") {
 		return "NotificationsFail"
 	}
-	headline, _, _ := strings.Cut(e.Payload.Summary, "\n")
+	if strings.Contains(e.Key, "/flapping/") {
+		return "NodeFlapping"
+	}
+	headline, rest, _ := strings.Cut(e.Payload.Summary, "\n")
+	if strings.HasSuffix(headline, "…") { // The next line has all of it.
+		headline, _, _ = strings.Cut(rest, "\n")
+	}
+	if strings.Contains(headline, "hourly limit") {
+		return "PowerOffWaits"
+	}
 	if strings.HasSuffix(headline, "have not recovered.") {
 		return "WorkloadsStuck"
 	}
@@ -98,7 +112,13 @@ func (l *alertLog) serveEvent(w http.ResponseWriter, r *http.Request) {
 		Annotations: map[string]string{"description": e.Payload.Summary},
 		EndsAt:      time.Now().AddDate(1, 0, 0), firedAt: time.Now(), incident: e.Key,
 	}
-	if e.Payload.Source != "nodefence" {
+	if a.Labels["severity"] == "error" { // It is PagerDuty's lowest urgent severity.
+		a.Labels["severity"] = "warning"
+	}
+	if strings.Contains(e.Key, "/machine/") {
+		a.Labels["alertname"] = "MachineNotFenceable"
+	}
+	if e.Payload.Source != "nodefence" && e.Payload.Source != manualsCluster {
 		a.Labels["node"] = e.Payload.Source
 	}
 	if !slices.ContainsFunc(l.alerts, func(b receivedAlert) bool { return open(b) && maps.Equal(a.Labels, b.Labels) }) {

@@ -25,7 +25,8 @@ const (
 	confirmMode    fencingMode = "Confirm"
 	fenceMode      fencingMode = "Fence"
 	whenSilentMode fencingMode = "whenSilent"
-	// guideMode has the settings of docs/unattended-failover.md. On servers, they include the watchdog.
+	// guideMode has the settings of docs/unattended-failover.md. On servers, they include the watchdog, unless the site follows
+	// the manual.
 	guideMode fencingMode = "guide"
 )
 
@@ -49,6 +50,9 @@ type site struct {
 	// latency replaces the platform's usual time per request.
 	latency time.Duration
 	seed    uint64
+	// followsManual takes the pager, the chat, the heartbeat and the unattended settings from the manual's init command. Only the
+	// mode is edited, and Alertmanager is added as a second channel to judge. fenceMode leaves out --unattended.
+	followsManual bool
 	// deadMansSwitch configures the heartbeat.
 	deadMansSwitch bool
 	// withPager adds the channel that the docs recommend for a pager.
@@ -95,6 +99,8 @@ type installation struct {
 	wrongPassword, hostLost bool
 	// heartbeats counts the requests to the dead man's switch.
 	heartbeats *atomic.Int64
+	// chatMessages counts the requests to the chat.
+	chatMessages *atomic.Int64
 	// trustsPowerOn is set if the operator leaves it to nodefence to start what it has stopped.
 	trustsPowerOn bool
 	// observers are called every second.
@@ -149,6 +155,9 @@ func (s *server) online() bool { return s.running() && !s.isolated }
 func withProduct(t *testing.T, d site, scenario func(*product)) {
 	t.Helper()
 	d.platform, d.mode, d.size = cmp.Or(d.platform, onRedfish), cmp.Or(d.mode, confirmMode), cmp.Or(d.size, 3)
+	if d.followsManual {
+		d.withPager, d.deadMansSwitch = true, true
+	}
 	inWorld(t, func(w *world) {
 		shared := &installation{world: w, site: d, net: memnet.New(), servers: map[string]*server{}, unmanaged: map[string]bool{}}
 		p := &product{shared, actor{random: rand.New(rand.NewPCG(d.seed, 0))}}
@@ -158,15 +167,14 @@ func withProduct(t *testing.T, d site, scenario func(*product)) {
 		p.addServers()
 		p.startAlertmanager()
 		w.config = p.configure(p.startPlatform())
-		if p.mode == guideMode {
+		if p.mode == guideMode && !p.followsManual {
 			w.config = p.followGuide(w.config)
 		}
 		if p.onlyConfirm {
 			w.config = strings.ReplaceAll(w.config, "mode: Fence", "mode: Confirm")
 		}
-		if p.deadMansSwitch {
-			const host = "127.0.2.9"
-			p.heartbeats, w.config = p.countRequests(host), "heartbeat: {url: 'http://"+dnsName(host)+"/ping'}\n"+w.config
+		if p.deadMansSwitch && !p.followsManual {
+			p.heartbeats, w.config = p.countRequests(deadMansSwitchHost), "heartbeat: {url: 'http://"+dnsName(deadMansSwitchHost)+"/ping'}\n"+w.config
 		}
 		p.addImperfections()
 		p.installReplicas()

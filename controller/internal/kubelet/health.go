@@ -12,6 +12,9 @@ import (
 // maxRemoved bounds the force-deleted pods that are remembered for a node.
 const maxRemoved = 256
 
+// maxFailovers bounds the failovers that are remembered for a node.
+const maxFailovers = 64
+
 // Health remembers the parts of fencing.HealthFacts that no object shows. The zero value is ready to use.
 type Health struct {
 	// Silent and Broken hold the values of fencing.Case.SilentPowerOffAt and BrokenPowerOffAt.
@@ -19,6 +22,8 @@ type Health struct {
 
 	mu    sync.Mutex
 	nodes map[string]nodeHealth
+	// pages has the holds for fencing.HealthFacts.OtherPages, by node.
+	pages map[string]fencing.Hold
 }
 
 type nodeHealth struct {
@@ -43,6 +48,7 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	defer h.mu.Unlock()
 	if h.nodes == nil {
 		h.nodes = map[string]nodeHealth{}
+		h.pages = map[string]fencing.Hold{}
 	}
 	s := h.nodes[n.Name]
 	if s.uid != n.UID {
@@ -72,6 +78,7 @@ func (h *Health) Forget(node string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.nodes, node)
+	delete(h.pages, node)
 }
 
 // PodRemoved keeps the name of a running pod that was deleted, if the kubelet may be unable to stop it.
@@ -106,21 +113,49 @@ func (h *Health) CountFailures(c *fencing.Case) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s, known := h.nodes[c.Node]
-	wasFlapping := (&fencing.Case{Failures: s.Failures}).Flapping()
-	if known && s.uid == c.NodeUID && c.ClosedAt.After(s.RecoveredAt) && (c.Failures > 0 || wasFlapping) {
-		s.Failures, s.RecoveredAt = c.Failures, c.ClosedAt
-		h.nodes[c.Node] = s
+	if !known || s.uid != c.NodeUID {
+		return
 	}
+	wasFlapping := (&fencing.Case{Failures: s.Failures}).Flapping()
+	if c.ClosedAt.After(s.RecoveredAt) && (c.Failures > 0 || wasFlapping) {
+		s.Failures, s.RecoveredAt = c.Failures, c.ClosedAt
+	}
+	if at := c.Taint.AppliedAt.Truncate(time.Second); c.Taint.Unplanned && !slices.ContainsFunc(s.Failovers, at.Equal) {
+		all := append(slices.Clone(s.Failovers), at)
+		slices.SortFunc(all, time.Time.Compare)
+		s.Failovers = all[max(0, len(all)-maxFailovers):]
+	}
+	h.nodes[c.Node] = s
 }
 
-// NotePage records whether a node's hold is a NodeBroken warning of its own.
+// NotePage records whether a node's hold is a warning of its own that may cover other nodes.
 func (h *Health) NotePage(node string, hold fencing.Hold) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s, known := h.nodes[node]; known {
-		s.paged = hold.Reason == fencing.ReasonBroken && !hold.Shared
-		h.nodes[node] = s
+	s, known := h.nodes[node]
+	if !known {
+		return
 	}
+	s.paged = hold.Reason == fencing.ReasonBroken && !hold.Shared
+	h.nodes[node] = s
+	delete(h.pages, node)
+	if slices.Contains(lostProtection, hold.Reason) && !hold.Shared {
+		h.pages[node] = fencing.Hold{Reason: hold.Reason, Since: hold.Since}
+	}
+}
+
+var lostProtection = []fencing.Reason{fencing.ReasonQuorumAtRisk, fencing.ReasonForeignTaint, fencing.ReasonFlapping}
+
+// OtherPages returns fencing.HealthFacts.OtherPages.
+func (h *Health) OtherPages(node string) (holds []fencing.Hold) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for name, hold := range h.pages {
+		if name != node {
+			holds = append(holds, hold)
+		}
+	}
+	return holds
 }
 
 // commonCauseWithin is how far apart nodes may break for one warning to cover them. A later one is more likely a new problem.

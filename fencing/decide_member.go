@@ -1,0 +1,60 @@
+package fencing
+
+import (
+	"fmt"
+	"time"
+)
+
+// A worker that stays down after its failover can wait for working hours. A control plane member cannot, if the next failure or
+// reboot would stop etcd, and nodefence with it (S14).
+
+// memberReturnsWithin is longer than a reboot or an upgrade of a control plane node.
+const memberReturnsWithin = 30 * time.Minute
+
+// trackMember updates Case.MemberDownSince.
+func (d *decider) trackMember() {
+	c, n := &d.c, &d.o.Node
+	switch {
+	case !n.ControlPlane, !n.NotReady(), n.Paused != "":
+		c.MemberDownSince = time.Time{}
+	case !c.MemberDownSince.IsZero():
+	case c.OpenedAt.Equal(d.o.Now):
+		c.MemberDownSince = d.o.Now.Add(-d.brokenFor())
+	default:
+		c.MemberDownSince = d.o.Now
+	}
+}
+
+// hasMargin reports whether the other members would keep the quorum after one more loss.
+func (q QuorumFacts) hasMargin() bool { return 2*(q.Sound-1) > q.Members }
+
+// memberBroken reports whether a control plane node that sends heartbeats needs a case, because it stays NotReady.
+func (d *decider) memberBroken() bool {
+	n := &d.o.Node
+	lasts := d.c.Live || d.brokenFor() >= returnsWithin
+	return n.ControlPlane && n.Ready == ReadyFalse && lasts && !d.o.Quorum.hasMargin()
+}
+
+// quorumRisk describes the danger from a member that has been down for too long, or returns "".
+func (d *decider) quorumRisk() string {
+	since, q := d.c.MemberDownSince, d.o.Quorum
+	if since.IsZero() || q.Members == 0 || q.hasMargin() {
+		return ""
+	}
+	if due := since.Add(memberReturnsWithin); d.o.Now.Before(due) {
+		d.wake(due)
+		return ""
+	}
+	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been NotReady since %s", q.Sound, q.Members, clock(since))
+}
+
+// watchQuorum holds a case that nothing else blocks. holdAt replaces the holds that reach no pager.
+func (d *decider) watchQuorum() {
+	switch risk := d.quorumRisk(); {
+	case risk == "", d.blocker != "", !d.c.Open():
+	case d.staleView() != "", d.pageOpen(): // The other members may only look unhealthy, or on-call already knows.
+		d.keepHold(ReasonQuorumAtRisk)
+	default:
+		d.holdAt(rankStep, ReasonQuorumAtRisk, risk)
+	}
+}
