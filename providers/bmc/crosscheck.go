@@ -15,7 +15,7 @@ import (
 // compareChassis adds the chassis power state to a. An Off fails if the chassis does not respond (S2). An On is valid without
 // the chassis, so it waits for at most onTimeout, and never uses up the call's deadline.
 func (d *driver) compareChassis(ctx context.Context, s *session, a *result, onTimeout time.Duration) error {
-	if d.ignoresChassis(a.system) {
+	if d.ignoresChassis(a.system) || crosscheck.Needless(ctx, a.system) {
 		return nil
 	}
 	if a.power != fencing.Off {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
@@ -80,7 +81,7 @@ func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine,
 		}
 		err = d.recordFailure(ctx, c, err)
 		switch {
-		case d.mustRenew(s, c, err):
+		case d.mustRenew(ctx, s, c, err):
 			d.discard(ctx, s, c)
 		case c.shared && providers.KindOf(err) != fencing.TimedOut:
 			d.checkIn(s, c, 0) // together, the machines of one endpoint would use up its sessions
@@ -163,22 +164,30 @@ func (c *conn) sessionExpired(ctx context.Context, err error) bool {
 	return false
 }
 
-// renewalPause is the least time between two sessions that end because of an error response.
-const renewalPause = time.Minute
+// renewalPause is the least time between two sessions that end because of an error response. watchRenewalPause
+// applies to the power watch, which may meet the same error for days.
+const (
+	renewalPause      = time.Minute
+	watchRenewalPause = 15 * time.Minute
+)
 
 // mustRenew reports whether to end the session after a call that returned err. Most error responses have nothing to do with
 // the session. But a BMC may report a stale session as any error, or apply a new role only at login, so the driver
 // occasionally tries a new one.
-func (d *driver) mustRenew(s *session, c *conn, err error) bool {
+func (d *driver) mustRenew(ctx context.Context, s *session, c *conn, err error) bool {
 	switch providers.KindOf(err) {
 	case fencing.NoFailure, fencing.Busy, fencing.Ambiguous, fencing.WrongMachine, fencing.TimedOut, fencing.Unreachable, fencing.Untrusted:
 		return false // a new session would not help
 	case fencing.Unauthorized:
 		return true
 	}
+	pause := renewalPause
+	if priority.Of(ctx) == priority.Watch {
+		pause = watchRenewalPause
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !s.current(c) || time.Since(s.renewedAt) < renewalPause {
+	if !s.current(c) || time.Since(s.renewedAt) < pause {
 		return false
 	}
 	s.renewedAt = time.Now()

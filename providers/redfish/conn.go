@@ -35,6 +35,7 @@ type conn struct {
 	trustedUntil time.Time
 	// responses counts the complete responses.
 	responses int
+	parser    systemParser
 	call
 }
 

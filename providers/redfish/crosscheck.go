@@ -70,12 +70,14 @@ func (d *driver) crossCheck(ctx context.Context, c *conn, s *system, r *fencing.
 	if s.Power == fencing.Off {
 		return d.crossCheckOff(ctx, c, s, r)
 	}
-	if state := d.updateChecks(c, s, startOver); s.Power == fencing.On && !c.now().Before(state.skipUntil) {
-		ctx, cancel := context.WithTimeout(ctx, crosscheck.OnTimeout)
-		defer cancel()
-		if d.compareChassis(ctx, c, s, r) != nil {
-			d.updateChecks(c, s, func(state *checkState) { state.skipUntil = c.now().Add(onCheckPause) })
-		}
+	state := d.updateChecks(c, s, startOver)
+	if s.Power != fencing.On || c.now().Before(state.skipUntil) || crosscheck.Needless(ctx, s.System) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, crosscheck.OnTimeout)
+	defer cancel()
+	if d.compareChassis(ctx, c, s, r) != nil {
+		d.updateChecks(c, s, func(state *checkState) { state.skipUntil = c.now().Add(onCheckPause) })
 	}
 	return nil
 }

@@ -3,11 +3,14 @@ package redfish
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/crosscheck"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
@@ -59,17 +62,23 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 		}
 		return identify(m, s, d.siblings(ctx, c, s, refresh)), nil
 	}
-	if !refresh && c.now().Before(c.proved.until) {
-		s, err := c.system(ctx, c.proved.path)
-		if s = identify(m, s, d.lastMembers(c)); err == nil && proves(m, s) {
-			return s, nil
+	fresh := c.now().Before(c.proved.until)
+	watched := c.proved.path != "" && priority.Of(ctx) == priority.Watch
+	var justRead system
+	if !refresh && (fresh || watched) {
+		read, err := c.system(ctx, c.proved.path)
+		if s := identify(m, read, d.lastMembers(c)); err == nil && proves(m, s) {
+			if fresh || crosscheck.Needless(ctx, s.System) {
+				return s, nil
+			}
+			justRead = read
 		}
 		if kind := providers.KindOf(err); c.broken && err != nil || kind == fencing.Unauthorized || kind == fencing.Busy {
 			return system{}, err // a search would fail too
 		}
 	}
 	c.proved = cachedPath{}
-	s, err := d.search(ctx, c, m)
+	s, err := d.search(ctx, c, m, justRead)
 	if err == nil && proves(m, s) {
 		c.proved = cachedPath{s.Path, c.now().Add(cachedPathTTL)}
 	}
@@ -82,8 +91,9 @@ func proves(m providers.Machine, s system) bool {
 }
 
 // search returns the only system, whose identity the caller must check, or the one among several
-// that has the machine's identity. It ignores names and order, because they change.
-func (d *driver) search(ctx context.Context, c *conn, m providers.Machine) (system, error) {
+// that has the machine's identity. It ignores names and order, because they change. If the only
+// system is justRead, it is not read again.
+func (d *driver) search(ctx context.Context, c *conn, m providers.Machine, justRead system) (system, error) {
 	root, err := d.root(ctx, c)
 	if err != nil {
 		return system{}, err
@@ -99,6 +109,9 @@ func (d *driver) search(ctx context.Context, c *conn, m providers.Machine) (syst
 	members := d.knownMembers(c, paths)
 	if len(members) == 1 && members[0].path != "" {
 		d.storeMembers(c, []member{{path: members[0].path}})
+		if justRead.Path == members[0].path {
+			return identify(m, justRead, nil), nil
+		}
 		s, err := c.system(ctx, members[0].path)
 		return identify(m, s, nil), err
 	}
@@ -160,7 +173,7 @@ func (c *conn) system(ctx context.Context, path string) (system, error) {
 // parseSystem parses the response to a GET of path. The error for another resource in the system's
 // place wraps redfishdoc.ErrWrongResource.
 func (c *conn) parseSystem(path string, a providers.Answer) (system, error) {
-	s, err := redfishdoc.ParseSystem(path, a.Body)
+	s, err := c.parser.parse(path, a.Body)
 	if err == nil {
 		s.ETag = cmp.Or(a.Header.Get("Etag"), s.ETag)
 		return system{System: s, askedAt: a.AskedAt, answeredAt: a.AnsweredAt}, nil
@@ -172,4 +185,23 @@ func (c *conn) parseSystem(path string, a providers.Answer) (system, error) {
 		return system{}, errors.Join(malformed(path, err), redfishdoc.ErrWrongResource)
 	}
 	return system{}, malformed(path, err)
+}
+
+// systemParser keeps its last result. A running machine's document rarely changes, and parsing it would be most of a
+// reading's CPU time.
+type systemParser struct {
+	last   redfishdoc.System
+	digest [sha256.Size]byte
+}
+
+func (p *systemParser) parse(path string, body []byte) (redfishdoc.System, error) {
+	digest := sha256.Sum256(body)
+	if digest == p.digest && path == p.last.Path {
+		return p.last, nil
+	}
+	s, err := redfishdoc.ParseSystem(path, body)
+	if err == nil {
+		*p = systemParser{s, digest}
+	}
+	return s, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/crosscheck"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
@@ -119,7 +120,8 @@ func choose(m providers.Machine, members []member) (system, error) {
 func (d *driver) siblings(ctx context.Context, c *conn, s system, refresh bool) []member {
 	d.mu.Lock()
 	list, known := d.members[c.base]
-	refresh = refresh || !c.now().Before(list.expires)
+	usable := known && (c.now().Before(list.expires) || crosscheck.Needless(ctx, s.System))
+	refresh = refresh || !usable
 	if refresh && known { // concurrent readings use the old list instead of all refreshing it
 		d.members[c.base] = memberList{list.members, c.now().Add(cachedPathTTL)}
 	}

@@ -91,18 +91,18 @@ func containsAny(messageIDs, known []string) bool {
 // in its strings replaced by spaces. JSON parsers reject both (RFC 8259 section 7).
 func Readable(document []byte) []byte {
 	document = bytes.TrimPrefix(document, []byte("\ufeff"))
-	if !slices.ContainsFunc(document, func(c byte) bool { return c < ' ' }) {
-		return document
-	}
-	out := slices.Clone(document)
+	var repaired []byte // a copy, which only an invalid document needs
 	inText := false
 	escaped := false
-	for i, c := range out {
+	for i, c := range document {
 		switch {
 		case !inText:
 			inText = c == '"'
 		case c < ' ':
-			out[i] = ' '
+			if repaired == nil {
+				repaired = slices.Clone(document)
+			}
+			repaired[i] = ' '
 			escaped = false
 		case escaped:
 			escaped = false
@@ -112,5 +112,8 @@ func Readable(document []byte) []byte {
 			inText = false
 		}
 	}
-	return out
+	if repaired == nil {
+		return document
+	}
+	return repaired
 }

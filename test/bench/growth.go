@@ -20,13 +20,19 @@ const (
 	initWatch = 5 * time.Second
 	// firstCheckPace is the time per machine of a new leader's first check, which precedes the steady state.
 	firstCheckPace = time.Second / 8
+	// maxRedfish limits the Redfish clusters, because the simulated BMCs share the host's CPUs and open files.
+	maxRedfish = 1000
 )
 
-// growthClusters returns each size without and with the power watch, and the last one without streaming lists too.
+// growthClusters returns each size without and with the power watch on IPMI and Redfish, and the last one without
+// streaming lists too.
 func growthClusters(sizes []int) (all []story.FakeClusterOptions) {
 	for _, nodes := range sizes {
 		for _, watch := range []time.Duration{0, initWatch} {
 			all = append(all, story.FakeClusterOptions{Nodes: nodes, PodsEach: growthPodsEach, Watch: watch})
+		}
+		if nodes <= maxRedfish {
+			all = append(all, story.FakeClusterOptions{Nodes: nodes, PodsEach: growthPodsEach, Watch: initWatch, Redfish: true})
 		}
 	}
 	return append(all, story.FakeClusterOptions{Nodes: sizes[len(sizes)-1], PodsEach: growthPodsEach, NoStreamingLists: true})
@@ -47,6 +53,10 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		return result{}, err
 	}
 	defer fleet.Close()
+	err = fleet.StartRedfish(min(slices.Max(sizes), maxRedfish))
+	if err != nil {
+		return result{}, err
+	}
 	clusters := growthClusters(sizes)
 	r := result{rows: make([]row, len(clusters))}
 	g, ctx := errgroup.WithContext(ctx)
@@ -82,8 +92,10 @@ func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.Fak
 		return row{}, err
 	}
 	what := fmt.Sprintf("%d nodes, %d pods", c.Nodes, c.Nodes*c.PodsEach)
-	if c.Watch > 0 {
-		what += ", power watch"
+	if c.Redfish {
+		what += ", power watch on Redfish"
+	} else if c.Watch > 0 {
+		what += ", power watch on IPMI"
 	}
 	if c.NoStreamingLists {
 		what += ", no streaming lists"

@@ -23,6 +23,7 @@ import (
 	restwatch "k8s.io/client-go/rest/watch"
 	"k8s.io/utils/ptr"
 
+	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
@@ -223,6 +224,12 @@ func (a *fakeAPI) pod(i int) apiObject {
 // machine returns the i-th node's FencingMachine, as the periodic check would record it.
 func (a *fakeAPI) machine(i int) apiObject {
 	m := knownMachine(a.source.nodes[i], fakeUID(i))
+	if a.Redfish {
+		p := &m.Status.Providers[0]
+		p.Address = a.source.redfish[i].Addr()
+		p.Path = "redfish " + config.SameAddress(p.Address)
+		p.Serial = a.source.fleet.nodes[i].machine.Serial()
+	}
 	if i >= maxBMCs {
 		m.Status.Group = unread
 		m.Status.Providers[0].Provider = unread

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 // FakeFleet holds what FakeClusters share: the nodefence binary, and the machines with their BMCs.
@@ -24,6 +25,8 @@ type FakeFleet struct {
 	built string
 	fleet Fleet
 	nodes []*corev1.Node
+	// redfish has the BMCs from StartRedfish.
+	redfish []*redfishbmc.BMC
 }
 
 const (
@@ -66,6 +69,9 @@ func NewFakeFleet(ctx context.Context, program string, o FleetOptions, progress 
 
 // Close stops the BMCs.
 func (s *FakeFleet) Close() {
+	for _, b := range s.redfish {
+		_ = b.Close() // a loopback listener
+	}
 	s.fleet.close()
 	os.RemoveAll(s.built)
 }
@@ -82,10 +88,10 @@ type FakeCluster struct {
 const fakeClusterConfig = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
-- {name: fleet, driver: ipmi, credentials: {secret: {namespace: nodefence, name: bmc}}}
+- {name: fleet, driver: %[5]s, credentials: {secret: {namespace: nodefence, name: bmc}}}
 - {name: unread, driver: ipmi, credentials: {secret: {namespace: nodefence, name: bmc}}}
 groups:
-- {name: fleet, selector: {matchLabels: {%[1]s: "true"}}, provider: fleet, machine: {annotation: %[2]s}, survey: {every: %[3]s}, proof: {watch: %[4]s}}
+- {name: fleet, selector: {matchLabels: {%[1]s: "true"}}, provider: fleet, machine: %[6]s, survey: {every: %[3]s}, proof: {watch: %[4]s}}
 - {name: unread, selector: {matchLabels: {%[1]s: unread}}, provider: unread, machine: {annotation: %[2]s}, survey: {every: 0s}}
 `
 
@@ -94,6 +100,8 @@ type FakeClusterOptions struct {
 	Nodes, PodsEach int
 	// Watch is proof.watch.
 	Watch time.Duration
+	// Redfish selects the BMCs from StartRedfish instead of IPMI.
+	Redfish bool
 	// NoStreamingLists makes the API server behave like Kubernetes 1.33, or 1.31 and earlier.
 	NoStreamingLists bool
 }
@@ -111,9 +119,10 @@ func (s *FakeFleet) StartCluster(o FakeClusterOptions, flags ...string) (*FakeCl
 	cluster := &rest.Config{Host: p.server.URL, BearerToken: "played"}
 	cluster.CAFile = filepath.Join(dir, "ca.crt")
 	every := defaultSurveyEvery * time.Duration(min(o.Nodes, maxBMCs)) / time.Duration(o.Nodes)
+	driver, machines := s.driverAndMachines(o)
 	err = errors.Join(
 		os.WriteFile(cluster.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.server.Certificate().Raw}), 0o600),
-		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, fakeClusterConfig, fleetLabel, fleetAddress, every, o.Watch), 0o600),
+		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, fakeClusterConfig, fleetLabel, fleetAddress, every, o.Watch, driver, machines), 0o600),
 		controlplane.WriteKubeconfig(cluster, filepath.Join(dir, "kubeconfig")))
 	if err == nil {
 		p.nodefence, err = controlplane.StartProcess(dir, "nodefence", nil, s.program, append([]string{"controller",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
@@ -26,6 +27,12 @@ const (
 
 	chassisRemedy = "raise proof.timeout and proof.freshness, or restart the BMC; ignoreChassis could hide a failed power-off"
 )
+
+// Needless reports whether a reading of s needs no further request. That is so if only the power watch is waiting, and the
+// machine is on, because nodefence then does nothing.
+func Needless(ctx context.Context, s redfishdoc.System) bool {
+	return s.Power == fencing.On && priority.Of(ctx) == priority.Watch
+}
 
 // GetFunc reads a resource. It returns a providers.Problem unless the status is 200.
 type GetFunc func(ctx context.Context, path string) (providers.Answer, error)
