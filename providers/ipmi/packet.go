@@ -38,6 +38,10 @@ const (
 // response may still arrive.
 var errUnrelated = errors.New("not a response to this request")
 
+// errLate marks an authentic response to an earlier command. A slow BMC responds to each retransmission, which is no
+// protocol error.
+var errLate = fmt.Errorf("%w: it is late", errUnrelated)
+
 // suite is a cipher suite: an authentication, an integrity and an encryption algorithm.
 type suite struct {
 	id        int

@@ -153,6 +153,8 @@ func commandProblem(c command, code uint8) error {
 	case codeNodeBusy, codeTimeout, codeOutOfSpace, codeUpdating, codeInitializing:
 		kind = fencing.Busy
 		advice = "; the BMC is not ready, try again later"
+	case codeUnspecified:
+		advice = "; the BMC may be starting, or one of its services may have failed; restart the BMC if this persists"
 	case codePrivilege:
 		kind = fencing.Forbidden
 		advice = "; grant the account the Operator privilege level, or set privilege and powerOffPrivilege"

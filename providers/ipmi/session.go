@@ -291,6 +291,7 @@ func (s *session) rakp34(ctx context.Context) error {
 		return err
 	}
 	s.active, s.respondedAt = true, time.Now()
+	s.socket.loggedIn = true
 	providers.Record(ctx, func() providers.Exchange {
 		return providers.Exchange{Question: "RAKP Message 2, GUID", Body: fmt.Appendf(nil, "00 % x", s.guid)}
 	})
@@ -336,6 +337,9 @@ func (s *session) do(ctx context.Context, c command, data []byte) (code uint8, r
 			if err == nil {
 				return s.countResponse(sequenceOf(pkt))
 			}
+		}
+		if s.responses > 0 && sequenceOf(pkt) > s.bmcSeq {
+			return errLate
 		}
 		return err
 	})

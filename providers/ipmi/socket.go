@@ -32,6 +32,8 @@ type socket struct {
 	latency   *latency
 	// rakp4Wait is the least time to wait for RAKP message 4, before the login starts again.
 	rakp4Wait time.Duration
+	// loggedIn is set once the BMC has opened the session.
+	loggedIn bool
 }
 
 func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, error) {
@@ -77,7 +79,7 @@ func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.
 	begin := time.Now()
 	for wait, sent := firstWait, 1; ; wait, sent = wait*3/2, sent+1 {
 		if contextErr(ctx) != nil {
-			return timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
+			return l.timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
 		}
 		pkt, err := next()
 		if err != nil {
@@ -89,7 +91,7 @@ func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.
 		again := time.Now().Add(wait)
 		for time.Now().Before(again) {
 			if err := l.setDeadline(ctx, again); err != nil {
-				return timeoutProblem(ctx, what, sent, ignored, lastIgnored)
+				return l.timeoutProblem(ctx, what, sent, ignored, lastIgnored)
 			}
 			n, err := l.conn.Read(buf)
 			var timeout net.Error
@@ -105,8 +107,10 @@ func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.
 				l.latency.record(time.Since(begin))
 				return err
 			}
-			ignored++
-			lastIgnored = err
+			if !errors.Is(err, errLate) {
+				ignored++
+				lastIgnored = err
+			}
 		}
 	}
 }
@@ -136,7 +140,7 @@ func contextErr(ctx context.Context) error {
 func (l *socket) socketProblem(ctx context.Context, what string, err error) error {
 	switch {
 	case contextErr(ctx) != nil:
-		return timeoutProblem(ctx, what, 1, 0, nil)
+		return l.timeoutProblem(ctx, what, 1, 0, nil)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return providers.Problemf(fencing.Unreachable, "%s: nothing is listening on the BMC's port; check the address and port, and that IPMI over LAN is enabled: %v", what, err).CausedBy(err)
 	}
@@ -148,8 +152,12 @@ func (l *socket) socketProblem(ctx context.Context, what string, err error) erro
 }
 
 // timeoutProblem describes a request that got no valid response in time.
-func timeoutProblem(ctx context.Context, what string, sent, ignored int, lastIgnored error) error {
-	p := providers.Problemf(fencing.TimedOut, "%s: no response in time after %d attempts; check that the BMC has power and a network connection, and that IPMI over LAN is enabled", what, sent)
+func (l *socket) timeoutProblem(ctx context.Context, what string, sent, ignored int, lastIgnored error) error {
+	advice := "check that the BMC has power and a network connection, and that IPMI over LAN is enabled"
+	if l.loggedIn {
+		advice = "the login succeeded, so check the network, and restart the BMC if this persists"
+	}
+	p := providers.Problemf(fencing.TimedOut, "%s: no response in time after %d attempts; %s", what, sent, advice)
 	if ignored > 0 {
 		p = providers.Problemf(fencing.Malformed, "%s: sent %d times; received %d datagrams, but no valid response (the last one: %v)", what, sent, ignored, lastIgnored)
 	}

@@ -103,6 +103,10 @@ func (b *BMC) chassisControl(_ context.Context, hctx *handlers.HandlerContext, r
 	var err error
 	switch chassis.ChassisControl(req[0] & 0x0f) {
 	case chassis.ChassisControlPowerDown:
+		if d := b.Faults().PowerOffTime; d > 0 {
+			time.AfterFunc(d, func() { _ = b.machine.ForceOff(by) }) // the response has been sent
+			break
+		}
 		err = b.machine.ForceOff(by)
 	case chassis.ChassisControlPowerUp:
 		err = b.machine.PowerOn(by)
@@ -145,6 +149,9 @@ func (b *BMC) powerOnTime(context.Context, *handlers.HandlerContext, []byte) ([]
 }
 
 func (b *BMC) systemGUID(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
+	if b.Faults().Booting {
+		return nil, codeUnspecified, nil
+	}
 	guid := b.machine.UUID().Swapped()
 	if b.Faults().ZeroGUID {
 		guid = lab.UUID{}

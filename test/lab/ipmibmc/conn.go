@@ -36,8 +36,24 @@ func (c *faultyConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 		n, addr, err := c.PacketConn.ReadFrom(buf)
 		if err != nil || !c.unresponsive() && !(c.bmc.cfg.Doors.OnlyV15 && isV20(buf[:n])) {
 			c.bmc.checkLogin(buf[:n])
+			if inSession(buf[:n]) && !c.wait(c.bmc.Faults().CommandTime) {
+				return 0, nil, net.ErrClosed
+			}
 			return n, addr, err
 		}
+	}
+}
+
+// wait sleeps for d. It returns false if the connection closes meanwhile.
+func (c *faultyConn) wait(d time.Duration) bool {
+	if d <= 0 {
+		return true
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-c.closed:
+		return false
 	}
 }
 
@@ -55,14 +71,8 @@ func (c *faultyConn) WriteTo(data []byte, addr net.Addr) (int, error) {
 	}
 	defer c.writers.Done()
 	f := c.bmc.Faults()
-	if f.Delay > 0 {
-		t := time.NewTimer(f.Delay)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-c.closed:
-			return 0, net.ErrClosed
-		}
+	if !c.wait(f.Delay) {
+		return 0, net.ErrClosed
 	}
 	switch {
 	case c.unresponsive(), f.Hang && inSession(data):

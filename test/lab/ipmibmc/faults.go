@@ -21,8 +21,14 @@ type Faults struct {
 	// EmptyReply returns a successful chassis status without data. A client that does not check the
 	// length reads that as off.
 	EmptyReply bool
-	// Booting fails chassis commands with "Unspecified error" (0xFF), as OpenBMC does while it
-	// starts.
+	// CommandTime is how long each command takes. Commands and their retransmissions wait in one queue, as in OpenBMC
+	// (phosphor-net-ipmid 099fb09, command_table.cpp).
+	CommandTime time.Duration
+	// PowerOffTime delays an accepted power-off, while the BMC holds the power button. The machine reads on meanwhile
+	// (x86-power-control d7ea283, power_control.cpp).
+	PowerOffTime time.Duration
+	// Booting fails Get System GUID and chassis commands with "Unspecified error" (0xFF), as OpenBMC does while one of its
+	// services is down (phosphor-host-ipmid 9cf0838, apphandler.cpp and chassishandler.cpp).
 	Booting bool
 	// Busy fails chassis commands with "Node busy" (0xC0).
 	Busy bool
