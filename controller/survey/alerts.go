@@ -19,11 +19,14 @@ const (
 	remindEvery = 24 * time.Hour
 	// unavailableFor is how long a provider must be unavailable before that is reported. It outlasts a BMC's firmware update.
 	unavailableFor = 12 * time.Minute
+	// falseOffFor replaces it for a running machine that reads Off, as it can while a restarted BMC checks its host.
+	falseOffFor = 3 * time.Minute
 )
 
-// unavailable reports whether a provider has not responded, or has responded only that it cannot serve requests now.
+// unavailable reports whether a provider has not responded, or has responded only that it cannot serve requests now. A BMC
+// whose services are starting returns errors, or no power state.
 func unavailable(r fencing.Reason) bool {
-	return r == fencing.ReasonUnreachable || r == fencing.ReasonBusy
+	return r == fencing.ReasonUnreachable || r == fencing.ReasonBusy || r == fencing.ReasonProviderFailed || r == fencing.ReasonStateUnknown
 }
 
 // alertState decides when the results of one machine's checks are reported.
@@ -31,6 +34,8 @@ type alertState struct {
 	// last is the reason of the last result, and failures counts the consecutive results that confirm a problem.
 	last     fencing.Reason
 	failures int
+	// lastSince is since when the results have had that reason.
+	lastSince time.Time
 	// unavailableSince is when the provider became unavailable. One other failure or warning does not reset it.
 	unavailableSince time.Time
 	// alerted is when this leader last reported the problem, and alertedFor is its reason.
@@ -61,7 +66,9 @@ func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed
 	if mayHaveStopped || mayBeStarting {
 		a.failures = 0
 	}
-	a.last = result.Reason
+	if a.last != result.Reason {
+		a.last, a.lastSince = result.Reason, now
+	}
 	a.failures++
 	if result.Reason == "" {
 		a.failures = 0
@@ -75,7 +82,8 @@ func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed
 	if a.failures != 1 {
 		a.unavailableSince = time.Time{}
 	}
-	return a.failures == 1
+	readsOff := result.Reason == fencing.ReasonOffWhileReady || result.Reason == fencing.ReasonWitnessConflict
+	return a.failures == 1 || readsOff && now.Sub(a.lastSince) < falseOffFor
 }
 
 // raise reports whether a confirmed problem must be sent now, because it is new or its reminder is due.

@@ -30,7 +30,7 @@ var ofOne = []mutation{
 	{"S1", "the short proof window applies only after nodefence's own power-off", []edit{
 		{streakFile, "w.Streak.First.Equal(w.FirstOffAt) && w.Streak.First.Sub(po.EndedAt) <= p.PowerOffRetry", "true"},
 		{proofFile, "after > k.p.PowerOffRetry || !oldest.AnsweredAt.Equal(w.FirstOffAt) {", "after < 0 {"},
-		{proofFile, "if e.Power == Off && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {", "if e.Failed() && false {"},
+		{proofFile, "if e.SaysOff() && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {", "if e.Failed() && false {"},
 	}},
 	{"S1", "a new leader restarts the proof window", []edit{
 		{"controller/resume.go", "NewOpenCase(kase.TakenOver(), fc)", "NewOpenCase(kase, fc)"},
@@ -180,13 +180,12 @@ var ofOne = []mutation{
 		{proofFile, "k.require(!s.ReadOnly,", "k.require(true,"},
 	}},
 	{"S5", "a power-on must be configured and requires Fence mode", []edit{
-		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {", "if !d.offByUs() {"},
+		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.c.sentPowerOff() {", "if !d.c.sentPowerOff() {"},
 		{checkOnFile, "k.require(k.p.Mode == Fence && k.p.Recover == PowerOnAgain,", "k.require(true,"},
 	}},
 	{"S5", "only a machine that nodefence powered off is powered on", []edit{
-		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {", "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence {"},
-		{checkOnFile, "k.require(sent,", "k.require(true || sent,"},
-		{checkOnFile, "k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt),", "k.require(true || w == nil || shown > 0,"},
+		{powerOnFile, "if !d.offByUs() {", "if false {"},
+		{checkOnFile, "k.requireOffByUs()", ""},
 	}},
 	{"S5", "a power-on waits until the workloads have left", []edit{
 		{"fencing/decide_tainted.go", "d.holdWhileStuck()", "d.considerPowerOn(); d.holdWhileStuck()"},
@@ -245,7 +244,7 @@ var ofOne = []mutation{
 	}},
 	{"S10", "nodefence treats only its own taint as the case's taint", []edit{
 		{checkFile, "k.require(!n.Taint.Present || n.Taint.Case == k.c.Name,", "k.require(true,"},
-		{decideFile, "return d.o.Node.Taint.Present && d.o.Node.Taint.Case == d.c.Name", "return d.o.Node.Taint.Present"},
+		{decideFile, `return t.Present && t.Case != "" && t.Case == d.c.Name`, "return t.Present"},
 		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node already has an out-of-service taint\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
 	}},
 	{"S10", "the node must be stable before the taint is removed", []edit{

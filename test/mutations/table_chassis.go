@@ -1,15 +1,33 @@
 package main
 
-const chassisFile = "fencing/evidence_history.go"
+const chassisFile = "fencing/evidence_chassis.go"
 
-// ofChassis covers the rules for a chassis that always reports On (S2), and for undetected BMC restarts.
+// ofChassis covers the rules for the chassis (S2), for BMC restarts, and for power-offs that fail or go unobserved.
 var ofChassis = []mutation{
+	{"S2", "a missing chassis does not end a conflict", []edit{
+		{chassisFile, "case !e.Hints.ChassisUnread, s.ChassisOn:", "case true:"},
+	}},
+	{"S11", "a chassis that contradicts a completed proof pages", []edit{
+		{"fencing/decide_tainted.go", "case d.holdIfProofDisputed():", "case false:"},
+	}},
+	{"S5", "a machine that was long unread is not powered on", []edit{
+		{"fencing/evidence_poweroff.go", "case unread > maxUnread:", "case false:"},
+	}},
+	{"S5", "a machine that went off late is not powered on", []edit{
+		{"fencing/evidence_poweroff.go", "s.reportsPower(e) && overdue:", "false && overdue:"},
+	}},
+	{"S16", "a reset time that changed across failed readings silences no alert", []edit{
+		{"fencing/evidence_restart.go", " && resetsDiffer(reset, w.DoubtfulReset)", ""},
+	}},
+	{"S16", "a reset time alone silences no alert", []edit{
+		{"fencing/decide_reboot.go", " && d.restartCorroborated(w)", ""},
+	}},
 	{"S1", "a failed reading before the case opened requires the long proof window", []edit{
 		{"fencing/evidence_history.go", ", AwayAt: s.AwayAt}", "}"},
 		{"fencing/check_path.go", "at := s.AwayAt", "var at time.Time"},
 	}},
 	{"S2", "a chassis that reports On is ignored only if it is known to always do so", []edit{
-		{chassisFile, "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},
+		{"fencing/evidence_history.go", "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},
 		{streakFile, "chassisAgrees := s.ChassisOn || !e.Hints.ChassisOn", "chassisAgrees := true"},
 		{proofFile, "if s.ChassisOn && r.Hints.ChassisOn {", "if r.Hints.ChassisOn {"},
 		{proofFile, "k.require(s.ChassisOn,", "k.require(true,"},
