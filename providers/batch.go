@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
 // DefaultGather is how long the first Get of a batch waits for others.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
 // Budget keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is

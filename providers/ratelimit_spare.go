@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
 // Only a case's requests queue for a Budget. The periodic check and the power watch take tokens that are already in the bucket,

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/delay"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers"
 )
 
 // The readings of healthy machines use only the capacity that cases leave. A skipped reading is recorded nowhere, so it is
@@ -50,9 +50,9 @@ type attempt struct {
 }
 
 // level returns the urgency of a reading that began at the given level.
-func (t *attempt) level(initial priority.Level) priority.Level {
+func (t *attempt) level(initial providers.Priority) providers.Priority {
 	if t.optional.Err() != nil {
-		return priority.Case
+		return providers.CasePriority
 	}
 	return initial
 }
@@ -109,31 +109,29 @@ type outcome struct {
 
 // query takes a reading with the priority of whoever needs it.
 func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.Way) (fencing.Reading, outcome) {
-	level := priority.Watch
+	level := providers.WatchPriority
 	inspector := a.inspector(pathOf{node, w.Provider})
 	if inspector != nil {
-		level = priority.Check
+		level = providers.CheckPriority
 	}
-	caller := &priority.Reader{
-		Urgency: func() priority.Level { return t.level(level) },
-		OnPause: func(pause time.Duration) {
-			if t.level(level) == priority.Case {
-				a.capacity.yield(w.Provider, pause)
-			}
-		},
-	}
-	if caller.Level() == priority.Watch && a.capacity.yielding(w.Provider) {
+	current := func() providers.Priority { return t.level(level) }
+	ctx, skipped := providers.WithPriority(ctx, current, func(pause time.Duration) {
+		if current() == providers.CasePriority {
+			a.capacity.yield(w.Provider, pause)
+		}
+	})
+	if current() == providers.WatchPriority && a.capacity.yielding(w.Provider) {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
 	begin := a.Clock.Now()
-	r, deliver := a.askOrInspect(priority.With(ctx, caller), node, p, w, inspector)
-	if r.Failure.Throttled && caller.WasSkipped() {
+	r, deliver := a.askOrInspect(ctx, node, p, w, inspector)
+	if r.Failure.Throttled && skipped() {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
 	if !r.Failed() || !errors.Is(ctx.Err(), context.Canceled) {
 		a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
 	}
-	if r.Failure.Throttled && caller.Level() == priority.Watch { // The periodic check reports an endpoint that keeps rejecting.
+	if r.Failure.Throttled && current() == providers.WatchPriority { // The periodic check reports an endpoint that keeps rejecting.
 		return fencing.Reading{}, outcome{skipFor: max(untilTick(max(skipTick, p.WatchEvery)), min(r.Failure.RetryAfter, maxSkip))}
 	}
 	return r, outcome{deliver: deliver}

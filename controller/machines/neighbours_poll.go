@@ -11,7 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers"
 )
 
 const (
@@ -139,8 +139,9 @@ func (h *Neighbours) read(ctx context.Context, n *corev1.Node, a fleet.Assignmen
 	ctx, cancel := context.WithTimeout(ctx, a.Policy.ReadTimeout)
 	defer cancel()
 	begin := h.prober.Clock.Now()
-	caller := &priority.Reader{Urgency: priority.Case.Level, OnPause: func(pause time.Duration) { h.prober.capacity.yield(w.Provider, pause) }}
-	r := h.prober.Ask(priority.With(ctx, caller), w, w.Driver.Read)
+	forCase := func() providers.Priority { return providers.CasePriority }
+	ctx, _ = providers.WithPriority(ctx, forCase, func(pause time.Duration) { h.prober.capacity.yield(w.Provider, pause) })
+	r := h.prober.Ask(ctx, w, w.Driver.Read)
 	h.prober.Metrics.ObserveReading(r, h.prober.Clock.Now().Sub(begin))
 	h.prober.Hear(n, a.Policy, w.Source, r)
 	h.prober.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { return h.prober.hasCase(node) })

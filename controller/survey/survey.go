@@ -28,7 +28,6 @@ import (
 	"github.com/nodefence/nodefence/controller/people"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
-	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -370,18 +369,18 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 			s.prober.Wake(node)
 		}
 	}()
-	caller := &priority.Reader{Urgency: func() priority.Level {
+	ctx, skipped := providers.WithPriority(ctx, func() providers.Priority {
 		if open() {
-			return priority.Case
+			return providers.CasePriority
 		}
-		return priority.Check
-	}}
+		return providers.CheckPriority
+	}, nil)
 	begin := s.prober.Clock.Now()
-	f.reading = s.prober.Ask(priority.With(ctx, caller), w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	f.reading = s.prober.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, f.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	})
-	if f.reading.Failure.Throttled && caller.WasSkipped() {
+	if f.reading.Failure.Throttled && skipped() {
 		s.prober.Memory.Mailbox.EndReadings(node, w.Provider, nil)
 		return finding{}, false
 	}

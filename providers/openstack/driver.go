@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 	"github.com/nodefence/nodefence/providers/internal/logins"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/priority"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 

@@ -55,7 +55,7 @@ var named = regexp.MustCompile(`(?:[\s("'` + "`" + `]|nodefence/blob/main/)(docs
 
 func TestNamedPages(t *testing.T) {
 	found := 0
-	for _, top := range []string{"cmd", "config", "controller", "fencing", "internal", "providers", "test"} {
+	for _, top := range []string{"cmd", "config", "controller", "fencing", "providers", "test"} {
 		err := filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
 			if path == "test/promises/testdata" {
 				return filepath.SkipDir // The baselines refer to the pages of earlier versions.

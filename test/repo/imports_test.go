@@ -28,7 +28,7 @@ var (
 
 var (
 	core      = []string{"fencing", "fencing/message", "fencing/journal"}
-	driverAPI = []string{"providers", "providers/hosts", "providers/textfile", "providers/redfishapi", "providers/internal/...", "internal/priority"}
+	driverAPI = []string{"providers", "providers/hosts", "providers/textfile", "providers/redfishapi", "providers/internal/..."}
 	agent     = []string{"providers/watchdog/protocol", "providers/watchdog/host", "providers/watchdog/agent", "cmd/nodefence-agent"}
 	base      = slices.Concat(core, driverAPI, []string{"config", "config/v1alpha1"})
 )
