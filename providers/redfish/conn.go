@@ -115,7 +115,8 @@ func (c *conn) write(ctx context.Context, method, path string, body []byte, head
 	if to := redfishapi.Slash(c.base, path, a.Status, a.Header.Get("Location")); to != "" {
 		a, err = c.send(ctx, method, to, body, header)
 	}
-	if c.token == "" && !c.basic && logouts.OpenedDespiteError(a) {
+	isLogin := c.token == "" && !c.basic
+	if isLogin && logouts.OpenedDespiteError(a) {
 		c.token = a.Header.Get("X-Auth-Token")
 		c.session = redfishapi.SessionPath(path, a.Header, a.Body)
 	}

@@ -63,7 +63,8 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 		return identify(m, s, d.siblings(ctx, c, s, refresh)), nil
 	}
 	fresh := c.now().Before(c.proved.until)
-	watched := c.proved.path != "" && priority.Of(ctx) == priority.Watch
+	onlySystem := c.proved.path != "" && len(d.lastMembers(c)) == 1
+	watched := onlySystem && priority.Of(ctx) == priority.Watch
 	var justRead system
 	if !refresh && (fresh || watched) {
 		read, err := c.system(ctx, c.proved.path)
