@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,21 +25,35 @@ type access struct {
 	fingerprint string
 }
 
+// transport is a connection or a pool of them.
+type transport interface {
+	Do(context.Context, providers.Request) (providers.Answer, error)
+	Close()
+}
+
 // client sends the requests of one driver call.
 type client struct {
-	http *providers.HTTP
+	http transport
 	who  access
 	now  func() time.Time
 	// retries is set if requests wait out a rate limit. Commands leave it nil, and start over instead (S5).
 	retries *providers.Budget
 }
 
-func (d *driver) newClient(who access, retries *providers.Budget) (*client, error) {
+// newClient returns a client that uses the shared connections, or its own if shared is nil.
+func (d *driver) newClient(who access, retries *providers.Budget, shared *pools) (*client, error) {
 	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial), who: who, now: d.front.Now, retries: retries}, nil
+	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial) }
+	api := &client{who: who, now: d.front.Now, retries: retries}
+	if shared == nil {
+		api.http = connect()
+	} else {
+		api.http = shared.join(who, connect)
+	}
+	return api, nil
 }
 
 func (api *client) close() { api.http.Close() }
@@ -136,7 +151,30 @@ func (api *client) powerOffAccess(ctx context.Context, v vm) fencing.Access {
 	return fencing.Access{PowerOff: fencing.Denied, Account: "the token lacks VM.PowerMgmt on " + path}
 }
 
-// taskTimeout is how long a command's task is polled for a failure.
+// powerTasks are the types of task that lock a machine without showing that in its status.
+var powerTasks = []string{"qmreboot", "qmshutdown", "qmstart"}
+
+// checkTasks returns an error if a stop would have to wait for another task. That stop would be accepted, and then fail after
+// 10 seconds, or succeed just before a reboot starts the machine again.
+func (api *client) checkTasks(ctx context.Context, v vm) error {
+	ctx, cancel := context.WithTimeout(ctx, taskTimeout)
+	defer cancel()
+	var tasks []struct {
+		Type string `json:"type"`
+	}
+	path := fmt.Sprintf("/nodes/%s/tasks?source=active&vmid=%d", url.PathEscape(v.Node), v.ID)
+	if _, err := api.request(ctx, http.MethodGet, path, &tasks); err != nil {
+		return nil //nolint:nilerr // an unreadable task list must not prevent fencing
+	}
+	for _, task := range tasks {
+		if slices.Contains(powerTasks, task.Type) {
+			return providers.Problemf(fencing.Busy, "the task %s is running for virtual machine %d, and would block a stop. If this persists, stop that task in Proxmox VE", task.Type, v.ID)
+		}
+	}
+	return nil
+}
+
+// taskTimeout is how long a command's task is polled for a failure, and how long the task list may take.
 const taskTimeout = 3 * time.Second
 
 // command starts a task and polls it briefly, because only the task reports obstacles such as a

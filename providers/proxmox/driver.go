@@ -33,6 +33,7 @@ type driver struct {
 	index *index
 	// clusters shares one cluster lookup among concurrent readings.
 	clusters *providers.Batch[access, struct{}, cluster]
+	pools    pools
 }
 
 // New returns the driver for a provider. It sends no request.
@@ -47,7 +48,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 }
 
 func (d *driver) fetchCluster(ctx context.Context, who access, _ []struct{}) (map[struct{}]cluster, error) {
-	api, err := d.newClient(who, &providers.Budget{})
+	api, err := d.newClient(who, &providers.Budget{}, &d.pools)
 	if err != nil {
 		return nil, err
 	}
@@ -73,19 +74,23 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
 // Read locates the virtual machine in the cluster and queries its node.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	r, _ := d.Survey(ctx, m, false)
+	r, _ := d.read(ctx, m, false, &d.pools)
 	return r
 }
 
-// Survey is Read with a check of the token's privileges.
+// Survey is Read with a check of the token's privileges. It uses a new connection, so that it verifies the current certificate.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
+	return d.read(ctx, m, powerOff, nil)
+}
+
+func (d *driver) read(ctx context.Context, m providers.Machine, powerOff bool, shared *pools) (fencing.Reading, fencing.Access) {
 	var a fencing.Access
 	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		who, w, err := locate(m)
 		if err != nil {
 			return said, err
 		}
-		api, err := d.newClient(who, &providers.Budget{})
+		api, err := d.newClient(who, &providers.Budget{}, shared)
 		if err != nil {
 			return said, err
 		}
@@ -176,7 +181,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, verb stri
 		if err != nil {
 			return err
 		}
-		api, err := d.newClient(who, nil)
+		api, err := d.newClient(who, nil, nil)
 		if err != nil {
 			return err
 		}
@@ -184,9 +189,13 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, verb stri
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			s, err := d.lookup(ctx, api, w, ownCluster)
 			power, _ := s.power()
+			against := s.checkCommand(to)
+			if err == nil && against == nil && to == fencing.Off {
+				against = api.checkTasks(ctx, s.vm)
+			}
 			return providers.Target{
 				Name: fmt.Sprintf("the virtual machine %d", s.vm.ID), Identity: fencing.Identity{UUID: s.uuid},
-				Proof: "its configuration needs a UUID in smbios1", Against: s.checkCommand(to), Done: power == to,
+				Proof: "its configuration needs a UUID in smbios1", Against: against, Done: power == to,
 				Send: func(ctx context.Context) error { return api.command(ctx, s.vm, verb) },
 			}, err
 		})

@@ -21,19 +21,22 @@ func (s *Server) route(t Token, r *http.Request, path string) (data any, status 
 		at := r.URL.Query().Get("path")
 		privileges := object{"VM.Audit": 1}
 		if !t.ReadOnly {
-			privileges["VM.PowerMgmt"] = 1
+			// The value says whether the privilege propagates, which a pool's does not (pve-access-control, RPCEnvironment.pm).
+			privileges["VM.PowerMgmt"] = 0
 		}
 		return object{at: privileges}, 0, ""
-	case len(parts) < 4 || parts[0] != "nodes":
+	case len(parts) < 3 || parts[0] != "nodes":
 		return nil, http.StatusNotImplemented, "Method '" + r.Method + " " + path + "' not implemented"
 	case s.offline[parts[1]]:
 		return nil, 595, "No route to host"
+	case parts[2] == "tasks" && len(parts) == 3:
+		return s.activeTasks(parts[1], r.URL.Query()), 0, ""
 	case parts[2] == "tasks":
 		n, err := strconv.Atoi(strings.TrimPrefix(parts[3], "UPID:"))
 		if err != nil || n >= len(s.tasks) {
 			return nil, http.StatusInternalServerError, "no such task"
 		}
-		return object{"status": "stopped", "exitstatus": s.tasks[n]}, 0, ""
+		return s.tasks[n].status(), 0, ""
 	case parts[2] != "qemu" || len(parts) < 5:
 		return nil, http.StatusNotImplemented, "Method '" + r.Method + " " + path + "' not implemented"
 	}
@@ -61,7 +64,7 @@ func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, 
 		}
 		return config, 0, ""
 	case "GET status/current":
-		state := object{"vmid": v.ID, "name": v.Name, "status": v.Status, "qmpstatus": v.QMP, "uptime": 0, "ha": object{"managed": 0}}
+		state := object{"vmid": v.ID, "name": v.Name, "status": v.Status, "qmpstatus": v.QMP, "uptime": v.Uptime, "ha": object{"managed": 0}}
 		if v.QMP == "" {
 			state["qmpstatus"] = v.Status
 		}
@@ -76,31 +79,11 @@ func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, 
 		if t.ReadOnly {
 			return nil, http.StatusForbidden, fmt.Sprintf("Permission check failed (/vms/%d, VM.PowerMgmt)", v.ID)
 		}
-		s.tasks = append(s.tasks, s.run(v, what))
+		s.tasks = append(s.tasks, s.newTask(v, what))
+		s.advance()
 		return "UPID:" + strconv.Itoa(len(s.tasks)-1), 0, ""
 	}
 	return nil, http.StatusNotImplemented, "Method '" + method + " " + what + "' not implemented"
-}
-
-// run executes a stop or start task, and returns its exit status.
-func (s *Server) run(v VM, what string) string {
-	switch {
-	case v.Lock != "":
-		return "VM is locked (" + v.Lock + ")"
-	case what == "status/stop":
-		v.Status = "stopped"
-		v.QMP = ""
-		if v.HA != "" {
-			v.HA = "stopped" // the API delegates the stop to the HA manager
-		}
-	case v.Status == "running":
-		return fmt.Sprintf("VM %d already running", v.ID)
-	default:
-		v.Status = "running"
-		v.QMP = "running"
-	}
-	s.vms[v.ID] = v
-	return "OK"
 }
 
 func (s *Server) members() []object {

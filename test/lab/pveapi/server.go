@@ -2,8 +2,15 @@
 // (https://pve.proxmox.com/pve-docs/api-viewer/). It lists a cluster's nodes and virtual machines, stops and
 // starts the machines, and checks the privileges of API tokens. It uses the real API's status codes and messages.
 //
-// Sources: qemu-server 9.2.6 (PVE/API2/Qemu.pm, PVE/QemuServer.pm), pve-http-server 6.0.5 (PVE/APIServer/AnyEvent.pm)
-// and pve-manager 9.2.11 (PVE/Service/pveproxy.pm). Proxmox VE has no rate limit: requests wait for a worker, and excess
+// It was compared with a running cluster of these sources:
+//
+//   - qemu-server 9.2.6 at e6352be6: PVE/API2/Qemu.pm, PVE/QemuServer.pm;
+//   - pve-http-server 6.0.5 at 5c9e4ea: PVE/APIServer/AnyEvent.pm;
+//   - pve-manager 9.2.11 at 14a22df3: PVE/Service/pveproxy.pm, PVE/API2/Tasks.pm;
+//   - pve-ha-manager 5.2.0 at b71218f: PVE/HA/CRM.pm, PVE/HA/LRM.pm;
+//   - pve-access-control 9.1.1 at 5ccd07d: PVE/RPCEnvironment.pm.
+//
+// Proxmox VE has no rate limit: requests wait for a worker, and excess
 // connections wait to be accepted. EnforceLimits adds a reverse proxy's rate limit.
 //
 // Tests inject faults with Server.Intercept.
@@ -27,6 +34,12 @@ import (
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
+// These times are from AnyEvent.pm.
+const (
+	idleTimeout    = 5 * time.Second
+	rejectionDelay = 3 * time.Second
+)
+
 // Token is an API token.
 type Token struct {
 	ID, Secret string
@@ -45,6 +58,10 @@ type VM struct {
 	Status, QMP, Lock string
 	// SavedState is the volume with the memory of a hibernated VM. It outlasts the lock.
 	SavedState string
+	// Task is the type of another user's running task, such as qmreboot. The VM's status does not show it.
+	Task string
+	// Frozen is set if the QEMU process does not respond.
+	Frozen bool
 	// HA is the requested HA state, or empty if HA does not manage the VM.
 	HA string
 	// Template and Container mark guests that are not fencing targets.
@@ -73,7 +90,8 @@ type Server struct {
 	standalone bool
 	quorumLost bool
 	calls      []Call
-	tasks      []string // the exit status of each task
+	tasks      []*task
+	realDelays bool
 	intercept  func(http.ResponseWriter, *http.Request) bool
 }
 
@@ -87,6 +105,7 @@ func StartOn(l net.Listener, tokens ...Token) *Server {
 	s.http = endpoint.NewServer(l, s)
 	s.http.Listener = newCappedListener(s.http.Listener, s.Connections)
 	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
+	s.http.Config.IdleTimeout = idleTimeout
 	s.http.StartTLS()
 	return s
 }
@@ -106,13 +125,16 @@ func (s *Server) Close() { s.http.Close() }
 func (s *Server) Put(v VM) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.advance()
 	s.vms[v.ID] = v
+	s.advance()
 }
 
 // Get returns a virtual machine's real state.
 func (s *Server) Get(id int) VM {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.advance()
 	return s.vms[id]
 }
 
@@ -137,6 +159,13 @@ func (s *Server) StandAlone() {
 	s.standalone = true
 }
 
+// UseRealDelays makes HA and the rejection of a token as slow as in a real cluster. Use it in virtual time.
+func (s *Server) UseRealDelays() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.realDelays = true
+}
+
 // Intercept passes each request to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request) bool) {
 	s.mu.Lock()
@@ -157,6 +186,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	s.calls = append(s.calls, Call{r.Method, path})
 	intercept := s.intercept
+	realDelays := s.realDelays
 	s.mu.Unlock()
 	if intercept != nil && intercept(w, r) {
 		return
@@ -177,11 +207,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return r.Header.Get("Authorization") == "PVEAPIToken="+t.ID+"="+t.Secret
 	})
 	if i < 0 {
-		Refuse(w, http.StatusUnauthorized, "invalid token value!")
+		if realDelays {
+			time.Sleep(rejectionDelay)
+		}
+		w.Header().Set("Connection", "close")
+		w.WriteHeader(http.StatusUnauthorized) // without a body
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.advance()
 	data, status, message := s.route(s.tokens[i], r, path)
 	if message != "" {
 		Refuse(w, status, message)
@@ -199,6 +234,7 @@ func Write(w http.ResponseWriter, data any) {
 // Refuse writes an error response. The real API also puts the message in the status line.
 func Refuse(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json;charset=UTF-8")
+	w.Header().Set("Connection", "close")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]any{"data": nil, "message": message + "\n"})
 }
