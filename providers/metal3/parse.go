@@ -114,11 +114,14 @@ func (h host) checkStatus() *providers.Problem {
 	s := h.Status
 	_, isPaused := h.Metadata.Annotations[paused]
 	_, isDetached := h.Metadata.Annotations[detached]
+	_, pending := h.Metadata.Annotations[reboot]
 	switch {
 	case isPaused:
 		return providers.Problemf(fencing.Failed, "the host is paused (annotation %s), so its status is stale", paused)
 	case isDetached, s.OperationalStatus == "detached":
 		return providers.Problemf(fencing.Failed, "the host is detached (annotation %s), so the baremetal-operator does not monitor it", detached)
+	case pending && s.ErrorType == "power management error":
+		return providers.Problemf(fencing.Failed, "a power-off has failed, and the baremetal-operator will retry it even if the node recovers (to cancel it, see docs/providers/metal3.md): %s", s.ErrorMessage)
 	case s.OperationalStatus == "error", s.ErrorType != "":
 		return providers.Problemf(fencing.Failed, "the baremetal-operator reports an error for the host: %s: %s", cmp.Or(s.ErrorType, "error"), s.ErrorMessage)
 	case s.OperationalStatus != "OK":
@@ -132,7 +135,7 @@ func (h host) checkStatus() *providers.Problem {
 	}
 	for _, c := range s.Conditions {
 		if c.Type == "Manageable" && c.Status != "True" {
-			return providers.Problemf(fencing.Failed, "the baremetal-operator cannot manage the host: %s: %s", c.Reason, c.Message)
+			return providers.Problemf(fencing.Failed, "the baremetal-operator cannot manage the host: %s", strings.TrimSuffix(c.Reason+": "+c.Message, ": "))
 		}
 	}
 	return nil
@@ -170,6 +173,7 @@ func (h host) raw() string {
 // powerPatch returns the patch that powers the host off or on, or nil if none is needed. It returns
 // a patch and an error if a power-on can only remove nodefence's own annotation.
 func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
+	power, _ := h.power()
 	switch {
 	case h.identity(m.Name) != m.Identity:
 		return nil, providers.Refusedf(fencing.WrongMachine, "nothing was sent: the host has just been assigned to another machine")
@@ -177,6 +181,9 @@ func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
 		return h.powerOnPatch()
 	case h.Spec.DisablePowerOff:
 		return nil, providers.Refusedf(fencing.Failed, "nothing was sent: the host has spec.disablePowerOff, and would only be restarted")
+	case power == fencing.PoweringOn:
+		// The operator would take its record for the result, and report the starting host as off until its next poll.
+		return nil, providers.Refusedf(fencing.Busy, "nothing was sent: the baremetal-operator is powering the host on")
 	}
 	return h.powerOffPatch(), nil
 }

@@ -177,6 +177,7 @@ func TestPowerPatch(t *testing.T) {
 		{`{}`, `{"metadata":{"annotations":{"reboot.metal3.io":"{\"mode\":\"hard\"}"},"resourceVersion":"7"},"spec":{"online":false}}`, false},
 		{`{"spec": {"online": false}}`, `{"metadata":{"annotations":{"reboot.metal3.io":null},"resourceVersion":"7"},"spec":{"online":true}}`, true},
 		{`{}`, `null`, true},
+		{`{"status": {"poweredOn": false}}`, "is powering the host on", false},
 		{`{"spec": {"disablePowerOff": true}}`, "would only be restarted", false},
 		{`{"metadata": {"annotations": {"reboot.metal3.io/upgrade": ""}}}`, "reboot.metal3.io/upgrade", true},
 		{`{"spec": {"consumerRef": {"kind": "Metal3Machine", "name": "b"}}}`, "another machine", false},

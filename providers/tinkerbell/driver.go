@@ -66,23 +66,44 @@ func (driver) InstanceID(providerID string) string {
 	return id
 }
 
-type api struct {
-	opts   options
-	forced forced
+// PowerOff has Rufio force the machine off.
+func (d driver) PowerOff(ctx context.Context, m providers.Machine) error {
+	return d.Driver.PowerOff(forCommand(ctx), m)
 }
 
-// Find has Rufio query the machine's BMC.
+// PowerOn has Rufio power the machine on.
+func (d driver) PowerOn(ctx context.Context, m providers.Machine) error {
+	return d.Driver.PowerOn(forCommand(ctx), m)
+}
+
+type api struct {
+	opts     options
+	forced   forced
+	contacts contacts
+}
+
+// Find has Rufio query the machine's BMC. Before a command, it only identifies a machine whose BMC has just responded.
 func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	bmc, err := a.bmc(ctx, c, at)
 	if err != nil {
 		return kubeapi.Machine{}, err
 	}
+	m := kubeapi.Machine{Identity: fencing.Identity{InstanceID: at.String()}}
+	if beforeCommand(ctx) && a.contacts.recent(bmc, c.Now()) {
+		return m, nil // The command is sent in any power state.
+	}
 	s, err := refreshStatus(ctx, c, bmc)
 	if err != nil {
+		a.contacts.forget(bmc)
 		return kubeapi.Machine{}, err
 	}
-	m := kubeapi.Machine{Identity: fencing.Identity{InstanceID: at.String()}, Raw: "powerState " + s.PowerState}
+	m.Raw = "powerState " + s.PowerState
 	m.Power, m.Doubt = s.power()
+	if m.Doubt != nil {
+		a.contacts.forget(bmc)
+		return m, nil
+	}
+	a.contacts.note(bmc, c.Now())
 	switch {
 	case m.Power == fencing.On:
 		a.forced.forget(bmc)

@@ -1,7 +1,6 @@
 package tinkerbell
 
 import (
-	"sync"
 	"time"
 
 	"github.com/nodefence/nodefence/providers/kubeapi"
@@ -12,38 +11,19 @@ import (
 const maxUnobserved = 2 * time.Minute
 
 // forced records the machines whose forced power-off has completed, so that they cannot still be shutting down. It
-// forgets a machine that may have started again.
-type forced struct {
-	mu sync.Mutex
-	// seenOff is the time of the power-off, or of the last Off reading since.
-	seenOff map[kubeapi.Name]time.Time
-}
-
-func (f *forced) note(bmc kubeapi.Name, now time.Time) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.seenOff == nil {
-		f.seenOff = map[kubeapi.Name]time.Time{}
-	}
-	f.seenOff[bmc] = now
-}
-
-func (f *forced) forget(bmc kubeapi.Name) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.seenOff, bmc)
-}
+// forgets a machine that may have started again. Its time is that of the power-off, or of the last Off reading since.
+type forced struct{ lastSeen }
 
 // stayedOff reports whether the machine has stayed off since a forced power-off. Call it for every Off reading, and for
 // no other.
 func (f *forced) stayedOff(bmc kubeapi.Name, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	seen, ok := f.seenOff[bmc]
+	seen, ok := f.at[bmc]
 	if !ok || now.Sub(seen) > maxUnobserved {
-		delete(f.seenOff, bmc)
+		delete(f.at, bmc)
 		return false
 	}
-	f.seenOff[bmc] = now
+	f.at[bmc] = now
 	return true
 }

@@ -46,7 +46,7 @@ func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action str
 		}
 		select {
 		case <-waiting.Done():
-			return withdraw(ctx, c, bmc, name, providers.Problemf(fencing.TimedOut, "Tinkerbell did not complete the Job in time, but may have executed it: check that its Rufio component is running, and that --rufio-max-concurrent-reconciles and powerOff.timeout are high enough"))
+			return withdraw(ctx, c, bmc, name, providers.Problemf(fencing.TimedOut, "Tinkerbell did not complete the Job in time, but may have executed it: check that its Rufio component is running, that the BMC obeys, and that --rufio-max-concurrent-reconciles and powerOff.timeout are high enough"))
 		case <-time.After(pause):
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// Rufio polls a BMC every few minutes and writes only changes, so a status has an unknown age. It
+// Rufio polls a BMC every 30 minutes and writes only changes, so a status has an unknown age. It
 // also polls whenever the Machine changes. A reading therefore replaces the status with a
 // timestamped marker, and accepts only a state that Rufio then adds to the marker.
 

@@ -5,6 +5,7 @@
 //
 //   - kubevirt/kubevirt at d923fdb: pkg/virt-api/rest/lifecycle.go, and 3 --vm-controller-threads;
 //   - metal3-io/baremetal-operator at 02aa505: manageHostPower, and the lowest default --controller-concurrency of 2;
+//   - Ironic 29.0.5: conductor/manager.py, conductor/utils.py and drivers/modules/redfish/power.py;
 //   - metal3-io/cluster-api-provider-metal3 at 2f6d76b: Update and setHostSpec;
 //   - tinkerbell/tinkerbell at 9111b51: rufio/internal/controller, and 1 --rufio-max-concurrent-reconciles for each of
 //     its controllers.

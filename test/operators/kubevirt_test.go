@@ -128,6 +128,11 @@ func (v *fakeKubeVirt) command(f *faultProxy, w http.ResponseWriter, r *http.Req
 	if !strings.HasPrefix(r.URL.Path, "/apis/subresources.kubevirt.io/") {
 		return false
 	}
+	// These routes declare no media type (pkg/virt-api/api.go at 79d34c176).
+	if accept := r.Header.Get("Accept"); accept != "" && !strings.Contains(accept, "*/*") {
+		http.Error(w, "406: Not Acceptable", http.StatusNotAcceptable)
+		return true
+	}
 	parts := strings.Split(r.URL.Path, "/")
 	verb := parts[len(parts)-1]
 	question := fmt.Sprintf(`{"apiVersion":"authorization.k8s.io/v1","kind":"SelfSubjectAccessReview","spec":{"resourceAttributes":

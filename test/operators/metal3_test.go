@@ -33,6 +33,7 @@ type bareMetalOperator struct {
 	mu      sync.Mutex
 	host    objectRef
 	machine *lab.Machine
+	ironic  ironic
 	workers workers
 	// starts counts the operator's power-ons.
 	starts int
@@ -59,9 +60,10 @@ func (b *bareMetalOperator) reconcile() {
 		if _, paused := annotations["baremetalhost.metal3.io/paused"]; paused {
 			return
 		}
-		on := b.machine.Power() != lab.Off
+		on := b.ironic.recordedOn
 		if seen, found, _ := unstructured.NestedBool(o.Object, "status", "poweredOn"); !found || seen != on {
-			b.host.patch(object{"status": object{"poweredOn": on, "lastUpdated": time.Now().UTC().Format(time.RFC3339)}}, "status")
+			b.host.patch(object{"status": object{"poweredOn": on, "operationalStatus": "OK", "errorType": nil, "errorMessage": "",
+				"lastUpdated": time.Now().UTC().Format(time.RFC3339)}}, "status")
 			continue
 		}
 		if _, plain := annotations["reboot.metal3.io"]; plain && !on {
@@ -75,16 +77,16 @@ func (b *bareMetalOperator) reconcile() {
 				want, hard = false, hard || strings.Contains(value, "hard")
 			}
 		}
-		switch {
-		case want == on:
+		if want == on {
 			return
-		case want:
+		}
+		if want {
 			b.starts++
-			_ = b.machine.PowerOn("operator")
-		case hard:
-			_ = b.machine.ForceOff("operator")
-		default:
-			_ = b.machine.GracefulShutdown("operator")
+		}
+		if err := b.ironic.setPower(want, hard); err != nil { // The annotations stay, so the next reconcile tries again.
+			b.host.patch(object{"status": object{"operationalStatus": "error", "errorType": "power management error", "errorMessage": err.Error()}}, "status")
+		}
+		if b.ironic.recordedOn == on {
 			return
 		}
 	}
@@ -103,6 +105,15 @@ func (b *bareMetalOperator) set(p fencing.PowerState) {
 	}
 	b.host.patch(object{"metadata": object{"annotations": object{keepOff: value}}})
 	labend.SetPower(b.machine, p)
+	b.ironic.recordedOn = b.ironic.seesOn()
+	b.reconcile()
+}
+
+// after makes a change, and then reconciles the host.
+func (b *bareMetalOperator) after(change func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change()
 	b.reconcile()
 }
 
@@ -134,7 +145,7 @@ func newHost(t *testing.T, spec providertest.Spec) (*bareMetalOperator, *provide
 	t.Helper()
 	admin, m, namespace := newMachine(t, spec)
 	renewLease(t)
-	b := &bareMetalOperator{machine: m, workers: make(workers, 2), host: create(t, admin, bareMetalHosts, object{
+	b := &bareMetalOperator{machine: m, ironic: ironic{machine: m, recordedOn: true}, workers: make(workers, 2), host: create(t, admin, bareMetalHosts, object{
 		"apiVersion": "metal3.io/v1alpha1", "kind": "BareMetalHost", "metadata": object{"namespace": namespace, "name": "host"},
 		"spec": object{"online": true, "consumerRef": object{"kind": "Metal3Machine", "namespace": namespace, "name": "worker"}},
 	})}
@@ -194,6 +205,7 @@ func TestMetal3StaleStatus(t *testing.T) {
 	labend.SetPower(b.machine, fencing.On) // as if by its power button
 	want("a paused host", fencing.Unknown, "paused")
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": nil}}})
+	b.after(b.ironic.syncPower)
 	if err := end.Driver.PowerOff(t.Context(), m); err != nil {
 		t.Error(err)
 	}

@@ -39,21 +39,27 @@ type rufio struct {
 	dead atomic.Bool
 	// rejects is set if the BMC rejects power commands.
 	rejects atomic.Bool
+	// ignores is set if the BMC accepts power commands without executing them.
+	ignores atomic.Bool
 	// machineWorkers query BMCs, and taskWorkers send commands.
 	machineWorkers, taskWorkers workers
+}
+
+// powerState matches "off" in "PoweringOff", as toPowerState does.
+func (r *rufio) powerState() string {
+	if p := r.machine.Power(); p == lab.Off || p == lab.PoweringOff {
+		return "off"
+	}
+	return "on"
 }
 
 func (r *rufio) queryBMC(o *unstructured.Unstructured) {
 	if r.down.Load() {
 		return
 	}
-	state, contactable, message := "on", "True", ""
-	switch r.machine.Power() {
-	case lab.Off, lab.PoweringOff: // Some versions match "off" in "PoweringOff".
-		state = "off"
-	}
+	state, contactable, message := r.powerState(), "True", ""
 	if r.dead.Load() {
-		state, contactable, message = "unknown", "False", "no route to host"
+		state, contactable, message = "unknown", "False", "failed to open connection to BMC: 1 error occurred:\n\t* provider: gofish: no route to host\n\n"
 	}
 	change := object{}
 	if field(o, "status", "powerState") != state {
@@ -103,13 +109,18 @@ func (r *rufio) runTask(job objectRef, o *unstructured.Unstructured) {
 		return
 	}
 	tasks, _, _ := unstructured.NestedSlice(o.Object, "spec", "tasks")
-	switch tasks[0].(object)["powerAction"] {
-	case "on":
+	action := tasks[0].(object)["powerAction"]
+	switch {
+	case r.ignores.Load():
+	case action == "on":
 		_ = r.machine.PowerOn("rufio")
-	case "off":
+	case action == "off":
 		_ = r.machine.ForceOff("rufio")
 	default:
 		r.bmc.t.Errorf("got a Job with the tasks %v, want the power action on or off", tasks)
+	}
+	if action != r.powerState() {
+		return // A Task completes only when the BMC reports the new state (checkTaskStatus in task.go).
 	}
 	job.patch(object{"status": object{"conditions": []any{running, object{"type": "Completed", "status": "True"}}}}, "status")
 }
@@ -186,6 +197,10 @@ func TestTinkerbellShutdown(t *testing.T) {
 	want("shutting down again", fencing.PoweringOff, "options.tellsShutdown")
 	r.dead.Store(true)
 	want("a dead BMC", fencing.Unknown, "no route to host")
+	err := end.Driver.PowerOff(t.Context(), m)
+	if err == nil || !strings.Contains(err.Error(), "nothing was sent") || strings.Contains(err.Error(), "\n") {
+		t.Errorf("power-off with a dead BMC: got error %q, want a refusal in one line", err)
+	}
 }
 
 // TestTinkerbellIsDown checks that a stale status does not count as a reading, and that a Job that Rufio does not

@@ -130,3 +130,36 @@ func TestRufioTaskFails(t *testing.T) {
 		t.Errorf("got %s (%s), want PoweringOff", got.Power, got.Failure.Message)
 	}
 }
+
+// TestRufioCommandAfterAReading checks that a command does not wait for another query of a BMC that has just responded. If
+// IPMI is disabled, each login takes over 8 seconds (NewClientFunc in client.go), and that wait would exhaust the timeout.
+func TestRufioCommandAfterAReading(t *testing.T) {
+	r, end := newBMC(t, busySpec, "")
+	m := busyMachine(end)
+	if got := end.Driver.Read(t.Context(), m); got.Power != fencing.On {
+		t.Fatalf("got %s (%s), want On", got.Power, got.Failure.Message)
+	}
+	defer r.machineWorkers.occupy(1)()
+	stranger := m
+	stranger.Expected.InstanceID += "-2"
+	if err := end.Driver.PowerOff(t.Context(), stranger); providertest.KindOf(err) != fencing.WrongMachine {
+		t.Errorf("another Node's hardware: got error %v, want WrongMachine", err)
+	}
+	if err := end.Driver.PowerOff(t.Context(), m); err != nil || end.Get() != fencing.Off {
+		t.Errorf("power-off: got power %s and error %v, want Off", end.Get(), err)
+	}
+	if err := end.Driver.PowerOn(t.Context(), m); err != nil || end.Get() != fencing.On {
+		t.Errorf("power-on: got power %s and error %v, want On", end.Get(), err)
+	}
+}
+
+// TestRufioCommandWithoutEffect checks that a command that the BMC ignores is an error.
+func TestRufioCommandWithoutEffect(t *testing.T) {
+	r, end := newBMC(t, busySpec, "")
+	r.ignores.Store(true)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	if err := end.Driver.PowerOff(ctx, busyMachine(end)); providertest.KindOf(err) != fencing.TimedOut {
+		t.Errorf("got error %v, want a timeout", err)
+	}
+}
