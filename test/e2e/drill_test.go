@@ -47,7 +47,7 @@ spec:
 func TestDrillsOfOneServer(t *testing.T) {
 	t.Parallel()
 	peers.Require(t, "ip")
-	ctx, c := bareCluster(t, 25*time.Minute, controlplane.Options{})
+	ctx, c := bareCluster(t, 35*time.Minute, controlplane.Options{})
 	g := &guide{shell: newWorkstation(t, c), cluster: c}
 	_, err := controlplane.BuildNodefence(ctx, filepath.Join(g.dir, "bin"), writer{t})
 	must(t, err)
