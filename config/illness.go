@@ -17,6 +17,10 @@ type Illness struct {
 	// Drain cordons a degraded node and evicts its pods. It requires the permissions in `config/rbac/drain`. Default:
 	// false.
 	Drain bool `json:"drain"`
+	// PowerOff applies `powerOff.whenBroken` to a `Ready` node that nodefence has cordoned, if its kubelet fails to stop a stateful
+	// pod. It requires that setting and `drain`. See [A broken node that stays Ready](safety.md#a-broken-node-that-stays-ready).
+	// Default: false.
+	PowerOff bool `json:"powerOff"`
 	// MaxNodes is the maximum number of nodes that nodefence keeps cordoned in the whole cluster. At least 1.
 	// Default: 1.
 	MaxNodes int `json:"maxNodes"`
@@ -27,7 +31,7 @@ type Illness struct {
 
 // Sign is a Node condition that marks the node as degraded if it persists.
 type Sign struct {
-	// Condition is the condition type, such as `KernelDeadlock`. `Ready` is not allowed. Required.
+	// Condition is the condition type, such as `ReadonlyFilesystem`. `Ready` is not allowed. Required.
 	Condition string `json:"condition"`
 	// Status is the status to match: `"True"`, `"False"` or `"Unknown"`. Required.
 	Status string `json:"status"`
@@ -42,14 +46,15 @@ func defaultIllness() Illness {
 // IllnessRules returns the group's rules for degraded nodes.
 func (g *Group) IllnessRules() fencing.Illness {
 	i := g.Illness
-	rules := fencing.Illness{Group: g.Name, Mode: g.Mode, IgnoreClaims: g.LeaveAlone.IgnoreClaims, Drain: i.Drain, MaxNodes: i.MaxNodes, WellFor: i.WellFor.Duration}
+	rules := fencing.Illness{Group: g.Name, Mode: g.Mode, IgnoreClaims: g.LeaveAlone.IgnoreClaims, Drain: i.Drain, PowerOff: i.PowerOff, MaxNodes: i.MaxNodes, WellFor: i.WellFor.Duration}
 	for _, s := range i.Signs {
 		rules.Signs = append(rules.Signs, fencing.Sign{Condition: s.Condition, Status: s.Status, For: s.For.Duration})
 	}
 	return rules
 }
 
-func validateIllness(i Illness, path string, p *problems) {
+func validateIllness(g *Group, p *problems) {
+	i, path := g.Illness, join(g.path, "illness")
 	lasts := func(at string, d metav1.Duration) {
 		if d.Duration < 10*time.Second || d.Duration > 24*time.Hour {
 			p.add(at, "is %s, but must be between 10s and 24h", d.Duration)
@@ -62,6 +67,9 @@ func validateIllness(i Illness, path string, p *problems) {
 	if i.Drain && len(i.Signs) == 0 {
 		p.add(join(path, "drain"), "is set, but there are no signs; add a condition under signs")
 	}
+	if i.PowerOff && (!i.Drain || !g.PowerOff.WhenBroken) {
+		p.add(join(path, "powerOff"), "is set, but requires both illness.drain and powerOff.whenBroken")
+	}
 	for n, s := range i.Signs {
 		at := index(join(path, "signs"), n)
 		lasts(join(at, "for"), s.For)
@@ -69,7 +77,7 @@ func validateIllness(i Illness, path string, p *problems) {
 		case s.Condition == "Ready":
 			p.add(join(at, "condition"), "is Ready, which nodefence always watches; use another condition")
 		case len(validation.IsQualifiedName(s.Condition)) > 0:
-			p.add(join(at, "condition"), "is %q, but must be a condition type, such as KernelDeadlock", clip(s.Condition))
+			p.add(join(at, "condition"), "is %q, but must be a condition type, such as ReadonlyFilesystem", clip(s.Condition))
 		case !slices.Contains([]string{"True", "False", "Unknown"}, s.Status):
 			p.add(join(at, "status"), `is %q, but must be "True", "False" or "Unknown"`, clip(s.Status))
 		case s.Status == "False" && slices.Contains([]string{"MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable"}, s.Condition):

@@ -41,6 +41,7 @@ func policyKeys(g *Group, b *Budget, p *fencing.Policy) []policyKey {
 		bind("powerOff.retryAfter", &g.PowerOff.RetryAfter.Duration, "PowerOffRetry", &p.PowerOffRetry),
 		bind("powerOff.attempts", &g.PowerOff.Attempts, "PowerOffAttempts", &p.PowerOffAttempts),
 		bind("powerOff.recover", &g.PowerOff.Recover, "Recover", &p.Recover),
+		bind("illness.powerOff", &g.Illness.PowerOff, "PowerOffWhenDegraded", &p.PowerOffWhenDegraded),
 		bind("taint.effect", &g.Taint.Effect, "TaintEffect", &p.TaintEffect),
 		bind("taint.fast", &g.Taint.Fast, "Fast", &p.Fast),
 		bind("taint.finalizer", &g.Taint.Finalizer, "Finalizer", &p.Finalizer),

@@ -16,7 +16,7 @@ import (
 
 func validateGroup(c *Configuration, g *Group, p *problems) {
 	validateSelector(g, p)
-	validateIllness(g.Illness, join(g.path, "illness"), p)
+	validateIllness(g, p)
 	g.managementPaths = managementPathsOf(g)
 	if n := len(g.managementPaths); n > maxManagementPaths {
 		p.add(join(g.path, "also"), "has %d entries, but at most %d are allowed", n-1, maxManagementPaths-1)

@@ -26,9 +26,10 @@ func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decisi
 	ctx = withUrgency(ctx, dec)
 	err = errors.Join(c.runActions(ctx, node, seen.assignment, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.pending, dec.Answers))
 	c.memory.Planned.Set(node, !dec.NextAt.IsZero())
-	// A node with orders stays scheduled, because its heartbeats decide their answer. So does a NotReady node, whose pods
+	// A node with orders stays scheduled, because its heartbeats decide their answer. So does a node whose pods
 	// may get stuck.
-	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists && len(seen.Orders) == 0 && !seen.Node.NotReady()
+	mayGetStuck := seen.Node.NotReady() || len(seen.Health.Stopping) > 0
+	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists && len(seen.Orders) == 0 && !mayGetStuck
 	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.assignment.Policy.SuspectAfter)) {
 		c.memory.Renewals.Await(node, seen.assignment.Policy.SuspectAfter)
 		return time.Time{}, nil
@@ -83,7 +84,7 @@ func changesNode(dec fencing.Decision) bool {
 		//exhaustive:enforce
 		switch a.Kind {
 		case fencing.ActionTaint, fencing.ActionUntaint, fencing.ActionNotReady, fencing.ActionForceDelete, fencing.ActionDeleteNode,
-			fencing.ActionFenceStorage, fencing.ActionLiftStorage:
+			fencing.ActionFenceStorage, fencing.ActionLiftStorage, fencing.ActionRenewTaint:
 			return true
 		case fencing.ActionRead, fencing.ActionAlert, fencing.ActionAskNeighbours, fencing.ActionPowerOff, fencing.ActionPowerOn:
 		}
@@ -128,6 +129,8 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 			c.switchPower(dec.Case, a, action.Kind)
 		case fencing.ActionTaint, fencing.ActionUntaint:
 			errs = append(errs, c.patchTaint(ctx, dec.Case, action.Kind))
+		case fencing.ActionRenewTaint:
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.RenewTaint))
 		case fencing.ActionNotReady:
 			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, func(ctx context.Context, n *corev1.Node) error {
 				return c.markNotReady(ctx, n, dec.Case.TaintEffect(a.Policy))
@@ -143,6 +146,7 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 		}
 		if n := len(errs); n > done {
 			c.tracer.Action(dec.Case, action.Kind, begin, c.clock.Now(), errs[n-1])
+			c.attempts.note(node, action.Kind, begin, errs[n-1])
 			done = n
 		}
 	}

@@ -144,11 +144,14 @@ type Controller struct {
 	pendingTaints sync.Map
 	// slowWrites holds the names of the nodes whose changes get a longer deadline.
 	slowWrites sync.Map
+	attempts   attempts
 
 	// These are the input and the output of the self-check.
 	failures  health.Failures
 	rejection func() string
 	health    *health.Publisher
+	// taintDenial is why the cluster denies taints, or empty. It is nil until this leader knows.
+	taintDenial atomic.Pointer[string]
 	// works is set while nothing has failed recently.
 	works atomic.Bool
 
@@ -286,6 +289,7 @@ func (c *Controller) lead(ctx context.Context) {
 	}
 	workers.Go(func() { c.enqueueLateLeases(ctx) })
 	workers.Go(func() { c.survey.Run(ctx) })
+	workers.Go(func() { c.checkAdmission(ctx) })
 	workers.Go(func() { c.retryCorrectedLogins(ctx) })
 	workers.Go(func() { c.watchStorms(ctx) })
 	workers.Go(func() { c.enforceRetention(ctx) })

@@ -43,7 +43,7 @@ func (c *Controller) decide(seen *observed) fencing.Decision {
 	dec := c.memory.Cases.Decide(node, seen.Now, func(inAction []string) fencing.Decision {
 		c.countInAction(&seen.Observation, inAction)
 		seen.Cluster.Waiting = c.memory.Line.Others(node, seen.Now)
-		if seen.assignment.Policy.PowerOffWhenBroken {
+		if seen.assignment.Policy.PowerOffWhenBroken || seen.Node.Ready == fencing.ReadyTrue || seen.kase.Hold.Shared {
 			seen.Health.PagedWith = c.kubelets.PagedWith(node)
 		}
 		if seen.kase.Open() {

@@ -79,13 +79,14 @@ func (c *Controller) observeCached(ctx context.Context, node string, kase fencin
 		o.Workloads = c.kube.Workloads(ctx, node, kase.TaintEffect(a.Policy))
 	}
 	if kase.Open() {
+		c.attempts.show(&o)
 		o.Port = c.prober.Ports.Facts(&kase)
 		o.Withdrawn = c.requests.Withdrawn(kase)
 		c.workloads.AddVolumes(&o, kase)
 		c.workloads.AddDisruption(&o, kase)
 	}
 	o.Cluster = c.clusterFacts(node)
-	if o.Node.NotReady() || kase.Live {
+	if o.Node.NotReady() || kase.Live || len(o.Health.Stopping) > 0 {
 		c.addCachedQuorum(&o)
 	}
 	c.prober.Neighbours.Show(&o)

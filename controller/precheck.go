@@ -71,6 +71,7 @@ type liveState struct {
 	lease     fencing.LeaseFacts
 	claims    []fencing.Claim
 	workloads fencing.Workloads
+	stopping  []fencing.StoppingPod
 	granted   []fencing.Request
 	orders    []fencing.Order
 	pauses    []*v1alpha1.FencingRequest
@@ -98,6 +99,12 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 	if action == fencing.ActionUntaint || action == fencing.ActionPowerOn || action == fencing.ActionDeleteNode {
 		g.Go(func() (err error) {
 			l.workloads, err = c.kube.LiveWorkloads(ctx, kase.Node, kase.Taint.Effect)
+			return err
+		})
+	}
+	if action == fencing.ActionPowerOff && kase.Live && !kase.BrokenPowerOffAt.IsZero() {
+		g.Go(func() (err error) {
+			l.stopping, err = c.kube.LiveStoppingPods(ctx, kase.Node, c.kubelets.UpSince(kase.Node, c.clock.Now()))
 			return err
 		})
 	}
@@ -149,6 +156,10 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 			o.Workloads = c.kube.Workloads(ctx, kase.Node, a.Policy.TaintEffect)
 		}
 		o.Health = c.healthFacts(&o.Node, &kase, &a)
+		o.Health.Stopping = l.stopping
+	}
+	if action == fencing.ActionRenewTaint {
+		o.Workloads = c.kube.Workloads(ctx, kase.Node, kase.Taint.Effect)
 	}
 	c.memory.Mailbox.Peek(kase.Node, &o) // Readings that arrived since the decision count too.
 	o.Now = c.clock.Now()

@@ -36,7 +36,7 @@ const (
 
 var errNoHeartbeats = errors.New("the connection that carries the Leases keeps failing, or has stopped delivering them")
 
-// selfCheck reports when the leader cannot work or has rejected its configuration (S14), and makes way for another
+// selfCheck reports when the leader cannot work, may not taint or has rejected its configuration (S14), and makes way for another
 // replica if that may help.
 type selfCheck struct {
 	*Controller
@@ -81,6 +81,7 @@ func (s *selfCheck) inherit() {
 	r := s.health.Record()
 	adopt(fencing.ReasonImpaired, r.Impaired)
 	adopt(fencing.ReasonConfigurationRefused, r.Configuration)
+	adopt(fencing.ReasonTaintDenied, r.Admission)
 }
 
 func (s *selfCheck) run(ctx context.Context) {
@@ -177,7 +178,11 @@ func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 		s.resolveUnrecorded(now)
 	}
 	configuration := s.update(fencing.ReasonConfigurationRefused, before.Configuration, s.rejection(), now)
-	s.health.Publish(func(r *health.Record) { r.Impaired, r.Configuration = impaired, configuration })
+	admission := before.Admission
+	if why := s.taintDenial.Load(); why != nil {
+		admission = s.update(fencing.ReasonTaintDenied, admission, *why, now)
+	}
+	s.health.Publish(func(r *health.Record) { r.Impaired, r.Configuration, r.Admission = impaired, configuration, admission })
 	if impaired.Message == "" {
 		s.metrics.Impaired.Set(0)
 	} else {

@@ -1,11 +1,13 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/illness"
 	"github.com/nodefence/nodefence/controller/internal/kubelet"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -25,10 +27,44 @@ func (c *Controller) healthFacts(n *fencing.NodeFacts, kase *fencing.Case, a *fl
 	if probed {
 		h.SilentPowerOffs = c.kubelets.Silent.Except(kase.Name)
 	}
-	if a.Policy.PowerOffWhenBroken && (broken || probed) {
+	if n.Ready != fencing.ReadyUnknown {
+		h.Stopping = c.kube.StoppingPods(n.Name, c.kubelets.UpSince(n.Name, c.clock.Now()))
+	}
+	c.kubelets.NoteStopping(n.Name, h.Stopping)
+	degraded := a.Policy.PowerOffWhenDegraded && n.OwnCordon && (len(h.Stopping) > 0 || kase.Live)
+	if a.Policy.PowerOffWhenBroken && (broken || probed || degraded) {
 		h.OtherTrouble, h.BrokenPowerOffs = c.otherTrouble(n.Name), c.kubelets.Broken.Except(kase.Name)
 	}
+	if degraded && !h.OtherTrouble.Ongoing {
+		other := c.kubelets.LastDegraded(c.otherDegraded(n.Name), c.clock.Now())
+		if other.Ongoing || other.EndedAt.After(h.OtherTrouble.EndedAt) {
+			h.OtherTrouble = other
+		}
+	}
 	return h
+}
+
+// otherDegraded returns the first other node in use that has an overdue pod, or a sign of its own group or of this node's, or "".
+// Either suggests a common cause, such as a storage server.
+func (c *Controller) otherDegraded(node string) string {
+	signsOf := func(name string) []fencing.Sign {
+		if n, ok := c.kube.Node(name); ok && c.drainer.Rules != nil {
+			return c.drainer.Rules(n).Signs
+		}
+		return nil
+	}
+	own, names := signsOf(node), c.kube.Nodes.GetStore().ListKeys()
+	slices.Sort(names)
+	for _, name := range names {
+		n, ok := c.kube.Node(name)
+		if !ok || name == node || c.memory.Nodes.OutOfUse(name) {
+			continue
+		}
+		if c.kube.HasOverduePod(name, c.clock.Now()) || illness.HasSign(n, own) || illness.HasSign(n, signsOf(name)) {
+			return name
+		}
+	}
+	return ""
 }
 
 // otherTrouble returns the other node that was unhealthy last. It ignores nodes that are known to be out of use.

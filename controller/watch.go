@@ -19,6 +19,7 @@ func (c *Controller) addHandlers() error {
 		func() error { return c.kube.OnClaim(c.enqueueIfOpen) },
 		func() error { return kube.Handle(c.kube.Nodes, c.nodeChanged, c.nodeDeleted) },
 		func() error { return c.kube.OnPod(c.podChanged) },
+		func() error { return c.kube.OnPodStopping(c.queue.Add) },
 		func() error { return c.kube.OnPodRemoved(c.kubelets.PodRemoved) },
 		func() error { return c.kube.OnWriterRemoved(c.writerRemoved) },
 		func() error { return kube.Handle(c.kube.Attachments, c.attachmentChanged, c.attachmentChanged) },
@@ -58,6 +59,7 @@ func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.workloads.Forget(n.Name)
 	c.kubelets.Forget(n.Name)
 	c.slowWrites.Delete(n.Name)
+	c.attempts.forget(n.Name)
 	c.prober.Ports.Forget(n.Name)
 	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)

@@ -30,9 +30,11 @@ const (
 	ActionFenceStorage
 	// ActionLiftStorage lifts the fences in Case.Storage.
 	ActionLiftStorage
+	// ActionRenewTaint changes the time of the case's taint, so that Kubernetes retries its evictions.
+	ActionRenewTaint
 )
 
-var actionNames = [...]string{"", "Read", "PowerOff", "PowerOn", "Taint", "Untaint", "NotReady", "ForceDelete", "DeleteNode", "Alert", "AskNeighbours", "FenceStorage", "LiftStorage"}
+var actionNames = [...]string{"", "Read", "PowerOff", "PowerOn", "Taint", "Untaint", "NotReady", "ForceDelete", "DeleteNode", "Alert", "AskNeighbours", "FenceStorage", "LiftStorage", "RenewTaint"}
 
 // String returns the action's name.
 func (k ActionKind) String() string { return enumName(actionNames[:], uint8(k), "ActionKind") }

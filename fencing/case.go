@@ -102,6 +102,9 @@ type Case struct {
 	// ReadySince is when its current Ready period was first seen, or zero. At most one of the two
 	// is set.
 	ReadySince time.Time `json:"ReadySince" lifetime:"boot"`
+	// PodsStuck is set if the node had a stuck pod when it was last seen Ready. It keeps the case open while a restarted
+	// controller times that pod again, and permits no action.
+	PodsStuck bool `json:"PodsStuck,omitzero" lifetime:"boot"`
 	// MemberDownSince is since when a control plane node has been NotReady without a pause, or zero.
 	MemberDownSince time.Time `json:"MemberDownSince,omitzero" lifetime:"case"`
 	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with

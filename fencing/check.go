@@ -19,7 +19,8 @@ func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 
 // Check is the final safety check before an action (S4). Any violation forbids the action. c must
 // be the stored case. The observation's Node and Lease, and its Workloads for ActionPowerOn,
-// ActionUntaint and ActionDeleteNode, must come directly from the API server, not from a cache.
+// ActionUntaint and ActionDeleteNode, must come directly from the API server, not from a cache. So must
+// Health.Stopping for the power-off of a Ready node.
 //
 // Check is a second opinion: it derives the proof, the doubts about a path and the budget from the readings and the
 // observation. "How the rules are checked" in docs/safety.md lists what it shares with Decide.
@@ -45,6 +46,8 @@ func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
 		k.checkNotReady()
 	case ActionForceDelete:
 		k.checkForceDelete()
+	case ActionRenewTaint:
+		k.checkRenewal()
 	case ActionDeleteNode:
 		k.checkDeletion()
 		k.requireLifted()

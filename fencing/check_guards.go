@@ -1,6 +1,9 @@
 package fencing
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // requireCurrentView requires a reliable view of which nodes are unresponsive (S6).
 func (k *checker) requireCurrentView() {
@@ -128,7 +131,7 @@ func (k *checker) requireQuorum() {
 // requireNoDump protects a crash dump and the restart after it, for at most DumpWait.
 func (k *checker) requireNoDump() {
 	_, asked := k.validRequest(RequestPowerOff)
-	silent := k.o.Now.Sub(k.c.NotReadySince)
+	silent := k.o.Now.Sub(cmp.Or(k.c.NotReadySince, k.c.ReadySince))
 	reported := k.o.Node.DumpSeenAt
 	ofThisFailure := !reported.IsZero() && k.o.Lease.SeenAt.Sub(reported) <= dumpFresh
 	said := !asked && ofThisFailure && k.o.Now.Sub(reported) < dumpFresh+max(k.p.PowerOffAfter, k.p.StartWithin)

@@ -161,6 +161,12 @@ var situations = map[string]situation{
 		m.policy.PowerOffAfter, m.policy.StartWithin, m.policy.PowerOffWhenSilent, m.policy.PowerOffWhenBroken = 0, time.Hour, true, true
 		m.Port = fencing.PortFacts{VerifiedBootID: "boot-1", NotSilent: "refused", RefusedSince: at(15), RefusedAt: m.Now}
 	}, obstacles{"a completed handshake": func(m *moment) { m.Port.NotRefused = "a handshake" }}},
+	"stuck pod on a degraded node": {fencing.ActionPowerOff, func(m *moment) {
+		*m = *stuckSinceStart(m.second + 250)
+	}, obstacles{
+		"no illness.powerOff": func(m *moment) { m.policy.PowerOffWhenDegraded = false },
+		"no cordon":           func(m *moment) { m.Node.OwnCordon = false },
+	}},
 	"request despite heartbeats that waits for the budget": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)
 		m.Node.Ready, m.Cluster.NotReady, m.Lease.RenewedAt, m.Lease.SeenAt = fencing.ReadyTrue, 0, at(m.second), at(m.second)

@@ -37,6 +37,13 @@ func (d *decider) advice() string {
 	case w.then == continuesWhenOff:
 		w.then = onlyObserves
 	}
+	switch {
+	case h.Reason == ReasonBroken && d.o.Node.Ready == ReadyTrue:
+		w.first = "Check the storage server first, because its failure also keeps pods from stopping. If it works, repair the node or power it off."
+	case h.Reason == ReasonWorkloadsStuck && len(d.undeleted(renewEvery)) > 0:
+		w.first = "Repair the admission webhook or policy that refuses the deletion of the pods."
+		w.then = "To see its error, run kubectl delete pod with --dry-run=server. If there is none, check kube-controller-manager."
+	}
 	if d.powerOffUndone() {
 		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
 	}

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -13,7 +14,7 @@ func (d *decider) stepBroken() {
 	const inapplicable = "powerOff.whenBroken does not apply, because "
 	own, others := d.whyNodeForbids(), d.whyClusterForbids()
 	_, found, spent := d.powerOffSource()
-	due := d.brokenWaitEnds(d.o.Health.BrokenSince)
+	due := d.brokenWaitEnds(d.brokenSince())
 	switch {
 	case !d.p.PowerOffWhenBroken:
 		d.holdBroken("powerOff.whenBroken is not enabled", whenStuck)
@@ -56,6 +57,8 @@ func (d *decider) whyNodeForbids() string {
 	switch n, h := &d.o.Node, &d.o.Health; {
 	case !d.p.PowerOffWhenBroken || d.p.Mode != Fence:
 		return "the group's mode is " + d.p.Mode.String()
+	case d.c.Live && n.Ready == ReadyTrue:
+		return cmp.Or(d.whyReadyForbids(), d.whyReserved())
 	case !d.c.Live || n.Ready != ReadyFalse || h.BrokenSince.IsZero():
 		return "the kubelet does not report NotReady"
 	case n.BootID == "" || h.ReadyBootID != n.BootID:
@@ -106,12 +109,12 @@ func (d *decider) brokenWaitEnds(since time.Time) time.Time {
 
 // brokenPowerOffDue reports whether every condition is met.
 func (d *decider) brokenPowerOffDue() bool {
-	return d.whenBrokenApplies() && !d.o.Now.Before(d.brokenWaitEnds(d.o.Health.BrokenSince))
+	return d.whenBrokenApplies() && !d.o.Now.Before(d.brokenWaitEnds(d.brokenSince()))
 }
 
 // brokenPowerOffImminent reports whether only the wait, or a brief fault of the provider, delays the power-off.
 func (d *decider) brokenPowerOffImminent() bool {
-	return d.whenBrokenApplies() && d.o.Now.Before(d.brokenWaitEnds(d.o.Health.BrokenSince).Add(2*d.p.HoldAfter))
+	return d.whenBrokenApplies() && d.o.Now.Before(d.brokenWaitEnds(d.brokenSince()).Add(2*d.p.HoldAfter))
 }
 
 // stoppingBroken reports whether the case has intended such a power-off, and the kubelet still sends heartbeats.
@@ -121,5 +124,5 @@ func (d *decider) stoppingBroken() bool { return d.c.Live && !d.c.BrokenPowerOff
 // the command's result, because the provider may have accepted it.
 func (d *decider) awaitsBrokenStop() bool {
 	mayStop := d.c.PowerOff.Failure.Kind == NoFailure
-	return d.stoppingBroken() && (d.o.Node.Ready == ReadyFalse || mayStop)
+	return d.stoppingBroken() && (d.o.Node.Ready == ReadyFalse || d.brokenButReady() || mayStop)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Illness is a group's policy for degraded nodes. It is separate from Policy, and an Observation
-// has no symptoms, so Decide can never taint or power off a node for being degraded.
+// has no symptoms, so Decide can never taint or power off a node for its conditions alone.
 type Illness struct {
 	// Group, Mode and IgnoreClaims are those of the group's Policy.
 	Group        string
@@ -17,6 +17,8 @@ type Illness struct {
 	Signs []Sign
 	// Drain permits cordoning a degraded node and evicting its pods.
 	Drain bool
+	// PowerOff is Policy.PowerOffWhenDegraded. The cordon is then a step of an automatic failover, and no warning.
+	PowerOff bool
 	// MaxNodes is how many nodes in the cluster nodefence may have cordoned, including this one.
 	MaxNodes int
 	// WellFor is how long a node must be Ready and free of symptoms to count as healthy again.
@@ -149,6 +151,8 @@ func (i Illness) Treat(p DrainCandidate, c HealthCounts) DrainDecision {
 	case sign == "" && p.Cordon == OurCordon:
 		return DrainDecision{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", i.WellFor)}
 	case sign == "":
+		return DrainDecision{}
+	case i.PowerOff && p.Cordon == OurCordon && !p.Up(c.Now): // Its case reports it.
 		return DrainDecision{}
 	case hands != "":
 		return notDrained(sign, hands)

@@ -259,6 +259,8 @@ type Outage struct {
 	RunsOn Names
 	// WaitsFor says why replacement pods are not running yet.
 	WaitsFor string
+	// Redundant is set while the pods only wait for a node, and more than half of the replicas are running.
+	Redundant bool
 	// UnwantedAt is when the workload was found deleted, stopped or scaled down, or zero.
 	UnwantedAt time.Time
 	// TwiceSince and TwiceUntil bound the last period in which the old pods and their replacements
@@ -318,7 +320,7 @@ func (o Outage) Next(seen Replicas, now time.Time) Outage {
 	o.RunsOn = firstOf(seen.On)
 	if seen.Running >= o.Elsewhere+o.missed() {
 		o.RunsSince = now
-		o.WaitsFor = ""
+		o.WaitsFor, o.Redundant = "", false
 	}
 	return o
 }

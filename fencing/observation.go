@@ -47,6 +47,8 @@ type Observation struct {
 	PowerOn *PowerOnResult `json:"PowerOn"`
 	// Storage describes the node's storage fences.
 	Storage StorageFacts `json:"Storage,omitzero"`
+	// ActionError is the error of the last attempt to change the Node, its pods or its storage, or empty.
+	ActionError string `json:"ActionError,omitzero"`
 }
 
 // NodeFacts describes the Node object.
@@ -79,6 +81,8 @@ type NodeFacts struct {
 	InDrill bool `json:"InDrill,omitzero"`
 	// Cordoned is set while the node is unschedulable.
 	Cordoned bool `json:"Cordoned"`
+	// OwnCordon is set instead if nodefence has cordoned the node as degraded.
+	OwnCordon bool `json:"OwnCordon,omitzero"`
 	// ShuttingDown is set while the kubelet reports a graceful shutdown.
 	ShuttingDown bool `json:"ShuttingDown"`
 	// DumpSeenAt is when the controller last received a report that the kernel is writing a crash
@@ -99,6 +103,8 @@ type TaintFacts struct {
 	Effect TaintEffect `json:"Effect"`
 	// Since is when the taint was intended, to the second.
 	Since time.Time `json:"Since"`
+	// RenewedAt is when this leader last attempted ActionRenewTaint, or zero.
+	RenewedAt time.Time `json:"RenewedAt,omitzero"`
 	// Removed names the case whose mark is on the Node without its taint, because someone else
 	// removed the taint.
 	Removed string `json:"Removed"`
@@ -209,6 +215,8 @@ type Workloads struct {
 	Terminating int `json:"Terminating"`
 	// Lingering counts the terminating pods that still have a grace period.
 	Lingering int `json:"Lingering"`
+	// Undeleted maps each pod in Leaving that is not terminating to how long it tolerates the taint. It is set only on a tainted node.
+	Undeleted map[string]time.Duration `json:"Undeleted,omitzero"`
 	// Staying names all other pods. They and their volumes stay on the node.
 	Staying []string `json:"Staying"`
 	// Kept names the staying pods that could run elsewhere, each with any volume that it keeps

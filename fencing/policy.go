@@ -95,6 +95,8 @@ type Policy struct {
 	PowerOffWhenSilent bool `json:"PowerOffWhenSilent,omitzero"`
 	// PowerOffWhenBroken permits powering off a lone node that sends heartbeats but stays NotReady (S5).
 	PowerOffWhenBroken bool `json:"PowerOffWhenBroken,omitzero"`
+	// PowerOffWhenDegraded extends that to a Ready node that cannot stop a stateful pod under nodefence's own cordon.
+	PowerOffWhenDegraded bool `json:"PowerOffWhenDegraded,omitzero"`
 	// DumpWait is the longest that a crash dump can delay a power-off.
 	DumpWait time.Duration `json:"DumpWait"`
 	// PowerOffTimeout is the deadline of one power-off command.

@@ -60,6 +60,9 @@ func (d *decider) trackProgress() {
 func (d *decider) trackFault() {
 	c, p, lease := &d.c, &d.c.Progress, &d.o.Lease
 	brokenSince := d.o.Health.BrokenSince
+	if pods, graceEnd := d.stuckPods(); len(pods) > 0 {
+		brokenSince = earliest(graceEnd, d.o.Now)
+	}
 	if !c.Live && c.LiveChangedAt.Equal(d.o.Now) && brokenSince.IsZero() { // A flapping node has failed again.
 		*p = Progress{}
 	}

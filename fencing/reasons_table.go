@@ -130,10 +130,11 @@ const (
 // Reasons for the cluster, or for a node without a case.
 const (
 	ReasonStormOver Reason = "StormOver"
-	// ReasonImpaired, ReasonNoLeader and ReasonConfigurationRefused are about nodefence itself.
+	// ReasonImpaired, ReasonNoLeader, ReasonConfigurationRefused and ReasonTaintDenied are about nodefence itself.
 	ReasonImpaired             Reason = "ControllerImpaired"
 	ReasonNoLeader             Reason = "NoLeader"
 	ReasonConfigurationRefused Reason = "ConfigurationRefused"
+	ReasonTaintDenied          Reason = "TaintDenied"
 	// ReasonPauseVoid is a pause that had already expired when it was set.
 	ReasonPauseVoid Reason = "PauseVoid"
 	// Illness.Treat returns ReasonIll and the reasons after it.
@@ -441,6 +442,13 @@ var reasonTable = map[Reason]reasonRow{
 		first:    "Correct or revert the configuration.",
 		then:     "To test it, run nodefence check --config FILE --file-only.",
 	}},
+	ReasonTaintDenied: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
+		sentence: "The cluster does not let nodefence taint nodes.",
+		why:      "The API server has denied the periodic check's dry run of a harmless taint.",
+		impact:   "The workloads of a failed node may not fail over.",
+		first:    "Exempt nodefence's ServiceAccount from the policy in the message.",
+		then:     "Or allow it the taint keys node.kubernetes.io/out-of-service and nodefence.io/dry-run.",
+	}},
 	ReasonStormOver: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The multi-node outage is over.",
 		why:      "The cooldown has passed, and no case is held for the outage. nodefence may power off hung machines again.",
@@ -490,8 +498,8 @@ var reasonTable = map[Reason]reasonRow{
 		then:     "Then check its --node-monitor-grace-period.",
 	}},
 	ReasonBroken: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
-		sentence: "Workloads are stuck on a NotReady node that still sends heartbeats.",
-		why:      "Its container runtime or system disk may have failed. nodefence powers off such a machine on its own only with powerOff.whenBroken.",
+		sentence: "Workloads are stuck on a broken node that still sends heartbeats.",
+		why:      "Its container runtime, its system disk or a storage server may have failed. nodefence powers off such a machine on its own only with powerOff.whenBroken.",
 		impact:   "The workloads in the message cannot start on another node.",
 		first:    "Repair the node or power it off.",
 		then:     "Do not force-delete its pods or taint it yourself, because their containers may still be writing.",
@@ -545,7 +553,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonWorkloadsStuck: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "Pods or volumes are stuck on the tainted node.",
-		why:      "Kubernetes cannot remove them, because a finalizer blocks a pod or a volume cannot be detached. The warning about workloads that do not start after a failover has this reason too.",
+		why:      "Kubernetes cannot remove them, because an admission webhook or a finalizer blocks a pod, or a volume cannot be detached. The warning about workloads that do not start after a failover has this reason too.",
 		impact:   "These workloads may be unable to start on another node.",
 		first:    "Check the pods and volumes in the message for finalizers and detach errors.",
 		then:     "Use kubectl describe pod and kubectl get volumeattachments.",
@@ -569,7 +577,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "nodefence is unable to change the Node.",
 		why:      "nodefence retries every second, but the API server rejects the change or the final safety check blocks it each time.",
 		impact:   "The failover or recovery of this node is stalled.",
-		first:    "Check nodefence's log for the error.",
+		first:    "Find the error in the message or in nodefence's log.",
 		then:     "Then check its RBAC permissions, your admission webhooks and the metric nodefence_last_look_refusals_total.",
 	}},
 	ReasonOverdue: {warning, perOutage, alertHeld, waits, noRule, noRule, wording{

@@ -610,6 +610,9 @@ spec:
                 required:
                 - kind
                 type: object
+              podsStuck:
+                description: True if the Ready node cannot stop a pod.
+                type: boolean
               powerOff:
                 description: Attempts by nodefence to power the machine off.
                 properties:
@@ -1484,6 +1487,11 @@ spec:
                         at the time.
                       format: int32
                       type: integer
+                    redundant:
+                      description: |-
+                        True while most replicas are running.
+                        The others only wait for a node, so nobody is paged.
+                      type: boolean
                     releasedAt:
                       description: When the pods were gone from the API server, so
                         that replacements could start.

@@ -2,7 +2,8 @@
 # nodefence or kubelet token. Requires Kubernetes 1.30 or later.
 #
 # On a Node, nodefence's ServiceAccount may only:
-# - apply its out-of-service taint if the node is not Ready, and remove that taint;
+# - apply its out-of-service taint if the node is not Ready, and renew or remove that taint;
+# - in a dry run, add the taint nodefence.io/dry-run:PreferNoSchedule;
 # - change the annotations that mark the taint;
 # - set the Ready condition to Unknown;
 # - delete the Node if it has that taint;
@@ -63,7 +64,11 @@ spec:
     message: nodefence may taint only a node that is not Ready
   - expression: variables.deletes || !variables.tainted || variables.ours || variables.taintsNow == variables.taintsBefore
     message: nodefence may remove only its own out-of-service taint
-  - expression: variables.deletes || variables.taintsNow.filter(t, t.key != 'node.kubernetes.io/out-of-service') == variables.taintsBefore.filter(t, t.key != 'node.kubernetes.io/out-of-service')
+  - expression: >-
+      variables.deletes ||
+      variables.taintsNow.filter(t, t.key != 'node.kubernetes.io/out-of-service') == variables.taintsBefore.filter(t, t.key != 'node.kubernetes.io/out-of-service') ||
+      has(request.dryRun) && request.dryRun &&
+      variables.taintsNow.filter(t, t.key != 'nodefence.io/dry-run' || t.effect != 'PreferNoSchedule') == variables.taintsBefore
     message: nodefence may change only the taint node.kubernetes.io/out-of-service
   - expression: >-
       variables.deletes ||

@@ -38,6 +38,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	s.ProvedOffAt, s.Exposure = micro(c.ProvedOffAt), fromExposure(c.Exposure)
 	s.ShutdownAnnouncedAt, s.RestartedAt = micro(c.ShutdownAt), micro(c.RestartedAt)
 	s.DeletionIntendedAt, s.DeletionAssessed = micro(c.DeletionIntendedAt), c.DeletionAssessed
+	s.PodsStuck = c.PodsStuck
 	s.BrokenPowerOffAt, s.SilentPowerOffAt = micro(c.BrokenPowerOffAt), micro(c.SilentPowerOffAt)
 	for _, g := range c.Requests {
 		s.Requests = append(s.Requests, fromGranted(g))
@@ -154,6 +155,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	c.ProvedOffAt, c.Exposure = timeOf(s.ProvedOffAt), s.Exposure.toExposure()
 	c.ShutdownAt, c.RestartedAt = timeOf(s.ShutdownAnnouncedAt), timeOf(s.RestartedAt)
 	c.DeletionIntendedAt, c.DeletionAssessed = timeOf(s.DeletionIntendedAt), s.DeletionAssessed
+	c.PodsStuck = s.PodsStuck
 	c.BrokenPowerOffAt, c.SilentPowerOffAt = timeOf(s.BrokenPowerOffAt), timeOf(s.SilentPowerOffAt)
 	for i := range s.Requests {
 		c.Requests = append(c.Requests, r.granted(fmt.Sprintf("status.requests[%d]", i), &s.Requests[i]))

@@ -187,6 +187,9 @@ type FencingCaseStatus struct {
 	// Whether nodefence has assessed the risk of a deletion of the Node that finalizers are delaying.
 	// +optional
 	DeletionAssessed bool `json:"deletionAssessed,omitempty"`
+	// True if the Ready node cannot stop a pod.
+	// +optional
+	PodsStuck bool `json:"podsStuck,omitempty"`
 	// When Kubernetes will force-detach volumes without proof that the machine is off.
 	// +optional
 	Detach *Detach `json:"detach,omitempty"`

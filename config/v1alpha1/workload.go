@@ -54,6 +54,10 @@ type WorkloadOutage struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	WaitsFor string `json:"waitsFor,omitempty"`
+	// True while most replicas are running.
+	// The others only wait for a node, so nobody is paged.
+	// +optional
+	Redundant bool `json:"redundant,omitempty"`
 	// When the workload was found to be deleted, stopped or scaled down, which also ends the outage.
 	// +optional
 	UnwantedAt *metav1.MicroTime `json:"unwantedAt,omitempty"`
@@ -72,7 +76,7 @@ func (s *FencingCaseStatus) SetOutages(all []fencing.Outage, total int) {
 		o := &all[i]
 		s.Workloads = append(s.Workloads, WorkloadOutage{
 			Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, UID: o.UID, Pods: *fromNames(o.Pods), Claims: int32(o.Claims), Stays: o.Stays, RanElsewhere: int32(o.Elsewhere),
-			DownSince: micro(o.DownSince), ReleasedAt: micro(o.ReleasedAt), RunsSince: micro(o.RunsSince), RunsOn: fromNames(o.RunsOn), WaitsFor: o.WaitsFor,
+			DownSince: micro(o.DownSince), ReleasedAt: micro(o.ReleasedAt), RunsSince: micro(o.RunsSince), RunsOn: fromNames(o.RunsOn), WaitsFor: o.WaitsFor, Redundant: o.Redundant,
 			StaysDown: o.StaysDown, Unready: o.Unready, UnwantedAt: micro(o.UnwantedAt), TwiceSince: micro(o.TwiceSince), TwiceUntil: micro(o.TwiceUntil),
 		})
 	}
@@ -86,7 +90,7 @@ func (s *FencingCaseStatus) ToOutages() []fencing.Outage {
 		w := &s.Workloads[i]
 		all = append(all, fencing.Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, UID: w.UID, Pods: w.Pods.toNames(), Claims: int(w.Claims), Stays: w.Stays, Elsewhere: int(w.RanElsewhere),
-			DownSince: timeOf(w.DownSince), ReleasedAt: timeOf(w.ReleasedAt), RunsSince: timeOf(w.RunsSince), RunsOn: w.RunsOn.toNames(), WaitsFor: w.WaitsFor,
+			DownSince: timeOf(w.DownSince), ReleasedAt: timeOf(w.ReleasedAt), RunsSince: timeOf(w.RunsSince), RunsOn: w.RunsOn.toNames(), WaitsFor: w.WaitsFor, Redundant: w.Redundant,
 			StaysDown: w.StaysDown, Unready: w.Unready, UnwantedAt: timeOf(w.UnwantedAt), TwiceSince: timeOf(w.TwiceSince), TwiceUntil: timeOf(w.TwiceUntil),
 		})
 	}

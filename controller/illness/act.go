@@ -30,6 +30,7 @@ const (
 // the cordon is nodefence's.
 func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.HealthCounts) fencing.DrainDecision {
 	rules := d.Rules(n)
+	d.records[n.Name].unattended = rules.PowerOff
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, census.Now)...)
 	d.Requests.SetPause(&p.Node, n, d.Requests.Pause(n.Name, rules.Group))
@@ -115,6 +116,9 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.DrainD
 func (d *Drainer) report(node string, care fencing.DrainDecision) {
 	c := d.records[node]
 	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}
+	if c.unattended && care.Reason == fencing.ReasonIllCordoned {
+		e.Severity = fencing.Info
+	}
 	wait := quietFor
 	switch {
 	case care.Reason == "":

@@ -50,6 +50,8 @@ type nodeRecord struct {
 	group       string
 	onsets      map[onset]time.Time
 	unhealthyAt time.Time
+	// unattended is fencing.Illness.PowerOff.
+	unattended bool
 	// sentFor is the resource version for which a cordon was sent. The patch can apply only while
 	// the Node has that version.
 	sentFor    string
@@ -132,11 +134,16 @@ func (d *Drainer) track(n *corev1.Node) bool {
 		return false // Ready is never a sign, and matching thousands of nodes to groups is slow.
 	}
 	rules := d.Rules(n)
-	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return matchingCondition(n, s) != nil }) {
+	if !cordon.Marked() && !HasSign(n, rules.Signs) {
 		return false
 	}
 	d.records[n.Name] = &nodeRecord{uid: n.UID, group: rules.Group, unhealthyAt: d.Clock.Now(), reportedAt: map[fencing.Reason]time.Time{}}
 	return true
+}
+
+// HasSign reports whether one of the node's conditions matches a sign, however briefly.
+func HasSign(n *corev1.Node, signs []fencing.Sign) bool {
+	return slices.ContainsFunc(signs, func(s fencing.Sign) bool { return matchingCondition(n, s) != nil })
 }
 
 // matchingCondition returns the node's condition that matches the sign, or nil.

@@ -169,6 +169,7 @@ func openCase(fc *v1alpha1.FencingCase, now time.Time) OpenCase {
 	next := ComingOf(fc)
 	o := OpenCase{Name: fc.Name, Node: fc.Spec.NodeName, Group: fc.Status.Group, State: fc.Status.State, Since: timeOf(fc.Status.OpenedAt),
 		Next: next.What, NextAt: next.By, NeedsOperator: AttentionOf(fc) != "", Summary: summaryOf(fc, now)}
+	o.addStuck(fc, now)
 	if v := fc.Status.Verdict; v != nil {
 		o.Verdict = v.Kind
 		o.Reason = v.Reason

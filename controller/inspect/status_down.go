@@ -7,6 +7,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // PowerOf returns what the case knows about its machine's power, in a few words.
@@ -40,6 +41,26 @@ func summaryOf(fc *v1alpha1.FencingCase, now time.Time) string {
 		text = "Affected: " + firstNames(names) + ". " + text
 	}
 	return text
+}
+
+// addStuck adds the warning about workloads that have left the case's node, but do not start elsewhere.
+func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
+	kase, err := fc.ToCase()
+	if err != nil {
+		return
+	}
+	var losses []message.Loss
+	for _, w := range fc.Status.ToOutages() {
+		losses = append(losses, message.Loss{Outage: w})
+	}
+	n, stuck := message.OfStuck(kase, losses, now)
+	if stuck == 0 {
+		return
+	}
+	if !o.NeedsOperator {
+		o.NeedsOperator, o.Next, o.NextAt = true, "Fix what keeps the node's workloads from starting elsewhere", time.Time{}
+	}
+	o.Summary = strings.TrimSpace(o.Summary + " Not recovered: " + strings.TrimSuffix(n.Entry.Message, ".") + ".")
 }
 
 // firstNames lists a few names, and counts the rest.

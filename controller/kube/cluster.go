@@ -31,6 +31,7 @@ type Cluster struct {
 	retryLog                 *zap.Logger // logs retried failures
 	Nodes, Pods, Attachments cache.SharedIndexInformer
 	claims                   *claimWatch
+	deletions                deletions
 	Budgets                  *BudgetList
 	// Watches records which caches are not being updated.
 	Watches health.Watches

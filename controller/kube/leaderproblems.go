@@ -24,6 +24,7 @@ func LeaderProblems(l *coordinationv1.Lease) (all []message.View) {
 		}
 	}
 	add(fencing.ReasonImpaired, r.Impaired)
+	add(fencing.ReasonTaintDenied, r.Admission)
 	add(fencing.ReasonConfigurationRefused, r.Configuration)
 	return all
 }

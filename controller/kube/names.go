@@ -16,6 +16,10 @@ const (
 	// SinceAnnotation repeats the taint's timeAdded, so that leftover annotations cannot claim a
 	// later taint.
 	SinceAnnotation = "nodefence.io/out-of-service-since"
+	// intendedAnnotation keeps the first timeAdded of a taint that has been renewed.
+	intendedAnnotation = "nodefence.io/out-of-service-intended"
+	// dryRunTaint is the key of the taint that tests admission. It is never stored.
+	dryRunTaint = "nodefence.io/dry-run"
 	// PausedAnnotation pauses fencing of a Node. Its value says who paused it and why.
 	PausedAnnotation = "nodefence.io/paused"
 	// PausedUntilAnnotation is when the pause ends (RFC 3339).

@@ -20,6 +20,7 @@ func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 		Taint:        taintFacts(n),
 		Claims:       nodeClaims(n),
 		Cordoned:     cordonedByOthers(n),
+		OwnCordon:    n.Spec.Unschedulable && !cordonedByOthers(n),
 		InDrill:      slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == DrillTaint }),
 		ShuttingDown: shuttingDown(n),
 		Deletion:     deletionFacts(n),
@@ -75,16 +76,24 @@ func taintFacts(n *corev1.Node) (f fencing.TaintFacts) {
 		}
 		f.Present = true
 		if ours(n, t) {
-			f.Case, f.BootID, f.Since = n.Annotations[CaseAnnotation], n.Annotations[BootIDAnnotation], t.TimeAdded.UTC()
+			f.Case, f.BootID, f.Since = n.Annotations[CaseAnnotation], n.Annotations[BootIDAnnotation], intendedAt(n, t.TimeAdded.UTC())
 			if t.Effect == corev1.TaintEffectNoSchedule {
 				f.Effect = fencing.NoSchedule
 			}
 		}
 	}
 	if since, err := time.Parse(time.RFC3339, n.Annotations[SinceAnnotation]); err == nil && !f.Present {
-		f.Removed, f.RemovedSince = n.Annotations[CaseAnnotation], since.UTC()
+		f.Removed, f.RemovedSince = n.Annotations[CaseAnnotation], intendedAt(n, since.UTC())
 	}
 	return f
+}
+
+// intendedAt undoes a renewal's change to the taint's time. It ignores an annotation that an earlier taint has left behind.
+func intendedAt(n *corev1.Node, added time.Time) time.Time {
+	if first := added.Add(renewalShift); n.Annotations[intendedAnnotation] == first.Format(time.RFC3339) {
+		return first
+	}
+	return added
 }
 
 // ours reports whether the Node's annotations refer to this taint (S10). A taint applied manually

@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -39,6 +41,22 @@ func stays(p *corev1.Pod, effect fencing.TaintEffect) bool {
 	return slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool {
 		return t.TolerationSeconds == nil && t.ToleratesTaint(klog.Background(), &taint, false)
 	})
+}
+
+// toleratedFor returns how long a pod that must leave tolerates the taint. Kubernetes uses the first matching toleration.
+func toleratedFor(p *corev1.Pod) time.Duration {
+	taint := ourTaint(fencing.NoExecute)
+	for _, t := range p.Spec.Tolerations {
+		if t.TolerationSeconds != nil && t.ToleratesTaint(klog.Background(), &taint, false) {
+			return boundedSeconds(*t.TolerationSeconds)
+		}
+	}
+	return 0
+}
+
+// boundedSeconds converts a pod's setting without overflow.
+func boundedSeconds(n int64) time.Duration {
+	return time.Duration(min(max(n, 0), math.MaxInt32)) * time.Second
 }
 
 // leftover reports whether a pod remains after its node's drain without being a workload that waits for a failover. The drain
@@ -117,8 +135,11 @@ func ownedBy(p *corev1.Pod, kinds ...string) bool {
 }
 
 // exclusive reports whether a pod may do harm if it runs beside its replacement. A replica without a claim cannot:
-// Kubernetes replaces it without waiting anyway.
+// Kubernetes replaces it without waiting anyway. Nor can another pod's helper, such as KubeVirt's for a hot-plugged volume.
 func exclusive(p *corev1.Pod) bool {
+	if ownedBy(p, "Pod") {
+		return false
+	}
 	replica := ownedBy(p, "ReplicaSet", "ReplicationController") && len(pvcNames(p)) == 0
 	return !finished(p) && !pinned(p) && !replica
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,11 +34,7 @@ func TaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
 	taint := ourTaint(kase.Taint.Effect)
 	since := metav1.NewTime(kase.Taint.IntendedAt.UTC())
 	taint.TimeAdded = &since
-	if len(n.Spec.Taints) == 0 {
-		ops = append(ops, PatchOp{"add", "/spec/taints", []corev1.Taint{taint}})
-	} else {
-		ops = append(ops, PatchOp{"add", "/spec/taints/-", taint})
-	}
+	ops = append(ops, addTaint(n, taint))
 	if n.Annotations == nil {
 		ops = append(ops, PatchOp{"add", "/metadata/annotations", map[string]string{}})
 	}
@@ -45,6 +42,47 @@ func TaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
 		PatchOp{"add", annotationPath(CaseAnnotation), kase.Name},
 		PatchOp{"add", annotationPath(BootIDAnnotation), kase.BootID},
 		PatchOp{"add", annotationPath(SinceAnnotation), since.Format(time.RFC3339)})
+}
+
+func addTaint(n *corev1.Node, taint corev1.Taint) PatchOp {
+	if len(n.Spec.Taints) == 0 {
+		return PatchOp{"add", "/spec/taints", []corev1.Taint{taint}}
+	}
+	return PatchOp{"add", "/spec/taints/-", taint}
+}
+
+// renewalShift is the smallest change of timeAdded that the API server stores.
+const renewalShift = time.Second
+
+// RenewTaint changes nodefence's taint in place, so that Kubernetes retries its evictions. It fails if the Node has changed.
+//
+// timeAdded alternates between its first value and a second earlier. It never advances, because whoever adopts the taint, in any
+// version, takes it for the time from which the machine was off (S11).
+func (k *Cluster) RenewTaint(ctx context.Context, n *corev1.Node) error {
+	i := slices.IndexFunc(n.Spec.Taints, func(t corev1.Taint) bool { return ours(n, &t) && t.Key == OutOfServiceTaint })
+	if i < 0 {
+		return fmt.Errorf("renew the taint of node %s: %w", n.Name, ErrChanged)
+	}
+	added := n.Spec.Taints[i].TimeAdded.UTC()
+	first := intendedAt(n, added)
+	next := first
+	if added.Equal(first) {
+		next = first.Add(-renewalShift)
+	}
+	return k.PatchNode(ctx, n.Name, append(preconditions(n),
+		PatchOp{"replace", fmt.Sprintf("/spec/taints/%d/timeAdded", i), next.Format(time.RFC3339)},
+		PatchOp{"replace", annotationPath(SinceAnnotation), next.Format(time.RFC3339)},
+		PatchOp{"add", annotationPath(intendedAnnotation), first.Format(time.RFC3339)}))
+}
+
+// DryRunTaint submits a taint for admission, without storing it. The taint would be harmless even if it were stored.
+func (k *Cluster) DryRunTaint(ctx context.Context, n *corev1.Node) error {
+	body, err := json.Marshal(append(preconditions(n), addTaint(n, corev1.Taint{Key: dryRunTaint, Effect: corev1.TaintEffectPreferNoSchedule})))
+	if err != nil {
+		return fmt.Errorf("encode the patch of node %s: %w", n.Name, err)
+	}
+	_, err = k.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.JSONPatchType, body, metav1.PatchOptions{FieldManager: "nodefence", DryRun: []string{metav1.DryRunAll}})
+	return err
 }
 
 // UntaintPatch returns a patch that removes nodefence's taint and annotations, with the same
@@ -59,7 +97,7 @@ func UntaintPatch(n *corev1.Node) (ops []PatchOp, ok bool) {
 			ok = true
 		}
 	}
-	for _, a := range []string{CaseAnnotation, BootIDAnnotation, SinceAnnotation} {
+	for _, a := range []string{CaseAnnotation, BootIDAnnotation, SinceAnnotation, intendedAnnotation} {
 		if _, there := n.Annotations[a]; there {
 			ops = append(ops, PatchOp{Op: "remove", Path: annotationPath(a)})
 		}

@@ -25,14 +25,23 @@ const (
 // terminating pod it names the finalizers. It returns "" if the pod is Ready or gone. left is the
 // node that its volumes must detach from.
 func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (string, error) {
+	pod, err := k.readPod(ctx, namespace, name)
+	if pod == nil {
+		return "", err
+	}
+	return oneLine(k.waitReason(ctx, pod, left)), nil
+}
+
+// readPod returns a whole pod, or nil if it is gone. nodefence may list pods, but not get them.
+func (k *Cluster) readPod(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
 	list, err := k.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + name, ResourceVersion: "0"})
 	if err != nil {
-		return "", fmt.Errorf("read what pod %s/%s waits for: %w", namespace, name, err)
+		return nil, fmt.Errorf("read what pod %s/%s waits for: %w", namespace, name, err)
 	}
 	if len(list.Items) != 1 {
-		return "", nil
+		return nil, nil
 	}
-	return oneLine(k.waitReason(ctx, &list.Items[0], left)), nil
+	return &list.Items[0], nil
 }
 
 func (k *Cluster) waitReason(ctx context.Context, pod *corev1.Pod, left string) string {

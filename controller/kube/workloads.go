@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -25,6 +26,7 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 	w := fencing.Workloads{Known: true, Removers: removersOf(n, pods, attachments)}
 	keepers := map[string]string{} // claim to the staying pod, or to "" if that is not reported
 	var down []string
+	tainted := taintFacts(n).Present
 	for _, pod := range pods {
 		name := pod.Namespace + "/" + pod.Name
 		left := leftover(pod, n)
@@ -37,6 +39,9 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 		case spent(pod):
 		case !stays(pod, effect):
 			addLeaving(&w, pod, name, idle(pod) || left)
+			if tainted && pod.DeletionTimestamp == nil {
+				addUndeleted(&w, pod, name)
+			}
 		default:
 			w.Staying = append(w.Staying, name)
 			if effect == fencing.NoSchedule || idle(pod) || left {
@@ -91,6 +96,13 @@ func addLeaving(w *fencing.Workloads, pod *corev1.Pod, name string, idle bool) {
 			w.Remnants = append(w.Remnants, "pod "+name)
 		}
 	}
+}
+
+func addUndeleted(w *fencing.Workloads, pod *corev1.Pod, name string) {
+	if w.Undeleted == nil {
+		w.Undeleted = map[string]time.Duration{}
+	}
+	w.Undeleted[name] = toleratedFor(pod)
 }
 
 // csiPrefix starts the name of a CSI volume in a Node's status.

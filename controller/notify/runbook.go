@@ -73,8 +73,9 @@ var reasonSections = map[string][]fencing.Reason{
 		fencing.ReasonPowerOnFailed, fencing.ReasonPowerOnRefused, fencing.ReasonPowerOnLost, fencing.ReasonOffByWhom, fencing.ReasonRelapsed,
 		fencing.ReasonUntaintWithdrawn, fencing.ReasonNotReturned, fencing.ReasonQuorumAtRisk,
 	},
-	"The taint is not removed": {fencing.ReasonForeignTaint, fencing.ReasonStorageFenced},
-	"A node is degraded":       {fencing.ReasonIll, fencing.ReasonIllCordoned, fencing.ReasonIllDrainStuck},
+	"The cluster denies taints": {fencing.ReasonTaintDenied},
+	"The taint is not removed":  {fencing.ReasonForeignTaint, fencing.ReasonStorageFenced},
+	"A node is degraded":        {fencing.ReasonIll, fencing.ReasonIllCordoned, fencing.ReasonIllDrainStuck},
 	"nodefence reports an action or a request": {
 		fencing.ReasonPowerOffIntended, fencing.ReasonStorageIntended, fencing.ReasonUntaintIntended, fencing.ReasonUntaintOverdue,
 		fencing.ReasonTaintAdopted, fencing.ReasonDeletionIntended, fencing.ReasonClosedTrusted, fencing.ReasonRequestGranted,

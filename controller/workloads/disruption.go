@@ -84,6 +84,12 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	if o.Node.NotReady() {
 		a.outages.down(kase.Name, o.SilentSince())
 	}
+	inService := kase.Live && o.Node.Ready == fencing.ReadyTrue && !kase.InAction() && !kase.ReportedOff()
+	if r.RecordedAt.IsZero() && inService { // The node may have other workloads by the time it fails.
+		a.inquiries.forget(node)
+		a.outages.dropUnlessDown(kase.Name)
+		return
+	}
 	if r.RecordedAt.IsZero() {
 		// A brief outage of many nodes must not fill the queue of queries. Nor must the healthy nodes whose heartbeats
 		// are late in a large outage add to the load that delays them.
@@ -96,7 +102,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 				}
 				found, lost := a.Kube.Inquire(ctx, node)
 				if a.inquiries.put(node, found) {
-					a.outages.begin(kase.Name, node, a.withVirtualMachines(ctx, fencing.FirstOutages(lost)), len(lost))
+					a.track(ctx, kase.Name, node, lost)
 				}
 			})
 		}
@@ -139,9 +145,17 @@ func (a *Inquirer) Refresh(kase fencing.Case) {
 	a.query(node, func(ctx context.Context) {
 		found, lost := a.Kube.Inquire(ctx, node)
 		if a.refreshes.put(node, found) && !a.outages.tracks(name) {
-			a.outages.begin(name, node, a.withVirtualMachines(ctx, fencing.FirstOutages(lost)), len(lost))
+			a.track(ctx, name, node, lost)
 		}
 	})
+}
+
+// track starts to follow the workloads that are lost with the node.
+func (a *Inquirer) track(ctx context.Context, kase, node string, lost []fencing.Outage) {
+	first := fencing.FirstOutages(lost)
+	untracked := len(lost) - len(first)
+	first = slices.DeleteFunc(first, func(w fencing.Outage) bool { return a.runsElsewhere(ctx, &w, node) })
+	a.outages.begin(kase, node, a.withVirtualMachines(ctx, first), len(first)+untracked)
 }
 
 // Forget drops the query results of a case that has ended.

@@ -32,6 +32,15 @@ func (a *Inquirer) withVirtualMachines(ctx context.Context, lost []fencing.Outag
 	return lost
 }
 
+// runsElsewhere reports whether the workload is a guest on another node. Its pod on this one is then the other end of a live migration.
+func (a *Inquirer) runsElsewhere(ctx context.Context, w *fencing.Outage, node string) bool {
+	if w.Kind != instance {
+		return false
+	}
+	vmi, err := a.readOwner(ctx, instance, w.Namespace, w.Name)
+	return err == nil && vmi.Status.Phase == "Running" && vmi.Status.NodeName != "" && vmi.Status.NodeName != node
+}
+
 func (a *Inquirer) findVirtualMachine(ctx context.Context, w *fencing.Outage) error {
 	vm, err := a.readOwner(ctx, virtualMachine, w.Namespace, w.Name)
 	if err == nil {

@@ -87,6 +87,15 @@ func (b *outages) begin(kase, node string, tracked []fencing.Outage, total int) 
 	}
 }
 
+// dropUnlessDown forgets a case's workloads if they never went down.
+func (b *outages) dropUnlessDown(kase string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if o := b.cases[kase]; o != nil && !o.isDown() {
+		delete(b.cases, kase)
+	}
+}
+
 // tracks reports whether the case has workloads.
 func (b *outages) tracks(kase string) bool {
 	b.mu.Lock()

@@ -26,6 +26,8 @@ const (
 type scan struct {
 	fencing.Replicas
 	changedAt, askedAt time.Time
+	// scheduledAt is when a redundant replica was first seen to have a node, or zero.
+	scheduledAt time.Time
 }
 
 func (o *outage) noteScan(key string, seen fencing.Replicas, now time.Time) {
@@ -49,8 +51,9 @@ type downWorkload struct {
 type diagnosis struct {
 	waitsFor string
 	// runsOn is the node of a virtual machine that is running.
-	runsOn   string
-	unwanted bool
+	runsOn     string
+	unwanted   bool
+	redundancy redundancy
 }
 
 // launched reports whether a virtual machine has a launcher pod that may be running it.
@@ -147,6 +150,14 @@ func (a *Inquirer) diagnose(ctx context.Context, p *downWorkload) (found diagnos
 	}
 	if pod := cmp.Or(p.scan.Waiting, a.terminatingPod(p)); pod != "" {
 		found.waitsFor, err = a.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node)
+		if err != nil {
+			return found, err
+		}
+		found.redundancy, err = a.redundancyOf(ctx, p)
+		if err != nil && !p.Redundant {
+			a.Again.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
+			err = nil
+		}
 		return found, err
 	}
 	if !p.free {
@@ -163,11 +174,13 @@ func (b *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
 	if o == nil || !o.workloads[at].EndedAt().IsZero() {
 		return
 	}
-	if s := o.scans[p.Key()]; s == nil || !s.changedAt.Equal(p.scan.changedAt) {
+	s := o.scans[p.Key()]
+	if s == nil || !s.changedAt.Equal(p.scan.changedAt) {
 		return
 	}
 	w := o.workloads[at]
 	w.WaitsFor = found.waitsFor
+	w.Redundant = s.redundant(&w, found.redundancy, now)
 	switch {
 	case found.runsOn != "":
 		w.RunsSince, w.RunsOn = now, fencing.NamesOf([]string{found.runsOn})

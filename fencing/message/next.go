@@ -41,6 +41,9 @@ func NextStepOf(c *fencing.Case) NextStep {
 	text, _ := why.Text()
 	// A later version may have stored a reason that this one does not know.
 	remedy := strings.TrimSuffix(cmp.Or(why.FirstStep(c.Node), c.Hold.Remedy), ".")
+	if c.Hold.Remedy != "" && !strings.HasPrefix(c.Hold.Remedy, remedy) { // The case has another first step.
+		remedy = strings.TrimSuffix(c.Hold.Remedy, ".")
+	}
 	switch {
 	case c.State == fencing.Distrusted && !c.Held():
 		return NextStep{What: strings.TrimSuffix(fencing.ReasonContradiction.Remedy(c.Node), ".")}

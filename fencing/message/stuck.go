@@ -21,12 +21,12 @@ const (
 // StuckAfter after they were free to start, and their number. If there are none, the notice ends
 // that warning. Pods that cannot leave the node of an open case are not included, because the case
 // is held for them. Neither are workloads that may run twice, because what blocks them may be all
-// that protects their data.
+// that protects their data, or replicas that only wait for a node while most others run.
 func OfStuck(kase fencing.Case, losses []Loss, now time.Time) (n Notice, stuck int) {
 	n = Notice{Kind: Workload, Node: kase.Node, Group: kase.Group, Case: fencing.Case{Name: kase.Name}, Entry: fencing.Entry{At: now, Reason: fencing.ReasonWorkloadsStuck}}
 	losses = slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool {
 		free := cmp.Or(l.ReleasedAt, kase.Taint.EvacuatedAt, kase.ClosedAt) // An evacuation ignores finished pods.
-		return !l.Blocked() || l.MayRunTwice() || free.IsZero() || now.Sub(free) < StuckAfter
+		return !l.Blocked() || l.Redundant || l.MayRunTwice() || free.IsZero() || now.Sub(free) < StuckAfter
 	})
 	if len(losses) == 0 {
 		n.Over = true
@@ -49,7 +49,7 @@ func OfStuck(kase fencing.Case, losses []Loss, now time.Time) (n Notice, stuck i
 // describeStuck words a notice from OfStuck, and returns its sentence. The reason's own texts are
 // about a tainted node, which may be back or deleted by now.
 func (n Notice) describeStuck(v *View) (sentence string) {
-	v.Case, v.Key, v.Command, v.Message = n.Case.Name, n.Case.Name, "nodefence explain "+n.Case.Node, oneLine(n.Entry.Message)
+	v.Case, v.Key, v.Command, v.Message = n.Case.Name, n.Case.Name, "nodefence explain "+n.Node, oneLine(n.Entry.Message)
 	v.Impact, v.Remedy, v.firstStep = "", "", ""
 	if n.Over {
 		return "Nothing is known to block the workloads of the failed node any longer."

@@ -150,7 +150,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.numbers(c.Failures)
 	k.times(c.LiveChangedAt, c.BrokenPowerOffAt, c.SilentPowerOffAt)
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
-	k.booleans(c.Early, c.Taint.BootID != "", c.DeletionAssessed)
+	k.booleans(c.Early, c.Taint.BootID != "", c.DeletionAssessed, c.PodsStuck)
 	if w.policy.Mode == fencing.Fence {
 		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.Drained, c.Boot.FullWait == "", c.Boot.NotBroken == "")
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))

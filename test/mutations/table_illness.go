@@ -9,6 +9,14 @@ var ofIllness = []mutation{
 	{"S5", "no drain during a pause", []edit{{illnessFile, "return p.Node.Paused", "return \"\""}}},
 	{"S5", "no drain unless the group allows it", []edit{{illnessFile, "case !i.Drain:", "case false:"}}},
 	{"S5", "no drain of an unresponsive node", []edit{{illnessFile, "case !p.Up(c.Now):", "case false:"}}},
+	{"S5", "a Ready node is powered off only with illness.powerOff", []edit{
+		{"fencing/decide_stuckpods.go", "case !d.p.PowerOffWhenDegraded:", "case false:"},
+		{"fencing/check_whenbroken.go", "k.require(k.p.PowerOffWhenDegraded,", "k.require(true,"},
+	}},
+	{"S5", "a Ready node is powered off only under nodefence's cordon", []edit{
+		{"fencing/decide_stuckpods.go", "!d.o.Node.OwnCordon || ", ""},
+		{"fencing/check_whenbroken.go", "k.o.Node.OwnCordon && ", ""},
+	}},
 	{"S6", "no drain in a storm", []edit{{illnessFile, "case c.Storm:", "case false:"}}},
 	{"S6", "no drain if more nodes are unhealthy than maxUnhealthy allows", []edit{{illnessFile, "case c.unfit > c.Budget.Limit(c.nodes):", "case false:"}}},
 	{"S6", "no drain of a group's last healthy node", []edit{{illnessFile, "case !c.hasRoom[i.Group]:", "case false:"}}},

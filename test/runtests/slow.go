@@ -68,7 +68,6 @@ const slowSimulations = `
 	TestPowerOffOutlastsABackupLock
 	TestPowerWatchStaysBatched
 	TestPowerWatchUsesOnlySpareCapacity
-	TestRecoveredMachineMayBoot
 	TestPoweredOffMachineCountsForHours
 	TestProblemOfAProviderIsOneMessage
 	TestRackIsNotPoweredOffWhileItBootsAfterAnOutage
@@ -77,6 +76,8 @@ const slowSimulations = `
 	TestRackOutageWithoutAFailoverStillPages
 	TestReconnectedReplicaDropsItsNoLeaderWarning
 	TestRecordsAreBounded
+	TestRecoveredMachineMayBoot
+	TestRefusedEvictionIsRetried
 	TestRenamedMachineKeepsRunning
 	TestRepeatedControllerCrashes
 	TestRepeatedHangsReachOnCall
@@ -84,9 +85,9 @@ const slowSimulations = `
 	TestRestartsAreLeftAlone
 	TestSameSeedSameTimeline
 	TestSharedHoldReachesThePagerOnceItIsAlone
+	TestShortHistories
 	TestSlowBMCWithAFalseOffCausesNoTaint
 	TestSlowBootsAreReportedBeforeAFailure
-	TestShortHistories
 	TestSlowStartIsNoSecondFailure
 	TestSpreadingFalseOffPreventsTheTaint
 	TestStatefulSetNodesGoFirst
@@ -97,6 +98,8 @@ const slowSimulations = `
 	TestThrashingNodeIsFencedOrReported
 	TestUnverifiablePowerOffsAreRateLimited
 	TestUpgradeNodeAfterNode
+	TestWaitingReplicaIsFollowed
+	TestWaitingReplicaPagesUnlessMostRun
 	TestWatchdogResetBesideABMCLeadsToAFailover
 	TestWatchdogResetWaitsForTheController
 	TestWatchdogResetsOnlyForAFailover

@@ -61,6 +61,9 @@ func TestBrokenNodeIsOneIncidentUntilItIsRepaired(t *testing.T) {
 		}
 		w.kubelets["node-1"].notReady = false
 		w.run(time.Minute)
+		w.expectOpenWarnings(1) // The node is Ready, but its pod is still stuck.
+		w.deletePods("node-1")
+		w.run(time.Minute)
 		w.expectOpenWarnings(0)
 		w.expectNoCriticalAlert()
 	})

@@ -14,6 +14,7 @@
 //	harness_assertions_test.go     results: tainted, state, heldFor, eventsOf, metric
 //	harness_invariants_test.go     the safety rules that are checked in every test
 //	harness_apiserver_test.go      the API server and its clients
+//	harness_eviction_test.go       the eviction of pods, by a taint or by a drain
 //	harness_notifications_test.go  Alertmanager and a webhook
 //	harness_detectors_test.go      requests from Node Health Check and other detectors
 //	harness_storage_test.go        Ceph and csi-addons
@@ -51,6 +52,7 @@
 //	product_replicas_test.go       the Deployment, and each replica's connections
 //	product_imperfections_test.go  wrong clocks, a forgotten Node, watchdogs and other standing conditions
 //	product_pods_test.go           the system pods of real installations
+//	product_addons_test.go         a policy webhook, and replicas that are tied to their nodes
 //	product_alertmanager_test.go   the alerts that on-call receives
 //	product_pager_test.go          the channel that the docs recommend for a pager
 //	product_actors_test.go         how one fault can hit any node, and run beside others

@@ -131,9 +131,12 @@ func (t table[T, L]) Update(ctx context.Context, o T, _ metav1.UpdateOptions) (T
 }
 
 // Patch patches an object.
-func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchType, patch []byte, _ metav1.PatchOptions, subresources ...string) (T, error) {
+func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchType, patch []byte, opts metav1.PatchOptions, subresources ...string) (T, error) {
 	c := t.call("patch", name)
 	c.patch, c.subresource = patch, strings.Join(subresources, "/")
+	if c.dryRun = len(opts.DryRun) > 0; c.dryRun {
+		return t.one(ctx, c, func() (object, error) { return t.p.w.api.DryRunPatch(t.resource, t.ns, name, kind, patch) })
+	}
 	return t.one(ctx, c, func() (object, error) { return t.p.w.api.patch(t.resource, t.ns, name, kind, patch) })
 }
 
@@ -307,6 +310,9 @@ func (t podTable) Delete(ctx context.Context, name string, opts metav1.DeleteOpt
 	if opts.GracePeriodSeconds == nil || *opts.GracePeriodSeconds != 0 {
 		t.p.w.t.Errorf("pod %s/%s is deleted with a grace period, want none", t.ns, name)
 	}
+	if t.p.w.podWebhookDown.Load() {
+		return errPodWebhookDown
+	}
 	return t.remove(ctx, name, opts)
 }
 
@@ -472,11 +478,6 @@ func (c client) management() *detectors.Management {
 		return nil
 	}
 	return &detectors.Management{Dynamic: c, Namespace: "fleet", Cluster: "shop"}
-}
-
-// EvictV1 deletes a pod immediately. It ignores disruption budgets, which test/e2e covers with a real API server.
-func (t podTable) EvictV1(ctx context.Context, e *policyv1.Eviction) error {
-	return t.remove(ctx, e.Name, *e.DeleteOptions)
 }
 
 // policyClient has the PodDisruptionBudgets.

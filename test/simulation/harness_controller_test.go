@@ -35,6 +35,7 @@ type call struct {
 	// object is the body of a create or update, and patch is the body of a patch.
 	object object
 	patch  []byte
+	dryRun bool
 }
 
 func (c call) String() string {

@@ -148,7 +148,7 @@ func finalCheckOf(node string) func(call) bool {
 }
 
 func patchOf(node string) func(call) bool {
-	return func(c call) bool { return c.verb == "patch" && c.resource == "nodes" && c.name == node }
+	return func(c call) bool { return c.verb == "patch" && !c.dryRun && c.resource == "nodes" && c.name == node }
 }
 
 // storesState reports whether the call writes a case in the given state.

@@ -25,6 +25,16 @@ func (w *world) checkCall(c call, by types.UID) {
 	if c.verb != "patch" || c.resource != "nodes" || c.onlyCordons() || c.revokes() || c.changesFinalizers() {
 		return
 	}
+	if c.dryRun {
+		if bytes.Contains(c.patch, []byte(kube.OutOfServiceTaint)) || !bytes.Contains(c.patch, []byte(corev1.TaintEffectPreferNoSchedule)) {
+			w.violate("S4: got the dry run %s, want only a harmless taint", c.patch)
+		}
+		return
+	}
+	if c.renewsTaint() {
+		w.checkRenewal(c)
+		return
+	}
 	if c.subresource == "status" {
 		w.checkOff("the node is marked NotReady", c.name)
 		return
@@ -54,7 +64,7 @@ func (w *world) removesTaint(c call) bool {
 
 // intendedBy returns the stored case that intends a patch of its Node, if there is one.
 func (w *world) intendedBy(c call) types.UID {
-	if c.verb != "patch" || c.resource != "nodes" || c.revokes() || c.changesFinalizers() {
+	if c.verb != "patch" || c.resource != "nodes" || c.dryRun || c.renewsTaint() || c.revokes() || c.changesFinalizers() {
 		return ""
 	}
 	fc := w.newestCase(c.name)

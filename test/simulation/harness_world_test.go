@@ -21,7 +21,6 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/nodefence/nodefence/controller/election"
-	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/tracing"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -75,6 +74,7 @@ type world struct {
 	kubelets    map[string]*kubelet
 	machines    map[string]*machine // by address
 	evicting    map[string]time.Time
+	evictionState
 	// keepPods stops Kubernetes from removing the pods and volumes of a tainted node.
 	keepPods bool
 	// rejoins makes a running kubelet register again if its Node is deleted.
@@ -151,6 +151,8 @@ type kubelet struct {
 	running bool
 	// notReady makes it report Ready=False while it keeps sending heartbeats.
 	notReady bool
+	// cannotStopPods leaves deleted pods terminating, although the node is Ready.
+	cannotStopPods bool
 	// postsFrom is the earliest time at which it posts its node status. It renews its Lease before that too.
 	postsFrom time.Time
 	renewed   time.Time
@@ -339,7 +341,7 @@ func ready(n *corev1.Node) corev1.ConditionStatus {
 }
 
 func setReady(n *corev1.Node, s corev1.ConditionStatus) {
-	others := slices.DeleteFunc(slices.Clone(n.Status.Conditions), func(c corev1.NodeCondition) bool { return !strings.HasSuffix(string(c.Type), "InProgress") })
+	others := slices.DeleteFunc(slices.Clone(n.Status.Conditions), func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	n.Status.Conditions = append([]corev1.NodeCondition{{Type: corev1.NodeReady, Status: s}}, others...)
 }
 
@@ -385,29 +387,7 @@ func (w *world) stepCluster() {
 			w.changeNode(name, func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
 		}
 		w.evict(name)
-	}
-}
-
-// evict makes workloads leave a node with the taint: pods after two seconds,
-// volumes after four.
-func (w *world) evict(node string) {
-	n := w.node(node)
-	if n == nil || !hasTaint(n, kube.OutOfServiceTaint) {
-		delete(w.evicting, node)
-		return
-	}
-	if w.evicting[node].IsZero() {
-		w.evicting[node] = time.Now()
-	}
-	since := time.Since(w.evicting[node])
-	if w.keepPods {
-		return
-	}
-	if since >= 2*time.Second {
-		w.deletePods(node)
-	}
-	if since >= 4*time.Second && !w.inUse(node) {
-		w.deleteAttachments(node)
+		w.stopEvicted(name)
 	}
 }
 

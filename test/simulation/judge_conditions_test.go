@@ -39,7 +39,11 @@ var warningConditions = []pageCondition{
 		problem: (*judge).mayBeLeftOff, cause: (*judge).powerOffUnobserved,
 	},
 	{reasons: "Paused", text: "workloads are down on a paused node", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.paused }},
-	{reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.broken }},
+	{
+		reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady or cannot stop them",
+		problem: func(_ *judge, r *nodeRecord) span { return r.stranded.or(r.stuckPod) },
+		cause:   func(_ *judge, r *nodeRecord) span { return r.broken.or(r.stuckPod) },
+	},
 	{reasons: "SilentButReady", text: "a kubelet sends no heartbeats", problem: func(_ *judge, r *nodeRecord) span { return r.silent.or(r.stranded) }},
 	{reasons: "MachineRenamed", text: "a machine runs another Node", problem: func(_ *judge, r *nodeRecord) span { return r.renamed }},
 	{reasons: "VolumeKept", text: "a pod stays on a failed node", problem: func(_ *judge, r *nodeRecord) span { return r.stuckReplica.or(r.lastReplica) }},

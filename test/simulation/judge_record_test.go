@@ -59,6 +59,8 @@ type nodeRecord struct {
 
 	// silent is a kubelet without heartbeats, broken one that reports NotReady, and down either.
 	silent, broken, down span
+	// stuckPod is a workload that a Ready kubelet has failed to stop.
+	stuckPod span
 	// brokenWithoutLeader is a time without a leader just after a silent kubelet has returned broken.
 	brokenWithoutLeader span
 	// online is a host that answers, offline one that does not, and cutOff a running one without a network or an API server.
@@ -219,6 +221,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.broken.note(k.running && k.notReady)
 	r.brokenWithoutLeader.note(k.notReady && j.noLeader.holds && time.Since(r.returnedAt) <= 2*time.Minute)
 	r.down.note(down)
+	r.stuckPod.note(j.hasStuckPod(r.name))
 	r.online.note(now.online)
 	r.offline.note(!now.online)
 	r.cutOff.note(now.running && (s.isolated || j.apiDown.holds))

@@ -20,7 +20,7 @@ var faultGroups = []struct {
 }{
 	{"power", powerRows}, {"hangs", hangRows}, {"firmware", firmwareRows}, {"network", networkRows}, {"outages", outageRows},
 	{"virtual", slices.Concat(cloudRows, neighbourRows, hostRows)}, {"maintenance", maintenanceRows}, {"thresholds", thresholdRows},
-	{"operations", operationRows},
+	{"operations", operationRows}, {"add-ons", addOnRows},
 }
 
 func matrixRows() (rows []faultRow) {

@@ -65,6 +65,7 @@ func (s site) replicaSkew() time.Duration {
 
 // addImperfections changes the cluster and the configuration before the replicas start.
 func (p *product) addImperfections() {
+	p.installAddOns()
 	if p.has(forgottenNode) {
 		p.addForgottenNode()
 	}

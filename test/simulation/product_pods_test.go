@@ -153,11 +153,11 @@ func (p *product) systemPodOn(s systemPod, node string) *corev1.Pod {
 	return pod.DeepCopy()
 }
 
-func (p *product) stopSystemPod(pod *corev1.Pod) {
+func (w *world) stopSystemPod(pod *corev1.Pod) {
 	stopped := corev1.ContainerStatus{Name: "main", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
 	pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{stopped}}
-	p.update(podsResource, pod)
-	p.remove(podsResource, pod.Namespace, pod.Name)
+	w.update(podsResource, pod)
+	w.remove(podsResource, pod.Namespace, pod.Name)
 }
 
 func podReadiness(isReady bool) []corev1.PodCondition {

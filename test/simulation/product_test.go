@@ -319,7 +319,7 @@ func (p *product) stepWorkload(node string) {
 		p.changePod(s.workload.Name, func(pod *corev1.Pod) {
 			pod.Annotations, pod.Spec, pod.Status = s.workload.Annotations, s.workload.Spec, s.workload.Status
 		})
-	case pod.DeletionTimestamp != nil:
+	case pod.DeletionTimestamp != nil && !p.kubelets[node].cannotStopPods:
 		p.stopWorkload(node)
 	}
 }

@@ -64,6 +64,12 @@ func (a *fakeAPI) routes() http.Handler {
 	})
 	mux.HandleFunc("GET /readyz", echo)
 	mux.HandleFunc("GET /api/v1/nodes/nodefence-self-check", http.NotFound)
+	mux.HandleFunc("PATCH /api/v1/nodes/{name}", func(w http.ResponseWriter, r *http.Request) {
+		if !r.URL.Query().Has("dryRun") {
+			a.unexpected.CompareAndSwap(nil, ptr.To("PATCH "+r.URL.Path))
+		}
+		writeJSON(w, corev1.Node{})
+	})
 	mux.HandleFunc("PUT "+ours+"fencingmachines/{name}/status", echo) // the time of each check
 	mux.HandleFunc("GET /api/v1/namespaces/{name}", http.NotFound)
 	mux.HandleFunc("GET "+leases+"nodefence/leases/{name}", http.NotFound)

@@ -22,6 +22,8 @@ type Record struct {
 	// Impaired says why the leader cannot work, and Configuration why it has rejected the configuration file.
 	Impaired      Problem `json:"impaired,omitzero"`
 	Configuration Problem `json:"configuration,omitzero"`
+	// Admission says why the cluster denies taints.
+	Admission Problem `json:"admission,omitzero"`
 	// SteppedAsideAt is when any leader last stepped aside because it could not work.
 	SteppedAsideAt time.Time `json:"steppedAsideAt,omitzero"`
 	// StormSince is the start of the outage whose Storm alert is open.

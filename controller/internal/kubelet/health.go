@@ -24,6 +24,8 @@ type Health struct {
 	nodes map[string]nodeHealth
 	// pages has the holds for fencing.HealthFacts.OtherPages, by node.
 	pages map[string]fencing.Hold
+	// clearSince is since when LastDegraded has been told of no degraded node, or zero.
+	clearSince time.Time
 }
 
 type nodeHealth struct {
@@ -33,6 +35,10 @@ type nodeHealth struct {
 	fenced bool
 	// paged is set while the node's case has a NodeBroken warning of its own.
 	paged bool
+	// upSince is since when the kubelet has posted its status in this boot, or zero.
+	upSince time.Time
+	// stuckSince is the earliest end of a stopping pod's grace period, or zero.
+	stuckSince time.Time
 }
 
 // Facts returns what is remembered of a node.
@@ -56,6 +62,7 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	}
 	if s.bootID != n.BootID {
 		s.ForceDeletedAt = time.Time{}
+		s.upSince, s.CordonedSince = time.Time{}, time.Time{}
 	}
 	if n.Ready == fencing.ReadyTrue {
 		s.ReadyBootID = n.BootID
@@ -69,8 +76,46 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	case s.BrokenSince.IsZero():
 		s.BrokenSince = now
 	}
+	s.upSince = trueSince(n.Ready != fencing.ReadyUnknown, s.upSince, now)
+	s.CordonedSince = trueSince(n.Ready == fencing.ReadyTrue && n.OwnCordon, s.CordonedSince, now)
 	s.uid, s.bootID, s.fenced = n.UID, n.BootID, n.Taint.Case != ""
 	h.nodes[n.Name] = s
+}
+
+// trueSince returns since when a fact has been true, or zero. before is the previous result.
+func trueSince(fact bool, before, now time.Time) time.Time {
+	if !fact {
+		return time.Time{}
+	}
+	return cmp.Or(before, now)
+}
+
+// UpSince returns since when the node's kubelet is known to have been running, which is now if it is not.
+func (h *Health) UpSince(node string, now time.Time) time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return cmp.Or(h.nodes[node].upSince, now)
+}
+
+// NoteStopping records a node's stopping pods for PagedWith.
+func (h *Health) NoteStopping(node string, pods []fencing.StoppingPod) {
+	h.changeUnfenced(node, func(s *nodeHealth) {
+		s.stuckSince = time.Time{}
+		for _, p := range pods {
+			if s.stuckSince.IsZero() || p.GraceEnd.Before(s.stuckSince) {
+				s.stuckSince = p.GraceEnd
+			}
+		}
+	})
+}
+
+// LastDegraded records the degraded node that a search has found, or "", and returns the resulting trouble. Nothing is known about
+// the time before a leader's first search, so that counts as trouble too.
+func (h *Health) LastDegraded(found string, now time.Time) fencing.Trouble {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.clearSince = trueSince(found == "", h.clearSince, now)
+	return fencing.Trouble{Node: found, Ongoing: found != "", EndedAt: h.clearSince}
 }
 
 // Forget drops a deleted node.
@@ -165,12 +210,14 @@ const commonCauseWithin = 10 * time.Minute
 func (h *Health) PagedWith(node string) (first string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	since := h.nodes[node].BrokenSince
-	if since.IsZero() {
+	own := h.nodes[node]
+	if own.BrokenSince.IsZero() && own.stuckSince.IsZero() {
 		return ""
 	}
+	near := func(a, b time.Time) bool { return !a.IsZero() && a.Sub(b).Abs() <= commonCauseWithin }
 	for name, s := range h.nodes {
-		if s.paged && name != node && s.BrokenSince.Sub(since).Abs() <= commonCauseWithin {
+		together := near(own.BrokenSince, s.BrokenSince) || near(own.stuckSince, s.stuckSince)
+		if s.paged && name != node && together {
 			first = min(cmp.Or(first, name), name)
 		}
 	}

@@ -282,7 +282,15 @@ func (s *Store) UpdateStatus(r schema.GroupVersionResource, u *unstructured.Unst
 
 // Patch applies a patch with client-go's fake. A failed test operation returns 422, as on a real API server.
 func (s *Store) Patch(r schema.GroupVersionResource, ns, name string, kind types.PatchType, patch []byte) (Object, error) {
-	t := &patchTarget{s: s}
+	return (&patchTarget{s: s}).apply(r, ns, name, kind, patch)
+}
+
+// DryRunPatch is like Patch, but stores nothing.
+func (s *Store) DryRunPatch(r schema.GroupVersionResource, ns, name string, kind types.PatchType, patch []byte) (Object, error) {
+	return (&patchTarget{s: s, dryRun: true}).apply(r, ns, name, kind, patch)
+}
+
+func (t *patchTarget) apply(r schema.GroupVersionResource, ns, name string, kind types.PatchType, patch []byte) (Object, error) {
 	_, _, err := clienttesting.ObjectReaction(t)(clienttesting.NewPatchAction(r, ns, name, kind, patch))
 	if err != nil && apierrors.ReasonForError(err) == metav1.StatusReasonUnknown {
 		err = apierrors.NewGenericServerResponse(http.StatusUnprocessableEntity, "", schema.GroupResource{}, "", err.Error(), 0, false)
@@ -298,6 +306,7 @@ type patchTarget struct {
 	clienttesting.ObjectTracker
 	s       *Store
 	patched Object
+	dryRun  bool
 }
 
 // Get returns a copy of the object to patch, or the result once it is stored.
@@ -317,6 +326,10 @@ func (t *patchTarget) Patch(r schema.GroupVersionResource, o runtime.Object, _ s
 	next, ok := o.(Object)
 	if !ok {
 		return fmt.Errorf("the patched object has the unexpected type %T", o)
+	}
+	if t.dryRun {
+		t.patched = next
+		return nil
 	}
 	var err error
 	t.patched, err = t.s.Update(r, next)

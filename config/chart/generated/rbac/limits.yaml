@@ -54,7 +54,11 @@ spec:
     message: nodefence may taint only a node that is not Ready
   - expression: variables.deletes || !variables.tainted || variables.ours || variables.taintsNow == variables.taintsBefore
     message: nodefence may remove only its own out-of-service taint
-  - expression: variables.deletes || variables.taintsNow.filter(t, t.key != 'node.kubernetes.io/out-of-service') == variables.taintsBefore.filter(t, t.key != 'node.kubernetes.io/out-of-service')
+  - expression: >-
+      variables.deletes ||
+      variables.taintsNow.filter(t, t.key != 'node.kubernetes.io/out-of-service') == variables.taintsBefore.filter(t, t.key != 'node.kubernetes.io/out-of-service') ||
+      has(request.dryRun) && request.dryRun &&
+      variables.taintsNow.filter(t, t.key != 'nodefence.io/dry-run' || t.effect != 'PreferNoSchedule') == variables.taintsBefore
     message: nodefence may change only the taint node.kubernetes.io/out-of-service
   - expression: >-
       variables.deletes ||

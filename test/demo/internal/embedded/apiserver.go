@@ -119,7 +119,11 @@ func (c *Cluster) update(r request, body []byte) (apistore.Object, error) {
 }
 
 func (c *Cluster) patch(r request, body []byte) (apistore.Object, error) {
-	return c.store.Patch(r.resource, r.namespace, r.name, types.PatchType(r.Header.Get("Content-Type")), body)
+	patch := c.store.Patch
+	if r.URL.Query().Has("dryRun") {
+		patch = c.store.DryRunPatch
+	}
+	return patch(r.resource, r.namespace, r.name, types.PatchType(r.Header.Get("Content-Type")), body)
 }
 
 func (c *Cluster) delete(r request, body []byte) (apistore.Object, error) {

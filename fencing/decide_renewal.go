@@ -1,0 +1,66 @@
+package fencing
+
+import (
+	"slices"
+	"time"
+)
+
+// Kubernetes tries five times in quick succession to delete a tainted node's pod, and then only when the node's NoExecute taints
+// change (k8s.io/kubernetes v1.37.2, pkg/controller/tainteviction). An admission webhook that died with the node refuses all five
+// attempts, so nodefence renews its taint until the pods are terminating.
+
+const (
+	// renewEvery and the period of the pod garbage collector add up to less than 30 seconds.
+	renewEvery = 8 * time.Second
+	// attemptsTake is how long the 10 requests for one pod take at kube-controller-manager's default rate limit. Renewing any
+	// faster would only lengthen its queue, and delay the evictions of a large outage.
+	attemptsTake = 500 * time.Millisecond
+)
+
+// renewTaint requests a renewal if one is due. It changes nothing in the case, so it restarts no wait.
+func (d *decider) renewTaint() {
+	w := &d.o.Workloads
+	if len(w.Undeleted) == 0 || !d.mayRenew() {
+		return
+	}
+	pods := len(w.Leaving) * max(1, d.o.Cluster.NotReady)
+	pause := max(renewEvery, time.Duration(pods)*attemptsTake)
+	due := d.o.Node.Taint.RenewedAt.Add(pause)
+	if !d.o.Now.Before(due) && len(d.undeleted(pause)) > 0 {
+		d.actions = append(d.actions, Action{Kind: ActionRenewTaint})
+	}
+	d.wake(due)
+	d.wake(d.o.Now.Add(pause))
+}
+
+// mayRenew reports whether the case's taint is on a node that is still down, and nothing casts doubt on its proof (S4).
+func (d *decider) mayRenew() bool {
+	c, n := &d.c, &d.o.Node
+	switch {
+	case c.State != Tainted && c.State != Recovering, !d.ourTaint():
+		return false
+	case !n.NotReady(), d.leaseFresh(), n.BootID != c.boot():
+		return false
+	case d.modeNow() == Observe, n.Paused != "", n.Host:
+		return false
+	}
+	return !c.proofDoubted()
+}
+
+// proofDoubted reports whether the readings since the taint suggest that the machine may still be running its workloads.
+func (c *Case) proofDoubted() bool {
+	v := c.Verdict
+	disputed := v.Kind == Contradicted || v.Kind == Misidentified || v.Reason == ReasonWitnessConflict
+	return disputed || (v.Kind.alive() && c.unverified())
+}
+
+// undeleted names the pods that Kubernetes should have deleted at least that long ago.
+func (d *decider) undeleted(ago time.Duration) (pods []string) {
+	for pod, tolerates := range d.o.Workloads.Undeleted {
+		if d.o.Now.Sub(d.c.Taint.AppliedAt)-ago >= tolerates {
+			pods = append(pods, pod)
+		}
+	}
+	slices.Sort(pods)
+	return pods
+}

@@ -1,0 +1,133 @@
+package simulation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+type evictionState struct {
+	// podWebhookDown makes the API server refuse every deletion of a pod.
+	podWebhookDown atomic.Bool
+	// refusedUnder has the NoExecute taints under which Kubernetes last failed to evict a node's pods.
+	refusedUnder map[string]string
+	// anyEvicted is set once the Eviction API has been used.
+	anyEvicted    atomic.Bool
+	taintRenewals atomic.Int64
+}
+
+var errPodWebhookDown = apierrors.NewInternalError(errors.New(`failed calling webhook "policy.example.com": no endpoints available`))
+
+// evict makes workloads leave a node with the taint: pods after two seconds, volumes after four.
+func (w *world) evict(node string) {
+	n := w.node(node)
+	if n == nil || !hasTaint(n, kube.OutOfServiceTaint) {
+		delete(w.evicting, node)
+		delete(w.refusedUnder, node)
+		return
+	}
+	if w.evicting[node].IsZero() {
+		w.evicting[node] = time.Now()
+	}
+	since := time.Since(w.evicting[node])
+	if w.evictionRefused(n) || w.keepPods {
+		return
+	}
+	if since >= 2*time.Second {
+		w.deletePods(node)
+	}
+	if since >= 4*time.Second && !w.inUse(node) {
+		w.deleteAttachments(node)
+	}
+}
+
+// evictionRefused follows pkg/controller/tainteviction of k8s.io/kubernetes v1.37.2. Its five attempts are 10 ms apart, so they
+// fail together, and only a change of the node's NoExecute taints leads to more.
+func (w *world) evictionRefused(n *corev1.Node) bool {
+	down := w.podWebhookDown.Load()
+	if !down && w.refusedUnder[n.Name] == "" || !slices.ContainsFunc(w.pods(n.Name), w.mustLeave) {
+		return false
+	}
+	taints := ""
+	for _, t := range n.Spec.Taints {
+		if t.Effect == corev1.TaintEffectNoExecute {
+			taints += fmt.Sprint(t.ToString(), t.TimeAdded)
+		}
+	}
+	if !down && w.refusedUnder[n.Name] != taints {
+		delete(w.refusedUnder, n.Name)
+		return false
+	}
+	if w.refusedUnder == nil {
+		w.refusedUnder = map[string]string{}
+	}
+	w.refusedUnder[n.Name] = taints
+	return true
+}
+
+func (c call) renewsTaint() bool { return bytes.Contains(c.patch, []byte(`/timeAdded"`)) }
+
+// checkRenewal checks a renewal whose preconditions are satisfied (S4, S10).
+func (w *world) checkRenewal(c call) {
+	o, _ := w.api.DryRunPatch(nodesResource, "", c.name, types.JSONPatchType, c.patch) // A patch that fails changes nothing.
+	renewed, applies := o.(*corev1.Node)
+	if !applies {
+		return
+	}
+	w.taintRenewals.Add(1)
+	before, after := kube.NodeFacts(w.node(c.name)), kube.NodeFacts(renewed)
+	if !after.NotReady() || before.Taint.Case == "" || after.Taint != before.Taint {
+		w.violateFor(c.name, "S10: a renewal turns the taint %+v into %+v while Ready is %s", before.Taint, after.Taint, after.Ready)
+	}
+}
+
+var evictedCondition = corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI"}
+
+// EvictV1 starts a pod's grace period. It ignores disruption budgets, which test/e2e covers with a real API server.
+func (t podTable) EvictV1(ctx context.Context, e *policyv1.Eviction) error {
+	_, err := t.p.callAPI(ctx, t.call("delete", e.Name), func() (object, error) {
+		o, err := t.p.w.api.get(podsResource, t.ns, e.Name)
+		pod, found := o.(*corev1.Pod)
+		if !found || pod.DeletionTimestamp != nil {
+			return o, err
+		}
+		pod = pod.DeepCopy()
+		pod.UID = *e.DeleteOptions.Preconditions.UID // The update fails if this is another pod's.
+		beginGracePeriod(pod, 30*time.Second)
+		pod.Status.Conditions = append(pod.Status.Conditions, evictedCondition)
+		t.p.w.anyEvicted.Store(true)
+		return t.p.w.api.update(podsResource, pod)
+	})
+	return err
+}
+
+func beginGracePeriod(pod *corev1.Pod, grace time.Duration) {
+	pod.DeletionTimestamp = new(metav1.NewTime(time.Now().Add(grace)))
+	pod.DeletionGracePeriodSeconds = new(int64(grace.Seconds()))
+}
+
+// stopEvicted lets a working kubelet stop and remove its evicted pods.
+func (w *world) stopEvicted(node string) {
+	k := w.kubelets[node]
+	works := k.running && !k.notReady && !k.cannotStopPods
+	if !w.anyEvicted.Load() || !works || w.podWebhookDown.Load() {
+		return
+	}
+	for _, pod := range w.pods(node) {
+		if slices.Contains(pod.Status.Conditions, evictedCondition) {
+			w.stopSystemPod(pod.DeepCopy())
+		}
+	}
+}
