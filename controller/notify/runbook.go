@@ -39,7 +39,7 @@ func sectionOf(reason fencing.Reason) string {
 	return ""
 }
 
-// reasonSections lists the reasons that each section of the runbook covers. The runbook's table of reasons is generated from it.
+// reasonSections lists the reasons that each section of the runbook covers.
 var reasonSections = map[string][]fencing.Reason{
 	"Pods are stuck in Terminating": {fencing.ReasonWorkloadsStuck, fencing.ReasonVolumeKept, fencing.ReasonNothingLeaving},
 	"The machine is still on": {

@@ -1,14 +1,13 @@
 package notify
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/test/golden"
+	_ "github.com/nodefence/nodefence/test/golden" // Defines the flag -update, which make docs passes.
 )
 
 const runbookPage = "../../docs/runbook.md"
@@ -84,17 +83,4 @@ func TestEachPageHasASection(t *testing.T) {
 			t.Errorf("%s is in %d entries of reasonSections, want 1", r, sections[r])
 		}
 	}
-}
-
-// TestRunbookPage compares the runbook's table of reasons with reasonSections. With -update it rewrites the table.
-func TestRunbookPage(t *testing.T) {
-	var table strings.Builder
-	table.WriteString("| Reason | Go to |\n|---|---|\n")
-	for _, r := range fencing.Reasons() {
-		if heading := sectionOf(r); heading != "" {
-			fmt.Fprintf(&table, "| `%s` | [%s](%s) |\n", r, heading, anchor(heading))
-		}
-	}
-	const begin = "<!-- Generated from controller/notify/runbook.go. Regenerate with: go test ./controller/notify -run RunbookPage -update -->\n"
-	golden.Section(t, runbookPage, begin, "<!-- End of generated text. -->\n", table.String())
 }

@@ -100,11 +100,15 @@ func wantPage(t *testing.T, from, target, anchor string) {
 
 var (
 	heading  = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	explicit = regexp.MustCompile(`<a id="([^"]+)">`)
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N}\s_-]`)
 )
 
-// anchors returns the anchors that GitHub generates for a page's headings.
+// anchors returns the anchors that GitHub generates for a page's headings, and the explicit ones of former headings.
 func anchors(page string) (all []string) {
+	for _, m := range explicit.FindAllStringSubmatch(page, -1) {
+		all = append(all, "#"+m[1])
+	}
 	for _, m := range heading.FindAllStringSubmatch(page, -1) {
 		all = append(all, "#"+strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(strings.TrimSpace(m[1])), ""), " ", "-"))
 	}
