@@ -48,8 +48,8 @@ func (d *decider) sawRestart() bool {
 	// A BMC that restarts can report a running machine as off. It usually fails some readings too, but that is too weak a
 	// safeguard if a pod may still be writing.
 	off := func(r *Evidence) bool { return r.SaysOff() && r.Match == e.Match }
-	// Later readings displace those failures, so a full history counts only with its first On.
-	complete := len(w.Readings) < MaxReadings || w.Readings[len(w.Readings)-2].Power != On
+	// Later readings displace those failures, so a full history counts only with its first On, and if the path had no recent trouble.
+	complete := len(w.Readings) < MaxReadings || slices.Contains(d.readDown, w.Provider)
 	return complete && w.any(off) && !w.any((*Evidence).Failed) && !d.forceDeleted()
 }
 

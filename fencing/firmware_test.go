@@ -82,6 +82,15 @@ func TestChassisContradictsACompletedProof(t *testing.T) {
 	})
 }
 
+// A long false Off displaces the failed readings before it from the case's history.
+func TestFalseOffAfterABMCRestartIsNoReboot(t *testing.T) {
+	checks := map[string]transcriptCheck{}
+	for _, lasts := range []string{"20s", "60s", "100s", "115s"} {
+		checks[lasts] = transcriptCheck{"bmc restarts away=40s wakes=" + lasts + "; run 8m", "Warning DetachAhead", "WRONG"}
+	}
+	checkTranscripts(t, "node cordoned=true; workloads stopped; run 15s; kubelet stops; run 1m", checks)
+}
+
 // The option clock moves the reset time, as OpenBMC does without restarting its host.
 func TestResetTimeAloneSilencesNoAlert(t *testing.T) {
 	const (
