@@ -80,7 +80,7 @@ func (d *decider) neverReset() string {
 		}
 		// With nothing to compare, only a reset long before counts: the BMC's clock may be off by its time zone.
 		hasBaseline := w.any(func(b *Evidence) bool { return b.AskedAt.Before(t.OffSince) && !b.Hints.LastReset.IsZero() })
-		if unchanged || (d.c.proof().rules().unverified && !hasBaseline && reset.Before(t.OffSince.Add(-24*time.Hour))) {
+		if unchanged || (d.c.proof() == ProofManual && !hasBaseline && reset.Before(t.OffSince.Add(-24*time.Hour))) {
 			return fmt.Sprintf("%s reports that the machine is on and was last reset at %s, before it was considered off", e.Driver, reset.UTC().Format(time.RFC3339))
 		}
 	}

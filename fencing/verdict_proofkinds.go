@@ -54,8 +54,6 @@ type proofRules struct {
 	obsolete func(*decider) bool
 	// permitsDeletion is set if the Node, and pods without a grace period, may be deleted on this proof (S15).
 	permitsDeletion bool
-	// unverified is set if no provider saw the boot end, so that a machine found on may never have been off.
-	unverified bool
 	// readiness reports whether a source could provide this proof if the node failed now.
 	readiness func(Policy, Source, Evidence, Access, *Observation) Readiness
 }
@@ -86,7 +84,7 @@ func (k ProofKind) rules() proofRules {
 	return proofRules{
 		reason: ReasonConfirmedOff, judge: Case.withConfirmation, since: (*decider).confirmedAt,
 		refutedBy: []func(*decider) string{(*decider).bootAlive, (*decider).agentAlive, (*decider).neverReset},
-		obsolete:  (*decider).newBoot, permitsDeletion: true, unverified: true,
+		obsolete:  (*decider).newBoot, permitsDeletion: true,
 	}
 }
 
@@ -128,8 +126,9 @@ func (c *Case) proof() ProofKind {
 	return ProofMachineOff
 }
 
-// unverified reports whether the taint is on the Node although no provider saw the boot end.
-func (c Case) unverified() bool { return c.Taint.on() && c.proof().rules().unverified }
+// unverified reports whether the taint is on the Node although no provider saw the boot end, so that a machine found on may
+// never have been off.
+func (c Case) unverified() bool { return c.Taint.on() && c.proof() == ProofManual }
 
 // TaintProof returns the proof on which the taint was applied and, for a power reading or a watchdog, its provider. A later
 // proof does not change the result. It is NoProof if the case has no record, as for an adopted taint.
