@@ -26,7 +26,8 @@ const (
 // unavailable reports whether a provider has not responded, or has responded only that it cannot serve requests now. A BMC
 // whose services are starting returns errors, or no power state.
 func unavailable(r fencing.Reason) bool {
-	return r == fencing.ReasonUnreachable || r == fencing.ReasonBusy || r == fencing.ReasonProviderFailed || r == fencing.ReasonStateUnknown
+	starting := r == fencing.ReasonProviderFailed || r == fencing.ReasonStateUnknown || r == fencing.ReasonMalformed
+	return r == fencing.ReasonUnreachable || r == fencing.ReasonBusy || starting
 }
 
 // alertState decides when the results of one machine's checks are reported.
