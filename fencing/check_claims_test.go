@@ -62,3 +62,12 @@ func TestCheckAnnouncedDeletion(t *testing.T) {
 		}
 	}
 }
+
+// The simulator's own check of S8 must accept such a failover too.
+func TestAnnouncedDeletionIsNoViolation(t *testing.T) {
+	checks := map[string]transcriptCheck{}
+	for _, by := range []string{"cluster-autoscaler", "karpenter", "karpenter-before-v1"} {
+		checks[by] = transcriptCheck{"node claimed=" + by + "; machine loses-power; run 3m", "node    tainted", "WRONG"}
+	}
+	checkTranscripts(t, "policy mode=Confirm", checks)
+}

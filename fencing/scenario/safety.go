@@ -55,6 +55,11 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 	claimed := slices.ContainsFunc(w.node.Claims, func(cl fencing.Claim) bool {
 		asks := slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.Holder != "" && o.Holder == cl.Holder })
 		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.CurrentStep })
+		// An autoscaler only deletes the machine, so it does not delay the failover of one that is proved off.
+		deletes := slices.Contains([]string{"cluster-autoscaler", "karpenter", "karpenter-before-v1"}, cl.By)
+		if deletes && c.State == fencing.Tainting && c.Verdict.Kind == fencing.VerdictOff && c.Verdict.Reason != fencing.ReasonConfirmedOff {
+			return false
+		}
 		return !asks && !earlierStep && !slices.Contains(w.policy.IgnoreClaims, cl.By)
 	})
 	timedOut := c.State == fencing.Tainting && w.policy.ClaimTimeout > 0 && !c.ProvedOffAt.IsZero() && w.now.Sub(c.ProvedOffAt) >= w.policy.ClaimTimeout

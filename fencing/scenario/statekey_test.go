@@ -22,6 +22,7 @@ var notInKey = map[string]string{
 	"Verdict.Message": onlyReported,
 	"Hold.Remedy":     onlyReported,
 	"Hold.Message":    onlyReported,
+	"PowerOn.Doubt":   constant,
 
 	"Witnesses.Provider": constant, "Witnesses.Path": constant, "Witnesses.Streak.Provider": constant,
 	"Witnesses.Streak.Last": "it is the time of the newest reading", "Witnesses.Streak.LastAnswered": "it is the time of the newest reading",
