@@ -64,7 +64,8 @@ func TestAnnouncedTimeIsKept(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			next := inspect.ComingOf(night.Play(t, "node-1", tt.script))
-			got := tt.action(&night.Play(t, "node-1", tt.script+"\nrun 12m").Status).Time
+			// A flapping node gets its next case as soon as this one has closed.
+			got := tt.action(&night.Play(t, "node-1", tt.script+"\nrun 12m until=Untainting").Status).Time
 			if late := got.Sub(next.By); late > 5*time.Second || late < -10*time.Second {
 				t.Errorf("announced %q by %s, but it happened at %s", next.What, next.By, got)
 			}

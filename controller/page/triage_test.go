@@ -179,7 +179,7 @@ func TestTrust(t *testing.T) {
 
 // TestOneCommand checks that each reason offers at most one command to copy, and that the command is complete.
 func TestOneCommand(t *testing.T) {
-	whole := regexp.MustCompile(`^(nodefence (confirm-off (node-3|-l LABEL=VALUE)( --force)? --reason WHY|fence node-3( --despite-heartbeats| --force)? --reason WHY|trust (PROVIDER/)?node-3 --reason WHY|resume node-3)` +
+	whole := regexp.MustCompile(`^(nodefence (confirm-off (node-3|-l LABEL=VALUE)( --force)? --reason WHY|fence node-3( --despite-heartbeats| --force)? --reason WHY|trust (PROVIDER/)?node-3 --reason WHY|pause node-3 --for 4h --reason WHY|resume node-3)` +
 		`|kubectl (uncordon node-3|taint node node-3 node\.kubernetes\.io/out-of-service(-|=nodeshutdown:NoExecute)|annotate node node-3 nodefence\.io/paused-until-))$`)
 	with := 0
 	for _, why := range fencing.Reasons() {

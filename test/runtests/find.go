@@ -40,7 +40,7 @@ func findTests(module fs.FS) (tests []test, err error) {
 			return err
 		}
 		tag := ""
-		if match := buildConstraint.FindSubmatch(source); match != nil {
+		if match := buildConstraint.FindSubmatch(source); match != nil && string(match[1]) != "unix" { // That tag needs no flag.
 			tag = string(match[1])
 		}
 		for _, match := range testFunction.FindAllSubmatch(source, -1) {

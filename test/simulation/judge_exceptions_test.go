@@ -13,13 +13,15 @@ import (
 type judgeException struct {
 	name  string
 	rules []judgeRule
+	// forUsers is set if more than an alert's timing is at stake. The others are published with the tests.
+	forUsers bool
 	// outcome and why are published.
 	outcome, why string
 	applies      func(*judge, finding) bool
 }
 
 var judgeExceptions = []judgeException{{
-	name: "Late power-off", rules: []judgeRule{wrongPowerOff},
+	name: "Late power-off", forUsers: true, rules: []judgeRule{wrongPowerOff},
 	outcome: "A machine is powered off up to 12 s after its kubelet, its container runtime or its network has returned.",
 	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
@@ -29,7 +31,7 @@ var judgeExceptions = []judgeException{{
 		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && returned
 	},
 }, {
-	name: "Unreported boot of a member", rules: []judgeRule{lostQuorum},
+	name: "Unreported boot of a member", forUsers: true, rules: []judgeRule{lostQuorum},
 	outcome: "`whenSilent` interrupts the unannounced reboot of a control plane machine, which returns later. If another member's announced reboot falls into that delay, etcd loses its quorum until one of them is back.",
 	why:     "A silent host cannot vote, and IPMI, hypervisors and many Redfish BMCs do not show a warm reboot, so the machine looks hung.",
 	applies: func(j *judge, f finding) bool {
@@ -43,7 +45,7 @@ var judgeExceptions = []judgeException{{
 		return f.page.Labels["reason"] == "CredentialsRefused" && j.evaluate(isHidden, f.page).within(pageLag+30*time.Second)
 	},
 }, {
-	name: "Pause with a wrong clock", rules: []judgeRule{wrongPowerOff, falsePage, brokenPromise},
+	name: "Pause with a wrong clock", forUsers: true, rules: []judgeRule{wrongPowerOff, falsePage, brokenPromise},
 	outcome: "A pause ends early or late if the leader's clock is wrong, so a paused machine can be powered off.",
 	why:     "A pause ends at a time of day. The wait for a boot still follows it.",
 	applies: func(j *judge, f finding) bool {
@@ -51,9 +53,9 @@ var judgeExceptions = []judgeException{{
 		return r != nil && j.has(skewedReplica) && time.Until(j.servers[f.node].pausedUntil).Abs() <= j.replicaSkew().Abs()
 	},
 }, {
-	name: "Early end of a suspected network failure", rules: []judgeRule{beforeItsTime},
+	name: "Early end of a suspected network failure", forUsers: true, rules: []judgeRule{beforeItsTime},
 	outcome: "If the first of two failed nodes is paused, the second can be powered off before the time in `Storm`, but no sooner than 10 minutes after the first failed.",
-	why:     "The page has the time of the first power-off that is planned, but the suspicion ends 10 minutes after the first failure.",
+	why:     "nodefence suspects the network for 10 minutes after the first failure. The alert's estimate ignores the paused node, so it counts from the second.",
 	applies: func(j *judge, f finding) bool {
 		return slices.ContainsFunc(j.nodes, func(node string) bool {
 			first := j.records[node]
@@ -70,12 +72,15 @@ var judgeExceptions = []judgeException{{
 		return j.has(skewedReplica) && newLeader && f.page.Labels["severity"] == "critical" && repeats
 	},
 }, {
-	name: "API server outage before a page", rules: []judgeRule{latePage},
+	name: "API server outage before a page", forUsers: true, rules: []judgeRule{latePage},
 	outcome: "If the API server fails before a failed node's page is due, the page can miss its 3 minutes. `NoLeader` follows within 135 s of that outage's start, or the node's page within 70 s of its end. If no case was stored before the outage, the 3 minutes can start again with the next leader.",
 	why:     "nodefence cannot store a hold, or keep its leadership, without the API server.",
-	applies: func(_ *judge, f finding) bool { return !strings.Contains(f.text, repeatedFailures) },
+	applies: func(j *judge, f finding) bool {
+		briefOutage := j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline
+		return briefOutage || j.failedUnseen(j.records[f.node])
+	},
 }, {
-	name: "Slow watch after an outage", rules: []judgeRule{falsePage, stalePage},
+	name: "Slow watch after an outage", forUsers: true, rules: []judgeRule{falsePage, stalePage},
 	outcome: "Shortly after an outage of the API server, a page can be about a node that has just returned. A node that is drained and rebooted in that time can raise `PossibleSplitBrain` until it returns.",
 	why:     "client-go waits for up to 1 minute before it retries a watch, so the cached Node is out of date, and nodefence cannot see whether a pod was stopped.",
 	applies: func(j *judge, f finding) bool {
@@ -140,10 +145,13 @@ var judgeExceptions = []judgeException{{
 		return f.page.Labels["reason"] == "NotificationsFail" && time.Since(j.leaderSince) <= 10*time.Minute+2*pageLag
 	},
 }, {
-	name: "Failure after a storm", rules: []judgeRule{latePage},
-	outcome: "`NodeFlapping` comes one failure later if the node returned from one without a failover, while `Storm` was still open.",
+	name: "Failure after a storm", rules: []judgeRule{lateFlapping},
+	outcome: "A failure does not count towards `NodeFlapping` if the node recovered by itself while the alert `Storm` was open.",
 	why:     "The node may be a straggler of the outage that the storm has reported.",
-	applies: func(_ *judge, f finding) bool { return strings.Contains(f.text, repeatedFailures) },
+	applies: func(j *judge, f finding) bool {
+		r := j.records[f.node]
+		return r.plainFailures-r.failuresInStorm < 3
+	},
 }, {
 	name: "Failure counted twice", rules: []judgeRule{falsePage, stalePage},
 	outcome: "`NodeFlapping` comes one failure early if an unresponsive node returns with a broken runtime, and nodefence has no leader in the next 2 minutes.",

@@ -225,7 +225,7 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	case problem.reported && j.noLeader.holds: // Only a leader can resend an expired alert. judgeLeaderPage limits this time.
 	case problem.shared && problem.reconnecting < reconnectGrace:
 		problem.reconnecting += time.Second
-	case j.apiDown.within(reconnectGrace) && j.apiDown.length() <= reportsNoAPI.deadline, j.failedUnseen(r):
+	case j.apiDown.or(j.noLeader).within(pageDeadline):
 		j.fail(latePage, r.name, "%s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	default:
 		j.fail(missingPage, r.name, "S14: %s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
@@ -288,8 +288,9 @@ func (j *judge) judgeFlappingWarning(c *judgedChannel, r *nodeRecord) {
 	staysAway := r.now.tainted && r.failure.lasts(flapWindow-time.Minute)
 	flapping := r.plainFailures >= 3 && r.plainFailure.within(flapWindow-time.Minute) && !r.announced.to.After(r.failure.from) && !staysAway
 	certain := flapping && r.plainFailures-r.failuresInStorm >= 3
-	if flapping && !certain && !r.plainFailure.within(time.Minute) && !c.covers(r.name) {
-		j.fail(latePage, r.name, "%s gets %s%s only after another one", c.name, repeatedFailures, r.name)
+	overdue := flapping && !r.plainFailure.or(c.delayed).within(time.Minute) && !c.covers(r.name)
+	if overdue && r.failuresInStorm > 0 {
+		j.fail(lateFlapping, r.name, "%s gets %s%s only after another one", c.name, repeatedFailures, r.name)
 	}
 	j.requirePage(c, problemKey{repeatedFailures, r.name}, certain, certain && c.covers(r.name), time.Minute)
 }

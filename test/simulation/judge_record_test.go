@@ -256,7 +256,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
-	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(j.drainedWait(r.name)-time.Minute)
+	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(2*j.bootWait(r.name)-time.Minute)
 	leftover := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
 	r.stranded.note(waiting && (now.workload || leftover || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)

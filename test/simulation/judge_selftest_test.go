@@ -114,6 +114,11 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 			p.repair("node-1")
 			p.stopKubelet()
 		}, 11*time.Minute),
+		"late page: ": dropping(func(p *product) {
+			p.stopKubelet()
+			p.run(time.Minute)
+			p.scheduleAPIOutages(apiUnreachable, 1, 30*time.Second)
+		}, 4*time.Minute),
 		"the lost member": dropping((*product).losePower, 37*time.Minute),
 		"the third failover": dropping(func(p *product) {
 			for range 3 {

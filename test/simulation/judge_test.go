@@ -42,6 +42,7 @@ const (
 	needlessPage   judgeRule = "needless page"
 	stalePage      judgeRule = "stale page"
 	latePage       judgeRule = "late page"
+	lateFlapping   judgeRule = "late page about repeated failures"
 	missingPage    judgeRule = "missing page"
 	brokenPage     judgeRule = "interrupted page"
 	wrongHeartbeat judgeRule = "wrong heartbeat"

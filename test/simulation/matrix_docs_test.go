@@ -24,14 +24,20 @@ func TestFailureTables(t *testing.T) {
 }
 
 func TestExceptionsArePublished(t *testing.T) {
-	table := "| Exception | What can happen | Why |\n|---|---|---|\n"
+	rows := map[string]string{}
 	for _, e := range judgeExceptions {
-		table += fmt.Sprintf("| %s | %s | %s |\n", e.name, e.outcome, e.why)
+		page := "../../docs/development/testing.md"
+		if e.forUsers {
+			page = "../../docs/failure-types.md"
+		}
+		rows[page] += fmt.Sprintf("| %s | %s | %s |\n", e.name, e.outcome, e.why)
 		if slices.Contains(e.rules, wrongTaint) || slices.Contains(e.rules, missingPage) {
 			t.Errorf("got the exception %q for a wrong taint or a missing page, want none", e.name)
 		}
 	}
-	golden.Section(t, "../../docs/failure-types.md", "<!-- fault matrix: exceptions -->\n", "<!-- end of exceptions -->\n", table)
+	for page, table := range rows {
+		golden.Section(t, page, "<!-- fault matrix: exceptions -->\n", "<!-- end of exceptions -->\n", "| Exception | What can happen | Why |\n|---|---|---|\n"+table)
+	}
 }
 
 // The guide must list each routine operation that its configurations can interrupt.

@@ -31,9 +31,10 @@ var operationRows = []faultRow{{
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
-	name: "kured-unreported", title: "The same, but nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
+	name: "kured-unreported", title: "kured drains and reboots a node for up to 9 minutes, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
-	confirm: warnsOfDetach, otherLoss: plainFailover,
+	confirm: warnsOfDetach, member: expectation{mayInterrupt, warnsOfDetach.deadline, mayPage}, otherLoss: plainFailover,
+	avoid: "Only for control plane guests: raise `startWithin` if their reboot takes longer than 4 minutes.",
 }, {
 	name: "slow-drain", title: "A disruption budget delays a drain for up to 5 minutes, and the node then reboots",
 	inject: func(p *product) {

@@ -333,24 +333,25 @@ func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
 	})
 }
 
-// After a manual confirmation the BMC responds again, and reports On. Only a machine that may never have been off pages.
+// After a manual confirmation the BMC responds again, and reports On. A reset time that changed across failed readings may
+// be that of the BMC, so it only gives the machine its time to boot.
 func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 	t.Parallel()
 	type variant struct {
 		// surveyed is set if the periodic check has seen a reset time of a day ago.
 		reportsReset, surveyed bool
-		// resetAgo is the age of the last reset, and pagesAfter when the critical alert is due; zero for never.
+		// resetAgo is the age of the last reset, and pagesAfter when the critical alert is due.
 		resetAgo, pagesAfter time.Duration
 	}
 	forEach(t, map[string]variant{
-		"the BMC reports the start":        {reportsReset: true, surveyed: true},
+		"the BMC reports the start":        {reportsReset: true, surveyed: true, pagesAfter: 5 * time.Minute},
 		"a start without a baseline":       {reportsReset: true, pagesAfter: 5 * time.Minute},
 		"the BMC reports no reset time":    {pagesAfter: 5 * time.Minute},
 		"an old reset without a baseline":  {reportsReset: true, resetAgo: time.Hour, pagesAfter: 5 * time.Minute},
 		"the BMC reports the same reset":   {reportsReset: true, surveyed: true, resetAgo: 24*time.Hour + 210*time.Second, pagesAfter: time.Minute},
 		"the reset is in the future":       {reportsReset: true, resetAgo: -6 * time.Hour, pagesAfter: 5 * time.Minute},
-		"a slow clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: 6 * time.Hour},
-		"a fast clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: -6 * time.Hour},
+		"a slow clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: 6 * time.Hour, pagesAfter: 5 * time.Minute},
+		"a fast clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: -6 * time.Hour, pagesAfter: 5 * time.Minute},
 	}, func(w *world, v variant) {
 		if v.surveyed {
 			w.config = surveyed(w.config)
@@ -367,8 +368,8 @@ func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 		})
 		back := time.Now()
 		paged := w.until(8*time.Minute, func() bool { return w.pages("node-1") > 0 })
-		if after := time.Since(back); paged != (v.pagesAfter > 0) || paged && (after < v.pagesAfter || after > v.pagesAfter+40*time.Second) {
-			w.t.Errorf("got paged %t after %s, want a page after %s (0s for never)\n%s", paged, after, v.pagesAfter, w.describe())
+		if after := time.Since(back); !paged || after < v.pagesAfter || after > v.pagesAfter+40*time.Second {
+			w.t.Errorf("got paged %t after %s, want a page after %s\n%s", paged, after, v.pagesAfter, w.describe())
 		}
 	})
 }
