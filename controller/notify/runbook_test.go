@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	_ "github.com/nodefence/nodefence/test/golden" // Defines the flag -update, which make docs passes.
 )
 
 const runbookPage = "../../docs/runbook.md"

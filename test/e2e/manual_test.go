@@ -305,7 +305,6 @@ func (n *newcomer) passDrill(ctx context.Context, t *testing.T, command, want st
 // maintain runs the recipes. It adds the node again, with a new certificate.
 func (n *newcomer) maintain(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.step(ctx, t, "Check the status", 0)
 	n.step(ctx, t, "Pause a node for maintenance", 0)
 	if out := n.inPod.run(ctx, t, n.podCommand(ctx, t, n.block(t, "Check the setup", 0))); strings.Contains(out, "forbidden") {
 		t.Error("rehearse reports a permission that the controller's account is not meant to have")

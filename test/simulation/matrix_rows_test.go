@@ -88,7 +88,7 @@ var powerRows = []faultRow{{
 	confirm:      expectation{alertsYou, holdAlert, mayPage},
 	withWatchdog: byMode{confirm: provedByWatchdog}, withStorageFencing: byMode{confirm: provedByStorage},
 }, {
-	name: "dead-bmc-fast-watchdog", title: "The same, with watchdog agents that use `--interval 2s --timeout 5s`", needs: fastWatchdog, restartsBMCs: true,
+	name: "dead-bmc-fast-watchdog", title: "The BMC loses power too, and the watchdog agents use `--interval 2s --timeout 5s`", needs: fastWatchdog, restartsBMCs: true,
 	inject: (*product).unplug, lasts: minutes(0, 1), repair: (*product).plugIn,
 	confirm: expectation{failsOver, time.Minute, noPage},
 }, {
@@ -119,7 +119,7 @@ var hangRows = []faultRow{{
 	inject: (*product).stopKubelet, lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken,
 }, {
-	name: "dead-kubelet", title: "The same, until the machine restarts",
+	name: "dead-kubelet", title: "The kubelet stays down until the machine restarts",
 	inject: (*product).stopKubeletUntilRestart, lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken,
 }, {
@@ -162,7 +162,7 @@ var hangRows = []faultRow{{
 	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(8.5, 9),
 	confirm: expectation{alertsYou, 8 * time.Minute, mayPage}, guide: fencesBroken,
 }, {
-	name: "lasting-broken-runtime", title: "The same, and a power cycle does not cure it",
+	name: "lasting-broken-runtime", title: "The node is `NotReady` with heartbeats, even after a power cycle",
 	inject: func(p *product) { p.kubelets[p.target()].notReady = true }, lasts: minutes(15, 16),
 	confirm: expectation{alertsYou, 8 * time.Minute, mayPage}, guide: fencesBroken,
 }, {
@@ -191,7 +191,7 @@ var networkRows = []faultRow{{
 	inject: isolating("node-1", "node-2"), lasts: minutes(4, 9),
 	confirm: expectation{alertsYou, holdAlert, mayPage}, withWatchdog: byMode{confirm: reportsReset},
 }, {
-	name: "switch-returns", title: "The same, and they report `Ready` only after their first heartbeat", size: 6,
+	name: "switch-returns", title: "Two disconnected nodes return, and report `Ready` only after their first heartbeat", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3), platforms: withVirtualMachines,
 	repair: func(p *product) {
 		for _, node := range p.nodes[:2] {
@@ -240,7 +240,7 @@ var outageRows = []faultRow{{
 	inject: func(p *product) { p.losePower(); p.must(p.servers[p.hit("node-2")].ForceOff(byTest)) }, lasts: minutes(3, 12),
 	confirm: reportsNoAPI, withWatchdog: byMode{confirm: losesReplicas},
 }, {
-	name: "both-replicas", title: "The same, and those machines ran both replicas", size: 3,
+	name: "both-replicas", title: "etcd loses its quorum with the two machines that ran both replicas", size: 3,
 	inject: (*product).loseBothReplicas, lasts: minutes(4, 12), clears: stormClears,
 	confirm: losesReplicas,
 }, {
@@ -356,7 +356,7 @@ var cloudRows = []faultRow{{
 	confirm: expectation{alertsYou, holdAlert, mayPage}, withStorageFencing: byMode{confirm: provedByStorage},
 }, {
 	// A vCenter that responds is no reason for a storage fence.
-	name: "guest-vanishes", title: "The same, on vSphere", platforms: []platform{onVSphere}, size: 6,
+	name: "guest-vanishes", title: "A vSphere guest is deleted before the proof, and nothing deletes its Node", platforms: []platform{onVSphere}, size: 6,
 	inject: func(p *product) { p.deleteMachine(p.target()) }, lasts: minutes(2.5, 4), repair: func(p *product) { p.deleteNodeObject(p.target()) },
 	confirm: expectation{alertsYou, holdAlert, mayPage},
 }}
