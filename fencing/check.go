@@ -142,40 +142,6 @@ func (k *checker) requireUntouched() {
 	k.require(k.o.Lease.Exists && !k.o.Lease.RenewedAt.IsZero(), "S4", "the node's Lease does not exist, or was never renewed")
 }
 
-func (k *checker) checkPowerOff() {
-	_, asked := k.validRequest(RequestPowerOff)
-	immediate := asked || k.hostSilent()
-	k.require(k.mode(Fence), "S5", "mode %s does not allow powering off", k.p.Mode)
-	k.require(k.c.State == PoweringOffMachine && !k.c.PowerOff.IntendedAt.IsZero() && k.c.PowerOff.EndedAt.IsZero(), "S9", "the intent to power off is not stored (state %s)", k.c.State)
-	k.require(k.c.PowerOff.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", k.c.PowerOff.Attempts, k.p.PowerOffAttempts)
-	k.requireQuorum()
-	k.requireNoSuccessor()
-	splitBrain := len(k.c.Exposure.Released) > 0 && k.c.ProvedOffAt.IsZero() && k.o.Node.Taint.Case != k.c.Name
-	k.require(!k.o.Node.Taint.Present || splitBrain, "S10", "the node already has an out-of-service taint")
-	k.requireNoStorm()
-	k.requireBudget()
-	if k.liveRequested() {
-		k.requireUntouched()
-		k.requireRoomForLive()
-		k.requireSeen()
-		return
-	}
-	if k.c.Live && k.c.BrokenPowerOffAt.Equal(k.c.PowerOff.IntendedAt) {
-		k.checkBrokenPowerOff()
-		return
-	}
-	k.requireUnresponsive()
-	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
-	waited := immediate || k.ordered(silent)
-	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
-	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "%s", k.lastRenewal())
-	if !immediate && !k.repeatsStop() && !k.kubeletDead() {
-		k.requireStarted()
-	}
-	k.requireNoDump()
-	k.requireSeen()
-}
-
 func (k *checker) checkUntaint() {
 	n := k.o.Node
 	k.require(!n.Taint.Present || n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
@@ -201,4 +167,10 @@ func (k *checker) checkUntaint() {
 	k.require(ready >= k.p.StableFor, "S10", "the node has been back for %s of the required %s", ready, k.p.StableFor)
 	k.require(k.c.BootID != "" && n.BootID != "" && n.BootID != k.c.boot(), "S10", "no reboot is verified: the node's boot ID is %q, and was %q", n.BootID, k.c.boot())
 	k.require(k.o.Workloads.Gone(), "S10", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+}
+
+// requireHeartbeatsStopped forbids a taint between two heartbeats of a node that was NotReady while it sent them (S4).
+func (k *checker) requireHeartbeatsStopped() {
+	stopped := k.o.Node.Ready == ReadyUnknown || k.o.Lease.Late(k.o.Now, k.p.SuspectAfter)
+	k.require(stopped || (!k.c.Live && !k.liveRequested() && k.c.BrokenPowerOffAt.IsZero()), "S4", "%s", k.lastRenewal())
 }

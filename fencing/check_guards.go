@@ -1,9 +1,6 @@
 package fencing
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // requireCurrentView requires a reliable view of which nodes are unresponsive (S6).
 func (k *checker) requireCurrentView() {
@@ -96,16 +93,6 @@ func (k *checker) requireUnclaimed() {
 	k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned, "S5", "the node is cordoned")
 }
 
-// ordered reports whether the machine is running and a detector's order counts (S5). One from before
-// the case counts once the node has been NotReady for a minute.
-func (k *checker) ordered(notReady time.Duration) bool {
-	asks := false
-	for _, r := range k.o.Orders {
-		asks = asks || r.At.After(k.c.failedAt()) || notReady >= time.Minute
-	}
-	return asks && k.c.Verdict.Kind == Running
-}
-
 // requireNotRemoved forbids reapplying a taint that someone else has removed (S10).
 func (k *checker) requireNotRemoved() {
 	t := k.o.Node.Taint
@@ -128,12 +115,23 @@ func (k *checker) requireQuorum() {
 	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
 }
 
-// requireNoDump protects a crash dump and the restart after it, for at most DumpWait.
-func (k *checker) requireNoDump() {
-	_, asked := k.validRequest(RequestPowerOff)
-	silent := k.o.Now.Sub(cmp.Or(k.c.NotReadySince, k.c.ReadySince))
-	reported := k.o.Node.DumpSeenAt
-	ofThisFailure := !reported.IsZero() && k.o.Lease.SeenAt.Sub(reported) <= dumpFresh
-	said := !asked && ofThisFailure && k.o.Now.Sub(reported) < dumpFresh+max(k.p.PowerOffAfter, k.p.StartWithin)
-	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)
+// requireBudget requires room for one more power-off, in the cluster and in the node's failure domain (S6).
+func (k *checker) requireBudget() {
+	if k.byForce() {
+		return
+	}
+	b, cl := k.p.Budget, k.o.Cluster
+	k.requireRoom("the cluster", cl.Counts, b.MaxConcurrent, b.MaxUnhealthy, b.MaxUnhealthyPercent)
+	if per := b.PerDomain; cl.Domain.Name != "" {
+		k.requireRoom("failure domain "+cl.Domain.Name, cl.Domain.Counts, per.MaxConcurrent, per.MaxUnhealthy, per.MaxUnhealthyPercent)
+	}
+}
+
+// requireRoom applies one set of limits. A maxConcurrent of 0 is no limit.
+func (k *checker) requireRoom(where string, c Counts, maxConcurrent, maxUnhealthy int, percent bool) {
+	k.require(maxConcurrent == 0 || c.InAction < maxConcurrent, "S6", "%d other power-offs are in progress in %s, and the budget allows %d", c.InAction, where, maxConcurrent)
+	if c.Fenced > 0 { // Otherwise requireNoStorm has applied the limit.
+		c.NotReady += c.Fenced
+		k.require(withinLimit(c, maxUnhealthy, percent), "S6", "%d of %d nodes in %s are unresponsive or still tainted", unexplained(c), c.Nodes, where)
+	}
 }

@@ -6,15 +6,6 @@ import "time"
 // finds no taint on a deleted Node, so its volumes would wait for 6 minutes. With Policy.Finalizer, a finalizer keeps the Node
 // until they have detached. This file decides on that finalizer, and handles any Node whose deletion is pending.
 
-// DeletionFacts describes a Node's deletion timestamp and finalizers.
-type DeletionFacts struct {
-	// At is when the Node got its deletion timestamp, or zero. It is by the controller's clock if the controller saw that happen.
-	At time.Time `json:"At,omitzero"`
-	// Finalizer is set if the Node has nodefence's finalizer, and OtherFinalizers if it has any other.
-	Finalizer       bool `json:"Finalizer,omitzero"`
-	OtherFinalizers bool `json:"OtherFinalizers,omitzero"`
-}
-
 // pending reports whether the Node has been deleted, and only finalizers keep it.
 func (f DeletionFacts) pending() bool { return !f.At.IsZero() }
 

@@ -18,45 +18,6 @@ const unmountWait = 6 * time.Minute
 // up. Most cases end sooner, and Kubernetes waits much longer.
 const AskVolumesAfter = time.Minute
 
-// Volume is a volume that is attached to the node.
-type Volume struct {
-	Name string `json:"Name"`
-	// Unknown is set if its users could not be determined.
-	Unknown bool `json:"Unknown"`
-	// Users are the node's pods that use it.
-	Users []VolumeUser `json:"Users"`
-}
-
-// VolumeUser holds the facts about a pod that determine when Kubernetes detaches its volumes.
-type VolumeUser struct {
-	// Pod is its namespace and name.
-	Pod string `json:"Pod"`
-	// Finished is set if the pod has succeeded or failed, and so needs no volume.
-	Finished bool `json:"Finished"`
-	// Running is set if a container was last reported as running. The pod then keeps its volumes
-	// until its object is gone.
-	Running bool `json:"Running"`
-	// DeletedAt is when its deletion was requested, or zero.
-	DeletedAt time.Time `json:"DeletedAt"`
-	// Tolerates is how long the pod tolerates a NotReady node, or negative for indefinitely.
-	Tolerates time.Duration `json:"Tolerates"`
-}
-
-// Detach forecasts when Kubernetes will force-detach volumes without proof that the machine is off
-// (S16).
-type Detach struct {
-	// At is the earliest such time, and Volume the volume concerned. Both are zero if no detach is
-	// expected.
-	At     time.Time `json:"At"`
-	Volume string    `json:"Volume"`
-	// Message explains the time, or what Kubernetes is waiting for.
-	Message string `json:"Message"`
-	// UnusedSince is since when an attached volume has had no pod that needs it, or zero.
-	UnusedSince time.Time `json:"UnusedSince"`
-	// AlertedAt is when the advance alert was sent, or zero.
-	AlertedAt time.Time `json:"AlertedAt"`
-}
-
 // forecast is the expected force-detach of one volume.
 type forecast struct {
 	at     time.Time

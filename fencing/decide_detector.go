@@ -5,22 +5,6 @@ import (
 	"time"
 )
 
-// Order is an external detector's request to remediate a node, and lasts until the detector
-// withdraws it. It proves nothing and does not override the group's mode. It waives powerOff.after,
-// because the detector has already waited (S5), and the detector's own Lease does not count as a
-// claim (S8).
-type Order struct {
-	// By names the detector, for messages.
-	By string `json:"By"`
-	// Holder is the detector's holder identity in the node's remediation Lease, or empty.
-	Holder string `json:"Holder"`
-	// At is when the order was made, by the controller's clock.
-	At time.Time `json:"At"`
-	// CurrentStep is set if the detector runs Medik8s' remediators one at a time, and is known to be
-	// waiting for nodefence. Their taints are then left from earlier steps, and claim nothing (S8).
-	CurrentStep bool `json:"CurrentStep,omitzero"`
-}
-
 // earlyOrderAfter is how long a node must be NotReady before an order from before its case counts.
 // The order may be left from an earlier outage, so the detector may not have waited at all (S5).
 const earlyOrderAfter = time.Minute

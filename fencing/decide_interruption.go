@@ -9,13 +9,9 @@ import (
 // shares with other nodes, with its providers or with nodefence. One rule covers them all (S5). When an interruption ends,
 // the wait for a boot starts again, and Policy.PowerOffWhenSilent does not skip it.
 
-const (
-	// minOutage is how long readings must fail to be an outage. A BMC that lost power is unreachable for longer.
-	minOutage = 15 * time.Second
-	// blindAfter is how much older than the end of an API server outage a reading must be to show that nobody was reading
-	// the machine. The readings in a stored case can be 2 minutes old at any time.
-	blindAfter = 3 * time.Minute
-)
+// blindAfter is how much older than the end of an API server outage a reading must be to show that nobody was reading
+// the machine. The readings in a stored case can be 2 minutes old at any time.
+const blindAfter = 3 * time.Minute
 
 // interruption describes the latest interruption since the node's last heartbeat, or returns "" if none is evident. ended
 // is when the wait must start again, or zero.

@@ -6,18 +6,6 @@ import "time"
 // goes off, before its Lease is late. Every action still needs the same proof and the final safety
 // check.
 
-// Watched is the part of a PathRecord that paces the power watch.
-type Watched struct {
-	// AskedAt is when the newest reading began, or zero.
-	AskedAt time.Time `json:"AskedAt"`
-	// Power is that reading's state, or Unknown if it failed.
-	Power PowerState `json:"Power"`
-	// Refusals counts consecutive readings whose credentials were refused.
-	Refusals int `json:"Refusals"`
-	// RetryAfter is the pause that the provider asked for.
-	RetryAfter time.Duration `json:"RetryAfter"`
-}
-
 // after returns the newest reading's facts once r is known.
 func (w Watched) after(r *Reading) Watched {
 	if r == nil || !r.AskedAt.After(w.AskedAt) {

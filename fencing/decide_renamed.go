@@ -1,16 +1,5 @@
 package fencing
 
-import "time"
-
-// Successor is another Node that the node's machine seems to run, because it has returned under another host name. Only a
-// kubelet says so. A successor therefore blocks a power-off (S5), but never permits or blocks a taint.
-type Successor struct {
-	// Node is empty if there is no such Node. BootID is its boot ID, and SeenAt is when its last heartbeat was seen.
-	Node   string    `json:"Node"`
-	BootID string    `json:"BootID"`
-	SeenAt time.Time `json:"SeenAt"`
-}
-
 // renamed describes the node's successor, or returns "" if there is none, or it has been silent for longer than a boot.
 func (d *decider) renamed() string {
 	s := &d.o.Successor

@@ -47,13 +47,6 @@ func (d *decider) mayRenew() bool {
 	return !c.proofDoubted()
 }
 
-// proofDoubted reports whether the readings since the taint suggest that the machine may still be running its workloads.
-func (c *Case) proofDoubted() bool {
-	v := c.Verdict
-	disputed := v.Kind == Contradicted || v.Kind == Misidentified || v.Reason == ReasonWitnessConflict
-	return disputed || (v.Kind.alive() && c.unverified())
-}
-
 // undeleted names the pods that Kubernetes should have deleted at least that long ago.
 func (d *decider) undeleted(ago time.Duration) (pods []string) {
 	for pod, tolerates := range d.o.Workloads.Undeleted {

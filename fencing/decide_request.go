@@ -97,31 +97,6 @@ func (d *decider) grant(r Request) {
 	}
 }
 
-// describe returns who requested what, and why.
-func (r Request) describe() string {
-	by := r.By
-	if by == "" {
-		by = "someone"
-	}
-	forced := ""
-	if r.Force {
-		forced = " (forced)"
-	}
-	if r.live() {
-		forced = " despite heartbeats" + forced
-	}
-	provider := "the provider " + r.Provider
-	if r.Provider == "" {
-		provider = "the node's providers"
-	}
-	what := map[RequestKind]string{
-		RequestConfirmOff: "confirms that the machine is off", RequestPowerOff: "requests a power-off",
-		RequestRelease: "requests removal of the taint", RequestTrust: "trusts " + provider + " again",
-		RequestRetire: "retires the node",
-	}[r.Kind]
-	return fmt.Sprintf("%s %s%s: %s", by, what, forced, r.Why)
-}
-
 // refuseUnanswered refuses the remaining requests if the node has no open case.
 func (d *decider) refuseUnanswered() {
 	if d.c.Open() {
@@ -230,9 +205,6 @@ func (r Request) liveHint() string {
 	return "; only if the node is broken although it sends heartbeats, add --despite-heartbeats"
 }
 
-// recentPowerWindow is how long a reading that shows power blocks a manual confirmation.
-const recentPowerWindow = time.Minute
-
 func (d *decider) refuseConfirmOff(r Request) string {
 	_, retired := d.retired()
 	switch {
@@ -261,19 +233,6 @@ func (e Evidence) said() string {
 		return fmt.Sprintf("%q", e.Hints.Conflict)
 	}
 	return "that the machine is " + e.Power.String()
-}
-
-// lastPowerReading returns the newest successful reading with a known power state.
-func (w *Witness) lastPowerReading() (Evidence, bool) {
-	if w == nil {
-		return Evidence{}, false
-	}
-	for i := len(w.Readings) - 1; i >= 0; i-- {
-		if e := w.Readings[i]; !e.Failed() && e.Power != Unknown {
-			return *e, true
-		}
-	}
-	return Evidence{}, false
 }
 
 // contradictsOff reports whether a provider shows that the machine is not off. An outlet that is on
@@ -357,4 +316,49 @@ func (c *Case) forgetContradictions() {
 			w.WrongSince, w.OffSince, w.Readings = time.Time{}, time.Time{}, nil
 		}
 	}
+}
+
+// valid reports whether the request is neither void nor expired, and the Lease has not been renewed
+// since (S4). A live request outlasts renewals, but not its boot.
+func (g Granted) valid(o Observation) bool {
+	current := g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)
+	if g.live() {
+		current = g.LiveBootID == o.Node.BootID
+	}
+	return !g.Void && current && o.Now.Sub(g.At) <= RequestLasts
+}
+
+// Authorizations returns the granted requests that an action may rest on. The final safety check must find
+// them on the API server again (S4).
+func (c Case) Authorizations() (requests []Request) {
+	for _, g := range c.Requests {
+		if g.authorizes() {
+			requests = append(requests, g.Request)
+		}
+	}
+	return requests
+}
+
+// Answer is the response to a Request.
+type Answer struct {
+	// Request is the request's ID.
+	Request string
+	// Granted is set if the request was accepted. Message says what happens next, or why it was
+	// refused.
+	Granted bool
+	Message string
+}
+
+// validRequest returns the newest granted request of a kind that is still valid.
+func (c Case) validRequest(kind RequestKind, o Observation) (Granted, bool) {
+	for i := len(c.Requests) - 1; i >= 0; i-- {
+		if r := c.Requests[i]; r.Kind == kind && r.valid(o) {
+			return r, true
+		}
+	}
+	return Granted{}, false
+}
+
+func (c Case) hasGranted(id string) bool {
+	return slices.ContainsFunc(c.Requests, func(r Granted) bool { return r.ID == id })
 }

@@ -8,30 +8,8 @@ import (
 // With Policy.PowerOffWhenSilent, a host that has stopped answering on its kubelet's port is powered off without the usual
 // waits (S5). Silence proves nothing about the machine. It only advances the power-off, which the usual proof follows.
 
-// PortFacts summarises this leader's probes of the kubelet's port since the node's last heartbeat.
-type PortFacts struct {
-	// VerifiedBootID is the boot in which the periodic check completed a TLS handshake at the probed address, or empty.
-	VerifiedBootID string `json:"VerifiedBootID,omitzero"`
-	// NotSilent describes the first probe that was not silent, or is empty.
-	NotSilent string `json:"NotSilent,omitzero"`
-	// SilentSince is when an unbroken run of silent probes began, and SilentAt when its latest probe ended.
-	SilentSince time.Time `json:"SilentSince,omitzero"`
-	SilentAt    time.Time `json:"SilentAt,omitzero"`
-	// Reference is set if a healthy node other than the leader's completed a handshake during that latest probe.
-	Reference bool `json:"Reference,omitzero"`
-	// NotRefused describes the first probe that was neither refused nor stalled in its handshake, or is empty.
-	NotRefused string `json:"NotRefused,omitzero"`
-	// RefusedSince is when an unbroken run of refused or stalled probes began, and RefusedAt when its latest probe ended.
-	RefusedSince time.Time `json:"RefusedSince,omitzero"`
-	RefusedAt    time.Time `json:"RefusedAt,omitzero"`
-}
-
-const (
-	// SilentFor is how long the probes must agree. By then, the other nodes behind a dead switch count as unresponsive.
-	SilentFor = 30 * time.Second
-	// promptInterval is the time between readings just after a power-off.
-	promptInterval = time.Second
-)
+// promptInterval is the time between readings just after a power-off.
+const promptInterval = time.Second
 
 // ProbesPort reports whether each reading of the machine should come with a probe of the kubelet's port.
 func (c *Case) ProbesPort(p *Policy) bool {

@@ -9,27 +9,6 @@ import (
 // maxExposed bounds the names in an Exposure. It is about twice the largest usual limit of pods on a node.
 const maxExposed = 512
 
-// Exposure tracks the pods and volumes that may still be in use on an unresponsive node's machine (S18). Its lists are
-// empty once a provider has proved the machine off, and in every state but Suspected and PoweringOffMachine.
-type Exposure struct {
-	// LeaseRenewedAt is the last heartbeat before Running was recorded, or zero if it was not.
-	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
-	// Running is what remains of Workloads.Exclusive as it was when the heartbeats stopped.
-	Running []string `json:"Running"`
-	// Released is the rest, which is free to start on another node. It never shrinks.
-	Released []string `json:"Released"`
-	// ReleasedAt and Cause say when and how the first of them was released.
-	ReleasedAt time.Time `json:"ReleasedAt"`
-	Cause      string    `json:"Cause"`
-	// Suspects accumulates Workloads.Removers, whose traces disappear with the pods and volumes.
-	Suspects []string `json:"Suspects"`
-	// Restarted is set once the machine is seen to have restarted since that heartbeat. That is no proof, so it permits
-	// no action. It only rules out the alerts for what Kubernetes does by itself during a reboot.
-	Restarted bool `json:"Restarted,omitzero"`
-	// ForceDeleted is set if a running pod was deleted around the time of that heartbeat, so that no drain counts as complete.
-	ForceDeleted bool `json:"ForceDeleted,omitzero"`
-}
-
 // splitBrain reports whether anything was released while the machine was not proved off.
 func (x Exposure) splitBrain() bool { return len(x.Released) > 0 }
 

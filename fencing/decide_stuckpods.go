@@ -8,16 +8,6 @@ import (
 // A kubelet runs from memory, so its node can stay Ready with a dead disk or a partly hung runtime. The only general sign is a
 // pod that does not stop. A failed storage server causes that too, so by itself it only raises a warning (S5, S14).
 
-// StoppingPod is a terminating pod that has a volume or belongs to a StatefulSet.
-type StoppingPod struct {
-	Name string `json:"Name"`
-	// GraceEnd is the end of its grace period by this controller's clock. The period counts from when this controller saw the
-	// deletion or, if that is later, the kubelet's return.
-	GraceEnd time.Time `json:"GraceEnd"`
-	// Deadline is its deletion timestamp. That is by another clock, so it counts only with Case.PodsStuck.
-	Deadline time.Time `json:"Deadline"`
-}
-
 const (
 	// stuckPodAfter is how long after its grace period a pod counts as stuck, and stuckPodPageAfter when that is reported.
 	stuckPodAfter, stuckPodPageAfter = time.Minute, 5 * time.Minute

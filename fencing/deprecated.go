@@ -1,9 +1,6 @@
 package fencing
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Heard is the former name of PathRecord.
 //
@@ -41,19 +38,6 @@ func (c *Case) inferSent(l LeaseFacts) LeaseFacts {
 		}
 	}
 	return l
-}
-
-// upgraded moves the deprecated facts of an earlier caller or journal to the fields that replace them.
-func (h HealthFacts) upgraded() HealthFacts {
-	if h.OtherUnhealthy != "" {
-		h.OtherTrouble = Trouble{Node: h.OtherUnhealthy, Ongoing: true}
-	} else if h.RepairedAt.After(h.OtherTrouble.EndedAt) {
-		h.OtherTrouble.EndedAt = h.RepairedAt
-	}
-	if !h.OtherPowerOffAt.IsZero() {
-		h.BrokenPowerOffs = append(slices.Clip(h.BrokenPowerOffs), h.OtherPowerOffAt)
-	}
-	return h
 }
 
 // Patient is the former name of DrainCandidate.

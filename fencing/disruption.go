@@ -10,64 +10,6 @@ import (
 // MaxListed is how many items each list in a Disruption keeps.
 const MaxListed = 10
 
-// Disruption is a snapshot of the workloads on a NotReady node. No PodDisruptionBudget can prevent
-// the failure, but operators need to see its cost.
-type Disruption struct {
-	// RecordedAt is when the snapshot was first taken, or zero.
-	RecordedAt time.Time `json:"RecordedAt"`
-	// Pods have to leave; Staying tolerate the taint, and stay with their volumes.
-	Pods    Names `json:"Pods"`
-	Staying Names `json:"Staying"`
-	// Volumes are attached to the node and have to leave.
-	Volumes Names `json:"Volumes"`
-	// Owners are the controllers of Pods: StatefulSets first, and DaemonSets, which do not fail over, last.
-	Owners      []Owner `json:"Owners"`
-	OwnersTotal int     `json:"OwnersTotal"`
-	// Budgets are the PodDisruptionBudgets that cover Pods, exhausted ones first.
-	Budgets      []BudgetRecord `json:"Budgets"`
-	BudgetsTotal int            `json:"BudgetsTotal"`
-	// Drains are the drains of other nodes that are blocked because this node's pods exhaust a
-	// budget.
-	Drains []Drain `json:"Drains"`
-	// Problem says what could not be read.
-	Problem string `json:"Problem"`
-}
-
-// Names holds the first names of a list, and the list's length.
-type Names struct {
-	Total int      `json:"Total"`
-	First []string `json:"First"`
-}
-
-// Owner is a controller that runs pods of the node.
-type Owner struct {
-	// Kind is a kind such as StatefulSet or Deployment, or Pod for a pod without a controller.
-	Kind string `json:"Kind"`
-	// Name is its namespace and name.
-	Name string `json:"Name"`
-	// Pods is how many of the node's pods it runs.
-	Pods int `json:"Pods"`
-}
-
-// BudgetRecord is a PodDisruptionBudget that covers pods of the node.
-type BudgetRecord struct {
-	// Name is its namespace and name.
-	Name string `json:"Name"`
-	// Pods is how many of the node's pods it covers.
-	Pods int `json:"Pods"`
-	// Before is how many disruptions it allowed when the case opened, and Now how many it was last
-	// seen to allow.
-	Before int `json:"Before"`
-	Now    int `json:"Now"`
-}
-
-// Inquiry lists the owners and budgets of the pods that have to leave a node.
-type Inquiry struct {
-	Owners  []Owner        `json:"Owners"`
-	Budgets []BudgetRecord `json:"Budgets"`
-	Problem string         `json:"Problem"`
-}
-
 // recordDisruption takes the snapshot, and keeps it current until the workloads are failed over.
 // Missing data never blocks the case.
 func (d *decider) recordDisruption() {
@@ -118,16 +60,6 @@ func (r *Disruption) setOwners(found *Inquiry) {
 	r.Owners, r.OwnersTotal = found.firstOwners(), len(found.Owners)
 	r.Budgets, r.BudgetsTotal = budgets, len(found.Budgets)
 	r.Problem = found.Problem
-}
-
-func (r Disruption) clone() Disruption {
-	for _, names := range []*Names{&r.Pods, &r.Staying, &r.Volumes} {
-		names.First = slices.Clone(names.First)
-	}
-	r.Owners = slices.Clone(r.Owners)
-	r.Budgets = slices.Clone(r.Budgets)
-	r.Drains = slices.Clone(r.Drains)
-	return r
 }
 
 func firstOf(names []string) Names { return Names{Total: len(names), First: fewOf(names)} }
@@ -187,15 +119,6 @@ func (r Disruption) describe() string {
 		text += "; " + r.Problem
 	}
 	return text
-}
-
-// Drain is another, cordoned node that cannot be drained while a PodDisruptionBudget is exhausted.
-type Drain struct {
-	Node string `json:"Node"`
-	// Budget is the budget's namespace and name.
-	Budget string `json:"Budget"`
-	// Pods is how many of that node's pods the budget covers.
-	Pods int `json:"Pods"`
 }
 
 // noteDrains records the drains that this node's failure blocks, and reports each once. The API

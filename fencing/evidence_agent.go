@@ -9,9 +9,6 @@ import (
 // A watchdog agent renews its own Lease, which names its boot. Like a kubelet's heartbeats, two renewals show that the boot is
 // alive, whatever a provider or an operator says (S11). An agent that is missing or unreadable shows nothing.
 
-// agentRecently is how long before a manual confirmation the agent must have stopped renewing its Lease.
-const agentRecently = 20 * time.Second
-
 // agentRenewals returns how often the agent's Lease has changed in the given boot, between readings that began after since.
 // It compares the Lease's values, because they are by the machine's clock.
 func (c *Case) agentRenewals(boot string, since time.Time) (n int) {

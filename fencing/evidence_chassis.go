@@ -19,13 +19,9 @@ import (
 // or has been up for bmcWarmUp. A restarted BMC satisfies neither, so this protects even if the
 // veto was lifted wrongly.
 
-const (
-	// followsWithin is longer than a chassis needs to agree with its system, even if the BMC
-	// restarts meanwhile.
-	followsWithin = 2 * time.Minute
-	// shortestRestart is shorter than any BMC's restart, which boots an operating system.
-	shortestRestart = 20 * time.Second
-)
+// followsWithin is longer than a chassis needs to agree with its system, even if the BMC
+// restarts meanwhile.
+const followsWithin = 2 * time.Minute
 
 // noteAwake updates AwakeSince. A provider that reports On knows the power state, however recently
 // it started.

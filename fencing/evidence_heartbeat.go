@@ -5,22 +5,6 @@ import (
 	"time"
 )
 
-const (
-	// aliveRenewals is how many Lease renewals show that a kubelet is alive. One may have been in flight when the machine
-	// died. A second cannot: the kubelet sends it only after the API server has stored the first.
-	aliveRenewals = 2
-	// reportWithin is how long a kubelet may renew its Lease before it must have posted its node status. A Lease carries no
-	// boot ID, and a rebooted kubelet may renew it before it reports its new one.
-	reportWithin = time.Minute
-	// keptRenewals is how many renewals span reportWithin at a kubelet's default rate.
-	keptRenewals = 7
-	// maxWatchLag is the longest that a renewal is assumed to take to reach the controller. A larger apparent delay is a
-	// step of the kubelet's clock.
-	maxWatchLag = 2 * time.Minute
-	// maxCatchUp bounds how much later a renewal is dated than the kubelet's clock implies.
-	maxCatchUp = 1250 * time.Millisecond
-)
-
 // Next returns the facts after the controller has seen the Lease as read at now. It maintains SeenAt and Sent.
 func (l LeaseFacts) Next(read LeaseFacts, now time.Time) LeaseFacts {
 	read.SeenAt, read.Sent, read.Tracked = l.SeenAt, l.Sent, true
@@ -47,9 +31,6 @@ func (l LeaseFacts) Next(read LeaseFacts, now time.Time) LeaseFacts {
 	read.SeenAt, read.Sent[0] = now, sent
 	return read
 }
-
-// undated reports whether this leader has only found the last renewal, and not seen it happen. It may be of any age.
-func (l LeaseFacts) undated() bool { return l.Tracked && l.Sent[0].IsZero() }
 
 // renewalsSince returns how many of the kept renewals were sent after t.
 func (l LeaseFacts) renewalsSince(t time.Time) (n int) {

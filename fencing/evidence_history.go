@@ -6,44 +6,6 @@ import (
 	"time"
 )
 
-// Witness is the reading history of one management path in a case. Each path must prove Off by
-// itself (S1); verdict_combine.go merges the results.
-type Witness struct {
-	// Provider and Path are those of the Source.
-	Provider string `json:"Provider"`
-	Path     string `json:"Path"`
-	Streak   Streak `json:"Streak"`
-	// Refusals, OffSince, OffBootID, AwayAt and Retry are the case's copy of the PathRecord, so that the next leader has it.
-	Refusals  int       `json:"Refusals"`
-	OffSince  time.Time `json:"OffSince"`
-	OffBootID string    `json:"OffBootID"`
-	AwayAt    time.Time `json:"AwayAt"`
-	Retry     Retry     `json:"Retry,omitzero"`
-	// WrongSince equals OffSince while the path is contradicted, and is zero otherwise. The streak is empty meanwhile.
-	WrongSince time.Time `json:"WrongSince"`
-	// AwakeSince is since when the provider is known to have run without a restart. It is zero
-	// until the provider has responded to the current leader.
-	AwakeSince time.Time `json:"AwakeSince"`
-	// ChassisOnSince is since when the current leader has seen the chassis report On for a machine
-	// that is certainly off, or zero. ChassisOn is set once that has lasted for followsWithin.
-	ChassisOnSince time.Time `json:"ChassisOnSince"`
-	ChassisOn      bool      `json:"ChassisOn"`
-	// ConflictSince is when an Off reading first had a conflict. It is zero once the source of the conflict, such as the
-	// chassis, has agreed with an Off (S2).
-	ConflictSince time.Time `json:"ConflictSince,omitzero"`
-	// DoubtfulReset is the latest reset time that first appeared after failed readings, by the provider's clock, or zero.
-	DoubtfulReset time.Time `json:"DoubtfulReset,omitzero"`
-	// LateRenewal is used only for an observation whose Lease is not tracked.
-	LateRenewal time.Time `json:"LateRenewal"`
-	// FirstOffAt is the response time of the first Off without a conflict that began after the latest
-	// power-off ended, or zero. Only a streak that starts with that reading can be the result of
-	// the power-off.
-	FirstOffAt time.Time `json:"FirstOffAt"`
-	// Readings holds at most MaxReadings readings, in strictly increasing order of AskedAt. They
-	// are immutable, because successive decisions share them.
-	Readings []*Evidence `json:"Readings"`
-}
-
 // record returns the case's copy of the path's record.
 func (w *Witness) record() PathRecord {
 	return PathRecord{OffSince: cmp.Or(w.WrongSince, w.OffSince), BootID: w.OffBootID, Wrong: !w.WrongSince.IsZero(), AwayAt: w.AwayAt, Retry: w.Retry, Refusals: w.Refusals}
@@ -56,29 +18,6 @@ func (w *Witness) setRecord(h PathRecord) {
 		w.WrongSince = h.OffSince
 		w.endStreak()
 	}
-}
-
-// any reports whether one of the readings matches.
-func (w *Witness) any(match func(*Evidence) bool) bool {
-	return w != nil && slices.ContainsFunc(w.Readings, match)
-}
-
-// Newest returns the newest reading, if any. w may be nil.
-func (w *Witness) Newest() (Evidence, bool) {
-	if w == nil || len(w.Readings) == 0 {
-		return Evidence{}, false
-	}
-	return *w.Readings[len(w.Readings)-1], true
-}
-
-// Witness returns a provider's reading history, or nil if it has none.
-func (c Case) Witness(provider string) *Witness {
-	for i := range c.Witnesses {
-		if c.Witnesses[i].Provider == provider {
-			return &c.Witnesses[i]
-		}
-	}
-	return nil
 }
 
 // Newest returns the newest reading of any provider, if there is one.
@@ -133,15 +72,6 @@ func (d *decider) longestWindow() time.Duration {
 		}
 	}
 	return longest
-}
-
-// witness returns the source's history. A new one starts with the trouble that the path had before the case.
-func (c *Case) witness(s Source) *Witness {
-	if w := c.Witness(s.Provider); w != nil {
-		return w
-	}
-	c.Witnesses = append(c.Witnesses, Witness{Provider: s.Provider, Path: s.Path, Retry: s.Retry, AwayAt: s.AwayAt})
-	return &c.Witnesses[len(c.Witnesses)-1]
 }
 
 // matchWitnesses follows a change of the configuration. A history stays with its path if the provider was renamed, and is

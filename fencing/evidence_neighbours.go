@@ -5,31 +5,6 @@ import (
 	"time"
 )
 
-// Neighbours describes the other nodes on the same BMC network or management server as a source.
-//
-// One fault in that path can report many running machines as off. To rule that out, the same path
-// must report a healthy node's machine as on at the same time (S6).
-type Neighbours struct {
-	// Way names the shared path, for messages.
-	Way string `json:"Way"`
-	// Server is set if one server, such as a cloud API or an enclosure manager, reports on all the
-	// machines.
-	Server bool `json:"Server"`
-	// Off counts the neighbours that are fenced, or are unresponsive and read Off. One fault may
-	// account for all of them.
-	Off int `json:"Off"`
-	// Living counts the healthy neighbours in the node's failure domain or, if none is left there, in
-	// the cluster.
-	Living int `json:"Living"`
-	// AskedAt is when the latest completed round of queries to them began, or zero.
-	AskedAt time.Time `json:"AskedAt"`
-	// On counts those that read On, and Lying those that read Off but have sent heartbeats since.
-	// Pending counts those that read Off without a heartbeat since, and so may have just failed.
-	On      int `json:"On"`
-	Lying   int `json:"Lying"`
-	Pending int `json:"Pending"`
-}
-
 // contradicted reports whether the path reports running machines as off: two of them, or the only
 // one that it reported on. A single BMC may be wrong by itself.
 func (n Neighbours) contradicted() bool { return n.Lying > 1 || (n.Lying == 1 && n.On+n.Pending == 0) }

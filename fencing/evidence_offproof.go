@@ -5,30 +5,6 @@ import (
 	"time"
 )
 
-// Streak is an unbroken run of Off readings from one provider (S1). It skips excused failures, and may be longer than the
-// stored readings. Count is 0 if and only if there is no streak.
-type Streak struct {
-	Provider string `json:"Provider"`
-	Count    int    `json:"Count"`
-	// First is the first reading's AnsweredAt, and Last is the newest reading's AskedAt.
-	First time.Time `json:"First"`
-	Last  time.Time `json:"Last"`
-	// CountedFrom is the AnsweredAt of the current leader's first reading, or zero. The machine was
-	// off before it and after Last, so Last - CountedFrom never overstates the span and never mixes
-	// two leaders' clocks. A change of leader thus restarts the proof window, but keeps the streak,
-	// so that a heartbeat can still expose a false Off (S11). That first reading may be one that
-	// the leader took as a standby (evidence_standby.go).
-	CountedFrom time.Time `json:"CountedFrom"`
-	// LastAnswered is the newest reading's AnsweredAt.
-	LastAnswered time.Time `json:"LastAnswered"`
-	// LeaseRenewedAt is the Lease's renewal time when the streak began. Any other value breaks the
-	// streak (S4).
-	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
-	// LastReset is the reported reset time when the streak began. Any other value breaks it: the
-	// machine did not stay off.
-	LastReset time.Time `json:"LastReset"`
-}
-
 // missing returns why the streak is too short or too old to be a proof, or "".
 func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 	switch span := s.Last.Sub(s.CountedFrom); {
@@ -275,11 +251,6 @@ func (w *Witness) boundReadings() {
 		}
 		w.Readings = append(w.Readings[:oldest], w.Readings[oldest+1:]...)
 	}
-}
-
-// begins reports whether the reading begins the streak, or the current leader's part of it.
-func (s Streak) begins(e *Evidence) bool {
-	return s.Count > 0 && (e.AnsweredAt.Equal(s.First) || e.AnsweredAt.Equal(s.CountedFrom))
 }
 
 // countsAfterPowerOff reports whether a reading may count, given the case's power-off. It must have

@@ -68,9 +68,6 @@ func (h PathRecord) WrongSince(n NodeFacts, l LeaseFacts) time.Time {
 	return h.OffSince
 }
 
-// bmcWarmUp is longer than a BMC needs after its own restart to learn its machine's power state.
-const bmcWarmUp = 10 * time.Minute
-
 // TroubleAt returns when the reading shows that the provider may have restarted, or zero. Any failure but a rate limit
 // counts, because a restarting service may refuse connections, time out or return errors. Afterwards it may report a running
 // machine as off (S1).

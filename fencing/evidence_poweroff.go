@@ -5,10 +5,6 @@ import (
 	"time"
 )
 
-// maxUnread is how long a machine may go unread after a power-off that is still attributed to nodefence (S5). It covers a BMC's
-// restart or a change of leader, and leaves a person little time to begin work on the machine.
-const maxUnread = 3 * time.Minute
-
 // followPowerOff records the first reason to doubt that the machine is off because of nodefence's command. The reading must not be
 // in the history yet.
 func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {

@@ -5,29 +5,6 @@ import "time"
 // A provider dates a reset by its own clock, which may be hours off. nodefence therefore detects a restart by one rule: the
 // reset time differs from the last one that a heartbeat followed (S5, S11, S16).
 
-// Starts is what one provider has shown about a machine's earlier restarts. A physical server needs
-// 3 to 10 minutes from a reset to its first heartbeat, and looks hung for all that time (S5).
-type Starts struct {
-	// Reset is the baseline: the reset time that the provider reported while the boot BootID was running, by the
-	// provider's clock. ReadAt is when this controller first read it, or zero.
-	BootID string    `json:"BootID"`
-	Reset  time.Time `json:"Reset"`
-	ReadAt time.Time `json:"ReadAt,omitzero"`
-	// Latest is the reset time in the newest reading. ChangedAt is when a reading first differed from the baseline, or zero.
-	Latest    time.Time `json:"Latest,omitzero"`
-	ChangedAt time.Time `json:"ChangedAt,omitzero"`
-	// Tells is set if the reset time changed with the last reboot. It is never set together with
-	// Unsteady. No decision uses it, because some providers report cold starts but not reboots.
-	Tells bool `json:"Tells"`
-	// Unsteady is set if the reset time has changed while the machine kept running, for example because the provider's
-	// clock was set. It is cleared by a reboot for which two readings in a row report the same new time.
-	Unsteady bool `json:"Unsteady"`
-	// Took is the machine's boot time.
-	Took time.Duration `json:"Took"`
-	// Returned is how long the machine's latest return took. It exceeds Took after a single slow one.
-	Returned time.Duration `json:"Returned,omitzero"`
-}
-
 // After returns the record updated with a reading. A changed reset time may be a restart that the Lease does not show yet,
 // so it marks the path as unsteady only once heartbeats of the same boot have followed it.
 func (k Starts) After(p Policy, r Reading, n NodeFacts, l LeaseFacts) Starts {
@@ -66,9 +43,6 @@ func (k Starts) Learn(bootID string, r Reading) Starts {
 	k.BootID, k.Reset, k.ChangedAt = bootID, reset, time.Time{}
 	return k
 }
-
-// reportsReset reports whether the reading has a credible reset time.
-func (r *Reading) reportsReset() bool { return !r.Failed() && !r.Hints.LastReset.Before(minResetTime) }
 
 // resetsDiffer reports whether two reset times are too far apart to be the same reset. Some providers derive the time from
 // an uptime, so that it varies by seconds.

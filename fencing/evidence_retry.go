@@ -10,20 +10,10 @@ import (
 // docs/development/design.md#a-brief-failure-is-not-a-restart for why that is safe.
 
 const (
-	// excusedWithin is how soon after the first failed request the path must answer, unless Policy.Freshness is shorter.
-	excusedWithin = 10 * time.Second
-	// firstRetryAfter and retryEvery schedule the retries, counting from that request.
+	// firstRetryAfter and retryEvery schedule the retries, counting from the first failed request.
 	firstRetryAfter = 100 * time.Millisecond
 	retryEvery      = time.Second
 )
-
-// Retry describes a path's newest readings if they have failed and may still be excused. Otherwise it is zero.
-type Retry struct {
-	// Since is when the first of them began.
-	Since time.Time `json:"Since"`
-	// Until is when the path must have answered. It is zero if Since is by another leader's clock.
-	Until time.Time `json:"Until"`
-}
 
 func (t Retry) pending() bool { return !t.Since.IsZero() }
 
@@ -41,18 +31,6 @@ func (t Retry) Due(last, regular time.Time) time.Time {
 		return earliest(regular, last.Add(firstRetryAfter))
 	}
 	return earliest(regular, t.Since.Add(last.Sub(t.Since).Truncate(retryEvery)+retryEvery))
-}
-
-// lost reports whether the request failed in a way that a retry may fix. Rejected credentials are never retried early,
-// because that could lock the account.
-func (r Reading) lost() bool {
-	f := r.Failure
-	return r.Power == Unknown && !f.Throttled && f.RetryAfter == 0 && slices.Contains([]FailureKind{Unreachable, TimedOut, Busy, Malformed, Failed}, f.Kind)
-}
-
-// unanswered reports whether the request got no response, not even an error or a refused connection.
-func (r Reading) unanswered() bool {
-	return (r.Failure.Kind == Unreachable && !r.Failure.PortClosed) || r.Failure.Kind == TimedOut
 }
 
 // conclusive reports whether the reading shows a provider that knows the power state of the node's machine.

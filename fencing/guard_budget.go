@@ -7,39 +7,6 @@ import (
 	"time"
 )
 
-// Budget limits how many running machines nodefence may power off (S6). It is the same for all
-// groups. It does not limit taints, because tainting the node of a machine that is off costs no
-// capacity.
-type Budget struct {
-	// MaxConcurrent is how many cases may be in action concurrently (see Case.InAction), at least
-	// 1.
-	MaxConcurrent int `json:"MaxConcurrent"`
-	// MaxUnhealthy is how many nodes may be unresponsive or powered off by nodefence. Above it, a
-	// common cause is suspected and no machine is powered off. It is a percentage if
-	// MaxUnhealthyPercent is set.
-	MaxUnhealthy        int          `json:"MaxUnhealthy"`
-	MaxUnhealthyPercent bool         `json:"MaxUnhealthyPercent"`
-	PerDomain           DomainBudget `json:"PerDomain"`
-	// Cooldown is how long power-offs stay blocked after a storm, because nodes look healthy at
-	// times on a flapping network.
-	Cooldown time.Duration `json:"Cooldown"`
-}
-
-// DomainBudget applies the limits to each failure domain: the nodes that share a label value, and
-// so a switch, a power feed or a building. Nodes without the label are in no domain, because
-// nothing shows that they share anything. Only the cluster's limits apply to them.
-type DomainBudget struct {
-	// Label is the label's key.
-	Label string `json:"Label"`
-	// MaxConcurrent is how many cases may be in action concurrently in one domain; 0 for the
-	// cluster's limit.
-	MaxConcurrent int `json:"MaxConcurrent"`
-	// MaxUnhealthy is how many of a domain's nodes may be unresponsive. It is a percentage if
-	// MaxUnhealthyPercent is set.
-	MaxUnhealthy        int  `json:"MaxUnhealthy"`
-	MaxUnhealthyPercent bool `json:"MaxUnhealthyPercent"`
-}
-
 func defaultBudget() Budget {
 	return Budget{
 		MaxConcurrent: 1, MaxUnhealthy: 40, MaxUnhealthyPercent: true,
@@ -80,57 +47,6 @@ func (b Budget) validate(check func(ok bool, field, format string, args ...any))
 	check(d.MaxConcurrent >= 0, "Budget.PerDomain.MaxConcurrent", "is %d, but must be at least 1, or 0 to use the cluster-wide limit", d.MaxConcurrent)
 	check(d.MaxUnhealthy >= 1 && (!d.MaxUnhealthyPercent || d.MaxUnhealthy <= 100),
 		"Budget.PerDomain.MaxUnhealthy", "is %d, but must be at least 1, and at most 100 as a percentage", d.MaxUnhealthy)
-}
-
-// ClusterFacts is the state of the cluster that the budget depends on (S6).
-type ClusterFacts struct {
-	// Counts covers all nodes. Nodes is 0 if their number is unknown.
-	Counts
-	Domain DomainFacts `json:"Domain"`
-	// Waiting lists the other cases that are waiting only for the budget.
-	Waiting []Waiting `json:"Waiting"`
-	// StormSeenAt is when too many nodes were last unresponsive in the cluster or the domain, or
-	// zero.
-	StormSeenAt time.Time `json:"StormSeenAt"`
-	// RegainedAt is when the connection to the API server was last restored, or zero if it was
-	// never lost.
-	RegainedAt time.Time `json:"RegainedAt"`
-	// ReconnectedAt is when this replica last saw heartbeats begin, or zero: at its own start, or when a node returned that had
-	// been unresponsive for no known reason. Either may be the end of an outage that other nodes have yet to recover from (S5).
-	ReconnectedAt time.Time `json:"ReconnectedAt,omitzero"`
-}
-
-// DomainFacts is the state of the node's failure domain.
-type DomainFacts struct {
-	// Name is the value of the domain's label, or empty for a node in no domain.
-	Name string `json:"Name"`
-	Counts
-}
-
-// Counts holds numbers of nodes by state.
-type Counts struct {
-	Nodes int `json:"Nodes"`
-	// NotReady includes the case's own node.
-	NotReady int `json:"NotReady"`
-	// Late counts the Ready nodes that have not renewed their Lease for LateAfter.
-	Late int `json:"Late"`
-	// Fenced counts the Ready nodes that still have an out-of-service taint.
-	Fenced int `json:"Fenced"`
-	// InAction counts the other cases that are in action (Case.InAction).
-	InAction int `json:"InAction"`
-	// Explained is how many of NotReady and Late do not suggest a network failure (Case.Explained),
-	// or send heartbeats.
-	Explained int `json:"Explained"`
-	// PoweredOff is how many of Explained nodefence has powered off itself (Case.PoweredOff).
-	PoweredOff int `json:"PoweredOff"`
-	// Lately is how many of the unexplained nodes failed within the last HiddenFor.
-	Lately int `json:"Lately"`
-	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
-	// view or ours is stale.
-	Unnoticed int `json:"Unnoticed"`
-	// Proving is how many of NotReady are unexplained, but may be proved off soon or are booting after a failover (Case.Proving).
-	// An unproved Off may be false, so they count against the budget.
-	Proving int `json:"Proving,omitzero"`
 }
 
 // ForgottenAfter is how long the Ready condition of an empty node must be Unknown for the counts to omit the node (S6).
@@ -219,25 +135,6 @@ func (c Counts) full(maxInAction, maxUnhealthy int) string {
 
 // named returns the domain's label selector.
 func (b DomainBudget) named(domain string) string { return b.Label + "=" + domain }
-
-// Waiting is a case in the queue for the budget (S6), with the impact that ranks it. The zero value
-// is not queued.
-type Waiting struct {
-	Node string `json:"Node"`
-	// Since is when the case opened.
-	Since time.Time `json:"Since"`
-	// SplitBrain is set if the node's workloads may be running twice (S18).
-	SplitBrain bool `json:"SplitBrain"`
-	// These count the node's stuck pods, StatefulSets, volumes and exhausted PodDisruptionBudgets.
-	Terminating  int `json:"Terminating"`
-	StatefulSets int `json:"StatefulSets"`
-	Volumes      int `json:"Volumes"`
-	FullBudgets  int `json:"FullBudgets"`
-	// Domain is the node's failure domain. While DomainFull is set, the case does not block cases
-	// in other domains.
-	Domain     string `json:"Domain"`
-	DomainFull bool   `json:"DomainFull"`
-}
 
 // waitsNow returns this case's queue entry.
 func (d *decider) waitsNow(domainFull bool) Waiting {

@@ -7,72 +7,6 @@ import (
 	"time"
 )
 
-// Claim is a sign that another controller is fencing, draining or deleting a node. Two controllers
-// would undo each other's work, so nodefence leaves a claimed node alone.
-type Claim struct {
-	// By is the claimant's name in Claimants.
-	By string `json:"By"`
-	// Sign describes the taint, annotation or Lease.
-	Sign string `json:"Sign"`
-	// Until is when the claim expires, or zero.
-	Until time.Time `json:"Until"`
-	// Holder and Since are the claiming Lease's holder and acquisition time, if known.
-	Holder string    `json:"Holder"`
-	Since  time.Time `json:"Since"`
-}
-
-// Claimant is a controller that may claim a node.
-type Claimant struct {
-	// Name identifies it in the configuration and in cases.
-	Name string
-	// Who describes it in messages.
-	Who string
-	// TaintKey is the key of a taint that makes a claim, whatever its value and effect.
-	TaintKey string
-	// TaintPrefix and TaintSuffix match such a key by its start and end.
-	TaintPrefix, TaintSuffix string
-	// Annotation and Value are an annotation that makes a claim. An empty Value matches any.
-	Annotation, Value string
-	// Condition is the type of a node condition that makes a claim while it is True.
-	Condition string
-	// LeaseNamespace is the namespace in which a valid Lease named node-NAME makes a claim.
-	LeaseNamespace string
-	// Source is the public repository or document that defines these signs.
-	Source string
-	// drains is set if the claim announces planned work rather than a reaction to a failure.
-	drains bool
-	// deletes is set if the claim only announces a deletion. Such a claimant never restarts the machine or moves its volumes.
-	deletes bool
-}
-
-// medik8sRemediation is the claimant that NodeHealthCheck may run before or after nodefence.
-const medik8sRemediation = "medik8s-remediation"
-
-// Claimants lists the known claimants. The table in docs/detectors.md is generated from it.
-var Claimants = []Claimant{
-	{Name: "medik8s-lease", Who: "Medik8s (node maintenance or node health check)", LeaseNamespace: "medik8s-leases",
-		Source: "medik8s/common, pkg/lease"},
-	{Name: medik8sRemediation, Who: "Medik8s (self-node-remediation or fence-agents-remediation)", TaintKey: "medik8s.io/remediation", TaintPrefix: "remediation.medik8s.io/",
-		Source: "medik8s/self-node-remediation and medik8s/fence-agents-remediation (older versions share one taint; newer versions have one each)"},
-	{Name: "medik8s-maintenance", Who: "Medik8s (node maintenance operator)", TaintKey: "medik8s.io/drain", drains: true,
-		Source: "medik8s/node-maintenance-operator, controllers/taint.go"},
-	{Name: "dell-podmon", Who: "Dell Container Storage Modules for Resiliency (podmon)", TaintSuffix: ".podmon.storage.dell.com",
-		Source: "dell/karavi-resiliency, internal/monitor"},
-	{Name: "openshift-two-node-fencing", Who: "OpenShift two-node fencing (Pacemaker)",
-		Annotation: "node.kubernetes.io/out-of-service-applied-by", Value: "pacemaker",
-		Source: "openshift/machine-config-operator, pull request 6092"},
-	{Name: "cluster-autoscaler", Who: "the cluster autoscaler (which deletes the node)", TaintKey: "ToBeDeletedByClusterAutoscaler", drains: true, deletes: true,
-		Source: "kubernetes/autoscaler, cluster-autoscaler/utils/taints"},
-	{Name: "karpenter", Who: "Karpenter (which replaces or deletes the node)", TaintKey: "karpenter.sh/disrupted", drains: true, deletes: true,
-		Source: "Karpenter's documentation, concepts/disruption"},
-	{Name: "karpenter-before-v1", Who: "Karpenter before version 1 (which replaces or deletes the node)", TaintKey: "karpenter.sh/disruption", drains: true, deletes: true,
-		Source: "Karpenter's documentation of v0.32, concepts/disruption"},
-	{Name: "node-maintenance", Who: "an administrator or tool that is maintaining the node", Condition: "MaintenanceInProgress", drains: true,
-		Source: "k8s.io/api v0.37, core/v1"},
-	{Name: "node-drain", Who: "an administrator or tool that is draining the node", Condition: "DrainInProgress", drains: true,
-		Source: "k8s.io/api v0.37, core/v1"},
-}
-
 // Recognise returns the claims made by a Node's taints (key to value) and annotations, in the order
 // of Claimants.
 func Recognise(taints, annotations map[string]string) []Claim {
@@ -139,15 +73,6 @@ func leaseClaimant(namespace string) (name string, known bool) {
 		return "", false
 	}
 	return Claimants[i].Name, true
-}
-
-func claimant(name string) (Claimant, bool) {
-	for i := range Claimants {
-		if Claimants[i].Name == name {
-			return Claimants[i], true
-		}
-	}
-	return Claimant{}, false
 }
 
 func claimantNames() []string {

@@ -2,25 +2,6 @@ package fencing
 
 import "fmt"
 
-// QuorumFacts describes the rest of the control plane (S7). The zero value forbids powering off a
-// control plane node.
-type QuorumFacts struct {
-	// Members counts the etcd members, including this node's.
-	Members int `json:"Members"`
-	// Sound counts the other members whose nodes are Ready and are not being fenced or otherwise
-	// handled.
-	Sound int `json:"Sound"`
-	// APIServers counts the other healthy nodes that run an API server.
-	APIServers int `json:"APIServers"`
-	// Busy names another control plane node that is unhealthy or whose case is in action, or is
-	// empty.
-	Busy string `json:"Busy"`
-	// Announced counts the members in Sound that may go down soon, because they are claimed, paused, shutting down or recently
-	// cordoned. AnnouncedOn names one of them.
-	Announced   int    `json:"Announced,omitzero"`
-	AnnouncedOn string `json:"AnnouncedOn,omitzero"`
-}
-
 // quorum returns why a power-off would endanger the control plane (S7), or "". The node's own etcd
 // member is not counted as healthy, because it may be hung.
 func (d *decider) quorum() string {

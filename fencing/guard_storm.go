@@ -10,10 +10,6 @@ import (
 )
 
 const (
-	// LateAfter is how long a Ready node may go without a Lease renewal (three missed heartbeats)
-	// before it counts as unresponsive. It is also how long Leases get to catch up after a lost
-	// connection to the API server.
-	LateAfter = 30 * time.Second
 	// ProvedWithin is how long after its last heartbeat a node may wait for its proof without starting a storm.
 	ProvedWithin = 3 * time.Minute
 	// stormAlertEvery is how often a storm is announced again.

@@ -6,17 +6,6 @@ import (
 	"time"
 )
 
-// Progress shows operators what failed, and when the next step is due. No action depends on it.
-type Progress struct {
-	// Fault names the failure in a few words, and FaultAt is when it began. Both are zero if the node has not failed.
-	Fault   string    `json:"Fault,omitzero"`
-	FaultAt time.Time `json:"FaultAt,omitzero"`
-	// PowerOffAt is when the machine will be powered off unless its node recovers, or zero if no power-off is planned.
-	PowerOffAt time.Time `json:"PowerOffAt,omitzero"`
-	// NextAt estimates when the node will be tainted, evacuated or untainted, whichever comes next, or is zero.
-	NextAt time.Time `json:"NextAt,omitzero"`
-}
-
 const (
 	faultUnresponsive = "unresponsive node"
 	faultPowerLoss    = "power loss"

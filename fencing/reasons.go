@@ -6,10 +6,6 @@ import (
 	"strings"
 )
 
-// Reason is a one-word code for a verdict, a hold or an event. Each has a row in reasons_table.go,
-// from which docs/reasons.md is generated.
-type Reason string
-
 // reasonRow is everything that depends on a reason. No column has a valid zero value.
 type reasonRow struct {
 	severity holdSeverity

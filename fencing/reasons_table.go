@@ -1,50 +1,5 @@
 package fencing
 
-// Verdict reasons.
-const (
-	ReasonUnaddressed      Reason = "Unaddressed"
-	ReasonNoReading        Reason = "NoReading"
-	ReasonStateUnknown     Reason = "StateUnknown"
-	ReasonUnreachable      Reason = "Unreachable"
-	ReasonHostUnreachable  Reason = "HostUnreachable"
-	ReasonUntrusted        Reason = "Untrusted"
-	ReasonRefused          Reason = "CredentialsRefused"
-	ReasonForbidden        Reason = "PrivilegeMissing"
-	ReasonBusy             Reason = "ProviderBusy"
-	ReasonNotFound         Reason = "MachineNotFound"
-	ReasonAmbiguous        Reason = "SeveralMachines"
-	ReasonMalformed        Reason = "AnswerMalformed"
-	ReasonMisconfigured    Reason = "Misconfigured"
-	ReasonProviderFailed   Reason = "ProviderFailed"
-	ReasonWrongMachine     Reason = "WrongMachine"
-	ReasonIdentityUnproved Reason = "IdentityUnproved"
-	ReasonWitnessConflict  Reason = "WitnessesDisagree"
-	ReasonSuspended        Reason = "Suspended"
-	ReasonTransitional     Reason = "InTransition"
-	ReasonRestarted        Reason = "Restarted"
-	ReasonPoweredOn        Reason = "PoweredOn"
-	ReasonOffNotProved     Reason = "OffNotProved"
-	ReasonProvedOff        Reason = "ProvedOff"
-	ReasonContradiction    Reason = "Contradiction"
-
-	// For a machine with several providers.
-	ReasonSupplied          Reason = "SuppliedWithPower"
-	ReasonProvidersDisagree Reason = "ProvidersDisagree"
-
-	// For a watchdog.
-	ReasonEnded      Reason = "BootEnded"
-	ReasonNotEnded   Reason = "EndNotProved"
-	ReasonNotCovered Reason = "NotCovered"
-
-	// For a storage fence.
-	ReasonStorageFenced Reason = "StorageFenced"
-
-	// For a manual confirmation.
-	ReasonConfirmedOff Reason = "ConfirmedOff"
-	ReasonWordRefuted  Reason = "WordRefuted"
-	ReasonWordDoubted  Reason = "WordDoubted"
-)
-
 // Other reasons for a held case.
 const (
 	ReasonObserveOnly    Reason = "ObserveOnly"

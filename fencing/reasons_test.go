@@ -3,8 +3,8 @@ package fencing_test
 import (
 	"fmt"
 	"go/ast"
-	"go/parser"
 	"go/token"
+	"go/types"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,14 +21,11 @@ const reasonsPage = "../docs/reasons.md"
 // constants that the table lacks.
 func declared(t *testing.T) (groups []string, reasons map[string][]fencing.Reason) {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), "reasons_table.go", nil, parser.ParseComments)
-	if err != nil {
-		t.Fatal(err)
-	}
+	files := parseSource(t).files
 	reasons = map[string][]fencing.Reason{}
-	for _, decl := range f.Decls {
+	for _, decl := range slices.Concat(files["model_verdict.go"].Decls, files["reasons_table.go"].Decls) {
 		g, ok := decl.(*ast.GenDecl)
-		if !ok || g.Tok != token.CONST {
+		if !ok || g.Tok != token.CONST || types.ExprString(g.Specs[0].(*ast.ValueSpec).Type) != "Reason" {
 			continue
 		}
 		group := strings.TrimSpace(g.Doc.Text())

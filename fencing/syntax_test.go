@@ -26,7 +26,7 @@ func parseSource(t *testing.T) source {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		s.files[name], err = parser.ParseFile(s.positions, name, nil, parser.SkipObjectResolution)
+		s.files[name], err = parser.ParseFile(s.positions, name, nil, parser.SkipObjectResolution|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,58 +7,6 @@ import (
 	"time"
 )
 
-// VerdictKind is what the evidence shows about a machine.
-type VerdictKind uint8
-
-// The verdicts. The zero value is inconclusive.
-const (
-	// Unverifiable means that the evidence is missing, incomplete, stale or an error.
-	Unverifiable VerdictKind = iota
-	// Running means that the node's machine is on.
-	Running
-	// Rebooting means that the machine is changing its power state, or has restarted since the node
-	// failed.
-	Rebooting
-	// VerdictOff means that the machine is proved off (S1) or confirmed off, or that its boot is
-	// proved to have ended (S17).
-	VerdictOff
-	// VerdictSuspended means that the node's machine is suspended, and can resume (S12).
-	VerdictSuspended
-	// Misidentified means that another machine responds (S3).
-	Misidentified
-	// Contradicted means that the evidence is inconsistent (S11).
-	Contradicted
-)
-
-var verdictNames = [...]string{"Unverifiable", "Running", "Rebooting", "Off", "Suspended", "Misidentified", "Contradicted"}
-
-// String returns the verdict's name.
-func (k VerdictKind) String() string { return enumName(verdictNames[:], uint8(k), "VerdictKind") }
-
-// MarshalText returns the verdict's name.
-func (k VerdictKind) MarshalText() ([]byte, error) {
-	return enumMarshal(verdictNames[:], uint8(k), "verdict")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (k *VerdictKind) UnmarshalText(text []byte) error {
-	v, err := enumParse(verdictNames[:], string(text), "verdict")
-	*k = VerdictKind(v)
-	return err
-}
-
-// Verdict is a conclusion about a machine. If Kind is VerdictOff, Reason identifies the kind of
-// proof.
-type Verdict struct {
-	Kind    VerdictKind `json:"Kind"`
-	Reason  Reason      `json:"Reason"`
-	Message string      `json:"Message"`
-	// Provider names the provider whose readings it rests on, or is empty.
-	Provider string `json:"Provider"`
-	// Since is when Kind or Reason last changed.
-	Since time.Time `json:"Since"`
-}
-
 // judge returns the verdict on the case's evidence. A distrusted case keeps its verdict.
 func judge(p Policy, c Case, o Observation) Verdict {
 	if c.State == Distrusted {

@@ -53,10 +53,6 @@ func (d *decider) bootAlive() string {
 // resetLag is how long a BMC may report On before it reports the new reset time.
 const resetLag = time.Minute
 
-// minResetTime is the earliest credible reset time. BMCs without a clock report 1970 or their firmware's year, and never
-// change it.
-var minResetTime = time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // neverReset describes a provider that reports the machine as on, and as last reset before the proof began. A reset time
 // that has changed since the proof is a restart, whatever the provider's clock says.
 func (d *decider) neverReset() string {

@@ -2,43 +2,8 @@ package fencing
 
 import (
 	"cmp"
-	"slices"
 	"time"
 )
-
-// ProofKind says what a proof establishes, and how.
-type ProofKind uint8
-
-// The kinds of proof. Each may take the place of those before it, if they prove nothing.
-const (
-	// NoProof is the zero value.
-	NoProof ProofKind = iota
-	// ProofMachineOff means that a management path reported the machine as off for the whole proof window (S1).
-	ProofMachineOff
-	// ProofBootEnded means that a hardware watchdog has ended the boot. The machine may be on (S17).
-	ProofBootEnded
-	// ProofManual means that an operator confirmed that the machine is off.
-	ProofManual
-	// ProofStorageFenced means that the node's volumes accept no more writes from it. The boot may be running (S19).
-	ProofStorageFenced
-)
-
-var proofNames = [...]string{"", "MachineOff", "BootEnded", "Manual", "StorageFenced"}
-
-// String returns the kind's name.
-func (k ProofKind) String() string { return enumName(proofNames[:], uint8(k), "ProofKind") }
-
-// MarshalText returns the kind's name.
-func (k ProofKind) MarshalText() ([]byte, error) {
-	return enumMarshal(proofNames[:], uint8(k), "kind of proof")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (k *ProofKind) UnmarshalText(text []byte) error {
-	v, err := enumParse(proofNames[:], string(text), "kind of proof")
-	*k = ProofKind(v)
-	return err
-}
 
 // proofRules is everything in Decide that depends on the kind of proof. Check has its own implementation.
 type proofRules struct {
@@ -111,24 +76,6 @@ func (s Source) proves() ProofKind {
 
 // readsPower reports whether the source's readings contain a power state.
 func (s Source) readsPower() bool { return s.proves() == ProofMachineOff }
-
-// proof returns the kind of proof that the taint rests on. Earlier versions did not store it, and an adopted taint has none.
-// Without a provider's proof on record, a taint is treated like one that an operator confirmed.
-func (c *Case) proof() ProofKind {
-	switch w := c.Witness(c.Taint.Provider); {
-	case c.Taint.Proof != NoProof:
-		return c.Taint.Proof
-	case c.Taint.Provider == "":
-		return ProofManual
-	case w != nil && slices.ContainsFunc(w.Readings, func(e *Evidence) bool { return e.Watchdog.Bound > 0 }):
-		return ProofBootEnded
-	}
-	return ProofMachineOff
-}
-
-// unverified reports whether the taint is on the Node although no provider saw the boot end, so that a machine found on may
-// never have been off.
-func (c Case) unverified() bool { return c.Taint.on() && c.proof() == ProofManual }
 
 // TaintProof returns the proof on which the taint was applied and, for a power reading or a watchdog, its provider. A later
 // proof does not change the result. It is NoProof if the case has no record, as for an adopted taint.

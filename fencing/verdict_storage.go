@@ -119,3 +119,36 @@ func (d *decider) fencedBootEnded() bool {
 
 // nodeGone reports whether the Node with that UID was deleted or replaced.
 func (d *decider) nodeGone(uid string) bool { return !d.o.Node.Exists || d.o.Node.UID != uid }
+
+// fence returns the observed fence of that name.
+func (s *StorageFacts) fence(name string) (StorageFence, bool) {
+	i := slices.IndexFunc(s.Fences, func(f StorageFence) bool { return f.Name == name })
+	if i < 0 {
+		return StorageFence{}, false
+	}
+	return s.Fences[i], true
+}
+
+// Stands reports whether a fence of nodefence's may be in effect.
+func (r *StorageRecord) Stands() bool { return len(r.Fences) > 0 && r.LiftedAt.IsZero() }
+
+// blockedByDriver reports whether the taint has made a CSI driver block the node, or is about to.
+func (r *StorageRecord) blockedByDriver() bool {
+	return r.DriverFences && (r.Attached > 0 || !r.DetachedAt.IsZero())
+}
+
+// has reports whether one of the fences is for the target.
+func (r *StorageRecord) has(t StorageTarget) bool {
+	return slices.ContainsFunc(r.Fences, func(f IntendedFence) bool { return f.equal(t) })
+}
+
+func (r *StorageRecord) names() []string {
+	names := make([]string, len(r.Fences))
+	for i, f := range r.Fences {
+		names[i] = f.Name
+	}
+	return names
+}
+
+// maxStorageClasses bounds Policy.StorageFence.
+const maxStorageClasses = 8

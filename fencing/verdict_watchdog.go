@@ -10,22 +10,6 @@ import (
 // and start again. Its readings are therefore judged separately, and count only if the providers
 // that read power do not respond.
 
-// Watchdog is the content of a reading by a Source.Watchdog. The reading's Power is always Unknown.
-type Watchdog struct {
-	// Uncovered, if not empty, says why the watchdog proves nothing.
-	Uncovered string `json:"Uncovered"`
-	// BootID is the boot in which the agent last renewed its Lease, and RenewedAt when, by the machine's clock.
-	BootID    string    `json:"BootID"`
-	RenewedAt time.Time `json:"RenewedAt"`
-	// Bound is how long that boot can outlive the agent's last renewal or excuse. Silent is how
-	// long no renewal was seen.
-	Bound  time.Duration `json:"Bound"`
-	Silent time.Duration `json:"Silent"`
-	// EndedBy is the latest time at which the boot ended, by the controller's clock. It is zero
-	// until that is proved.
-	EndedBy time.Time `json:"EndedBy"`
-}
-
 // Said returns the reading in one word: the power state or the watchdog's state.
 func (r Reading) Said() string {
 	switch w := &r.Watchdog; {

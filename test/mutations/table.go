@@ -39,7 +39,7 @@ var ofOne = []mutation{
 		{proofFile, "newest.AskedAt.Sub(k.countedFrom(s, run))", "newest.AskedAt.Sub(oldest.AnsweredAt)"},
 	}},
 	{"S1", "all readings since the last decision count", []edit{
-		{"fencing/evidence_source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
+		{"fencing/model_history.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
 	{"S1", "a failed reading requires the long proof window", []edit{
 		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
@@ -70,18 +70,18 @@ var ofOne = []mutation{
 		{emptyFile, "d.hold(ReasonVolumeKept, ", "d.hold(ReasonNothingToMove, "},
 	}},
 	{"S2", "a failed reading does not count as Off", []edit{
-		{"fencing/evidence_reading.go", "!r.Failed() && ", ""},
+		{"fencing/model_reading.go", "r.Power == Off && !r.Failed() && ", "r.Power == Off && "},
 		{streakFile, "answered, _ := w.lastPowerReading()", "answered := last"},
 		{proofFile, "e.Power == Off && e.Failure.Kind == NoFailure &&", "e.Power == Off &&"},
 		{verdictFile, "if !e.Failed() && (e.Power != Unknown ||", "if (e.Power != Unknown ||"},
 	}},
 	{"S2", "PoweringOff does not count as Off", []edit{
-		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
+		{"fencing/model_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == PoweringOff) &&"},
 		{verdictFile, "case e.Power.Transitional():", "case e.Power == PoweringOn:"},
 	}},
 	{"S2", "a reading with conflicting power states does not count as Off", []edit{
-		{"fencing/evidence_reading.go", " && r.Hints.Conflict == \"\"", ""},
+		{"fencing/model_reading.go", " && r.Hints.Conflict == \"\"", ""},
 		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
 		{"fencing/evidence_source.go", " || e.Hints.Conflict != \"\"", ""},
@@ -122,7 +122,7 @@ var ofOne = []mutation{
 		{"controller/machines/prober.go", "x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)", "_ = x"},
 	}},
 	{"S3", "the identity must match the recorded one", []edit{
-		{"fencing/evidence_identity.go", "case then == IdentityMismatch:", "case false:"},
+		{"fencing/model_identity.go", "case then == IdentityMismatch:", "case false:"},
 	}},
 	{"S3", "an identity is recorded only if the Node's identifiers prove it", []edit{
 		{"fencing/evidence_identity.go", "known != IdentityProved || all != IdentityProved", "known == IdentityMismatch || all == IdentityMismatch"},
@@ -143,19 +143,19 @@ var ofOne = []mutation{
 	}},
 	{"S5", "a power-off requires Fence mode", []edit{
 		{powerOffFile, "if d.modeNow() != Fence || d.protectedByHeartbeats() ||", "if d.protectedByHeartbeats() ||"},
-		{checkFile, "k.require(k.mode(Fence),", "k.require(true,"},
+		{"fencing/check_poweroff.go", "k.require(k.mode(Fence),", "k.require(true,"},
 	}},
 	{"S5", "a power-off waits for the grace period", []edit{
 		{powerOffFile, "until := d.graceEnds()", "until := d.o.Now"},
-		{checkFile, "(waited || silent >= k.p.PowerOffAfter)", "(waited || silent >= 0)"},
+		{"fencing/check_poweroff.go", "(waited || silent >= k.p.PowerOffAfter)", "(waited || silent >= 0)"},
 	}},
 	{"S5", "a new leader measures the grace period on its own clock", []edit{
 		{powerOffFile, "latest(d.c.NotReadySince, d.o.Node.NotReadySeenAt)", "d.c.NotReadySince"},
-		{checkFile, "min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))", "k.o.Now.Sub(k.c.NotReadySince)"},
+		{"fencing/check_poweroff.go", "min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))", "k.o.Now.Sub(k.c.NotReadySince)"},
 	}},
 	{"S5", "a power-off waits for a crash dump", []edit{
 		{powerOffFile, "if d.holdForDump() {", "if false {"},
-		{checkFile, "	k.requireNoDump()\n", ""},
+		{"fencing/check_poweroff.go", "	k.requireNoDump()\n", ""},
 	}},
 	{"S5", "the wait for a crash dump is limited", []edit{
 		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+max(d.p.PowerOffAfter, d.startWithin())), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
@@ -177,7 +177,7 @@ var ofOne = []mutation{
 	}},
 	{"S5", "a read-only provider is not used for a power-off", []edit{
 		{"fencing/decide_poweroff.go", "return !s.ReadOnly && s.Unaddressed == \"\" }", "return s.Unaddressed == \"\" }"},
-		{proofFile, "k.require(!s.ReadOnly,", "k.require(true,"},
+		{"fencing/check_poweroff.go", "k.require(!s.ReadOnly,", "k.require(true,"},
 	}},
 	{"S5", "a power-on must be configured and requires Fence mode", []edit{
 		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.c.sentPowerOff() {", "if !d.c.sentPowerOff() {"},
@@ -278,7 +278,7 @@ var ofOne = []mutation{
 		{decideFile, "if h.Wrong && !known ", "if h.Wrong && !known && false "},
 	}},
 	{"S11", "a single late Lease renewal is not a contradiction", []edit{
-		{heartbeatFile, "aliveRenewals = 2", "aliveRenewals = 1"},
+		{"fencing/model_limits.go", "aliveRenewals = 2", "aliveRenewals = 1"},
 	}},
 	{"S11", "a reset time that is updated late is not a contradiction", []edit{
 		{contradictionFile, "e.AskedAt.Sub(w.onSince()) < resetLag", "false"},
@@ -288,7 +288,7 @@ var ofOne = []mutation{
 	}},
 	{"S12", "Suspended does not count as Off", []edit{
 		{verdictFile, "case e.Power == Suspended:", "case false:"},
-		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
+		{"fencing/model_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == Suspended) &&"},
 		{"fencing/evidence_source.go", "says := (e.Power != Off &&", "says := (e.Power != Off && e.Power != Suspended &&"},
 	}},
@@ -309,7 +309,7 @@ var ofOne = []mutation{
 		{"fencing/check_guards.go", "k.require(!again,", "k.require(true || !again,"},
 	}},
 	{"S1", "a manual confirmation expires", []edit{
-		{"fencing/request.go", " && o.Now.Sub(g.At) <= RequestLasts", ""},
+		{"fencing/decide_request.go", " && o.Now.Sub(g.At) <= RequestLasts", ""},
 		{checkRequestsFile, "current && k.o.Now.Sub(r.At) <= RequestLasts {", "current {"},
 	}},
 	{"S2", "a provider that reports power overrides a manual confirmation", []edit{
@@ -321,7 +321,7 @@ var ofOne = []mutation{
 		{"fencing/decide_request.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow", "ok && s.reportsPower(e) && false"},
 	}},
 	{"S4", "a Lease renewal invalidates a manual confirmation", []edit{
-		{"fencing/request.go", "current := g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)", "current := true"},
+		{"fencing/decide_request.go", "current := g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)", "current := true"},
 		{checkRequestsFile, "current := r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)", "current := true"},
 	}},
 	{"S4", "the final safety check verifies a case's requests against the API server", []edit{

@@ -3,7 +3,7 @@ package main
 // ofAlerts covers the line between a true and a false page.
 var ofAlerts = []mutation{
 	{"S6", "a draining node counts towards a storm until it is empty", []edit{{"controller/memory/nodes.go", " && empty(name)", ""}}},
-	{"S6", "an autoscaler's scale-down is no storm", []edit{{emptyFile, "return known && by.drains", "return known && by.drains && false"}}},
+	{"S6", "an autoscaler's scale-down is no storm", []edit{{"fencing/model_observation.go", "return known && by.drains", "return known && by.drains && false"}}},
 	{"S16", "a drained node's volume is in danger until the machine restarts", []edit{{splitBrainFile, "x.Restarted || d.sawRestart()", "true"}}},
 	{"S16", "an alert precedes the forced detach of an in-tree volume", []edit{{"controller/kube/volumes_intree.go", "if len(names) == 0 {", "if true {"}}},
 	{"S18", "a pod that Kubernetes replaces by itself raises the alarm", []edit{{"fencing/decide_eviction.go", "return slices.Contains(evicted, name)", "return false"}}},

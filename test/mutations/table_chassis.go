@@ -23,7 +23,7 @@ var ofChassis = []mutation{
 		{"fencing/decide_reboot.go", " && d.restartCorroborated(w)", ""},
 	}},
 	{"S1", "a failed reading before the case opened requires the long proof window", []edit{
-		{"fencing/evidence_history.go", ", AwayAt: s.AwayAt}", "}"},
+		{"fencing/model_history.go", ", AwayAt: s.AwayAt}", "}"},
 		{"fencing/check_path.go", "at := s.AwayAt", "var at time.Time"},
 	}},
 	{"S2", "a chassis that reports On is ignored only if it is known to always do so", []edit{

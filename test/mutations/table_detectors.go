@@ -5,11 +5,11 @@ var ofDetectors = []mutation{
 	{"S5", "a detector's request does not shorten the grace period of a rebooting machine", []edit{
 		{"fencing/decide_detector.go", "d.c.Verdict.Kind != Running || len", "len"},
 		{bootWaitFile, "d.c.RestartedAt.Add(d.p.PowerOffAfter)", "d.c.RestartedAt.Add(d.powerOffAfter())"},
-		{"fencing/check_guards.go", "return asks && k.c.Verdict.Kind == Running", "return asks"},
+		{"fencing/check_poweroff.go", "return asks && k.c.Verdict.Kind == Running", "return asks"},
 	}},
 	{"S5", "a detector's request from before the case does not skip the grace period", []edit{
 		{"fencing/decide_detector.go", "d.o.lastOrderAt().After(d.c.failedAt())", "true"},
-		{"fencing/check_guards.go", "r.At.After(k.c.failedAt())", "!r.At.IsZero()"},
+		{"fencing/check_poweroff.go", "r.At.After(k.c.failedAt())", "!r.At.IsZero()"},
 	}},
 	{"S3", "a Machine must belong to the configured Cluster", []edit{{"controller/detectors/clusterapi_machine.go", "case m.cluster != cluster:", "case false:"}}},
 	{"S3", "a Machine must have the Node's provider ID", []edit{{"controller/detectors/clusterapi_machine.go", " || m.providerID != n.Spec.ProviderID", ""}}},

@@ -5,7 +5,7 @@ var ofMany = []mutation{
 	{"S6", "the number of concurrent power-offs is limited", []edit{
 		{budgetFile, "case c.InAction >= maxInAction:", "case false:"},
 		{budgetFile, "case all.InAction+ahead >=", "case ahead >="},
-		{"fencing/check_budget.go", "maxConcurrent == 0 ||", "true ||"},
+		{checkBudgetFile, "maxConcurrent == 0 ||", "true ||"},
 	}},
 	{"S6", "a case counts against the budget while its write is unconfirmed", []edit{
 		{"controller/memory/cases.go", "n != node && perhapsInAction(writes, now)", "n != node && len(writes) < 0"},
@@ -60,7 +60,7 @@ var ofMany = []mutation{
 	{"S6", "a storm blocks power-offs", []edit{
 		{stepsFile, "if !d.holdForStorm() {\n\t\t\td.considerPowerOff()", "if true {\n\t\t\td.considerPowerOff()"},
 		{"fencing/decide_poweroff_retry.go", "|| d.protectedByHeartbeats() || d.holdForStorm() {", "|| d.protectedByHeartbeats() {"},
-		{checkFile, "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
+		{"fencing/check_poweroff.go", "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
 	}},
 	{"S6", "no action starts while the cluster state is unknown", []edit{
 		{outageFile, "case d.c.forced(d.o):", "case true:"},

@@ -26,7 +26,7 @@ var ofProofs = []mutation{
 	{"S2", "a lost request is not excused after a sign of a restart", []edit{{retryFile, " && e.TroubleAt().IsZero()", ""}}},
 	{"S2", "a lost request of another leader is not excused", []edit{{caseFile, "w.Retry.Until = time.Time{}", ""}}},
 	{"S2", "a lost request is not excused if its retry gets an error response", []edit{{retryFile, "(e.unanswered() ||", "(true ||"}}},
-	{"S2", "a lost request is not excused if its retry finds the port closed", []edit{{retryFile, " && !r.Failure.PortClosed", ""}}},
+	{"S2", "a lost request is not excused if its retry finds the port closed", []edit{{"fencing/model_reading.go", " && !r.Failure.PortClosed", ""}}},
 	{"S2", "Check excuses no lost request whose retry got an error response", []edit{{proofFile, "!retry.unanswered()", "false"}}},
 	{"S2", "Check limits the time to answer a lost request", []edit{{proofFile, "took <= excusedWithin && ", ""}}},
 	{"S2", "Check requires a recent answer before a lost request", []edit{{proofFile, "(unknown || ", "(unknown || true || "}}},

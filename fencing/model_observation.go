@@ -1,6 +1,12 @@
 package fencing
 
-import "time"
+import (
+	"slices"
+	"time"
+)
+
+// PowerOnResult is the outcome of a power-on command.
+type PowerOnResult PowerOffResult
 
 // Observation is everything that is known about a node at one moment. The caller of Decide gathers
 // it, and leaves a fact that it could not get at its zero value, which never permits an action.
@@ -131,18 +137,6 @@ var readyNames = [...]string{"missing", "True", "False", "Unknown"}
 // String returns the status as the Kubernetes API spells it.
 func (r ReadyStatus) String() string { return enumName(readyNames[:], uint8(r), "ReadyStatus") }
 
-// MarshalText returns the same as String.
-func (r ReadyStatus) MarshalText() ([]byte, error) {
-	return enumMarshal(readyNames[:], uint8(r), "status of the Ready condition")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (r *ReadyStatus) UnmarshalText(text []byte) error {
-	v, err := enumParse(readyNames[:], string(text), "status of the Ready condition")
-	*r = ReadyStatus(v)
-	return err
-}
-
 // NotReady reports whether the Ready condition is False or Unknown, which a taint or power-off
 // requires (S4).
 func (n NodeFacts) NotReady() bool {
@@ -259,3 +253,37 @@ type PowerOffResult struct {
 	// Failure is zero if the command was accepted.
 	Failure Failure `json:"Failure"`
 }
+
+// DeletionFacts describes a Node's deletion timestamp and finalizers.
+type DeletionFacts struct {
+	// At is when the Node got its deletion timestamp, or zero. It is by the controller's clock if the controller saw that happen.
+	At time.Time `json:"At,omitzero"`
+	// Finalizer is set if the Node has nodefence's finalizer, and OtherFinalizers if it has any other.
+	Finalizer       bool `json:"Finalizer,omitzero"`
+	OtherFinalizers bool `json:"OtherFinalizers,omitzero"`
+}
+
+// Draining reports whether the node is being taken out of service on purpose: it is cordoned, or claimed by a tool that
+// drains it. Autoscalers taint a node instead of cordoning it.
+func (n NodeFacts) Draining() bool {
+	return n.Cordoned || slices.ContainsFunc(n.Claims, func(c Claim) bool {
+		by, known := claimant(c.By)
+		return known && by.drains
+	})
+}
+
+const (
+	// reportWithin is how long a kubelet may renew its Lease before it must have posted its node status. A Lease carries no
+	// boot ID, and a rebooted kubelet may renew it before it reports its new one.
+	reportWithin = time.Minute
+	// keptRenewals is how many renewals span reportWithin at a kubelet's default rate.
+	keptRenewals = 7
+	// maxWatchLag is the longest that a renewal is assumed to take to reach the controller. A larger apparent delay is a
+	// step of the kubelet's clock.
+	maxWatchLag = 2 * time.Minute
+	// maxCatchUp bounds how much later a renewal is dated than the kubelet's clock implies.
+	maxCatchUp = 1250 * time.Millisecond
+)
+
+// undated reports whether this leader has only found the last renewal, and not seen it happen. It may be of any age.
+func (l LeaseFacts) undated() bool { return l.Tracked && l.Sent[0].IsZero() }

@@ -47,33 +47,3 @@ type Action struct {
 	// Alert is set only for ActionAlert.
 	Alert Entry
 }
-
-// Severity is the urgency of a timeline entry.
-type Severity uint8
-
-// The severities.
-const (
-	// Info needs no action.
-	Info Severity = iota
-	// Warning needs an operator's attention.
-	Warning
-	// Critical means that data may be at risk, and an operator must act.
-	Critical
-)
-
-var severityNames = [...]string{"Info", "Warning", "Critical"}
-
-// String returns the severity's name.
-func (s Severity) String() string { return enumName(severityNames[:], uint8(s), "Severity") }
-
-// MarshalText returns the severity's name.
-func (s Severity) MarshalText() ([]byte, error) {
-	return enumMarshal(severityNames[:], uint8(s), "severity")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (s *Severity) UnmarshalText(text []byte) error {
-	v, err := enumParse(severityNames[:], string(text), "severity")
-	*s = Severity(v)
-	return err
-}

@@ -1,7 +1,7 @@
 package fencing
 
 import (
-	"slices"
+	"fmt"
 	"time"
 )
 
@@ -60,18 +60,6 @@ var requestNames = [...]string{"", "ConfirmOff", "PowerOff", "Release", "Trust",
 // String returns the kind's name.
 func (k RequestKind) String() string { return enumName(requestNames[:], uint8(k), "RequestKind") }
 
-// MarshalText returns the kind's name.
-func (k RequestKind) MarshalText() ([]byte, error) {
-	return enumMarshal(requestNames[:], uint8(k), "request")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (k *RequestKind) UnmarshalText(text []byte) error {
-	v, err := enumParse(requestNames[:], string(text), "request")
-	*k = RequestKind(v)
-	return err
-}
-
 const (
 	// RequestLasts is how long a request is valid. An older observation by an operator is no
 	// evidence of the present.
@@ -91,39 +79,8 @@ type Granted struct {
 	Void bool `json:"Void"`
 }
 
-// valid reports whether the request is neither void nor expired, and the Lease has not been renewed
-// since (S4). A live request outlasts renewals, but not its boot.
-func (g Granted) valid(o Observation) bool {
-	current := g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)
-	if g.live() {
-		current = g.LiveBootID == o.Node.BootID
-	}
-	return !g.Void && current && o.Now.Sub(g.At) <= RequestLasts
-}
-
 // authorizes reports whether an action may rest on the request.
 func (g Granted) authorizes() bool { return !g.Void && g.Kind != RequestTrust }
-
-// Authorizations returns the granted requests that an action may rest on. The final safety check must find
-// them on the API server again (S4).
-func (c Case) Authorizations() (requests []Request) {
-	for _, g := range c.Requests {
-		if g.authorizes() {
-			requests = append(requests, g.Request)
-		}
-	}
-	return requests
-}
-
-// Answer is the response to a Request.
-type Answer struct {
-	// Request is the request's ID.
-	Request string
-	// Granted is set if the request was accepted. Message says what happens next, or why it was
-	// refused.
-	Granted bool
-	Message string
-}
 
 // granted returns the newest granted request of a kind, valid or not.
 func (c Case) granted(kind RequestKind) (Granted, bool) {
@@ -135,16 +92,27 @@ func (c Case) granted(kind RequestKind) (Granted, bool) {
 	return Granted{}, false
 }
 
-// validRequest returns the newest granted request of a kind that is still valid.
-func (c Case) validRequest(kind RequestKind, o Observation) (Granted, bool) {
-	for i := len(c.Requests) - 1; i >= 0; i-- {
-		if r := c.Requests[i]; r.Kind == kind && r.valid(o) {
-			return r, true
-		}
+// describe returns who requested what, and why.
+func (r Request) describe() string {
+	by := r.By
+	if by == "" {
+		by = "someone"
 	}
-	return Granted{}, false
-}
-
-func (c Case) hasGranted(id string) bool {
-	return slices.ContainsFunc(c.Requests, func(r Granted) bool { return r.ID == id })
+	forced := ""
+	if r.Force {
+		forced = " (forced)"
+	}
+	if r.live() {
+		forced = " despite heartbeats" + forced
+	}
+	provider := "the provider " + r.Provider
+	if r.Provider == "" {
+		provider = "the node's providers"
+	}
+	what := map[RequestKind]string{
+		RequestConfirmOff: "confirms that the machine is off", RequestPowerOff: "requests a power-off",
+		RequestRelease: "requests removal of the taint", RequestTrust: "trusts " + provider + " again",
+		RequestRetire: "retires the node",
+	}[r.Kind]
+	return fmt.Sprintf("%s %s%s: %s", by, what, forced, r.Why)
 }

@@ -63,15 +63,6 @@ type StorageFence struct {
 	Undone string `json:"Undone"`
 }
 
-// fence returns the observed fence of that name.
-func (s *StorageFacts) fence(name string) (StorageFence, bool) {
-	i := slices.IndexFunc(s.Fences, func(f StorageFence) bool { return f.Name == name })
-	if i < 0 {
-		return StorageFence{}, false
-	}
-	return s.Fences[i], true
-}
-
 // StorageRecord describes how a case's node is cut off from its storage. It is zero if it is not.
 type StorageRecord struct {
 	// NodeUID and BootID identify the boot that Fences keep from writing.
@@ -100,30 +91,6 @@ type IntendedFence struct {
 	// Seen is set once the fence was observed.
 	Seen bool `json:"Seen"`
 }
-
-// Stands reports whether a fence of nodefence's may be in effect.
-func (r *StorageRecord) Stands() bool { return len(r.Fences) > 0 && r.LiftedAt.IsZero() }
-
-// blockedByDriver reports whether the taint has made a CSI driver block the node, or is about to.
-func (r *StorageRecord) blockedByDriver() bool {
-	return r.DriverFences && (r.Attached > 0 || !r.DetachedAt.IsZero())
-}
-
-// has reports whether one of the fences is for the target.
-func (r *StorageRecord) has(t StorageTarget) bool {
-	return slices.ContainsFunc(r.Fences, func(f IntendedFence) bool { return f.equal(t) })
-}
-
-func (r *StorageRecord) names() []string {
-	names := make([]string, len(r.Fences))
-	for i, f := range r.Fences {
-		names[i] = f.Name
-	}
-	return names
-}
-
-// maxStorageClasses bounds Policy.StorageFence.
-const maxStorageClasses = 8
 
 // driverCooldown is how long ceph-csi refuses to lift its own blocklist entry (ceph-csi, internal/csi-addons/networkfence).
 // It first tries when its pod returns to the node, which is usually when the taint is removed.

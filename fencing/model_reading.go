@@ -1,6 +1,9 @@
 package fencing
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // MaxRawLength is the maximum length of Reading.Raw in bytes. It keeps a case small whatever a BMC
 // sends.
@@ -77,18 +80,6 @@ var restoreNames = [...]string{"", "AlwaysOff", "AlwaysOn", "LastState"}
 // String returns the policy's name, or "" if it is unknown.
 func (r RestorePolicy) String() string { return enumName(restoreNames[:], uint8(r), "RestorePolicy") }
 
-// MarshalText returns the same as String.
-func (r RestorePolicy) MarshalText() ([]byte, error) {
-	return enumMarshal(restoreNames[:], uint8(r), "restore policy")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (r *RestorePolicy) UnmarshalText(text []byte) error {
-	v, err := enumParse(restoreNames[:], string(text), "restore policy")
-	*r = RestorePolicy(v)
-	return err
-}
-
 // Failure describes a failed call to a provider.
 type Failure struct {
 	// Kind is from a closed set, because metrics and decisions use it.
@@ -151,18 +142,6 @@ var failureNames = [...]string{
 // String returns the kind's name, or "" for NoFailure.
 func (k FailureKind) String() string { return enumName(failureNames[:], uint8(k), "FailureKind") }
 
-// MarshalText returns the same as String.
-func (k FailureKind) MarshalText() ([]byte, error) {
-	return enumMarshal(failureNames[:], uint8(k), "failure kind")
-}
-
-// UnmarshalText accepts exactly the names that String returns.
-func (k *FailureKind) UnmarshalText(text []byte) error {
-	v, err := enumParse(failureNames[:], string(text), "failure kind")
-	*k = FailureKind(v)
-	return err
-}
-
 // Failed reports whether the query failed.
 func (r Reading) Failed() bool { return r.Failure.Kind != NoFailure }
 
@@ -198,17 +177,36 @@ var powerNames = [...]string{"Unknown", "On", "Off", "PoweringOn", "PoweringOff"
 // String returns the state's name.
 func (p PowerState) String() string { return enumName(powerNames[:], uint8(p), "PowerState") }
 
-// MarshalText returns the state's name, or an error for an invalid value.
-func (p PowerState) MarshalText() ([]byte, error) {
-	return enumMarshal(powerNames[:], uint8(p), "power state")
-}
-
-// UnmarshalText accepts exactly the names that String returns. On an error it sets p to Unknown.
-func (p *PowerState) UnmarshalText(text []byte) error {
-	v, err := enumParse(powerNames[:], string(text), "power state")
-	*p = PowerState(v)
-	return err
-}
-
 // Transitional reports whether the machine is powering on or off.
 func (p PowerState) Transitional() bool { return p == PoweringOn || p == PoweringOff }
+
+// reportsReset reports whether the reading has a credible reset time.
+func (r *Reading) reportsReset() bool { return !r.Failed() && !r.Hints.LastReset.Before(minResetTime) }
+
+// lost reports whether the request failed in a way that a retry may fix. Rejected credentials are never retried early,
+// because that could lock the account.
+func (r Reading) lost() bool {
+	f := r.Failure
+	return r.Power == Unknown && !f.Throttled && f.RetryAfter == 0 && slices.Contains([]FailureKind{Unreachable, TimedOut, Busy, Malformed, Failed}, f.Kind)
+}
+
+// unanswered reports whether the request got no response, not even an error or a refused connection.
+func (r Reading) unanswered() bool {
+	return (r.Failure.Kind == Unreachable && !r.Failure.PortClosed) || r.Failure.Kind == TimedOut
+}
+
+// Watchdog is the content of a reading by a Source.Watchdog. The reading's Power is always Unknown.
+type Watchdog struct {
+	// Uncovered, if not empty, says why the watchdog proves nothing.
+	Uncovered string `json:"Uncovered"`
+	// BootID is the boot in which the agent last renewed its Lease, and RenewedAt when, by the machine's clock.
+	BootID    string    `json:"BootID"`
+	RenewedAt time.Time `json:"RenewedAt"`
+	// Bound is how long that boot can outlive the agent's last renewal or excuse. Silent is how
+	// long no renewal was seen.
+	Bound  time.Duration `json:"Bound"`
+	Silent time.Duration `json:"Silent"`
+	// EndedBy is the latest time at which the boot ended, by the controller's clock. It is zero
+	// until that is proved.
+	EndedBy time.Time `json:"EndedBy"`
+}

@@ -1,0 +1,30 @@
+package fencing
+
+import (
+	"fmt"
+	"strings"
+)
+
+func enumName(names []string, v uint8, kind string) string {
+	if int(v) < len(names) {
+		return names[v]
+	}
+	return fmt.Sprintf("%s(%d)", kind, v)
+}
+
+// listing returns "what: " and at most five of the names.
+func listing(what string, names []string) string { return listingOf(what, names, len(names)) }
+
+// listingOf is listing for the first few of total names.
+func listingOf(what string, names []string, total int) string {
+	const limit = 5
+	if total == 0 {
+		return what + ": none"
+	}
+	shown := names[:min(len(names), limit)]
+	text := what + ": " + strings.Join(shown, ", ")
+	if total > len(shown) {
+		text += fmt.Sprintf(" and %d more", total-len(shown))
+	}
+	return text
+}
