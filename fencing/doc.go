@@ -10,14 +10,12 @@
 //
 // Files are named by stage:
 //
-//	policy, observation, request   the input
-//	case, action                   the stored state and the output
-//	storage                        the input and state of a storage fence
+//	model_*                        the input, the stored case and all else that Decide and Check share
 //	evidence_*                     readings, heartbeats and what is recorded about them
 //	verdict*                       what the evidence proves about the machine
 //	guard_*                        cluster-wide limits: budget, storms, quorum, other controllers' claims
 //	decide*                        the state machine; start with advance in decide.go
-//	check*                         the final safety check
+//	check*                         the final safety check; it needs only model_*
 //	reasons*                       the text, severity, rule and alert of each reason
 //
 // A power loss goes through decide.go (the case opens), evidence_offproof.go (Off readings

@@ -1,13 +1,19 @@
 package main
 
 const (
-	splitBrainFile = "fencing/decide_splitbrain.go"
-	claimsFile     = "fencing/guard_claims.go"
-	emptyFile      = "fencing/decide_empty.go"
+	checkRenewalFile = "fencing/check_renewal.go"
+	splitBrainFile   = "fencing/decide_splitbrain.go"
+	claimsFile       = "fencing/guard_claims.go"
+	emptyFile        = "fencing/decide_empty.go"
 )
 
 // ofWorkloads covers what happens to pods and volumes around the taint.
 var ofWorkloads = []mutation{
+	{"S10", "only the case's own taint is renewed", []edit{{"fencing/decide_renewal.go", ", !d.ourTaint():", ":"}}},
+	{"S10", "the final safety check refuses to renew a removed or foreign taint", []edit{{checkRenewalFile, "n.Taint.Present && n.Taint.Case == c.Name", "true"}}},
+	{"S4", "the final safety check refuses a renewal on a Ready node", []edit{{checkRenewalFile, "k.require(n.NotReady(),", "k.require(true,"}}},
+	{"S4", "the final safety check refuses a renewal without an undeleted pod", []edit{{checkRenewalFile, "k.require(overdue,", "k.require(overdue || true,"}}},
+	{"S11", "a taint whose proof is in doubt is not renewed", []edit{{"fencing/model_verdict.go", "return disputed ||", "return false && disputed ||"}}},
 	{"S18", "a pod or volume removed without a proof raises the alarm", []edit{{splitBrainFile, "return !slices.Contains(w.Exclusive, name)", "return false"}}},
 	{"S18", "someone else's taint without a proof raises the alarm", []edit{{splitBrainFile, `t.Present && t.Case == ""`, `t.Present && false`}}},
 	{"S18", "deleting the Node of a running machine raises the alarm", []edit{{decideFile, "if d.holdDeletedAlive() ||", "if false ||"}}},
