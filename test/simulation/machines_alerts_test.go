@@ -390,7 +390,7 @@ func TestPageAboutAMachineEndsWhenItsNodeStaysAway(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{platform: onIPMI, size: 6, imperfections: []imperfection{deadBMC}}, func(p *product) {
 		resolved := func() bool {
-			return !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.pages() && !a.resolved })
+			return !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.aboutMachine() && a.pages() && !a.resolved })
 		}
 		p.cordon(p.withDeadBMC, true)
 		p.stopWorkload(p.withDeadBMC)

@@ -49,8 +49,9 @@ func (productTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if from == nil || from.w.product == nil {
 		return nil, errors.New("the simulation has no network for this request")
 	}
+	// Like the daemon's transport, it may use remembered addresses.
 	dial := func(_ context.Context, network, address string) (net.Conn, error) {
-		return from.w.product.dialer(from)(r.Context(), network, strings.Replace(address, slackHost, dnsName(manualsChatHost), 1))
+		return from.w.product.dialer(from).Dialer(true)(r.Context(), network, address)
 	}
 	return (&http.Transport{DialTLSContext: dial, DisableKeepAlives: true}).RoundTrip(r)
 }

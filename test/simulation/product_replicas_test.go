@@ -227,7 +227,7 @@ func (p *product) lookUp(ctx context.Context, name string) ([]netip.Addr, error)
 		<-ctx.Done()
 		return nil, &net.DNSError{Name: name, Err: "i/o timeout", IsTimeout: true}
 	}
-	address, err := netip.ParseAddr(strings.NewReplacer("localhost", ec2Host, "ip-", "", ".test", "", "-", ".").Replace(name))
+	address, err := netip.ParseAddr(strings.NewReplacer("localhost", ec2Host, slackHost, manualsChatHost, "ip-", "", ".test", "", "-", ".").Replace(name))
 	if err != nil {
 		return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
 	}
