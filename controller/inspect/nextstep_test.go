@@ -64,8 +64,11 @@ func TestAnnouncedTimeIsKept(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			next := inspect.ComingOf(night.Play(t, "node-1", tt.script))
-			// A flapping node gets its next case as soon as this one has closed.
-			got := tt.action(&night.Play(t, "node-1", tt.script+"\nrun 12m until=Untainting").Status).Time
+			lasts := "12m"
+			if strings.Contains(tt.script, hangAgain) {
+				lasts = "5m" // The next case of a flapping node would replace this one.
+			}
+			got := tt.action(&night.Play(t, "node-1", tt.script+"\nrun "+lasts).Status).Time
 			if late := got.Sub(next.By); late > 5*time.Second || late < -10*time.Second {
 				t.Errorf("announced %q by %s, but it happened at %s", next.What, next.By, got)
 			}

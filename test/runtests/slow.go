@@ -15,6 +15,7 @@ const slowSimulations = `
 	TestBriefAPIOutagesRaiseNothingCritical
 	TestBrokenNodeMustBeTheOnlyUnhealthyOne
 	TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd
+	TestCommonCauseIsOneMessageAlthoughChecksAreMinutesApart
 	TestCompletedDrainAnnouncesAReboot
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
 	TestDeletingTheNodeOfARenamedMachine
@@ -23,12 +24,14 @@ const slowSimulations = `
 	TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff
 	TestEvacuatedMachineThatDoesNotBootPagesNobody
 	TestFailedMachineRanTheAPIServer
+	TestFailedManagementNetworkIsOneAlertBesideADeadBMC
 	TestFalseOffOfABrokenNodeLeadsToNoTaint
 	TestFaultMatrix
 	TestFaultMatrixSlowBMCs
 	TestFirmwareUpdateOfABMCIsNotReported
 	TestFlappingNodeRaisesOneLastingWarning
 	TestFlappingNodeThatStaysDownFailsOver
+	TestForeignTaintsOnReadyNodesAreOnePage
 	TestGeneratedConfigKeepsTheQuorumThroughTimedReboots
 	TestGeneratedConfigLeavesNoRebootingGuestOff
 	TestGeneratedConfigPagesNobodyAboutAFilteredPortInConfirmMode
@@ -40,11 +43,14 @@ const slowSimulations = `
 	TestInheritedAlertEndsIfItsNodeHasFailed
 	TestIsolatedNodeThatHasFailedOverIsNoOutage
 	TestLastBrokenNodeGetsItsWait
+	TestLastReplicaOnADrainedNodePages
 	TestLeaderChangeAfterPowerLossesIsNoStorm
+	TestLostWorkerReachesOnlyTheChat
 	TestMachineThatAlwaysBootsSlowlyIsReported
 	TestMachinesMayBootAfterAPowerOutage
 	TestMaintenanceDoesNotDelayLaterFailovers
 	TestMaintenanceIsNotLearnedAsBootTime
+	TestMemberThatStaysDownPages
 	TestNodeDeletedFromAnIsolatedHostRaisesTheAlarm
 	TestNodeIsForgottenAfterAnHourByTheLeadersOwnClock
 	TestNodeThatStaysBrokenAfterItsPowerCycleIsReported
@@ -55,17 +61,21 @@ const slowSimulations = `
 	TestOperatorConfirmsAllGuestsOfADeadHost
 	TestOtherHostsStayFenceableWithoutTheLeadersHost
 	TestPageAboutAMachineEndsWhenItsNodeStaysAway
+	TestPageLeadsWithTheHourlyLimit
 	TestPageStaysOpenUntilTheTaint
 	TestPartitionedMachinesReportedAsOff
 	TestPartitionedMachinesWithAShortProof
 	TestPartitionedRackIsNotPoweredOff
 	TestPasswordChangedOnTheBMCIsReportedAndDelaysNothing
+	TestPauseDefersThePageAboutAMember
 	TestPauseWithholdsAlertsAboutAMachine
 	TestPausedNodePagesOnlyWhileWorkloadsAreDown
 	TestPlatformThatFailsToRestartIsReported
 	TestPowerLossOfAnyShape
 	TestPowerLossTakesTheLeader
 	TestPowerOffOutlastsABackupLock
+	TestPowerWatchCostsFewRedfishRequests
+	TestPowerWatchSharesProxmoxConnections
 	TestPowerWatchStaysBatched
 	TestPowerWatchUsesOnlySpareCapacity
 	TestPoweredOffMachineCountsForHours
@@ -78,6 +88,7 @@ const slowSimulations = `
 	TestRecordsAreBounded
 	TestRecoveredMachineMayBoot
 	TestRefusedEvictionIsRetried
+	TestRejectedPasswordIsOnePage
 	TestRenamedMachineKeepsRunning
 	TestRepeatedControllerCrashes
 	TestRepeatedHangsReachOnCall
@@ -95,7 +106,10 @@ const slowSimulations = `
 	TestStorageFenceSurvivesAnEndAtEveryWrite
 	TestStuckWorkloadsAreOneAlert
 	TestTaintStaysIfTheMachineDiesAgain
+	TestThirdFailoverOfADayPages
 	TestThrashingNodeIsFencedOrReported
+	TestTwoOfFiveMembersAreOnePage
+	TestUnattendedGuestsKeepTheQuorumThroughTimedReboots
 	TestUnverifiablePowerOffsAreRateLimited
 	TestUpgradeNodeAfterNode
 	TestWaitingReplicaIsFollowed
