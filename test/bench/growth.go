@@ -58,7 +58,7 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		return result{}, err
 	}
 	clusters := growthClusters(sizes)
-	r := result{rows: make([]row, len(clusters))}
+	r := result{heading: "Mean CPU, resident memory", rows: make([]row, len(clusters))}
 	g, ctx := errgroup.WithContext(ctx)
 	for i, cluster := range clusters {
 		one := o

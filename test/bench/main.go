@@ -31,6 +31,7 @@ func parts() []part {
 		{"reading", "Time to query one machine", measureReading},
 		{"decide", "Cost of one decision", measureDecide},
 		{"recovery", "Failover time after a power loss", measureRecovery},
+		{"hang", "Failover time after a hang", measureHangs},
 		{"stacked", "Failover time with a stacked control plane", measureStacked},
 		{"scale", "Large cluster under load", measureScale},
 		{"outage", "A large outage", measureOutage},
@@ -41,7 +42,7 @@ func parts() []part {
 
 // options holds the flags.
 type options struct {
-	// Times is the number of repetitions of each reading. Losses is the number of power losses per
+	// Times is the number of repetitions of each reading. Losses is the number of failures per
 	// setting.
 	Times, Losses int
 	Settings      string
@@ -64,12 +65,12 @@ func run() int {
 		return serveSimulators()
 	}
 	var o options
-	only := flag.String("run", "", "the parts to run: reading, decide, recovery, stacked, scale, outage, growth, lists (default: all)")
+	only := flag.String("run", "", "the parts to run: reading, decide, recovery, hang, stacked, scale, outage, growth, lists (default: all)")
 	page := flag.String("write", "docs/performance.md", "the performance page to update; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
-	flag.IntVar(&o.Losses, "losses", 3, "recovery, stacked: power losses to measure for each setting")
-	flag.StringVar(&o.Settings, "settings", "", "recovery, stacked: run only the settings whose name contains this text")
-	flag.IntVar(&o.Clusters, "clusters", 1, "recovery, stacked: number of clusters to run concurrently")
+	flag.IntVar(&o.Losses, "losses", 3, "recovery, hang, stacked: failures to measure for each setting")
+	flag.StringVar(&o.Settings, "settings", "", "recovery, stacked: run only the settings whose name contains this text, and leave the page unchanged")
+	flag.IntVar(&o.Clusters, "clusters", 1, "recovery, hang, stacked: number of clusters to run concurrently")
 	flag.IntVar(&o.Nodes, "nodes", 5000, "number of nodes in the large cluster")
 	flag.IntVar(&o.Smaller, "smaller", 2000, "number of nodes in a second cluster, measured after the large one; 0 for none")
 	flag.IntVar(&o.Pods, "pods", 2, "pods per node in the large cluster")
@@ -104,7 +105,7 @@ func run() int {
 		return 2
 	}
 	printTable(os.Stdout, done)
-	if *page != "" {
+	if *page != "" && o.Settings == "" {
 		if err := writePages(*page, done, machine()); err != nil {
 			fmt.Fprintln(os.Stderr, "bench:", err)
 			return 1

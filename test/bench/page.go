@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,13 +12,17 @@ import (
 	"time"
 )
 
-// publishedParts are the parts that have a generated table on the performance page. The others are only printed.
-var publishedParts = []string{"recovery", "stacked", "growth"}
+// marker returns the line that precedes a part's table on the performance page.
+func marker(name string) string { return "<!-- measured: " + name + " -->\n" }
 
-// writePages replaces the table of each published part on the performance page, and writes its plot.
+// writePages replaces the table of each part that has a marker on the performance page, and writes its plot.
 func writePages(page string, results []result, machine string) error {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		return err
+	}
 	for _, r := range results {
-		if r.printOnly || !slices.Contains(publishedParts, r.part.name) {
+		if r.printOnly || !strings.Contains(string(text), marker(r.part.name)) {
 			continue
 		}
 		image := "images/performance-" + r.part.name + ".svg"
@@ -38,7 +43,7 @@ func writeTable(path, name, text string) error {
 	if err != nil {
 		return err
 	}
-	begin := "<!-- measured: " + name + " -->\n"
+	begin := marker(name)
 	end := "<!-- end of " + name + " -->"
 	before, rest, ok := bytes.Cut(page, []byte(begin))
 	_, after, also := bytes.Cut(rest, []byte(end))
@@ -57,7 +62,7 @@ func markdown(r result, machine, image string) string {
 		}
 		return []string{w.what, w.value, w.details}
 	}
-	titles := published(row{what: "Measurement", value: "Median", ratio: "Ratio", details: "Details"})
+	titles := published(row{what: "Measurement", value: cmp.Or(r.heading, "Median"), ratio: "Ratio", details: "Details"})
 	var b strings.Builder
 	fmt.Fprintf(&b, "| %s |\n|%s\n", strings.Join(titles, " | "), strings.Repeat("---|", len(titles)))
 	for _, w := range r.rows {

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -25,11 +24,11 @@ func TestPublishedTablesAreWrittenOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if got, want := strings.Count(string(text), "a test host"), strings.Count(string(text), "<!-- end of "); got != want || got == 0 {
+		t.Errorf("got %d new tables, want all %d of the page, and at least one", got, want)
+	}
 	for _, r := range results {
-		want := 0
-		if slices.Contains(publishedParts, r.part.name) {
-			want = 1
-		}
+		want := strings.Count(string(text), marker(r.part.name))
 		if got := strings.Count(string(text), r.rows[0].what); got != want {
 			t.Errorf("got %d tables for %s, want %d", got, r.part.name, want)
 		}

@@ -26,7 +26,9 @@ type setting struct {
 	byScript bool
 	// leaderDies runs two replicas, with the leader on the machine that loses power. The target then applies to the taint.
 	leaderDies bool
-	target     time.Duration
+	// hangs makes the machines hang in Fence mode, instead of losing power.
+	hangs  bool
+	target time.Duration
 }
 
 // timers returns the setting's timers.
@@ -38,6 +40,12 @@ func (s setting) timers() story.Timing {
 	return t
 }
 
+// fromInit applies the settings that nodefence init writes for BMCs.
+func fromInit(t *story.Timing) {
+	t.Fast = true
+	t.Watch = initWatch
+}
+
 func settings() []setting {
 	fast := func(t *story.Timing) {
 		t.Fast = true
@@ -47,10 +55,6 @@ func settings() []setting {
 		fast(t)
 		t.Watch = time.Second
 		t.Interval = time.Second
-	}
-	fromInit := func(t *story.Timing) {
-		t.Fast = true
-		t.Watch = 5 * time.Second
 	}
 	return []setting{
 		{name: "baseline: a script with ipmitool and kubectl", kind: story.IPMI, byScript: true},
@@ -112,38 +116,48 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 		if !s.byScript {
 			printPhases(os.Stderr, s.timers(), all)
 		}
-		var whole []time.Duration
 		for _, m := range all {
-			whole = append(whole, m.Running.Sub(m.Failed))
 			if !s.byScript && !s.leaderDies {
 				latencies = append(latencies, m.Latency)
 			}
 		}
 		slices.SortFunc(all, func(a, b story.Moments) int { return int(a.Running.Sub(a.Failed) - b.Running.Sub(b.Failed)) })
 		middle := all[(len(all)-1)/2]
-		took := median(whole)
+		tainted, running := each(all, untilTainted), each(all, untilRunning)
+		took := median(running)
 		if first == 0 {
 			first = took
 		}
-		taint := median(each(all, func(m story.Moments) time.Duration { return m.Tainted.Sub(m.Failed) }))
-		w := row{what: s.name, value: formatDuration(took), ratio: ratio(took, first), details: fmt.Sprintf("tainted after %s; range %s to %s", formatDuration(taint), formatDuration(slices.Min(whole)), formatDuration(slices.Max(whole)))}
+		w := failoverRow(s.name, tainted, running)
+		w.ratio = ratio(took, first)
 		if s.target > 0 {
 			w.target = "≤ " + formatDuration(s.target)
 			w.met = took <= s.target
 		}
 		if s.leaderDies {
 			w.target = "tainted " + w.target
-			w.met = taint <= s.target
+			w.met = median(tainted) <= s.target
 		}
 		r.add(w)
 		r.bars = append(r.bars, bar{label: s.name, parts: stages(middle)})
 	}
 	if len(latencies) > 0 {
 		m := median(latencies)
-		r.add(row{what: "proved off and NotReady → taint", value: formatDuration(m), details: fmt.Sprintf("longest of %d: %s", len(latencies), formatDuration(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
+		r.add(row{what: "time to apply the taint, once the node is NotReady and the proof's last reading has arrived", value: formatDuration(m), details: fmt.Sprintf("longest of %d: %s", len(latencies), formatDuration(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
 	}
 	return r, nil
 }
+
+// failoverRow summarizes the times from several faults to their taints, and to their running pods.
+func failoverRow(what string, tainted, running []time.Duration) row {
+	return row{
+		what: what, value: formatDuration(median(running)),
+		details: fmt.Sprintf("tainted after %s; range %s to %s", formatDuration(median(tainted)), formatDuration(slices.Min(running)), formatDuration(slices.Max(running))),
+	}
+}
+
+func untilTainted(m story.Moments) time.Duration { return m.Tainted.Sub(m.Failed) }
+func untilRunning(m story.Moments) time.Duration { return m.Running.Sub(m.Failed) }
 
 func each(all []story.Moments, f func(story.Moments) time.Duration) (out []time.Duration) {
 	for _, m := range all {
@@ -152,7 +166,7 @@ func each(all []story.Moments, f func(story.Moments) time.Duration) (out []time.
 	return out
 }
 
-// measure cuts the power of several machines. A world has only one QEMU machine and one standby, so
+// measure makes several machines fail. A world has only one QEMU machine and one standby, so
 // each loss that uses those needs a new world.
 func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, err error) {
 	if s.kind != story.Libvirt && !s.leaderDies {
@@ -172,7 +186,7 @@ func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, 
 // n also spreads them over the heartbeat's period, which is half as long.
 func phase(i, n int) time.Duration { return podGCPeriod * time.Duration(i) / time.Duration(n) }
 
-// inOneWorld cuts the power of several machines, each in its own phase after the delay.
+// inOneWorld makes several machines fail, each in its own phase after the delay.
 func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration) ([]story.Moments, error) {
 	nodes := map[string]story.Kind{}
 	for i := range 2*losses + 1 { // more than half stay healthy
@@ -187,6 +201,11 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 		return nil, err
 	}
 	defer w.Close()
+	if s.hangs {
+		if _, err := w.WriteConfig("Fence"); err != nil {
+			return nil, err
+		}
+	}
 	var leader *controlplane.Process
 	switch {
 	case s.byScript:
@@ -221,7 +240,12 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 			if err := wait(ctx, delay+phase(i, losses)); err != nil {
 				return err
 			}
-			all[i], err = w.MeasureWith(ctx, w.Nodes[fmt.Sprintf("node-%d", i)], fmt.Sprintf("app%d", i), leader)
+			n, app := w.Nodes[fmt.Sprintf("node-%d", i)], fmt.Sprintf("app%d", i)
+			if s.hangs {
+				all[i], err = hang(ctx, w, n, app)
+			} else {
+				all[i], err = w.MeasureWith(ctx, n, app, leader)
+			}
 			return err
 		})
 	}

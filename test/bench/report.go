@@ -14,9 +14,11 @@ import (
 type result struct {
 	part part
 	rows []row
+	// heading says what the values are, unless they are medians.
+	heading string
 	// bars is empty if the part has no plot.
 	bars []bar
-	// printOnly is set if the page has no generated table for the part.
+	// printOnly is set if the result is incomplete, and must not replace the table on the page.
 	printOnly bool
 }
 
@@ -33,7 +35,7 @@ type row struct {
 
 func (r *result) add(w row) { r.rows = append(r.rows, w) }
 
-var head = []string{"Measurement", "Median", "Ratio", "Details", "Target", "Result"}
+var head = []string{"Measurement", "Value", "Ratio", "Details", "Target", "Result"}
 
 func (w row) cells() []string {
 	verdict := ""

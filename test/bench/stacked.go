@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +21,7 @@ var stackedTrials = []struct {
 	name, what string
 	target     time.Duration
 }{
-	{"plain", "no leader, and no server in use", 36 * time.Second},
+	{"plain", "no leader of any component, and no API server that nodefence uses", 36 * time.Second},
 	{"main", "the API server of nodefence's main connection", 36 * time.Second},
 	{"lease", "the API server of its Lease connection", 36 * time.Second},
 	{"dns2", "all DNS replicas", 36 * time.Second},
@@ -57,11 +56,9 @@ func measureStacked(ctx context.Context, o options) (r result, err error) {
 			r.printOnly = true
 			continue
 		}
-		r.add(row{
-			what: t.name + ": " + t.what, value: formatDuration(median(running)),
-			details: fmt.Sprintf("tainted after %s; range %s to %s", formatDuration(median(tainted)), formatDuration(slices.Min(running)), formatDuration(slices.Max(running))),
-			target:  "tainted ≤ " + formatDuration(t.target), met: median(tainted) <= t.target,
-		})
+		w := failoverRow(t.name+": "+t.what, tainted, running)
+		w.target, w.met = "tainted ≤ "+formatDuration(t.target), median(tainted) <= t.target
+		r.add(w)
 	}
 	if r.printOnly {
 		return r, nil
