@@ -49,6 +49,8 @@ var faults = []fault{
 		summary: "With powerOff.whenSilent: the kubelet is stopped for 90 s, while the writer keeps running."},
 	{name: "runtime-stop", setup: byManifests, mode: fenceBroken, run: stoppedRuntime,
 		summary: "With powerOff.whenBroken: the container runtime is stopped, while the kubelet and the writer keep running."},
+	{name: "stuck-pod", setup: byManifests, mode: fenceDegraded, run: stuckPod,
+		summary: "With illness.powerOff: runc fails, so the node stays Ready but cannot stop the writer."},
 	{name: "cut-confirm", setup: byManifests, mode: confirm, run: isHeld((*run).cut, (*run).reconnect),
 		summary: "The machine loses its network for a while, but keeps writing to the disk."},
 	{name: "cut-fence", setup: byManifests, mode: fence, run: isPoweredOff((*run).cut),
@@ -291,7 +293,7 @@ func naiveFencer(r *run) {
 	r.watchFor(5 * time.Second)
 }
 
-// undetectableFalseOff shows the first gap under "What is not promised" in docs/safety.md.
+// undetectableFalseOff shows the first of the "Known gaps" in docs/safety.md.
 func undetectableFalseOff(r *run) {
 	m := r.begin()
 	r.setFalseOff(m, testbed.Everywhere)

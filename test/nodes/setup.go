@@ -45,6 +45,8 @@ const (
 	fenceSilent mode = "Fence-silent"
 	// fenceBroken is Fence with powerOff.whenBroken.
 	fenceBroken mode = "Fence-broken"
+	// fenceDegraded is fenceBroken with illness.powerOff.
+	fenceDegraded mode = "Fence-degraded"
 )
 
 // Label returns the name of the mode's group, which is also the value of the label.
@@ -60,7 +62,10 @@ func (m mode) Mode() string {
 func (m mode) WhenSilent() bool { return m == fenceSilent }
 
 // WhenBroken returns the value of the group's powerOff.whenBroken.
-func (m mode) WhenBroken() bool { return m == fenceBroken }
+func (m mode) WhenBroken() bool { return m == fenceBroken || m == fenceDegraded }
+
+// WhenDegraded returns the value of the group's illness.powerOff.
+func (m mode) WhenDegraded() bool { return m == fenceDegraded }
 
 var (
 	//go:embed config.yaml.tmpl
@@ -120,7 +125,7 @@ func (r *run) writeFile(name, text string) {
 func (r *run) writeConfiguration() {
 	modes := []mode{confirm, fence}
 	if r.Setup == byManifests {
-		modes = append(modes, fenceSilent, fenceBroken)
+		modes = append(modes, fenceSilent, fenceBroken, fenceDegraded)
 	}
 	var text strings.Builder
 	err := template.Must(template.New("").Parse(configTemplate)).Execute(&text, struct {

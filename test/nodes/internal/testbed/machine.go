@@ -96,6 +96,12 @@ func (m *Machine) StopRuntime(ctx context.Context) error {
 	return m.shell(ctx, "systemctl stop containerd")
 }
 
+// BreakRunc makes every call of runc fail until the next boot. containerd still responds to the kubelet, but can neither
+// start nor signal a container.
+func (m *Machine) BreakRunc(ctx context.Context) error {
+	return m.shell(ctx, `mount --bind /bin/false "$(command -v runc)"`)
+}
+
 // Sync flushes the machine's file system. containerd cannot restart a pod if a crash has truncated the
 // CNI result of its sandbox, which happens if the pod started less than 30 s earlier.
 func (m *Machine) Sync(ctx context.Context) error { return m.shell(ctx, "sync") }
