@@ -171,7 +171,7 @@ func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 			}
 			t.Against = checkStop(history, d.lastHealthy.last(s.ID))
 		}
-		return t, nil
+		return t, nil //nolint:nilerr // the target carries the doubt
 	})
 }
 

@@ -101,7 +101,7 @@ func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kub
 	m.Power, m.Doubt = s.power()
 	if m.Doubt != nil {
 		a.contacts.forget(bmc)
-		return m, nil
+		return m, nil //nolint:nilerr // the machine carries the doubt
 	}
 	a.contacts.note(bmc, c.Now())
 	switch {
