@@ -60,6 +60,9 @@ func (d *decider) pageDue() time.Time {
 	if d.c.noted(oneFailure, ReasonAwaitingHA) {
 		due = latest(due, since.Add(platformRestartWithin))
 	}
+	if d.c.PowerOff.Attempts == 1 && d.drained() { // Its absence was expected until the power-off, which is about to fail it over.
+		due = latest(due, d.c.PowerOff.IntendedAt.Add(d.p.PowerOffRetry))
+	}
 	return due
 }
 

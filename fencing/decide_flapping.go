@@ -165,6 +165,11 @@ func (d *decider) flapCovers(r Reason) bool {
 // flapsAndIsDown reports whether a flapping node has failed again, and its workloads wait for a failover.
 func (d *decider) flapsAndIsDown() bool { return d.c.Flapping() && d.failedRecently() && d.stranded() }
 
+// flapsAndIsTainted reports whether a flapping node has failed over again, and is not back yet.
+func (d *decider) flapsAndIsTainted() bool {
+	return d.c.Flapping() && d.failedRecently() && d.c.Taint.on() && d.o.Node.NotReady()
+}
+
 // failedRecently reports whether the node last failed or returned within flapWindow.
 func (d *decider) failedRecently() bool { return d.o.Now.Before(d.c.flapEnds()) }
 

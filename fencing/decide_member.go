@@ -11,13 +11,13 @@ import (
 // memberReturnsWithin is longer than a reboot or an upgrade of a control plane node.
 const memberReturnsWithin = 30 * time.Minute
 
-// trackMember updates Case.MemberDownSince.
+// trackMember updates Case.MemberDownSince. A return that is too brief to end the taint does not restart the time.
 func (d *decider) trackMember() {
 	c, n := &d.c, &d.o.Node
 	switch {
-	case !n.ControlPlane, !n.NotReady(), n.Paused != "":
+	case !n.ControlPlane, !n.NotReady() && !c.Taint.on(), n.Paused != "":
 		c.MemberDownSince = time.Time{}
-	case !c.MemberDownSince.IsZero():
+	case !c.MemberDownSince.IsZero(), !n.NotReady():
 	case c.OpenedAt.Equal(d.o.Now):
 		c.MemberDownSince = d.o.Now.Add(-d.brokenFor())
 	default:
@@ -38,14 +38,14 @@ func (d *decider) memberBroken() bool {
 // quorumRisk describes the danger from a member that has been down for too long, or returns "".
 func (d *decider) quorumRisk() string {
 	since, q := d.c.MemberDownSince, d.o.Quorum
-	if since.IsZero() || q.Members == 0 || q.hasMargin() {
+	if since.IsZero() || !d.o.Node.NotReady() || q.Members == 0 || q.hasMargin() {
 		return ""
 	}
 	if due := since.Add(memberReturnsWithin); d.o.Now.Before(due) {
 		d.wake(due)
 		return ""
 	}
-	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been NotReady since %s", q.Sound, q.Members, clock(since))
+	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been down since %s", q.Sound, q.Members, clock(since))
 }
 
 // watchQuorum holds a case that nothing else blocks. holdAt replaces the holds that reach no pager.

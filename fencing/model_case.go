@@ -90,7 +90,7 @@ type Case struct {
 	// PodsStuck is set if the node had a stuck pod when it was last seen Ready. It keeps the case open while a restarted
 	// controller times that pod again, and permits no action.
 	PodsStuck bool `json:"PodsStuck,omitzero" lifetime:"boot"`
-	// MemberDownSince is since when a control plane node has been NotReady without a pause, or zero.
+	// MemberDownSince is since when a control plane node has been NotReady or tainted without a pause, or zero.
 	MemberDownSince time.Time `json:"MemberDownSince,omitzero" lifetime:"case"`
 	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with
 	// Ready=False, or zero.

@@ -13,8 +13,17 @@ func TestLostProtectionIsAWarning(t *testing.T) {
 	checkTranscripts(t, "policy mode=Confirm", map[string]transcriptCheck{
 		"a member is down for 29 minutes": {member + "run 29m", "node    tainted", "Warning"},
 		"a member is down for 32 minutes": {member + "run 32m", "Warning QuorumAtRisk", "WRONG"},
+		"a member returns only briefly":   {member + "run 20m; machine on boot=30s; run 45s; machine loses-power; run 12m", "Warning QuorumAtRisk", "untainted"},
 		"a worker is down":                {"machine loses-power; run 32m", "node    tainted", "Warning"},
 		"two failovers":                   {strings.Repeat(failover, 2) + "run 1m", "node    tainted", "Warning"},
 		"three failovers":                 {strings.Repeat(failover, 3) + "run 1m", "Warning NodeFlapping", "WRONG"},
+	})
+}
+
+func TestPowerOffOfADrainedNodeIsNotOverdue(t *testing.T) {
+	const hangs = "node cordoned=true; workloads stopped; run 15s; machine hangs; run 6m"
+	checkTranscripts(t, "policy mode=Fence start-within=2m", map[string]transcriptCheck{
+		"it works":      {hangs, "node    tainted", "FailoverOverdue"},
+		"it is ignored": {"poweroff ignored=true; " + hangs, "Warning FailoverOverdue", "node    tainted"},
 	})
 }

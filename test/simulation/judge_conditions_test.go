@@ -27,7 +27,7 @@ var warningConditions = []pageCondition{
 		reasons: "PoweredOn Restarted", text: "workloads are down on a machine that is on",
 		problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.on },
 	}, {
-		reasons: "NoReading StateUnknown AnswerMalformed OffWhileReady ProviderFailed Unreachable HostUnreachable CredentialsRefused MachineNotFound PowerOffFailed NotCovered StorageFenceBlocked", text: "workloads are down on a machine that cannot be read",
+		reasons: "NoReading StateUnknown AnswerMalformed ProviderFailed Unreachable HostUnreachable CredentialsRefused MachineNotFound PowerOffFailed NotCovered StorageFenceBlocked", text: "workloads are down on a machine that cannot be read",
 		problem: isStranded, cause: func(j *judge, r *nodeRecord) span { return r.hidden.or(j.noLeader) },
 	}, {
 		reasons: "Budget Quorum", text: "workloads are down while another node is unavailable",
@@ -37,6 +37,16 @@ var warningConditions = []pageCondition{
 	{
 		reasons: "SwitchedOffByWhom PowerOnFailed", text: "a machine stays off whose power-off nodefence could not follow",
 		problem: (*judge).mayBeLeftOff, cause: (*judge).powerOffUnobserved,
+	},
+	{reasons: "OffWhileReady", text: "workloads are down since a false Off", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span {
+		if r.hidden.to.After(r.failure.from.Add(-pageLag)) {
+			return r.stranded
+		}
+		return span{}
+	}},
+	{
+		reasons: "PowerOffResultLost", text: "a node is down whose leader stopped during its power-off",
+		problem: func(_ *judge, r *nodeRecord) span { return r.failure.span }, cause: func(j *judge, _ *nodeRecord) span { return j.noLeader },
 	},
 	{reasons: "Paused", text: "workloads are down on a paused node", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.paused }},
 	{

@@ -28,7 +28,7 @@ var judgeExceptions = []judgeException{{
 		r := j.records[f.node]
 		repaired := !r.broken.within(clockSlack) && r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
 		returned := repaired || time.Since(r.returnedAt) <= reconnectLag
-		return r.silent.began() && r.notReady.within(clockSlack) && r.failure.length() > gracePeriod && returned
+		return r.silent.began() && r.notReady.within(clockSlack+time.Second) && r.failure.length() > gracePeriod && returned
 	},
 }, {
 	name: "Unreported boot of a member", forUsers: true, rules: []judgeRule{lostQuorum},

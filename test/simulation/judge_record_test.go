@@ -88,7 +88,7 @@ type nodeRecord struct {
 	fenced, renamed    span
 	flapping, slowBoot span
 
-	// memberDown is a NotReady control plane node without a pause, and lostMember the part of that beyond 30 minutes.
+	// memberDown is a NotReady or tainted control plane node without a pause, and lostMember the part of that beyond 30 minutes.
 	memberDown, lostMember span
 	// lastReplica is a pod that stays on a drained node beyond the wait for its reboot, without a pause.
 	lastReplica span
@@ -179,7 +179,8 @@ func (j *judge) recordCluster() {
 	j.replicas = replicas
 	j.apiDown.note(apiDown)
 	for _, r := range j.runningReplicas() {
-		if apiDown && !r.stateSince.Before(j.apiDown.from) { // It fills its caches only after the outage.
+		isolated := j.servers[r.node].isolated && !r.stateSince.Before(j.records[r.node].cutOff.from)
+		if isolated || apiDown && !r.stateSince.Before(j.apiDown.from) { // It fills its caches only after the outage.
 			r.stateSince = time.Now().Add(pageLag)
 		}
 	}
@@ -256,7 +257,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.unhealthy.note((r.notReady.holds || now.tainted) && !vacated)
 	waiting := r.notReady.holds && !now.tainted
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
-	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(2*j.bootWait(r.name)-time.Minute)
+	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(j.drainedWait(r.name)-time.Minute)
 	leftover := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
 	r.stranded.note(waiting && (now.workload || leftover || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
@@ -283,7 +284,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 func (s site) drainedWait(node string) time.Duration { return max(2*s.bootWait(node), 7*time.Minute) }
 
 func (j *judge) recordProtection(r *nodeRecord) {
-	r.memberDown.note(r.notReady.holds && !r.paused.holds && slices.Contains(j.controlPlane(), r.name))
+	r.memberDown.note((r.notReady.holds || r.now.tainted) && !r.paused.holds && slices.Contains(j.controlPlane(), r.name))
 	r.lostMember.note(r.memberDown.lasts(30*time.Minute - pageLag))
 	overdue := r.cordoned.holds && r.silent.holds && r.notReady.lasts(j.drainedWait(r.name)-pageLag)
 	r.lastReplica.note(overdue && !r.paused.holds && j.runsPodOf("ReplicaSet", r.name))

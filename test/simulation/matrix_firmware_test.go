@@ -27,6 +27,10 @@ var firmwareRows = []faultRow{{
 	inject: func(p *product) { p.restartBMC(); p.stopKubelet() }, lasts: minutes(4, 4.5),
 	confirm: reportsOverdue,
 }, {
+	name: "loss-in-false-off", title: "The machine loses power while its restarted BMC falsely reads Off", needs: falseOffAfterRestart, restartsBMCs: true,
+	inject: func(p *product) { p.restartEndpoint(p.endpoint()); p.run(40 * time.Second); p.losePower() }, lasts: minutes(4, 4.5),
+	confirm: expectation{waits, reportsOverdue.deadline, mayPage},
+}, {
 	name: "bmc-restart-in-outage", title: "A drained node's kubelet stops with a volume attached, and its BMC restarts", platforms: bareMetal, restartsBMCs: true,
 	inject: func(p *product) {
 		p.drainVictim(attached)

@@ -10,5 +10,5 @@ var neighbourRows = []faultRow{{
 }, {
 	name: "power-off-undone", title: "A guest hangs, and Cluster API undoes every power-off", platforms: []platform{onVSphere, onProxmox},
 	inject: func(p *product) { p.hangKernel(); p.keepPoweredOn(7 * time.Minute) }, lasts: minutes(7.5, 8),
-	confirm: reportsRunning, fence: interruptsBoot,
+	confirm: reportsRunning, fence: interruptsBoot, member: expectation{mayInterrupt, reportsOverdue.deadline, mayPage},
 }}

@@ -98,7 +98,10 @@ var operationRows = []faultRow{{
 	confirm: expectation{waits, waitAlert, noPage}, otherLoss: plainFailover,
 }, {
 	name: "long-runtime-upgrade", title: "An uncordoned node's container runtime stops for 2 to 4 minutes",
-	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(2, 4), repair: func(p *product) { p.kubelets[p.target()].notReady = false },
+	inject: (*product).breakRuntimeUntilRestart, lasts: minutes(2, 4), repair: func(p *product) {
+		p.kubelets[p.target()].notReady = false
+		p.run(clockSlack) // A power-off may be in flight.
+	},
 	confirm: expectation{waits, 7 * time.Minute, noPage}, guide: expectation{mayInterrupt, 7 * time.Minute, noPage}, otherLoss: plainFailover,
 	avoid: "Cordon the node first.",
 }, {

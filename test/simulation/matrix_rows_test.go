@@ -105,7 +105,12 @@ var powerRows = []faultRow{{
 	confirm: pagesNobody,
 }, {
 	name: "bmc-restart", title: "The machine loses power soon after its BMC has restarted", platforms: withRedfish, restartsBMCs: true,
-	inject: func(p *product) { p.restartEndpoint(p.endpoint()); p.run(p.between(0, 5*time.Minute)); p.losePower() }, lasts: minutes(0, 1),
+	inject: func(p *product) {
+		p.restartEndpoint(p.endpoint())
+		// The row loss-in-false-off covers the time in which the BMC does not read On yet.
+		p.run(max(p.between(0, 5*time.Minute), time.Until(p.victim().bmc.falseOffUntil.Add(pageLag))))
+		p.losePower()
+	}, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, longFailover, noPage},
 }}
 
