@@ -105,8 +105,8 @@ func TestNothingBecomesOff(t *testing.T) {
 			}
 		}
 	})
-	if tried < 600 { // The lists in the object have random lengths.
-		t.Errorf("tried %d changes, want at least 600", tried)
+	if tried < 900 {
+		t.Errorf("tried %d changes, want at least 900", tried)
 	}
 }
 

@@ -20,7 +20,7 @@ func (w *world) addStoppingPod(node string, grace time.Duration) {
 	w.changePod("ledger-"+node, func(p *corev1.Pod) { beginGracePeriod(p, grace) })
 }
 
-// degradeFirstNode gives node-1 a sign and a pod that it cannot stop, and waits for the cordon.
+// degradeFirstNode gives node-1 a problem condition and a pod that it cannot stop, and waits for the cordon.
 func (w *world) degradeFirstNode(settings string) *process {
 	w.useDefaults("Fence", settings)
 	w.addShop()

@@ -24,7 +24,7 @@ type Health struct {
 	nodes map[string]nodeHealth
 	// pages has the holds for fencing.HealthFacts.OtherPages, by node.
 	pages map[string]fencing.Hold
-	// clearSince is since when LastDegraded has been told of no degraded node, or zero.
+	// clearSince is since when no call of LastDegraded has reported a degraded node, or zero.
 	clearSince time.Time
 }
 
