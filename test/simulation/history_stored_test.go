@@ -4,6 +4,14 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"the page about a flapping node resumes after another warning": {site{
+		platform: "openbmc", mode: "guide", size: 4, seed: 1798658314072, distribution: "talos-cilium",
+		followsManual: true, alertmanagerNode: "node-4",
+	}, []historyStep{
+		stepAt(0, "hang", "node-1", 449, 4982714592941716363),
+		stepAt(724, "failed-power-off", "node-1", 229, 13804438732769175845),
+		stepAt(1408, "failed-power-off", "node-1", 386, 18200649712490218509),
+	}},
 	"Kubernetes gets its grace period after an outage": {site{
 		platform: "aws", mode: "Fence", size: 4, seed: 1798597698223, distribution: "talos-cilium",
 		leaderFails: false, deadMansSwitch: true, withPager: true,
