@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/controller/detectors"
-	"github.com/nodefence/nodefence/controller/internal/stack"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -69,10 +68,7 @@ func (c *Controller) worker(ctx context.Context) {
 		// A reconcile grows a large stack. Its own goroutine frees that; hundreds of workers would
 		// not.
 		var running sync.WaitGroup
-		running.Go(func() {
-			stack.GrowForReconcile()
-			c.process(ctx, node)
-		})
+		running.Go(func() { c.process(ctx, node) })
 		running.Wait()
 		c.queue.Done(node)
 	}

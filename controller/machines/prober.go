@@ -18,7 +18,6 @@ import (
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/kubelet"
 	"github.com/nodefence/nodefence/controller/internal/overlap"
-	"github.com/nodefence/nodefence/controller/internal/stack"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/controller/metrics"
@@ -128,7 +127,6 @@ func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w 
 	a.awaitPause(ctx, path)
 	t, end := a.beginAttempt(ctx, path, w.Address)
 	defer end()
-	stack.GrowForReading()
 	last := a.lastInProof(node, w.Provider)
 	if last.SaysOff() {
 		t.promote() // Neither of two overlapping readings may be skipped.
