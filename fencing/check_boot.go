@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// requireStarted requires that the machine has been seen on for the time of one boot, or of maxBoots in total (S5).
-func (k *checker) requireStarted() {
+// requireBootWait requires that the machine has been seen on for the time of one boot, or of maxBoots in total (S5).
+func (k *checker) requireBootWait() {
 	needed := k.p.StartWithin
 	if !k.c.ShutdownAt.IsZero() || k.c.Boot.Drained || !k.c.RestartedAt.IsZero() || k.resetChanged() {
 		needed *= 2

@@ -21,7 +21,7 @@ func (k *checker) checkPowerOff() {
 	if k.liveRequested() {
 		k.requireUntouched()
 		k.requireRoomForLive()
-		k.requireSeen()
+		k.requireSeenWithPower()
 		return
 	}
 	if k.c.Live && k.c.BrokenPowerOffAt.Equal(k.c.PowerOff.IntendedAt) {
@@ -30,19 +30,19 @@ func (k *checker) checkPowerOff() {
 	}
 	k.requireUnresponsive()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
-	waited := immediate || k.ordered(silent)
+	waited := immediate || k.detectorWaivesWait(silent)
 	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "%s", k.lastRenewal())
 	if !immediate && !k.repeatsStop() && !k.kubeletDead() {
-		k.requireStarted()
+		k.requireBootWait()
 	}
 	k.requireNoDump()
-	k.requireSeen()
+	k.requireSeenWithPower()
 }
 
-// requireSeen requires that the provider that will power off has just seen the correct machine with
+// requireSeenWithPower requires that the provider that will power off has just seen the correct machine with
 // power (S3, S5).
-func (k *checker) requireSeen() {
+func (k *checker) requireSeenWithPower() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Provider == k.c.PowerOff.Provider })
 	if i < 0 {
 		k.require(false, "S5", "provider %q is not one of the node's providers, so it cannot power off the machine", k.c.PowerOff.Provider)
@@ -87,9 +87,9 @@ func (k *checker) repeatsStop() bool {
 	return k.c.PowerOff.Attempts > 1 && e.Power == PoweringOff
 }
 
-// ordered reports whether the machine is running and a detector's order counts (S5). One from before
+// detectorWaivesWait reports whether the machine is running and a detector's order counts (S5). One from before
 // the case counts once the node has been NotReady for a minute.
-func (k *checker) ordered(notReady time.Duration) bool {
+func (k *checker) detectorWaivesWait(notReady time.Duration) bool {
 	asks := false
 	for _, r := range k.o.Orders {
 		asks = asks || r.At.After(k.c.failedAt()) || notReady >= time.Minute

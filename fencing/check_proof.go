@@ -26,7 +26,7 @@ func (k *checker) addNewReadings() {
 			w := k.c.witness(s)
 			e := Evidence{Reading: *r}
 			if s.ChassisOn && r.Hints.ChassisOn {
-				e.Hints.Conflict = "" // requireAwake applies a stricter test instead.
+				e.Hints.Conflict = "" // requireChassisExcused applies a stricter test instead.
 			}
 			e.Match, e.MatchReason = s.Expected.Match(e.Identity)
 			switch last, ok := k.newest(s); {
@@ -107,8 +107,9 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	away := k.troubleAt(s, run)
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
-	lacks.requireAwake(s, k.c.Witness(s.Provider).AwakeSince, span, run)
-	lacks.require(s.ChassisOn || k.c.Witness(s.Provider).ConflictSince.IsZero(), "S2", "%s: the chassis has not agreed since it contradicted an Off", s.Provider)
+	lacks.requireChassisExcused(s, k.c.Witness(s.Provider).AwakeSince, span, run)
+	disputing := k.pathInConflict(s)
+	lacks.require(disputing == "", "S2", "%s: the chassis has not agreed since it contradicted an Off", disputing)
 	wrong := k.contradictedSince(s)
 	lacks.require(wrong.IsZero(), "S6", "%s has reported the machine as off since %s, when it was running", s.Provider, wrong.UTC().Format(time.RFC3339))
 	lacks.require(k.agentRenewals(oldest.AnsweredAt) < aliveRenewals, "S11", "the watchdog agent has renewed its Lease twice since %s first reported Off", s.Provider)
@@ -119,9 +120,22 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	return lacks.violations, run
 }
 
-// requireAwake accepts a chassis that reports On only if it always does, and the BMC has not
+// pathInConflict returns a provider whose chassis has contradicted an Off and has not agreed since, or "" (S2). A proof by an
+// outlet is independent of the other paths.
+func (k *checker) pathInConflict(proving Source) string {
+	for _, s := range k.o.Sources {
+		w := k.c.Witness(s.Provider)
+		binds := s.Provider == proving.Provider || !proving.Supply
+		if binds && w != nil && !w.ConflictSince.IsZero() && !s.ChassisOn {
+			return s.Provider
+		}
+	}
+	return ""
+}
+
+// requireChassisExcused accepts a chassis that reports On only if it always does, and the BMC has not
 // restarted recently (S2).
-func (k *checker) requireAwake(s Source, since time.Time, span time.Duration, run []*Evidence) {
+func (k *checker) requireChassisExcused(s Source, since time.Time, span time.Duration, run []*Evidence) {
 	for _, e := range run {
 		if !e.Hints.ChassisOn {
 			continue
@@ -164,7 +178,7 @@ func (k *checker) requireNoDisagreement(s Source, oldest *Evidence) {
 			run = []*Evidence{&e}
 		}
 		if len(run) > 0 {
-			k.requireAwake(other, w.AwakeSince, run[len(run)-1].AskedAt.Sub(k.countedFrom(other, run)), run)
+			k.requireChassisExcused(other, w.AwakeSince, run[len(run)-1].AskedAt.Sub(k.countedFrom(other, run)), run)
 		}
 	}
 }
@@ -249,7 +263,7 @@ func (k *checker) excused(w *Witness, i int) bool {
 	}
 	answered := all[next].AnsweredAt
 	took := answered.Sub(all[first].AskedAt)
-	unknown := first == 0 || (len(all) >= MaxReadings && first <= 2) // boundReadings keeps up to two old readings.
+	unknown := first == 0 || (len(all) >= MaxReadings && first <= 2) // A full history keeps up to two old readings: see follows.
 	return took <= excusedWithin && took <= k.p.Freshness && (unknown || answered.Sub(all[first-1].AskedAt) <= shortestRestart)
 }
 
@@ -263,7 +277,7 @@ func (k *checker) cleanOff(s Source, e *Evidence) bool {
 
 // follows reports whether b continues the run that contains a.
 func (k *checker) follows(w *Witness, a, b *Evidence) bool {
-	// A gap is allowed only where boundReadings may have dropped readings.
+	// A full history keeps the readings at Streak.First and Streak.CountedFrom, and drops the oldest of the rest.
 	dropped := len(w.Readings) >= MaxReadings && w.Streak.begins(a)
 	samePath := a.Provider == b.Provider && a.Address == b.Address
 	noGap := b.AskedAt.Sub(a.AnsweredAt) <= k.p.Freshness || dropped

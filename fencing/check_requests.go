@@ -78,7 +78,7 @@ func (k *checker) mode(needed Mode) bool {
 }
 
 // confirmedOff reports whether a manual confirmation is valid. Unless it is forced, no provider may
-// have since reported power for a machine that may be the node's.
+// have since reported power for a machine that may be the node's. It records a violation if the watchdog agent is still running.
 func (k *checker) confirmedOff() bool {
 	r, confirmed := k.validRequest(RequestConfirmOff)
 	if confirmed {

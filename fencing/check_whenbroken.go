@@ -25,7 +25,7 @@ func (k *checker) checkBrokenPowerOff() {
 
 	k.requireRoomForLive()
 	k.requireNoDump()
-	k.requireSeen()
+	k.requireSeenWithPower()
 }
 
 // requireStuckUnderCordon requires that one pod has been stuck for that long on a node that nodefence has cordoned as degraded.

@@ -105,3 +105,21 @@ func (w *Witness) trackConflict(s Source, e *Evidence) {
 		e.Hints.Conflict = "the system reports Off, but its chassis contradicted that at " + clock(w.ConflictSince) + " and has not agreed since"
 	}
 }
+
+// inConflict reports whether the source's chassis has contradicted an Off, and has not agreed since.
+func (c *Case) inConflict(s Source) bool {
+	w := c.Witness(s.Provider)
+	return w != nil && !w.ConflictSince.IsZero() && !s.ChassisOn
+}
+
+// conflictElsewhere describes another path's conflict that blocks a proof by s, or returns "" (S2). That path may have failed since,
+// and both may lead to the same BMC. An outlet is exempt, because it takes the BMC's power too.
+func (c *Case) conflictElsewhere(sources []Source, s Source) string {
+	for _, other := range sources {
+		if !s.Supply && c.inConflict(other) {
+			return fmt.Sprintf("%s reports Off, but the chassis contradicted an Off from %s at %s and has not agreed since",
+				s.Provider, other.Provider, clock(c.Witness(other.Provider).ConflictSince))
+		}
+	}
+	return ""
+}

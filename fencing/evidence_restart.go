@@ -78,8 +78,8 @@ func (c *Case) restarted(s *Source, l *LeaseFacts) (restarted, reliable bool) {
 // power service starts, although the host keeps running.
 func (w *Witness) noteReset(e Evidence, trouble bool) {
 	last, read := w.Newest()
-	omitted := read && !last.Failed() && !last.reportsReset()
-	interrupted := trouble || omitted || !w.AwayAt.IsZero()
+	missed := read && (last.Failed() || !last.reportsReset())
+	interrupted := trouble || missed || w.Retry.pending() || !w.AwayAt.IsZero()
 	known := func(r *Evidence) bool { return !resetsDiffer(e.Hints.LastReset, r.Hints.LastReset) }
 	if interrupted && e.reportsReset() && !w.any(known) {
 		w.DoubtfulReset = e.Hints.LastReset

@@ -53,6 +53,7 @@ func TestMachineIsStartedAgainOrReported(t *testing.T) {
 		"started and stopped, and then unread":    reported(command+"run 9s; machine on; run 6s; machine loses-power; "+unread("2m"), "SwitchedOffByWhom"),
 		"started and stopped while unread":        reported("bmc last-reset=true; "+command+"run 9s; bmc fails=TimedOut; machine on; run 6s; machine loses-power; run 2m; bmc ok", "SwitchedOffByWhom"),
 		"power after the retry interval":          reported("bmc chassis=truthful; poweroff ignored=true; "+command+"bmc says=Off; run 45s; machine loses-power", "SwitchedOffByWhom"),
+		"the start fails":                         {command + "run 10m until=Tainted; run 5s; bmc says=PoweringOn; run 40s; machine loses-power; bmc truthful; run 10m", "→ PowerOn; Warning PowerOnFailed", "WRONG"},
 		"unreadable after the taint":              reported("workloads stuck; "+command+"run 1m; bmc fails=TimedOut; run 20s; workloads leave", "PowerOnFailed"),
 	})
 }
@@ -70,6 +71,19 @@ func TestFailedPowerOffIsNoProof(t *testing.T) {
 		"the chassis agrees":      {vanishes + "run 2m; machine loses-power; bmc chassis=truthful; run 1m", "node    tainted", "WRONG"},
 		"an operator confirms it": {vanishes + "machine loses-power; run 2m; ask ConfirmOff force=true; run 1m", "node    tainted", "WRONG"},
 	})
+}
+
+func TestChassisConflictBindsOtherPaths(t *testing.T) {
+	const failure = "poweroff ignored=true; bmc chassis=truthful; also second; kubelet stops; run 1m; bmc says=Off; run 20s; bmc fails=TimedOut; "
+	checks := map[string]transcriptCheck{}
+	for _, combine := range []string{"Any", "Levels"} {
+		setup := "policy combine=" + combine + "; " + failure
+		checks[combine+", a second false Off"] = transcriptCheck{setup + "also second says=Off; run 10m", "the chassis contradicted", "node    tainted; refused"}
+		checks[combine+", the chassis agrees"] = transcriptCheck{setup + "machine loses-power; run 3m; bmc ok; run 3m", "node    tainted", "WRONG; refused"}
+		checks[combine+", an outlet is off"] = transcriptCheck{setup + "also second supply=true says=Off; machine loses-power; run 3m", "node    tainted", "WRONG; refused"}
+		checks[combine+", the wrong outlet"] = transcriptCheck{setup + "also second supply=true says=Off; run 3m; bmc ok; bmc says=Off; run 3m", "may still be running its workloads", "untainted"}
+	}
+	checkTranscripts(t, "policy mode=Confirm", checks)
 }
 
 func TestChassisContradictsACompletedProof(t *testing.T) {
@@ -99,12 +113,14 @@ func TestResetTimeAloneSilencesNoAlert(t *testing.T) {
 		restart = "bmc restarts away=60s wakes=0s; bmc clock=24h3m; "
 	)
 	checkTranscripts(t, "bmc last-reset=true awake=true; run 1m", map[string]transcriptCheck{
-		"a BMC restart":                {forced + restart + "run 8m", "Critical DetachAhead", "WRONG"},
-		"an ignored restart request":   {forced + "bmc clock=24h3m; run 8m", "Critical DetachAhead", "WRONG"},
-		"a BMC restart after a drain":  {drained + restart + "run 8m", "Warning DetachAhead", "WRONG"},
-		"the same, under a new leader": {drained + restart + "run 80s; crash back=5s; run 8m", "Warning DetachAhead", "WRONG"},
-		"a reboot after a drain":       {drained + "machine reset boot=7m; run 10m", "Closed", "WRONG; Warning; Critical"},
-		"a wrong confirmation":         {"kubelet stops; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; bmc clock=24h3m; run 10m", "Critical WordDoubted", "untainted"},
-		"a boot after a confirmation":  {"machine loses-power; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; run 140s; machine on boot=3m; run 10m", "untainted", "WRONG; Critical"},
+		"a BMC restart":                           {forced + restart + "run 8m", "Critical DetachAhead", "WRONG"},
+		"an ignored restart request":              {forced + "bmc clock=24h3m; run 8m", "Critical DetachAhead", "WRONG"},
+		"a BMC restart after a drain":             {drained + restart + "run 8m", "Warning DetachAhead", "WRONG"},
+		"the same, under a new leader":            {drained + restart + "run 80s; crash back=5s; run 8m", "Warning DetachAhead", "WRONG"},
+		"a reboot after a drain":                  {drained + "machine reset boot=7m; run 10m", "Closed", "WRONG; Warning; Critical"},
+		"one failed reading after a drain":        {drained + "bmc fails=TimedOut; run 5s; bmc ok clock=24h3m; run 8m", "Warning DetachAhead", "WRONG"},
+		"a confirmation after an ignored request": {"kubelet stops; run 1m; bmc clock=24h3m; run 1m; bmc fails=TimedOut; run 65s; ask ConfirmOff; run 10s; bmc ok; run 10m", "Critical WordDoubted", "untainted"},
+		"a wrong confirmation":                    {"kubelet stops; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; bmc clock=24h3m; run 10m", "Critical WordDoubted", "untainted"},
+		"a boot after a confirmation":             {"machine loses-power; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; run 140s; machine on boot=3m; run 10m", "untainted", "WRONG; Critical"},
 	})
 }

@@ -81,6 +81,7 @@ type Witness struct {
 	Path     string `json:"Path"`
 	Streak   Streak `json:"Streak"`
 	// Refusals, OffSince, OffBootID, AwayAt and Retry are the case's copy of the PathRecord, so that the next leader has it.
+	// AwayAt is when the path last had trouble.
 	Refusals  int       `json:"Refusals"`
 	OffSince  time.Time `json:"OffSince"`
 	OffBootID string    `json:"OffBootID"`

@@ -172,6 +172,9 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 	if missing != "" {
 		return Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Message: "the machine reads Off, not yet proved: " + missing}
 	}
+	if why := c.conflictElsewhere(o.Sources, v.source); why != "" {
+		return Verdict{Kind: Unverifiable, Reason: ReasonWitnessConflict, Message: why}
+	}
 	return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff,
 		Message: fmt.Sprintf("%d consecutive Off readings from %s (%s at %s), starting at %s; %s",
 			w.Streak.Count, w.Streak.Provider, e.Driver, e.Address, timeOfDay(w.Streak.First), e.MatchReason)}

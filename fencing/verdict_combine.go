@@ -171,7 +171,7 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	if e, ok := c.Witness(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
 		return true // A mismatch blocks the case (S3), and only a new reading can clear it.
 	}
-	if w := c.Witness(s.Provider); w != nil && w.Retry.pending() {
+	if w := c.Witness(s.Provider); w != nil && (w.Retry.pending() || c.inConflict(s)) {
 		return true
 	}
 	if c.nextToPowerOff(p, o, index) {

@@ -80,6 +80,15 @@ func (b *Cases) set(node string, p *OpenCase) {
 // seconds for days.
 const evidenceEvery = 2 * time.Minute
 
+// evidenceInterval returns evidenceEvery, or less while a power-on may follow. A new leader counts the time since the last stored
+// reading as unread, and leaves the machine off if that is long (S5).
+func evidenceInterval(kase *fencing.Case, now time.Time) time.Duration {
+	if kase.Taint.EvacuatedAt.IsZero() && now.Sub(kase.PowerOff.EndedAt) < time.Hour {
+		return 15 * time.Second
+	}
+	return evidenceEvery
+}
+
 func newCases() *Cases {
 	return &Cases{byNode: map[string]*OpenCase{}, acting: map[string]bool{}, nearTaint: map[string]bool{}, blocked: map[string]string{}, unconfirmed: map[string][]unconfirmedWrite{}}
 }
@@ -174,7 +183,7 @@ func (b *Cases) Keep(kase fencing.Case) bool {
 		return false
 	}
 	newest, _ := kase.Newest()
-	if since := newest.AskedAt.Sub(p.saved); since < 0 || since >= evidenceEvery {
+	if since := newest.AskedAt.Sub(p.saved); since < 0 || since >= evidenceInterval(&kase, newest.AskedAt) {
 		return false
 	}
 	before := p.Case

@@ -7,6 +7,16 @@ var ofChassis = []mutation{
 	{"S2", "a missing chassis does not end a conflict", []edit{
 		{chassisFile, "case !e.Hints.ChassisUnread, s.ChassisOn:", "case true:"},
 	}},
+	{"S2", "a chassis conflict also blocks the other paths", []edit{
+		{chassisFile, "!s.Supply && c.inConflict(other)", "false"},
+		{proofFile, "|| !proving.Supply", ""},
+	}},
+	{"S11", "a reset time alone does not support a manual confirmation", []edit{
+		{"fencing/decide_untaint.go", "reliable = false", ""},
+	}},
+	{"S14", "a power-on that never reaches On pages", []edit{
+		{"fencing/decide_tainted.go", " && !d.startMayFail()", ""},
+	}},
 	{"S11", "a chassis that contradicts a completed proof pages", []edit{
 		{"fencing/decide_tainted.go", "case d.holdIfProofDisputed():", "case false:"},
 	}},
@@ -57,7 +67,7 @@ var ofChassis = []mutation{
 	}},
 	{"S2", "the minimum BMC uptime also applies to proofs from other management paths", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, `e.Hints.Conflict != ""`},
-		{proofFile, "k.requireAwake(other,", "(&checker{}).requireAwake(other,"},
+		{proofFile, "k.requireChassisExcused(other,", "(&checker{}).requireChassisExcused(other,"},
 	}},
 	{"S2", "a chassis that reports Off late is not recorded as always On", []edit{
 		{chassisFile, "case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:", "case true:"},

@@ -27,6 +27,23 @@ func TestPowerOnAgain(t *testing.T) {
 	})
 }
 
+// The next leader knows only the stored readings, so they must show that the machine was not long unread (S5).
+func TestPowerOnFollowsAShortTimeWithoutALeader(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]time.Duration{"early": 70 * time.Second, "late": 115 * time.Second}, func(w *world, after time.Duration) {
+		w.config, w.keepPods = powerOnConfig, true
+		leader := w.startSettled()
+		w.hang("node-1")
+		w.await(5*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.run(after)
+		leader.kill()
+		w.run(80 * time.Second)
+		w.keepPods = false
+		w.start()
+		w.await(3*time.Minute, "powered on", func() bool { return w.machine("node-1").timesPoweredOn() == 1 })
+	})
+}
+
 // The final safety check prevents a power-on after a change that the caches do not show yet (S4).
 func TestFinalCheckBeforeThePowerOn(t *testing.T) {
 	t.Parallel()
