@@ -49,6 +49,9 @@ func (c *Controller) checkAdmission(ctx context.Context) {
 			lastAt = time.Time{}
 		case deniesTaints(err):
 			c.taintDenial.Store(new("the dry run of a taint was denied: " + quoteError(err)))
+		case deniedByOwnPolicy(err):
+			c.taintDenial.Store(new(""))
+			fallthrough
 		default:
 			c.log.Warn("failed to check whether the cluster admits taints", zap.String("node", n.Name), zap.Error(err))
 		}
@@ -82,8 +85,13 @@ func (c *Controller) dryRunTarget() (_ *corev1.Node, every time.Duration) {
 // codes, so only the API server's wording tells a denial from a failed precondition.
 func deniesTaints(err error) bool {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	if says("'nodefence-nodes'") || says("nodefence may change only the taint") { // Our earlier policy denies only the dry run.
+	if deniedByOwnPolicy(err) {
 		return false
 	}
 	return apierrors.IsForbidden(err) || says("denied the request") || says("denied request")
+}
+
+// deniedByOwnPolicy reports whether the error comes from the admission policy of an earlier version, which denies only the dry run.
+func deniedByOwnPolicy(err error) bool {
+	return strings.Contains(err.Error(), "'nodefence-nodes'") || strings.Contains(err.Error(), "nodefence may change only the taint")
 }

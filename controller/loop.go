@@ -51,7 +51,7 @@ func (c *Controller) decide(seen *observed) fencing.Decision {
 		dec := fencing.Decide(seen.assignment.Policy, seen.kase, seen.Observation)
 		c.memory.Line.Set(node, dec)
 		c.countPowerOffs(&dec.Case, seen.Now) // A write that fails may still take effect.
-		c.kubelets.NotePage(node, dec.Case.Hold)
+		c.kubelets.NotePage(node, &dec.Case)
 		return dec
 	})
 	c.latency.Decided(node, dec)

@@ -31,12 +31,13 @@ func (c *Controller) healthFacts(n *fencing.NodeFacts, kase *fencing.Case, a *fl
 		h.Stopping = c.kube.StoppingPods(n.Name, c.kubelets.UpSince(n.Name, c.clock.Now()))
 	}
 	c.kubelets.NoteStopping(n.Name, h.Stopping)
-	degraded := a.Policy.PowerOffWhenDegraded && n.OwnCordon && (len(h.Stopping) > 0 || kase.Live)
+	stuck := n.OwnCordon && (len(h.Stopping) > 0 || kase.Live)
+	degraded := a.Policy.PowerOffWhenDegraded && (stuck || broken)
 	if a.Policy.PowerOffWhenBroken && (broken || probed || degraded) {
 		h.OtherTrouble, h.BrokenPowerOffs = c.otherTrouble(n.Name), c.kubelets.Broken.Except(kase.Name)
 	}
 	if degraded && !h.OtherTrouble.Ongoing {
-		other := c.kubelets.LastDegraded(c.otherDegraded(n.Name), c.clock.Now())
+		other := c.kubelets.LastDegraded(n.Name, c.otherDegraded(n.Name), c.clock.Now())
 		if other.Ongoing || other.EndedAt.After(h.OtherTrouble.EndedAt) {
 			h.OtherTrouble = other
 		}

@@ -25,8 +25,8 @@ func (d *decider) trackMember() {
 	}
 }
 
-// hasMargin reports whether the other members would keep the quorum after one more loss.
-func (q QuorumFacts) hasMargin() bool { return 2*(q.Sound-1) > q.Members }
+// hasMargin reports whether the other members would keep the quorum after one more loss, or the node is no member.
+func (q QuorumFacts) hasMargin() bool { return q.WithoutEtcd || 2*(q.Sound-1) > q.Members }
 
 // memberBroken reports whether a control plane node that sends heartbeats needs a case, because it stays NotReady.
 func (d *decider) memberBroken() bool {
@@ -46,6 +46,11 @@ func (d *decider) quorumRisk() string {
 		return ""
 	}
 	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been down since %s", q.Sound, q.Members, clock(since))
+}
+
+// quorumKnown reports whether the count of healthy members is current, or was when the case was held for it.
+func (d *decider) quorumKnown() bool {
+	return d.staleView() == "" || d.c.Hold.Reason == ReasonQuorumAtRisk
 }
 
 // watchQuorum holds a case that nothing else blocks. holdAt replaces the holds that reach no pager.

@@ -164,6 +164,8 @@ type QuorumFacts struct {
 	// cordoned. AnnouncedOn names one of them.
 	Announced   int    `json:"Announced,omitzero"`
 	AnnouncedOn string `json:"AnnouncedOn,omitzero"`
+	// WithoutEtcd is set if only other nodes are labelled as etcd members. It affects only alerts, so Members still counts the node.
+	WithoutEtcd bool `json:"WithoutEtcd,omitzero"`
 }
 
 // Order is an external detector's request to remediate a node, and lasts until the detector

@@ -9,7 +9,8 @@ import (
 type PowerOnResult PowerOffResult
 
 // Observation is everything that is known about a node at one moment. The caller of Decide gathers
-// it, and leaves a fact that it could not get at its zero value, which never permits an action.
+// it, and must fill in Node and Lease completely, because a zero time counts as long ago. A missing reading or an unknown
+// workload never permits an action.
 type Observation struct {
 	// Now is the controller's clock.
 	Now  time.Time `json:"Now"`

@@ -14,9 +14,12 @@ func TestLostProtectionIsAWarning(t *testing.T) {
 		"a member is down for 29 minutes": {member + "run 29m", "node    tainted", "Warning"},
 		"a member is down for 32 minutes": {member + "run 32m", "Warning QuorumAtRisk", "WRONG"},
 		"a member returns only briefly":   {member + "run 20m; machine on boot=30s; run 45s; machine loses-power; run 12m", "Warning QuorumAtRisk", "untainted"},
-		"a worker is down":                {"machine loses-power; run 32m", "node    tainted", "Warning"},
-		"two failovers":                   {strings.Repeat(failover, 2) + "run 1m", "node    tainted", "Warning"},
-		"three failovers":                 {strings.Repeat(failover, 3) + "run 1m", "Warning NodeFlapping", "WRONG"},
+		"the other members only look unhealthy": {
+			"control-plane members=5 sound=4; machine loses-power; run 2m; machine on boot=2h; run 32m; cluster nodes=5 late=4 unnoticed=4; control-plane sound=0; run 20s", "NotReturned", "QuorumAtRisk",
+		},
+		"a worker is down": {"machine loses-power; run 32m", "node    tainted", "Warning"},
+		"two failovers":    {strings.Repeat(failover, 2) + "run 1m", "node    tainted", "Warning"},
+		"three failovers":  {strings.Repeat(failover, 3) + "run 1m", "Warning NodeFlapping", "WRONG"},
 	})
 }
 

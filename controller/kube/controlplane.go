@@ -79,6 +79,8 @@ type ControlPlane struct {
 	Nodes map[string]bool
 	// etcd and apiServers map each node that runs the component to the component's readiness.
 	etcd, apiServers map[string]bool
+	// labelled has the nodes with the etcd role label.
+	labelled map[string]bool
 }
 
 // ControlPlane finds the control plane from its static pods, or else from node labels.
@@ -87,8 +89,8 @@ func (k *Cluster) ControlPlane() ControlPlane {
 	pods := k.Pods.GetIndexer()
 	p := ControlPlane{Nodes: map[string]bool{}, etcd: namesByRole(pods, etcd), apiServers: namesByRole(pods, apiServer)}
 	servers := namesByRole(nodes, apiServer)
-	members := namesByRole(nodes, etcd)
-	for _, names := range []map[string]bool{p.etcd, p.apiServers, servers, members} {
+	p.labelled = namesByRole(nodes, etcd)
+	for _, names := range []map[string]bool{p.etcd, p.apiServers, servers, p.labelled} {
 		for n := range names {
 			p.Nodes[n] = true
 		}
@@ -97,7 +99,7 @@ func (k *Cluster) ControlPlane() ControlPlane {
 		p.apiServers = servers
 	}
 	if len(p.etcd) == 0 {
-		p.etcd = members
+		p.etcd = p.labelled
 	}
 	if len(p.etcd) == 0 {
 		p.etcd = p.Nodes
@@ -110,6 +112,7 @@ func (p ControlPlane) Quorum(node string, healthy func(node string) bool) fencin
 	q := fencing.QuorumFacts{Members: len(p.etcd)}
 	if _, member := p.etcd[node]; !member {
 		q.Members++ // Its static pod may have disappeared with its kubelet.
+		q.WithoutEtcd = len(p.labelled) > 0 && !p.labelled[node]
 	}
 	for _, n := range slices.Sorted(maps.Keys(p.Nodes)) {
 		switch {

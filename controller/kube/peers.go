@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -80,7 +81,8 @@ func (k *Cluster) countTied(pod *corev1.Pod, all []corev1.Pod) Peers {
 	found, running := map[fencing.Owner]bool{ownerOf(pod): true}, map[fencing.Owner]bool{}
 	for i := range all {
 		p := &all[i]
-		if tiedTo(p) == "" || ownerKind(p) != ownerKind(pod) || !labels.Equals(applicationOf(p), applicationOf(pod)) {
+		sameWork := labels.Equals(applicationOf(p), applicationOf(pod)) && (ofRook(pod) || tiedRole(p) == tiedRole(pod))
+		if tiedTo(p) == "" || ownerKind(p) != ownerKind(pod) || !sameWork {
 			continue
 		}
 		found[ownerOf(p)] = true
@@ -90,6 +92,16 @@ func (k *Cluster) countTied(pod *corev1.Pod, all []corev1.Pod) Peers {
 	}
 	return Peers{Running: len(running), Total: len(found), Tied: true}
 }
+
+// nameIndex matches the number or final letter that distinguishes equal workloads.
+var nameIndex = regexp.MustCompile(`\d+|-[a-z]$`)
+
+// tiedRole returns the name of a tied pod's workload without its node and index. Labels alone do not show that two databases have the same data.
+func tiedRole(p *corev1.Pod) string {
+	return nameIndex.ReplaceAllString(strings.ReplaceAll(ownerOf(p).Name, tiedTo(p), ""), "")
+}
+
+func ofRook(p *corev1.Pod) bool { return strings.HasPrefix(p.Labels["app"], "rook-ceph-") }
 
 func (k *Cluster) available(p *corev1.Pod) bool {
 	return serves(p) && p.DeletionTimestamp == nil && IsReady(k.nodeOrEmpty(p.Spec.NodeName))
@@ -103,7 +115,7 @@ func applicationOf(p *corev1.Pod) labels.Set {
 		return nil
 	}
 	keys := []string{"app", "release", "component", prefix + "name", prefix + "component", prefix + "part-of"}
-	if !strings.HasPrefix(p.Labels["app"], "rook-ceph-") { // Rook calls each daemon an instance.
+	if !ofRook(p) { // Rook calls each daemon an instance.
 		keys = append(keys, prefix+"instance")
 	}
 	app := labels.Set{}

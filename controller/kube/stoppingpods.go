@@ -49,10 +49,20 @@ func (d *deletions) replace(old, p *cachedPod, now time.Time) (stopping bool) {
 		d.byNode[p.node] = map[types.UID]deletion{}
 	}
 	if known, ok := d.byNode[p.node][p.uid]; ok {
-		now = known.seenAt
+		now = known.restartedFor(p, now)
 	}
 	d.byNode[p.node][p.uid] = deletion{p, now}
 	return true
+}
+
+// restartedFor returns when the grace period of the pod's new version began. The kubelet counts a shortened period from the change,
+// unless the old one ends sooner.
+func (d deletion) restartedFor(p *cachedPod, now time.Time) time.Time {
+	if d.graceSeconds == nil || p.graceSeconds == nil {
+		return d.seenAt
+	}
+	cut := boundedSeconds(*d.graceSeconds) - boundedSeconds(*p.graceSeconds)
+	return d.seenAt.Add(max(0, min(cut, now.Sub(d.seenAt))))
 }
 
 func (d *deletions) on(node string) map[types.UID]deletion {

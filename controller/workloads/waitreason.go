@@ -22,10 +22,10 @@ const (
 	replaceWithin = time.Minute
 )
 
-// scan is a workload's state in the cache, when that last changed, and when it was last queried.
+// scan is a workload's state in the cache, when that last changed, when it was last queried, and when that last succeeded.
 type scan struct {
 	fencing.Replicas
-	changedAt, askedAt time.Time
+	changedAt, askedAt, answeredAt time.Time
 	// scheduledAt is when a redundant replica was first seen to have a node, or zero.
 	scheduledAt time.Time
 }
@@ -154,7 +154,8 @@ func (a *Inquirer) diagnose(ctx context.Context, p *downWorkload) (found diagnos
 			return found, err
 		}
 		found.redundancy, err = a.redundancyOf(ctx, p)
-		if err != nil && !p.Redundant {
+		recentCount := a.Clock.Now().Sub(cmp.Or(p.scan.answeredAt, p.scan.changedAt)) < message.StuckAfter
+		if err != nil && (!p.Redundant || !recentCount) {
 			a.Again.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
 			err = nil
 		}
@@ -178,6 +179,7 @@ func (b *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
 	if s == nil || !s.changedAt.Equal(p.scan.changedAt) {
 		return
 	}
+	s.answeredAt = now
 	w := o.workloads[at]
 	w.WaitsFor = found.waitsFor
 	w.Redundant = s.redundant(&w, found.redundancy, now)

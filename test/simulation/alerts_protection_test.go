@@ -89,6 +89,18 @@ func TestTwoOfFiveMembersAreOnePage(t *testing.T) {
 	})
 }
 
+func TestLostAPIServerWithoutEtcdPagesNobody(t *testing.T) {
+	t.Parallel()
+	withProduct(t, manualsSite(4), func(p *product) {
+		controlPlaneMarkers["label"](p.world, "node-1")
+		for _, node := range p.nodes[1:] {
+			controlPlaneMarkers["labels of K3s"](p.world, node)
+		}
+		p.losePower()
+		p.wantPagesAfter(32 * time.Minute)
+	})
+}
+
 func TestLostWorkerReachesOnlyTheChat(t *testing.T) {
 	t.Parallel()
 	withProduct(t, manualsSite(4), func(p *product) {

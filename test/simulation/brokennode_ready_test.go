@@ -149,3 +149,30 @@ func TestDegradedNodeKeepsItsMachineInDoubt(t *testing.T) {
 		}
 	})
 }
+
+func TestShortenedGracePeriodCountsFromTheChange(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.useDefaults("Confirm", "")
+		w.startSettled()
+		w.addStoppingPod("node-1", time.Hour)
+		w.run(6 * time.Minute)
+		w.changePod("ledger-node-1", func(p *corev1.Pod) { beginGracePeriod(p, time.Second) })
+		if w.until(295*time.Second, func() bool { return len(w.cases()) > 0 }) {
+			t.Errorf("got %s, want no case yet", w.describe())
+		}
+		w.run(10 * time.Second)
+		w.expectHeldAsBroken("node-1", "ledger")
+	})
+}
+
+func TestBrokenNodeKeepsItsMachineBesideADegradedOne(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.degradeFirstNode(degradedPowerOff)
+		w.setBroken(true, "node-2")
+		w.run(6 * time.Minute)
+		w.expectTotalPowerOffs(0)
+		w.expectHeldAsBroken("node-2", "node-1 is unhealthy too")
+	})
+}

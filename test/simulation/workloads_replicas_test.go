@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -38,6 +39,15 @@ func TestWaitingReplicaPagesUnlessMostRun(t *testing.T) {
 		r.labels["app"] = "postgres"
 		return r
 	}
+	named := func(names ...string) func(int) boundReplica {
+		return func(i int) boundReplica {
+			r := unrelated(i)
+			delete(r.labels, "app.kubernetes.io/instance")
+			r.owner = names[i] + "-" + r.labels["pod-template-hash"]
+			r.name = r.owner + "-rjpjl"
+			return r
+		}
+	}
 	type workload struct {
 		replica func(int) boundReplica
 		pods    int
@@ -55,6 +65,9 @@ func TestWaitingReplicaPagesUnlessMostRun(t *testing.T) {
 		"two of three daemons":      {storageDaemon, 3, 0, 0},
 		"one of two daemons":        {storageDaemon, 2, 0, 1},
 		"three unrelated instances": {unrelated, 3, 0, 1},
+		"three unrelated names":     {named("db-orders", "db-users", "db-billing"), 3, 0, 1},
+		"named after their nodes":   {named("db-node-1", "db-node-2", "db-node-3"), 3, 0, 0},
+		"named with an index":       {named("db-a", "db-b", "db-c"), 3, 0, 0},
 	}, func(w *world, k workload) {
 		w.loseBoundReplica(k.replica, k.pods, k.wanted)
 		w.expectAlerts(stuckAlert, k.pages)
@@ -74,6 +87,15 @@ func TestWaitingReplicaIsFollowed(t *testing.T) {
 			w.start()
 			w.run(2 * time.Minute)
 			w.placeReplica(localReplica(1), "node-2")
+		},
+		"its peers cannot be counted": func(w *world, _ *process) {
+			w.intercept(func(c call) error {
+				if c.resource == "statefulsets" {
+					return errors.New("the request timed out")
+				}
+				return nil
+			})
+			w.run(230 * time.Second)
 		},
 		"its node returns, but it never starts": func(w *world, _ *process) {
 			w.boot("node-1")

@@ -24,8 +24,6 @@ type Health struct {
 	nodes map[string]nodeHealth
 	// pages has the holds for fencing.HealthFacts.OtherPages, by node.
 	pages map[string]fencing.Hold
-	// clearSince is since when no call of LastDegraded has reported a degraded node, or zero.
-	clearSince time.Time
 }
 
 type nodeHealth struct {
@@ -39,6 +37,8 @@ type nodeHealth struct {
 	upSince time.Time
 	// stuckSince is the earliest end of a stopping pod's grace period, or zero.
 	stuckSince time.Time
+	// othersClearSince is since when LastDegraded has found no other degraded node, or zero.
+	othersClearSince time.Time
 }
 
 // Facts returns what is remembered of a node.
@@ -109,13 +109,15 @@ func (h *Health) NoteStopping(node string, pods []fencing.StoppingPod) {
 	})
 }
 
-// LastDegraded records the degraded node that a search has found, or "", and returns the resulting trouble. Nothing is known about
+// LastDegraded records the other degraded node that a search has found, or "", and returns the resulting trouble. Nothing is known about
 // the time before a leader's first search, so that counts as trouble too.
-func (h *Health) LastDegraded(found string, now time.Time) fencing.Trouble {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.clearSince = trueSince(found == "", h.clearSince, now)
-	return fencing.Trouble{Node: found, Ongoing: found != "", EndedAt: h.clearSince}
+func (h *Health) LastDegraded(node, found string, now time.Time) fencing.Trouble {
+	trouble := fencing.Trouble{Node: found, Ongoing: found != "", EndedAt: now}
+	h.changeUnfenced(node, func(s *nodeHealth) {
+		s.othersClearSince = trueSince(found == "", s.othersClearSince, now)
+		trouble.EndedAt = s.othersClearSince
+	})
+	return trouble
 }
 
 // Forget drops a deleted node.
@@ -174,7 +176,11 @@ func (h *Health) CountFailures(c *fencing.Case) {
 }
 
 // NotePage records whether a node's hold is a warning of its own that may cover other nodes.
-func (h *Health) NotePage(node string, hold fencing.Hold) {
+func (h *Health) NotePage(node string, c *fencing.Case) {
+	hold := c.Hold
+	if hold.Reason == fencing.ReasonFlapping { // The hold begins again with each case, so only the failover can show a common cause.
+		hold.Since = c.Taint.AppliedAt
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s, known := h.nodes[node]
