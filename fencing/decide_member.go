@@ -48,11 +48,6 @@ func (d *decider) quorumRisk() string {
 	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been down since %s", q.Sound, q.Members, clock(since))
 }
 
-// quorumKnown reports whether the count of healthy members is current, or was when the case was held for it.
-func (d *decider) quorumKnown() bool {
-	return d.staleView() == "" || d.c.Hold.Reason == ReasonQuorumAtRisk
-}
-
 // watchQuorum holds a case that nothing else blocks. holdAt replaces the holds that reach no pager.
 func (d *decider) watchQuorum() {
 	switch risk := d.quorumRisk(); {
