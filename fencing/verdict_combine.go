@@ -179,7 +179,8 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	}
 	for _, before := range o.Sources[:index] {
 		e, ok := c.Witness(before.Provider).Newest()
-		inconclusive := e.Failed() || e.Power == Unknown || !before.accepts(p, e.Match) || (e.SaysOff() && before.whyDistrusted(c.Witness(before.Provider)) != "")
+		disputed := e.SaysOff() && (before.whyDistrusted(c.Witness(before.Provider)) != "" || c.conflictElsewhere(o.Sources, before) != "")
+		inconclusive := e.Failed() || e.Power == Unknown || !before.accepts(p, e.Match) || disputed
 		if before.Unaddressed == "" && (!ok || !inconclusive) {
 			return false
 		}
