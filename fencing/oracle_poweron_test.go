@@ -31,7 +31,7 @@ func (h *history) mayPowerOn(p fencing.Policy, o fencing.Observation, name strin
 	return slices.ContainsFunc(o.Sources, func(s fencing.Source) bool {
 		all := h.readings[s.Provider]
 		first := slices.IndexFunc(all, func(r observed) bool {
-			return r.Power == fencing.Off && !r.Failed() && !r.vetoed(s) && r.AskedAt.After(h.ended)
+			return r.Power == fencing.Off && !r.Failed() && !r.vetoed(r.source) && r.AskedAt.After(h.ended)
 		})
 		inTime := first >= 0 && all[first].AnsweredAt.Sub(h.ended) <= 3*time.Minute
 		return inTime && !h.aliveSince(p, o, all[first].AnsweredAt) && !h.aliveSince(p, o, h.ended.Add(p.PowerOffRetry))

@@ -8,10 +8,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// observed is a reading, with the state of the Lease when it was recorded.
+// observed is a reading, with the state of the Lease and of its source when it was recorded.
 type observed struct {
 	fencing.Reading
-	lease fencing.LeaseFacts
+	lease  fencing.LeaseFacts
+	source fencing.Source
 	// setBack is true if the clock was set back after the reading.
 	setBack bool
 }
@@ -329,7 +330,7 @@ func (h *history) take(o fencing.Observation) {
 			h.wrong[source.Provider] = true
 		}
 		if r := source.Reading; r != nil && (len(all) == 0 || r.AskedAt.After(all[len(all)-1].AskedAt)) {
-			all = append(all, observed{Reading: *r, lease: o.Lease})
+			all = append(all, observed{Reading: *r, lease: o.Lease, source: source})
 			if all[len(all)-1].reportsPower(source) {
 				h.wrong[source.Provider] = false
 			}
