@@ -170,7 +170,7 @@ func (r shell) check(ctx context.Context, t *testing.T) (findings []finding, sta
 	if err := json.Unmarshal(out.Bytes(), &findings); err != nil || len(findings) == 0 {
 		t.Fatalf("nodefence check printed no valid findings (error: %v):\n%s%s", err, &out, &errs)
 	}
-	return slices.DeleteFunc(findings, func(f finding) bool { return f.What == "paging" || f.What == "dead man's switch" }), status
+	return slices.DeleteFunc(findings, func(f finding) bool { return strings.HasPrefix(f.What, "paging") || f.What == "dead man's switch" }), status
 }
 
 // inBackground runs a command until the test ends.
