@@ -29,6 +29,8 @@ const (
 	silentWait, brokenWait = 30 * time.Second, 2 * time.Minute
 	// probeLag is the time between two probes of a kubelet's port. The exception "Late power-off" states it.
 	probeLag = 5 * time.Second
+	// failureLag is how long after its last heartbeat a failed node still looks healthy.
+	failureLag = 15 * time.Second
 	// clockSlack allows for the steps of the simulation.
 	clockSlack = 2 * time.Second
 	// An outage of up to watchdogSpares resets no machine, and one of up to storageSpares fences no storage.
@@ -88,7 +90,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 		wrong("in Confirm mode")
 	case r.paused.lasts(clockSlack):
 		wrong("during its pause")
-	case r.broken.within(clockSlack):
+	case r.broken.within(clockSlack), !r.before.online && r.broken.within(failureLag): // A hang shows only once the Lease is late.
 		j.judgeBrokenShortcut(r, max(r.broken.length(), r.notReady.length()))
 	case r.silent.began():
 		wrong("while it was healthy")

@@ -38,6 +38,23 @@ var judgeExceptions = []judgeException{{
 		return !j.reportsResets() && slices.Contains(j.shortcuts[silentShortcut], countedPowerOff{f.node, j.records[f.node].poweredOffAt})
 	},
 }, {
+	name: "Unnoticed failure of a member", forUsers: true, rules: []judgeRule{lostQuorum},
+	outcome: "A control plane machine can be powered off up to 15 s after another member has failed without warning. If its own etcd was still running, the quorum is lost until one of them is back. nodefence cannot power it on meanwhile.",
+	why:     "A failure shows only once the node's Lease is late, and nodefence does not query etcd.",
+	applies: func(j *judge, f finding) bool {
+		at := j.records[f.node].poweredOffAt
+		return !slices.ContainsFunc(j.controlPlane(), func(node string) bool {
+			other := j.records[node]
+			visible := other.troubled.from.Before(other.offline.from) || at.Sub(j.kubelets[node].renewed) > failureLag+clockSlack
+			return node != f.node && other.offline.holds && visible
+		})
+	},
+}, {
+	name: "Change of leader after a shutdown", rules: []judgeRule{latePage},
+	outcome: "A page can miss its 3 minutes by up to 15 s if the node was `NotReady` before its heartbeats stopped, and the leader then changes.",
+	why:     "A replica that has not seen the last heartbeat counts from the start of the case.",
+	applies: func(j *judge, f finding) bool { return j.countsFromTheCase(j.records[f.node]) },
+}, {
 	name: "Corrected password", rules: []judgeRule{falsePage},
 	outcome: "`CredentialsRefused` begins up to 50 s after the password was corrected.",
 	why:     "nodefence polls its Secrets.",

@@ -225,11 +225,17 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	case problem.reported && j.noLeader.holds: // Only a leader can resend an expired alert. judgeLeaderPage limits this time.
 	case problem.shared && problem.reconnecting < reconnectGrace:
 		problem.reconnecting += time.Second
-	case j.apiDown.or(j.noLeader).within(pageDeadline):
+	case j.apiDown.or(j.noLeader).within(pageDeadline), j.countsFromTheCase(r):
 		j.fail(latePage, r.name, "%s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	default:
 		j.fail(missingPage, r.name, "S14: %s was NotReady for %s without a taint or a page on %s", r.name, deadline, c.name)
 	}
+}
+
+// countsFromTheCase reports whether the page about a node that was NotReady before it fell silent is not due yet for a leader that started later.
+func (j *judge) countsFromTheCase(r *nodeRecord) bool {
+	silent := r.silent.holds && r.notReady.from.Before(r.silent.from)
+	return silent && j.leaderSince.After(r.silent.from) && r.silent.length() <= pageDeadline+failureLag
 }
 
 // leaderRanBefore reports whether the leader has been watching the cluster since before that time.
