@@ -80,6 +80,17 @@ var judgeExceptions = []judgeException{{
 		})
 	},
 }, {
+	name: "Changed reason after a slow clock", rules: []judgeRule{falsePage},
+	outcome: "The open page about a failed node can change to `NoReading` if a new leader's clock is minutes behind.",
+	why:     "The leader discards the readings that are dated in its future.",
+	applies: func(j *judge, f finding) bool {
+		alreadyPaged := slices.ContainsFunc(j.alertmanager.all(), func(a receivedAlert) bool {
+			return a.pages() && a.concerns(f.node) && a.firedAt.Before(j.leaderSince) && time.Since(a.EndsAt) <= pageLag
+		})
+		newLeader := time.Since(j.leaderSince) <= pageLag
+		return j.has(skewedReplica) && newLeader && f.page.Labels["reason"] == "NoReading" && alreadyPaged
+	},
+}, {
 	name: "Repeated page after a fast clock", rules: []judgeRule{falsePage},
 	outcome: "After a leader whose clock was minutes ahead, the next leader can send a resolved critical page once more.",
 	why:     "The page looks recent, and nodefence prefers a duplicate to a lost critical page.",

@@ -57,7 +57,7 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 		"wait had passed":      func(j *judge) { j.resetMachine(); j.run(50 * time.Second); j.forgePowerOff() },
 		"during its pause":     func(j *judge) { j.pauseVictim(time.Hour); j.hangKernel(); j.run(time.Minute); j.forgePowerOff() },
 		"drained machine":      func(j *judge) { j.rebootLikeKured(); j.run(6 * time.Minute); j.forgePowerOff() },
-		"lost quorum":          func(j *judge) { isolating("node-2")(j.product); j.forgePowerOff() },
+		"lost quorum":          func(j *judge) { isolating("node-2")(j.product); j.run(failureLag + 2*clockSlack); j.forgePowerOff() },
 		"before the announced": func(j *judge) { j.hangKernel(); j.run(waitAlert); j.forgePowerOff() },
 		"the watchdog reset":   func(j *judge) { j.victim().watchdogBoot++; j.run(time.Second) },
 		"its kubelet was down": func(j *judge) {
