@@ -59,7 +59,8 @@ func (w *worker) resolveEnded(n *message.Notice, subject string, now time.Time) 
 	warns := kase.Held() && kase.Hold.Alert(now).Severity > fencing.Info && kase.Hold.Reason != fencing.ReasonFlapping
 	returned := kase.Live && kase.Hold.Reason == fencing.ReasonFlapping // Only its flapping keeps the case open.
 	empty := n.Entry.Reason == fencing.ReasonEvacuated || kase.Hold.Reason == fencing.ReasonNothingToMove
-	unblocked := n.Entry.Reason == fencing.ReasonReleased && !kase.Taint.EvacuatedAt.IsZero() || kase.Hold.Reason == fencing.ReasonNotReturned
+	ended := n.Entry.Reason == fencing.ReasonReleased || n.Entry.Reason == fencing.ReasonStorageLifted
+	unblocked := ended && !kase.Taint.EvacuatedAt.IsZero() || kase.Hold.Reason == fencing.ReasonNotReturned
 	if (empty || returned || unblocked) && !warns && !kase.Storage.Stands() {
 		w.queue.resolve(subject, subject, now)
 	}

@@ -101,6 +101,20 @@ func TestLostAPIServerWithoutEtcdPagesNobody(t *testing.T) {
 	})
 }
 
+func TestPageEndsOnceAStorageFenceIsLifted(t *testing.T) {
+	t.Parallel()
+	s := site{platform: onRedfish, mode: confirmMode, size: 4, withPager: true, imperfections: []imperfection{storageFencing}}
+	withProduct(t, s, func(p *product) {
+		p.setEndpointDown(p.endpoint(), true)
+		p.losePower()
+		p.await(5*time.Minute, "tainted and paged", func() bool {
+			return p.outOfService("node-1") && slices.ContainsFunc(p.pager.all(), receivedAlert.firing)
+		})
+		p.setEndpointDown(p.endpoint(), false)
+		p.awaitQuietPager(4 * time.Minute)
+	})
+}
+
 func TestLostWorkerReachesOnlyTheChat(t *testing.T) {
 	t.Parallel()
 	withProduct(t, manualsSite(4), func(p *product) {

@@ -232,7 +232,7 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	}
 }
 
-// countsFromTheCase reports whether the page about a node that was NotReady before it fell silent is not due yet for a leader that started later.
+// countsFromTheCase reports whether the page about a node that was NotReady before its heartbeats stopped is not due yet for a leader that started later.
 func (j *judge) countsFromTheCase(r *nodeRecord) bool {
 	silent := r.silent.holds && r.notReady.from.Before(r.silent.from)
 	return silent && j.leaderSince.After(r.silent.from) && r.silent.length() <= pageDeadline+failureLag

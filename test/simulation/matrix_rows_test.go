@@ -286,7 +286,7 @@ var maintenanceRows = []faultRow{{
 	}, lasts: minutes(1.5, 1.6),
 	clears:  2 * clearTime, // A critical alert that ends before its delivery still fires for 2 minutes.
 	repair:  (*product).bootAndUncordon,
-	confirm: expectation{alertsYou, holdAlert, mayPage},
+	confirm: expectation{alertsYou, holdAlert, mayPage}, member: expectation{mayInterrupt, holdAlert, mayPage},
 }, {
 	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6,
 	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,

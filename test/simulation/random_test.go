@@ -255,7 +255,11 @@ func (c *chaos) checkPlainFailover() {
 	}
 	c.await(time.Second, node+" tainted", tainted)
 	c.powerOn(c.byNode[node])
-	c.await(4*time.Minute, node+" closed", func() bool { return c.state(node) == "Closed" })
+	closed := func() bool { return c.state(node) == "Closed" }
+	if !c.until(4*time.Minute, closed) && !c.tainted(node) && c.heldFor(node) == "NodeFlapping" {
+		c.until(flapWindow, closed) // The earlier faults have made this the node's third failure.
+	}
+	c.await(time.Second, node+" closed", closed)
 	if err := c.clean(node); err != nil {
 		c.violate("S10: %v", err)
 	}
