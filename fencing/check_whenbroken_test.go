@@ -38,6 +38,7 @@ func TestEachConditionOfWhenBrokenIsNecessary(t *testing.T) {
 		"the setting is off":        {"S5", "powerOff.whenBroken is not enabled", func(m *moment) { m.policy.PowerOffWhenBroken = false }},
 		"mode Confirm":              {"S5", "mode is Confirm", func(m *moment) { m.policy.Mode = fencing.Confirm }},
 		"a recovery":                {"S5", "", func(m *moment) { m.Node.Ready = fencing.ReadyTrue }},
+		"an unknown condition":      {"S5", "", func(m *moment) { m.Node.Ready = fencing.ReadyUnknown }},
 		"no more heartbeats":        {"S5", "", func(m *moment) { m.Lease.SeenAt = at(570) }},
 		"another boot":              {"S5", "", func(m *moment) { m.Node.BootID, m.Health.ReadyBootID = "boot-2", "boot-2" }},
 		"a recent fault":            {"S5", "applies from", func(m *moment) { m.Health.BrokenSince = at(481) }},
