@@ -121,7 +121,10 @@ func TestResetTimeAloneSilencesNoAlert(t *testing.T) {
 		"a reboot after a drain":                  {drained + "machine reset boot=7m; run 10m", "Closed", "WRONG; Warning; Critical"},
 		"one failed reading after a drain":        {drained + "bmc fails=TimedOut; run 5s; bmc ok clock=24h3m; run 8m", "Warning DetachAhead", "WRONG"},
 		"a confirmation after an ignored request": {"kubelet stops; run 1m; bmc clock=24h3m; run 1m; bmc fails=TimedOut; run 65s; ask ConfirmOff; run 10s; bmc ok; run 10m", "Critical WordDoubted", "untainted"},
-		"a wrong confirmation":                    {"kubelet stops; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; bmc clock=24h3m; run 10m", "Critical WordDoubted", "untainted"},
-		"a boot after a confirmation":             {"machine loses-power; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; run 140s; machine on boot=3m; run 10m", "untainted", "WRONG; Critical"},
+		"a confirmation during a drained reboot": {
+			drained + "machine reset boot=20m; run 1m; bmc fails=TimedOut; run 65s; ask ConfirmOff; run 10s; bmc ok; run 10m", "node    tainted", "WordDoubted",
+		},
+		"a wrong confirmation":        {"kubelet stops; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; bmc clock=24h3m; run 10m", "Critical WordDoubted", "untainted"},
+		"a boot after a confirmation": {"machine loses-power; bmc restarts away=4m wakes=0s; run 90s; ask ConfirmOff; run 140s; machine on boot=3m; run 10m", "untainted", "WRONG; Critical"},
 	})
 }

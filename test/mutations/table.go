@@ -81,6 +81,7 @@ var ofOne = []mutation{
 		{verdictFile, "case e.Power.Transitional():", "case e.Power == PoweringOn:"},
 	}},
 	{"S2", "a reading with conflicting power states does not count as Off", []edit{
+		{chassisFile, "!s.Supply && c.inConflict(other)", "false"},
 		{"fencing/model_reading.go", " && r.Hints.Conflict == \"\"", ""},
 		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
@@ -215,6 +216,7 @@ var ofOne = []mutation{
 	}},
 	{"S7", "a power-off must preserve the etcd quorum", []edit{
 		{quorumFile, "case 2*q.Sound <= q.Members:", "case false:"},
+		{quorumFile, "case 2*(q.Sound-q.Announced)", "case q.Announced > 0 && 2*(q.Sound-q.Announced)"},
 		{"fencing/check_guards.go", "k.require(q.Members > 0 && q.Sound >= majority,", "k.require(true,"},
 	}},
 	{"S7", "only one control plane node may be down at a time", []edit{

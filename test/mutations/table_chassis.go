@@ -60,6 +60,7 @@ var ofChassis = []mutation{
 		{chassisFile, "if w.ChassisOn && c.proof() == ProofManual {", "if w.ChassisOn {"},
 	}},
 	{"S2", "a chassis that reports On blocks the proof on every management path", []edit{
+		{chassisFile, "!s.Supply && c.inConflict(other)", "false"},
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, "e.Hints.ChassisOn && v.source.ChassisOn"},
 		{streakFile, "if s.reportsPower(e) {", "if s.provesPower(p, e) {"},
 		{streakFile, "s.reportsPower(s.evidence(*r, nil))", "s.reportsPower(s.evidence(*r, nil)) && r.Power != Off"},
