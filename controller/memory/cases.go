@@ -75,8 +75,8 @@ func (b *Cases) set(node string, p *OpenCase) {
 	}
 }
 
-// evidenceEvery is how often readings that change nothing else are stored. They are only
-// informational, because a new leader takes its own. Hundreds of cases may be read every few
+// evidenceEvery is how often readings that change nothing else are stored. A new leader
+// takes its own for a proof. Hundreds of cases may be read every few
 // seconds for days.
 const evidenceEvery = 2 * time.Minute
 
