@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -12,7 +13,7 @@ import (
 // To add a key, add a field to fencing.Policy with its default and bounds, a field in types.go, and
 // a row here.
 func policyKeys(g *Group, b *Budget, p *fencing.Policy) []policyKey {
-	return append([]policyKey{
+	return slices.Concat([]policyKey{
 		bind("mode", &g.Mode, "Mode", &p.Mode),
 		bind("combine", &g.Combine, "Combine", &p.Combine),
 		bind("proof.suspectAfter", &g.Proof.SuspectAfter.Duration, "SuspectAfter", &p.SuspectAfter),
@@ -51,7 +52,7 @@ func policyKeys(g *Group, b *Budget, p *fencing.Policy) []policyKey {
 		bind("leaveAlone.ignoreClaims", &g.LeaveAlone.IgnoreClaims, "IgnoreClaims", &p.IgnoreClaims),
 		bind("leaveAlone.claimTimeout", &g.LeaveAlone.ClaimTimeout.Duration, "ClaimTimeout", &p.ClaimTimeout),
 		bind("leaveAlone.cordoned", &g.LeaveAlone.Cordoned, "HoldCordoned", &p.HoldCordoned),
-	}, budgetKeys(b, &p.Budget)...)
+	}, budgetKeys(b, &p.Budget))
 }
 
 // budgetKeys are the policyKeys that are set once for all groups.
