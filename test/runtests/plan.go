@@ -130,10 +130,11 @@ func parts(tests []test) []part {
 }
 
 // fuzz returns a step for each fuzz target, because go test fuzzes only one at a time.
+// The limit is a count of inputs. With a duration, a busy host tests fewer, and go test can report its own deadline as a failure.
 func fuzz(tests []test) (steps []step) {
 	for _, t := range tests {
 		if strings.HasPrefix(t.name, "Fuzz") {
-			steps = append(steps, step{packages: only(t.pkg), tag: t.tag, run: exactly(t.name), flags: "-fuzztime 20s -fuzz " + exactly(t.name)})
+			steps = append(steps, step{packages: only(t.pkg), tag: t.tag, run: exactly(t.name), flags: "-fuzztime 50000x -fuzz " + exactly(t.name)})
 		}
 	}
 	return steps
