@@ -53,11 +53,12 @@ func copied(t *outage) *outage {
 	return &c
 }
 
+// set stores copies, because the caller keeps reading its own without the lock.
 func (s *health) set(failing, partial *outage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failing = failing
-	s.partial = partial
+	s.failing = copied(failing)
+	s.partial = copied(partial)
 }
 
 // lose counts dropped messages towards the current outage.
