@@ -108,9 +108,18 @@ func (w *World) noteFalseReading(b *bmc, r fencing.Reading) {
 // confirmation (S11).
 func (w *World) checkDistrust(old, c fencing.Case) {
 	person := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff })
-	if c.State == fencing.Distrusted && old.State != fencing.Distrusted && !w.falseReading && !person && !w.storage.tampered {
+	justified := w.falseReading || person || w.storage.tampered || w.fenceForgotten(c)
+	if c.State == fencing.Distrusted && old.State != fencing.Distrusted && !justified {
 		w.violation("S11", "the node is distrusted although no reading was false: %s", c.Verdict.Message)
 	}
+}
+
+// fenceForgotten reports whether c has adopted a taint after heartbeats that only a lifted storage fence explains. The
+// deleted case was the last record of that fence. docs/safety.md lists this as a known gap.
+func (w *World) fenceForgotten(c fencing.Case) bool {
+	adopted := c.Taint.Proof == fencing.NoProof
+	survived := !w.storage.survivedTaint.IsZero() && w.storage.survivedTaint.Equal(c.Taint.OffSince)
+	return adopted && survived && len(w.storage.fences) == 0
 }
 
 // checkPowerOff checks that the kubelet is unresponsive, etcd keeps its quorum and the budget is

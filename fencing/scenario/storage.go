@@ -29,6 +29,8 @@ type storage struct {
 	exposedIn int
 	// tampered is set once an operator has changed a NetworkFence.
 	tampered bool
+	// survivedTaint is the time of the last taint under which the kubelet renewed its Lease behind a storage fence.
+	survivedTaint time.Time
 }
 
 var storageTarget = fencing.StorageTarget{Class: "rbd", CIDRs: []string{"192.0.2.1/32"}}

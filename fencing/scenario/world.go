@@ -183,6 +183,9 @@ func (w *World) heartbeat() {
 	if w.lease.Exists || w.lease.RenewedAt.IsZero() {
 		w.lease.Exists = true
 		w.lease.RenewedAt = w.now
+		if w.storage.blocked {
+			w.storage.survivedTaint = w.node.Taint.Since
+		}
 	}
 	w.machine.heartbeatGeneration, w.machine.heartbeatReset = w.machine.generation, w.machine.reset
 	w.ctl.port = fencing.PortFacts{}
