@@ -22,7 +22,7 @@ require (
 	github.com/cockroachdb/datadriven v1.0.3 // tests: scenario files
 	github.com/digitalocean/go-libvirt v0.0.0-20261013170128-efbbdf578ac8 // tests: libvirt client
 	github.com/fsnotify/fsnotify v1.10.1 // configuration reloads
-	github.com/go-logr/logr v1.4.3 // logging interface of client-go and bmclib
+	github.com/go-logr/logr v1.4.4 // logging interface of client-go and bmclib
 	github.com/go-logr/zapr v1.3.0 // logr adapter for zap
 	github.com/google/go-cmp v0.7.0 // tests: differences
 	github.com/google/uuid v1.6.0 // drivers kubevirt and nutanix: UUIDs
@@ -40,20 +40,20 @@ require (
 	github.com/stmcginnis/gofish v0.20.0 // driver redfish: schema types and requests
 	github.com/vmware/govmomi v0.56.2 // driver vsphere
 	github.com/wneessen/go-mail v0.8.1 // notifications: mail
-	go.opentelemetry.io/otel v1.44.0 // traces
-	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp v1.44.0 // traces
-	go.opentelemetry.io/otel/sdk v1.44.0 // traces
-	go.opentelemetry.io/otel/trace v1.44.0 // traces
+	go.opentelemetry.io/otel v1.48.0 // traces
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp v1.48.0 // traces
+	go.opentelemetry.io/otel/sdk v1.48.0 // traces
+	go.opentelemetry.io/otel/trace v1.48.0 // traces
 	go.uber.org/goleak v1.3.0 // tests: goroutine leaks
 	go.uber.org/zap v1.28.0 // the log
-	go.yaml.in/yaml/v3 v3.0.5 // the configuration, with the line of each error
-	golang.org/x/crypto v0.58.0 // driver libvirt: SSH
-	golang.org/x/net v0.61.0 // tests: DNS messages
+	go.yaml.in/yaml/v3 v3.0.6 // the configuration, with the line of each error
+	golang.org/x/crypto v0.62.0 // driver libvirt: SSH
+	golang.org/x/net v0.65.0 // tests: DNS messages
 	golang.org/x/oauth2 v0.37.0 // notifications: OAuth for email
 	golang.org/x/sync v0.25.0 // groups of goroutines
-	golang.org/x/sys v0.49.0 // the agent: its watchdog, memory and priority
-	golang.org/x/term v0.47.0 // commands: terminal width
-	golang.org/x/text v0.43.0 // files that are saved as UTF-16
+	golang.org/x/sys v0.51.0 // the agent: its watchdog, memory and priority
+	golang.org/x/term v0.49.0 // commands: terminal width
+	golang.org/x/text v0.45.0 // files that are saved as UTF-16
 	golang.org/x/time v0.15.0 // drivers: rate limits
 	k8s.io/api v0.37.2 // Kubernetes
 	k8s.io/apimachinery v0.37.2 // Kubernetes
@@ -81,7 +81,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sts v1.52.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/bmc-toolbox/common v0.0.0-20250112191656-b6de52e8303d // indirect
-	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
+	github.com/cenkalti/backoff/v7 v7.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect
 	github.com/emicklei/go-restful/v3 v3.13.0 // indirect
@@ -107,7 +107,7 @@ require (
 	github.com/google/gnostic-models v0.7.0 // indirect
 	github.com/googleapis/enterprise-certificate-proxy v0.3.20 // indirect
 	github.com/googleapis/gax-go/v2 v2.24.0 // indirect
-	github.com/grpc-ecosystem/grpc-gateway/v2 v2.29.0 // indirect
+	github.com/grpc-ecosystem/grpc-gateway/v2 v2.34.0 // indirect
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-cleanhttp v0.5.2 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
@@ -134,16 +134,17 @@ require (
 	github.com/rogpeppe/go-internal v1.14.1 // indirect
 	github.com/sirupsen/logrus v1.9.4 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
-	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
-	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.44.0 // indirect
-	go.opentelemetry.io/otel/metric v1.44.0 // indirect
-	go.opentelemetry.io/proto/otlp v1.10.0 // indirect
+	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.48.0 // indirect
+	go.opentelemetry.io/otel/log v1.48.0 // indirect
+	go.opentelemetry.io/otel/metric v1.48.0 // indirect
+	go.opentelemetry.io/proto/otlp v1.11.0 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
 	go.yaml.in/yaml/v2 v2.4.4 // indirect
 	google.golang.org/api v0.298.0 // indirect
-	google.golang.org/genproto/googleapis/api v0.0.0-20260715232425-e75dac1f907d // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20260819154853-08b0e4226688 // indirect
-	google.golang.org/grpc v1.83.2 // indirect
+	google.golang.org/genproto/googleapis/api v0.0.0-20261202194610-22e8acf14972 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261202194610-22e8acf14972 // indirect
+	google.golang.org/grpc v1.85.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/evanphx/json-patch.v4 v4.13.0 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
