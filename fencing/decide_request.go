@@ -21,7 +21,7 @@ func (d *decider) answerRequests() (granted bool) {
 		}
 		if why := d.refusal(r); why != "" {
 			d.answers = append(d.answers, Answer{Request: r.ID, Message: why})
-			d.note(Warning, ReasonRequestRefused, fmt.Sprintf("%s: %s", r.describe(), why))
+			d.note(Info, ReasonRequestRefused, fmt.Sprintf("%s: %s", r.describe(), why))
 			continue
 		}
 		d.grant(r)
