@@ -17,6 +17,8 @@ const Prefix = "NOT RUN: external tool "
 // packages maps executables to their Debian packages.
 var packages = map[string]string{
 	"amtool":                  "prometheus-alertmanager",
+	"ceph":                    "ceph-common",
+	"ceph-mds":                "ceph-mds",
 	"ceph-mon":                "ceph-mon",
 	"ceph-osd":                "ceph-osd",
 	"ip":                      "iproute2",
@@ -45,6 +47,7 @@ var packages = map[string]string{
 
 // modules maps Python modules to their Debian packages.
 var modules = map[string]string{
+	"cephfs":      "python3-cephfs",
 	"http.server": "python3",
 	"pyghmi":      "python3-pyghmi",
 	"rbd":         "python3-rbd",

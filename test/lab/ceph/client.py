@@ -61,6 +61,18 @@ def create_pool():
     rbd.RBD().pool_init(cluster.open_ioctx(POOL), False)
 
 
+def create_file_system():
+    cluster = connect()
+    for pool in ("metadata", "data"):
+        command(cluster, "osd pool create", pool=pool, pg_num=8, pgp_num=8)
+    command(cluster, "fs new", fs_name="cephfs", metadata="metadata", data="data")
+    # An expired session would free a client's files and hide a missing fence.
+    for timeout in ("session_timeout", "session_autoclose"):
+        command(cluster, "fs set", fs_name="cephfs", var=timeout, val="3600")
+    while not any(mds["state"] == "up:active" for mds in query(cluster, "fs get", fs_name="cephfs")["mdsmap"]["info"].values()):
+        time.sleep(RETRY_INTERVAL)
+
+
 def blocklist(operation, cidr, seconds=None):
     expiry = {"expire": float(seconds)} if seconds else {}
     command(connect(), "osd blocklist", range="range", blocklistop=operation, addr=cidr, **expiry)
@@ -68,6 +80,10 @@ def blocklist(operation, cidr, seconds=None):
 
 def list_blocklist():
     emit(query(connect(), "osd dump")["range_blocklist"])
+
+
+def osd_epoch():
+    emit(query(connect(), "osd dump")["epoch"])
 
 
 def create_image(name):
@@ -165,8 +181,10 @@ def write(name, writer, monitor=""):
 SUBCOMMANDS = {
     "register-osds": register_osds,
     "create-pool": create_pool,
+    "create-file-system": create_file_system,
     "blocklist": blocklist,
     "list-blocklist": list_blocklist,
+    "osd-epoch": osd_epoch,
     "create-image": create_image,
     "read-image": read_image,
     "write": write,

@@ -72,6 +72,11 @@ osd_op_queue = wpq
 osd_op_num_shards = 1
 osd_class_update_on_start = false
 
+[mds]
+# The thread of this socket also serves "ceph tell".
+admin_socket = %[3]s/mds.asok
+public_addr = %[2]s
+
 [client]
 # A write returns only after an OSD has committed it.
 rbd_cache = false
@@ -152,7 +157,7 @@ func (c *Cluster) prepare(ctx context.Context) error {
 
 func (c *Cluster) startMonitors(ctx context.Context) error {
 	for _, id := range []string{"a", "b", "c"} {
-		if err := c.startDaemon(ctx, c.programs.Monitor, id); err != nil {
+		if err := c.createDaemon(ctx, c.programs.Monitor, id); err != nil {
 			return err
 		}
 	}
@@ -171,7 +176,7 @@ func (c *Cluster) startOSDs(ctx context.Context) error {
 		if err := os.Mkdir(filepath.Join(c.dir, fmt.Sprint("osd", id)), 0o700); err != nil {
 			return err
 		}
-		if err := c.startDaemon(ctx, c.programs.OSD, strconv.Itoa(id), "--osd-uuid", uuid); err != nil {
+		if err := c.createDaemon(ctx, c.programs.OSD, strconv.Itoa(id), "--osd-uuid", uuid); err != nil {
 			return err
 		}
 	}
@@ -179,17 +184,22 @@ func (c *Cluster) startOSDs(ctx context.Context) error {
 	return err
 }
 
-// startDaemon creates a daemon's store and starts the daemon.
-func (c *Cluster) startDaemon(ctx context.Context, program, id string, mkfsArgs ...string) error {
+// createDaemon creates a daemon's store and starts the daemon.
+func (c *Cluster) createDaemon(ctx context.Context, program, id string, mkfsArgs ...string) error {
 	name := filepath.Base(program) + " " + id
 	if _, err := c.run(ctx, c.network, name+" --mkfs", append([]string{program, "--id", id, "--no-mon-config", "--mkfs"}, mkfsArgs...)...); err != nil {
 		return err
 	}
+	return c.startDaemon(program, id)
+}
+
+// startDaemon starts a daemon whose exit fails the cluster.
+func (c *Cluster) startDaemon(program, id string) error {
 	argv, err := inside(c.network, []string{program, "--id", id, "--no-mon-config", "--foreground"})
 	if err != nil {
 		return err
 	}
-	p, err := c.start(name, func(string) {}, argv)
+	p, err := c.start(filepath.Base(program)+" "+id, func(string) {}, argv)
 	if err != nil {
 		return err
 	}

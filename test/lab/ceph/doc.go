@@ -10,5 +10,7 @@
 // the kernel's client. [Image.Check] reports overlapping writers and lost records without
 // comparing any clocks.
 //
+// A [FileSystem] adds a metadata server. Each [Mount] uses libcephfs.
+//
 // Package csiaddons connects the cluster's blocklist to Kubernetes.
 package ceph

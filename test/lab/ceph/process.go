@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,11 +15,12 @@ import (
 
 // process is a child process that cannot outlive the test.
 type process struct {
-	name string
-	log  string
-	cmd  *exec.Cmd
-	done chan struct{} // closed after the exit, when all output has been handled
-	err  error
+	name  string
+	log   string
+	cmd   *exec.Cmd
+	stdin io.Writer
+	done  chan struct{} // closed after the exit, when all output has been handled
+	err   error
 }
 
 // spawn starts argv and calls onLine for each line of its standard output. Cancelling ctx kills the
@@ -35,6 +37,9 @@ func spawn(ctx context.Context, dir, name string, onLine func(string), argv []st
 	p.cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "CEPH_CONF=" + filepath.Join(dir, configFile)}
 	p.cmd.Stderr = log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
 	stdout, err := p.cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
