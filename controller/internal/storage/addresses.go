@@ -123,7 +123,10 @@ func loadDirectory(ctx context.Context, api typedcorev1.PodsGetter, dyn dynamic.
 
 // addPlugin adds a node plugin's addresses. A provisioner has the same node ID, but the address of its pod.
 func (d *directory) addPlugin(p *addonsNode) {
-	if !slices.Contains(p.Status.Capabilities, "service.NODE_SERVICE") {
+	has := func(capability string) bool { return slices.Contains(p.Status.Capabilities, capability) }
+	// ceph-csi's node plugin for CephFS declares no service.
+	onlyReportsClients := has("network_fence.GET_CLIENTS_TO_FENCE") && !has("service.CONTROLLER_SERVICE")
+	if !has("service.NODE_SERVICE") && !onlyReportsClients {
 		return
 	}
 	for _, class := range p.Status.Classes {
