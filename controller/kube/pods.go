@@ -144,6 +144,12 @@ func exclusive(p *corev1.Pod) bool {
 	return !finished(p) && !pinned(p) && !replica
 }
 
+// mayLeaveUnproved reports whether an exclusive pod's removal without a proof is no reason for an alert (S18). Longhorn always moves
+// the NFS server of a ReadWriteMany volume off a NotReady node, and is itself responsible for that.
+func mayLeaveUnproved(p *corev1.Pod, n *corev1.Node) bool {
+	return leftover(p, n) || ownedBy(p, "ShareManager")
+}
+
 func finished(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 }

@@ -27,7 +27,7 @@ func (k *Cluster) OverduePods(node string, now time.Time) (names []string) {
 // OnPodRemoved calls removed for each entry of fencing.Workloads.Exclusive that was deleted before its kubelet had stopped it.
 func (k *Cluster) OnPodRemoved(removed func(node, entry string)) error {
 	return k.onForcedDeletion(func(p *corev1.Pod) {
-		if node := p.Spec.NodeName; exclusive(p) && !leftover(p, k.nodeOrEmpty(node)) {
+		if node := p.Spec.NodeName; exclusive(p) && !mayLeaveUnproved(p, k.nodeOrEmpty(node)) {
 			removed(node, "pod "+p.Namespace+"/"+p.Name)
 		}
 	})

@@ -30,7 +30,7 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 	for _, pod := range pods {
 		name := pod.Namespace + "/" + pod.Name
 		left := leftover(pod, n)
-		if exclusive(pod) && left {
+		if exclusive(pod) && mayLeaveUnproved(pod, n) {
 			w.Leftovers = append(w.Leftovers, "pod "+name)
 		} else if exclusive(pod) {
 			w.Exclusive = append(w.Exclusive, "pod "+name)
