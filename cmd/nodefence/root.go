@@ -23,7 +23,12 @@ func newRootCommand() *cobra.Command {
 BMC, cloud or hypervisor. Only with proof that a machine is off does it apply the taint
 node.kubernetes.io/out-of-service, so that Kubernetes fails over the node's pods and volumes.
 If the evidence is inconclusive, it takes no action and reports why.`,
-		Example: `  # See what is happening, and why a node was or was not fenced
+		Example: `  # Try it on your servers, without changing them or the cluster
+  nodefence init --addresses 192.0.2.1-192.0.2.3 --account bmc=bmc.yaml --out nodefence.yaml
+  nodefence check nodefence.yaml --account bmc=bmc.yaml
+  nodefence rehearse node-3 --config nodefence.yaml --account bmc=bmc.yaml
+
+  # See what is happening, and why a node was or was not fenced
   nodefence status
   nodefence explain node-3
 
@@ -44,8 +49,8 @@ If the evidence is inconclusive, it takes no action and reports why.`,
 	group("inspect", "Inspect nodes and cases", view.NewStatusCommand(), view.NewExplainCommand(), view.NewHistoryCommand(), view.NewReportCommand())
 	group("intervene", "Intervene", request.Commands()...)
 	group("install", "Install and configure", onboard.NewInitCommand(), manifests.NewCommand(), onboard.NewPinCommand(), check.NewProvidersCommand(), watchdog.NewCommand(), daemon.NewCommand())
-	group("test", "Test and troubleshoot", check.NewCommand(), check.NewRehearseCommand(), drill.NewCommand(), view.NewImpactCommand(), check.NewNotifyCommand(), check.NewCaptureCommand(), simulate.NewReplayCommand(), simulate.NewSimulateCommand())
-	group("other", "Other commands", newVersionCommand())
+	group("test", "Test and troubleshoot", check.NewCommand(), check.NewRehearseCommand(), drill.NewCommand(), view.NewImpactCommand(), check.NewNotifyCommand(), check.NewCaptureCommand())
+	group("other", "Other commands", simulate.NewReplayCommand(), simulate.NewSimulateCommand(), newVersionCommand())
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	eachCommand(root, cli.AcceptDays)

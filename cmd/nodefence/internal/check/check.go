@@ -44,14 +44,17 @@ const (
 
 // nameFile fills the file's path into the commands that a message advises, if the user can edit that file.
 func (f *configFlags) nameFile(message string) string {
-	path := f.config
-	if path == mountedConfig || path == config.Stdin {
+	if f.config == mountedConfig || f.config == config.Stdin {
 		return message
 	}
-	if strings.ContainsAny(path, " \t\"'$`&;|<>()*?#") {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	return strings.ReplaceAll(message, "--config FILE", "--config "+shellQuoted(f.config))
+}
+
+func shellQuoted(word string) string {
+	if strings.ContainsAny(word, " \t\"'$`&;|<>()*?#") {
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	return strings.ReplaceAll(message, "--config FILE", "--config "+path)
+	return word
 }
 
 // load reads the configuration and the accounts, without contacting anything.
@@ -89,6 +92,8 @@ type checkFlags struct {
 	capture                   string
 	fileOnly, cluster, strict bool
 	parallel                  int
+	// clusterFlags repeats the flags with which the user has selected the cluster and the namespace.
+	clusterFlags string
 }
 
 // NewCommand returns the check command.
@@ -147,6 +152,11 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 			}
 			if f.capture != "" {
 				return checkCapture(cmd.Context(), f, cmd.OutOrStdout())
+			}
+			for _, name := range []string{"kubeconfig", "context", "namespace"} {
+				if flag := cmd.Flag(name); flag.Changed {
+					f.clusterFlags += " --" + name + " " + shellQuoted(flag.Value.String())
+				}
 			}
 			return runCheck(cmd.Context(), f, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -238,7 +248,19 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	if !reachable || slices.ContainsFunc(results, Result.needsRepair) {
 		return cli.ExitStatus(cli.ExitFindings)
 	}
+	if f.output == "table" && len(f.accounts) > 0 && len(results) > 0 { // An account file is the sign of a trial.
+		fmt.Fprintf(errs, "To see what nodefence would do if a node failed, run:\n  %s\n", f.rehearseCommand(results[0].Node))
+	}
 	return nil
+}
+
+// rehearseCommand returns the command that rehearses a node with the same configuration, accounts and cluster.
+func (f *checkFlags) rehearseCommand(node string) string {
+	command := f.nameFile("nodefence rehearse " + node + " --config FILE")
+	for _, account := range f.accounts {
+		command += " --account " + shellQuoted(account)
+	}
+	return command + f.clusterFlags
 }
 
 // checkMachines queries the machines of all nodes, and warns about empty groups and unmanaged

@@ -259,7 +259,10 @@ func printFindings(out io.Writer, format string, findings []installation.Finding
 			remedies = append(remedies, f.Remedy)
 		}
 	}
-	page := slices.DeleteFunc(inspect.Page{table, problems}, func(p inspect.Part) bool { return len(p.Rows) == 0 })
+	if _, live := cli.Terminal(out); live { // Scripts may match the rows.
+		table = inspect.Part{Text: []string{fmt.Sprintf("%d of %d checks passed. To list them all, add -o yaml.", len(table.Rows), len(findings))}}
+	}
+	page := slices.DeleteFunc(inspect.Page{table, problems}, func(p inspect.Part) bool { return len(p.Rows)+len(p.Text) == 0 })
 	text := page.Text(cli.StyleOf(out))
 	if len(problems.Rows) == 0 {
 		text += "\nNo problems or warnings.\n"

@@ -39,6 +39,9 @@ func (a Account) Read(ctx context.Context, cl *Cluster, namespace string) (provi
 		secrets = kube.SecretReader{Client: cl.API}
 	}
 	c, err := p.Credentials(ctx, secrets)
+	if errors.Is(err, fs.ErrNotExist) {
+		return c, fmt.Errorf(`--account: %w; create it with the two lines "username: NAME" and "password: 'PASSWORD'"`, err)
+	}
 	if err != nil {
 		return c, fmt.Errorf("--account: %w", err)
 	}

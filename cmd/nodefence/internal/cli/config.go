@@ -26,7 +26,7 @@ func MaxMode(c *config.Configuration) fencing.Mode {
 func LoadConfig(file string, errs io.Writer) (*config.Configuration, error) {
 	cfg, err := config.LoadOnWorkstation(file, all.Registry())
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("configuration %s does not exist (set the path with --config): %w", file, err)
+		return nil, fmt.Errorf("configuration %s does not exist (set the path with --config, or generate the file with nodefence init): %w", file, err)
 	}
 	var invalid *config.Error
 	if errors.As(err, &invalid) {

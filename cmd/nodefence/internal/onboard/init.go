@@ -342,7 +342,7 @@ func (i *initRun) readAccounts(ctx context.Context) error {
 // acceptCertificates fetches the certificates and has the operator accept those that are not in
 // known.
 func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error {
-	if len(i.endpoints) == 0 {
+	if !slices.ContainsFunc(i.endpoints, func(e *setup.Endpoint) bool { return e.Unasked == "" }) {
 		return nil
 	}
 	timeout := 10 * time.Second

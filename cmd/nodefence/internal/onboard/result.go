@@ -54,7 +54,11 @@ func (i *initRun) strays(machines []setup.Machine, pairs []setup.Pair) []setup.L
 		}
 		reported = append(reported, e)
 	}
-	if unresponsive > 0 {
+	switch {
+	case unresponsive == 0:
+	case len(i.accountList) == 0:
+		i.printf("the addresses were not scanned, because no account was provided; add --account bmc=FILE, where FILE contains username and password")
+	default:
 		i.printf("no certificate was found at %s in the scanned ranges", count(unresponsive, "one address", "%d addresses"))
 	}
 	return setup.Strays(i.cluster.nodes, reported, machines, pairs)
@@ -160,7 +164,10 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	switch {
 	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
 		i.printf("No configuration was written. Fix the problems listed above, then run init again.")
-		if !i.unverified {
+		switch {
+		case len(i.addresses) > 0 && len(i.accountList) > 0 && len(i.shown) == 0:
+			i.printf("Check that this computer can reach the BMCs on port 443. If they use another port or only IPMI, list them with --inventory (docs/inventories.md).")
+		case len(i.addresses) == 0 && !i.unverified:
 			i.printf("If only the cluster can reach the machines, add --unverified.")
 		}
 		return cli.ExitStatus(cli.ExitFindings)
@@ -182,6 +189,10 @@ func (i *initRun) printCommands(plan setup.Plan, r *InitResult) {
 	if strings.Contains(i.names.Install(plan), " IMAGE ") {
 		i.printf("(replace IMAGE with the nodefence image that you built and pushed)")
 	}
+	if _, err := os.Stat("config/chart"); err != nil && strings.HasPrefix(i.names.Install(plan), "helm ") {
+		i.printf("(first change to a clone of nodefence, or unpack the chart of a release:)")
+		fmt.Fprintln(i.errs, "  mkdir -p config/chart && tar -xzf nodefence-*.tgz -C config/chart --strip-components 1")
+	}
 	if strings.Contains(r.Configuration, setup.ChangeThis) {
 		i.printf("(first edit the settings marked %q)", setup.ChangeThis)
 	}
@@ -192,6 +203,10 @@ func (i *initRun) printCommands(plan setup.Plan, r *InitResult) {
 	}
 	for _, command := range r.Next {
 		fmt.Fprintln(i.errs, "\n"+setup.Wrapped(command))
+		if command == i.names.Check(plan) {
+			fmt.Fprintln(i.errs, "\n"+setup.Wrapped(strings.Replace(command, " check ", " rehearse "+r.Nodes[0].Node+" ", 1)))
+			fmt.Fprintln(i.errs, "\n# check and rehearse change nothing. The next commands install nodefence.")
+		}
 	}
 	fmt.Fprintln(i.errs)
 	i.printf("Then test a failover and leave Observe mode. This takes a node out of service, and you can choose another:")
