@@ -115,13 +115,17 @@ func (c *Controller) summarize(ctx context.Context, name string) error {
 	return err
 }
 
-// summaryOf drops the evidence and all but the last timeline entry.
+// summaryOf drops the evidence and the timeline, except for its last entry and what Observe mode would have done.
 func summaryOf(s *v1alpha1.FencingCaseStatus, now time.Time) v1alpha1.FencingCaseStatus {
 	at := metav1.NewMicroTime(now)
 	summary := v1alpha1.FencingCaseStatus{
 		State: s.State, Group: s.Group, OpenedAt: s.OpenedAt, ClosedAt: s.ClosedAt, Verdict: s.Verdict, PowerOff: s.PowerOff, PowerOn: s.PowerOn,
 		Progress: s.Progress, Taint: s.Taint, Requests: s.Requests, Timeline: s.Timeline[max(0, len(s.Timeline)-1):], SummarizedAt: &at,
 		Workloads: s.Workloads, WorkloadsTotal: s.WorkloadsTotal, Namespaces: s.Namespaces, Watchdogs: s.WatchdogProviders(),
+	}
+	observed := func(e v1alpha1.TimelineEntry) bool { return e.Why() == string(fencing.ReasonObserveOnly) }
+	if i := slices.IndexFunc(s.Timeline, observed); i >= 0 {
+		summary.Timeline = slices.Concat(s.Timeline[i:i+1], summary.Timeline)
 	}
 	summary.SetOutcome()
 	return summary

@@ -27,3 +27,14 @@ func TestSummaryKeepsTheProof(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryKeepsWhatObserveWouldHaveDone(t *testing.T) {
+	s := v1alpha1.FencingCaseStatus{State: "Closed", Timeline: []v1alpha1.TimelineEntry{{Reason: "CaseOpened"}, {Reason: "ObserveOnly"}, {Reason: "Restarted"}, {Reason: "NodeRecovered"}}}
+	for range 2 {
+		s = summaryOf(&s, time.Now())
+		got := inspect.Cluster{Cases: []*v1alpha1.FencingCase{{Status: s}}}.History(inspect.Filter{})[0].Outcome
+		if want := "would have been tainted (Observe mode); the node is back"; got != want || len(s.Timeline) != 2 {
+			t.Errorf("got %q from %d entries, want %q from 2", got, len(s.Timeline), want)
+		}
+	}
+}

@@ -107,6 +107,10 @@ spec:
       name: Proof
       priority: 1
       type: string
+    - jsonPath: .status.timeline[?(@.reason=="ObserveOnly")].at
+      name: Would-Taint-At
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:

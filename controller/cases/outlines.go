@@ -50,10 +50,13 @@ func (r Row) outline() (fc *v1alpha1.FencingCase, ok bool) {
 		ok = ok && err == nil
 		s.PowerOff = &v1alpha1.PowerOff{Attempts: int32(attempts)}
 	}
+	if r.Columns["Would-Taint-At"] != "" {
+		s.Timeline = []v1alpha1.TimelineEntry{{Reason: string(fencing.ReasonObserveOnly)}}
+	}
 	if last := r.Columns["Last"]; last != "" {
 		_, known := fencing.Reason(last).Text()
 		ok = ok && known
-		s.Timeline = []v1alpha1.TimelineEntry{{Reason: last}}
+		s.Timeline = append(s.Timeline, v1alpha1.TimelineEntry{Reason: last})
 	}
 	return &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: r.Name}, Spec: v1alpha1.FencingCaseSpec{NodeName: r.Columns["Node"]}, Status: s}, ok
 }

@@ -79,6 +79,9 @@ func outcome(fc *v1alpha1.FencingCase) string {
 	if len(s.Timeline) == 0 {
 		return text + "unknown"
 	}
+	if slices.ContainsFunc(s.Timeline, func(e v1alpha1.TimelineEntry) bool { return e.Why() == string(fencing.ReasonObserveOnly) }) {
+		return text + "would have been tainted (Observe mode); " + lastEvent(s)
+	}
 	return text + "not tainted: " + lastEvent(s)
 }
 

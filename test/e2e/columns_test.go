@@ -79,7 +79,10 @@ func TestColumns(t *testing.T) {
 	poweredOff.PowerOff = &v1alpha1.PowerOff{Provider: "bmc", Attempts: 2}
 	noTimeline := closedCase("")
 	noTimeline.Timeline = nil
-	store(closedCase(""), closedCase(string(fencing.ReasonEnded)), poweredOff, noTimeline)
+	observed := closedCase("")
+	wouldTaint := v1alpha1.TimelineEntry{At: *observed.OpenedAt, Severity: "Info", Reason: string(fencing.ReasonObserveOnly)}
+	observed.Timeline = slices.Insert(observed.Timeline, 1, wouldTaint, wouldTaint)
+	store(observed, closedCase(""), closedCase(string(fencing.ReasonEnded)), poweredOff, noTimeline)
 	same("with the current CRD", 0)
 
 	store(closedCase("OfALaterVersion"))
