@@ -30,6 +30,7 @@ func (c *Controller) observe(ctx context.Context, node string, seen *observed) (
 	if c.memory.Cases.IsBlocked(node) {
 		return "the node's case is unreadable, so nodefence will not act on the node until you delete the case; see kubectl describe fencingcase"
 	}
+	forbidden := c.retireForbidden(ctx, node, requests) // It can be slow, so it precedes the reads of the caches.
 	seen.kase, seen.stored = c.memory.Cases.Get(node)
 	if !seen.kase.Open() {
 		c.adoptStatusless(ctx, node)
@@ -43,6 +44,7 @@ func (c *Controller) observe(ctx context.Context, node string, seen *observed) (
 		return "no group in the configuration selects the node, or the node does not exist"
 	}
 	seen.Requests = requests
+	seen.RetireForbidden = forbidden
 	c.prober.ShowPermissions(&seen.Observation, &seen.kase, seen.assignment)
 	seen.Storage = c.storage.Observe(&seen.Observation, &seen.assignment.Policy, &seen.kase)
 	return ""

@@ -264,13 +264,17 @@ func (d *decider) refusePowerOff(r Request) string {
 }
 
 func (d *decider) refuseRetire() string {
-	if d.p.Mode == Observe {
+	untainted := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting
+	switch {
+	case d.p.Mode == Observe:
 		return "the group's mode is Observe; if the machine is permanently off, delete the Node yourself"
+	case !untainted && !d.stillFailed():
+		return "the machine is on again, or its taint is being removed"
+	case d.o.RetireForbidden:
+		return "the controller may not delete Nodes; set the Helm value retire: true or, without Helm, apply the output of " +
+			"nodefence manifests rbac/retire/retire.yaml, and then repeat the request"
 	}
-	if s := d.c.State; s == Suspected || s == PoweringOffMachine || s == Tainting || d.stillFailed() {
-		return ""
-	}
-	return "the machine is on again, or its taint is being removed"
+	return ""
 }
 
 // stillFailed reports whether the node is tainted and its machine has not been started since. A fenced boot that shows

@@ -56,6 +56,8 @@ type Observation struct {
 	Storage StorageFacts `json:"Storage,omitzero"`
 	// ActionError is the error of the last attempt to change the Node, its pods or its storage, or empty.
 	ActionError string `json:"ActionError,omitzero"`
+	// RetireForbidden is set if one of Requests retires the node, and the controller is known to lack the permission to delete it.
+	RetireForbidden bool `json:"RetireForbidden,omitzero"`
 }
 
 // NodeFacts describes the Node object.

@@ -33,3 +33,19 @@ func TestRequestUsageErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestPauseOfAnUnknownNodeStopsAScript(t *testing.T) {
+	granted := clitest.Text(`{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRequest", "metadata": {"name": "pause-1"}, "status": {"answer": "Granted"}}`)
+	api := clitest.NewAPIServer(t, clitest.Routes{
+		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews": clitest.Text(`{"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "status": {"userInfo": {"username": "otto"}}}`),
+
+		"POST " + fencingAPI + "fencingrequests": granted,
+		fencingAPI + "fencingrequests/pause-1":   granted,
+		"/api/v1/nodes/node-1":                   clitest.Text(`{"apiVersion": "v1", "kind": "Node"}`),
+	})
+	for node, want := range map[string]int{"node-1": 0, "--all": 0, "nod-1": cli.ExitFindings} {
+		if _, _, err := run(t, "pause", node, "--for", "1h", "--reason", "new memory", "--kubeconfig", api.Kubeconfig); clitest.ExitStatus(err) != want {
+			t.Errorf("%s: got %v, want the exit status %d", node, err, want)
+		}
+	}
+}

@@ -80,7 +80,7 @@ func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingReques
 	return pauses, err
 }
 
-// AnswerPauses grants new pauses, or refuses those that match no node or group. A pause applies
+// AnswerPauses grants new pauses, or refuses those that name an unknown group. A pause applies
 // even before it is answered.
 func (b *Cache) AnswerPauses(ctx context.Context) {
 	for _, o := range b.GetStore().List() {
@@ -95,15 +95,16 @@ func (b *Cache) AnswerPauses(ctx context.Context) {
 }
 
 func (b *Cache) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
+	until := s.Until.UTC().Format(time.RFC3339)
 	if s.NodeName != "" {
 		if _, there := b.Kube.Node(s.NodeName); !there {
-			return fencing.Answer{Message: "there is no node with that name"}
+			return fencing.Answer{Granted: true, Message: "there is no node with that name yet; if one joins, it is paused until " + until}
 		}
 	}
 	if s.Group != "" && !b.Fleet.HasGroup(s.Group) {
-		return fencing.Answer{Message: "the configuration has no group with that name"}
+		return fencing.Answer{Message: "the configuration has no group with that name; run nodefence resume, or the pause will apply if you add that group"}
 	}
-	return fencing.Answer{Granted: true, Message: scope(s) + " is paused until " + s.Until.UTC().Format(time.RFC3339)}
+	return fencing.Answer{Granted: true, Message: scope(s) + " is paused until " + until}
 }
 
 // SetPause adds a pause to f. The Node's annotation takes precedence over the request.

@@ -279,13 +279,18 @@ func (t nodeTable) Delete(ctx context.Context, name string, opts metav1.DeleteOp
 
 // remove deletes an object if it meets the preconditions.
 func (t table[T, L]) remove(ctx context.Context, name string, opts metav1.DeleteOptions) error {
-	_, err := t.p.callAPI(ctx, t.call("delete", name), func() (object, error) {
+	c := t.call("delete", name)
+	c.dryRun = len(opts.DryRun) > 0
+	_, err := t.p.callAPI(ctx, c, func() (object, error) {
 		o, err := t.p.w.api.get(t.resource, t.ns, name)
 		if err != nil {
 			return nil, err
 		}
 		if p := opts.Preconditions; p != nil && (p.UID != nil && *p.UID != o.GetUID() || p.ResourceVersion != nil && *p.ResourceVersion != o.GetResourceVersion()) {
 			return nil, apierrors.NewConflict(t.resource.GroupResource(), name, fmt.Errorf("it is not the one that was looked at"))
+		}
+		if c.dryRun {
+			return o, nil
 		}
 		return o, t.p.w.api.remove(t.resource, t.ns, name)
 	})

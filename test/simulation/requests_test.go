@@ -1,12 +1,15 @@
 package simulation
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -237,7 +240,7 @@ func TestRetire(t *testing.T) {
 		w.createRequest(v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"})
 		deleted := 0
 		w.intercept(func(c call) error {
-			if c.verb == "delete" && c.resource == "nodes" {
+			if c.verb == "delete" && c.resource == "nodes" && !c.dryRun {
 				deleted++
 				if p, left := w.machine("node-1").state(), w.leftOn("node-1"); p != fencing.Off || left > 0 || !w.tainted("node-1") {
 					w.violate("S15: the Node is deleted with its machine %s and %d pods and volumes left, want it off, empty and tainted", p, left)
@@ -249,6 +252,87 @@ func TestRetire(t *testing.T) {
 		w.await(10*time.Second, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if deleted != 1 {
 			t.Errorf("got %d deletions, want 1", deleted)
+		}
+	})
+}
+
+var errNodeForbidden = apierrors.NewForbidden(nodesResource.GroupResource(), "node-1", errors.New("the account lacks the verb"))
+
+// failNodeVerb makes one verb on Nodes fail.
+func (w *world) failNodeVerb(verb string, err error) {
+	w.intercept(func(c call) error {
+		if c.resource == "nodes" && c.verb == verb {
+			return err
+		}
+		return nil
+	})
+}
+
+// The manual's installation may not delete Nodes. The requester must learn that, and nobody is paged, because no workload is down.
+func TestRetireNeedsThePermission(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]bool{"failed over": false, "drained": true}, func(w *world, drained bool) {
+		w.useDefaults("Confirm", "")
+		w.failNodeVerb("delete", errNodeForbidden)
+		if drained {
+			w.changeNode("node-1", func(n *corev1.Node) { n.Spec.Unschedulable = true })
+			w.deletePods("node-1")
+			w.deleteAttachments("node-1")
+		}
+		w.startSettled()
+		w.crash("node-1")
+		w.run(3 * time.Minute)
+		retire := v1alpha1.FencingRequestSpec{Action: "Retire", NodeName: "node-1"}
+		request := w.createRequest(retire)
+		w.run(3 * time.Minute)
+		if got := w.requestStatus(request); got.Answer != v1alpha1.RequestRefused || !strings.Contains(got.Message, "Helm value retire") {
+			w.t.Errorf("got %s (%s), want a refusal that names the Helm value", got.Answer, got.Message)
+		}
+		if w.operatorsWarned("node-1", fencing.Warning) || strings.Contains(w.receiver.allBodies(), "confirm-off") {
+			w.t.Errorf("got a page or the advice to run confirm-off, want neither:\n%s", w.receiver.allBodies())
+		}
+		w.intercept(nil)
+		w.expectAnswer(retire, v1alpha1.RequestGranted)
+		w.await(3*time.Minute, "deleted", func() bool { return w.node("node-1") == nil })
+	})
+}
+
+// Only a denial refuses the request. If the deletion is then forbidden after all, the alert has the remedy.
+func TestRetireIsGrantedIfThePermissionIsUnknown(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]error{"timeout": context.DeadlineExceeded, "overload": errTooBusy}, func(w *world, err error) {
+		w.useDefaults("Confirm", "")
+		w.failNodeVerb("delete", err)
+		w.startSettled()
+		w.crash("node-1")
+		w.run(3 * time.Minute)
+		w.expectAnswer(v1alpha1.FencingRequestSpec{Action: "Retire"}, v1alpha1.RequestGranted)
+		w.failNodeVerb("delete", errNodeForbidden)
+		w.await(3*time.Minute, "held with the remedy", func() bool { return strings.Contains(w.holdMessage("node-1"), "Helm value retire") })
+	})
+}
+
+// Unlike a forbidden deletion, a forbidden taint leaves workloads down.
+func TestMissingPermissionToTaintPages(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.useDefaults("Confirm", "")
+		w.startSettled()
+		w.failNodeVerb("patch", errNodeForbidden)
+		w.crash("node-1")
+		w.await(3*time.Minute, "paged", func() bool { return w.operatorsWarned("node-1", fencing.Warning) })
+	})
+}
+
+// A pause applies to a node that joins later, so its answer must not be a refusal.
+func TestPauseBeforeTheNodeJoins(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.startSettled()
+		request := w.createRequest(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, NodeName: "node-9", Until: &metav1.Time{Time: time.Now().Add(time.Hour)}})
+		w.run(30 * time.Second)
+		if got := w.requestStatus(request); got.Answer != v1alpha1.RequestGranted || !strings.Contains(got.Message, "no node with that name") {
+			t.Errorf("got %s (%s), want a grant that reports the unknown name", got.Answer, got.Message)
 		}
 	})
 }

@@ -60,7 +60,9 @@ func newPauseCommand() *cobra.Command {
 nodes, but does not taint them, power them off or fence their storage until the pause expires or
 you run nodefence resume. It still removes an existing taint when the node recovers.
 
-A pause does not stop an armed watchdog, which can still reset its machine.` + requestExitHelp,
+A pause does not stop an armed watchdog, which can still reset its machine.
+
+You can pause a node before it joins. The exit status is then 2, in case the name is misspelled.` + requestExitHelp,
 		Example: `  nodefence pause node-3 --for 2h --reason "new memory"
   nodefence pause --group workers --for 30m --reason "switch firmware"
 
@@ -95,7 +97,13 @@ func pause(ctx context.Context, f requestFlags, spec v1alpha1.FencingRequestSpec
 		return err
 	}
 	deleteExpiredPauses(ctx, cl, errs)
-	return submitAndWait(ctx, cl, spec, f.timeout, out, errs)
+	if err := submitAndWait(ctx, cl, spec, f.timeout, out, errs); err != nil || spec.NodeName == "" {
+		return err
+	}
+	if _, err := cl.API.CoreV1().Nodes().Get(ctx, spec.NodeName, metav1.GetOptions{}); apierrors.IsNotFound(err) {
+		return cli.ExitStatus(cli.ExitFindings) // After a misspelled name, a script must not start its maintenance.
+	}
+	return nil
 }
 
 // expiredPauseRetention is how long an expired pause is kept for later review.

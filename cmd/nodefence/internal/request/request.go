@@ -126,7 +126,8 @@ cause first, then run this command.`,
 			`Delete the Node object after its machine is proved off and its workloads have failed over.
 nodefence waits for both, because Kubernetes treats the pods of a deleted Node as gone even if
 the machine is still running. A manual confirmation (nodefence confirm-off) counts as proof, but
-a storage fence does not. The controller needs the permissions in config/rbac/retire.`,
+a storage fence does not. The request is refused unless the controller may delete Nodes (the Helm
+value retire, or config/rbac/retire).`,
 			`  nodefence retire node-3 --reason "the board is dead, replacement ordered"`, ""),
 		newPauseCommand(),
 		newResumeCommand(),
