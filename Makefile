@@ -8,6 +8,9 @@ GO ?= go
 VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT      ?= $(shell git rev-parse HEAD 2>/dev/null)
 COMMIT_DATE ?= $(shell git show --no-patch --format=%cI HEAD 2>/dev/null)
+# The image that is pushed together with this build. Only the release workflow sets it. Unless it is the default
+# image, the binary, the chart and the manifests warn that their image is not published.
+PUSHED_IMAGE =
 
 # FLAVOUR is slim or tools. The Dockerfile describes the contents of each.
 IMAGE   ?= nodefence
@@ -84,7 +87,8 @@ BIN ?= bin/nodefence
 .PHONY: build
 build: ## Build bin/nodefence and bin/nodefence-agent as static, reproducible binaries (OPTIMIZE=1: as in a release)
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o $(BIN) \
-	  -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.commitDate=$(COMMIT_DATE)" ./cmd/nodefence
+	  -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.commitDate=$(COMMIT_DATE) \
+	  -X github.com/nodefence/nodefence/cmd/nodefence/internal/manifests.pushedImage=$(PUSHED_IMAGE)" ./cmd/nodefence
 	@# The agent exists only for Linux.
 	[ "$$($(GO) env GOOS)" != linux ] || \
 	  CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o $(BIN)-agent -ldflags "-s -w -X main.version=$(VERSION)" ./cmd/nodefence-agent
@@ -168,11 +172,11 @@ vulncheck: ## Check the dependencies for known vulnerabilities (VULNDB=URL selec
 # The output does not depend on the build machine, so anyone can rebuild a release and compare the checksums.
 .PHONY: release
 release: ## Build the release files in dist: binaries, image, chart, manifests, plugin, checksums (VERSION=v1.2.3)
-	@$(GO) run -C cmd/release . -version "$(VERSION)" -commit "$(COMMIT)" -commit-date "$(COMMIT_DATE)" -out "$(or $(DIST),$(CURDIR)/dist)" $(ARGS)
+	@$(GO) run -C cmd/release . -version "$(VERSION)" -commit "$(COMMIT)" -commit-date "$(COMMIT_DATE)" -pushed-image "$(PUSHED_IMAGE)" -out "$(or $(DIST),$(CURDIR)/dist)" $(ARGS)
 
 # Not part of `make test`, because it compiles for five platforms. ARGS="-arch=amd64 -cli-platforms=" selects only one.
 .PHONY: test-release
-test-release: ## Build a release, verify each file, and run failovers with its binary and with that of go install
+test-release: ## Build a release, verify each file, install it without a clone, and run failovers with its binary and with that of go install
 	$(GO) test -C cmd/release -vet=off -v -count 1 -timeout 90m . $(ARGS)
 
 # A pre-release such as v1.2.3-rc.1 that has no section gets that of 1.2.3, or else the unreleased changes.

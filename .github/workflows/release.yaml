@@ -28,7 +28,7 @@ jobs:
         go-version-file: go.mod
         cache: false # so that no output of another run ends up in a release
     - run: make --silent release-notes > notes.md
-    - run: make release
+    - run: make release PUSHED_IMAGE="$IMAGE:$VERSION"
     - uses: actions/attest-build-provenance@v3
       with:
         subject-checksums: dist/SHA256SUMS

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"helm.sh/helm/v4/pkg/chart/common"
@@ -17,6 +18,7 @@ func (r *release) chart(context.Context, string) error {
 		return err
 	}
 	c.Metadata.Version, c.Metadata.AppVersion = strings.TrimPrefix(r.version, "v"), r.version
+	c.Metadata.Annotations["nodefence.io/image-published"] = strconv.FormatBool(r.published())
 	c.ModTime, c.SchemaModTime = r.at, r.at
 	for _, files := range [][]*common.File{c.Raw, c.Templates, c.Files} {
 		for _, f := range files {

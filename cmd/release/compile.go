@@ -21,7 +21,7 @@ func (r *release) make(ctx context.Context, env []string, args ...string) error 
 
 func (r *release) compile(ctx context.Context, work string) error {
 	for _, p := range r.platforms {
-		if err := r.make(ctx, []string{"GOOS=" + p.os, "GOARCH=" + p.arch}, "build", "OPTIMIZE=1", "BIN="+p.binary(work)); err != nil {
+		if err := r.make(ctx, []string{"GOOS=" + p.os, "GOARCH=" + p.arch}, "build", "OPTIMIZE=1", "PUSHED_IMAGE="+r.pushedImage, "BIN="+p.binary(work)); err != nil {
 			return err
 		}
 	}

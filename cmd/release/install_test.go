@@ -56,9 +56,18 @@ func checkInstalled(t *testing.T, binary string, want buildInfo) {
 			t.Errorf("nodefence manifests --all prints no %s", kind)
 		}
 	}
-	out := output(t, "../..", []string{"NODEFENCE_TEST_BUILT=" + binary},
-		"go", "test", "-tags=integration", "./test/e2e", "-vet=off", "-v", "-count=1", "-timeout=60m", "-run=^TestFastLane$")
-	if !strings.Contains(out, "--- PASS: TestFastLane") {
-		t.Errorf("the failover did not run:\n%s", out)
+	warnings := output(t, dir, []string{"KUBECONFIG=" + os.DevNull}, "sh", "-c", "./nodefence manifests --all 2>&1 >/dev/null")
+	if pushed := want.Version == version; strings.Contains(strings.Join(strings.Fields(warnings), " "), "is not published") == pushed {
+		t.Errorf("got the warnings %q, want one about the image: %t", warnings, !pushed)
+	}
+	passEndToEnd(t, "TestFastLane", "NODEFENCE_TEST_BUILT="+binary)
+}
+
+// passEndToEnd runs one test of test/e2e, which must not be skipped.
+func passEndToEnd(t *testing.T, name string, env ...string) {
+	t.Helper()
+	out := output(t, "../..", env, "go", "test", "-tags=integration", "./test/e2e", "-vet=off", "-v", "-count=1", "-timeout=60m", "-run=^"+name+"$")
+	if !strings.Contains(out, "--- PASS: "+name) {
+		t.Errorf("%s did not run:\n%s", name, out)
 	}
 }

@@ -25,6 +25,8 @@ type release struct {
 	root, out string
 	// version has the form of a tag, such as v1.2.3.
 	version, commit string
+	// pushedImage is the name under which the caller will push the image, or empty.
+	pushedImage string
 	// platforms each get an archive. The Linux ones are also in the image.
 	platforms []platform
 	// at is the commit time, which is used as the time of every file.
@@ -57,6 +59,7 @@ func run(ctx context.Context, args []string) error {
 	fl.StringVar(&r.out, "out", "../../dist", "output directory; files from an earlier release are deleted from it")
 	fl.StringVar(&r.version, "version", "", "version, such as v1.2.3")
 	fl.StringVar(&r.commit, "commit", "", "hash of the commit being built")
+	fl.StringVar(&r.pushedImage, "pushed-image", "", "for the release workflow: the name and tag under which it pushes the image")
 	fl.StringVar(&architectures, "arch", defaultArchitectures, "comma-separated list of Linux architectures")
 	fl.StringVar(&cli, "cli-platforms", defaultCLIPlatforms, "comma-separated list of other platforms, which get only the command-line tool; may be empty")
 	fl.StringVar(&at, "commit-date", "", "time of the commit, in RFC 3339 format")
@@ -151,3 +154,6 @@ func (r *release) cleanOutput() error {
 
 // file returns the path of a file in the output directory.
 func (r *release) file(name string) string { return filepath.Join(r.out, name) }
+
+// published reports whether users will be able to pull the default image. A fork pushes under another name.
+func (r *release) published() bool { return r.pushedImage == imageRepository+":"+r.version }

@@ -36,5 +36,8 @@ func (r *release) manifests(_ context.Context, work string) error {
 	if err != nil {
 		return err
 	}
+	if !r.published() {
+		text = append([]byte("# WARNING: the image in this file is not published. Replace it with one that you have pushed.\n"), text...)
+	}
 	return os.WriteFile(r.file("nodefence_"+r.version+"_manifests.yaml"), text, 0o644)
 }

@@ -39,6 +39,7 @@ var (
 func args(root, out, cliPlatforms string) []string {
 	return []string{
 		"-root", root, "-out", out, "-arch", *built, "-cli-platforms", cliPlatforms,
+		"-pushed-image", imageRepository + ":" + version,
 		"-version", version, "-commit", "0123abc", "-commit-date", "2026-12-01T01:00:00+01:00",
 	}
 }
@@ -90,6 +91,7 @@ func TestRelease(t *testing.T) {
 	t.Run("program", func(t *testing.T) { checkProgram(t, first) })
 	t.Run("image", func(t *testing.T) { checkImage(t, first) })
 	t.Run("chart", func(t *testing.T) { checkChart(t, first) })
+	t.Run("installation", func(t *testing.T) { passEndToEnd(t, "TestInstallFromRelease", "NODEFENCE_TEST_RELEASE="+first) })
 	t.Run("manifests", func(t *testing.T) {
 		if text := read(t, first, "nodefence_"+version+"_manifests.yaml"); !strings.Contains(text, "image: "+imageRepository+":"+version+"\n") || !strings.Contains(text, "kind: CustomResourceDefinition") {
 			t.Error("the manifests lack this version's image or the CRDs")
@@ -326,5 +328,23 @@ func TestRefusals(t *testing.T) {
 	}
 	if _, err := os.Stat(mine); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestOnlyAPushedImageCountsAsPublished checks the chart and the manifests. checkInstalled checks the binary.
+func TestOnlyAPushedImageCountsAsPublished(t *testing.T) {
+	for pushed, want := range map[string]bool{"": false, "registry.example.com/fork/nodefence:" + version: false, imageRepository + ":" + version: true} {
+		r := release{root: "../..", out: t.TempDir(), version: version, pushedImage: pushed}
+		if err := errors.Join(r.check("2026-12-01T00:00:00Z"), r.chart(t.Context(), ""), r.manifests(t.Context(), t.TempDir())); err != nil {
+			t.Fatal(err)
+		}
+		c, err := loader.LoadFile(r.file("nodefence-1.2.3.tgz"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		warns := strings.Contains(read(t, r.out, "nodefence_"+version+"_manifests.yaml"), "is not published")
+		if got := c.Metadata.Annotations["nodefence.io/image-published"]; got != strconv.FormatBool(want) || warns == want {
+			t.Errorf("%q: got the annotation %q and a warning in the manifests: %t, want published: %t", pushed, got, warns, want)
+		}
 	}
 }

@@ -92,11 +92,11 @@ func TestValuesAreRefused(t *testing.T) {
 	}
 }
 
-// TestUnpublishedImage checks that the notes warn unless the image is a release or the operator's own.
+// TestUnpublishedImage checks that the notes of the chart in Git warn unless the image is the operator's own.
 func TestUnpublishedImage(t *testing.T) {
 	for values, warns := range map[string]bool{
 		"": true, "image: {tag: mine}": true, "image: {tag: v0.0.0-mine}": true, "image: {tag: v1.2.3-5-gc2ee4c6}": true,
-		"image: {tag: v1.2.3}": false, "image: {repository: registry.example.com/nodefence}": false,
+		"image: {tag: v1.2.3}": true, "image: {repository: registry.example.com/nodefence}": false,
 	} {
 		if _, notes, err := renderChart(t, "nodefence", values); err != nil || strings.Contains(notes, "is not published") != warns {
 			t.Errorf("%s: got error %v, want none and a warning: %t; notes:\n%s", values, err, warns, notes)

@@ -59,8 +59,8 @@ func TestManual(t *testing.T) {
 
 	for step, blocks := range n.blocks {
 		for _, block := range blocks {
-			// The binary is already built, and there is neither a container engine nor a registry.
-			outside := strings.Contains(block, "make build") || strings.Contains(block, "docker push")
+			// The binary is already built, and there is neither a container engine nor a registry. TestInstallFromRelease unpacks a release.
+			outside := step == unpacking || strings.Contains(block, "make build") || strings.Contains(block, "docker push")
 			if !outside && !slices.Contains(n.used, block) {
 				t.Errorf("%s: the test did not run this block:\n%s", step, block)
 			}
@@ -92,6 +92,7 @@ const (
 
 	// Headings of the sections that are used more than once.
 	verifying  = "Verify the installation"
+	unpacking  = "Use a release without a clone"
 	draining   = "Drain a node"
 	practising = "Practise a held case"
 	changing   = "Change the configuration"

@@ -10,14 +10,12 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
-var (
-	// release matches the versions whose image is published. It excludes the output of git describe
-	// between tags, Go pseudo-versions and the v0.0.0 of private builds.
-	release = regexp.MustCompile(`^v([1-9]\d*\.\d+|0\.[1-9]\d*)\.\d+(-rc\.?\d+)?$`)
-	// imageReference loosely matches [HOST/]NAME[:TAG][@DIGEST]. A name is in lower case, so the
-	// placeholder IMAGE does not match.
-	imageReference = regexp.MustCompile(`^([\w.:-]+/)?[a-z0-9][a-z0-9._/-]*(:\w[\w.-]*)?(@\w+:[0-9a-f]+)?$`)
-)
+// imageReference loosely matches [HOST/]NAME[:TAG][@DIGEST]. A name is in lower case, so the
+// placeholder IMAGE does not match.
+var imageReference = regexp.MustCompile(`^([\w.:-]+/)?[a-z0-9][a-z0-9._/-]*(:\w[\w.-]*)?(@\w+:[0-9a-f]+)?$`)
+
+// pushedImage is the image that the release workflow pushes together with this binary. Only that workflow has the linker set it.
+var pushedImage string
 
 // Image returns the default image for a version. Development builds share the tag dev.
 func Image(version string) string {
@@ -35,7 +33,7 @@ func CheckImage(cmd *cobra.Command) error {
 	switch image := flag.Value.String(); {
 	case flag.Changed && !imageReference.MatchString(image):
 		return fmt.Errorf("--image: %q is not an image; pass the one that you built, such as registry.example.com/nodefence:mine", image)
-	case !flag.Changed && !release.MatchString(cli.Build.Version):
+	case !flag.Changed && image != pushedImage:
 		cli.PrintWrapped(cmd.ErrOrStderr(), "warning: the default image %s is not published, so pods cannot pull it; "+
 			"to install or update, build an image with make image and pass it with --image", image)
 	}

@@ -119,13 +119,17 @@ func TestTooLargePrintsNothing(t *testing.T) {
 
 func TestUnpublishedImageIsReported(t *testing.T) {
 	build := cli.Build
-	t.Cleanup(func() { cli.Build = build })
-	for version, published := range map[string]bool{
-		"v0.1.0": true, "v1.2.3": true, "v1.0.0-rc.1": true,
-		"dev": false, "mine": false, "c2ee4c6": false, "v0.0.0-mine": false, "v1.2.3-dirty": false, "v1.2.3-5-gc2ee4c6": false,
-		"v1.2.3+dirty": false, "v0.0.0-20260101120000-c2ee4c6c2ee4": false, "v1.2.4-0.20260101120000-c2ee4c6c2ee4": false,
+	t.Cleanup(func() { cli.Build, pushedImage = build, "" })
+	for _, c := range []struct {
+		version, pushed string
+		published       bool
+	}{
+		{"dev", "", false}, {"v0.1.0", "", false}, {"v1.0.0-rc.1", "", false},
+		{"v1.2.3", "registry.example.com/fork/nodefence:v1.2.3", false}, {"v1.2.4", Image("v1.2.3"), false},
+		{"v1.2.3", Image("v1.2.3"), true},
 	} {
-		cli.Build.Version = version
+		version, published := c.version, c.published
+		cli.Build.Version, pushedImage = version, c.pushed
 		if _, errs, err := run("", "--all"); err != nil || strings.Contains(errs, Image(version)+" is not published") == published {
 			t.Errorf("%s: got error %v and %q, want no error (warning: %t)", version, err, errs, !published)
 		}
