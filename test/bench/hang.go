@@ -11,21 +11,22 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// hangSettings omits powerOff.whenSilent, because the simulated kubelets have no routable address to probe.
 var hangSettings = []setting{
 	{name: "default settings in Fence mode", kind: story.IPMI, hangs: true},
 	{name: "taint.fast, proof.watch 5 s, powerOff.startWithin 2 min", kind: story.IPMI, hangs: true, timing: func(t *story.Timing) {
 		fromInit(t)
 		t.StartWithin = 2 * time.Minute
 	}},
+	unattended,
 }
 
 // measureHangs is measureRecovery for machines that stay on until nodefence powers them off.
 func measureHangs(ctx context.Context, o options) (result, error) {
-	r := result{rows: make([]row, len(hangSettings))}
+	chosen := o.choose(hangSettings)
+	r := result{rows: make([]row, len(chosen))}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(max(1, o.Clusters))
-	for i, s := range hangSettings {
+	for i, s := range chosen {
 		g.Go(func() error {
 			all, err := s.measure(ctx, o.Losses)
 			if err != nil {

@@ -64,12 +64,15 @@ func run() int {
 	if len(os.Args) == 2 && os.Args[1] == serveArgument {
 		return serveSimulators()
 	}
+	if len(os.Args) == 3 && os.Args[1] == silentArgument {
+		return printSilentHang(os.Args[2])
+	}
 	var o options
 	only := flag.String("run", "", "the parts to run: reading, decide, recovery, hang, stacked, scale, outage, growth, lists (default: all)")
 	page := flag.String("write", "docs/performance.md", "the performance page to update; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
 	flag.IntVar(&o.Losses, "losses", 3, "recovery, hang, stacked: failures to measure for each setting")
-	flag.StringVar(&o.Settings, "settings", "", "recovery, stacked: run only the settings whose name contains this text, and leave the page unchanged")
+	flag.StringVar(&o.Settings, "settings", "", "recovery, hang, stacked: run only the settings whose name contains this text, and leave the page unchanged")
 	flag.IntVar(&o.Clusters, "clusters", 1, "recovery, hang, stacked: number of clusters to run concurrently")
 	flag.IntVar(&o.Nodes, "nodes", 5000, "number of nodes in the large cluster")
 	flag.IntVar(&o.Smaller, "smaller", 2000, "number of nodes in a second cluster, measured after the large one; 0 for none")

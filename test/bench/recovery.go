@@ -84,12 +84,17 @@ func settings() []setting {
 	}
 }
 
+// choose returns the settings that -settings selects.
+func (o options) choose(all []setting) []setting {
+	return slices.DeleteFunc(slices.Clone(all), func(s setting) bool { return !strings.Contains(s.name, o.Settings) })
+}
+
 // measureRecovery cuts the power of machines in each setting. The control plane is real, and uses
 // Kubernetes' defaults unless the setting changes them.
 func measureRecovery(ctx context.Context, o options) (r result, err error) {
 	var latencies []time.Duration
 	var first time.Duration
-	chosen := slices.DeleteFunc(settings(), func(s setting) bool { return !strings.Contains(s.name, o.Settings) })
+	chosen := o.choose(settings())
 	measured, errs := make([][]story.Moments, len(chosen)), make([]error, len(chosen))
 	var g errgroup.Group
 	g.SetLimit(max(1, o.Clusters))
@@ -169,6 +174,9 @@ func each(all []story.Moments, f func(story.Moments) time.Duration) (out []time.
 // measure makes several machines fail. A world has only one QEMU machine and one standby, so
 // each loss that uses those needs a new world.
 func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, err error) {
+	if s.timers().Unattended {
+		return measureSilentHangs(ctx, losses)
+	}
 	if s.kind != story.Libvirt && !s.leaderDies {
 		return s.inOneWorld(ctx, losses, 0)
 	}

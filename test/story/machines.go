@@ -82,7 +82,7 @@ func (w *World) addNode(ctx context.Context, name string, kind Kind, zone string
 		if err != nil {
 			return nil, err
 		}
-		n.os = &kubelet{cluster: w.Cluster, network: network, timing: w.Timing, zone: zone}
+		n.os = &kubelet{cluster: w.Cluster, network: network, timing: w.Timing, zone: zone, port: w.kubeletPort}
 		if kind == EC2 {
 			n.os.providerID = "aws:///eu-west-1a/" + instanceID
 		}

@@ -157,7 +157,7 @@ groups:
 {{- with $.Timing }}
   proof: {readings: 3, hold: {{ .Hold }}, holdAfterPowerOff: {{ .HoldAfterPowerOff }}, {{ if not $.Earlier }}holdDomain: {{ .HoldDomain }}, {{ end }}freshness: {{ .Freshness }}, interval: {{ .Interval }}, timeout: {{ .ReadTimeout }}, suspectAfter: {{ .SuspectAfter }}, watch: {{ .Watch }}{{ with $.StorageFence }}, storageFence: [{{ . }}]{{ end }}}
   alerts: {holdAfter: {{ .HoldAfter }}, every: 5m}
-  powerOff: {after: {{ .PowerOffAfter }}, {{ if not $.Earlier }}startWithin: {{ .StartWithin }}, {{ end }}timeout: {{ .PowerOffTimeout }}, retryAfter: {{ .PowerOffRetry }}, attempts: 3}
+  powerOff: {after: {{ .PowerOffAfter }}, {{ if not $.Earlier }}startWithin: {{ .StartWithin }}, {{ end }}timeout: {{ .PowerOffTimeout }}, retryAfter: {{ .PowerOffRetry }}, attempts: 3{{ if .Unattended }}, whenSilent: true, whenBroken: true, recover: PowerOn{{ end }}}
   untaint: {stableFor: {{ .StableFor }}, maxWait: {{ .MaxWait }}}
   taint: {fast: {{ .Fast }}}
   identity: {allowUnproved: {{ eq $driver "fenceagent" }}}

@@ -30,6 +30,8 @@ type Timing struct {
 	StableFor, MaxWait time.Duration
 	// Fast enables taint.fast.
 	Fast bool
+	// Unattended enables the powerOff settings of init --unattended.
+	Unattended bool
 	// Watch is how often the machines of healthy nodes are read; zero for never.
 	Watch time.Duration
 	// LeaderLease is the leader's lease; a killed leader's successor waits for it.

@@ -35,6 +35,7 @@ type World struct {
 	falseReadings map[string]bool
 
 	maxConcurrent int
+	kubeletPort   int
 	// summaries is how many cases are kept as summaries; the default when zero.
 	summaries int
 	oldest    bool
@@ -98,6 +99,8 @@ type Options struct {
 	Earlier bool
 	// MaxConcurrent is the budget's maxConcurrent; 1 when zero.
 	MaxConcurrent int
+	// KubeletPort is the port that the Nodes report. The kubelets do not listen on it.
+	KubeletPort int
 	// PeriodicImpact sets impact.every, so that the leader finds the workloads that would not survive the loss of one
 	// node.
 	PeriodicImpact bool
@@ -145,7 +148,7 @@ func New(ctx context.Context, o Options) (*World, error) {
 
 // newWorld returns a world without nodes. The caller must close it.
 func newWorld(ctx context.Context, o Options, cluster *controlplane.Cluster) *World {
-	w := &World{Timing: o.Timing, Timeline: NewTimeline(o.Out), Cluster: cluster, Nodes: map[string]*Node{}, falseReadings: map[string]bool{}, predictions: map[string]prediction{}, mode: "Confirm", maxConcurrent: o.MaxConcurrent, flags: o.Flags, oldest: o.Oldest, periodicImpact: o.PeriodicImpact}
+	w := &World{Timing: o.Timing, Timeline: NewTimeline(o.Out), Cluster: cluster, Nodes: map[string]*Node{}, falseReadings: map[string]bool{}, predictions: map[string]prediction{}, mode: "Confirm", maxConcurrent: o.MaxConcurrent, kubeletPort: o.KubeletPort, flags: o.Flags, oldest: o.Oldest, periodicImpact: o.PeriodicImpact}
 	w.background, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return w
 }
@@ -234,6 +237,7 @@ type kubelet struct {
 	network *controlplane.Network
 	timing  Timing
 	zone    string
+	port    int
 	// providerID is the Node's provider ID, or empty outside a cloud.
 	providerID string
 	mu         sync.Mutex
@@ -242,7 +246,7 @@ type kubelet struct {
 
 // Boot starts the kubelet with the machine's identity and the boot's ID.
 func (k *kubelet) Boot(ctx context.Context, info lab.BootInfo) error {
-	o := controlplane.NodeOptions{Name: info.Machine, SystemUUID: info.UUID.String(), BootID: info.BootID, LeaseDuration: k.timing.Lease, StatusEvery: k.timing.StatusEvery, ShutdownGrace: k.timing.ShutdownGrace, Network: k.network, ProviderID: k.providerID}
+	o := controlplane.NodeOptions{Name: info.Machine, SystemUUID: info.UUID.String(), BootID: info.BootID, LeaseDuration: k.timing.Lease, StatusEvery: k.timing.StatusEvery, ShutdownGrace: k.timing.ShutdownGrace, Port: k.port, Network: k.network, ProviderID: k.providerID}
 	if k.zone != "" {
 		o.Labels = corev1.LabelTopologyZone + "=" + k.zone
 	}
