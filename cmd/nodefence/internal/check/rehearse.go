@@ -140,11 +140,11 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 // warnings returns the reasons why a real failure would not go as rehearsed.
 func (f *rehearseFlags) warnings(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) (all []string) {
 	if leader := leaderFinding(ctx, cl, f.configFlags, time.Now()); leader.Status == installation.Weak {
-		why := fmt.Sprintf("in namespace %s, %s. Run nodefence check --cluster to see what is missing.", f.namespace, leader.Message)
+		next := "Run nodefence check --cluster to see what is missing."
 		if installed, err := cl.FindInstallation(ctx); err == nil && installed.Namespace == "" {
-			why = "nodefence is not installed. To install it, follow the manual (docs/manual/3-install.md)."
+			next = "To install nodefence, follow the manual (docs/manual/3-install.md)."
 		}
-		all = append(all, "None of this would happen now: "+why)
+		all = append(all, fmt.Sprintf("None of this would happen now: in namespace %s, %s. %s", f.namespace, leader.Message, next))
 	}
 	if warning := taintGateWarning(ctx, cl, cfg); warning != "" {
 		all = append(all, warning)
