@@ -132,12 +132,11 @@ func TestVersions(t *testing.T) {
 	must(t, story.Versions(ctx, w, w.Nodes["node-1"], w.Nodes["node-2"], w.Nodes["node-3"]))
 }
 
-// TestFastLane checks that taint.fast waits neither for the 50 s node grace period nor for the pod garbage collector,
-// which takes up to 20 s.
+// TestFastLane checks that taint.fast does not wait for the node grace period, which outlasts the test on any host. It is not
+// parallel, because the shortened proof needs prompt readings.
 func TestFastLane(t *testing.T) {
-	t.Parallel()
 	timing := story.Shortened()
-	timing.GracePeriod, timing.Fast = 50*time.Second, true
+	timing.GracePeriod, timing.Fast = time.Hour, true
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI}, timing)
 	must(t, w.StartNodefence(ctx))
 	must(t, story.FastFailover(ctx, w, w.Nodes["node-1"], "db"))

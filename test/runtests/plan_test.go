@@ -133,3 +133,17 @@ func TestWorkflowRunsEveryPart(t *testing.T) {
 		t.Errorf("nightly.yaml runs the parts %q, want %q", got, want)
 	}
 }
+
+func TestOnlyTheFreshPartDrawsSeeds(t *testing.T) {
+	for name, want := range map[string]bool{"": false, "fresh": true} {
+		steps, err := nightly(nil, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range steps {
+			if got := regexp.MustCompile(`seed[ =]0`).MatchString(s.flags); got != want {
+				t.Errorf("PART=%s: got the flags %q, want fresh seeds: %t", name, s.flags, want)
+			}
+		}
+	}
+}

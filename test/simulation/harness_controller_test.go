@@ -231,7 +231,7 @@ func (p *process) enter(c call) error {
 		if p.endAt > 0 && p.calls >= p.endAt && p.last == "" && c.writes() {
 			p.last = c.String()
 		}
-		if p.calls == p.pause.at {
+		if p.pause.due(c) {
 			p.beginPause()
 		}
 		if p.calls == p.endAt {
@@ -449,7 +449,9 @@ func (w *world) startOn(node string) *process {
 // pause freezes a process at one of its calls. If that is a call to the API server, it has passed all local checks, and is
 // sent when the process resumes.
 type pause struct {
-	at    int
+	at int
+	// only, if set, is the verb and resource of the calls that count, such as "patch nodes".
+	only  string
 	lasts time.Duration
 	// unaware is set if the pause leaves no trace in the local clock, as with a suspended virtual machine. The process
 	// then assumes that it has kept renewing the leader's Lease.
@@ -460,8 +462,23 @@ type pause struct {
 func (p *process) pauseSoon(next pause) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	next.at += p.calls
 	p.pause = next
+}
+
+// due counts a call, and reports whether the pause begins at it.
+func (p *pause) due(c call) bool {
+	if p.only != "" && p.only != c.verb+" "+c.resource {
+		return false
+	}
+	p.at--
+	return p.at == 0
+}
+
+// pausePending reports whether the planned pause has yet to begin.
+func (p *process) pausePending() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pause.at > 0
 }
 
 // beginPause freezes the process. The caller holds its lock.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -19,28 +20,61 @@ func TestPauseAtEveryCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			config := surveyed(incident.config) + channels
-			calls := callsOfIncident(t, config, incident.fail)
-			for i, c := range calls {
-				if !*longSamples && (!c.writes() || i%3 > 0) {
-					continue
+			pauses := sampledPauses(name)
+			if *longSamples {
+				for i := range callsOfIncident(t, config, incident.fail) {
+					pauses = append(pauses, pause{at: i + 1})
 				}
-				for _, unaware := range []bool{false, true} {
-					t.Run(fmt.Sprintf("call %d, %s %s, unaware %t", i+1, c.verb, c.resource, unaware), func(t *testing.T) {
+			}
+			for _, p := range pauses {
+				p.lasts = 80 * time.Second
+				for _, p.unaware = range []bool{false, true} {
+					t.Run(fmt.Sprintf("%s %d, unaware %t", cmp.Or(p.only, "call"), p.at, p.unaware), func(t *testing.T) {
 						inWorld(t, func(w *world) {
 							w.config, w.receiver, w.everySecond = config, newReceiver(), w.deliverWatches
 							first := w.start()
-							first.pauseSoon(pause{at: i + 1, lasts: 80 * time.Second, unaware: unaware})
+							first.pauseSoon(p)
 							w.run(time.Second)
 							w.start()
 							w.runIncident(incident.fail)
 							w.run(90 * time.Second)
 							w.checkEnd(first)
+							if p.only != "" && first.pausePending() {
+								t.Error("the leader never made that call, want a pause at it")
+							}
 						})
 					})
 				}
 			}
 		})
 	}
+}
+
+// sampledPauses returns a fixed sample of an incident's writes. It counts each verb and resource separately, because the order of
+// concurrent calls differs between runs.
+func sampledPauses(incident string) (all []pause) {
+	add := func(only string, numbers ...int) {
+		for _, at := range numbers {
+			all = append(all, pause{only: only, at: at})
+		}
+	}
+	add("create fencingcases", 1)
+	add("patch nodes", 1, 2, 3)
+	switch incident {
+	case "Confirm":
+		add("create events", 1)
+		add("create fencingmachines", 1)
+		add("update fencingmachines", 1, 4, 5)
+		add("update fencingcases", 1, 3, 5, 7, 9)
+	case "Fence":
+		add("poweroff machine", 1)
+		add("patch nodes", 4, 5)
+		add("update fencingcases", 2, 4, 6, 8, 10, 12)
+	case "PowerOn":
+		add("poweron machine", 1)
+		add("update fencingcases", 3, 5, 7, 9, 11, 13)
+	}
+	return all
 }
 
 // checkEnd checks that the incident left nothing behind, and that a deposed leader has left its term.

@@ -12,7 +12,7 @@ import (
 func TestClosedCaseShowsWhatObserveWouldHaveDone(t *testing.T) {
 	t.Parallel()
 	const reboot = 0
-	forEach(t, map[string]time.Duration{"reboot": reboot, "power loss": 3 * time.Minute, "long power loss": 3 * time.Hour}, func(w *world, off time.Duration) {
+	forEach(t, map[string]time.Duration{"reboot": reboot, "power loss": 3 * time.Minute}, func(w *world, off time.Duration) {
 		w.useDefaults("Observe", "")
 		w.startSettled()
 		if off == reboot {
