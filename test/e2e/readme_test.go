@@ -14,11 +14,14 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
+// trial is the heading of the README's section for a first try on real servers.
+const trial = "Try it on your servers"
+
 // TestReadme runs the README's commands that install the command-line tool.
 func TestReadme(t *testing.T) {
 	root, err := controlplane.Root()
 	must(t, err)
-	commands := documentedCommands(t, filepath.Join(root, "README.md"), "## Install")
+	commands := documentedCommands(t, filepath.Join(root, "README.md"), "## "+trial)
 	if len(commands) == 0 {
 		t.Fatal("got no commands, want those that install and run nodefence")
 	}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -43,7 +46,7 @@ func newWorkstation(t *testing.T, c *controlplane.Cluster) shell {
 }
 
 // isolatedNetwork returns the path of a new network namespace, from which only the given TCP addresses on the test's
-// loopback interface can be reached.
+// loopback interface can be reached. An entry INSIDE=OUTSIDE makes an address appear as another, which the caller must add to lo.
 func isolatedNetwork(t *testing.T, reachable ...string) string {
 	t.Helper()
 	var path string
@@ -81,18 +84,26 @@ func enterNetwork(t *testing.T, reachable []string) error {
 		return err
 	}
 	for _, address := range reachable {
-		l, err := net.Listen("tcp", address)
+		address, target, _ := strings.Cut(address, "=")
+		l, err := (&net.ListenConfig{Control: bindFreely}).Listen(t.Context(), "tcp", address)
 		if err != nil {
 			return err
 		}
 		t.Cleanup(func() { _ = l.Close() })
 		go func() {
 			for inside, err := l.Accept(); err == nil; inside, err = l.Accept() {
-				go forward(inside, address)
+				go forward(inside, cmp.Or(target, address))
 			}
 		}()
 	}
 	return nil
+}
+
+// bindFreely lets a socket listen on an address that no interface has yet.
+func bindFreely(_, _ string, c syscall.RawConn) error {
+	var refused error
+	err := c.Control(func(fd uintptr) { refused = unix.SetsockoptInt(int(fd), unix.SOL_IP, unix.IP_FREEBIND, 1) })
+	return errors.Join(err, refused)
 }
 
 func forward(inside net.Conn, address string) {

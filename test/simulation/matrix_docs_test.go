@@ -20,7 +20,7 @@ func TestFailureTables(t *testing.T) {
 		check("docs/failure-types.md", g.name, g.rows)
 	}
 	summary := []string{"power-loss", "dead-bmc", "hang", "broken-runtime", "dead-host"}
-	check("README.md", "summary", slices.DeleteFunc(matrixRows(), func(r faultRow) bool { return !slices.Contains(summary, r.name) }))
+	check("docs/unattended-failover.md", "summary", slices.DeleteFunc(matrixRows(), func(r faultRow) bool { return !slices.Contains(summary, r.name) }))
 }
 
 func TestExceptionsArePublished(t *testing.T) {

@@ -1,0 +1,109 @@
+//go:build integration
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+	"github.com/nodefence/nodefence/test/peers"
+)
+
+// TestReadmeTrial runs the README's three commands exactly as they are printed, in a network namespace that has their addresses.
+// Both the BMC account and the Kubernetes user can only read.
+func TestReadmeTrial(t *testing.T) {
+	t.Parallel()
+	peers.Require(t, "ip")
+	ctx, c := bareCluster(t, 15*time.Minute, controlplane.Options{})
+	g, bmcs := startTrialServers(ctx, t, c)
+	readme, err := os.ReadFile("../../README.md")
+	must(t, err)
+	block := func(language string) string {
+		_, rest, found := strings.Cut(string(readme), "```"+language+"\n")
+		if !found {
+			t.Fatalf("the README has no %s block", language)
+		}
+		text, _, _ := strings.Cut(rest, "\n```")
+		return text
+	}
+	commands := strings.Split(block("sh"), "\n")
+	if len(commands) != 3 {
+		t.Fatalf("got the commands %q, want three", commands)
+	}
+	expect := func(out string, wanted ...string) {
+		t.Helper()
+		unwrapped := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+		for _, want := range wanted {
+			if !strings.Contains(unwrapped(out), unwrapped(want)) {
+				t.Errorf("the output lacks %q", want)
+			}
+		}
+	}
+	expect(g.run(ctx, t, "nodefence --help"), commands...)
+
+	// The errors name the step that was skipped.
+	expect(g.run(ctx, t, "! "+commands[0]+" 2>&1"), "username:", "password:")
+	must(t, os.WriteFile(filepath.Join(g.dir, "bmc.yaml"), []byte(block("yaml")), 0o600))
+	for _, early := range commands[1:] {
+		expect(g.run(ctx, t, "! "+early+" 2>&1"), "nodefence init")
+	}
+
+	rehearse := strings.Replace(commands[2], "node-3", "node-1", 1)
+	expect(g.runInTerminal(ctx, t, commands[0], "yes\n"), "nodefence check --config nodefence.yaml --account bmc=bmc.yaml", rehearse)
+	expect(g.run(ctx, t, commands[1]+" 2>&1"), rehearse)
+	expect(g.run(ctx, t, commands[2]), append(strings.Split(block("text"), "\n"), "docs/manual/3-install.md")...)
+	for _, bmc := range bmcs {
+		for _, r := range bmc.Requests() {
+			if r.Method != http.MethodGet && !strings.Contains(r.Path, "/Sessions") {
+				t.Errorf("a BMC got %s %s, want only logins and reads", r.Method, r.Path)
+			}
+		}
+	}
+}
+
+// startTrialServers starts the README's three servers, with a StatefulSet on node-3, and returns a read-only user's shell.
+func startTrialServers(ctx context.Context, t *testing.T, c *controlplane.Cluster) (g *guide, bmcs []*redfishbmc.BMC) {
+	t.Helper()
+	dir := t.TempDir()
+	_, err := controlplane.BuildNodefence(ctx, dir, writer{t})
+	must(t, err)
+	g = &guide{shell: shell{dir: dir, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+dir+":"+c.Binaries().Dir+":"+os.Getenv("PATH"))}}
+	reachable := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://")}
+	for i := 1; i <= 3; i++ {
+		m := lab.New(lab.Config{Name: fmt.Sprint("node-", i), Running: true})
+		t.Cleanup(m.Close)
+		account := redfishbmc.Account{Name: "nodefence", Password: "PASSWORD", Role: redfishbmc.ReadOnly}
+		bmc, err := redfishbmc.Start(redfishbmc.Config{Systems: []redfishbmc.System{{Machine: m}}, Accounts: []redfishbmc.Account{account}})
+		must(t, err)
+		t.Cleanup(func() { _ = bmc.Close() })
+		bmcs = append(bmcs, bmc)
+		reachable = append(reachable, fmt.Sprintf("192.0.2.%d:443=%s", i, bmc.Addr()))
+		_, err = c.StartNode(ctx, controlplane.NodeOptions{Name: m.Name(), SystemUUID: m.UUID().String(), BootID: m.BootID()})
+		must(t, err)
+	}
+	for _, node := range []string{"node-1", "node-2", "node-3"} {
+		g.until(ctx, t, "kubectl -n kube-node-lease get lease "+node+" && kubectl get node "+node, " Ready ")
+	}
+	must(t, c.CreateStatefulSet(ctx, "default", "db", "node-3"))
+	_, err = c.WaitRunning(ctx, "default", "db-0", "")
+	must(t, err)
+	g.network = isolatedNetwork(t, reachable...)
+	g.run(ctx, t, "ip address add 192.0.2.1/24 dev lo")
+
+	g.run(ctx, t, "kubectl create clusterrole reader --verb=get,list,watch --resource='*.*' && kubectl create clusterrolebinding reader --clusterrole=reader --user=reader")
+	reader := c.RESTConfig()
+	reader.Impersonate.UserName = "reader"
+	must(t, controlplane.WriteKubeconfig(reader, filepath.Join(dir, "kubeconfig")))
+	g.env = append(g.env, "KUBECONFIG="+filepath.Join(dir, "kubeconfig"))
+	g.until(ctx, t, "kubectl get nodes && kubectl auth can-i patch nodes", "node-3", "\nno")
+	return g, bmcs
+}
