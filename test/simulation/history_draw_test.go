@@ -35,7 +35,7 @@ const (
 	briefFaults = "reported-restart unreported-restart memory-pressure brief-isolation short-isolation interrupted-drain forced-deletion " +
 		"flapping bmc-restart pause-ends bmc-restart-in-outage bmc-services"
 	nodeOperations = "kured kured-unreported slow-drain slow-drain drained-reboot undrained-reboot kubeadm k3s talos runtime-upgrade long-runtime-upgrade " +
-		"bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
+		"service-restart cordoned-service-restart bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
 	sharedEvents = "switch switch-storm switch-quorum api-restart api-outage etcd-full brief-management-outage management-outage dead-host isolated-host " +
 		"cluster-certificates password etcd-defragmentation etcd-alarm migration vcenter-update nodefence-upgrade nodefence-upgrade"
 )
@@ -72,7 +72,7 @@ func drawHistory(seed uint64) history {
 func (d *historyDrawer) drawSite(seed uint64) {
 	on := onIPMI // It costs the least CPU time.
 	if d.random.IntN(2) == 0 {
-		on = oneOf(d.random, onVSphere, onVSphere, onVSphere, onRedfish, onOpenBMC, onOpenBMC, onProxmox, onEC2)
+		on = oneOf(d.random, onVSphere, onVSphere, onVSphere, onRedfish, onRedfish, onRedfish, onOpenBMC, onOpenBMC, onProxmox, onEC2)
 	}
 	d.site = site{platform: on, seed: seed, size: oneOf(d.random, 3, 3, 3, 4, 4, 5, 6), mode: oneOf(d.random, confirmMode, fenceMode, fenceMode, guideMode, guideMode, guideMode)}
 	if d.mode == guideMode && on == onEC2 { // The guide excludes clouds.
@@ -92,8 +92,8 @@ func (d *historyDrawer) drawSite(seed uint64) {
 	if d.onBareMetal() {
 		possible = append(possible, sharedPort, falseOffAfterRestart)
 	}
-	if on == onRedfish && d.random.IntN(2) == 0 {
-		d.imperfections = append(d.imperfections, noResetTime)
+	if on == onRedfish && d.random.IntN(4) > 0 {
+		d.imperfections = append(d.imperfections, oneOf(d.random, noResetTime, lateResetTime))
 	}
 	for _, i := range possible {
 		if d.random.IntN(4) == 0 {

@@ -15,6 +15,17 @@ type shortcut string
 
 const silentShortcut, brokenShortcut shortcut = "whenSilent", "whenBroken"
 
+// anySetting counts every power-off, with or without a shortcut.
+const anySetting shortcut = "any setting"
+
+// These are the promises of docs/unattended-failover.md, whatever the settings that init writes.
+const (
+	// cordonProtects is how long a cordoned node may go without heartbeats, and rke2Protects how long one may whose host responds.
+	cordonProtects, rke2Protects = 4 * time.Minute, 4 * time.Minute
+	// quietPowerOffs is how many power-offs within an hour need no page.
+	quietPowerOffs = 2
+)
+
 // countedPowerOff is a power-off that counts towards the limit of a shortcut.
 type countedPowerOff struct {
 	node string
@@ -58,6 +69,7 @@ func (j *judge) judgeActions(r *nodeRecord) {
 		j.powerOffs++
 		j.judgePowerOff(r)
 		j.judgeAnnouncedTime(r)
+		j.judgeRepeatedPowerOff(r)
 	}
 	wasCutOff := r.cutOff.within(time.Minute) && r.cutOff.length() >= watchdogSpares
 	if now.watchdogBoot != before.watchdogBoot && before.running && !wasCutOff {
@@ -73,7 +85,7 @@ func (j *judge) judgeTaint(r *nodeRecord) {
 	if r.on.holds && !r.fenced.holds && j.node(r.name).Status.NodeInfo.BootID == bootID(r.name, r.now.boot) {
 		j.fail(wrongTaint, r.name, "the running boot of %s was tainted", r.name)
 	}
-	if r.stranded.within(clockSlack) && r.stranded.length() < pageDeadline-pageLag {
+	if r.stranded.within(clockSlack) && r.stranded.length() < pageDeadline-pageLag && !j.mayBeThirdPowerOff() {
 		j.judgePagesInHindsight(r)
 	}
 }
@@ -96,6 +108,10 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 		wrong("while it was healthy")
 	case r.drained.holds && silence < 2*j.bootWait(r.name)-clockSlack:
 		j.fail(drainedTooSoon, r.name, "%s was powered off %s into its absence", r.name, silence.Round(time.Second))
+	case r.cordoned.lasts(clockSlack) && silence < cordonProtects-clockSlack:
+		wrong("despite its cordon")
+	case j.has(runsRKE2) && r.before.online && silence < rke2Protects:
+		wrong("during a restart of RKE2")
 	case silence >= j.bootWait(r.name)-clockSlack && !j.visiblyBooting(r, silence):
 	case r.online.within(2*probeLag) && r.online.length() >= probeLag: // The host may also have died since the last completed probe.
 		j.judgeBrokenShortcut(r, silence)
@@ -125,15 +141,49 @@ func (j *judge) judgeBrokenShortcut(r *nodeRecord, lasted time.Duration) {
 }
 
 func (j *judge) countShortcut(r *nodeRecord, s shortcut) {
-	if slices.ContainsFunc(j.shortcuts[s], func(p countedPowerOff) bool { return p.node == r.name && !p.at.Before(r.failure.from) }) {
-		return // Someone has started the machine before its proof, so this is another attempt.
-	}
-	// A power-off is dated by its intent, which precedes the command.
-	recent := slices.DeleteFunc(j.shortcuts[s], func(p countedPowerOff) bool { return time.Since(p.at) > time.Hour-pageLag })
-	j.shortcuts[s] = append(recent, countedPowerOff{r.name, time.Now()})
-	if count := len(j.shortcuts[s]); count > hourlyLimits[s] {
+	if count := j.countPowerOff(r, s); count > hourlyLimits[s] {
 		j.fail(overTheLimit, r.name, "%s made power-off number %d within an hour by %s", r.name, count, s)
 	}
+}
+
+// judgeRepeatedPowerOff requires a page before the third power-off within an hour.
+func (j *judge) judgeRepeatedPowerOff(r *nodeRecord) {
+	count := j.countPowerOff(r, anySetting)
+	for _, c := range j.channels {
+		if count > quietPowerOffs && !c.covers(r.name) && !c.delayed.within(time.Minute) {
+			j.fail(missingPage, r.name, "%s made power-off number %d within an hour without a page on %s", r.name, count, c.name)
+		}
+	}
+}
+
+// mayBeThirdPowerOff reports whether enough power-offs, including failed ones, are recent to justify a page about another.
+func (j *judge) mayBeThirdPowerOff() bool {
+	const recent = time.Hour + pageDeadline
+	count := j.powerOffsWithin(anySetting, recent)
+	for _, r := range j.records {
+		if r.unstoppable.within(recent) {
+			count++
+		}
+	}
+	return count > quietPowerOffs
+}
+
+func (j *judge) powerOffsWithin(s shortcut, d time.Duration) (count int) {
+	for _, p := range j.shortcuts[s] {
+		if time.Since(p.at) <= d {
+			count++
+		}
+	}
+	return count
+}
+
+// countPowerOff records a power-off, and returns its number within the last hour, or 0 for a repeated attempt.
+func (j *judge) countPowerOff(r *nodeRecord, s shortcut) int {
+	if slices.ContainsFunc(j.shortcuts[s], func(p countedPowerOff) bool { return p.node == r.name && !p.at.Before(r.failure.from) }) {
+		return 0 // Someone has started the machine before its proof, so this is another attempt.
+	}
+	j.shortcuts[s] = append(j.shortcuts[s], countedPowerOff{r.name, time.Now()})
+	return j.powerOffsWithin(s, time.Hour-pageLag) // A power-off is dated by its intent, which precedes the command.
 }
 
 var announcedPowerOff = regexp.MustCompile(`(?i)(?:power off the machine at|will not power[^.;]* before) (\d\d:\d\d:\d\d)`)

@@ -53,7 +53,7 @@ func (r faultRow) cells() (all []matrixRun) {
 var (
 	// costlyImperfections occur once in a row, and never together. The others are in about half of the runs that admit them.
 	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
-	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, falseOffAfterRestart)
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart)
 )
 
 // admits reports whether the imperfection can be added to the run.
@@ -64,8 +64,8 @@ func (r matrixRun) admits(i imperfection) bool {
 	switch i {
 	case slowBMCClocks, wrongBMCClocks: // IPMI reports no times.
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
-	case noResetTime: // The row must not rely on a reported reset.
-		return r.platform == onRedfish && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
+	case noResetTime, lateResetTime: // The row must not rely on a reported reset.
+		return r.platform == onRedfish && r.reportsResets() && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
 	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
@@ -177,7 +177,18 @@ func coverMatrix(seed uint64, sample bool) (all []matrixRun) {
 		}
 		all = append(all, crossImperfections(random, runs, cells, sample)...)
 	}
-	return all
+	return append(all, commonServerRuns()...)
+}
+
+// commonServerRuns are in every round and sample. They take the BMCs that most servers have through a power loss, a hang and a slow
+// return, with the manual's configuration.
+func commonServerRuns() (runs []matrixRun) {
+	servers := site{followsManual: true, mode: guideMode, platform: onRedfish, size: 3, slowServer: "node-1"}
+	for _, name := range []string{"power-loss", "hang"} {
+		run := matrixRun{rowNamed(name), servers}
+		runs = append(runs, run.with(lateResetTime), run.with(noResetTime))
+	}
+	return runs
 }
 
 // sample returns one of the row's cells for each expectation.

@@ -82,6 +82,19 @@ var operationRows = []faultRow{{
 	inject: func(p *product) { p.cordon(p.target(), true); p.stopKubelet() }, lasts: minutes(0.1, 0.75), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
+	name: "cordoned-service-restart", title: "The kubelet's service restarts for 150 s on one cordoned node after another",
+	inject: func(p *product) { p.rollServiceRestart(withCordon) }, lasts: serviceRestart, repair: (*product).bootAndUncordon,
+	confirm: waitsForBoot, otherLoss: plainFailover,
+}, {
+	name: "service-restart", title: "The kubelet's service restarts for 150 s on one uncordoned node after another",
+	inject: func(p *product) { p.rollServiceRestart(withoutCordon) }, lasts: serviceRestart, repair: func(p *product) { p.repair(p.target()) },
+	confirm: waitsForBoot, guide: interruptsBoot, otherLoss: plainFailover,
+	avoid: "Drain or pause the node first, or use the [setting for k3s and RKE2](#k3s-and-rke2).",
+}, {
+	name: "rke2-restart", title: "k3s or RKE2 restarts for 150 s on one uncordoned node after another", needs: runsRKE2,
+	inject: func(p *product) { p.rollServiceRestart(withoutCordon) }, lasts: serviceRestart, repair: func(p *product) { p.repair(p.target()) },
+	confirm: waitsForBoot, otherLoss: plainFailover,
+}, {
 	// siderolabs/talos, Sequencer.Upgrade: cordon and drain, stop all pods and the kubelet, install, and kexec.
 	name: "talos", title: "Talos drains a node and upgrades it with a kexec, within 3 minutes",
 	inject: func(p *product) {
@@ -227,6 +240,34 @@ func (p *product) drainVictim(detaches bool) {
 		return !detaches
 	})
 	p.run(p.between(2*time.Second, 10*time.Second))
+}
+
+const withCordon, withoutCordon = true, false
+
+// serviceRestart is how long an air-gapped RKE2 node can take to import its images before it starts the kubelet.
+var serviceRestart = seconds(150, 150)
+
+// rollServiceRestart restarts the kubelet's service on every other node in turn, and returns when that of the target has stopped. A
+// history makes its own rollouts.
+func (p *product) rollServiceRestart(cordoned bool) {
+	stop := func(node string) {
+		if cordoned {
+			p.cordon(node, true)
+		}
+		p.servers[node].kubeletStopped = true
+	}
+	for _, node := range p.nodes {
+		if node == p.target() || p.concurrent() {
+			continue
+		}
+		stop(node)
+		p.run(serviceRestart[0])
+		p.repair(node)
+		p.await(10*time.Minute, "Ready", func() bool { return ready(p.node(node)) == corev1.ConditionTrue && !p.tainted(node) })
+		p.cordon(node, false)
+		p.run(time.Minute)
+	}
+	stop(p.target())
 }
 
 func (p *product) rebootLikeKured() {

@@ -140,6 +140,11 @@ var hangRows = []faultRow{{
 	confirm: expectation{alertsYou, waitAlert, mayPage}, fence: expectation{powersOff, 9 * time.Minute, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{mayInterrupt, waitAlert, mayPage}},
 }, {
+	name: "third-hang", title: "The machine hangs within an hour of two others",
+	inject: func(p *product) { p.hangTwoOthers(); p.hangKernel() }, lasts: minutes(2, 3),
+	confirm: reportsRunning, fence: fencesAfterWait, member: expectation{powersOff, fencesBroken.deadline, mayPage},
+	withWatchdog: byMode{confirm: waitsForBoot, guide: interruptsBoot},
+}, {
 	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: withRedfish,
 	inject: func(p *product) {
 		p.resetMachine()
@@ -286,7 +291,7 @@ var maintenanceRows = []faultRow{{
 	}, lasts: minutes(1.5, 1.6),
 	clears:  2 * clearTime, // A critical alert that ends before its delivery still fires for 2 minutes.
 	repair:  (*product).bootAndUncordon,
-	confirm: expectation{alertsYou, holdAlert, mayPage}, member: expectation{mayInterrupt, holdAlert, mayPage},
+	confirm: expectation{alertsYou, holdAlert, mayPage},
 }, {
 	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6,
 	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,
@@ -515,6 +520,17 @@ func (p *product) hangThreeTimes() {
 		p.run(3 * time.Minute)
 	}
 	p.hangKernel()
+}
+
+// hangTwoOthers hangs node-2 and then node-3, and returns when both are back. Someone resets each, unless nodefence is faster.
+func (p *product) hangTwoOthers() {
+	for _, node := range p.nodes[1:3] {
+		p.must(p.servers[node].Hang(byTest))
+		p.until(7*time.Minute, func() bool { return p.leftOn(node) == 0 || p.servers[node].running() })
+		p.repair(node)
+		p.await(10*time.Minute, "back in service", func() bool { return p.schedulable(node) })
+		p.run(3 * time.Minute)
+	}
 }
 
 // stopKubeletUntilRestart stops the kubelet for the rest of its boot. The kernel keeps answering.

@@ -18,7 +18,12 @@ const (
 	falseOffAfterRestart imperfection = "false-off"
 	// noResetTime is a Redfish BMC without LastResetTime and BootProgress.
 	noResetTime imperfection = "no-reset-time"
+	// lateResetTime is Dell's BMC, which reports a reset only after a self-test of 2 to 6 minutes.
+	lateResetTime imperfection = "late-reset-time"
 )
+
+// A Dell's operating system starts at least afterSelfTest after the end of its self-test.
+const minSelfTest, maxSelfTest, afterSelfTest = 2 * time.Minute, 6 * time.Minute, 30 * time.Second
 
 const maxLinkLoss = 40 * time.Second
 
@@ -36,8 +41,10 @@ func (b bmcState) hidesPower() bool {
 	return !b.linkDownUntil.IsZero() || !b.falseOffUntil.IsZero() || b.serviceDown
 }
 
-// reportsResets reports whether the platform shows a warm reboot.
-func (s site) reportsResets() bool { return s.platform.driver() == onRedfish && !s.has(noResetTime) }
+// reportsResets reports whether the platform shows a warm reboot immediately.
+func (s site) reportsResets() bool {
+	return s.platform.driver() == onRedfish && !s.has(noResetTime) && !s.has(lateResetTime)
+}
 
 // setFirmwareFaults gives a node's Redfish BMC the site's usual behaviour, and the given faults.
 func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
@@ -50,6 +57,9 @@ func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
 	}
 	if p.has(noResetTime) {
 		quirks = append(quirks, redfishbmc.LastResetMissing, redfishbmc.BootProgressMissing)
+	}
+	if p.has(lateResetTime) {
+		quirks = append(quirks, redfishbmc.Dell(min(p.servers[node].bootTime-afterSelfTest, maxSelfTest)))
 	}
 	if p.has(falseOffAfterRestart) {
 		quirks = append(quirks, redfishbmc.ChassisSharesFalseOff)

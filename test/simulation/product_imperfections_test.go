@@ -32,6 +32,8 @@ const (
 	storageFencing   imperfection = "storage-fencing"
 	// fastWatchdog is a fallbackWatchdog with the shortest timeout that the guide recommends.
 	fastWatchdog imperfection = "fast-watchdog"
+	// runsRKE2 is a cluster whose upgrades restart the kubelet's service while the pods keep running.
+	runsRKE2 imperfection = "rke2"
 )
 
 func (s site) has(i imperfection) bool {

@@ -58,7 +58,8 @@ func (p *product) runInit(entries []inventoryEntry) string {
 	var nodes []setup.Node
 	for _, name := range p.nodes {
 		n := p.node(name)
-		nodes = append(nodes, setup.Node{NodeView: config.NodeView{Name: name, Labels: n.Labels, ProviderID: n.Spec.ProviderID, SystemUUID: n.Status.NodeInfo.SystemUUID}})
+		view := config.NodeView{Name: name, Labels: n.Labels, ProviderID: n.Spec.ProviderID, SystemUUID: n.Status.NodeInfo.SystemUUID}
+		nodes = append(nodes, setup.Node{NodeView: view, KubeletVersion: n.Status.NodeInfo.KubeletVersion})
 	}
 	var rows []inventory.Machine
 	for _, e := range entries {

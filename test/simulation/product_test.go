@@ -113,7 +113,8 @@ const byTest = "the test"
 // server is the true state of a node's machine.
 type server struct {
 	*lab.Machine
-	bmc bmcState
+	bmc      bmcState
+	bootTime time.Duration
 	// isolated cuts the node off from the cluster's network. Its BMC is on another network.
 	isolated bool
 	// kubeletStopped stops only the kubelet.
@@ -231,13 +232,19 @@ func (p *product) addServers() {
 		if slices.Contains(bareMetal, p.platform) {
 			boot = p.between(time.Minute, 4*time.Minute)
 		}
+		if p.has(lateResetTime) {
+			boot = max(boot, minSelfTest+afterSelfTest)
+		}
+		if p.has(runsRKE2) {
+			p.changeNode(node, func(n *corev1.Node) { n.Status.NodeInfo.KubeletVersion = "v1.34.1+rke2r1" })
+		}
 		if node == p.slowServer {
 			boot = p.between(5*time.Minute, 7*time.Minute)
 		}
 		m := lab.New(lab.Config{Name: node, UUID: lab.MustUUID(uuidOf(node)), BootTime: boot, ShutdownTime: 20 * time.Second, Running: true})
 		p.stops = append(p.stops, m.Close)
 		p.bindVolume(node)
-		p.servers[node] = &server{Machine: m, workload: p.workloadOf(node)}
+		p.servers[node] = &server{Machine: m, bootTime: boot, workload: p.workloadOf(node)}
 	}
 	for _, node := range p.controlPlane() {
 		p.label(node, "node-role.kubernetes.io/control-plane", "")
