@@ -24,7 +24,7 @@ func (c *Controller) healthFacts(n *fencing.NodeFacts, kase *fencing.Case, a *fl
 	if broken {
 		h.Overdue = c.kube.OverduePods(n.Name, c.clock.Now())
 	}
-	if probed {
+	if kase.Open() && kase.Taint.AppliedAt.IsZero() {
 		h.SilentPowerOffs = c.kubelets.Silent.Except(kase.Name)
 	}
 	if n.Ready != fencing.ReadyUnknown {

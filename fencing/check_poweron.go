@@ -47,7 +47,7 @@ func (k *checker) requireOffByUs() {
 		return
 	}
 	for _, s := range k.o.Sources {
-		k.requireNeverOn(s, earliest(off, po.EndedAt.Add(k.p.PowerOffRetry)))
+		k.requireNeverOn(s, earliest(off, po.EndedAt.Add(k.p.PowerOffRetry)), off)
 	}
 }
 
@@ -75,14 +75,15 @@ func (k *checker) requireStillOff() {
 	}
 }
 
-// requireNeverOn requires that the source has not seen the machine with power since that time.
-func (k *checker) requireNeverOn(s Source, since time.Time) {
+// requireNeverOn requires that the source has not seen the machine with power since that time. Until off, it may be stopping.
+func (k *checker) requireNeverOn(s Source, since, off time.Time) {
 	w := k.c.Witness(s.Provider)
 	if w == nil || s.Supply {
 		return
 	}
 	for _, e := range w.Readings {
-		inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off
+		stopping := e.Power == PoweringOff && e.AskedAt.Before(off)
+		inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off || stopping
 		match, _ := s.Expected.Match(e.Identity)
 		k.require(inconclusive || !k.identityAccepted(s, match) || !e.AskedAt.After(since), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
 	}

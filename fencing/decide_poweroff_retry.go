@@ -75,8 +75,8 @@ func (d *decider) retryPowerOff() {
 	d.powerOffNow()
 }
 
-// stopWithin is how long a machine may read PoweringOff before its stop counts as stuck. Clouds often need a minute.
-const stopWithin = 2 * time.Minute
+// stopWithin is how long a machine may read PoweringOff before its stop counts as stuck. Compute Engine gives a hung guest 120 s.
+const stopWithin = 150 * time.Second
 
 // holdWhileStopping holds the case if the machine's stop is stuck, and reports whether to send no further command. The case stays
 // in the budget meanwhile, because the stop may finish at any moment (S6). Only a stuck stop moves on to another provider.

@@ -41,8 +41,7 @@ func (d *decider) sawRestart() bool {
 	if w == nil || !d.c.Verdict.Kind.alive() || e.Power != On {
 		return false
 	}
-	if e.reportsReset() {
-		restarted, reliable := d.restarted()
+	if restarted, reliable := d.restarted(); restarted || (e.reportsReset() && !e.Hints.ResetLags) {
 		return restarted && reliable && d.restartCorroborated(w)
 	}
 	// A BMC that restarts can report a running machine as off. It usually fails some readings too, but that is too weak a

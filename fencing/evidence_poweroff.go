@@ -20,7 +20,7 @@ func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {
 	switch unread := e.AskedAt.Sub(latest(po.EndedAt, c.lastReadAt())); {
 	case s.reportsPower(e) && wasOff:
 		po.Doubt = "the machine had power again at " + clock(e.AskedAt) + ", after it had read Off"
-	case s.reportsPower(e) && overdue:
+	case s.reportsPower(e) && overdue && e.Power != PoweringOff:
 		po.Doubt = fmt.Sprintf("the machine still had power more than %s after the command", p.PowerOffRetry)
 	case !e.SaysOff():
 	case unread > maxUnread:

@@ -67,6 +67,9 @@ func (c *Case) restarted(s *Source, l *LeaseFacts) (restarted, reliable bool) {
 		changed := w.any(func(r *Evidence) bool { return r.reportsReset() && resetsDiffer(reset, r.Hints.LastReset) })
 		return restarted || changed || reset.After(silentSince), false
 	}
+	if !restarted && e.Hints.ResetLags {
+		return false, false
+	}
 	repeated := w.any(func(r *Evidence) bool { return r.AskedAt.Before(e.AskedAt) && r.Hints.LastReset.Equal(reset) })
 	// One heartbeat after the change is too few to mark the path, because it may have been in flight.
 	outlived := l.renewalsSince(k.ChangedAt) > 0 && l.RenewedAt.Equal(c.LeaseRenewedAt)

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Policy.PowerOffWhenSilent and Policy.PowerOffWhenBroken are shortcuts: they power a machine off before anyone is paged. Each has
-// a limit per hour in the cluster, whatever the cause (S5). A backup job may freeze one guest after another, and a fault that a
-// workload causes follows that workload to the next machine. Beyond its limit, a shortcut leaves the node to the usual waits.
+// Automatic power-offs have a limit per hour in the cluster, whatever their cause (S5). A backup job may freeze one guest after
+// another, and a fault that a workload causes follows that workload to the next machine. Beyond the limit, a page precedes each
+// power-off, and Policy.PowerOffWhenSilent skips no wait. Policy.PowerOffWhenBroken also has a limit of its own.
 
 const (
 	// shortcutWindow is the period to which the limits apply.
 	shortcutWindow = time.Hour
 	// maxBrokenPowerOffs is the limit of Policy.PowerOffWhenBroken.
 	maxBrokenPowerOffs = 1
-	// maxSilentPowerOffs is the limit of Policy.PowerOffWhenSilent, unless 1% of the nodes is more.
+	// maxSilentPowerOffs is the limit of all automatic power-offs, unless 1% of the nodes is more.
 	maxSilentPowerOffs = 2
 )
 
@@ -40,10 +40,45 @@ func (d *decider) nextBrokenPowerOff() time.Time {
 	return nextShortcut(d.o.Health.BrokenPowerOffs, maxBrokenPowerOffs)
 }
 
-// recordShortcut counts the power-off that the case is about to intend against the shortcut that permits it, if one does. It
-// returns a message suffix that names the shortcut. A requested power-off needs none.
+// beyondHourlyLimit reports whether a page must precede the case's first power-off.
+func (d *decider) beyondHourlyLimit() bool {
+	_, asked := d.c.validRequest(RequestPowerOff, d.o)
+	return !asked && d.c.PowerOff.Attempts == 0 && d.o.Now.Before(d.nextSilentPowerOff())
+}
+
+func (d *decider) describeLimit() string {
+	return "automatic power-offs have reached their hourly limit until " + clock(d.nextSilentPowerOff()) + ", so look for a common cause with nodefence history; "
+}
+
+// holdForPage delays a power-off beyond the limit, and returns true, if no wait has left the time to deliver a page.
+func (d *decider) holdForPage() bool {
+	h, due := d.c.Hold, d.o.Now.Add(minFirstPageWait)
+	switch {
+	case h.Reason.recurs():
+		due = h.Since.Add(minFirstPageWait)
+	case h.Reason.pages():
+		return false
+	}
+	if !d.beyondHourlyLimit() || !d.o.Now.Before(due) {
+		return false
+	}
+	reason := ReasonPowerOffWaits
+	if d.c.Live {
+		reason = ReasonBroken
+	}
+	d.c.Boot.Limited, d.powerOffDue = true, due
+	d.holdAt(rankStep, reason, d.describeLimit()+"nodefence is about to power off the machine")
+	d.wake(due)
+	return true
+}
+
+// recordShortcut counts the power-off that the case is about to intend against the limits, unless it was requested. It returns a
+// message suffix that names the shortcut that permits it, if one does.
 func (d *decider) recordShortcut() string {
 	_, asked := d.c.validRequest(RequestPowerOff, d.o)
+	if !asked {
+		d.c.SilentPowerOffAt = d.o.Now
+	}
 	due, dead := d.deadKubeletDue()
 	switch {
 	case d.c.Live && !d.liveRequested():
@@ -51,7 +86,6 @@ func (d *decider) recordShortcut() string {
 		return " (powerOff.whenBroken)"
 	case asked:
 	case d.hostSilent():
-		d.c.SilentPowerOffAt = d.o.Now
 		return "; its kubelet's port has been silent since " + timeOfDay(d.o.Port.SilentSince) + " (powerOff.whenSilent)"
 	case dead && !d.o.Now.Before(due):
 		d.c.BrokenPowerOffAt = d.o.Now

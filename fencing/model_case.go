@@ -114,8 +114,8 @@ type Case struct {
 	PowerOn   PowerOnRecord  `json:"PowerOn" lifetime:"failure"`
 	Taint     TaintRecord    `json:"Taint" lifetime:"failure"`
 	Storage   StorageRecord  `json:"Storage,omitzero" lifetime:"failure"`
-	// BrokenPowerOffAt and SilentPowerOffAt are when the case last intended a power-off under Policy.PowerOffWhenBroken and
-	// Policy.PowerOffWhenSilent, or zero. They outlast PowerOff, because they restrict other cases (S5).
+	// BrokenPowerOffAt is when the case last intended a power-off under Policy.PowerOffWhenBroken, and SilentPowerOffAt any
+	// automatic one, or zero. They outlast PowerOff, because they restrict other cases (S5).
 	BrokenPowerOffAt time.Time `json:"BrokenPowerOffAt,omitzero" lifetime:"case"`
 	SilentPowerOffAt time.Time `json:"SilentPowerOffAt,omitzero" lifetime:"case"`
 	// Requests holds the newest granted requests, oldest first, and at most MaxRequests.
@@ -247,7 +247,7 @@ type BootWait struct {
 	FullWait string `json:"FullWait,omitzero"`
 	// NotBroken, if not empty, says why Policy.PowerOffWhenBroken cannot shorten it for a dead kubelet.
 	NotBroken string `json:"NotBroken,omitzero"`
-	// Limited is set if the page about the wait is due to the hourly limit of Policy.PowerOffWhenSilent. It is used only for reports.
+	// Limited is set if the page about the wait is due to the hourly limit of automatic power-offs. It is used only for reports.
 	Limited bool `json:"Limited,omitzero"`
 	// PowerOffAt is the latest forecast of the power-off. It is used only for reports.
 	PowerOffAt time.Time `json:"PowerOffAt,omitzero"`

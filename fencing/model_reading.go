@@ -40,6 +40,8 @@ type Reading struct {
 type Hints struct {
 	// LastReset is when the machine was last reset or powered on, by the provider's clock, or zero.
 	LastReset time.Time `json:"LastReset"`
+	// ResetLags is set if LastReset changes only late in a boot, so that an unchanged value does not rule out a restart (S11).
+	ResetLags bool `json:"ResetLags,omitzero"`
 	// BootProgress is Redfish's ComputerSystem.BootProgress.LastState, or empty.
 	BootProgress  string        `json:"BootProgress"`
 	RestorePolicy RestorePolicy `json:"RestorePolicy"`

@@ -66,7 +66,7 @@ func (d *decider) neverReset() string {
 		reset := e.Hints.LastReset
 		onUnderTaint := e.Power == On && e.Match == IdentityProved && e.AskedAt.After(t.AppliedAt)
 		resetBeforeProof := !reset.Before(minResetTime) && reset.Before(t.OffSince)
-		resetMayLag := e.AskedAt.Sub(w.onSince()) < resetLag
+		resetMayLag := e.Hints.ResetLags || e.AskedAt.Sub(w.onSince()) < resetLag
 		if !onUnderTaint || !resetBeforeProof || resetMayLag {
 			continue
 		}

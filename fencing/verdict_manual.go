@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -62,4 +63,26 @@ func (d *decider) fencingRequested() bool {
 	_, power := d.c.validRequest(RequestPowerOff, d.o)
 	_, retire := d.retired()
 	return off || power || retire
+}
+
+// verifyConfirmation lets the taint rest on a provider's proof instead of the manual confirmation, so that a later start is
+// ordinary (S11). It takes the long proof window, because the provider has usually just restarted.
+func (d *decider) verifyConfirmation() {
+	w := d.c.Witness(d.c.Verdict.Provider)
+	i := slices.IndexFunc(d.o.Sources, func(s Source) bool { return s.Provider == d.c.Verdict.Provider })
+	if !d.verifiesConfirmation() || w == nil || i < 0 {
+		return
+	}
+	lasted := w.Streak.missing(d.p, max(d.p.Hold, d.p.HoldDomain), d.o.Now) == ""
+	undisputed := w.chassisDoubt() == "" && d.c.conflictElsewhere(d.o.Sources, d.o.Sources[i]) == ""
+	if lasted && undisputed && w.Streak.LeaseRenewedAt.Equal(d.o.Lease.RenewedAt) {
+		d.c.Taint.FirstProof, d.c.Taint.FirstProvider = d.c.TaintProof() // An earlier version may have applied the taint.
+		d.recordProof()
+	}
+}
+
+// verifiesConfirmation reports whether a machine reads Off whose taint rests only on a manual confirmation.
+func (d *decider) verifiesConfirmation() bool {
+	_, confirmed := d.c.granted(RequestConfirmOff)
+	return confirmed && d.c.unverified() && d.c.Verdict.proof() == ProofMachineOff
 }

@@ -35,7 +35,7 @@ type BootWait struct {
 	// Why powerOff.whenBroken cannot shorten the wait for a dead kubelet.
 	// +optional
 	NotBroken string `json:"notBroken,omitempty"`
-	// True if the wait was reported because powerOff.whenSilent had reached its hourly limit.
+	// True if the wait was reported because automatic power-offs had reached their hourly limit.
 	// +optional
 	Limited bool `json:"limited,omitempty"`
 	// When nodefence last expected to power the machine off.

@@ -98,7 +98,7 @@ type FencingCaseStatus struct {
 	// When nodefence last recorded a power-off under powerOff.whenBroken. No other case gets one for an hour.
 	// +optional
 	BrokenPowerOffAt *metav1.MicroTime `json:"brokenPowerOffAt,omitempty"`
-	// When nodefence last recorded a power-off under powerOff.whenSilent. It counts against that setting's hourly limit.
+	// When nodefence last recorded an automatic power-off. It counts against the hourly limit.
 	// +optional
 	SilentPowerOffAt *metav1.MicroTime `json:"silentPowerOffAt,omitempty"`
 	// Name of the configuration group whose policy applies.

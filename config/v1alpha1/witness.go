@@ -169,6 +169,9 @@ type Reading struct {
 	// True if an Off reading was not compared with the chassis.
 	// +optional
 	ChassisUnread bool `json:"chassisUnread,omitempty"`
+	// True if the provider updates lastReset only late in a boot.
+	// +optional
+	ResetLags bool `json:"resetLags,omitempty"`
 	// True if HA protects the machine, and its cluster has lost a host.
 	// +optional
 	HostFailover bool `json:"hostFailover,omitempty"`

@@ -151,16 +151,22 @@ func (d *draft) powerOff(g Group, probesPorts bool) {
 	)
 	if g.unattended {
 		d.comment(2, "In mode Fence, a hung or broken node fails over without an operator, and its machine is started again. "+
-			"Drain a node before you reboot it, and enable the kubelet's graceful node shutdown. Otherwise nodefence can interrupt %s. "+
+			"Drain or pause a node before you reboot it or stop its kubelet, and enable the kubelet's graceful node shutdown. Otherwise nodefence can interrupt %s. "+
 			"If control plane nodes reboot on a timer, that can cost the etcd quorum.", g.interruptedReboot())
+	}
+	after := ""
+	if g.unattended && slices.ContainsFunc(g.Nodes, Node.restartsSlowly) {
+		after = ", after: 4m"
+		d.comment(2, "k3s and RKE2 can stop the kubelet for minutes during an upgrade, so after is 4m instead of 1m. The cost: a dead kubelet, a broken node "+
+			"or a hung control plane guest takes about 5 minutes to fail over, and can page you. Drain or pause a node before a longer restart.")
 	}
 	switch {
 	case g.unattended && g.controlPlaneGuests():
-		d.line(2, "powerOff: {startWithin: 2m, whenBroken: true, recover: PowerOn}")
+		d.line(2, "powerOff: {startWithin: 2m, whenBroken: true, recover: PowerOn%s}", after)
 	case g.unattended && g.Driver == "tinkerbell":
-		d.line(2, "powerOff: {"+unattended+", timeout: 22s}"+slowLogins)
+		d.line(2, "powerOff: {"+unattended+"%s, timeout: 22s}"+slowLogins, after)
 	case g.unattended:
-		d.line(2, "powerOff: {"+unattended+"}")
+		d.line(2, "powerOff: {"+unattended+"%s}", after)
 	case g.Driver == "tinkerbell":
 		d.line(2, "powerOff: {timeout: 22s}"+slowLogins)
 	case probesPorts && g.guests():
@@ -178,7 +184,7 @@ func (g Group) interruptedReboot() string {
 	case g.guests():
 		return "the reboot, which hypervisors do not report"
 	}
-	return "the reboot, because IPMI and some Redfish BMCs report no resets"
+	return "the reboot, because IPMI and most Redfish BMCs do not report it in time"
 }
 
 // watchdog writes only a comment unless watchdogs were requested, because they reset machines in every mode.

@@ -215,9 +215,10 @@ func (v View) Escaped(escape func(string) string) View {
 	return v
 }
 
-// atHourlyLimit has the sentences that lead a page while powerOff.whenSilent is at its limit.
+// atHourlyLimit has the sentences that lead a page while automatic power-offs are at their limit.
 var atHourlyLimit = map[fencing.Reason]string{
-	fencing.ReasonPowerOffWaits: "The hourly limit of quick power-offs is reached, so this node's failover is delayed.",
+	fencing.ReasonPowerOffWaits: "The hourly limit of quick power-offs is reached, and this node is down too.",
+	fencing.ReasonBroken:        "The hourly limit of quick power-offs is reached, and this node is broken too.",
 	fencing.ReasonFlapping:      "The hourly limit of quick power-offs is reached, and the node keeps failing.",
 }
 

@@ -102,11 +102,19 @@ func (d *driver) permission(ctx context.Context, c *conn) (fencing.Permission, s
 		if slices.Contains(role.AssignedPrivileges, resetPrivilege) {
 			return fencing.Permitted, found[len(found)-1]
 		}
+		if i := slices.IndexFunc(role.OemPrivileges, permitsReset); i >= 0 {
+			return fencing.Permitted, found[len(found)-1] + ", " + role.OemPrivileges[i]
+		}
 	}
 	if len(found) == 0 {
 		return fencing.PermissionUnknown, ""
 	}
 	return fencing.Denied, fmt.Sprintf("%s; %s is required", strings.Join(found, "; "), resetPrivilege)
+}
+
+// permitsReset reports whether an OEM privilege replaces resetPrivilege, as these do on Lenovo's XClarity Controller.
+func permitsReset(privilege string) bool {
+	return privilege == "RemoteServerPowerRestartAccess" || privilege == "Supervisor"
 }
 
 // roles returns the account's roles, with nil for each that cannot be read. It prefers the roles of

@@ -75,6 +75,9 @@ func (e pagerEvent) reason() string {
 	if strings.HasSuffix(headline, "…") { // The next line has all of it.
 		headline, _, _ = strings.Cut(rest, "\n")
 	}
+	if strings.Contains(headline, "is broken too") {
+		return "NodeBroken"
+	}
 	if strings.Contains(headline, "hourly limit") {
 		return "PowerOffWaits"
 	}

@@ -6,11 +6,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
+// isDell reports whether Dell made the system, whose brand may be another vendor's.
+func isDell(o Object) bool {
+	vendor, _, _ := strings.Cut(o.text("Manufacturer"), " ")
+	return strings.EqualFold(vendor, "Dell") || o.object("Oem").object("Dell") != nil
+}
+
 // serviceTag returns the service tag of a Dell system, or "". Dell reports the tag in SKU and a
 // board's number in SerialNumber. Other vendors use SKU for a part number, which identifies nothing.
 func serviceTag(o Object) string {
-	vendor, _, _ := strings.Cut(o.text("Manufacturer"), " ")
-	if tag := o.text("SKU"); fencing.UsableSerial(tag) && (strings.EqualFold(vendor, "Dell") || o.object("Oem").object("Dell") != nil) {
+	if tag := o.text("SKU"); fencing.UsableSerial(tag) && isDell(o) {
 		return tag
 	}
 	return ""

@@ -64,6 +64,7 @@ func ParseSystem(path string, body []byte) (System, error) {
 		Manufacturer: o.text("Manufacturer"),
 		Hints: fencing.Hints{
 			LastReset:     o.time("LastResetTime"),
+			ResetLags:     isDell(o), // iDRAC sets the time when the firmware collects its inventory.
 			BootProgress:  o.object("BootProgress").text("LastState"),
 			RestorePolicy: restorePolicies[redfish.PowerRestorePolicyTypes(o.text("PowerRestorePolicy"))],
 		},
