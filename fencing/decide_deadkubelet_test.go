@@ -49,7 +49,7 @@ func TestDeadKubeletNeedsEveryCondition(t *testing.T) {
 		"a live agent": {func(in *input) {
 			in.Sources = append(in.Sources, fencing.Source{Provider: "watchdog", Watchdog: true, ReadOnly: true, Earlier: []*fencing.Reading{agent(110)}, Reading: agent(115)})
 		}, true},
-		"two silent hosts this hour":   {func(in *input) { in.Health.SilentPowerOffs = []time.Time{at(-60), at(-600)} }, true},
+		"a silent host this hour":      {func(in *input) { in.Health.SilentPowerOffs = []time.Time{at(-600)} }, true},
 		"no whenSilent":                {func(in *input) { in.policy.PowerOffWhenSilent = false }, false},
 		"no whenBroken":                {func(in *input) { in.policy.PowerOffWhenBroken = false }, false},
 		"a longer wait":                {func(in *input) { in.policy.PowerOffAfter = 61 * time.Second }, false},

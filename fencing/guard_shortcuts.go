@@ -52,13 +52,7 @@ func (d *decider) describeLimit() string {
 
 // holdForPage delays a power-off beyond the limit, and returns true, if no wait has left the time to deliver a page.
 func (d *decider) holdForPage() bool {
-	h, due := d.c.Hold, d.o.Now.Add(minFirstPageWait)
-	switch {
-	case h.Reason.recurs():
-		due = h.Since.Add(minFirstPageWait)
-	case h.Reason.pages():
-		return false
-	}
+	due := d.pageDeliveredBy()
 	if !d.beyondHourlyLimit() || !d.o.Now.Before(due) {
 		return false
 	}

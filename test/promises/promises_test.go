@@ -65,7 +65,7 @@ func lines(t *testing.T, file string) []string {
 }
 
 // baselines are the directories that describe the released commits, oldest first.
-var baselines = []string{"testdata", "testdata/c2ee4c6", "testdata/9a4d9be", "testdata/49b2b6c6", "testdata/ac2b68ba", "testdata/cabec881", "testdata/75d9d70c"}
+var baselines = []string{"testdata", "testdata/c2ee4c6", "testdata/9a4d9be", "testdata/49b2b6c6", "testdata/ac2b68ba", "testdata/cabec881", "testdata/75d9d70c", "testdata/da680f0b"}
 
 // files returns the files of all baselines that match pattern.
 func files(t *testing.T, pattern string) (all []string) {

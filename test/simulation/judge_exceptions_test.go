@@ -39,7 +39,7 @@ var judgeExceptions = []judgeException{{
 	},
 }, {
 	name: "Unnoticed failure of a member", forUsers: true, rules: []judgeRule{lostQuorum},
-	outcome: "A control plane machine can be powered off up to 15 s after another member has failed without warning. If its own etcd was still running, the quorum is lost until one of them is back. nodefence cannot power it on meanwhile.",
+	outcome: "A control plane machine can be powered off up to 15 s after another member has failed without warning. If its own etcd was still running, the quorum is lost until one of them has booted. If it is still off, you must start it.",
 	why:     "A failure shows only once the node's Lease is late, and nodefence does not query etcd.",
 	applies: func(j *judge, f finding) bool {
 		at := j.records[f.node].poweredOffAt

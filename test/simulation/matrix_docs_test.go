@@ -138,5 +138,8 @@ func (e expectation) String() string {
 	if e.outcome == waits && e.quiet {
 		return "pages nobody"
 	}
+	if e.outcome == mayInterrupt && !e.quiet {
+		return text + ", or alerts " + within
+	}
 	return text
 }

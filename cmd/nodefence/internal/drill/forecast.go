@@ -192,7 +192,7 @@ func (s *situation) warnAboutCluster(f *forecast) {
 		}
 	}
 	if f.skipsWaits {
-		f.warn("this drill counts towards the hourly limit of powerOff.whenSilent, beyond which a real hang gets the usual waits")
+		f.warn("this drill counts towards the hourly limit of automatic power-offs, beyond which a real hang gets the usual waits")
 	}
 	if len(s.unhealthy) > 0 {
 		f.warn("other nodes are not healthy, which can delay or prevent a failover: %s", cli.JoinNames(s.unhealthy))
