@@ -40,6 +40,9 @@ func (d *decider) advice() string {
 	switch {
 	case h.Reason == ReasonBroken && d.o.Node.Ready == ReadyTrue:
 		w.first = "Check the storage server first, because its failure also keeps pods from stopping. If it works, repair the node or power it off."
+	case h.Reason == ReasonContradiction && d.c.Taint == (TaintRecord{}) && !d.o.Node.Taint.Present:
+		w.first = "The node was never tainted, so check its workloads only if something else has moved them."
+		w.then = thenRestoreTrust
 	case h.Reason == ReasonWorkloadsStuck && len(d.undeleted(renewEvery)) > 0:
 		w.first = "Repair the admission webhook or policy that refuses the deletion of the pods."
 		w.then = "To see its error, run kubectl delete pod with --dry-run=server. If there is none, check kube-controller-manager."

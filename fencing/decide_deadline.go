@@ -33,7 +33,7 @@ func (d *decider) keepsPage() bool {
 	if d.c.Hold.Reason == ReasonStorm { // watchDeadline would only take it again.
 		return d.stranded() && d.inStorm() && !d.o.Now.Before(d.pageDue()) && d.storm() != ""
 	}
-	return d.pageOpen() && (d.workloadsDown() || d.brokenButReady())
+	return d.pageOpen() && (d.workloadsDown() || d.stuckPodMayBlock())
 }
 
 // watchDeadline holds the case of a stranded node that no other hold has reported in time.

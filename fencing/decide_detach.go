@@ -43,14 +43,18 @@ func (d *decider) watchDetach() {
 		return
 	}
 	d.noteDetached()
+	d.noteUnused()
 	if c.Exposure.Restarted {
 		w.Volumes = slices.DeleteFunc(slices.Clone(w.Volumes), d.unmounted)
 	}
 	if len(w.Volumes) == 0 {
+		unusedSince := c.Detach.UnusedSince
 		c.Detach = Detach{}
+		if d.drained() { // The old boot may yet return, and show that there was no restart.
+			c.Detach.UnusedSince = unusedSince
+		}
 		return
 	}
-	d.noteUnused()
 	next, waits := d.nextDetach(w.Volumes)
 	if d.p.AlertBeforeDetach == 0 { // Forced detach is disabled.
 		next, waits = forecast{}, "no forced detach is expected, because alerts.beforeDetach is 0s; "+listing("pods with volumes", volumeUsers(w.Volumes))
@@ -80,7 +84,7 @@ func (d *decider) noteDetached() {
 	d.alert(Critical, ReasonDetachedUnproved, "volume "+t.Volume+" was detached from the node, but the machine is not proved off: "+d.c.Verdict.Message)
 }
 
-// alert records and announces a risk to data.
+// alert records and announces an event that is no hold.
 func (d *decider) alert(s Severity, r Reason, message string) {
 	d.note(s, r, message)
 	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
@@ -226,7 +230,7 @@ func (d *decider) alertDetach(next forecast) {
 	}
 	d.c.Detach.AlertedAt = d.o.Now
 	if d.drained() {
-		d.alert(Warning, ReasonDetachAhead, next.message()+". The node was drained, but no restart was seen, so the file system may still be mounted")
+		d.alert(Info, ReasonDetachAhead, next.message()+". The node was drained, but no restart was seen, so the file system may still be mounted")
 		return
 	}
 	d.alert(Critical, ReasonDetachAhead, next.message()+". The machine is not proved off: "+d.c.Verdict.Message)

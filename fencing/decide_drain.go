@@ -50,3 +50,45 @@ func (d *decider) rebootExpected() bool {
 	d.wake(until)
 	return d.o.Now.Before(until)
 }
+
+// watchDrainedNode reports a drained node that has not returned in time, although no workload waits for it.
+func (d *decider) watchDrainedNode() {
+	n := &d.o.Node
+	away := d.c.Open() && d.c.Boot.Drained && n.NotReady() && !d.heartbeatsResumed()
+	if away && n.Paused == "" && !d.rebootExpected() && d.o.Workloads.NothingToMove() {
+		d.alertOnce(Info, ReasonNotReturned, "the node was drained, and has been NotReady since "+clock(d.c.NotReadySince))
+	}
+}
+
+// watchDrainedVolumes pages if Kubernetes has force-detached a volume after a drain, and the machine may not have restarted (S16).
+func (d *decider) watchDrainedVolumes() {
+	const detached = "a volume was force-detached after the node's drain, but "
+	b := &d.c.Boot
+	b.Detached = b.Detached || d.lostDrainedVolumes()
+	stopped := d.c.Exposure.Restarted || d.c.readsOff() || d.c.Verdict.Reason == ReasonNotFound
+	switch {
+	case !b.Detached:
+	case d.newBoot(), d.c.Verdict.Kind == VerdictOff:
+		b.Detached = false
+	case d.heartbeatsResumed() && d.sendsHeartbeats():
+		b.Detached, d.c.Detach.UnusedSince = false, time.Time{}
+		d.alert(Critical, ReasonDetachedUnproved, detached+"the node has returned without a reboot, so the file system may still be mounted")
+	case !stopped && !d.heartbeatsResumed() && d.o.Node.NotReady() && !d.rebootExpected():
+		d.alertOnce(Critical, ReasonDetachedUnproved, detached+"the node has not returned, and no restart was seen: "+d.c.Verdict.Message)
+	}
+}
+
+// lostDrainedVolumes reports whether the volumes that a drain left behind have gone since the last decision, at about the time of
+// their forced detach. noteDetached covers the forecasts that set Detach.At.
+func (d *decider) lostDrainedVolumes() bool {
+	t, w := &d.c.Detach, &d.o.Workloads
+	if t.UnusedSince.IsZero() || !t.At.IsZero() || d.p.AlertBeforeDetach == 0 {
+		return false
+	}
+	due := t.UnusedSince.Add(unmountWait)
+	if !d.heartbeatsResumed() { // No kubelet can have unmounted them, and Kubernetes' timer began before the node failed.
+		due = due.Add(-unmountWait / 2)
+	}
+	gone := w.Known && len(w.Attachments) == 0
+	return (d.c.Boot.Drained || d.drained()) && gone && !d.o.Now.Before(due)
+}

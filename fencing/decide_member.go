@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -19,7 +20,7 @@ func (d *decider) trackMember() {
 		c.MemberDownSince = time.Time{}
 	case !c.MemberDownSince.IsZero(), !n.NotReady():
 	case c.OpenedAt.Equal(d.o.Now):
-		c.MemberDownSince = d.o.Now.Add(-d.brokenFor())
+		c.MemberDownSince = cmp.Or(d.o.Health.MemberDownSince, d.o.Now.Add(-d.brokenFor()))
 	default:
 		c.MemberDownSince = d.o.Now
 	}
@@ -31,7 +32,11 @@ func (q QuorumFacts) hasMargin() bool { return q.WithoutEtcd || 2*(q.Sound-1) > 
 // memberBroken reports whether a control plane node that sends heartbeats needs a case, because it stays NotReady.
 func (d *decider) memberBroken() bool {
 	n := &d.o.Node
-	lasts := d.c.Live || d.brokenFor() >= returnsWithin
+	wait := returnsWithin
+	if since := d.o.Health.MemberDownSince; !since.IsZero() && d.o.Now.Sub(since) >= memberReturnsWithin {
+		wait = brokenAfter
+	}
+	lasts := d.c.Live || d.brokenFor() >= wait
 	return n.ControlPlane && n.Ready == ReadyFalse && lasts && !d.o.Quorum.hasMargin()
 }
 

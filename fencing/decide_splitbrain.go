@@ -53,6 +53,7 @@ func (d *decider) watchExposure() {
 	switch s := d.c.State; {
 	case v.Kind == VerdictOff && v.Reason != ReasonConfirmedOff: // A confirmation may yet be refuted.
 		*x = Exposure{LeaseRenewedAt: d.o.Lease.RenewedAt} // Nothing is recorded again until the next heartbeat.
+		d.c.Boot.Drained = d.c.Boot.Drained || (d.c.untouched() && d.drained())
 	case s != Suspected && s != PoweringOffMachine, d.ourTaint():
 		*x = Exposure{}
 	case d.c.Live:

@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -82,7 +83,22 @@ func (d *decider) holdStuckPods(why string) {
 	pods, graceEnd := d.stuckPods()
 	due := d.stuckPageDue(graceEnd)
 	overtaken := d.brokenPowerOffImminent() && d.brokenWaitEnds(d.brokenSince()).Sub(due) <= stuckPodPageSlack
-	if d.pageOpen() || (!d.o.Now.Before(due) && !overtaken) {
-		d.hold(ReasonBroken, listing("stuck pods", pods)+"; the node is Ready, but its kubelet has failed to stop them; "+why)
+	const stuck = "; the node is Ready, but its kubelet has failed to stop them"
+	blocking := func(p StoppingPod) bool {
+		return !p.Replaced && !p.Unchecked && !d.o.Now.Before(d.stuckPageDue(p.GraceEnd))
 	}
+	switch {
+	case !d.stuckPodMayBlock():
+		if !d.o.Now.Before(due) && !overtaken {
+			d.alertOnce(Info, ReasonBroken, listing("stuck pods", pods)+stuck)
+		}
+	case d.pageOpen(), !overtaken && slices.ContainsFunc(d.o.Health.Stopping, blocking):
+		d.hold(ReasonBroken, listing("stuck pods", pods)+stuck+"; "+why)
+	}
+}
+
+// stuckPodMayBlock reports whether a stuck pod's workload may be waiting for it.
+func (d *decider) stuckPodMayBlock() bool {
+	pods, _ := d.stuckPods()
+	return slices.ContainsFunc(d.o.Health.Stopping, func(p StoppingPod) bool { return !p.Replaced && slices.Contains(pods, p.Name) })
 }

@@ -243,6 +243,9 @@ type BootWait struct {
 	// Drained is set once a drain has completed. It outlasts the cordon, which may be lifted
 	// during the boot.
 	Drained bool `json:"Drained,omitzero"`
+	// Detached is set once Kubernetes has force-detached a volume that the drain left behind, until the machine is proved off or
+	// the return of its old boot is reported (S16).
+	Detached bool `json:"Detached,omitzero"`
 	// FullWait, if not empty, says why Policy.PowerOffWhenSilent cannot skip the wait.
 	FullWait string `json:"FullWait,omitzero"`
 	// NotBroken, if not empty, says why Policy.PowerOffWhenBroken cannot shorten it for a dead kubelet.

@@ -39,6 +39,8 @@ type HealthFacts struct {
 	Removed []string `json:"Removed,omitzero"`
 	// ForceDeletedAt is when a running pod with a claim, or a network or attachable volume, was last deleted in this boot, or zero.
 	ForceDeletedAt time.Time `json:"ForceDeletedAt,omitzero"`
+	// MemberDownSince is Case.MemberDownSince of the node's last closed case, unless the node has been Ready since.
+	MemberDownSince time.Time `json:"MemberDownSince,omitzero"`
 	// Failures and RecoveredAt are Case.Failures and Case.ClosedAt of the node's last closed case that has any failures.
 	Failures    int       `json:"Failures,omitzero"`
 	RecoveredAt time.Time `json:"RecoveredAt,omitzero"`
@@ -74,6 +76,9 @@ type StoppingPod struct {
 	GraceEnd time.Time `json:"GraceEnd"`
 	// Deadline is its deletion timestamp. That is by another clock, so it counts only with Case.PodsStuck.
 	Deadline time.Time `json:"Deadline"`
+	// Replaced is set for a ReplicaSet's pod whose workload has all of its replicas Ready. Unchecked is set until that is known.
+	Replaced  bool `json:"Replaced,omitzero"`
+	Unchecked bool `json:"Unchecked,omitzero"`
 }
 
 // PortFacts summarises this leader's probes of the kubelet's port since the node's last heartbeat.

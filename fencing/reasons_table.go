@@ -309,7 +309,7 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "Other evidence contradicts the provider's Off reading or the manual confirmation. nodefence removes its taint, unless the node is cut off from its storage. It also distrusts a node whose storage fence was lifted too early.",
 		impact:   "Workloads that failed over may have run twice and corrupted their data. nodefence will not fence this node until you restore trust.",
 		first:    "Make sure that no workload is running twice.",
-		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, restore trust (the provider's name is optional): nodefence trust PROVIDER/NODE --reason WHY",
+		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. " + thenRestoreTrust,
 	}},
 	ReasonSupplied: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence:     "The machine's outlet is on, but its power state is unknown.",
@@ -517,8 +517,8 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "A pod that tolerates the taint stays down on the unresponsive node.",
 		why:      "The out-of-service taint evicts only pods that do not tolerate it.",
 		impact:   "The pod and any volume that it uses do not fail over until you delete the pod.",
-		first:    "Delete the pods that the message names with kubectl delete pod, without --force.",
-		then:     "Their volumes are detached once the machine is proved off. To make these pods fail over automatically, remove tolerations that they do not need.",
+		first:    "Narrow the tolerations of these pods' workloads, so that they do not tolerate the out-of-service taint.",
+		then:     "Then delete the pods with kubectl delete pod, without --force. A replacement that still tolerates every taint can return to this node. Volumes are detached once the machine is proved off.",
 	}},
 	ReasonSplitBrain: {critical, perCase, alertHeld, waits, "S18", noRule, wording{
 		sentence:     "Possible split brain: workloads left a machine that is not proved off.",

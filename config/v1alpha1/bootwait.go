@@ -29,6 +29,9 @@ type BootWait struct {
 	// True if a completed drain has announced the reboot.
 	// +optional
 	Drained bool `json:"drained,omitempty"`
+	// True if Kubernetes has force-detached a volume that the drain left behind.
+	// +optional
+	Detached bool `json:"detached,omitempty"`
 	// Why powerOff.whenSilent cannot skip the wait.
 	// +optional
 	FullWait string `json:"fullWait,omitempty"`
@@ -48,7 +51,7 @@ func fromBootWait(b fencing.BootWait) *BootWait {
 		return nil
 	}
 	return &BootWait{From: micro(b.From), Spent: optionalDuration(b.Spent), UnseenSince: micro(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: micro(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, Detached: b.Detached, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: micro(b.PowerOffAt)}
 }
 
 func (b *BootWait) toBootWait() fencing.BootWait {
@@ -56,5 +59,5 @@ func (b *BootWait) toBootWait() fencing.BootWait {
 		return fencing.BootWait{}
 	}
 	return fencing.BootWait{From: timeOf(b.From), Spent: durationOf(b.Spent), UnseenSince: timeOf(b.UnseenSince),
-		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: timeOf(b.PowerOffAt)}
+		Storm: b.Storm, Paused: b.Paused, Resumed: b.Resumed, Drained: b.Drained, Detached: b.Detached, FullWait: b.FullWait, NotBroken: b.NotBroken, Limited: b.Limited, PowerOffAt: timeOf(b.PowerOffAt)}
 }

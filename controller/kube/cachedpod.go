@@ -10,6 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 // cachedPod is the compact form of a pod in the cache. Pods are the most numerous objects, and even
@@ -24,7 +26,9 @@ type cachedPod struct {
 	tolerations []unique.Handle[toleration]
 	phase       unique.Handle[corev1.PodPhase]
 	// owner is the owner's kind, and role the control plane component. Both may be empty.
-	owner, role           unique.Handle[string]
+	owner, role unique.Handle[string]
+	// replicaOf is the workload of a pod that a ReplicaSet or a ReplicationController owns, or the zero handle.
+	replicaOf             unique.Handle[fencing.Owner]
 	ready, running, kueue bool
 	// inlineDisk is set if the pod names a Fibre Channel or iSCSI volume without a claim. sharedVolume is hasSharedVolume.
 	inlineDisk, sharedVolume bool
@@ -50,6 +54,9 @@ func newCachedPod(p *corev1.Pod) *cachedPod {
 		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds,
 		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
 		ready: podReady(p), running: anyRuns(p), kueue: kueueMayDelete(p), inlineDisk: hasInlineDisk(p), sharedVolume: hasSharedVolume(p),
+	}
+	if ownedBy(p, "ReplicaSet", "ReplicationController") {
+		c.replicaOf = unique.Make(ownerOf(p))
 	}
 	for _, claim := range pvcNames(p) {
 		c.claims = append(c.claims, strings.TrimPrefix(claim, p.Namespace+"/"))

@@ -129,7 +129,9 @@ func (k *Cluster) LiveStoppingPods(ctx context.Context, node string, upSince tim
 func stoppingPods(all map[types.UID]deletion, upSince time.Time) (pods []fencing.StoppingPod) {
 	for _, d := range all {
 		if stateful(d.pod()) {
-			pods = append(pods, fencing.StoppingPod{Name: d.namespace + "/" + d.name, GraceEnd: d.graceEnd(upSince), Deadline: d.deleted.UTC()})
+			pods = append(pods, fencing.StoppingPod{
+				Name: d.namespace + "/" + d.name, GraceEnd: d.graceEnd(upSince), Deadline: d.deleted.UTC(), Unchecked: d.owner.Value() == "ReplicaSet",
+			})
 		}
 	}
 	slices.SortFunc(pods, func(a, b fencing.StoppingPod) int { return strings.Compare(a.Name, b.Name) })

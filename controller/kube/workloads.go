@@ -180,25 +180,8 @@ func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.Tai
 	}
 	n := k.nodeOrEmpty(node)
 	w := workloadsOf(effect, n, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) })
-	for _, pod := range pods {
-		stuck := !IsReady(n) && ownedBy(pod, "ReplicaSet", "ReplicationController") && !finished(pod) && stays(pod, fencing.NoExecute)
-		if stuck && leftover(pod, n) && !k.hasReadyReplica(pod) {
-			w.LastReplicas = append(w.LastReplicas, pod.Namespace+"/"+pod.Name)
-		}
-	}
-	slices.Sort(w.LastReplicas)
+	k.sortReplicas(&w, n, pods)
 	return w
-}
-
-// hasReadyReplica reports whether another replica of the pod is Ready on another node. The cache has no owners' names, but the
-// names of replicas differ only in their random suffix.
-func (k *Cluster) hasReadyReplica(pod *corev1.Pod) bool {
-	stem := func(name string) string { return name[:strings.LastIndex(name, "-")+1] }
-	return slices.ContainsFunc(k.Pods.GetStore().List(), func(o any) bool {
-		other, ok := o.(*cachedPod)
-		replica := ok && other.namespace == pod.Namespace && stem(other.name) == stem(pod.Name)
-		return replica && other.ready && other.node != pod.Spec.NodeName
-	})
 }
 
 // nodeOrEmpty returns the cached Node, or an empty one.

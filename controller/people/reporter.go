@@ -72,7 +72,11 @@ func eventType(s fencing.Severity) string {
 
 // Alert reports an alert about a case, with its remedy (S14).
 func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
-	e.Message += ". " + kase.Remedy(e.Reason)
+	remedy := kase.Remedy(e.Reason)
+	if e.Reason != kase.Hold.Reason { // The remedy of an event may depend on its severity.
+		remedy = message.Notice{Kind: message.Held, Entry: e, Node: kase.Node, Case: kase}.View("").Remedy
+	}
+	e.Message += ". " + remedy
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),
 		zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
 	p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()

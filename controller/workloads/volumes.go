@@ -28,8 +28,9 @@ type boundVolumes struct {
 	inFlight bool
 	asked    time.Time
 	// claims has an entry for each volume that was queried.
-	claims  map[string]kube.Binding
-	awaited awaitedPods
+	claims   map[string]kube.Binding
+	awaited  awaitedPods
+	replaced replacedPods
 }
 
 func newClaimCache() *claimCache { return &claimCache{nodes: map[string]*boundVolumes{}} }
@@ -83,8 +84,9 @@ func (b *claimCache) forget(node string) {
 }
 
 // AddVolumes adds to o the pods of a NotReady node that Kubernetes replaces by itself (S18) and, after a while, its
-// attached volumes and their users (S16).
+// attached volumes and their users (S16). On a Ready node, it marks the stopping pods that have been replaced.
 func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
+	a.markReplacedPods(o)
 	if !o.Workloads.Known || !o.Node.NotReady() || kase.NotReadySince.IsZero() {
 		return
 	}

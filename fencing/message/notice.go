@@ -130,6 +130,9 @@ func held(kase fencing.Case, alert fencing.Entry) Notice {
 		}
 	}
 	n := Notice{Kind: Held, Entry: alert, Node: kase.Node, Group: kase.Group, Case: kase, Again: first.Before(alert.At)}
+	if planned(&kase, alert) {
+		n.Kind = Detail
+	}
 	if !kase.Open() {
 		// No further notice will follow, so this alert also ends the case.
 		n.Kind = Closed
@@ -140,7 +143,7 @@ func held(kase fencing.Case, alert fencing.Entry) Notice {
 }
 
 func ofEntry(kase fencing.Case, e fencing.Entry, last bool) Notice {
-	n := Notice{Kind: kindOf(e), Entry: e, Node: kase.Node, Group: kase.Group, Case: kase}
+	n := Notice{Kind: kindOf(&kase, e), Entry: e, Node: kase.Node, Group: kase.Group, Case: kase}
 	retry := kase.PowerOff.Attempts > 1 || kase.Hold.Reason == fencing.ReasonPowerOffFailed
 	if e.Reason == fencing.ReasonPowerOffIntended && retry && e.At.Equal(kase.PowerOff.IntendedAt) {
 		n.Kind = Detail // The first attempt was the news.
@@ -153,9 +156,11 @@ func ofEntry(kase fencing.Case, e fencing.Entry, last bool) Notice {
 }
 
 // kindOf returns the kind for a timeline entry other than the last of a closed case.
-func kindOf(e fencing.Entry) Kind {
+func kindOf(kase *fencing.Case, e fencing.Entry) Kind {
 	switch {
-	case IsHold(e):
+	case planned(kase, e):
+		return Detail
+	case IsHold(e), e.Reason == fencing.ReasonNotReturned:
 		return Held
 	case e.Reason == fencing.ReasonVerdict:
 		return Detail // Its consequences are reported separately.
@@ -163,6 +168,13 @@ func kindOf(e fencing.Entry) Kind {
 		return Step
 	}
 	return Detail
+}
+
+// planned reports whether the entry is an ordinary result of stopping a drained node.
+func planned(kase *fencing.Case, e fencing.Entry) bool {
+	empty := e.Reason == fencing.ReasonNothingToMove || e.Reason == fencing.ReasonNothingLeaving
+	wentOff := kase.PowerOff.Attempts == 0 && kase.Taint.FirstProof == fencing.ProofMachineOff
+	return kase.Boot.Drained && (empty || (e.Reason == fencing.ReasonTaintApplied && wentOff))
 }
 
 // IsHold reports whether a timeline entry records the start of a hold.
@@ -173,7 +185,7 @@ func Told(kase fencing.Case) []Notice {
 	notices := make([]Notice, 0, len(kase.Timeline))
 	for _, e := range kase.Timeline {
 		if !IsHold(e) || !e.ToldForAll() {
-			notices = append(notices, Notice{Kind: kindOf(e), Entry: e, Node: kase.Node, Group: kase.Group, Case: kase})
+			notices = append(notices, Notice{Kind: kindOf(&kase, e), Entry: e, Node: kase.Node, Group: kase.Group, Case: kase})
 		}
 	}
 	return notices

@@ -157,6 +157,7 @@ func (n Notice) View(cluster string) View {
 		if c.Boot.Limited && c.State == fencing.Suspected && n.Entry.Reason == c.Hold.Reason && !n.Over {
 			sentence = cmp.Or(atHourlyLimit[n.Entry.Reason], sentence)
 		}
+		sentence = n.adaptToCase(&v, sentence)
 		if n.needsOutage() {
 			v.separator = isDown
 		}
@@ -185,7 +186,7 @@ func (v View) details(advice string) string {
 	var lines []string
 	verdict := cmp.Or(v.Evidence, v.Message)
 	inMachine := v.Machine != "" && strings.Contains(verdict, v.Message)
-	if !inMachine && !strings.Contains(strings.ToLower(v.sentence), strings.ToLower(v.Message)) {
+	if !inMachine && v.Message != v.Affected && !strings.Contains(strings.ToLower(v.sentence), strings.ToLower(v.Message)) {
 		lines = append(lines, "Details: "+v.Message)
 	}
 	if inMachine || v.Machine != "" && !quotes(v.Message, verdict) {

@@ -15,6 +15,9 @@ const maxRemoved = 256
 // maxFailovers bounds the failovers that are remembered for a node.
 const maxFailovers = 64
 
+// memberGap is longer than a control plane node that stays NotReady goes without a case.
+const memberGap = 10 * time.Minute
+
 // Health remembers the parts of fencing.HealthFacts that no object shows. The zero value is ready to use.
 type Health struct {
 	// Silent and Broken hold the values of fencing.Case.SilentPowerOffAt and BrokenPowerOffAt.
@@ -33,6 +36,8 @@ type nodeHealth struct {
 	fenced bool
 	// paged is set while the node's case has a NodeBroken warning of its own.
 	paged bool
+	// memberKnownAt dates MemberDownSince. The node may have been Ready since any case that closed earlier.
+	memberKnownAt time.Time
 	// upSince is since when the kubelet has posted its status in this boot, or zero.
 	upSince time.Time
 	// stuckSince is the earliest end of a stopping pod's grace period, or zero.
@@ -58,7 +63,7 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	}
 	s := h.nodes[n.Name]
 	if s.uid != n.UID {
-		s = nodeHealth{}
+		s = nodeHealth{memberKnownAt: now.Add(-memberGap)}
 	}
 	if s.bootID != n.BootID {
 		s.ForceDeletedAt = time.Time{}
@@ -66,6 +71,7 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	}
 	if n.Ready == fencing.ReadyTrue {
 		s.ReadyBootID = n.BootID
+		s.MemberDownSince, s.memberKnownAt = time.Time{}, now
 	}
 	if s.bootID != n.BootID || n.Ready == fencing.ReadyTrue {
 		s.BrokenSince, s.Removed = time.Time{}, nil
@@ -162,6 +168,9 @@ func (h *Health) CountFailures(c *fencing.Case) {
 	s, known := h.nodes[c.Node]
 	if !known || s.uid != c.NodeUID {
 		return
+	}
+	if c.ClosedAt.After(s.memberKnownAt) && !c.NotReadySince.IsZero() {
+		s.MemberDownSince, s.memberKnownAt = c.MemberDownSince, c.ClosedAt
 	}
 	wasFlapping := (&fencing.Case{Failures: s.Failures}).Flapping()
 	if c.ClosedAt.After(s.RecoveredAt) && (c.Failures > 0 || wasFlapping) {

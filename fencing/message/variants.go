@@ -1,0 +1,23 @@
+package message
+
+import "github.com/nodefence/nodefence/fencing"
+
+// adaptToCase changes the view where the general texts of its reason would mislead, and returns its sentence.
+func (n Notice) adaptToCase(v *View, sentence string) string {
+	c, reason := &n.Case, n.Entry.Reason
+	harmless := n.Entry.Severity == fencing.Info && reason != c.Hold.Reason
+	advise := func(step string) { v.Remedy, v.firstStep = step, step }
+	switch {
+	case reason == fencing.ReasonDetachAhead && harmless:
+		advise("Wait for the node, because nodefence pages you if its machine turns out not to have restarted.")
+		return "Kubernetes is about to detach a volume that the node's drain left behind."
+	case reason == fencing.ReasonBroken && harmless && c.PodsStuck:
+		advise("Check the storage server and the node during working hours, and do not force-delete the pod.")
+		return "A pod is stuck terminating, but its workload has all of its replicas Ready."
+	case reason == fencing.ReasonVolumeKept:
+		v.Affected = v.Message // The other workloads have failed over.
+	case reason == fencing.ReasonContradiction && c.Taint == (fencing.TaintRecord{}):
+		v.Impact = "nodefence never tainted the node, so it failed no workload over. It will not fence this node until you restore trust."
+	}
+	return sentence
+}
