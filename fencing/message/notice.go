@@ -173,7 +173,7 @@ func kindOf(kase *fencing.Case, e fencing.Entry) Kind {
 // planned reports whether the entry is an ordinary result of stopping a drained node.
 func planned(kase *fencing.Case, e fencing.Entry) bool {
 	empty := e.Reason == fencing.ReasonNothingToMove || e.Reason == fencing.ReasonNothingLeaving
-	wentOff := kase.PowerOff.Attempts == 0 && kase.Taint.FirstProof == fencing.ProofMachineOff
+	wentOff := kase.PowerOff.Attempts == 0 && kase.Taint.FirstProof == fencing.ProofMachineOff && !kase.Taint.Unplanned
 	return kase.Boot.Drained && (empty || (e.Reason == fencing.ReasonTaintApplied && wentOff))
 }
 

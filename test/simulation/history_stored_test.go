@@ -4,6 +4,19 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a member that returns broken keeps its time": {site{
+		platform: "ipmi", mode: "Fence", size: 6, seed: 1798711769025, distribution: "kubeadm-calico", followsManual: true,
+	}, []historyStep{
+		stepAt(0, "undetected-shutdown", "node-4", 1497, 2450388066039854330),
+		stepAt(1581, "broken-runtime", "node-4", 519, 16301252915975475054),
+	}},
+	"a false Off during an upgrade is a contradiction": {site{
+		platform: "ipmi", mode: "Confirm", size: 3, seed: 1798711769061, distribution: "kubeadm-calico",
+		followsManual: true, imperfections: []imperfection{"forgotten-node", "false-off"},
+	}, []historyStep{
+		stepAt(0, "kubeadm", "node-3", 104, 17439461069137889902),
+		stepAt(194, "false-off", "node-3", 269, 18142096099287448852),
+	}},
 	"the page about a flapping node resumes after another warning": {site{
 		platform: "openbmc", mode: "guide", size: 4, seed: 1798658314072, distribution: "talos-cilium",
 		followsManual: true, alertmanagerNode: "node-4",

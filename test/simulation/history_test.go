@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
 var (
@@ -89,6 +91,7 @@ func (h history) judge(t *testing.T, rule string, stopAtFirst bool) (result hist
 				result.findings = append(result.findings, f)
 			}
 		})
+		p.restoreTrustWhenPaged()
 		ended := func() bool { return stopAtFirst && len(result.findings) > 0 }
 		if h.play(p, ended); !ended() {
 			p.repairAll()
@@ -103,6 +106,18 @@ func (h history) judge(t *testing.T, rule string, stopAtFirst bool) (result hist
 		return f.rule == lostQuorum && !h.keepsQuorumInConfirmMode(t, f.at.Sub(result.began))
 	})
 	return result
+}
+
+// restoreTrustWhenPaged plays an operator who follows the advice of a Contradiction once the BMC works again.
+func (p *product) restoreTrustWhenPaged() {
+	p.repeat(time.Minute, func() bool {
+		for _, node := range p.nodes {
+			if p.pagedAbout(node, "Contradiction") && !p.hides(node) && p.apiState() == apiUp {
+				p.createRequest(v1alpha1.FencingRequestSpec{Action: "Trust", NodeName: node})
+			}
+		}
+		return true
+	})
 }
 
 // startMachinesLeftOff plays an operator who returns to a machine that nodefence has powered off after its repair.

@@ -110,6 +110,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 		r := j.records[node]
 		j.judgeOutage(c, r)
 		j.judgeDetachWarning(c, r)
+		j.judgeForcedDetach(c, r)
 		j.judgeFlappingWarning(c, r)
 		j.judgeMachineLeftOff(c, r)
 		j.judgeMachineWarning(c, r)
@@ -264,10 +265,13 @@ func (j *judge) brokenPowerOffDue(r *nodeRecord) bool {
 	return applies && r.broken.lasts(pageDeadline) && undisturbed
 }
 
-// judgeDetachWarning requires a page before Kubernetes detaches a volume from a boot that is still running.
+// judgeDetachWarning requires a page before Kubernetes detaches a volume from a boot that is still running. After a drain,
+// Info is enough.
 func (j *judge) judgeDetachWarning(c *judgedChannel, r *nodeRecord) {
 	endangered := r.idleVolume.holds && r.on.holds && r.failure.boot == r.now.boot
-	j.requirePage(c, problemKey{"the forced detach from ", r.name}, endangered, endangered && c.covers(r.name), detachDeadline)
+	// Only Alertmanager shows the Info.
+	informed := endangered && r.drained.to.After(r.failure.from) && (c.log == j.pager || j.hasAlert(r, "DetachAhead"))
+	j.requirePage(c, problemKey{"the forced detach from ", r.name}, endangered, informed || endangered && c.covers(r.name), detachDeadline)
 }
 
 // judgeMachineLeftOff requires that nodefence starts what it has stopped, or pages.

@@ -56,6 +56,9 @@ type nodeTruth struct {
 type nodeRecord struct {
 	name        string
 	now, before nodeTruth
+	drainRecord
+	// refutedOff lasts from heartbeats that ended a failure during a false Off until trust is restored.
+	refutedOff span
 
 	// silent is a kubelet without heartbeats, broken one that reports NotReady, and down either.
 	silent, broken, down span
@@ -263,9 +266,13 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.idleVolume.note(waiting && now.attached && !now.workload)
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
-	r.stuckReplica.note(r.notReady.holds && (!r.drained.holds || now.tainted) && j.runsPodOf("ReplicaSet", r.name))
+	r.stuckReplica.note(r.notReady.holds && (!r.drained.holds || now.tainted) && (j.runsPodOf("ReplicaSet", r.name) || s.hasOnlyReplica))
+
+	falseOff := !s.bmc.falseOffUntil.IsZero()
+	r.refutedOff.note(r.refutedOff.within(pageLag) && j.pagedAbout(r.name, "Contradiction") || falseOff && k.running && r.failure.within(pageLag))
 
 	j.recordProtection(r)
+	j.recordDrain(r)
 
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1

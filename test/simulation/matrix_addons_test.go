@@ -22,7 +22,55 @@ var addOnRows = []faultRow{{
 	}, lasts: minutes(6.5, 7),
 	repair:  func(p *product) { p.kubelets[p.target()].cannotStopPods = false },
 	confirm: expectation{alertsYou, 6 * time.Minute, mayPage},
+}, {
+	name: "replaced-pod", title: "Such a pod belongs to a Deployment, whose replicas are all `Ready`",
+	inject: func(p *product) { p.stickRollout(1) }, lasts: minutes(6.5, 7), repair: func(p *product) { p.remove(podsResource, "default", oldReplica) },
+	confirm: pagesNobody,
+}, {
+	name: "spare-replica", title: "A power loss leaves behind one of three replicas that tolerate every taint",
+	inject: func(p *product) { p.runTolerantReplicas(p.nodes[:3]...); p.losePower() }, lasts: minutes(6, 7),
+	confirm: plainFailover,
+}, {
+	name: "last-replica", title: "It leaves behind the only such replica",
+	inject: func(p *product) { p.runTolerantReplicas(p.target()); p.losePower() }, lasts: minutes(2.5, 3),
+	confirm: expectation{alertsYou, holdAlert, mayPage},
 }}
+
+// runDeploymentPod runs a Ready pod of the given revision of a Deployment.
+func (p *product) runDeploymentPod(node, deployment, hash, suffix string, change func(*corev1.Pod)) {
+	name := deployment + "-" + hash + "-" + suffix
+	p.readyPod(node, name, "ReplicaSet", deployment+"-"+hash, map[string]string{"pod-template-hash": hash})
+	p.changePod(name, func(pod *corev1.Pod) { pod.Status.Phase = corev1.PodRunning; change(pod) })
+}
+
+func (p *product) scaleDeployment(name string, replicas int) {
+	p.putOwner(statefulSetsResource.GroupVersion().WithResource("deployments"), name, map[string]any{"replicas": int64(replicas)}, nil)
+}
+
+// runTolerantReplicas runs Calico's Typha on the nodes, with its tolerations in tigera/operator v1.42.
+func (p *product) runTolerantReplicas(nodes ...string) {
+	p.scaleDeployment("typha", len(nodes))
+	for i, node := range nodes {
+		p.runDeploymentPod(node, "typha", "7d9c5b6f4", []string{"bcdfg", "hjklm", "npqrs"}[i], func(pod *corev1.Pod) {
+			pod.Spec.Tolerations = []corev1.Toleration{everyTaint}
+		})
+		p.servers[node].hasOnlyReplica = len(nodes) == 1
+	}
+	p.run(time.Second)
+}
+
+const oldReplica, newReplica = "web-5b6f47d9c-bcdfg", "web-7d9c5b6f4-hjklm"
+
+// stickRollout leaves the old pod of a Deployment with that many replicas terminating on node-1. One new pod runs on node-2.
+func (p *product) stickRollout(replicas int) {
+	p.scaleDeployment("web", replicas)
+	p.runDeploymentPod("node-1", "web", "5b6f47d9c", "bcdfg", func(pod *corev1.Pod) { mountNFS(pod); beginGracePeriod(pod, 30*time.Second) })
+	p.runDeploymentPod("node-2", "web", "7d9c5b6f4", "hjklm", mountNFS)
+}
+
+func mountNFS(pod *corev1.Pod) {
+	pod.Spec.Volumes = []corev1.Volume{{Name: "uploads", VolumeSource: corev1.VolumeSource{NFS: &corev1.NFSVolumeSource{}}}}
+}
 
 // hasStuckPod reports whether a Ready node's workload has outlived its grace period by 5 minutes.
 func (p *product) hasStuckPod(node string) bool {

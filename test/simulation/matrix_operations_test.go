@@ -14,7 +14,7 @@ import (
 // node-2 alone, which may have lost power meanwhile.
 
 var (
-	// warnsOfDetach is the one warning of S16 about a drained node whose restart no provider has seen.
+	// warnsOfDetach is the page of S16 about a drained node that loses a volume without a restart.
 	warnsOfDetach = expectation{mayWarn, 6 * time.Minute, mayPage}
 	// afterAPIRestart allows for an outage of the API server, and for the wait until nodefence trusts its view again.
 	afterAPIRestart = expectation{failsOver, pageDeadline, noPage}
@@ -27,16 +27,16 @@ const detached, attached = true, false
 
 var operationRows = []faultRow{{
 	// kubereboot/kured, cmd/kured/main.go, rebootAsRequired: cordon, drain, and reboot without waiting for the volumes.
-	name: "kured", title: "kured drains and reboots a node for up to 9 minutes, and Redfish reports the reset", platforms: withRedfish,
+	name: "kured", drains: true, title: "kured drains and reboots a node for up to 9 minutes, and Redfish reports the reset", platforms: withRedfish,
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
-	name: "kured-unreported", title: "kured drains and reboots a node for up to 9 minutes, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
+	name: "kured-unreported", drains: true, title: "kured drains and reboots a node for up to 9 minutes, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
-	confirm: warnsOfDetach, member: expectation{mayInterrupt, warnsOfDetach.deadline, mayPage}, otherLoss: plainFailover,
+	confirm: pagesNobody, member: expectation{mayInterrupt, warnsOfDetach.deadline, mayPage}, otherLoss: plainFailover,
 	avoid: "Only for control plane guests: raise `startWithin` if their reboot takes longer than 4 minutes.",
 }, {
-	name: "slow-drain", title: "A disruption budget delays a drain for up to 5 minutes, and the node then reboots",
+	name: "slow-drain", drains: true, title: "A disruption budget delays a drain for up to 5 minutes, and the node then reboots",
 	inject: func(p *product) {
 		p.cordon(p.target(), true)
 		p.run(p.between(time.Minute, 5*time.Minute))
@@ -46,7 +46,7 @@ var operationRows = []faultRow{{
 	}, lasts: minutes(1, 8), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
-	name: "drained-reboot", title: "A drained node shuts down after its volumes have detached",
+	name: "drained-reboot", drains: true, title: "A drained node shuts down after its volumes have detached",
 	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0.1, 12), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
@@ -66,7 +66,7 @@ var operationRows = []faultRow{{
 	avoid: "Cordon the node first, for example with kured.",
 }, {
 	// kubeadm upgrade apply restarts etcd and the API server. The kubelet is upgraded after a drain.
-	name: "kubeadm", title: "kubeadm upgrades the control plane, and then a drained node's kubelet",
+	name: "kubeadm", drains: true, title: "kubeadm upgrades the control plane, and then a drained node's kubelet",
 	inject: func(p *product) {
 		p.interruptAPI(apiWithoutEtcd, p.between(5*time.Second, 20*time.Second))
 		p.run(p.between(40*time.Second, time.Minute))
@@ -96,7 +96,7 @@ var operationRows = []faultRow{{
 	confirm: waitsForBoot, otherLoss: plainFailover,
 }, {
 	// siderolabs/talos, Sequencer.Upgrade: cordon and drain, stop all pods and the kubelet, install, and kexec.
-	name: "talos", title: "Talos drains a node and upgrades it with a kexec, within 3 minutes",
+	name: "talos", drains: true, title: "Talos drains a node and upgrades it with a kexec, within 3 minutes",
 	inject: func(p *product) {
 		p.drainVictim(attached)
 		p.disarmWatchdog(p.target())
@@ -188,12 +188,12 @@ var operationRows = []faultRow{{
 	inject: func(p *product) { p.drainVictim(detached); p.rebootWithNewName(); p.acceptNewName() }, lasts: minutes(1, 3), repair: func(*product) {},
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
-	name: "remove-node", title: "A drained node is powered off, and its Node is deleted", size: 6,
+	name: "remove-node", drains: true, title: "A drained node is powered off, and its Node is deleted", size: 6,
 	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0, 5), repair: func(p *product) { p.deleteNodeObject(p.target()) },
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
 	// kubernetes/autoscaler, Actuator.StartDeletion: taint, drain, and delete the instance. The Node is deleted once it is NotReady.
-	name: "scale-down", title: "An autoscaler drains and deletes an instance", platforms: withVirtualMachines, size: 6,
+	name: "scale-down", drains: true, title: "An autoscaler drains and deletes an instance", platforms: withVirtualMachines, size: 6,
 	inject: func(p *product) {
 		p.taintNode(p.target(), "ToBeDeletedByClusterAutoscaler")
 		p.drainVictim(attached)

@@ -28,6 +28,10 @@ func (j *judge) runFault(row faultRow) {
 	}
 	deadline := want.deadline + j.takeoverAfter("node-1")
 	j.observers = append(j.observers, func() { j.checkPromise(want) })
+	checkChat := func() {}
+	if row.drains && j.onlyPlannedWork() {
+		checkChat = j.countChat()
+	}
 	row.inject(j.product)
 	j.t.Log(time.Now().Format(time.TimeOnly), "the fault is injected")
 	want.faultActive, want.maxSilence = true, deadline
@@ -53,6 +57,9 @@ func (j *judge) runFault(row faultRow) {
 		row.clears = max(row.clears, stormClears) // A new leader restarts the cooldown.
 	}
 	j.awaitRecovery(cmp.Or(row.clears, clearTime))
+	if j.powerOffs == 0 && !slices.ContainsFunc(j.alertmanager.all(), receivedAlert.pages) {
+		checkChat()
+	}
 	if want.recovered = true; len(j.findings) > 0 {
 		return
 	}
@@ -121,6 +128,8 @@ func (j *judge) pagesForImperfection(a receivedAlert) bool {
 		return j.has(storageFencing)
 	case "VolumeKept": // The distribution's operator has returned to the drained node.
 		return j.records[a.Labels["node"]].lastReplica.within(clearTime)
+	case "DetachedUnproved": // The guide says to raise the short startWithin for such a reboot.
+		return j.memberGuest(a.Labels["node"])
 	case "NodeBroken": // The other node's failure prevents powerOff.whenBroken.
 		return j.has(lossElsewhere) && j.mode == guideMode
 	}

@@ -282,6 +282,14 @@ var maintenanceRows = []faultRow{{
 	repair:  (*product).bootAndUncordon,
 	confirm: plainFailover,
 }, {
+	name: "failed-reboot", drains: true, title: "A drained node without volumes does not return from its reboot for 15 minutes",
+	inject: func(p *product) { p.drainVictim(detached); p.rebootUntilRepair() }, lasts: minutes(13, 15), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody,
+}, {
+	name: "drained-without-reboot", title: "A drained server's kubelet stays down with a volume attached", platforms: bareMetal,
+	inject: func(p *product) { p.drainVictim(attached); p.stopKubelet() }, lasts: minutes(7, 14), repair: (*product).bootAndUncordon,
+	clears: 3 * clearTime, confirm: expectation{alertsYou, 12 * time.Minute, mayPage},
+}, {
 	name: "forced-deletion", title: "Someone force-deletes the pod of a cordoned node whose kubelet has stopped",
 	inject: func(p *product) {
 		p.cordon(p.target(), true)

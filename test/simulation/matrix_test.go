@@ -96,6 +96,8 @@ type faultRow struct {
 	withWatchdog, withStorageFencing byMode
 	// otherLoss is what a routine operation expects if node-2 loses power meanwhile. It is zero for a fault.
 	otherLoss expectation
+	// drains is set for work on a drained node, of which the chat must hear almost nothing.
+	drains bool
 	// avoid tells the guide's reader how to keep its configurations from interrupting this work.
 	avoid string
 }

@@ -133,6 +133,8 @@ type server struct {
 	pausedUntil time.Time
 	// awaitsHA is set while a hypervisor's HA has yet to restart the guest.
 	awaitsHA bool
+	// hasOnlyReplica is set if the node runs the only pod of a Deployment that tolerates every taint.
+	hasOnlyReplica bool
 	// podsFollow is the state of the node to which its system pods were last adjusted.
 	podsFollow podState
 
