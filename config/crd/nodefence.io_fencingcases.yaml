@@ -166,6 +166,10 @@ spec:
                 description: The wait before a power-off, in which the machine may
                   be booting.
                 properties:
+                  detached:
+                    description: True if Kubernetes has force-detached a volume that
+                      the drain left behind.
+                    type: boolean
                   drained:
                     description: True if a completed drain has announced the reboot.
                     type: boolean
@@ -178,8 +182,8 @@ spec:
                     description: Why powerOff.whenSilent cannot skip the wait.
                     type: string
                   limited:
-                    description: True if the wait was reported because powerOff.whenSilent
-                      had reached its hourly limit.
+                    description: True if the wait was reported because automatic power-offs
+                      had reached their hourly limit.
                     type: boolean
                   notBroken:
                     description: Why powerOff.whenBroken cannot shorten the wait for
@@ -867,8 +871,8 @@ spec:
                 format: date-time
                 type: string
               silentPowerOffAt:
-                description: When nodefence last recorded a power-off under powerOff.whenSilent.
-                  It counts against that setting's hourly limit.
+                description: When nodefence last recorded an automatic power-off.
+                  It counts against the hourly limit.
                 format: date-time
                 type: string
               speaksSince:
@@ -1316,6 +1320,10 @@ spec:
                           raw:
                             description: Relevant part of the provider's response.
                             type: string
+                          resetLags:
+                            description: True if the provider updates lastReset only
+                              late in a boot.
+                            type: boolean
                           restorePolicy:
                             description: What the machine does when power is restored.
                             type: string
