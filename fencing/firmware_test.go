@@ -101,7 +101,7 @@ func TestChassisContradictsACompletedProof(t *testing.T) {
 func TestFalseOffAfterABMCRestartIsNoReboot(t *testing.T) {
 	checks := map[string]transcriptCheck{}
 	for _, lasts := range []string{"20s", "60s", "100s", "115s"} {
-		checks[lasts] = transcriptCheck{"bmc restarts away=40s wakes=" + lasts + "; run 8m", "Warning DetachAhead", "WRONG"}
+		checks[lasts] = transcriptCheck{"bmc restarts away=40s wakes=" + lasts + "; run 8m", "Info DetachAhead", "WRONG"}
 	}
 	checkTranscripts(t, "node cordoned=true; workloads stopped; run 15s; kubelet stops; run 1m", checks)
 }
@@ -116,10 +116,10 @@ func TestResetTimeAloneSilencesNoAlert(t *testing.T) {
 	checkTranscripts(t, "bmc last-reset=true awake=true; run 1m", map[string]transcriptCheck{
 		"a BMC restart":                           {forced + restart + "run 8m", "Critical DetachAhead", "WRONG"},
 		"an ignored restart request":              {forced + "bmc clock=24h3m; run 8m", "Critical DetachAhead", "WRONG"},
-		"a BMC restart after a drain":             {drained + restart + "run 8m", "Warning DetachAhead", "WRONG"},
-		"the same, under a new leader":            {drained + restart + "run 80s; crash back=5s; run 8m", "Warning DetachAhead", "WRONG"},
+		"a BMC restart after a drain":             {drained + restart + "run 8m", "Info DetachAhead", "WRONG"},
+		"the same, under a new leader":            {drained + restart + "run 80s; crash back=5s; run 8m", "Info DetachAhead", "WRONG"},
 		"a reboot after a drain":                  {drained + "machine reset boot=7m; run 10m", "Closed", "WRONG; Warning; Critical"},
-		"one failed reading after a drain":        {drained + "bmc fails=TimedOut; run 5s; bmc ok clock=24h3m; run 8m", "Warning DetachAhead", "WRONG"},
+		"one failed reading after a drain":        {drained + "bmc fails=TimedOut; run 5s; bmc ok clock=24h3m; run 8m", "Info DetachAhead", "WRONG"},
 		"a confirmation after an ignored request": {"kubelet stops; run 1m; bmc clock=24h3m; run 1m; bmc fails=TimedOut; run 65s; ask ConfirmOff; run 10s; bmc ok; run 10m", "Critical WordDoubted", "untainted"},
 		"a confirmation during a drained reboot": {
 			drained + "machine reset boot=20m; run 1m; bmc fails=TimedOut; run 65s; ask ConfirmOff; run 10s; bmc ok; run 10m", "node    tainted", "WordDoubted",

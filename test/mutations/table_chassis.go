@@ -24,7 +24,7 @@ var ofChassis = []mutation{
 		{"fencing/evidence_poweroff.go", "case unread > maxUnread:", "case false:"},
 	}},
 	{"S5", "a machine that went off late is not powered on", []edit{
-		{"fencing/evidence_poweroff.go", "s.reportsPower(e) && overdue:", "false && overdue:"},
+		{"fencing/evidence_poweroff.go", "s.reportsPower(e) && overdue ", "false && overdue "},
 	}},
 	{"S16", "a reset time that changed across failed readings silences no alert", []edit{
 		{"fencing/evidence_restart.go", " && resetsDiffer(reset, w.DoubtfulReset)", ""},

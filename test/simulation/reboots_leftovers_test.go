@@ -75,7 +75,7 @@ func TestPodsThatADrainLeavesDoNotSpoilIt(t *testing.T) {
 }
 
 // A pod without a volume is deleted without a grace period. Its kubelet is healthy for 3 more minutes, and then stops the
-// database for a drain. S16 permits one warning about the database's volume.
+// database for a drain.
 func TestEarlierDeletionDoesNotSpoilADrain(t *testing.T) {
 	t.Parallel()
 	for mode, s := range map[string]site{"Confirm": {platform: onIPMI}, "Fence": initInFenceMode(onIPMI)} {
@@ -85,7 +85,7 @@ func TestEarlierDeletionDoesNotSpoilADrain(t *testing.T) {
 				p.run(5 * time.Second)
 				p.remove(podsResource, "default", "build")
 				p.run(3 * time.Minute)
-				p.expectQuietDrainedReboot(attached, "warning FencingDanger (DetachAhead) node-1")
+				p.expectQuietDrainedReboot(attached, "")
 			})
 		})
 	}

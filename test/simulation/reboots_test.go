@@ -59,6 +59,15 @@ func (p *product) expectPagesAbout(want ...string) {
 	}
 }
 
+// expectDetachNotice checks that nobody was paged, and whether a forced detach was announced.
+func (p *product) expectDetachNotice(want bool) {
+	p.t.Helper()
+	p.expectPagesAbout()
+	if got := slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["reason"] == "DetachAhead" }); got != want {
+		p.t.Errorf("got a notice of a forced detach: %t, want %t", got, want)
+	}
+}
+
 func (p *product) pagedCritically() bool {
 	return slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["severity"] == "critical" })
 }
@@ -111,7 +120,7 @@ func TestUnsteadyPathIsTrustedAgainAfterAReboot(t *testing.T) {
 		p.rebootWithin(290 * time.Second)
 		p.shiftResetTime(time.Hour)
 		p.run(5 * time.Minute)
-		p.expectPagesAbout("warning DetachAhead")
+		p.expectDetachNotice(true)
 		p.await(3*time.Minute, "a steady path", func() bool { return !p.storedRestarts().Unsteady })
 	})
 }
@@ -121,21 +130,21 @@ func TestCompletedDrainAnnouncesAReboot(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		site
-		takes time.Duration
-		want  []string
+		takes  time.Duration
+		notice bool
 	}{
-		{site{platform: onRedfish}, 290 * time.Second, nil},
-		{site{platform: onRedfish, mode: whenSilentMode, leaderFails: true}, 8 * time.Minute, nil},
-		{site{platform: onIPMI}, 3 * time.Minute, nil},
-		{site{platform: onIPMI}, 8 * time.Minute, []string{"warning DetachAhead"}},
-		{site{platform: onIPMI, mode: fenceMode}, 8 * time.Minute, []string{"warning DetachAhead"}},
+		{site{platform: onRedfish}, 290 * time.Second, false},
+		{site{platform: onRedfish, mode: whenSilentMode, leaderFails: true}, 8 * time.Minute, false},
+		{site{platform: onIPMI}, 3 * time.Minute, false},
+		{site{platform: onIPMI}, 8 * time.Minute, true},
+		{site{platform: onIPMI, mode: fenceMode}, 8 * time.Minute, true},
 	} {
 		t.Run(fmt.Sprint(c.platform, " ", c.mode, " ", c.takes), func(t *testing.T) {
 			withProduct(t, c.site, func(p *product) {
 				p.drainLeavingVolume(min(6*time.Minute, c.takes+20*time.Second))
 				p.rebootWithin(c.takes)
 				p.expectUninterruptedBoot()
-				p.expectPagesAbout(c.want...)
+				p.expectDetachNotice(c.notice)
 			})
 		})
 	}
@@ -150,7 +159,7 @@ func TestDrainedNodeThatStaysAwayIsNotForgotten(t *testing.T) {
 				p.drainLeavingVolume(time.Hour)
 				p.hangKernel()
 				p.run(9 * time.Minute)
-				p.expectPagesAbout("warning DetachAhead")
+				p.expectDetachNotice(true)
 				p.await(3*time.Minute, "a failover or a hold", func() bool { return p.tainted("node-1") || p.heldFor("node-1") == "PoweredOn" })
 			})
 		})
