@@ -55,7 +55,8 @@ func (d *decider) rebootExpected() bool {
 func (d *decider) watchDrainedNode() {
 	n := &d.o.Node
 	away := d.c.Open() && d.c.Boot.Drained && n.NotReady() && !d.heartbeatsResumed()
-	if away && n.Paused == "" && !d.rebootExpected() && d.o.Workloads.NothingToMove() {
+	harmless := d.o.Workloads.NothingToMove() && !d.mayStillMount() // Otherwise a page reports the node.
+	if away && harmless && n.Paused == "" && !d.rebootExpected() {
 		d.alertOnce(Info, ReasonNotReturned, "the node was drained, and has been NotReady since "+clock(d.c.NotReadySince))
 	}
 }
@@ -65,7 +66,6 @@ func (d *decider) watchDrainedVolumes() {
 	const detached = "a volume was force-detached after the node's drain, but "
 	b := &d.c.Boot
 	b.Detached = b.Detached || d.lostDrainedVolumes()
-	stopped := d.c.Exposure.Restarted || d.c.readsOff() || d.c.Verdict.Reason == ReasonNotFound
 	switch {
 	case !b.Detached:
 	case d.newBoot(), d.c.Verdict.Kind == VerdictOff:
@@ -73,9 +73,15 @@ func (d *decider) watchDrainedVolumes() {
 	case d.heartbeatsResumed() && d.sendsHeartbeats():
 		b.Detached, d.c.Detach.UnusedSince = false, time.Time{}
 		d.alert(Critical, ReasonDetachedUnproved, detached+"the node has returned without a reboot, so the file system may still be mounted")
-	case !stopped && !d.heartbeatsResumed() && d.o.Node.NotReady() && !d.rebootExpected():
+	case d.mayStillMount() && !d.heartbeatsResumed() && d.o.Node.NotReady() && !d.rebootExpected():
 		d.alertOnce(Critical, ReasonDetachedUnproved, detached+"the node has not returned, and no restart was seen: "+d.c.Verdict.Message)
 	}
+}
+
+// mayStillMount reports whether a volume was force-detached, and no reading shows that the machine has stopped since its drain.
+func (d *decider) mayStillMount() bool {
+	stopped := d.c.Exposure.Restarted || d.c.readsOff() || d.c.Verdict.Reason == ReasonNotFound
+	return d.c.Boot.Detached && !stopped
 }
 
 // lostDrainedVolumes reports whether the volumes that a drain left behind have gone since the last decision, at about the time of
