@@ -118,7 +118,7 @@ func (s *situation) expectHold(f *forecast) {
 	f.expected = append(f.expected, held)
 	page := message.Notice{Kind: message.Held, Group: s.policy.Group, Entry: fencing.Hold{Reason: f.holds[0]}.Alert(s.now)}
 	if page.Entry.Severity == fencing.Info {
-		f.notes = append(f.notes, fmt.Sprintf("the canary stays down while the machine boots again, so a slow boot may page on-call for %s", fencing.ReasonRestarted))
+		f.notes = append(f.notes, fmt.Sprintf("nodefence pages on-call for %s only if the machine takes longer to return than a drained node may", fencing.ReasonRestarted))
 		return
 	}
 	for _, ch := range s.pagers {
