@@ -9,7 +9,7 @@ import (
 )
 
 // TestMain raises rapid's default of 100 checks, fixes its seed, and keeps it from writing files to the source tree.
-// Flags override these settings. The nightly tests pass -rapid.seed=0, which selects a random seed.
+// Flags override these settings. The search with fresh seeds passes -rapid.seed=0, which selects a random seed.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	defaults := map[string]string{"rapid.checks": "1000", "rapid.seed": "1", "rapid.nofailfile": "true"}

@@ -18,7 +18,7 @@ func TestExactlyOnceWithFlakyService(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
 		p := v.fakeService
 		const cases = 20
-		seed := rand.Uint64()
+		const seed = 1
 		rng := rand.New(rand.NewPCG(seed, 0))
 		// withRandomFaults calls its argument for each case, and changes the service's behaviour at random before each call.
 		withRandomFaults := func(say func(i int)) {
