@@ -229,7 +229,7 @@ type Workloads struct {
 	// "volume NAME". It omits pods that have finished and volumes that are being detached.
 	Exclusive []string `json:"Exclusive"`
 	// Leftovers names the pods that Exclusive omits only because the node is draining: the drain cannot keep them away, and they
-	// have no state that another node could reach.
+	// have no state that another node could reach. It also names Longhorn's share managers, which S18 exempts.
 	Leftovers []string `json:"Leftovers,omitzero"`
 	// LastReplicas names the replicas that a drain has left and the taint would not evict, if no other replica is Ready.
 	LastReplicas []string `json:"LastReplicas,omitzero"`

@@ -34,6 +34,25 @@ var addOnRows = []faultRow{{
 	name: "last-replica", title: "It leaves behind the only such replica",
 	inject: func(p *product) { p.runTolerantReplicas(p.target()); p.losePower() }, lasts: minutes(2.5, 3),
 	confirm: expectation{alertsYou, holdAlert, mayPage},
+}, {
+	name: "share-manager", title: "Longhorn moves its NFS server during an undrained reboot",
+	inject: func(p *product) {
+		p.operate(longhornShareManager, p.target())
+		p.disarmWatchdog(p.target())
+		p.run(2 * time.Second)
+		p.resetMachine()
+	}, lasts: minutes(0.5, 1), repair: func(*product) {},
+	confirm: waitsForBoot, silent: interruptsBoot,
+}, {
+	name: "share-manager-and-application", title: "The kubelet stops, and Longhorn also force-deletes an application's pod",
+	inject: func(p *product) {
+		p.operate(longhornShareManager, p.target())
+		p.stopKubelet()
+		p.run(time.Minute)
+		p.deletePods(p.target())
+		p.await(holdAlert, "a split-brain page", func() bool { return p.pagedAbout(p.target(), "PossibleSplitBrain") })
+	}, lasts: minutes(1.5, 1.6), clears: 2 * clearTime,
+	confirm: reportsRunning, guide: expectation{mayInterrupt, holdAlert, mayPage},
 }}
 
 // runDeploymentPod runs a Ready pod of the given revision of a Deployment.
