@@ -61,6 +61,7 @@ func (c *Controller) startSelfCheck(ctx context.Context) (stop func()) {
 		cancel()
 		running.Wait()
 		c.metrics.Impaired.Set(0)
+		c.metrics.TaintDenied.Set(0)
 	}
 }
 
@@ -165,7 +166,7 @@ func (s *selfCheck) probeNode(ctx context.Context) error {
 	return err
 }
 
-// report brings the alerts, the record and the metric up to date.
+// report brings the alerts, the record and the metrics up to date.
 func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 	before := s.health.Record()
 	impaired := before.Impaired
@@ -183,11 +184,15 @@ func (s *selfCheck) report(found health.Diagnosis, now time.Time) {
 		admission = s.update(fencing.ReasonTaintDenied, admission, *why, now)
 	}
 	s.health.Publish(func(r *health.Record) { r.Impaired, r.Configuration, r.Admission = impaired, configuration, admission })
-	if impaired.Message == "" {
-		s.metrics.Impaired.Set(0)
-	} else {
-		s.metrics.Impaired.Set(1)
+	s.metrics.Impaired.Set(gaugeOf(impaired))
+	s.metrics.TaintDenied.Set(gaugeOf(admission))
+}
+
+func gaugeOf(p health.Problem) float64 {
+	if p.Message == "" {
+		return 0
 	}
+	return 1
 }
 
 // resolveUnrecorded resolves the alert of an earlier leader, which may have been too impaired to record it. It waits until the

@@ -65,8 +65,7 @@ func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Dec
 	}
 	c.memory.Cases.Put(dec.Case, updated)
 	c.reporter.Decided(*dec, updated)
-	if h, was := dec.Case.Hold, seen.kase.Hold; len(dec.Entries) == 0 && (h.Reason != was.Reason || h.Shared != was.Shared || affectsOthers(&seen.kase, &dec.Case)) {
-		// A hold that returns is not announced again, but its alert must fire again. An open alert must name the current workloads.
+	if len(dec.Entries) == 0 && changesAlerts(&seen.kase, &dec.Case) {
 		c.reporter.Notifier.Tell(message.Notice{Kind: message.Detail, Entry: fencing.Entry{At: seen.Now}, Node: node, Group: dec.Case.Group, Case: dec.Case, Quiet: true})
 	}
 	c.tracer.Closed(dec.Case)
@@ -248,6 +247,14 @@ func (c *Controller) repeatNotification(kase fencing.Case) {
 		n.Resumed = true // A channel skips it if the other leader recorded its delivery.
 		c.reporter.Notifier.Tell(n)
 	}
+}
+
+// changesAlerts reports whether a decision starts, ends or rewords an alert. That can happen without a timeline entry, as when a
+// hold returns or a forecast is withdrawn.
+func changesAlerts(before, after *fencing.Case) bool {
+	hold := before.Hold.Reason != after.Hold.Reason || before.Hold.Shared != after.Hold.Shared
+	forecast := !before.Detach.AlertedAt.Equal(after.Detach.AlertedAt) || !before.ReadySince.Equal(after.ReadySince)
+	return hold || forecast || affectsOthers(before, after)
 }
 
 // affectsOthers reports whether the workloads that a held case affects have changed.

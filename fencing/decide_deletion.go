@@ -124,8 +124,7 @@ func (d *decider) awaitsReadingSince(t time.Time) bool {
 }
 
 func (d *decider) warnDeletedAlive() {
-	message := "the Node object was deleted while its machine was not off: " + d.c.Verdict.Message
-	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: Entry{At: d.o.Now, Severity: Warning, Reason: ReasonClosedNodeDeleted, Message: message}})
+	d.alert(Warning, ReasonClosedNodeDeleted, "the Node object was deleted while its machine was not off: "+d.c.Verdict.Message)
 }
 
 // reportIfLeftOff alerts if the deletion of the Node has cost the machine its power-on. Nothing can be retried without the Node.
@@ -142,5 +141,5 @@ func (d *decider) reportIfLeftOff() {
 	default:
 		return
 	}
-	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: Entry{At: d.o.Now, Severity: Info, Reason: ReasonPowerOnFailed, Message: why}})
+	d.alert(Warning, ReasonPowerOnFailed, why)
 }

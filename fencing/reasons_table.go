@@ -447,7 +447,7 @@ var reasonTable = map[Reason]reasonRow{
 		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself. You must also remove that taint yourself when the node is Ready again. To apply it: kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 	}},
 	ReasonSilentButReady: {warning, perCase, alertHeld, declines, "S4", noRule, wording{
-		sentence: "The node has stopped sending heartbeats, but Kubernetes still shows it as Ready.",
+		sentence: "The node sends no heartbeats, but Kubernetes still shows it as Ready.",
 		why:      "nodefence does not act on a Ready node. The node lifecycle controller should mark it NotReady, but may be down or have a very long grace period.",
 		first:    "Check that kube-controller-manager is running.",
 		then:     "Then check its --node-monitor-grace-period.",

@@ -183,6 +183,18 @@ spec:
                   an earlier Node with the same name.
                 maxLength: 64
                 type: string
+              problemEndedAt:
+                description: |-
+                  When the machine began to work again.
+                  Absent while the problem lasts, and without problemSince.
+                format: date-time
+                type: string
+              problemSince:
+                description: |-
+                  When the machine lost its protection. nodefence pages a day later.
+                  Absent once the machine has worked for an hour.
+                format: date-time
+                type: string
               providers:
                 description: What nodefence has learned through each provider.
                 items:

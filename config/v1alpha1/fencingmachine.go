@@ -64,6 +64,14 @@ type FencingMachineStatus struct {
 	// When nodefence last checked the machine.
 	// +optional
 	CheckedAt *metav1.Time `json:"checkedAt,omitempty"`
+	// When the machine lost its protection. nodefence pages a day later.
+	// Absent once the machine has worked for an hour.
+	// +optional
+	ProblemSince *metav1.Time `json:"problemSince,omitempty"`
+	// When the machine began to work again.
+	// Absent while the problem lasts, and without problemSince.
+	// +optional
+	ProblemEndedAt *metav1.Time `json:"problemEndedAt,omitempty"`
 	// Whether a watchdog covers the machine, with the time bound if it does or the reason if it does not. Absent if the
 	// group has no watchdog provider.
 	// +optional

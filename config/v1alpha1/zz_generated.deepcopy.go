@@ -551,6 +551,14 @@ func (in *FencingMachineStatus) DeepCopyInto(out *FencingMachineStatus) {
 		in, out := &in.CheckedAt, &out.CheckedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.ProblemSince != nil {
+		in, out := &in.ProblemSince, &out.ProblemSince
+		*out = (*in).DeepCopy()
+	}
+	if in.ProblemEndedAt != nil {
+		in, out := &in.ProblemEndedAt, &out.ProblemEndedAt
+		*out = (*in).DeepCopy()
+	}
 	if in.Storage != nil {
 		in, out := &in.Storage, &out.Storage
 		*out = new(MachineStorage)

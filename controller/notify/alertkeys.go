@@ -50,6 +50,9 @@ type keyedView struct {
 	alert string
 	// continued is set if the node's next case continues the alert about its flapping.
 	continued bool
+	// final is set for a final warning, and outlasting has the alerts of such warnings that the end of the case must not resolve.
+	final      bool
+	outlasting []string
 }
 
 // flappingAlert names the pager alert that covers all the cases of a flapping node.

@@ -48,8 +48,8 @@ type alert struct {
 	EndsAt time.Time `json:"endsAt,omitzero"`
 	// since and until are by our clock. until is zero while the alert must fire.
 	since, until time.Time
-	// late is set if the alert has ended but is sent as firing.
-	late bool
+	// mustFire is that of its condition. late is set if the alert has ended but is sent as firing.
+	mustFire, late bool
 	// page is the alert's pageKey.
 	page string
 }
@@ -135,14 +135,14 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 	}
 	maps.DeleteFunc(w.firing, func(labels string, _ fired) bool { _, known := at[labels]; return !known })
 	for labels, i := range at {
-		if all[i].Labels["severity"] == "critical" {
+		if all[i].mustFire {
 			w.keepFiring(labels, &all[i], now)
 		}
 	}
 	return slices.DeleteFunc(all, func(a alert) bool { return !a.until.IsZero() && now.Sub(a.until) > endedFor })
 }
 
-// keepFiring delays the end of a critical alert that Alertmanager has never seen firing. If the alert
+// keepFiring delays the end of an alert that Alertmanager has never seen firing. If the alert
 // started under the previous leader and has already ended, that leader is assumed to have sent it.
 func (w *worker) keepFiring(labels string, a *alert, now time.Time) {
 	f, known := w.firing[labels]
@@ -197,7 +197,7 @@ func makeAlert(ch *config.Channel, c condition) alert {
 		text = v.Title
 	}
 	annotations := map[string]string{"summary": v.Title, "description": message.Cut(text, maxDescription), "runbook_url": runbookURL(c.name, c.notice.Entry.Reason)}
-	return alert{Labels: labels, Annotations: annotations, since: c.since, until: c.until, page: pageKey(v)}
+	return alert{Labels: labels, Annotations: annotations, since: c.since, until: c.until, mustFire: c.mustFire(), page: pageKey(v)}
 }
 
 // apiURL returns an endpoint of the API for a base URL, or for one copied from a browser or from

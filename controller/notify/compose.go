@@ -68,13 +68,13 @@ func (w *worker) criticalDigest(items []*item) *outgoing {
 
 // superseded reports whether it is a warning whose resolution is among the later items.
 func superseded(it *item, later []*item) bool {
-	return !it.view.Over && it.view.Severity == fencing.Warning.String() &&
+	return !it.view.Over && !it.final && it.view.Severity == fencing.Warning.String() &&
 		slices.ContainsFunc(later, func(l *item) bool { return l.view.Over && !l.silent && l.subject == it.subject })
 }
 
 // nextAlert returns the most urgent message for a pager. It sends only each alert's current state,
 // so a resolved warning pages nobody. A resolved critical notice still pages, because data may be
-// damaged. Info notices open no alert.
+// damaged. So does a final warning. Info notices open no alert.
 func (w *worker) nextAlert(items []*item) *outgoing {
 	type state struct {
 		newest *item
@@ -90,7 +90,7 @@ func (w *worker) nextAlert(items []*item) *outgoing {
 			s = &state{}
 			states[it.alert], order = s, append(order, s)
 		}
-		if s.full = s.full || v.Over && s.newest != nil && isCritical(s.newest.view); s.full {
+		if s.full = s.full || v.Over && s.newest != nil && (isCritical(s.newest.view) || s.newest.final); s.full {
 			continue
 		}
 		s.items = append(s.items, it)

@@ -32,15 +32,6 @@ const (
 // down.
 const endedFor = 15 * time.Minute
 
-// retention returns how long a resolved condition is kept. A critical one is kept longer, because
-// it must still fire if Alertmanager was down for as long as it was active.
-func retention(e fencing.Entry) time.Duration {
-	if e.Severity == fencing.Critical {
-		return maxImportantAge
-	}
-	return endedFor
-}
-
 // condition is an active or recently resolved alert.
 type condition struct {
 	name   string
@@ -48,6 +39,20 @@ type condition struct {
 	since  time.Time
 	// until is zero while the alert is active.
 	until time.Time
+}
+
+// mustFire reports whether the alert must still fire if Alertmanager was down for as long as it was active.
+func (c *condition) mustFire() bool {
+	return c.notice.Entry.Severity == fencing.Critical || c.name == alertDanger && isFinal(c.notice.Entry)
+}
+
+// expired reports whether a resolved condition need not be kept any longer.
+func (c *condition) expired(now time.Time) bool {
+	retention := endedFor
+	if c.mustFire() {
+		retention = maxImportantAge
+	}
+	return !c.until.IsZero() && now.Sub(c.until) > retention
 }
 
 // conditions holds the alerts for Alertmanager. They follow from the notices alone, so a new leader
@@ -110,7 +115,7 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 	}
 	b.pruned = now
 	for key, all := range b.about {
-		all = slices.DeleteFunc(all, func(c condition) bool { return !c.until.IsZero() && now.Sub(c.until) > retention(c.notice.Entry) })
+		all = slices.DeleteFunc(all, func(c condition) bool { return c.expired(now) })
 		b.about[key] = all
 		if len(all) == 0 {
 			delete(b.about, key)
@@ -144,8 +149,9 @@ func (b *conditions) update(key, name string, n message.Notice) []condition {
 	var next []condition
 	since := n.Entry.At
 	for _, c := range b.about[key] {
-		same := c.notice.Entry.Reason == n.Entry.Reason || name == alertDown // A workload outage is one alert.
-		if c.until.IsZero() && !n.Over && same {
+		same := c.notice.Entry.Reason == n.Entry.Reason || name == alertDown             // A workload outage is one alert.
+		escalated := name == alertMachine && c.notice.Entry.Severity != n.Entry.Severity // The severity is a label.
+		if c.until.IsZero() && !n.Over && same && !escalated {
 			since = c.since
 			continue
 		}
@@ -165,17 +171,18 @@ func (b *conditions) update(key, name string, n message.Notice) []condition {
 func caseConditions(kase fencing.Case, now time.Time) []condition {
 	var all []condition
 	add := func(name string, e fencing.Entry, until time.Time) {
-		if !kase.Open() {
-			until = firstEnd(until, kase.ClosedAt)
+		c := condition{name: name, notice: heldNotice(&kase, e), since: e.At, until: until}
+		final := name == alertDanger && isFinal(e)
+		if !kase.Open() && !final {
+			c.until = firstEnd(until, kase.ClosedAt)
 		}
-		if until.IsZero() || now.Sub(until) <= retention(e) {
-			n := message.Notice{Kind: message.Held, Entry: e, Node: kase.Node, Group: kase.Group, Case: kase}
-			if name != alertHeld {
-				n.Kind = message.Step
-			}
-			n.Case.Timeline = nil
-			n.Case.Witnesses = nil // This saves memory.
-			all = append(all, condition{name: name, notice: n, since: e.At, until: until})
+		if name != alertHeld && !final {
+			c.notice.Kind = message.Step
+		}
+		c.notice.Case.Timeline = nil
+		c.notice.Case.Witnesses = nil // This saves memory.
+		if !c.expired(now) {
+			all = append(all, c)
 		}
 	}
 	if kase.Held() && !kase.Hold.ToldForAll() {
@@ -187,7 +194,9 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 			add(alertHeld, e, heldUntil(kase, i, now))
 		case e.Reason == fencing.ReasonTaintApplied:
 			add(alertFenced, e, kase.Taint.RemovedAt)
-		case e.Reason == fencing.ReasonEvictionAhead, e.Reason == fencing.ReasonDetachAhead:
+		case isFinal(e):
+			add(alertDanger, e, oneOffEnd(e, now))
+		case isForecast(e):
 			add(alertDanger, e, forecastEnd(&kase, e))
 		case e.Severity == fencing.Critical && e.Reason != fencing.ReasonVerdict && !hasHold(kase, e.Reason):
 			add(alertDanger, e, time.Time{})

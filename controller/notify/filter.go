@@ -23,14 +23,27 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	if n.Resumed && n.Quiet && n.Entry.Reason == "" { // The first notice of a case that a new leader found.
 		w.replayCritical(n.Case, now)
 	}
+	if isFinal(n.Entry) && slices.Contains(n.Case.Timeline, n.Entry) { // syncFinalWarnings sends it.
+		if !n.Over {
+			return
+		}
+		n.Quiet = w.ch.Kind != config.Webhook && w.ch.Wants(heldNotice(&n.Case, n.Entry))
+	}
 	n.Quiet = n.Quiet || w.sentBefore(&n)
 	due := w.due(&n, now)
 	v := w.view(n)
 	if n.Entry.Severity > fencing.Info && !n.Over && !w.queue.isOpen(v) { // The notice that opens an alert is never a mere reminder.
 		due, v.Again = true, false
 	}
+	if n.Kind == message.Machine && n.Entry.Severity == fencing.Info {
+		if n.Quiet && !n.Over {
+			return // It implies no open page.
+		}
+		due = w.ch.Severity == fencing.Info || w.queue.isOpen(v) // Only a channel that has reported the problem reports its end.
+	}
 	wanted := due && !n.Quiet && w.ch.Wants(n)
-	if (n.Quiet || n.Over && (n.Resumed || !w.queue.isOpen(v))) && w.ch.Began(n) {
+	inherited := n.Quiet && (n.Resumed || n.Kind != message.Detail) // Any other quiet Detail only updates this leader's case.
+	if (inherited || n.Over && (n.Resumed || !w.queue.isOpen(v))) && w.ch.Began(n) {
 		w.assumeOpen(n)
 	}
 	if !n.Quiet && n.Over && n.Entry.Severity == fencing.Critical {
@@ -45,36 +58,6 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	}
 	if n.Entry.Reason == fencing.ReasonOpened && n.Case.Flapping() { // The case takes over the alert of its predecessor.
 		w.assumeFlapping(n)
-	}
-	if n.Case.Open() && v.Key == "" {
-		w.resolveEnded(&n, subjectOf(v.View), now)
-	}
-}
-
-// resolveEnded resolves the pager alerts of an open case that need nobody any more: its warnings once the workloads have left or the
-// node has returned, and a forecast that cannot come true. A later warning then pages again, instead of joining an alert that someone has
-// acknowledged.
-func (w *worker) resolveEnded(n *message.Notice, subject string, now time.Time) {
-	kase := &n.Case
-	warns := kase.Held() && kase.Hold.Alert(now).Severity > fencing.Info && kase.Hold.Reason != fencing.ReasonFlapping
-	returned := kase.Live && kase.Hold.Reason == fencing.ReasonFlapping // Only its flapping keeps the case open.
-	empty := n.Entry.Reason == fencing.ReasonEvacuated || kase.Hold.Reason == fencing.ReasonNothingToMove
-	ended := n.Entry.Reason == fencing.ReasonReleased || n.Entry.Reason == fencing.ReasonStorageLifted
-	unblocked := ended && !kase.Taint.EvacuatedAt.IsZero() || kase.Hold.Reason == fencing.ReasonNotReturned
-	if (empty || returned || unblocked) && !warns && !kase.Storage.Stands() {
-		w.queue.resolve(subject, subject, now)
-	}
-	if n.Entry.Reason == fencing.ReasonReleased && kase.Hold.Reason != fencing.ReasonFlapping {
-		w.queue.resolve(subject, flappingAlert(kase.Node), now)
-	}
-	for _, e := range slices.Backward(kase.Timeline) {
-		if e.Reason != fencing.ReasonDetachAhead {
-			continue
-		}
-		if !outageEnd(kase, e.At).IsZero() {
-			w.queue.resolve(subject, subject+"/"+string(e.Reason), now)
-		}
-		break
 	}
 }
 
@@ -157,5 +140,5 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 func (w *worker) view(n message.Notice) keyedView {
 	v := n.View(w.ch.Cluster)
 	v.Installation = w.s.Installation
-	return keyedView{v, alertOf(v, n.Case.Timeline), n.Case.Flapping()}
+	return keyedView{View: v, alert: alertOf(v, n.Case.Timeline), continued: n.Case.Flapping(), outlasting: outlasting(&n.Case, w.s.Now())}
 }

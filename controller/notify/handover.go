@@ -31,6 +31,8 @@ type channelRecord struct {
 	Critical map[string]criticalRecord `json:"critical,omitempty"`
 	// Machines maps the subject.Name of each alert about machines to the reason.
 	Machines map[string]fencing.Reason `json:"machines,omitempty"`
+	// Unpaged is true for those of them that were Info.
+	Unpaged map[string]bool `json:"unpaged,omitempty"`
 	// MachineAlerts replaces Machines for an Alertmanager.
 	MachineAlerts map[string]machineAlert `json:"machineAlerts,omitempty"`
 	// Ill maps each node that was reported as degraded to the reason.
@@ -238,7 +240,9 @@ func (w *worker) resume(before channelRecord) {
 		w.queue.markOpen(w.view(message.OfStorm(fencing.Entry{Reason: fencing.ReasonStorm})))
 	}
 	for name, reason := range before.Machines {
-		w.queue.markOpen(w.view(subject.Notice(name, "", reason, time.Time{})))
+		if !before.Unpaged[name] {
+			w.queue.markOpen(w.view(subject.Notice(name, "", reason, time.Time{})))
+		}
 	}
 	for name, node := range before.Open {
 		w.assumeOpen(message.OfDeleted(fencing.Case{Name: name, Node: node}, time.Time{}))
@@ -259,7 +263,7 @@ func (w *worker) resume(before channelRecord) {
 func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
 	_, unresolved := w.previous.Open[kase.Name]
 	for _, n := range w.criticalNotices(kase) {
-		if kase.Open() && n.Entry.Reason == fencing.ReasonDetachAhead && !outageEnd(&kase, n.Entry.At).IsZero() {
+		if kase.Open() && n.Entry.Reason == fencing.ReasonDetachAhead && !forecastEnd(&kase, n.Entry).IsZero() {
 			continue
 		}
 		n.Resumed = true
@@ -306,8 +310,10 @@ func (q *queue) recordDelivery(it *item) {
 		q.ill[v.Node] = fencing.Reason(v.Reason)
 	case v.Kind == message.Machine && v.Over:
 		delete(q.machines, machineOf(v))
+		delete(q.unpaged, machineOf(v))
 	case v.Kind == message.Machine:
 		q.machines[machineOf(v)] = fencing.Reason(v.Reason)
+		q.unpaged[machineOf(v)] = v.Severity == fencing.Info.String()
 	}
 }
 
@@ -317,6 +323,7 @@ func (q *queue) record(now time.Time) channelRecord {
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
 	s := channelRecord{Open: map[string]string{}, Critical: map[string]criticalRecord{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
+	s.Unpaged = maps.Clone(q.unpaged)
 	for _, d := range q.delivered {
 		s.Lately = append(s.Lately, d.id)
 	}
@@ -332,16 +339,19 @@ func (q *queue) resume(before channelRecord) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	maps.Copy(q.machines, before.Machines)
+	maps.Copy(q.unpaged, before.Unpaged)
 	maps.Copy(q.ill, before.Ill)
 	q.storm = before.Storm
 }
 
 // sentBefore reports whether the previous leader has sent n.
 func (w *worker) sentBefore(n *message.Notice) bool {
-	machine := subject.Name(n.Node, n.Provider, n.Entry.Reason)
-	if n.Kind == message.Machine && !n.Over && w.previous.Machines[machine] == n.Entry.Reason && n.Entry.Reason != "" {
+	if n.Kind == message.Machine {
+		machine := subject.Name(n.Node, n.Provider, n.Entry.Reason)
+		same := !n.Over && w.previous.Machines[machine] == n.Entry.Reason
+		escalated := w.previous.Unpaged[machine] && n.Entry.Severity > fencing.Info
 		delete(w.previous.Machines, machine) // Later reminders are sent.
-		return true
+		return same && !escalated
 	}
 	if n.Kind == message.Illness {
 		same := w.previous.Ill[n.Node] == n.Entry.Reason

@@ -304,3 +304,40 @@ func TestLeaderChanges(t *testing.T) {
 		}
 	})
 }
+
+// TestPagerAcceptsNoInfo checks that a pager without a severity filter does not pass for a chat.
+func TestPagerAcceptsNoInfo(t *testing.T) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts }, func(t *testing.T, p *fakeService, channel string) {
+		b := start(t, channel)
+		b.Tell(message.OfMachine("node-1", "workers", unreachable, time.Now()))
+		await(t, "the page arrives", func() bool { return len(p.all()) > 0 })
+		for node, want := range map[string]bool{"node-1": true, "node-2": !strings.Contains(channel, "Alertmanager")} {
+			info := message.OfMachine(node, "workers", unreachable, time.Now())
+			info.Entry.Severity = fencing.Info
+			if got := b.MustPage(info); got != want {
+				t.Errorf("%s: got a page: %t, want %t", node, got, want)
+			}
+		}
+	})
+}
+
+// TestFinalWarningReachesEveryService checks a warning whose case closes before anything has been sent.
+func TestFinalWarningReachesEveryService(t *testing.T) {
+	eachService(t, anyService, func(t *testing.T, v virtual) {
+		b := v.startLeader(t, "")
+		dec := heldCase("node-1", time.Now())
+		e := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonUntaintOverdue, Message: "a pod remains"}
+		dec.Case.Hold, dec.Case.Timeline, dec.Entries = fencing.Hold{}, []fencing.Entry{e}, []fencing.Entry{e}
+		dec.Actions[0].Alert = e
+		b.Tell(message.OfDecision(dec)...)
+		b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
+		advance(time.Minute)
+		var got strings.Builder
+		for _, m := range v.all() {
+			got.WriteString(m.text)
+		}
+		if text := got.String(); !strings.Contains(text, "cleanup is not verified") || strings.Contains(text, "No action") {
+			t.Errorf("got %q, want the warning, and nothing that dismisses it", text)
+		}
+	})
+}

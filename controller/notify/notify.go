@@ -2,7 +2,7 @@
 // say.
 //
 // A notice passes through filter.go, queue.go, compose.go and worker.go to the sender that
-// destination.go selects; each service has a package under internal. Alertmanager instead receives
+// destination.go selects; each service has a package under internal. incidents.go ends and reopens pages. Alertmanager instead receives
 // the current set of alerts (conditions.go, alertmanager.go). health.go tracks failing channels,
 // and handover.go and record.go pass the state to the next leader. noleader.go reports that there is none.
 // heartbeat.go reports to a dead man's switch, unless pages.go finds a page that no channel accepts.
@@ -84,6 +84,8 @@ type Notifier struct {
 	heartbeat  health
 	record     recordCache
 	leader     leaderState
+	// expiries has a timer for each case with an open one-off warning.
+	expiries map[string]*time.Timer
 	// term ends with the leadership. It is nil on a standby replica.
 	term    context.Context
 	running sync.WaitGroup
@@ -110,6 +112,7 @@ func (n *Notifier) Begin(ctx context.Context) (wait func()) {
 	n.mu.Lock()
 	n.term, n.conditions, n.workers = ctx, newConditions(), map[string]*worker{}
 	n.ledger = newPageLedger()
+	n.expiries = map[string]*time.Timer{}
 	n.heartbeat.set(nil, nil)
 	n.mu.Unlock()
 	n.Reload()
@@ -139,8 +142,15 @@ func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {
 		return
 	}
 	now := n.s.Now()
+	var cases []*message.Notice // It has the last notice of each case.
 	for i := range notices {
-		n.conditions.take(notices[i], now)
+		notice := &notices[i]
+		n.conditions.take(*notice, now)
+		last := i == len(notices)-1 || !aboutCase(&notices[i+1]) || notices[i+1].Case.Name != notice.Case.Name
+		if last && aboutCase(notice) {
+			cases = append(cases, notice)
+			n.scheduleExpiry(notice.Case, now)
+		}
 	}
 	for name, w := range n.workers {
 		if name == except {
@@ -148,6 +158,9 @@ func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {
 		}
 		for i := range notices {
 			w.offer(notices[i], now)
+		}
+		for _, notice := range cases {
+			w.syncIncidents(notice, now)
 		}
 		w.wake()
 	}

@@ -16,7 +16,10 @@ import (
 )
 
 // pagingSchemes are the Shoutrrr services that ring a phone, or that may forward to one that does.
-var pagingSchemes = []string{"pagerduty", "opsgenie", "jsm", "pushover", "ntfy", "gotify", "twilio", "generic"}
+var pagingSchemes = append([]string{"pushover", "ntfy", "gotify", "twilio", "generic"}, incidentSchemes...)
+
+// incidentSchemes are those that keep incidents, and so receive no Info.
+var incidentSchemes = []string{"pagerduty", "opsgenie", "jsm"}
 
 // CanPage reports whether a channel can wake someone, unlike a chat or email. It returns true if the URL cannot be read.
 func CanPage(ctx context.Context, ch *config.Channel, secrets config.SecretGetter) bool {
@@ -25,12 +28,18 @@ func CanPage(ctx context.Context, ch *config.Channel, secrets config.SecretGette
 }
 
 func isChat(ch *config.Channel, address string) bool {
+	service := serviceOf(ch, address)
+	return service != "" && !slices.Contains(pagingSchemes, service)
+}
+
+// serviceOf returns the Shoutrrr service of a channel's URL, or "".
+func serviceOf(ch *config.Channel, address string) string {
 	u, err := url.Parse(address)
-	if ch.Kind != config.Shoutrrr || err != nil || u.Scheme == "" {
-		return false
+	if ch.Kind != config.Shoutrrr || err != nil {
+		return ""
 	}
 	service, _, _ := strings.Cut(u.Scheme, "+")
-	return !slices.Contains(pagingSchemes, service)
+	return service
 }
 
 // pageKey identifies a page, or returns "" if v is not one. A page is a warning or a critical notice for the cluster's
@@ -144,8 +153,8 @@ func (n *Notifier) stuckPage() (stuck string) {
 func (w *worker) wantedPages(conditions []condition) map[string]time.Time {
 	pages := w.queue.pages()
 	for _, c := range conditions {
-		// A critical alert must be delivered even after it has ended.
-		owed := c.until.IsZero() || c.notice.Entry.Severity == fencing.Critical && c.since.After(w.started)
+		// Some alerts must be delivered even after they have ended.
+		owed := c.until.IsZero() || c.mustFire() && c.since.After(w.started)
 		aboutItself := c.notice.Channel == w.ch.Name
 		if owed && !aboutItself && w.ch.Wants(c.notice) {
 			pages[pageKey(c.notice.View(""))] = c.since
@@ -164,7 +173,7 @@ func (q *queue) pages() map[string]time.Time {
 	resolved := map[string]bool{}
 	for _, it := range slices.Backward(q.items) {
 		resolved[it.alert] = resolved[it.alert] || it.view.Over
-		obsolete := resolved[it.alert] && !isCritical(it.view)
+		obsolete := resolved[it.alert] && !isCritical(it.view) && !it.final
 		if key := pageKey(it.view); !it.silent && !it.view.Again && !obsolete && pages[key].IsZero() {
 			pages[key] = it.view.At
 		}

@@ -32,7 +32,9 @@ type item struct {
 	silent bool
 	// critical is set for a critical notice and for the resolution of its alert.
 	critical bool
-	expires  time.Time
+	// final is set for a warning that must be delivered even after its resolution.
+	final   bool
+	expires time.Time
 
 	// Only the worker's goroutine uses the remaining fields.
 
@@ -57,15 +59,16 @@ type queue struct {
 	// added when it is queued, because a request may succeed although its response is lost.
 	open      map[string]map[string]message.View
 	delivered []delivery
-	// machines, storm and ill become the fields of the same names in channelRecord.
+	// machines, unpaged, storm and ill become the fields of the same names in channelRecord.
 	machines, ill map[string]fencing.Reason
+	unpaged       map[string]bool
 	storm         time.Time
 }
 
 func newQueue() *queue {
 	return &queue{
 		urgent: make(chan struct{}, 1), open: map[string]map[string]message.View{},
-		machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{},
+		machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{}, unpaged: map[string]bool{},
 	}
 }
 
@@ -78,14 +81,8 @@ func (q *queue) push(v keyedView, silent bool, now time.Time) (dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	subject, alerts := subjectOf(v.View), []string{v.alert}
-	if v.Over && v.continued {
-		delete(q.open[subject], flappingAlert(v.Node))
-	}
-	if open := q.open[subject]; v.Over && len(open) > 0 {
-		alerts = slices.Sorted(maps.Keys(open))
-	}
 	if v.Over {
-		delete(q.open, subject)
+		alerts = q.takeOpen(subject, v)
 	}
 	if isCritical(v.View) {
 		if v.Again && slices.ContainsFunc(q.items, func(it *item) bool { return it.alert == alerts[0] && !it.view.Over }) {
@@ -94,7 +91,7 @@ func (q *queue) push(v keyedView, silent bool, now time.Time) (dropped int) {
 		trySend(q.urgent)
 	}
 	for i, alert := range alerts {
-		it := &item{view: v.View, subject: subject, alert: alert, silent: silent || i > 0, expires: v.At.Add(maxAge), reached: map[string]bool{}}
+		it := &item{view: v.View, subject: subject, alert: alert, silent: silent || i > 0, final: v.final, expires: v.At.Add(maxAge), reached: map[string]bool{}}
 		it.critical = alert != subject || v.Severity == fencing.Critical.String()
 		switch {
 		case it.critical:
@@ -106,6 +103,27 @@ func (q *queue) push(v keyedView, silent bool, now time.Time) (dropped int) {
 		dropped += q.makeRoom(it)
 	}
 	return dropped
+}
+
+// takeOpen removes and returns the alerts that v resolves. The caller holds q.mu.
+func (q *queue) takeOpen(subject string, v keyedView) (alerts []string) {
+	open := q.open[subject]
+	if v.continued {
+		delete(open, flappingAlert(v.Node))
+	}
+	for _, alert := range slices.Sorted(maps.Keys(open)) {
+		if !slices.Contains(v.outlasting, alert) {
+			alerts = append(alerts, alert)
+			delete(open, alert)
+		}
+	}
+	if len(open) == 0 {
+		delete(q.open, subject)
+	}
+	if len(alerts) == 0 {
+		return []string{v.alert}
+	}
+	return alerts
 }
 
 // makeRoom enforces the limit for items like added. It removes the oldest one, resolutions last,

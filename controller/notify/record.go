@@ -40,6 +40,7 @@ func pack(all map[string]channelRecord) []byte {
 			s.Open, s.Machines = firstKeys(s.Open, limit), firstKeys(s.Machines, limit)
 			s.Ill, s.Critical = firstKeys(s.Ill, limit), firstKeys(s.Critical, limit)
 			s.MachineAlerts = firstKeys(s.MachineAlerts, limit)
+			s.Unpaged = firstKeys(s.Unpaged, limit)
 			s.Paged = firstKeys(s.Paged, limit)
 			all[name] = s
 		}

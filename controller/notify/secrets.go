@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,11 +64,12 @@ func withCopies(from config.SecretGetter) config.SecretGetter {
 	return &secretCopies{from: from, last: map[types.NamespacedName]map[string][]byte{}}
 }
 
-// readSecrets returns the channel's secrets, and updates w.chat.
+// readSecrets returns the channel's secrets, and updates w.chat and w.pager.
 func (w *worker) readSecrets(ctx context.Context) (providers.Credentials, error) {
 	c, err := w.ch.Secrets(ctx, w.s.Secrets)
 	if err == nil {
 		w.chat.Store(isChat(&w.ch, c.Password))
+		w.pager.Store(slices.Contains(incidentSchemes, serviceOf(&w.ch, c.Password)))
 	}
 	return c, err
 }

@@ -62,8 +62,8 @@ type channelState struct {
 	previous channelRecord
 	pending  chan struct{}
 	health   health
-	// chat is set once the URL has shown that the channel cannot page.
-	chat atomic.Bool
+	// chat is set once the URL has shown that the channel cannot page, and pager that it takes only pages.
+	chat, pager atomic.Bool
 	// started is when the channel began to run under this leader.
 	started time.Time
 	// gate is used if Settings.mayBeIsolated is set.

@@ -44,6 +44,10 @@ type alertState struct {
 	alertedFor fencing.Reason
 	// own is set if this leader has raised an alert about this machine alone.
 	own bool
+	// paged is set if the alert that covers the machine is a warning.
+	paged bool
+	// inMaintenance is set if the problem began during a pause that has not ended.
+	inMaintenance bool
 	// inherited is set while an earlier leader's alert may be open. announced is set if that is certain.
 	inherited, announced bool
 	// withheld is set if only a pause has kept the last result from being reported.
@@ -88,14 +92,15 @@ func (a *alertState) count(result fencing.Readiness, now time.Time) (unconfirmed
 }
 
 // raise reports whether a confirmed problem must be sent now, because it is new or its reminder is due.
-func (a *alertState) raise(reason fencing.Reason, paused bool, now time.Time) bool {
-	due := a.alerted.IsZero() || a.alertedFor != reason || now.Sub(a.alerted) >= remindEvery
-	a.withheld = due && paused
+func (k *surveyed) raise(reason fencing.Reason, paused bool, now time.Time) bool {
+	remind := now.Sub(k.alerted) >= remindEvery || k.lapse.overdue(now) && !k.lapse.overdue(k.alerted)
+	due := k.alerted.IsZero() || k.alertedFor != reason || remind
+	k.withheld = due && paused
 	if !due || paused {
 		return false
 	}
-	a.alerted = now
-	a.alertedFor = reason
+	k.alerted = now
+	k.alertedFor = reason
 	return true
 }
 
@@ -129,32 +134,41 @@ func (s *Survey) inheritAlerts() {
 	}
 }
 
-// record saves a result, and reports a problem once it is confirmed. It returns false if the result should not be stored:
-// for a first failure, or a node that is no longer enrolled.
-func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (store bool) {
+// record saves a result, and reports a problem once it is confirmed. It returns the machine's lapse, and false if the result
+// should not be stored: for a first failure, or a node that is no longer enrolled.
+func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (_ lapse, store bool) {
 	p, result := a.Policy, found.result
 	paused := s.paused(n)
 	s.mu.Lock()
 	k := s.nodes[n.Name]
 	if k == nil {
 		s.mu.Unlock()
-		return false
+		return lapse{}, false
 	}
 	now := s.prober.Clock.Now()
 	before := k.alertState
 	k.noteGrade(a, result)
 	unconfirmed := k.count(result, now)
+	k.checked = now
+	k.inMaintenance = paused && !before.open()
+	k.lapse.note(losesProtection(result), k.failures > 1, now)
+	if k.failures == 1 {
+		s.recheckUnpaged(now)
+	}
 	var problem subject.Problem
 	// A paused machine joins a problem, so that the end of the pause raises one alert. It leaves one only if it is repaired.
 	if !k.muted {
 		problem = s.join(n.Name, k, found.problem(a), unconfirmed || paused && result.Reason != "")
 	}
 	if k.suggestsCommonCause(result) {
-		s.checkPeers(problem, samplePeers, now)
+		s.checkPeers(problem, s.sampleSize(problem, result), now)
 	}
 	wait := s.interval(n.Name, now, p)
 	if s.noteCoverage(k, a, found, now) {
 		wait = min(uncoveredFor, wait)
+	}
+	if k.lapse.active() && !k.lapse.overdue(now) {
+		wait = min(k.lapse.since.Add(pageAfter).Sub(now), wait)
 	}
 	report := false
 	switch {
@@ -165,15 +179,11 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (sto
 		wait = min(machines.SurveyAgain, wait)
 	default:
 		report = k.raise(result.Reason, paused, now)
-		shared := !paused && s.share(n.Name, k, problem, result, now)
-		if report {
-			k.own = !shared && !k.muted
-		}
-		if !shared && !paused {
-			s.setProblem(n.Name, &k.outage, subject.Problem{})
+		if !paused && !k.muted {
+			s.announce(message.OfMachine(n.Name, p.Group, result, now), k, problem, result, report)
 		}
 	}
-	own := k.own
+	unprotected := k.lapse
 	k.reschedule(now, wait)
 	store = k.failures != 1
 	if store { // A first failure is retried anyway.
@@ -189,16 +199,37 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (sto
 	if report {
 		s.reporter.Machine(n, result)
 	}
-	switch notice := message.OfMachine(n.Name, p.Group, result, now); {
-	case report && own:
+	if notice := message.OfMachine(n.Name, p.Group, result, now); notice.Over && (before.own || before.inherited) {
+		notice.Quiet = !before.hasOwnAlert()
 		s.reporter.Notifier.Tell(notice)
-	case notice.Over && (before.own || before.inherited):
-		notice.Quiet = !before.own && !before.announced
-		s.reporter.Notifier.Tell(notice)
-	case report && before.own: // The provider's alert replaces it.
-		s.reporter.Notifier.Tell(message.OfForgotten(n.Name, now))
 	}
-	return store
+	return unprotected, store
+}
+
+// announce sends a confirmed problem to the channels if it is due or has become a page, as the notice own or as the provider's
+// alert. The caller holds mu.
+func (s *Survey) announce(own message.Notice, k *surveyed, p subject.Problem, result fencing.Readiness, due bool) {
+	node, now := own.Node, own.Entry.At
+	ownPage := k.own && k.paged
+	urgent := ownPage || k.paged && !due || s.urgent(node, k, result, now)
+	if s.share(node, k, p, result, urgent && (due || !ownPage), now) {
+		if due && k.own { // The provider's alert replaces it.
+			k.own = false
+			s.reporter.Notifier.Tell(message.OfForgotten(node, now))
+		}
+		if !k.own {
+			k.paged = s.problems[p].paged
+		}
+		return
+	}
+	s.setProblem(node, &k.outage, subject.Problem{})
+	own = s.graded(own, urgent)
+	pages := own.Entry.Severity > fencing.Info
+	if due || pages && !k.paged {
+		k.own = true
+		k.paged = pages
+		s.reporter.Notifier.Tell(own)
+	}
 }
 
 // paused reports whether operators have announced maintenance of the node.

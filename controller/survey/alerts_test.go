@@ -58,3 +58,19 @@ func TestStartingBMCGetsTimeBeforeItIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichProblemsOfOneMachinePageAtOnce(t *testing.T) {
+	for result, want := range map[fencing.Readiness]bool{
+		{Reason: fencing.ReasonWrongMachine}:               true,
+		{Reason: fencing.ReasonOffWhileReady}:              true,
+		{Reason: fencing.ReasonWitnessConflict}:            true,
+		{Reason: fencing.ReasonTrustEnds, Warning: true}:   true,
+		{Reason: fencing.ReasonUnaddressed}:                false,
+		{Reason: fencing.ReasonUnreachable}:                false,
+		{Reason: fencing.ReasonUnreachable, Warning: true}: false,
+	} {
+		if got := new(Survey).urgent("node-1", &surveyed{}, result, time.Unix(0, 0)); got != want {
+			t.Errorf("%+v: got a page: %t, want %t", result, got, want)
+		}
+	}
+}

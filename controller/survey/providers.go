@@ -25,9 +25,9 @@ const maxNamed = 3
 type providerAlert struct {
 	// nodes have the problem.
 	nodes map[string]bool
-	// open is set while the provider's alert is open. alerted is when this leader last sent it.
-	open    bool
-	alerted time.Time
+	// open is set while the provider's alert is open, and paged if it is a warning. alerted is when this leader last sent it.
+	open, paged bool
+	alerted     time.Time
 }
 
 // problem returns the result as a problem of its provider, or the zero value if the machines cannot share it. A result that no
@@ -103,24 +103,36 @@ func (s *Survey) resolveIfUnused(p subject.Problem) {
 }
 
 // share reports whether the provider's alert covers a confirmed problem, and sends that alert if it is due. The caller holds mu.
-func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fencing.Readiness, now time.Time) bool {
+func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fencing.Readiness, urgent bool, now time.Time) bool {
 	a := s.problems[p]
 	if a == nil || !a.open && (len(a.nodes) < 2 || k.announced) { // The previous leader may have reported the nodes one by one.
 		return false
 	}
-	if a.alerted.IsZero() || now.Sub(a.alerted) >= remindEvery {
+	notice := s.graded(p.Notice("", now), urgent || a.paged)
+	pages := notice.Entry.Severity > fencing.Info
+	if a.alerted.IsZero() || pages && !a.paged || now.Sub(a.alerted) >= remindEvery {
 		if !a.open && !result.Ready() { // The operator needs the whole list, for example to pin every certificate at once.
 			s.checkPeers(p, len(s.nodes), now)
 		}
 		a.open = true
 		a.alerted = now
-		s.reporter.Notifier.Tell(p.Notice(a.describe(node, result), now))
+		a.paged = pages
+		notice.Entry.Message = a.describe(node, result)
+		s.reporter.Notifier.Tell(notice)
 	}
 	return true
 }
 
 // samplePeers is how many other machines are checked to see whether a problem has a common cause.
 const samplePeers = 3
+
+// sampleSize grows to a majority once the first sample has the problem too, so that its alert can start as a page. The caller holds mu.
+func (s *Survey) sampleSize(p subject.Problem, result fencing.Readiness) int {
+	if a := s.problems[p]; a != nil && len(a.nodes) > samplePeers && losesProtection(result) {
+		return len(s.providers) / 2
+	}
+	return samplePeers
+}
 
 // suggestsCommonCause reports whether to check other machines before this result is confirmed. Their own checks may be a whole
 // period away, so the first machine would otherwise raise an alert of its own.

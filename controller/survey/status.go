@@ -88,6 +88,7 @@ func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.Fe
 	s.Conditions = slices.Clone(s.Conditions)
 	s.Watchdog, s.Storage, s.Kubelet = "", nil, nil
 	s.WatchdogBoundSeconds = 0
+	s.ProblemSince, s.ProblemEndedAt = nil, nil
 	apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionUnknown, Reason: "NotSurveyed",
 		Message: "no group selects the node, or the group's periodic check (survey.every) is disabled"})
 	return s

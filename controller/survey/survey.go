@@ -52,6 +52,8 @@ type Survey struct {
 	storage  *storage.Inspector
 	mu       sync.Mutex
 	nodes    map[string]*surveyed
+	// providers has the providers of each node whose periodic check is enabled.
+	providers map[string][]string
 	// problems has the problems that machines can share.
 	problems map[subject.Problem]*providerAlert
 	// coverage has the watchdog providers that have recently not covered a machine.
@@ -71,6 +73,9 @@ type surveyed struct {
 	// repeat requests another check right after the one in flight.
 	repeat bool
 	alertState
+	lapse lapse
+	// checked is the time of the last result.
+	checked time.Time
 	// best is the best result so far.
 	best grade
 	// problem and outage are its keys in Survey.problems, or zero. outage is for an unavailable provider, which hides whether the
@@ -111,7 +116,7 @@ type finding struct {
 func New(c *machines.Prober, p *people.Reporter) *Survey {
 	return &Survey{prober: c, reporter: p, storage: &storage.Inspector{Clock: c.Clock, Kube: c.Kube, Memory: c.Memory},
 		nodes: map[string]*surveyed{}, problems: map[subject.Problem]*providerAlert{}, coverage: map[string]*coverageAlert{},
-		accounts: map[string]*account{}, seed: maphash.MakeSeed()}
+		providers: map[string][]string{}, accounts: map[string]*account{}, seed: maphash.MakeSeed()}
 }
 
 // Run checks machines until ctx ends, then waits for the checks in flight.
@@ -191,6 +196,7 @@ func (s *Survey) enrol(now time.Time) {
 	s.changed = map[string]bool{}
 	var soon []string
 	for _, name := range names {
+		s.noteProviders(name)
 		n := s.reporting(name)
 		k, enrolled := s.nodes[name]
 		if n == nil {
@@ -207,6 +213,9 @@ func (s *Survey) enrol(now time.Time) {
 			k = &surveyed{due: now.Add(spread(name, now, period(s.prober.Fleet.Assign(n).Policy))), alertState: s.resumeAlert(n, now), best: s.storedGrade(n)}
 			s.nodes[name] = k
 			s.resumeMetrics(n)
+		}
+		if k.checked.IsZero() {
+			k.lapse = s.storedLapse(n)
 		}
 		if s.noteSettings(n, k) || s.outdated(n) {
 			soon = append(soon, name)
@@ -286,11 +295,14 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 		s.postpone(n.Name, recheckAfter)
 		return status, false
 	}
-	if !s.record(n, a, found) {
+	unprotected, store := s.record(n, a, found)
+	if !store {
 		return status, false
 	}
 	known, _ := s.prober.Memory.Machines.Get(n.Name)
-	return machineStatus(n, a, found, known, s.prober.Clock.Now()), true
+	status = machineStatus(n, a, found, known, s.prober.Clock.Now())
+	unprotected.store(&status)
+	return status, true
 }
 
 // staleClaimAfter is how long a healthy node may be claimed before that is reported. An autoscaler's drain ends sooner.
@@ -399,6 +411,7 @@ func (s *Survey) checkDisabled(ctx context.Context, n *corev1.Node, a fleet.Assi
 	if k := s.nodes[n.Name]; k != nil {
 		s.leaveProblems(n.Name, k)
 		k.alertState, k.watchdog = alertState{}, watchdogState{}
+		k.lapse = lapse{}
 	}
 	s.mu.Unlock()
 	s.forget(n.Name)

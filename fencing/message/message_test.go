@@ -123,6 +123,23 @@ func TestHeadlines(t *testing.T) {
 	}
 }
 
+func TestHeadlineKeepsClusterAndCause(t *testing.T) {
+	for _, r := range fencing.Reasons() {
+		text, _ := r.Text()
+		machine := message.OfMachine("node-1", "servers", fencing.Readiness{Reason: r}, time.Time{})
+		provider := machine
+		provider.Node, provider.Provider = "", "bmcs"
+		reminder := message.Notice{Kind: message.Held, Entry: machine.Entry, Node: "node-1", Case: message.SampleCase(time.Time{}), Again: true}
+		for _, n := range []message.Notice{machine, provider, reminder} {
+			line := n.View("production").Headline(100)
+			cause := strings.Contains(line, text.Sentence) || n.Provider != "" && r == fencing.ReasonNotCovered // That has its own sentence.
+			if !strings.HasPrefix(line, "[production] ") || !strings.Contains(line, n.Node+n.Provider) || !cause {
+				t.Errorf("%s: got %q, want the cluster, the subject and the cause", r, line)
+			}
+		}
+	}
+}
+
 // TestHealthyNode checks that a notification about a healthy node never suggests confirm-off, which would be refused.
 func TestHealthyNode(t *testing.T) {
 	for _, r := range fencing.Reasons() {
@@ -132,7 +149,7 @@ func TestHealthyNode(t *testing.T) {
 		}
 	}
 	expiring := fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}
-	if v := message.OfMachine("node-3", "workers", expiring, time.Time{}).View(""); strings.Contains(v.Title, "could not") {
+	if v := message.OfMachine("node-3", "workers", expiring, time.Time{}).View(""); strings.Contains(v.Title, "Cannot") {
 		t.Errorf("the machine can still be fenced, but the title is %q", v.Title)
 	}
 }

@@ -30,8 +30,8 @@ func ByUrgency(views []View) []View {
 }
 
 // Headline returns the node and the event in one line of at most limit characters, for a lock screen. To fit, it drops the
-// node's domain, then the cluster, then the end of the line. It adds the first step of the remedy only if all of it fits,
-// because half an instruction could lack its condition.
+// node's domain, then the words around the cause, then the cluster, then the end of the line. It adds the first step of the remedy
+// only if all of it fits, because half an instruction could lack its condition.
 func (v View) Headline(limit int) string {
 	var cluster, node, short string
 	if v.Cluster != "" {
@@ -52,15 +52,12 @@ func (v View) Headline(limit int) string {
 		sentence += " (reminder)"
 	}
 	fits := func(line string) bool { return utf8.RuneCountInString(line) <= limit }
+	brief := strings.Replace(short, isDown, ": ", 1) + cmp.Or(v.brief, v.sentence)
 	line := ""
-	for _, where := range []string{cluster + node, cluster + short, short} {
-		line = where + sentence
+	for _, line = range []string{cluster + node + sentence, cluster + short + sentence, cluster + brief, short + sentence, brief} {
 		if fits(line) {
 			break
 		}
-	}
-	if host, down := strings.CutSuffix(short, isDown); down && !fits(line) {
-		line = host + ": " + sentence // Half a sentence could mislead.
 	}
 	step := v.Remedy
 	if v.firstStep != "" && strings.HasPrefix(v.Remedy, v.firstStep) {

@@ -1,6 +1,10 @@
 package message
 
-import "github.com/nodefence/nodefence/fencing"
+import (
+	"slices"
+
+	"github.com/nodefence/nodefence/fencing"
+)
 
 // adaptToCase changes the view where the general texts of its reason would mislead, and returns its sentence.
 func (n Notice) adaptToCase(v *View, sentence string) string {
@@ -14,6 +18,8 @@ func (n Notice) adaptToCase(v *View, sentence string) string {
 	case reason == fencing.ReasonBroken && harmless && c.PodsStuck:
 		advise("Check the storage server and the node during working hours, and do not force-delete the pod.")
 		return "A pod is stuck terminating, but its workload has all of its replicas Ready."
+	case n.Over && slices.ContainsFunc(c.Timeline, func(e fencing.Entry) bool { return e.Reason == fencing.ReasonUntaintOverdue }):
+		advise("Check the data of the node's former pods and volumes, because nodefence could not verify their cleanup.")
 	case reason == fencing.ReasonVolumeKept:
 		v.Affected = v.Message // The other workloads have failed over.
 	case reason == fencing.ReasonContradiction && c.Taint == (fencing.TaintRecord{}):

@@ -80,6 +80,8 @@ type View struct {
 
 	// sentence is the title without the names of cluster and node.
 	sentence string
+	// brief, if set, replaces it in a headline that is too long.
+	brief string
 	// separator follows the name of the node in the title.
 	separator string
 	// firstStep is the first sentence of Remedy. It is empty if the remedy does not come from a reason.
@@ -132,10 +134,12 @@ func (n Notice) View(cluster string) View {
 		v.Command = "kubectl describe fencingmachine " + n.Node
 		v.Remedy = n.Entry.Reason.Mend(n.Node)
 		if r := n.Entry.Reason; !n.fenceable && r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting && r != fencing.ReasonStorageBlocked { // These warn of a future problem.
-			sentence = "If this node failed now, nodefence could not fence it. " + text.Sentence
+			sentence = "Cannot be fenced. " + text.Sentence
+			v.brief = text.Sentence
 		}
 		if n.Over {
 			sentence = "The machine can be fenced again."
+			v.brief = ""
 			v.Message = ""
 		}
 	default:
@@ -210,7 +214,7 @@ func quotes(text, part string) bool {
 
 // Escaped returns the view with escape applied to each text that can quote a provider or the cluster.
 func (v View) Escaped(escape func(string) string) View {
-	for _, text := range []*string{&v.Title, &v.sentence, &v.Message, &v.Evidence, &v.Machine, &v.Details, &v.Affected, &v.Remedy, &v.Workload, &v.Command} {
+	for _, text := range []*string{&v.Title, &v.sentence, &v.brief, &v.Message, &v.Evidence, &v.Machine, &v.Details, &v.Affected, &v.Remedy, &v.Workload, &v.Command} {
 		*text = escape(*text)
 	}
 	return v
@@ -244,6 +248,7 @@ func (n Notice) describeProvider(v *View) string {
 	v.Command = "kubectl get fencingmachines -o wide"
 	if n.Over {
 		v.Remedy = ""
+		v.brief = "Resolved for " + n.Provider + ": " + text.Sentence
 		return "The machines of provider " + n.Provider + " no longer have this problem: " + text.Sentence
 	}
 	v.Remedy = n.Entry.Reason.Mend("NODE")
@@ -254,6 +259,7 @@ func (n Notice) describeProvider(v *View) string {
 		return "The watchdog of provider " + n.Provider + " does not cover every machine."
 	}
 	v.Impact = "The nodes are healthy, but their workloads may not fail over automatically if they fail."
+	v.brief = n.Provider + ": " + text.Sentence
 	return "Several machines of provider " + n.Provider + ": " + text.Sentence
 }
 
@@ -284,6 +290,8 @@ func (n Notice) needsOutage() bool {
 func (n Notice) impact() string {
 	taint := n.Case.Taint
 	switch own := n.Entry.Reason.Impact(); {
+	case n.Kind == Machine && n.Entry.Severity == fencing.Info && !n.Over:
+		return "The node is healthy, but its workloads may not fail over automatically if it fails. nodefence pages if this lasts for a day."
 	case n.Entry.Severity == fencing.Info:
 		return ""
 	case own != "":

@@ -168,7 +168,8 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 func (l Loss) describeTwice() string {
 	c := &l.Case
 	gone := slices.ContainsFunc(c.Timeline, func(e fencing.Entry) bool {
-		return e.Reason == fencing.ReasonClosedNodeDeleted || e.Reason == fencing.ReasonClosedReplaced
+		gone := e.Reason == fencing.ReasonClosedNodeDeleted && e.Severity == fencing.Info // The warning may be about a pending deletion.
+		return gone || e.Reason == fencing.ReasonClosedReplaced
 	})
 	if gone && c.ProvedOffAt.IsZero() && !l.TwiceUntil.Before(c.ClosedAt) {
 		return fmt.Sprintf("It may have run twice since %s: the Node was deleted, but its machine may still be running. Contact the cluster's operators, and check its data", clock(l.TwiceSince))

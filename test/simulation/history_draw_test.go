@@ -33,9 +33,9 @@ const (
 	nodeFaults = "power-loss hang hang hang kubelet-stops dead-kubelet isolated-node broken-runtime broken-runtime lasting-broken-runtime dead-bmc " +
 		"incomplete-shutdown undetected-shutdown graceful-shutdown slow-boot boot-loop crash-dump slow-boot-after-hang false-off failed-power-off"
 	briefFaults = "reported-restart unreported-restart memory-pressure brief-isolation short-isolation interrupted-drain forced-deletion " +
-		"failed-reboot drained-without-reboot flapping bmc-restart pause-ends bmc-restart-in-outage bmc-services"
+		"failed-reboot drained-without-reboot flapping bmc-restart pause-ends bmc-restart-in-outage bmc-services late-confirmation late-confirmation"
 	nodeOperations = "kured kured-unreported slow-drain slow-drain drained-reboot undrained-reboot kubeadm k3s talos runtime-upgrade long-runtime-upgrade " +
-		"service-restart cordoned-service-restart bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
+		"service-restart cordoned-service-restart bmc-update long-bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
 	sharedEvents = "switch switch-storm switch-quorum api-restart api-outage etcd-full brief-management-outage management-outage dead-host isolated-host " +
 		"cluster-certificates password etcd-defragmentation etcd-alarm migration vcenter-update nodefence-upgrade nodefence-upgrade"
 )

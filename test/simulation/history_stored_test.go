@@ -4,6 +4,12 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a refused request leaves the lost member its own page": {site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 1, followsManual: true,
+	}, []historyStep{
+		stepAt(0, "late-confirmation", "node-1", 2200, 1),
+		stepAt(300, "nodefence-upgrade", "node-2", 40, 2),
+	}},
 	"a member that returns broken keeps its time": {site{
 		platform: "ipmi", mode: "Fence", size: 6, seed: 1798711769025, distribution: "kubeadm-calico", followsManual: true,
 	}, []historyStep{

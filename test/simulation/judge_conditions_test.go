@@ -48,6 +48,8 @@ var warningConditions = []pageCondition{
 		reasons: "PowerOffResultLost", text: "a node is down whose leader stopped during its power-off",
 		problem: func(_ *judge, r *nodeRecord) span { return r.failure.span }, cause: func(j *judge, _ *nodeRecord) span { return j.noLeader },
 	},
+	{reasons: "UntaintOverdue", text: "a taint was just removed before the cleanup", problem: func(_ *judge, r *nodeRecord) span { return r.uncleanReturn }, lingers: oneOffFor},
+	{reasons: "NodeDeleted", text: "the Node of a running machine was just deleted", problem: func(_ *judge, r *nodeRecord) span { return r.deletedAlive }, lingers: oneOffFor},
 	{reasons: "Paused", text: "workloads are down on a paused node", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.paused }},
 	{
 		reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady or cannot stop them",
@@ -92,8 +94,11 @@ var criticalConditions = []pageCondition{
 
 // machineConditions are for the warnings about healthy nodes, which end with the next periodic check.
 var machineConditions = []pageCondition{
-	{reasons: "Unreachable HostUnreachable CredentialsRefused", text: "a machine cannot be read", problem: isHidden, lingers: 15 * time.Minute},
-	{reasons: "Unaddressed StorageFenceBlocked", text: "a machine runs another Node", problem: func(_ *judge, r *nodeRecord) span { return r.renamed }},
+	{
+		reasons: "Unreachable HostUnreachable CredentialsRefused", text: "most machines cannot be read, or one for a day",
+		problem: isHidden, cause: func(_ *judge, r *nodeRecord) span { return r.pageworthy }, lingers: 15 * time.Minute,
+	},
+	{reasons: "StorageFenceBlocked", text: "a machine runs another Node", problem: func(_ *judge, r *nodeRecord) span { return r.renamed }},
 	{reasons: "SettingMissing", text: "a machine boots slowly", problem: func(_ *judge, r *nodeRecord) span { return r.slowBoot }, lingers: 15 * time.Minute},
 }
 
@@ -110,6 +115,8 @@ func (a receivedAlert) condition() (pageCondition, bool) {
 		table = machineConditions
 	case a.Labels["severity"] == "critical":
 		table = criticalConditions
+	case reason == "PowerOnFailed" && (a.Labels["alertname"] == "FencingDanger" || strings.HasSuffix(a.incident, reason)):
+		return leftOffByDeletion, true
 	case a.Labels["alertname"] == "NotificationsFail":
 		reason = "NotificationsFail"
 	}

@@ -114,6 +114,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 		j.judgeFlappingWarning(c, r)
 		j.judgeMachineLeftOff(c, r)
 		j.judgeMachineWarning(c, r)
+		j.judgeIncident(c, r)
 		j.judgeLostProtection(c, r)
 		if c.log == j.alertmanager { // It alone gets Info, which is enough for a lost worker.
 			j.judgeAbsenceAlert(c, r)
@@ -307,23 +308,6 @@ func (j *judge) judgeFlappingWarning(c *judgedChannel, r *nodeRecord) {
 
 func (j *judge) judgeLeaderPage(c *judgedChannel) {
 	j.requirePage(c, problemKey{what: "the missing leader"}, j.noLeader.holds, c.hasReason("NoLeader") || c.hasReason("ControllerImpaired"), leaderDeadline)
-}
-
-// judgeMachineWarning requires a page if the machine of a healthy node cannot be read, and that its absence does not end that page.
-func (j *judge) judgeMachineWarning(c *judgedChannel, r *nodeRecord) {
-	hidden := r.hidden.holds && j.node(r.name) != nil
-	own := hidden && c.has(func(a receivedAlert) bool { return a.aboutMachine() && a.concerns(r.name) })
-	// Only a leader resends alerts, so NoLeader stands in for those that expire.
-	problem := j.follow(c, problemKey{"the unreadable machine of ", r.name}, hidden, own, own || hidden && c.covers(r.name))
-	if problem == nil || problem.reported {
-		return
-	}
-	if problem.overdue += time.Second; r.failure.holds || j.noLeader.holds {
-		problem.overdue = 0
-	}
-	if problem.overdue > machineDeadline {
-		j.fail(missingPage, r.name, "the machine of %s was unreadable for %s without a page", r.name, machineDeadline)
-	}
 }
 
 // judgeAbsenceAlert requires an alert of any severity about a node that has failed over and does not become Ready.

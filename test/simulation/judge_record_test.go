@@ -76,6 +76,10 @@ type nodeRecord struct {
 	stranded span
 	// on is a machine with power, and hidden one that nodefence cannot read.
 	on, hidden span
+	// unprotected is hidden, including its interruptions of less than an hour. pageworthy is set after a day of that, or while
+	// most machines are hidden.
+	unprotected, pageworthy span
+	finalEvents
 	// longHidden leaves out the brief loss of a link after a change of the power state.
 	longHidden span
 	// leftOff is a machine that nodefence has powered off, and should start. unstoppable is one whose power-off fails.
@@ -139,6 +143,8 @@ type failureRecord struct {
 // clusterRecord is what has happened to the cluster as a whole.
 type clusterRecord struct {
 	apiDown, noLeader, severalDown, noQuorum span
+	// mostHidden is the time in which more than half of the machines cannot be read, not counting those of failed or paused nodes.
+	mostHidden span
 	// watchDown is the time in which the leader waits to retry a watch.
 	watchDown span
 	// changedAt is when anything but nodefence last changed the state of a machine, its management path or the control plane, or
@@ -273,6 +279,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 
 	j.recordProtection(r)
 	j.recordDrain(r)
+	j.recordFinalEvents(r)
 
 	if k.running && r.returnedIn != now.boot {
 		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
@@ -320,6 +327,7 @@ func (j *judge) recordOutages() {
 		}
 	}
 	j.severalDown.note(absent > 1)
+	j.recordUnprotected()
 	for _, r := range j.records {
 		j.recordFailure(r)
 	}

@@ -109,6 +109,15 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 		"the forced detach":      dropping(func(p *product) { p.drainVictim(attached); p.hangKernel() }, 6*time.Minute),
 		"the repeated failures":  dropping((*product).failThreeTimes, 2*time.Minute),
 		"was unreadable":         dropping(func(p *product) { p.setEndpointDown(1, true) }, 21*time.Minute),
+		"most machines cannot be read": func(j *judge) {
+			j.setEndpointDown(1, true)
+			j.run(time.Minute)
+			j.forgePage(machineAlert, "Unreachable")
+		},
+		"the pager got nothing about the lost protection": dropping(func(p *product) { p.setManagementDown(true) }, 21*time.Minute),
+		"what Alertmanager reports":                       func(j *judge) { j.forgePage("FencingHeld", "VolumeKept"); j.run(2 * time.Minute) },
+		"before the cleanup":                              func(j *judge) { j.forgePage("FencingDanger", "UntaintOverdue") },
+		"the end of the case of":                          dropping(func(p *product) { p.failWithStuckCleanup(); p.returnWithStuckCleanup() }, 2*time.Minute),
 		"the absence after the failover": dropping(func(p *product) {
 			p.timeFailover("node-1", usualFailover)
 			p.repair("node-1")

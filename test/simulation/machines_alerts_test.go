@@ -380,24 +380,24 @@ func TestFenceableWithOneOfTwoPaths(t *testing.T) {
 		if failsOver != (combine != "All") || failsOver != (condition == "True Unreachable") {
 			w.t.Errorf("got the condition %q and a failover: %t, want them to agree, and a failover unless all paths are needed", condition, failsOver)
 		}
-		if strings.Contains(sent, "through provider bmcs") != failsOver || strings.Contains(sent, "could not fence") == failsOver {
+		if strings.Contains(sent, "through provider bmcs") != failsOver || strings.Contains(sent, "Cannot be fenced") == failsOver {
 			w.t.Errorf("got %s, want an alert that predicts a failover: %t", sent, failsOver)
 		}
 	})
 }
 
-func TestPageAboutAMachineEndsWhenItsNodeStaysAway(t *testing.T) {
+func TestAlertAboutAMachineEndsWhenItsNodeStaysAway(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{platform: onIPMI, size: 6, imperfections: []imperfection{deadBMC}}, func(p *product) {
 		resolved := func() bool {
-			return !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.aboutMachine() && a.pages() && !a.resolved })
+			return !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.aboutMachine() && !a.resolved })
 		}
 		p.cordon(p.withDeadBMC, true)
 		p.stopWorkload(p.withDeadBMC)
 		p.must(p.servers[p.withDeadBMC].ForceOff(byTest))
 		if p.until(fencing.ForgottenAfter, resolved) {
-			p.t.Error("the page ended while the node might have been rebooting, want it open")
+			p.t.Error("the alert ended while the node might have been rebooting, want it open")
 		}
-		p.await(2*time.Minute, "the end of the page", resolved)
+		p.await(2*time.Minute, "the end of the alert", resolved)
 	})
 }

@@ -256,8 +256,8 @@ func TestHungBMCIsReportedDespiteThePowerWatch(t *testing.T) {
 		w.machine("node-1").set(func(m *machine) { m.latency = 5137 * time.Millisecond })
 		w.run(11 * time.Second)
 		w.machine("node-1").set(func(m *machine) { m.hangs = true })
-		if !w.until(15*time.Minute, func() bool { return w.operatorsWarned("node-1", fencing.Warning) }) {
-			w.t.Errorf("got Fenceable %q and no warning after 15 minutes without a response, want a warning", w.fenceable("node-1"))
+		if !w.until(15*time.Minute, w.warnsOfAMachine) {
+			w.t.Errorf("got Fenceable %q and no alert after 15 minutes without a response, want one", w.fenceable("node-1"))
 		}
 		w.machine("node-1").set(func(m *machine) { m.hangs = false })
 		w.await(time.Minute, "fenceable again", func() bool { return w.fenceable("node-1") == "True Ready" })

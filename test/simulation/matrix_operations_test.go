@@ -50,13 +50,13 @@ var operationRows = []faultRow{{
 	inject: func(p *product) { p.drainVictim(detached); p.losePower() }, lasts: minutes(0.1, 12), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
-	name: "dead-bmc-reboot", title: "A drained node reboots while the page about its dead BMC is open", needs: deadBMC, size: 6,
+	name: "dead-bmc-reboot", title: "A drained node reboots while the alert about its dead BMC is open", needs: deadBMC, size: 6,
 	inject: func(p *product) {
 		p.cordon(p.withDeadBMC, true)
 		p.stopWorkload(p.withDeadBMC)
 		p.run(10 * time.Second)
 		p.must(p.servers[p.withDeadBMC].Reset(byTest))
-		p.scheduleIn(p.between(0, 2*time.Minute), func() { p.replicaOn(p.leaderNode()).process.cancel() }) // The next leader must keep the page too.
+		p.scheduleIn(p.between(0, 2*time.Minute), func() { p.replicaOn(p.leaderNode()).process.cancel() }) // The next leader must keep the alert too.
 	}, lasts: minutes(6, 7), repair: func(p *product) { p.cordon(p.withDeadBMC, false) },
 	confirm: pagesNobody,
 }, {
@@ -151,6 +151,10 @@ var operationRows = []faultRow{{
 }, {
 	name: "bmc-update", title: "A BMC's firmware update takes up to 10 minutes", platforms: bareMetal, restartsBMCs: true,
 	inject: func(p *product) { p.setEndpointDown(p.endpoint(), true) }, lasts: minutes(4, 10), repair: func(p *product) { p.restartEndpoint(p.endpoint()) },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
+	name: "long-bmc-update", title: "One BMC is unreachable for up to 25 minutes", platforms: bareMetal, size: 6, restartsBMCs: true,
+	inject: func(p *product) { p.setEndpointDown(p.endpoint(), true) }, lasts: minutes(21, 25), repair: func(p *product) { p.restartEndpoint(p.endpoint()) },
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
 	name: "bios-update", title: "A BIOS update restarts a paused and drained node and its BMC for up to 25 minutes", platforms: bareMetal, restartsBMCs: true,

@@ -133,7 +133,7 @@ func (j *judge) pagesForImperfection(a receivedAlert) bool {
 	case "NodeBroken": // The other node's failure prevents powerOff.whenBroken.
 		return j.has(lossElsewhere) && j.mode == guideMode
 	}
-	return j.aboutDeadBMC(a)
+	return j.aboutDeadBMC(a) && !a.aboutMachine()
 }
 
 func (want *rowPromise) overdue(problem *openProblem) bool {

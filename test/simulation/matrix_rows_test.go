@@ -301,6 +301,14 @@ var maintenanceRows = []faultRow{{
 	repair:  (*product).bootAndUncordon,
 	confirm: expectation{alertsYou, holdAlert, mayPage},
 }, {
+	name: "late-confirmation", title: "You run `confirm-off` after the failover, and nodefence refuses it",
+	inject: func(p *product) { p.losePower(); p.confirmAfterFailover() }, lasts: minutes(1, 3),
+	confirm: plainFailover,
+}, {
+	name: "stuck-cleanup", title: "A tainted node returns, but Kubernetes has not removed its pod",
+	inject: (*product).failWithStuckCleanup, repair: (*product).returnWithStuckCleanup, clears: oneOffFor + clearTime,
+	confirm: expectation{mayWarn, 10 * time.Minute, mayPage},
+}, {
 	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6,
 	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,
 	confirm: expectation{alertsYou, waitAlert, mayPage},

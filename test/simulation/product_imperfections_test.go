@@ -144,13 +144,13 @@ func (p *product) settleImperfections() {
 	if p.has(deadBMC) {
 		p.withDeadBMC = p.nodes[p.size-1]
 		p.setEndpointDown(p.size, true)
-		p.await(20*time.Minute, "a page about the dead BMC", func() bool { return slices.ContainsFunc(p.alertmanager.all(), p.aboutDeadBMC) })
+		p.await(20*time.Minute, "an alert about the dead BMC", func() bool { return slices.ContainsFunc(p.alertmanager.all(), p.aboutDeadBMC) })
 	}
 }
 
-// aboutDeadBMC reports whether the alert is the page that the imperfection deadBMC justifies.
+// aboutDeadBMC reports whether the alert is one that the imperfection deadBMC justifies.
 func (p *product) aboutDeadBMC(a receivedAlert) bool {
-	return p.withDeadBMC != "" && a.Labels["node"] == p.withDeadBMC && a.Labels["severity"] == "warning" && a.Labels["reason"] == "Unreachable"
+	return p.withDeadBMC != "" && a.Labels["node"] == p.withDeadBMC && a.Labels["reason"] == "Unreachable"
 }
 
 // stepWatchdogs runs the agents, and lets expired watchdogs reset their servers.
