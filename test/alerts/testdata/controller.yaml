@@ -55,6 +55,27 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceimpaired
   - {eval_time: 5m, alertname: NodefenceImpaired, exp_alerts: []}
 
+- name: a policy denies taints for an hour, and the leader changes meanwhile
+  interval: 1m
+  input_series:
+  - {series: 'nodefence_taint_denied{pod="a"}', values: '0 1x8 0x55'}
+  - {series: 'nodefence_leading{pod="a"}', values: '1x9 0x55'}
+  - {series: 'nodefence_taint_denied{pod="b"}', values: '0x11 1x48 0x4'}
+  - {series: 'nodefence_leading{pod="b"}', values: '0x10 1x54'}
+  alert_rule_test:
+  - {eval_time: 0m, alertname: NodefenceTaintDenied, exp_alerts: []}
+  - eval_time: 1m
+    alertname: NodefenceTaintDenied
+    exp_alerts: &denied
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: "The cluster denies nodefence's taints"
+        description: "Failed nodes probably cannot fail over. Exempt nodefence's ServiceAccount from the admission policy. For the denial, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencetaintdenied
+  - {eval_time: 11m, alertname: NodefenceTaintDenied, exp_alerts: *denied}
+  - {eval_time: 60m, alertname: NodefenceTaintDenied, exp_alerts: *denied}
+  - {eval_time: 61m, alertname: NodefenceTaintDenied, exp_alerts: []}
+
 - name: a switch fails
   interval: 1m
   input_series:

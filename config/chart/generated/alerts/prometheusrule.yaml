@@ -178,6 +178,17 @@ spec:
         summary: "nodefence notifications to channel {{ $labels.channel }} are failing"
         description: "Fencing continues, but you may miss its alerts. Check the channel's URL, credentials and network access. For the error and any open cases, run: nodefence status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotificationsfailing
+    - alert: NodefenceTaintDenied
+      expr: |
+        max(nodefence_taint_denied) == 1
+        or max(max_over_time(nodefence_taint_denied[15m])) == 1
+          and on () ALERTS{alertname="NodefenceTaintDenied", alertstate="firing", severity="warning"}
+          and on () max_over_time(nodefence_leading[15m]) unless on () nodefence_leading * nodefence_leading offset 1m == 1
+      labels: {severity: warning}
+      annotations:
+        summary: "The cluster denies nodefence's taints"
+        description: "Failed nodes probably cannot fail over. Exempt nodefence's ServiceAccount from the admission policy. For the denial, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencetaintdenied
     - alert: NodefenceConfigurationRefused
       expr: min(nodefence_configuration_last_reload_successful) == 0
       labels: {severity: warning}
