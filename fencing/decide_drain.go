@@ -72,7 +72,7 @@ func (d *decider) watchDrainedVolumes() {
 		b.Detached = false
 	case d.heartbeatsResumed() && d.sendsHeartbeats():
 		b.Detached, d.c.Detach.UnusedSince = false, time.Time{}
-		d.alert(Critical, ReasonDetachedUnproved, detached+"the node has returned without a reboot, so the file system may still be mounted")
+		d.alert(Warning, ReasonDetachedUnproved, detached+"the node has returned without a reboot, so the file system may still be mounted")
 	case d.mayStillMount() && !d.heartbeatsResumed() && d.o.Node.NotReady() && !d.rebootExpected():
 		d.alertOnce(Critical, ReasonDetachedUnproved, detached+"the node has not returned, and no restart was seen: "+d.c.Verdict.Message)
 	}

@@ -26,7 +26,7 @@ func isForecast(e fencing.Entry) bool {
 }
 
 // finalReasons are the one-off warnings that still need an operator when their case closes, which it usually does immediately.
-var finalReasons = []fencing.Reason{fencing.ReasonUntaintOverdue, fencing.ReasonPowerOnFailed, fencing.ReasonClosedNodeDeleted}
+var finalReasons = []fencing.Reason{fencing.ReasonUntaintOverdue, fencing.ReasonPowerOnFailed, fencing.ReasonClosedNodeDeleted, fencing.ReasonDetachedUnproved}
 
 // isFinal reports whether a timeline entry is such a warning. It has an incident of its own, which outlasts the case.
 func isFinal(e fencing.Entry) bool { return isOneOff(e) && slices.Contains(finalReasons, e.Reason) }

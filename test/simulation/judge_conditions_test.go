@@ -65,6 +65,10 @@ var warningConditions = []pageCondition{
 		reasons: "StorageFenceIntended", text: "a node is, or is about to be, cut off from its storage",
 		problem: func(_ *judge, r *nodeRecord) span { return r.fenced.or(r.stranded) }, cause: isHidden,
 	},
+	{
+		reasons: "DetachedUnproved", text: "a drained node that lost a volume is back without a reboot", lingers: oneOffFor,
+		problem: func(_ *judge, r *nodeRecord) span { return r.oldBootBack },
+	},
 	{reasons: "EvictionAhead", text: "a pod is about to be replaced without a proof", problem: func(_ *judge, r *nodeRecord) span { return r.overlap }},
 	{
 		reasons: "WorkloadsStuck", text: "a replacement pod may be on a node that has failed too",
@@ -81,9 +85,9 @@ var criticalConditions = []pageCondition{
 	// A critical alert that ends before its delivery still fires for 2 minutes.
 	{reasons: "PossibleSplitBrain DetachAhead", text: "data is at risk", problem: func(_ *judge, r *nodeRecord) span { return r.overlap }, lingers: 2 * time.Minute},
 	{
-		reasons: "DetachedUnproved", text: "a drained node that lost a volume is late, or is back without a reboot", lingers: 5 * time.Minute,
+		reasons: "DetachedUnproved", text: "a drained node that lost a volume is late", lingers: oneOffFor,
 		problem: func(_ *judge, r *nodeRecord) span { return r.forcedDetach },
-		cause:   func(_ *judge, r *nodeRecord) span { return r.lateFromDrain.or(r.oldBootBack) },
+		cause:   func(_ *judge, r *nodeRecord) span { return r.lateFromDrain },
 	},
 	{reasons: "Contradiction", text: "heartbeats have refuted a false Off", problem: func(_ *judge, r *nodeRecord) span { return r.refutedOff }},
 	{

@@ -33,7 +33,7 @@ func (j *judge) judgeForcedDetach(c *judgedChannel, r *nodeRecord) {
 	returned := r.oldBootBack.within(5*time.Minute) && r.oldBootBack.from.Sub(r.forcedDetach.from) > pageLag
 	seen := !j.noLeader.to.After(r.failure.from)
 	paged := (runsOn || returned) && slices.ContainsFunc(c.log.all(), func(a receivedAlert) bool {
-		return a.Labels["severity"] == "critical" && a.concerns(r.name) && a.firedAt.After(r.forcedDetach.from.Add(-startWithin))
+		return (a.Labels["severity"] == "critical" || a.Labels["reason"] == "DetachedUnproved") && a.concerns(r.name) && a.firedAt.After(r.forcedDetach.from.Add(-startWithin))
 	})
 	// The wait doubles if the machine's earlier boots were slow.
 	j.requirePage(c, problemKey{"the volume that was detached from the absent ", r.name}, runsOn && seen, paged, 2*startWithin+time.Minute)

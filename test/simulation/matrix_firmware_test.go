@@ -38,7 +38,7 @@ var firmwareRows = []faultRow{{
 		p.run(p.between(30*time.Second, time.Minute))
 		p.restartBMC()
 	}, lasts: minutes(4, 5), repair: (*product).bootAndUncordon,
-	confirm: warnsOfDetach, clears: 3 * clearTime,
+	confirm: warnsOfDetach, clears: oneOffFor + clearTime,
 }, {
 	name: "failed-power-off", title: "A kubelet stops, a power-off fails while the system reads Off, and the chassis then disappears", platforms: onlyOpenBMC,
 	inject: (*product).failPowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,

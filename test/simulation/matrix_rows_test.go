@@ -288,7 +288,7 @@ var maintenanceRows = []faultRow{{
 }, {
 	name: "drained-without-reboot", title: "A drained server's kubelet stays down with a volume attached", platforms: bareMetal,
 	inject: func(p *product) { p.drainVictim(attached); p.stopKubelet() }, lasts: minutes(7, 14), repair: (*product).bootAndUncordon,
-	clears: 3 * clearTime, confirm: expectation{alertsYou, 12 * time.Minute, mayPage},
+	clears: oneOffFor + clearTime, confirm: expectation{alertsYou, 12 * time.Minute, mayPage},
 }, {
 	name: "forced-deletion", title: "Someone force-deletes the pod of a cordoned node whose kubelet has stopped",
 	inject: func(p *product) {
