@@ -32,7 +32,11 @@ var addOnRows = []faultRow{{
 	confirm: plainFailover,
 }, {
 	name: "last-replica", title: "It leaves behind the only such replica",
-	inject: func(p *product) { p.runTolerantReplicas(p.target()); p.losePower() }, lasts: minutes(2.5, 3),
+	inject: func(p *product) {
+		p.runTolerantReplicas(p.target())
+		p.followNodeReadiness(p.target(), "typha-7d9c5b6f4-bcdfg")
+		p.losePower()
+	}, lasts: minutes(2.5, 3),
 	confirm: expectation{alertsYou, holdAlert, mayPage},
 }, {
 	name: "share-manager", title: "Longhorn moves its NFS server during an undrained reboot",
@@ -76,6 +80,18 @@ func (p *product) runTolerantReplicas(nodes ...string) {
 		p.servers[node].hasOnlyReplica = len(nodes) == 1
 	}
 	p.run(time.Second)
+}
+
+// followNodeReadiness changes a pod's Ready condition with its node's, as the node lifecycle controller and the kubelet do.
+func (p *product) followNodeReadiness(node, name string) {
+	was := true
+	p.repeat(time.Second, func() bool {
+		if is := ready(p.node(node)) == corev1.ConditionTrue; is != was {
+			was = is
+			p.changePod(name, func(pod *corev1.Pod) { pod.Status.Conditions = podReadiness(is) })
+		}
+		return true
+	})
 }
 
 const oldReplica, newReplica = "web-5b6f47d9c-bcdfg", "web-7d9c5b6f4-hjklm"
