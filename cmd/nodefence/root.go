@@ -24,7 +24,7 @@ BMC, cloud or hypervisor. Only with proof that a machine is off does it apply th
 node.kubernetes.io/out-of-service, so that Kubernetes fails over the node's pods and volumes.
 If the evidence is inconclusive, it takes no action and reports why.`,
 		Example: `  # Try it on your servers, without changing them or the cluster
-  nodefence init --addresses 192.0.2.1-192.0.2.3 --account bmc=bmc.yaml --out nodefence.yaml
+  nodefence init --addresses 203.0.113.1-203.0.113.3 --account bmc=bmc.yaml --out nodefence.yaml
   nodefence check nodefence.yaml --account bmc=bmc.yaml
   nodefence rehearse node-3 --config nodefence.yaml --account bmc=bmc.yaml
 

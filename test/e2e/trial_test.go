@@ -86,7 +86,7 @@ func startTrialServers(ctx context.Context, t *testing.T, c *controlplane.Cluste
 		must(t, err)
 		t.Cleanup(func() { _ = bmc.Close() })
 		bmcs = append(bmcs, bmc)
-		reachable = append(reachable, fmt.Sprintf("192.0.2.%d:443=%s", i, bmc.Addr()))
+		reachable = append(reachable, fmt.Sprintf("203.0.113.%d:443=%s", i, bmc.Addr()))
 		_, err = c.StartNode(ctx, controlplane.NodeOptions{Name: m.Name(), SystemUUID: m.UUID().String(), BootID: m.BootID()})
 		must(t, err)
 	}
@@ -97,7 +97,7 @@ func startTrialServers(ctx context.Context, t *testing.T, c *controlplane.Cluste
 	_, err = c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
 	g.network = isolatedNetwork(t, reachable...)
-	g.run(ctx, t, "ip address add 192.0.2.1/24 dev lo")
+	g.run(ctx, t, "ip address add 203.0.113.1/24 dev lo")
 
 	g.run(ctx, t, "kubectl create clusterrole reader --verb=get,list,watch --resource='*.*' && kubectl create clusterrolebinding reader --clusterrole=reader --user=reader")
 	reader := c.RESTConfig()
