@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,8 @@ func TestReadmeTrial(t *testing.T) {
 	rehearse := strings.Replace(commands[2], "node-3", "node-1", 1)
 	expect(g.runInTerminal(ctx, t, commands[0], "yes\n"), "nodefence check --config nodefence.yaml --account bmc=bmc.yaml", rehearse)
 	expect(g.run(ctx, t, commands[1]+" 2>&1"), rehearse)
-	expect(g.run(ctx, t, commands[2]), append(strings.Split(block("text"), "\n"), "docs/manual/3-install.md")...)
+	excerpt := regexp.MustCompile(`(?m)^\d+:\d+`).ReplaceAllString(block("text"), "") // The times depend on how fast the BMC responds.
+	expect(g.run(ctx, t, commands[2]), append(strings.Split(excerpt, "\n"), "docs/manual/3-install.md")...)
 	for _, bmc := range bmcs {
 		for _, r := range bmc.Requests() {
 			if r.Method != http.MethodGet && !strings.Contains(r.Path, "/Sessions") {
