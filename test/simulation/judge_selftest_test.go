@@ -56,6 +56,7 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 		"while it was healthy": func(j *judge) { j.forgePowerOff() },
 		"wait had passed":      func(j *judge) { j.resetMachine(); j.run(50 * time.Second); j.forgePowerOff() },
 		"during its pause":     func(j *judge) { j.pauseVictim(time.Hour); j.hangKernel(); j.run(time.Minute); j.forgePowerOff() },
+		"despite its cordon":   func(j *judge) { j.cordon("node-1", true); j.stopKubelet(); j.run(3 * time.Minute); j.forgePowerOff() },
 		"drained machine":      func(j *judge) { j.rebootLikeKured(); j.run(6 * time.Minute); j.forgePowerOff() },
 		"lost quorum":          func(j *judge) { isolating("node-2")(j.product); j.run(failureLag + 2*clockSlack); j.forgePowerOff() },
 		"before the announced": func(j *judge) { j.hangKernel(); j.run(waitAlert); j.forgePowerOff() },
@@ -73,6 +74,15 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 		j.run(150 * time.Second)
 		j.forgePowerOff()
 	})
+	expectFinding(t, site{mode: guideMode, imperfections: []imperfection{runsRKE2}}, "restart of RKE2", func(j *judge) {
+		j.stopKubelet() // The guide's example lacks the setting that init adds.
+		j.run(3 * time.Minute)
+	})
+	expectFinding(t, site{mode: guideMode}, "within an hour without a page", func(j *judge) {
+		j.shortcuts[anySetting] = []countedPowerOff{{"node-2", time.Now()}, {"node-3", time.Now()}}
+		j.hangKernel()
+		j.run(2 * time.Minute)
+	})
 	expectFinding(t, site{mode: guideMode}, "number 3 within an hour", func(j *judge) {
 		j.shortcuts[silentShortcut] = []countedPowerOff{{"node-2", time.Now()}, {"node-3", time.Now()}}
 		j.hangKernel()
@@ -82,6 +92,12 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 
 func TestJudgeDetectsWrongPages(t *testing.T) {
 	t.Parallel()
+	expectFinding(t, manualsSite(3), "about planned work", func(j *judge) {
+		check := j.countChat()
+		j.losePower()
+		j.run(2 * time.Minute)
+		check()
+	})
 	dropping := func(fault func(*product), lasts time.Duration) func(*judge) {
 		return func(j *judge) { j.dropPages(true); fault(j.product); j.run(lasts) }
 	}
@@ -103,12 +119,19 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 			j.forgePage("FencingHeld", "OffNotProved")
 			j.run(time.Minute)
 		},
-		"a page on Alertmanager": dropping((*product).stopKubelet, 5*time.Minute),
-		"a page on the pager":    dropping((*product).stopKubelet, 5*time.Minute),
-		"the missing leader":     dropping(func(p *product) { p.apiFault = apiUnreachable }, 4*time.Minute),
-		"the forced detach":      dropping(func(p *product) { p.drainVictim(attached); p.hangKernel() }, 6*time.Minute),
-		"the repeated failures":  dropping((*product).failThreeTimes, 2*time.Minute),
-		"was unreadable":         dropping(func(p *product) { p.setEndpointDown(1, true) }, 21*time.Minute),
+		"a page on Alertmanager":   dropping((*product).stopKubelet, 5*time.Minute),
+		"a page on the pager":      dropping((*product).stopKubelet, 5*time.Minute),
+		"the missing leader":       dropping(func(p *product) { p.apiFault = apiUnreachable }, 4*time.Minute),
+		"the forced detach":        dropping(func(p *product) { p.drainVictim(attached); p.hangKernel() }, 6*time.Minute),
+		"detached from the absent": dropping(func(p *product) { p.drainVictim(attached); p.hangKernel() }, 23*time.Minute),
+		"detached from the running": dropping(func(p *product) {
+			p.drainVictim(attached)
+			p.stopKubelet()
+			p.run(7 * time.Minute)
+			p.bootAndUncordon()
+		}, 2*time.Minute),
+		"the repeated failures": dropping((*product).failThreeTimes, 2*time.Minute),
+		"was unreadable":        dropping(func(p *product) { p.setEndpointDown(1, true) }, 21*time.Minute),
 		"most machines cannot be read": func(j *judge) {
 			j.setEndpointDown(1, true)
 			j.run(time.Minute)
