@@ -25,7 +25,7 @@ var modules = []string{
 	"github.com/pmezard/go-difflib", "github.com/prometheus/client_golang", "github.com/prometheus/client_model",
 	"github.com/prometheus/common", "github.com/prometheus/procfs", "github.com/rivo/uniseg", "github.com/rogpeppe/go-internal",
 	"github.com/spf13/pflag", "github.com/stmcginnis/gofish", "github.com/x448/float16", "go.opentelemetry.io/auto/sdk",
-	"go.opentelemetry.io/otel", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/otel/sdk", "go.opentelemetry.io/otel/trace",
+	"go.opentelemetry.io/otel", "go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/otel/sdk", "go.opentelemetry.io/otel/trace",
 	"go.uber.org/multierr", "go.uber.org/zap", "go.yaml.in/yaml/v2", "go.yaml.in/yaml/v3", "golang.org/x/net", "golang.org/x/oauth2",
 	"golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/text", "golang.org/x/time",
 	"google.golang.org/protobuf", "gopkg.in/evanphx/json-patch.v4", "gopkg.in/inf.v0", "k8s.io/api", "k8s.io/apimachinery",

@@ -8,6 +8,7 @@ import "strings"
 var slowTests = strings.Fields(slowSimulations + otherSlowTests)
 
 const slowSimulations = `
+	TestAlertAboutAMachineEndsWhenItsNodeStaysAway
 	TestAlertAdviceWorks
 	TestBMCsRestartOutsideAFailedDomain
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
@@ -60,7 +61,6 @@ const slowSimulations = `
 	TestOldCordonDoesNotBlockAMembersFailover
 	TestOperatorConfirmsAllGuestsOfADeadHost
 	TestOtherHostsStayFenceableWithoutTheLeadersHost
-	TestPageAboutAMachineEndsWhenItsNodeStaysAway
 	TestPageLeadsWithTheHourlyLimit
 	TestPageStaysOpenUntilTheTaint
 	TestPartitionedMachinesReportedAsOff

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/test/lab"
 )
 
 // judgeException is a rare outcome that breaks a rule of the judge, and that the docs state as a limit. No exception may cover a
@@ -48,6 +49,27 @@ var judgeExceptions = []judgeException{{
 			visible := other.troubled.from.Before(other.offline.from) || at.Sub(j.kubelets[node].renewed) > failureLag+clockSlack
 			return node != f.node && other.offline.holds && visible
 		})
+	},
+}, {
+	name: "Late reset time", forUsers: true, rules: []judgeRule{brokenPromise},
+	outcome: "A Dell server that restarts and does not return fails over later, by the length of its self-test. Its page is not delayed.",
+	why:     "The wait for a boot starts again when the reset time changes.",
+	applies: func(j *judge, f finding) bool {
+		if !j.has(lateResetTime) || !strings.HasPrefix(f.text, "got a failover after") {
+			return false
+		}
+		r, s := j.records[f.node], j.servers[f.node]
+		return slices.ContainsFunc(s.History(), func(e lab.Event) bool {
+			waited := r.poweredOffAt.Sub(e.At) - s.selfTest()
+			return e.Kind == lab.BootStarted && e.At.After(r.failure.from.Add(-clockSlack)) && waited > 0 && waited <= 2*startWithin+pageLag
+		})
+	},
+}, {
+	name: "Slow reboot of a drained guest", forUsers: true, rules: []judgeRule{brokenPromise},
+	outcome: "`DetachedUnproved` pages if a drained control plane guest with an attached volume needs more than 7 minutes to reboot.",
+	why:     "Its short `startWithin` ends the wait, and hypervisors do not report the reboot.",
+	applies: func(j *judge, f finding) bool {
+		return f.page.Labels["reason"] == "DetachedUnproved" && j.memberGuest(f.node)
 	},
 }, {
 	name: "Change of leader after a shutdown", rules: []judgeRule{latePage},

@@ -34,7 +34,6 @@ var addOnRows = []faultRow{{
 	name: "last-replica", title: "It leaves behind the only such replica",
 	inject: func(p *product) {
 		p.runTolerantReplicas(p.target())
-		p.followNodeReadiness(p.target(), "typha-7d9c5b6f4-bcdfg")
 		p.losePower()
 	}, lasts: minutes(2.5, 3),
 	confirm: expectation{alertsYou, holdAlert, mayPage},
@@ -74,9 +73,11 @@ func (p *product) scaleDeployment(name string, replicas int) {
 func (p *product) runTolerantReplicas(nodes ...string) {
 	p.scaleDeployment("typha", len(nodes))
 	for i, node := range nodes {
-		p.runDeploymentPod(node, "typha", "7d9c5b6f4", []string{"bcdfg", "hjklm", "npqrs"}[i], func(pod *corev1.Pod) {
+		suffix := []string{"bcdfg", "hjklm", "npqrs"}[i]
+		p.runDeploymentPod(node, "typha", "7d9c5b6f4", suffix, func(pod *corev1.Pod) {
 			pod.Spec.Tolerations = []corev1.Toleration{everyTaint}
 		})
+		p.followNodeReadiness(node, "typha-7d9c5b6f4-"+suffix)
 		p.servers[node].hasOnlyReplica = len(nodes) == 1
 	}
 	p.run(time.Second)

@@ -128,8 +128,6 @@ func (j *judge) pagesForImperfection(a receivedAlert) bool {
 		return j.has(storageFencing)
 	case "VolumeKept": // The distribution's operator has returned to the drained node.
 		return j.records[a.Labels["node"]].lastReplica.within(clearTime)
-	case "DetachedUnproved": // The guide says to raise the short startWithin for such a reboot.
-		return j.memberGuest(a.Labels["node"])
 	case "NodeBroken": // The other node's failure prevents powerOff.whenBroken.
 		return j.has(lossElsewhere) && j.mode == guideMode
 	}

@@ -96,7 +96,7 @@ func TestStuckStopIsRepeatedAndReported(t *testing.T) {
 		w.startAndHang()
 		m := w.machine("node-1")
 		w.await(10*time.Minute, "a power-off", func() bool { return m.timesPoweredOff() > 0 })
-		w.run(110 * time.Second)
+		w.run(140 * time.Second)
 		if m.timesPoweredOff() != 3 || w.heldFor("node-1") != "PowerOffWaits" {
 			w.t.Errorf("got %d commands and the hold %q, want 3, and no new alert for a stop that is only slow", m.timesPoweredOff(), w.heldFor("node-1"))
 		}

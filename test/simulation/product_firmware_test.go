@@ -25,6 +25,8 @@ const (
 // A Dell's operating system starts at least afterSelfTest after the end of its self-test.
 const minSelfTest, maxSelfTest, afterSelfTest = 2 * time.Minute, 6 * time.Minute, 30 * time.Second
 
+func (s *server) selfTest() time.Duration { return min(s.bootTime-afterSelfTest, maxSelfTest) }
+
 const maxLinkLoss = 40 * time.Second
 
 // bmcState is the true state of a server's BMC.
@@ -59,7 +61,7 @@ func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
 		quirks = append(quirks, redfishbmc.LastResetMissing, redfishbmc.BootProgressMissing)
 	}
 	if p.has(lateResetTime) {
-		quirks = append(quirks, redfishbmc.Dell(min(p.servers[node].bootTime-afterSelfTest, maxSelfTest)))
+		quirks = append(quirks, redfishbmc.Dell(p.servers[node].selfTest()))
 	}
 	if p.has(falseOffAfterRestart) {
 		quirks = append(quirks, redfishbmc.ChassisSharesFalseOff)

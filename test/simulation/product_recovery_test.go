@@ -69,14 +69,15 @@ func TestPagesOfAFlappingNodeEndWithTheirProblems(t *testing.T) {
 }
 
 // Once the volume has detached, the forecast is over, however long the drained machine needs to boot.
-func TestPagerResolvesTheDetachWarningOfAnEmptyNode(t *testing.T) {
+func TestDetachNoticeOfAnEmptyNodeEnds(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{platform: onIPMI, withPager: true}, func(p *product) {
 		p.judged()
 		p.rebootLikeKured()
 		p.run(9 * time.Minute)
-		if got := p.pager.all(); len(got) != 1 || !got[0].resolved {
-			p.t.Errorf("got the pages %v, want one that is resolved", got)
+		p.wantPagesAfter(0)
+		if got := p.alertmanager.all()[0]; got.Labels["reason"] != "DetachAhead" || !got.resolved {
+			p.t.Errorf("got the alert %s, want a DetachAhead that is resolved", got)
 		}
 	})
 }
