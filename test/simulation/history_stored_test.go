@@ -4,6 +4,13 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a storm's cooldown does not end the wait for a drained node": {site{
+		platform: "ipmi", mode: "Confirm", size: 4, seed: 57, distribution: "kubeadm-calico", leaderFails: true, followsManual: true,
+	}, []historyStep{
+		stepAt(0, "hang", "node-2", 137, 5279738475640145919),
+		stepAt(68, "bmc-restart-in-outage", "node-2", 282, 11932086284776007565),
+		stepAt(82, "forced-deletion", "node-3", 96, 1673408041482252659),
+	}},
 	"a refused request leaves the lost member its own page": {site{
 		platform: "ipmi", mode: "guide", size: 3, seed: 1, followsManual: true,
 	}, []historyStep{
