@@ -99,7 +99,7 @@ const ReplayFor = 2 * time.Minute
 var steps = map[fencing.Reason]bool{
 	fencing.ReasonPowerOffIntended: true, fencing.ReasonTaintApplied: true, fencing.ReasonRelapsed: true,
 	fencing.ReasonPowerOnIntended: true, fencing.ReasonPowerOnRefused: true, fencing.ReasonPowerOnLost: true,
-	fencing.ReasonRequestGranted: true, fencing.ReasonDeletionIntended: true,
+	fencing.ReasonRequestGranted: true, fencing.ReasonRequestRefused: true, fencing.ReasonDeletionIntended: true,
 }
 
 // OfDecision returns the notices for a stored decision. The last one carries the current case.
