@@ -118,7 +118,7 @@ func silentHang(ctx context.Context, delay time.Duration) (m story.Moments, err 
 	return hang(ctx, w, w.Nodes[victim], "app")
 }
 
-// serveKubeletPorts gives an empty network namespace the nodes' addresses, and accepts TLS connections on them.
+// serveKubeletPorts assigns the nodes' addresses in an empty network namespace, and accepts TLS connections on them.
 func serveKubeletPorts(ctx context.Context, nodes map[string]story.Kind) (*httptest.Server, error) {
 	if existing, err := net.InterfaceAddrs(); err != nil || len(existing) > 0 {
 		return nil, errors.Join(err, errors.New(silentArgument+" must run in a new network namespace"))

@@ -17,7 +17,7 @@ import (
 // operatorPod is a pod that an operator manages, with its fate on a NotReady node.
 type operatorPod struct {
 	name, ownerKind string
-	// claims gives the pod a claim, and attached gives its volume a VolumeAttachment, which a local volume lacks.
+	// claims adds a PersistentVolumeClaim to the pod. attached adds a VolumeAttachment, which a local volume lacks.
 	claims, attached bool
 	// deletedAfter is when the pod begins to terminate, and forcedAfter, if set, is when the operator force-deletes it. Both count
 	// from NotReady.
