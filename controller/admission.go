@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// admissionTick is how soon the dry run follows a change of leader or mode, or its own first failure.
+	// admissionTick is how soon the dry run follows a change of leader or mode, or its own first failure. It is also the
+	// interval during a denial, so that the page ends with the repair.
 	admissionTick = time.Minute
 	// dryRunTimeout outlasts the longest timeout of a webhook.
 	dryRunTimeout = 35 * time.Second
@@ -35,7 +36,8 @@ func (c *Controller) checkAdmission(ctx context.Context) {
 			lastAt, last = time.Time{}, nil
 		}
 		now := c.clock.Now()
-		if n == nil || now.Sub(lastAt) < every || term.Check(ctx) != nil {
+		due := now.Sub(lastAt) >= every || c.health.Record().Admission.Message != ""
+		if n == nil || !due || term.Check(ctx) != nil {
 			continue
 		}
 		call, cancel := context.WithTimeout(kube.Urgently(ctx), dryRunTimeout)

@@ -143,7 +143,7 @@ func TestDeniedTaintEndsUnderOurEarlierPolicy(t *testing.T) {
 		w.startSettled()
 		w.awaitProblem(fencing.ReasonTaintDenied, "taints are protected")
 		w.failNodeWrites(errEarlierPolicy)
-		w.run(17 * time.Minute)
+		w.run(clearTime)
 		w.awaitNoProblem()
 	})
 }
