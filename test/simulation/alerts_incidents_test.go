@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
@@ -196,13 +195,7 @@ func TestDeletionOfARunningNodeOutlastsItsCase(t *testing.T) {
 	s := manualsSite(4)
 	s.mode = confirmMode
 	withAndWithoutTakeover(t, s, func(p *product, takeOver func()) {
-		p.changePod(p.workloadOf("node-1").Name, func(pod *corev1.Pod) {
-			pod.Spec.Volumes = nil
-			pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}
-		})
-		p.deleteAttachments("node-1")
-		p.remove(podsResource, "kube-system", "agent-node-1") // A pod without an owner would make the deletion critical.
-		p.run(10 * time.Second)
+		p.makeStateless()
 		p.judged()
 		p.hangKernel()
 		p.run(2 * time.Minute)
@@ -264,6 +257,6 @@ func TestMetricShowsDeniedTaintsWhileTheyLast(t *testing.T) {
 		leader = w.replaceLeader(leader)
 		w.await(10*time.Second, "the metric of the new leader", denied)
 		w.failNodeWrites(nil)
-		w.await(17*time.Minute, "the end of the denial", func() bool { return !denied() })
+		w.await(clearTime, "the end of the denial", func() bool { return !denied() })
 	})
 }

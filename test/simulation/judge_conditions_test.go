@@ -77,6 +77,7 @@ var warningConditions = []pageCondition{
 	{reasons: "NodeFlapping", text: "a node keeps failing", problem: func(_ *judge, r *nodeRecord) span { return r.flapping }},
 	{reasons: "Storm", text: "several nodes are down", problem: func(j *judge, _ *nodeRecord) span { return j.severalDown }, lingers: stormCooldown},
 	{reasons: "NoLeader", text: "no leader is working", problem: func(j *judge, _ *nodeRecord) span { return j.noLeader }},
+	{reasons: "TaintDenied", text: "the cluster denies taints", problem: func(j *judge, _ *nodeRecord) span { return j.taintsDenied }},
 	// A failing channel is retried every 3 minutes.
 	{reasons: "NotificationsFail", text: "a channel is down", problem: func(j *judge, _ *nodeRecord) span { return j.channels[0].blocked }, lingers: 3 * time.Minute},
 }

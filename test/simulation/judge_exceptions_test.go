@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -111,6 +112,24 @@ var judgeExceptions = []judgeException{{
 		})
 		newLeader := time.Since(j.leaderSince) <= pageLag
 		return j.has(skewedReplica) && newLeader && f.page.Labels["reason"] == "NoReading" && alreadyPaged
+	},
+}, {
+	name: "One-off warning with a wrong clock", rules: []judgeRule{brokenPage, stalePage, falsePage, noRecovery},
+	outcome: "A one-off warning that has been delivered can end early, end late or return if the next leader's clock differs by minutes.",
+	why:     "Its 5 minutes count from a time that the previous leader has stored.",
+	applies: func(j *judge, f finding) bool {
+		r := j.records[cmp.Or(f.page.Labels["node"], f.node, "node-1")]
+		if r == nil || !j.has(skewedReplica) {
+			return false
+		}
+		event := r.finalEvents.latest()
+		if !event.within(oneOffFor+j.replicaSkew().Abs()) || j.leaderSince.Before(event.from.Add(-pageLag)) {
+			return false
+		}
+		if event.within(oneOffFor) {
+			return f.rule == brokenPage
+		}
+		return j.conditionOf(f.page) == event
 	},
 }, {
 	name: "Repeated page after a fast clock", rules: []judgeRule{falsePage},

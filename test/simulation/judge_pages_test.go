@@ -106,6 +106,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 	c.open = slices.DeleteFunc(alerts, func(a receivedAlert) bool { return !a.pages() || !a.firing() })
 
 	j.judgeLeaderPage(c)
+	j.requirePage(c, problemKey{what: "the denial of taints"}, j.taintsDenied.holds, c.hasReason("TaintDenied"), machineDeadline)
 	for _, node := range j.nodes {
 		r := j.records[node]
 		j.judgeOutage(c, r)

@@ -145,6 +145,8 @@ type clusterRecord struct {
 	apiDown, noLeader, severalDown, noQuorum span
 	// mostHidden is the time in which more than half of the machines cannot be read, not counting those of failed or paused nodes.
 	mostHidden span
+	// taintsDenied is the time in which the cluster would reject a taint.
+	taintsDenied span
 	// watchDown is the time in which the leader waits to retry a watch.
 	watchDown span
 	// changedAt is when anything but nodefence last changed the state of a machine, its management path or the control plane, or
@@ -194,6 +196,7 @@ func (j *judge) recordCluster() {
 		}
 	}
 	j.watchDown.note(slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return r.node == leader && r.process.retriesWatch() }))
+	j.taintsDenied.note(j.deniesTaints)
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(j.termEnded() || leader == "" || j.servers[leader].isolated || apiDown)
 }

@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
@@ -130,6 +131,16 @@ func TestJudgeDetectsWrongPages(t *testing.T) {
 			p.run(7 * time.Minute)
 			p.bootAndUncordon()
 		}, 2*time.Minute),
+		"the denial of taints":      dropping(func(p *product) { p.deniesTaints = true }, 21*time.Minute),
+		"the cluster denies taints": func(j *judge) { j.forgePage("FencingDanger", "TaintDenied") },
+		"ended before its 5m0s": func(j *judge) {
+			j.failWithStuckCleanup()
+			j.returnWithStuckCleanup()
+			j.run(time.Minute)
+			j.remove(v1alpha1.FencingCases, "", j.newestCase("node-1").Name)
+			j.stopLeaderAndWait()
+			j.run(time.Minute)
+		},
 		"the repeated failures": dropping((*product).failThreeTimes, 2*time.Minute),
 		"was unreadable":        dropping(func(p *product) { p.setEndpointDown(1, true) }, 21*time.Minute),
 		"most machines cannot be read": func(j *judge) {

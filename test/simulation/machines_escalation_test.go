@@ -156,6 +156,26 @@ func TestOneMachinePagesIfNoChannelAcceptsInfo(t *testing.T) {
 	})
 }
 
+// The manual's configuration has no other channel for Info than the chat.
+func TestOneMachinePagesIfTheChatIsDown(t *testing.T) {
+	t.Parallel()
+	for name, chatFailsAfter := range map[string]time.Duration{"before the message": 0, "after the message": machineDeadline} {
+		t.Run(name, func(t *testing.T) {
+			withProduct(t, manualsSite(3), func(p *product) {
+				p.reconfigure("kind: Alertmanager,", "kind: Alertmanager, severity: Warning,")
+				p.stopLeaderAndWait() // The next leader loads the changed channel.
+				p.setEndpointDown(1, true)
+				p.run(chatFailsAfter)
+				p.net.SetDown(manualsChatHost, true)
+				got := p.until(2*machineDeadline, func() bool { return p.pagedAbout("node-1", "Unreachable") })
+				if want := chatFailsAfter == 0; got != want {
+					p.t.Errorf("got a page about the machine: %t, want %t", got, want)
+				}
+			})
+		})
+	}
+}
+
 func TestCommonCauseOfManyMachinesStartsAsAPage(t *testing.T) {
 	t.Parallel()
 	forEach(t, map[string]fencing.FailureKind{"certificates": fencing.Untrusted, "network": fencing.Unreachable}, func(w *world, kind fencing.FailureKind) {

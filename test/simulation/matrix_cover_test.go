@@ -61,6 +61,9 @@ func (r matrixRun) admits(i imperfection) bool {
 	if r.has(i) || slices.Contains(costlyImperfections, i) && slices.ContainsFunc(r.imperfections, func(other imperfection) bool { return slices.Contains(costlyImperfections, other) }) {
 		return false
 	}
+	if r.row.takesADay() {
+		return false
+	}
 	switch i {
 	case slowBMCClocks, wrongBMCClocks: // IPMI reports no times.
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0

@@ -116,6 +116,9 @@ func (r faultRow) describe(mode fencingMode) string {
 }
 
 func (e expectation) within() string {
+	if e.deadline > time.Hour && e.deadline%time.Hour == 0 {
+		return fmt.Sprintf("within %.0f h", e.deadline.Hours())
+	}
 	if e.deadline%time.Minute == 0 {
 		return fmt.Sprintf("within %.0f min", e.deadline.Minutes())
 	}

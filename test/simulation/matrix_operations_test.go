@@ -360,7 +360,14 @@ func (p *product) updateBIOS() {
 func (p *product) deleteNodeObject(node string) {
 	_ = p.api.remove(nodesResource, "", node)            // A cloud controller manager may have been faster.
 	_ = p.api.remove(v1alpha1.FencingMachines, "", node) // It may not exist yet.
-	p.run(50 * time.Second)
+	p.run(orphanedFor)
+	p.collectOrphans(node)
+}
+
+// orphanedFor is how long the pods of a deleted Node remain.
+const orphanedFor = 50 * time.Second
+
+func (p *product) collectOrphans(node string) {
 	for _, pod := range p.pods(node) {
 		p.remove(podsResource, pod.Namespace, pod.Name)
 	}

@@ -18,8 +18,8 @@ var faultGroups = []struct {
 	name string
 	rows []faultRow
 }{
-	{"power", powerRows}, {"hangs", hangRows}, {"firmware", firmwareRows}, {"network", networkRows}, {"outages", outageRows},
-	{"virtual", slices.Concat(cloudRows, neighbourRows, hostRows)}, {"maintenance", maintenanceRows}, {"thresholds", thresholdRows},
+	{"power", powerRows}, {"hangs", hangRows}, {"firmware", firmwareRows}, {"network", networkRows}, {"outages", slices.Concat(outageRows, protectionRows)},
+	{"virtual", slices.Concat(cloudRows, neighbourRows, hostRows)}, {"maintenance", slices.Concat(maintenanceRows, deletionRows)}, {"thresholds", thresholdRows},
 	{"operations", operationRows}, {"add-ons", addOnRows},
 }
 

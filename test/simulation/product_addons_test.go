@@ -5,6 +5,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/test/lab"
 )
 
 const (
@@ -12,11 +14,17 @@ const (
 	policyWebhook imperfection = "policy-webhook"
 	// localStorage gives each of the first three nodes a replica on a local volume, and a Deployment like a Rook OSD.
 	localStorage imperfection = "local-storage"
+	// deletesStoppedNodes is a cloud controller manager like KubeVirt's, with the finalizer that init enables for it.
+	deletesStoppedNodes imperfection = "deletes-stopped-nodes"
 )
 
 func (p *product) installAddOns() {
 	if p.has(policyWebhook) {
 		p.repeat(time.Second, p.stepPolicyWebhook)
+	}
+	if p.has(deletesStoppedNodes) {
+		p.reconfigure("taint: {fast: true}", "taint: {fast: true, finalizer: true}")
+		p.runCloudLifecycle(func(node string) bool { return p.servers[node] == nil || p.servers[node].Power() != lab.Off })
 	}
 	if p.has(localStorage) {
 		p.putOwner(statefulSetsResource, "search", map[string]any{"replicas": int64(3)}, nil)

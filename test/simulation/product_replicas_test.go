@@ -102,9 +102,13 @@ func (p *product) reconfigure(old, replacement string) {
 
 // stepReplicas does the work of the kubelets and of the Deployment.
 func (p *product) stepReplicas() {
-	p.intercept(nil)
-	if p.apiState() == apiReadOnly {
+	switch {
+	case p.apiState() == apiReadOnly:
 		p.intercept(rejectWrites)
+	case p.deniesTaints:
+		p.failNodeWrites(errTaintsDenied)
+	default:
+		p.intercept(nil)
 	}
 	moves := p.apiServerFails && p.size == 3 && !p.servers["node-1"].online()
 	p.apiServerFails = p.apiServerFails && !moves

@@ -97,6 +97,8 @@ type installation struct {
 	unmanaged map[string]bool
 	// wrongPassword is set while the Secret and the platform disagree, and hostLost while the first hypervisor host is disconnected.
 	wrongPassword, hostLost bool
+	// deniesTaints is set while an admission policy rejects nodefence's changes to Nodes.
+	deniesTaints bool
 	// heartbeats counts the requests to the dead man's switch.
 	heartbeats *atomic.Int64
 	// chatMessages counts the requests to the chat.

@@ -1,0 +1,76 @@
+package simulation
+
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// protectionRows stop no workload, but would prevent a failover.
+var protectionRows = []faultRow{{
+	name: "lasting-dead-bmc", title: "One BMC is unreachable for a day, with a break of 30 minutes", platforms: []platform{onIPMI}, size: 3,
+	inject: func(p *product) {
+		p.setEndpointDown(p.endpoint(), true)
+		p.scheduleIn(6*time.Hour, func() { p.restartEndpoint(p.endpoint()) })
+		p.scheduleIn(6*time.Hour+30*time.Minute, func() { p.setEndpointDown(p.endpoint(), true) })
+		p.scheduleIn(p.between(6*time.Hour, 7*time.Hour), func() { p.replicaOn(p.leaderNode()).process.cancel() })
+	}, lasts: [2]time.Duration{25 * time.Hour, 25*time.Hour + 10*time.Minute},
+	confirm: expectation{alertsYou, 25 * time.Hour, mayPage},
+}, {
+	name: "taints-denied", title: "An admission policy denies taints", platforms: []platform{onIPMI, onEC2},
+	inject: func(p *product) { p.deniesTaints = true }, lasts: minutes(21, 25), repair: func(p *product) { p.deniesTaints = false },
+	confirm: expectation{alertsYou, machineDeadline, mayPage},
+}}
+
+// deletionRows end a case with a warning. The judge requires its page on each channel, for 5 minutes.
+var deletionRows = []faultRow{{
+	name: "deleted-while-running", title: "A kubelet stops, and someone deletes its Node, which has no stateful pod", size: 6,
+	inject: func(p *product) {
+		p.makeStateless()
+		p.stopKubelet()
+		p.run(p.between(70*time.Second, 90*time.Second))
+		p.deleteNodeObject(p.target())
+	}, lasts: minutes(2, 3), repair: func(*product) {}, clears: oneOffFor,
+	confirm: reportsRunning,
+}, {
+	name: "deleted-while-off", title: "Such a guest hangs, and its platform deletes the Node after a power-off, which pages you to start the guest",
+	needs: deletesStoppedNodes, platforms: hypervisorPlatforms, size: 6,
+	inject: func(p *product) {
+		p.makeStateless()
+		p.hangKernel()
+		p.repeat(time.Second, func() bool {
+			exists := p.node(p.target()) != nil
+			if !exists {
+				p.scheduleIn(orphanedFor, func() { p.collectOrphans(p.target()) })
+			}
+			return exists
+		})
+	}, lasts: minutes(2, 3), clears: oneOffFor,
+	repair: func(p *product) {
+		if p.node(p.target()) != nil {
+			p.repair(p.target())
+		}
+	},
+	confirm: reportsRunning, silent: expectation{powersOff, waitAlert, mayPage},
+}}
+
+// takesADay reports whether the row is too long to be crossed with the imperfections.
+func (r faultRow) takesADay() bool { return r.lasts[0] >= 24*time.Hour }
+
+// makeStateless turns the target's workload into a Deployment's pod without a volume.
+func (p *product) makeStateless() {
+	node := p.target()
+	p.changePod(p.workloadOf(node).Name, func(pod *corev1.Pod) {
+		pod.Spec.Volumes = nil
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}
+	})
+	p.deleteAttachments(node)
+	for _, pod := range p.pods(node) {
+		// nodefence must assume that these write data.
+		if owner := metav1.GetControllerOf(pod); owner == nil || owner.Kind == "InstanceManager" {
+			p.stopSystemPod(pod.DeepCopy())
+		}
+	}
+	p.run(10 * time.Second)
+}
