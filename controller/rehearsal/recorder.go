@@ -52,7 +52,11 @@ func (rec *recorder) observe(f scenario.Facts) (over bool) {
 		rec.add("Leads", "another nodefence replica becomes the leader, because the previous leader ran on this node")
 	}
 	if old.Case.State == fencing.NoCase && c.Open() {
-		rec.add("Suspected", "the node's Lease is overdue, so nodefence starts querying the machine")
+		suspected := "the node's Lease is overdue, so nodefence starts querying the machine"
+		if c.Early {
+			suspected = "the power watch reads Off, so nodefence starts the proof"
+		}
+		rec.add("Suspected", "%s", suspected)
 	}
 	if old.Power == fencing.On && f.Power == fencing.Off {
 		rec.add("Off", "the machine is off")

@@ -74,6 +74,17 @@ func TestPage(t *testing.T) {
 	golden.File(t, path, got)
 }
 
+func TestStoryNamesWhatOpensTheCase(t *testing.T) {
+	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.WatchEvery = 5 * time.Second }), managementPath("bmcs", fencing.On)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := r.Page().Text(inspect.Style{Width: 1000})
+	if strings.Count(got, "the power watch reads Off") != 1 || strings.Count(got, "Lease is overdue") != 1 {
+		t.Errorf("got the text below, want the power watch for the power loss, and the Lease for the hang\n%s", got)
+	}
+}
+
 func TestEmptyNodeShowsNoPlaceholder(t *testing.T) {
 	for _, beforeDetach := range []time.Duration{0, 2 * time.Minute} {
 		seen := observedNode(policyWith(func(p *fencing.Policy) { p.AlertBeforeDetach = beforeDetach }), managementPath("bmcs", fencing.On))
