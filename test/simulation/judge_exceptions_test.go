@@ -24,7 +24,7 @@ type judgeException struct {
 
 var judgeExceptions = []judgeException{{
 	name: "Late power-off", forUsers: true, rules: []judgeRule{wrongPowerOff},
-	outcome: "A machine is powered off up to 12 s after its kubelet, its container runtime or its network has returned.",
+	outcome: "A machine gets a power-off command up to 12 s after its kubelet, its container runtime or its network has returned. Its BMC may need several more seconds.",
 	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
 		r := j.records[f.node]
