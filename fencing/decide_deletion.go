@@ -127,19 +127,36 @@ func (d *decider) warnDeletedAlive() {
 	d.alert(Warning, ReasonClosedNodeDeleted, "the Node object was deleted while its machine was not off: "+d.c.Verdict.Message)
 }
 
-// reportIfLeftOff alerts if the deletion of the Node has cost the machine its power-on. Nothing can be retried without the Node.
-func (d *decider) reportIfLeftOff() {
+// commandUnderWay reports whether the case of a deleted Node needs the result of a power command. A power-on completes a pending
+// deletion before its command, and a platform can delete the Node before it has responded to the power-off.
+func (d *decider) commandUnderWay() bool {
+	if d.p.Finalizer && d.c.State == PoweringOffMachine {
+		return d.awaitsResult(&d.c.PowerOff, Info, ReasonPowerOffLost)
+	}
+	return d.powerOnUnderWay()
+}
+
+// readSincePowerOff reports whether the verdict rests on a reading that began after the power-off.
+func (c *Case) readSincePowerOff() bool {
+	e, _ := c.Deciding()
+	return e.AskedAt.After(c.PowerOff.EndedAt)
+}
+
+// reportIfLeftOff alerts, and returns true, if the deletion of the Node has cost the machine its power-on. Nothing can be retried
+// without the Node.
+func (d *decider) reportIfLeftOff() bool {
 	on := d.c.PowerOn
 	var why string
 	switch {
 	case !d.p.Finalizer, !d.owesPowerOn():
-		return
+		return false
 	case on.Failure.Kind != NoFailure && d.o.Now.Sub(on.EndedAt) < d.p.PowerOffRetry:
 		why = "the power-on failed, and cannot be repeated because the Node was deleted: " + on.Failure.Message
 	case !d.c.DeletionAssessed && d.c.Taint.EvacuatedAt.IsZero() && (d.c.Moving() || d.goingOff()):
 		why = "the Node was deleted before nodefence could power its machine on again"
 	default:
-		return
+		return false
 	}
 	d.alert(Warning, ReasonPowerOnFailed, why)
+	return true
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/providers"
 )
 
 func ringingOn(l *alertLog) []receivedAlert {
@@ -195,7 +196,7 @@ func TestDeletionOfARunningNodeOutlastsItsCase(t *testing.T) {
 	s := manualsSite(4)
 	s.mode = confirmMode
 	withAndWithoutTakeover(t, s, func(p *product, takeOver func()) {
-		p.makeStateless()
+		p.makeStateless("node-1")
 		p.judged()
 		p.hangKernel()
 		p.run(2 * time.Minute)
@@ -242,6 +243,32 @@ func TestMachineLeftOffAfterItsNodesDeletionIsAWarning(t *testing.T) {
 		w.expectAlerts("reason:PowerOnFailed", 1)
 		w.run(oneOffFor)
 		w.expectAlerts("reason:PowerOnFailed", 0)
+	})
+}
+
+func TestDeletionDuringAPowerOffPagesForItsResult(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]error{"accepted": nil, "failed": errDropped}, func(w *world, result error) {
+		w.config, w.receiver = quickPowerOnConfig+finalizerSetting+channels, newReceiver()
+		w.makeStateless("node-1")
+		w.machine("node-1").set(func(m *machine) {
+			m.latency = 3 * time.Second
+			if result != nil {
+				m.powerOffErr = func(providers.Machine) error { return result }
+			}
+		})
+		w.startSettled()
+		w.hang("node-1")
+		w.await(5*time.Minute, "a power-off", func() bool { return w.state("node-1") == "PoweringOff" })
+		w.run(time.Second)
+		w.remove(nodesResource, "", "node-1")
+		w.run(time.Minute)
+		w.expectAlerts("severity:warning", 1)
+		if result == nil {
+			w.expectAlerts("reason:PowerOnFailed", 1)
+		} else {
+			w.expectAlerts("reason:NodeDeleted", 1)
+		}
 	})
 }
 

@@ -27,7 +27,7 @@ var protectionRows = []faultRow{{
 var deletionRows = []faultRow{{
 	name: "deleted-while-running", title: "A kubelet stops, and someone deletes its Node, which has no stateful pod", size: 6,
 	inject: func(p *product) {
-		p.makeStateless()
+		p.makeStateless(p.target())
 		p.stopKubelet()
 		p.run(p.between(70*time.Second, 90*time.Second))
 		p.deleteNodeObject(p.target())
@@ -37,7 +37,7 @@ var deletionRows = []faultRow{{
 	name: "deleted-while-off", title: "Such a guest hangs, and its platform deletes the Node after a power-off, which pages you to start the guest",
 	needs: deletesStoppedNodes, platforms: hypervisorPlatforms, size: 6,
 	inject: func(p *product) {
-		p.makeStateless()
+		p.makeStateless(p.target())
 		p.hangKernel()
 		p.repeat(time.Second, func() bool {
 			exists := p.node(p.target()) != nil
@@ -58,19 +58,18 @@ var deletionRows = []faultRow{{
 // takesADay reports whether the row is too long to be crossed with the imperfections.
 func (r faultRow) takesADay() bool { return r.lasts[0] >= 24*time.Hour }
 
-// makeStateless turns the target's workload into a Deployment's pod without a volume.
-func (p *product) makeStateless() {
-	node := p.target()
-	p.changePod(p.workloadOf(node).Name, func(pod *corev1.Pod) {
+// makeStateless turns a node's workload into a Deployment's pod without a volume.
+func (w *world) makeStateless(node string) {
+	w.changePod("db-"+node, func(pod *corev1.Pod) {
 		pod.Spec.Volumes = nil
 		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}
 	})
-	p.deleteAttachments(node)
-	for _, pod := range p.pods(node) {
+	w.deleteAttachments(node)
+	for _, pod := range w.pods(node) {
 		// nodefence must assume that these write data.
 		if owner := metav1.GetControllerOf(pod); owner == nil || owner.Kind == "InstanceManager" {
-			p.stopSystemPod(pod.DeepCopy())
+			w.stopSystemPod(pod.DeepCopy())
 		}
 	}
-	p.run(10 * time.Second)
+	w.run(10 * time.Second)
 }
