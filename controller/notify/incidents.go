@@ -67,7 +67,7 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 		}
 	}
 	ringing := slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool { return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero() })
-	warns := blocked && hold.Reason != fencing.ReasonFlapping
+	warns := (blocked && hold.Reason != fencing.ReasonFlapping) || downAfterStorm(kase)
 	if !warns && !ringing && len(forecasts) == 0 && !kase.Storage.Stands() {
 		w.queue.resolve(subject, subject, now)
 	}
@@ -84,6 +84,19 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 			w.push(v, true, now)
 		}
 	}
+}
+
+// downAfterStorm reports whether the case has no hold only because its node gets the time to reconnect after a storm.
+func downAfterStorm(kase *fencing.Case) bool {
+	if kase.Held() || kase.Live || kase.State != fencing.Suspected {
+		return false
+	}
+	for _, e := range slices.Backward(kase.Timeline) {
+		if message.IsHold(e) {
+			return e.Reason == fencing.ReasonStorm
+		}
+	}
+	return false
 }
 
 // syncFinalWarnings sends and resolves the final warnings of a case. A new leader repeats them to pagers, which ignore duplicates.

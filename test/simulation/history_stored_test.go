@@ -4,6 +4,14 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"the end of a storm does not resolve the incident of a node that stays down": {site{
+		platform: "proxmox", mode: "Fence", size: 6, seed: 1798731049147, distribution: "k3s-longhorn",
+		followsManual: true, imperfections: []imperfection{"forgotten-node"},
+	}, []historyStep{
+		stepAt(0, "dead-host", "node-1", 456, 6811238019709152107),
+		stepAt(519, "boot-loop", "node-4", 924, 4859523174259453505),
+		stepAt(534, "switch-storm", "node-1", 453, 9348036185693361041),
+	}},
 	"a storm's cooldown does not end the wait for a drained node": {site{
 		platform: "ipmi", mode: "Confirm", size: 4, seed: 57, distribution: "kubeadm-calico", leaderFails: true, followsManual: true,
 	}, []historyStep{
