@@ -238,6 +238,16 @@ var judgeExceptions = []judgeException{{
 		return f.page.aboutMachine() && inCase.within(machineDeadline)
 	},
 }, {
+	name: "Quick boot after a power loss", rules: []judgeRule{falsePage, stalePage, noRecovery},
+	outcome: "`SettingMissing` reports two slow boots although the machine has also booted quickly after it was off.",
+	why:     "nodefence may have missed the start of that boot, so it does not shorten the learned time.",
+	applies: func(j *judge, f finding) bool {
+		slow := func(node string) bool {
+			return j.records[node].slowReboots >= 2 && cmp.Or(f.page.Labels["node"], node) == node
+		}
+		return f.page.Labels["reason"] == "SettingMissing" && slices.ContainsFunc(j.nodes, slow)
+	},
+}, {
 	name: "Watchdog coverage after an outage", rules: []judgeRule{noRecovery},
 	outcome: "The `info` alert `WatchdogNotCovering` can stay for up to 20 minutes after a node has returned.",
 	why:     "An agent needs two peers, and the alert ends only with the next periodic check.",

@@ -204,7 +204,9 @@ func (j *judge) judgeOutage(c *judgedChannel, r *nodeRecord) {
 	down := j.node(r.name) != nil && r.now.workload && !r.now.tainted && (j.faulty(r) || r.notReady.holds && time.Now().Before(j.kubelets[r.name].postsFrom))
 	// The page about a pause ends with the pause, and the deadline then applies.
 	own := down && c.has(func(a receivedAlert) bool {
-		return a.Labels["node"] == r.name && a.Labels["reason"] != "Paused" && !a.aboutMachine()
+		condition, _ := a.condition()
+		earlierEvent := condition.lingers == oneOffFor && a.firedAt.Before(r.failure.from.Add(pageLag))
+		return a.Labels["node"] == r.name && a.Labels["reason"] != "Paused" && !a.aboutMachine() && !earlierEvent
 	})
 	// Nodes that break together share one page.
 	covered := down && (c.covers(r.name) || r.broken.holds && c.hasReason("NodeBroken"))

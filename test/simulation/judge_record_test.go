@@ -112,6 +112,8 @@ type nodeRecord struct {
 	failuresInStorm int
 	// slowBoots counts the latest boots in a row that outlasted powerOff.startWithin. returnedIn is the last boot with heartbeats.
 	slowBoots, returnedIn int
+	// slowReboots is slowBoots without regard to the quick boots that followed a time without power.
+	slowReboots int
 	// forceDeleted is set if the workload's pod was removed without its kubelet or a taint.
 	forceDeleted bool
 	// removedUnseen is set if a replica was waiting to retry a watch when that pod was last removed, in whichever way.
@@ -285,13 +287,19 @@ func (j *judge) recordNode(r *nodeRecord) {
 	j.recordFinalEvents(r)
 
 	if k.running && r.returnedIn != now.boot {
-		r.returnedIn, r.slowBoots = now.boot, r.slowBoots+1
+		r.returnedIn = now.boot
 		began := now.LastReset
 		if !j.reportsResets() { // A boot loop then looks like one long boot.
 			began = latest(r.on.from, r.silent.from)
 		}
-		if time.Since(began) < j.bootWait(r.name)-time.Minute { // nodefence may date a boot from the last heartbeat before it.
+		switch {
+		case time.Since(began) >= j.bootWait(r.name)-time.Minute: // nodefence may date a boot from the last heartbeat before it.
+			r.slowBoots++
+			r.slowReboots++
+		case r.on.from.After(r.failure.from):
 			r.slowBoots = 0
+		default:
+			r.slowBoots, r.slowReboots = 0, 0
 		}
 	}
 	r.slowBoot.note(r.slowBoots >= 2)

@@ -226,7 +226,9 @@ var networkRows = []faultRow{{
 }, {
 	name: "flapping-leader", title: "A machine loses power while the leader's link fails for 13 s of every minute", size: 6,
 	inject: (*product).flapLeader, lasts: minutes(5, 7),
-	confirm: reportsOverdue, withWatchdog: byMode{confirm: expectation{mayReset, reportsOverdue.deadline, mayPage}},
+	confirm: reportsOverdue,
+	// The leader's watchdog can reset its machine, which is an unannounced reboot.
+	withWatchdog: byMode{confirm: expectation{mayReset, reportsOverdue.deadline, mayPage}, guide: expectation{mayInterrupt, reportsOverdue.deadline, mayPage}},
 }, {
 	name: "brief-management-outage", title: "The management network fails for up to 1 minute",
 	inject: func(p *product) { p.setManagementDown(true) }, lasts: minutes(0.1, 1),
