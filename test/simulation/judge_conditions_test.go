@@ -50,6 +50,7 @@ var warningConditions = []pageCondition{
 	},
 	{reasons: "UntaintOverdue", text: "a taint was just removed before the cleanup", problem: func(_ *judge, r *nodeRecord) span { return r.uncleanReturn }, lingers: oneOffFor},
 	{reasons: "NodeDeleted", text: "the Node of a running machine was just deleted", problem: func(_ *judge, r *nodeRecord) span { return r.deletedAlive }, lingers: oneOffFor},
+	{reasons: "Relapsed", text: "a machine is off again before its workloads have left", problem: func(_ *judge, r *nodeRecord) span { return r.relapsed }, lingers: oneOffFor},
 	{reasons: "Paused", text: "workloads are down on a paused node", problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.paused }},
 	{
 		reasons: "NodeBroken", text: "workloads are down on a node that reports NotReady or cannot stop them",

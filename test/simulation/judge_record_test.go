@@ -95,6 +95,9 @@ type nodeRecord struct {
 	fenced, renamed    span
 	flapping, slowBoot span
 
+	// relapsed is a tainted node whose machine has started and stopped again, while a pod or a volume still waits for it.
+	relapsed span
+
 	// memberDown is a NotReady or tainted control plane node without a pause, and lostMember the part of that beyond 30 minutes.
 	memberDown, lostMember span
 	// lastReplica is a pod that stays on a drained node beyond the wait for its reboot, without a pause.
@@ -278,6 +281,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
 	r.stuckReplica.note(r.notReady.holds && (!r.drained.holds || now.tainted) && (j.runsPodOf("ReplicaSet", r.name) || s.hasOnlyReplica))
+	offAgain := now.tainted && !r.on.holds && now.boot != r.failure.boot
+	r.relapsed.note(offAgain && (now.workload || now.attached || r.stuckReplica.holds))
 
 	falseOff := !s.bmc.falseOffUntil.IsZero()
 	r.refutedOff.note(r.refutedOff.within(pageLag) && j.pagedAbout(r.name, "Contradiction") || falseOff && k.running && r.failure.within(pageLag))
