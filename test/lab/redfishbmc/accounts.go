@@ -5,10 +5,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"sort"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Role determines an account's privileges.
@@ -40,7 +42,11 @@ func DefaultAccounts() []Account {
 type session struct {
 	id      string
 	account Account
+	usedAt  time.Time
 }
+
+// sessionTimeout is iDRAC's default. An idle session is dropped only once a login needs its place, so that tests can still count leaks.
+const sessionTimeout = 30 * time.Minute
 
 // OpenSessions returns the number of open sessions.
 func (b *BMC) OpenSessions() int {
@@ -93,6 +99,9 @@ func (c *call) authenticate() bool {
 	if token := c.r.Header.Get("X-Auth-Token"); token != "" {
 		c.b.mu.Lock()
 		s := c.b.sessions[token]
+		if s != nil {
+			s.usedAt = time.Now()
+		}
 		c.b.mu.Unlock()
 		if s != nil {
 			c.account = s.account
@@ -134,7 +143,7 @@ func (c *call) sessionService() {
 	case c.path == sessionService && c.isGet():
 		c.send(http.StatusOK, map[string]any{
 			"@odata.id": sessionService, "@odata.type": "#SessionService.v1_1_8.SessionService",
-			"Id": "SessionService", "Name": "Session Service", "ServiceEnabled": true, "SessionTimeout": 1800,
+			"Id": "SessionService", "Name": "Session Service", "ServiceEnabled": true, "SessionTimeout": int(sessionTimeout.Seconds()),
 			"Sessions": ref(sessionsPath),
 		})
 	case c.path == sessionsPath && c.r.Method == http.MethodPost:
@@ -169,12 +178,15 @@ func (c *call) login() {
 	b := c.b
 	b.mu.Lock()
 	if len(b.sessions) >= b.cfg.MaxSessions {
+		maps.DeleteFunc(b.sessions, func(_ string, s *session) bool { return time.Since(s.usedAt) >= sessionTimeout })
+	}
+	if len(b.sessions) >= b.cfg.MaxSessions {
 		b.mu.Unlock()
 		c.sessionLimit()
 		return
 	}
 	b.opened++
-	s := &session{id: strconv.Itoa(b.opened), account: a}
+	s := &session{id: strconv.Itoa(b.opened), account: a, usedAt: time.Now()}
 	token := make([]byte, 16)
 	_, _ = rand.Read(token)
 	b.sessions[hex.EncodeToString(token)] = s
