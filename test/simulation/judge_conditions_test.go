@@ -22,7 +22,8 @@ func isHidden(_ *judge, r *nodeRecord) span   { return r.hidden }
 
 // warningConditions and criticalConditions restate the contract of docs/notifications.md. A page with another reason is false.
 var warningConditions = []pageCondition{
-	{reasons: "PowerOffWaits FailoverOverdue OffNotProved EndNotProved InTransition OwnNode", text: "workloads are down", problem: isStranded},
+	{reasons: "PowerOffWaits", text: "workloads are down, or a third power-off is due", problem: (*judge).awaitsPowerOff},
+	{reasons: "FailoverOverdue OffNotProved EndNotProved InTransition OwnNode", text: "workloads are down", problem: isStranded},
 	{
 		reasons: "PoweredOn Restarted", text: "workloads are down on a machine that is on",
 		problem: isStranded, cause: func(_ *judge, r *nodeRecord) span { return r.on },
@@ -151,6 +152,15 @@ func (j *judge) evaluate(test func(*judge, *nodeRecord) span, a receivedAlert) (
 		newest = newest.or(test(j, r))
 	}
 	return newest
+}
+
+// awaitsPowerOff includes a drained node beyond the hourly limit, whose page judgeRepeatedPowerOff requires.
+func (j *judge) awaitsPowerOff(r *nodeRecord) span {
+	due := r.silent.length() >= 2*j.bootWait(r.name)-time.Minute
+	if due && j.powerOffsWithin(anySetting, time.Hour+pageDeadline) >= quietPowerOffs {
+		return r.stranded.or(r.idleVolume)
+	}
+	return r.stranded
 }
 
 func (j *judge) otherUnavailable(r *nodeRecord) (newest span) {
