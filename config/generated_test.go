@@ -58,7 +58,7 @@ func generatedFiles(t *testing.T) map[string]string {
 	files := map[string]string{"chart/generated/samples/observe.yaml": read("samples/observe.yaml")}
 	// Helm stores the chart in the same Secret as the configuration, so the chart's files omit comments, the
 	// indentation of the CRDs and the descriptions in the schema.
-	comment := regexp.MustCompile(`(?m)^#.*\n`)
+	comment := regexp.MustCompile(`(?m)^ *#.*\n`)
 	for _, pattern := range []string{"crd/*.yaml", "rbac/*.yaml", "rbac/*/*.yaml", "alerts/*.yaml", "watchdog/*.yaml"} {
 		names, err := fs.Glob(os.DirFS("."), pattern)
 		noError(t, err)

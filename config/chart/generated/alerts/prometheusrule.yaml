@@ -9,12 +9,8 @@ metadata:
   annotations: {nodefence.io/needed-for: monitoring.coreos.com}
 spec:
   groups:
-  # Only the leader exports the metrics about cases, storms and machines. The "or" clause of their rules keeps a firing
-  # alert from resolving until a new leader has led for a minute, for at most 15 minutes. Unlike keep_firing_for, it does
-  # not delay the end of an alert at other times, and it works before Prometheus 2.42.
   - name: nodefence.cases
     rules:
-    # A provider's reading or a manual confirmation turned out to be false (safety rule S11).
     - alert: NodefenceContradiction
       expr: |
         max(nodefence_cases{state="Distrusted"}) > 0
@@ -26,7 +22,6 @@ spec:
         summary: "Possible split brain: a machine reported as off was still running"
         description: "Workloads of {{ $value }} node(s) may have run twice. If they could still be running twice, power the machine off. Then check their data. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
-    # Kubernetes force-detaches a volume 6 minutes after the last pod stops needing it (safety rule S16).
     - alert: NodefenceDetachNear
       expr: |
         min(nodefence_next_detach_timestamp_seconds) - time() < 300
@@ -38,8 +33,6 @@ spec:
         summary: "Volume is about to be detached from a node that may still be running"
         description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }} (overdue if negative). Two machines could write to it. Power the machine off. To find it, run: nodefence status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
-    # The second expression covers a counter whose first scraped value is already 1,
-    # because increase() returns 0 for it.
     - alert: NodefenceDetachedUnproved
       expr: |
         sum(increase(nodefence_alerts_total{reason="DetachedUnproved"}[1h])) > 0
@@ -61,7 +54,6 @@ spec:
         summary: "Possible split brain: {{ $labels.reason }}"
         description: "{{ $value }} machine(s) may still be running workloads that failed over. Unless you know that they have been off since, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
-    # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld
       expr: |
         max by (reason) (nodefence_held_cases{severity="Warning", reason!~"Budget|ClaimedByAnother|Cordoned|Paused"}) > 0
@@ -74,8 +66,6 @@ spec:
         summary: "An unresponsive node needs your action: {{ $labels.reason }}"
         description: "nodefence is blocked on {{ $value }} node(s). Workloads that are still on them cannot fail over. For the node names, the cause and the fix, run: nodefence status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
-    # These holds are expected. In Observe mode they show what nodefence would have done.
-    # NodefenceStorm covers the reason Storm.
     - alert: NodefenceCaseHeld
       expr: |
         max by (reason) (nodefence_held_cases{severity="Info", reason!="Storm"}) > 0
@@ -110,7 +100,6 @@ spec:
         summary: "{{ $value }} node(s) fenced and marked out of service"
         description: "Their workloads fail over. Each machine is proved off, confirmed off, or only cut off from its storage. Repair them during working hours. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
-    # The controller has already waited 5 minutes. This alert can outlast the case.
     - alert: NodefenceWorkloadsStuck
       expr: |
         max(nodefence_stuck_workloads) > 0
@@ -143,7 +132,6 @@ spec:
         summary: "nodefence is down, or Prometheus cannot scrape it"
         description: "No metrics for 5 minutes. If nodefence is down, failed nodes are not fenced and their workloads stay stuck. Check its pods: kubectl -n nodefence get pods"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceabsent
-    # A normal leader election takes about 30 seconds.
     - alert: NodefenceNoLeader
       expr: max(nodefence_leading) == 0
       for: 2m
@@ -170,7 +158,6 @@ spec:
         summary: "Many nodes are unresponsive at the same time"
         description: "Their workloads may be down. nodefence has suspended power-offs. Check the network, power and control plane first. Run: kubectl events -n default --for namespace/nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencestorm
-    # nodefence retries failed notifications, so one or two failures do not fire the alert.
     - alert: NodefenceNotificationsFailing
       expr: sum by (channel) (increase(nodefence_notifications_failed_total[15m])) >= 3
       labels: {severity: warning}
@@ -205,7 +192,6 @@ spec:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing
   - name: nodefence.machines
     rules:
-    # nodefence repeats a failed reading after a minute, so a brief failure does not fire the alert.
     - alert: NodefenceNotFenceable
       expr: |
         sum by (reason) (nodefence_unfenceable_machines) > 0
@@ -230,7 +216,6 @@ spec:
         summary: "BMC or provider certificates of {{ $value }} node(s) expire soon"
         description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
-    # The range bridges a change of leader, which would otherwise restart the 24 hours.
     - alert: NodefenceWatchdogNotCovering
       expr: max(max_over_time(nodefence_machine_warnings{reason="NotCovered"}[15m])) > 0
       for: 24h
@@ -239,8 +224,6 @@ spec:
         summary: "Some machines have had no fallback watchdog for a day"
         description: "nodefence can fence these nodes only while their BMCs respond. For the cause, run: nodefence watchdog status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencewatchdognotcovering
-    # 35 minutes span two periodic checks at the default interval. NodefenceNotFenceable
-    # covers failures of individual machines. The last expression excludes a provider that was first read more recently.
     - alert: NodefenceProviderFailing
       expr: |
         sum by (provider) (increase(nodefence_readings_total{outcome!~"On|Off|PoweringOn|PoweringOff|Suspended|Armed|Ended|Uncovered"}[35m])) > 0

@@ -16,7 +16,6 @@ spec:
     scheme: https
     authorization:
       credentials: {name: nodefence-scraper, key: token}
-    # The pods use self-signed certificates.
     tlsConfig:
       insecureSkipVerify: true
 ---

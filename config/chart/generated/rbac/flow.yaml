@@ -6,7 +6,6 @@ metadata:
 spec:
   priorityLevelConfiguration:
     name: leader-election
-  # Takes precedence over the built-in schema for all service accounts, which has 9000.
   matchingPrecedence: 200
   distinguisherMethod:
     type: ByUser

@@ -65,7 +65,6 @@ spec:
       variables.annotationsNow.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsBefore && variables.annotationsBefore[k] == variables.annotationsNow[k]) &&
       variables.annotationsBefore.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsNow)
     message: nodefence may change only the annotations that mark its taint and its cordon
-  # Otherwise, anyone with nodefence's token could claim another owner's taint and then remove it.
   - expression: >-
       variables.deletes || !('nodefence.io/out-of-service-case' in variables.annotationsNow) ||
       variables.ours && variables.annotationsBefore['nodefence.io/out-of-service-case'] == variables.annotationsNow['nodefence.io/out-of-service-case'] ||
@@ -101,7 +100,6 @@ spec:
       authorizer.group('').resource('nodes').check('cordon').allowed()
     message: nodefence may cordon a node only with config/rbac/drain
     reason: Forbidden
-  # With config/rbac/fast, nodefence may mark a node as unresponsive.
   - expression: >-
       !variables.status ||
       object.status.conditions.all(c, c.type != 'Ready' || c.status == 'Unknown') &&

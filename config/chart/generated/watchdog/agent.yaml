@@ -122,7 +122,6 @@ spec:
       app.kubernetes.io/name: nodefence-agent
   updateStrategy:
     rollingUpdate: {maxSurge: 0, maxUnavailable: 10%}
-  # Gives each new agent time to find its peers.
   minReadySeconds: 20
   template:
     metadata:
@@ -132,10 +131,7 @@ spec:
       serviceAccountName: nodefence-agent
       priorityClassName: system-node-critical
       enableServiceLinks: false
-      # Peers must be able to reach each other even if the pod network is down.
       hostNetwork: true
-      # One year. The agent normally exits within two seconds. It cannot disarm while it cannot write its Lease, and
-      # killing it then resets the machine. A graceful node shutdown uses the kubelet's shorter period instead.
       terminationGracePeriodSeconds: 31536000
       nodeSelector:
         kubernetes.io/os: linux
@@ -163,16 +159,13 @@ spec:
             fieldRef: {fieldPath: status.hostIP}
         ports:
         - {name: peers, containerPort: 9470, protocol: UDP}
-        # No limits and no probes, because stalling or killing the agent resets the machine.
         resources:
           requests: {cpu: 10m, memory: 20Mi}
         securityContext:
-          # Only a privileged container can open a host device.
           privileged: true
           runAsUser: 0
           readOnlyRootFilesystem: true
         volumeMounts:
-        # Without propagation, the agent would keep volumes mounted after the kubelet unmounts them.
         - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
         - {name: state, mountPath: /var/lib/nodefence-agent}
       volumes:

@@ -66,7 +66,6 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: fencingremediationtemplates.nodefence.io
-  # clusterctl move lists only CRDs with the first label. The second makes it move templates that no Cluster owns.
   labels:
     clusterctl.cluster.x-k8s.io: ""
     clusterctl.cluster.x-k8s.io/move: ""
