@@ -123,7 +123,7 @@ func TestLateLogin(t *testing.T) {
 		<-answer
 		return false
 	}))
-	d := driverFor(t, s, "1m")
+	d := driverFor(t, s, "1s") // This time applies if the login completes before the batch has noticed the timeout.
 	want(t, "slow", d.Read(ctx, node(s, uuid)), fencing.Unknown, fencing.TimedOut, "")
 	close(answer)
 	for end := time.Now().Add(time.Minute); s.Count("Logout") == 0 || s.Sessions() > 0; time.Sleep(20 * time.Millisecond) {
