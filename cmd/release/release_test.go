@@ -20,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
@@ -346,5 +347,21 @@ func TestOnlyAPushedImageCountsAsPublished(t *testing.T) {
 		if got := c.Metadata.Annotations["nodefence.io/image-published"]; got != strconv.FormatBool(want) || warns == want {
 			t.Errorf("%q: got the annotation %q and a warning in the manifests: %t, want published: %t", pushed, got, warns, want)
 		}
+	}
+}
+
+// TestChartWithoutOptionalMetadata covers the charts of earlier commits, which the lab packs to test an upgrade.
+func TestChartWithoutOptionalMetadata(t *testing.T) {
+	r := release{root: t.TempDir(), out: t.TempDir(), version: version}
+	source := fstest.MapFS{"config/chart/Chart.yaml": {Data: []byte("apiVersion: v2\nname: nodefence\nversion: 0.0.0-dev\n")}}
+	if err := errors.Join(os.CopyFS(r.root, source), r.chart(t.Context(), "")); err != nil {
+		t.Fatal(err)
+	}
+	c, err := loader.LoadFile(r.file("nodefence-1.2.3.tgz"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.Metadata.Annotations["nodefence.io/image-published"]; got != "false" {
+		t.Errorf("got the annotation %q, want false", got)
 	}
 }
