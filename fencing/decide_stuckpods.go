@@ -75,7 +75,7 @@ func (d *decider) brokenSince() time.Time {
 	if pods, graceEnd := d.stuckPods(); len(pods) > 0 {
 		return latest(graceEnd.Add(stuckPodAfter), d.o.Health.CordonedSince)
 	}
-	return d.o.Health.BrokenSince
+	return d.o.Health.BrokenSince.Add(statusJitter)
 }
 
 // holdStuckPods is holdBroken for a Ready node.

@@ -9,6 +9,10 @@ import (
 // With Policy.PowerOffWhenBroken, a node that sends heartbeats but stays NotReady is powered off (S5). Its machine is
 // certainly running, so the fault must look like the machine's own. The budget, the quorum and the proof apply as usual.
 
+// statusJitter extends the wait, so that it ends just after a status update instead of just before one. A kubelet updates its
+// status every 10 seconds plus up to 4%, and a recovery shows no sooner.
+const statusJitter = 5 * time.Second
+
 // stepBroken powers off a broken node if every condition is met, and otherwise holds its case.
 func (d *decider) stepBroken() {
 	const inapplicable = "powerOff.whenBroken does not apply, because "

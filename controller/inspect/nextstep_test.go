@@ -28,7 +28,7 @@ func TestNextStep(t *testing.T) {
 		"tainted":            {"machine loses-power\nrun 51s", "Kubernetes is failing over", "12:01:10"},
 		"held":               {"kubelet stops\nrun 3m", "Repair the machine or power it off", "00:00:00"},
 		"storage fenced":     {"policy storage-fence=rbd\nbmc fails=Unreachable\nkubelet stops\nrun 2m", "may still be running", "00:00:00"},
-		"broken":             {whenBroken + "run 70s", "will power the machine off", "12:02:00"},
+		"broken":             {whenBroken + "run 70s", "will power the machine off", "12:02:05"},
 		"broken, left alone": {"policy mode=Fence\nkubelet starts ready=False\nrun 70s", "waiting for the node to recover", "00:00:00"},
 		"broken, BMC down":   {"bmc fails=Unreachable\n" + whenBroken + "run 70s", "waiting for the node to recover", "00:00:00"},
 		"hung, mode Confirm": {"kubelet stops\nrun 52s", "waiting for the node to return", "00:00:00"},
@@ -58,7 +58,7 @@ func TestAnnouncedTimeIsKept(t *testing.T) {
 		"beyond the hourly limit": {silentHang + hangAgain + hangAgain + "run 70s", poweredOff},
 		"a power loss":            {"machine loses-power\nrun 20s", tainted},
 		"a long proof":            {"policy hold=90s\nmachine loses-power\nrun 60s", tainted},
-		"after a power-off":       {whenBroken + "run 2m7s", tainted},
+		"after a power-off":       {whenBroken + "run 2m12s", tainted},
 		"a watchdog":              {"watchdog\nbmc fails=Unreachable\nmachine loses-power\nrun 52s", tainted},
 		"a recovery":              {"machine loses-power\nrun 3m\nmachine on boot=20s\nrun 40s", untainted},
 	} {
@@ -98,7 +98,7 @@ func TestOutcomeNamesTheFault(t *testing.T) {
 		"machine loses-power" + repair:                                  "power loss; tainted after 50s",
 		"policy mode=Fence\nkubelet stops" + repair:                     "hang or network failure; powered off, tainted after 5m31s",
 		deadKubelet + "run 1s" + repair:                                 "broken node; powered off, tainted after 2m13s",
-		whenBroken + "run 1s" + repair:                                  "broken node; powered off, tainted after 2m16s",
+		whenBroken + "run 1s" + repair:                                  "broken node; powered off, tainted after 2m21s",
 		"machine reset boot=80s\nrun until=Suspected\nrun until=Closed": "restart; not tainted",
 		"policy mode=Fence\nkubelet stops\npoweroff ignored=true\nrun 6m\nkubelet starts\nrun until=Closed": "hang or network failure; power-off attempted; not tainted",
 	} {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab"
 )
 
 // These tests pin faults that only some seeds of the matrix reach.
@@ -66,6 +68,50 @@ func TestPagesOfAFlappingNodeEndWithTheirProblems(t *testing.T) {
 		p.repair("node-1")
 		j.awaitRecovery(flapWindow + clearTime)
 	})
+}
+
+// The page about a flapping node tells the operator to drain it. The repair that follows must not page again.
+func TestRepairOfADrainedFlappingNodePagesNobodyAgain(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []fencingMode{confirmMode, guideMode} {
+		withProduct(t, site{platform: onIPMI, mode: mode, withPager: true}, func(p *product) {
+			j := p.judged()
+			for range 3 {
+				p.stopKubelet()
+				p.run(70 * time.Second)
+				p.repair("node-1")
+				p.run(time.Minute)
+			}
+			if got := p.heldFor("node-1"); got != "NodeFlapping" {
+				p.t.Fatalf("got the hold %q, want NodeFlapping", got)
+			}
+			p.drainVictim(attached)
+			p.stopKubelet()
+			p.setEndpointDown(1, true)
+			p.run(3 * time.Minute)
+			p.setEndpointDown(1, false)
+			p.bootAndUncordon()
+			j.awaitRecovery(flapWindow + clearTime)
+		})
+	}
+}
+
+// A kubelet reports every 10 seconds, so a runtime that recovers late in the wait of whenBroken shows only when that wait ends.
+func TestRuntimeThatRecoversWithinTheWaitIsNotPoweredOff(t *testing.T) {
+	t.Parallel()
+	for phase := time.Duration(0); phase < leasePeriod; phase += 2 * time.Second {
+		withProduct(t, site{platform: onIPMI, mode: guideMode}, func(p *product) {
+			p.run(phase)
+			boot := p.victim().boot()
+			p.breakRuntimeUntilRestart()
+			p.run(brokenWait - time.Second)
+			p.repair("node-1")
+			p.run(time.Minute)
+			if p.victim().boot() != boot || p.victim().Power() == lab.Off {
+				p.t.Errorf("got a power-off at the phase %s, want none", phase)
+			}
+		})
+	}
 }
 
 // Once the volume has detached, the forecast is over, however long the drained machine needs to boot.
