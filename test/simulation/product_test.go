@@ -341,12 +341,13 @@ func (p *product) stopWorkload(node string) {
 	p.deleteAttachments(node)
 }
 
+// stopPod stops the workload's pod and those that leave with it. Like a kubelet, it reports each as stopped before it deletes it.
 func (p *product) stopPod(node string) {
-	p.changePod("db-"+node, func(pod *corev1.Pod) {
-		stopped := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
-		pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{stopped}}
-	})
-	p.deletePods(node)
+	for _, pod := range p.pods(node) {
+		if p.mustLeave(pod) {
+			p.stopSystemPod(pod.DeepCopy())
+		}
+	}
 }
 
 // workloadOf returns the pod with a volume that is bound to the node, or nil.
