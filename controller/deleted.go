@@ -23,20 +23,36 @@ type deletedNodes struct {
 
 type deletedNode struct {
 	node *corev1.Node
-	at   time.Time
+	// at is zero until the informer reports the deletion.
+	at time.Time
+}
+
+// track keeps a NotReady Node ahead of its deletion. The informer removes a Node from its cache before it calls the event
+// handler, so a reconcile can need the Node before add has run.
+func (d *deletedNodes) track(n *corev1.Node) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.set(deletedNode{node: n})
 }
 
 func (d *deletedNodes) add(n *corev1.Node, now time.Time) {
-	if kube.IsReady(n) {
-		return
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	maps.DeleteFunc(d.byUID, func(_ string, old deletedNode) bool { return !old.at.IsZero() && now.Sub(old.at) > keepDeletedFor })
+	d.set(deletedNode{n, now})
+}
+
+// set stores the entry, or removes it if its Node is Ready. The caller holds the lock.
+func (d *deletedNodes) set(entry deletedNode) {
+	uid := string(entry.node.UID)
+	if kube.IsReady(entry.node) {
+		delete(d.byUID, uid)
+		return
+	}
 	if d.byUID == nil {
 		d.byUID = map[string]deletedNode{}
 	}
-	maps.DeleteFunc(d.byUID, func(_ string, old deletedNode) bool { return now.Sub(old.at) > keepDeletedFor })
-	d.byUID[string(n.UID)] = deletedNode{n, now}
+	d.byUID[uid] = entry
 }
 
 // neededBy returns the deleted Node of a case whose workloads may still be running, or whose machine nodefence has powered

@@ -41,6 +41,7 @@ func (c *Controller) runWatches(ctx context.Context) (ended func()) {
 }
 
 func (c *Controller) nodeChanged(n *corev1.Node) {
+	c.deleted.track(n)
 	c.kubelets.NodeChanged(kube.NodeFacts(n), c.clock.Now())
 	c.memory.Nodes.Set(kube.NodeFacts(n), n.Labels[c.fleet.Budget().PerDomain.Label], n.Spec.ProviderID, c.clock.Now())
 	c.memory.Nodes.CheckDrain(n.Name, c.kube.Empty)

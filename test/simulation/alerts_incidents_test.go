@@ -272,6 +272,26 @@ func TestDeletionDuringAPowerOffPagesForItsResult(t *testing.T) {
 	})
 }
 
+// An informer removes a Node from its cache before it calls the event handler, so a reconcile can see the deletion first.
+func TestDeletionThatAReconcileSeesFirstPagesForTheMachineLeftOff(t *testing.T) {
+	t.Parallel()
+	workloads := map[string]func(*world, string){"stateless": (*world).makeStateless, "stateful without a volume": (*world).deleteAttachments}
+	forEach(t, workloads, func(w *world, prepare func(*world, string)) {
+		w.config, w.receiver = quickPowerOnConfig+finalizerSetting+channels, newReceiver()
+		prepare(w, "node-1")
+		w.startSettled()
+		w.hang("node-1")
+		w.await(5*time.Minute, "a power-off", func() bool { return w.state("node-1") == "PoweringOff" })
+		w.run(time.Second)
+		w.stallNodeHandler(10 * time.Second)
+		w.remove(nodesResource, "", "node-1")
+		w.run(time.Minute)
+		w.expectAlerts("reason:PowerOnFailed", 1)
+		w.expectAlerts("severity:warning", 1)
+		w.expectAlerts("severity:critical", 0)
+	})
+}
+
 func TestMetricShowsDeniedTaintsWhileTheyLast(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {

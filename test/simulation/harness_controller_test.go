@@ -418,6 +418,9 @@ type orderedFleet struct {
 
 // Assign returns the node's assignment, with a delay that is unique to the node.
 func (f orderedFleet) Assign(n *corev1.Node) fleet.Assignment {
+	if delay, err := time.ParseDuration(n.Labels[handlerDelayLabel]); err == nil {
+		time.Sleep(delay)
+	}
 	a := f.Configured.Assign(n)
 	for i := range a.Ways {
 		if resolve := a.Ways[i].Machine; f.w.deterministic && resolve != nil {
@@ -432,6 +435,14 @@ func (f orderedFleet) Assign(n *corev1.Node) fleet.Assignment {
 		}
 	}
 	return a
+}
+
+const handlerDelayLabel = "example.com/handler-delay"
+
+// stallNodeHandler blocks the Node informer's event handler on a change to node-2. The informer's cache stays current.
+func (w *world) stallNodeHandler(delay time.Duration) {
+	w.label("node-2", handlerDelayLabel, delay.String())
+	w.label("node-2", handlerDelayLabel, "")
 }
 
 // revokes reports whether a patch of a Node only changes its resource version, so that a withdrawn taint cannot arrive.
