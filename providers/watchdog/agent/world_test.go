@@ -150,8 +150,10 @@ func (m *machine) prove() {
 	}
 }
 
+// after calls do with the lock held. The delay is never zero: synctest runs such timers concurrently with one shared
+// context of the race detector, which crashes it in Go 1.26.
 func (w *world) after(d time.Duration, do func()) *time.Timer {
-	return time.AfterFunc(d, func() {
+	return time.AfterFunc(max(d, time.Nanosecond), func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if !w.over {
