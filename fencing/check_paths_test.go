@@ -72,6 +72,14 @@ func TestCheckCombinesPaths(t *testing.T) {
 				c.Witnesses[1].Readings[i] = &again
 			}
 		}},
+		{"the second's chassis always reports On, and it reports Unknown", "S2: bmc: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			o.Sources[1].ChassisOn = true
+			reports(c, fencing.Unknown, 50)
+		}},
+		{"an outlet needs no uptime of that BMC", "", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			o.Sources[0].Supply, o.Sources[1].ChassisOn = true, true
+			reports(c, fencing.Unknown, 50)
+		}},
 		{"the second reports Unknown", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.Unknown, 50) }},
 		{"the second reported On before the proof", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[1].Readings = nil

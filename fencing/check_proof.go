@@ -108,6 +108,9 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
 	lacks.requireChassisExcused(s, k.c.Witness(s.Provider).AwakeSince, span, run)
+	if !s.Supply && k.alwaysOnChassisUnread() {
+		lacks.requireUptime(s, k.c.Witness(s.Provider).AwakeSince, span, newest)
+	}
 	disputing := k.pathInConflict(s)
 	lacks.require(disputing == "", "S2", "%s: the chassis has not agreed since it contradicted an Off", disputing)
 	wrong := k.contradictedSince(s)
@@ -141,11 +144,25 @@ func (k *checker) requireChassisExcused(s Source, since time.Time, span time.Dur
 			continue
 		}
 		k.require(s.ChassisOn, "S2", "%s: the chassis reports On", s.Provider)
-		known := !since.IsZero() && run[len(run)-1].AskedAt.Sub(since) >= bmcWarmUp
-		k.require(known || span >= bmcWarmUp, "S2",
-			"%s: the chassis always reports On, and the BMC may have restarted: it is only known to have been up since %s", s.Provider, since.UTC().Format(time.RFC3339))
+		k.requireUptime(s, since, span, run[len(run)-1])
 		return
 	}
+}
+
+// requireUptime requires that the BMC has been up, or has reported Off, for long enough to know the power state (S2).
+func (k *checker) requireUptime(s Source, since time.Time, span time.Duration, newest *Evidence) {
+	known := !since.IsZero() && newest.AskedAt.Sub(since) >= bmcWarmUp
+	k.require(known || span >= bmcWarmUp, "S2",
+		"%s: the chassis always reports On, and the BMC may have restarted: it is only known to have been up since %s", s.Provider, since.UTC().Format(time.RFC3339))
+}
+
+// alwaysOnChassisUnread reports whether the latest query of a chassis that always reports On had no result.
+func (k *checker) alwaysOnChassisUnread() bool {
+	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {
+		e, queried := k.newest(s)
+		read := !e.Failed() && e.Power != Unknown && !e.Hints.ChassisUnread
+		return s.ChassisOn && queried && !read
+	})
 }
 
 // countedFrom returns the response time of the current leader's first reading in the run. Earlier

@@ -3,6 +3,7 @@ package fencing
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -50,15 +51,28 @@ func (w *Witness) lastAnswer() time.Time {
 	return time.Time{}
 }
 
-// chassisDoubt returns why an Off that the chassis does not confirm is no proof yet, or "".
-func (w *Witness) chassisDoubt() string {
-	e, _ := w.Newest()
+// needsUptime reports whether a proof by s must establish the BMC's uptime. An error does not lift that rule: if a chassis that
+// always reports On cannot be read, it applies to every path that may lead to its BMC.
+func (c *Case) needsUptime(sources []Source, s Source) bool {
+	if e, _ := c.Witness(s.Provider).Newest(); e.Hints.ChassisOn {
+		return true
+	}
+	return !s.Supply && slices.ContainsFunc(sources, func(other Source) bool {
+		e, queried := c.Witness(other.Provider).Newest()
+		unread := e.Failed() || e.Power == Unknown || e.Hints.ChassisUnread
+		return other.ChassisOn && queried && unread
+	})
+}
+
+// chassisDoubt returns why an Off from s that the chassis does not confirm is no proof yet, or "".
+func (c *Case) chassisDoubt(sources []Source, s Source) string {
+	w := c.Witness(s.Provider)
 	since := w.Streak.CountedFrom // This bound applies if readings are so far apart that a restart may hide between them.
 	if !w.AwakeSince.IsZero() {
 		since = earliest(since, w.AwakeSince)
 	}
 	awake := w.Streak.Last.Sub(since)
-	if !e.Hints.ChassisOn || awake >= bmcWarmUp {
+	if !c.needsUptime(sources, s) || awake >= bmcWarmUp {
 		return ""
 	}
 	return fmt.Sprintf("the machine's chassis always reports On, so its BMC must have a known uptime of %s, but has only %s",

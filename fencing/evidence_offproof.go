@@ -23,14 +23,15 @@ func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 }
 
 // lacking returns why the streak is not a proof now (S1, S4, S6), or "".
-func (w *Witness) lacking(p Policy, po PowerOffRecord, o Observation, s Source) string {
+func (w *Witness) lacking(p Policy, c *Case, o Observation, s Source) string {
+	po := c.PowerOff
 	if m := w.Streak.missing(p, w.window(p, po, o, s), o.Now); m != "" {
 		return m
 	}
 	if !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt) {
 		return "the Lease was renewed after the first Off reading"
 	}
-	if why := w.chassisDoubt(); why != "" {
+	if why := c.chassisDoubt(o.Sources, s); why != "" {
 		return why
 	}
 	if w.offByUs(p, po) {

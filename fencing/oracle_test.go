@@ -192,8 +192,13 @@ func (h *history) contradicted(p fencing.Policy, o fencing.Observation, by fenci
 				return true
 			}
 		}
-		if all := h.readings[other.Provider]; len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !hasSensedPower(all) {
+		all := h.readings[other.Provider]
+		if len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !hasSensedPower(all) {
 			return true // the BMC may have restarted, and both providers may use it
+		}
+		chassisLost := other.ChassisOn && len(all) > 0 && all[len(all)-1].Failed()
+		if chassisLost && !by.Supply && !hasSensedPower(h.readings[by.Provider]) {
+			return true // a failure does not rule that out
 		}
 	}
 	return false

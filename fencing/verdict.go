@@ -165,7 +165,7 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 		}
 		return Verdict{Kind: Unverifiable, Reason: ReasonOffWhileReady, Message: why}
 	}
-	missing := w.lacking(p, c.PowerOff, o, v.source)
+	missing := w.lacking(p, &c, o, v.source)
 	if missing == "" && c.retrying(o.Sources, v.source) {
 		missing = "another path to the same BMC has just failed"
 	}

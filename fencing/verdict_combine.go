@@ -67,7 +67,8 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 func (v sourceVerdict) doubtsOff() bool {
 	e := &v.newest
 	says := e.Power == Off && (e.Hints.Conflict != "" || e.Hints.ChassisOn)
-	return says && !e.Failed() && e.Match != IdentityMismatch && !proved(v)
+	counts := !e.Failed() || e.Hints.ChassisOn // Check accepts this doubt even from a reading that then failed.
+	return says && counts && e.Match != IdentityMismatch && !proved(v)
 }
 
 // combine merges the sources' verdicts into one. A wrong machine on any path, or readings that cannot both be true, make
@@ -170,6 +171,9 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	}
 	if e, ok := c.Witness(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
 		return true // A mismatch blocks the case (S3), and only a new reading can clear it.
+	}
+	if _, queried := c.Witness(s.Provider).Newest(); queried && s.ChassisOn {
+		return true // Only further readings can establish the BMC's uptime (S2).
 	}
 	if w := c.Witness(s.Provider); w != nil && (w.Retry.pending() || c.inConflict(s)) {
 		return true

@@ -43,8 +43,12 @@ var ofChassis = []mutation{
 		{proofFile, "k.require(s.ChassisOn,", "k.require(true,"},
 	}},
 	{"S2", "a BMC whose chassis always reports On needs a minimum uptime", []edit{
-		{chassisFile, "if !e.Hints.ChassisOn || awake >= bmcWarmUp {", "if !e.Hints.ChassisOn || awake >= 0 {"},
+		{chassisFile, "|| awake >= bmcWarmUp {", "|| awake >= 0 {"},
 		{proofFile, "k.require(known || span >= bmcWarmUp,", "k.require(known || true,"},
+	}},
+	{"S2", "the minimum BMC uptime still applies if the chassis cannot be read", []edit{
+		{chassisFile, "return other.ChassisOn && queried && unread", "return false && queried && unread"},
+		{proofFile, "if !s.Supply && k.alwaysOnChassisUnread() {", "if false {"},
 	}},
 	{"S2", "a long gap between responses resets the BMC's known uptime", []edit{
 		{chassisFile, "e.AskedAt.Sub(last) >= shortestRestart ||", ""},

@@ -267,6 +267,42 @@ func TestChassisContradictsAnotherProvider(t *testing.T) {
 	})
 }
 
+// A BMC whose chassis always reports On has restarted, and only its IPMI service responds. It reports a running machine as off (S2).
+func TestUptimeRuleOutlastsThePathThatReadsTheChassis(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.config = strings.Replace(secondProviderConfig, "survey: {every: 0s}", "survey: {every: 15m}", 1)
+		var ipmi *machine
+		for i := len(w.nodes) - 1; i >= 0; i-- {
+			ipmi = w.addToSecondProvider(w.nodes[i])
+		}
+		redfish := w.machine("node-1")
+		redfish.set(func(m *machine) { m.chassisOn = true })
+		w.start()
+		w.await(20*time.Minute, "learned", func() bool { return w.fenceable("node-1") != "" })
+		w.crash("node-1")
+		ipmi.set(func(m *machine) { m.power = fencing.Off })
+		w.run(2 * time.Minute)
+		w.createRequest(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true, Reason: "it has no power"})
+		w.run(4 * time.Minute)
+		w.boot("node-1")
+		ipmi.set(func(m *machine) { m.power = fencing.On })
+		w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisOnSince != nil })
+		w.addWorkload("node-1")
+		w.run(time.Minute)
+
+		redfish.set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.TimedOut, Message: "no response"} })
+		ipmi.set(func(m *machine) { m.reportedPower = fencing.Off })
+		w.hang("node-1")
+		w.run(8 * time.Minute)
+		if got := w.heldFor("node-1"); w.tainted("node-1") || got == "" {
+			t.Fatalf("got tainted %t and the hold %q, want no taint and a hold", w.tainted("node-1"), got)
+		}
+		w.crash("node-1")
+		w.await(3*time.Minute, "tainted after 10 minutes of Off readings", func() bool { return w.tainted("node-1") })
+	})
+}
+
 // secondProviderConfig adds a second provider. A proof from either is enough.
 var secondProviderConfig = strings.Replace(strings.Replace(baseConfig, "groups:", `- name: others
   driver: scripted
