@@ -101,10 +101,7 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 		}
 		next = b.update(key, name, n)
 	default:
-		next = caseConditions(n.Case, now)
-		if !n.Case.Open() {
-			next = endMissing(next, b.about[key], now)
-		}
+		next = endMissing(&n.Case, caseConditions(n.Case, now), b.about[key], now)
 	}
 	b.about[key] = next
 	if len(next) == 0 {
@@ -205,12 +202,13 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 	return all
 }
 
-// endMissing adds the earlier conditions of a closed case that its timeline no longer shows, so that they are resolved instead of
+// endMissing adds the earlier conditions that have ended but that the timeline no longer shows, so that they are resolved instead of
 // expiring. The timeline does not record every return of a hold.
-func endMissing(derived, earlier []condition, now time.Time) []condition {
+func endMissing(kase *fencing.Case, derived, earlier []condition, now time.Time) []condition {
 	for _, c := range earlier {
 		same := func(d condition) bool { return d.name == c.name && d.notice.Entry.Reason == c.notice.Entry.Reason }
-		if !slices.ContainsFunc(derived, same) {
+		released := c.name == alertHeld && c.notice.Entry.Reason != kase.Hold.Reason
+		if (released || !kase.Open()) && !slices.ContainsFunc(derived, same) {
 			c.until = firstEnd(c.until, now)
 			derived = append(derived, c)
 		}
