@@ -10,8 +10,8 @@ func (k *checker) requireBootWait() {
 	needed := k.p.StartWithin
 	if !k.c.ShutdownAt.IsZero() || k.c.Boot.Drained || !k.c.RestartedAt.IsZero() || k.resetChanged() {
 		needed *= 2
-	} else if k.o.Node.Cordoned && needed < maxCordonWait {
-		needed = min(2*needed, maxCordonWait)
+	} else if (k.o.Node.Cordoned || k.o.mayFollowBlackout()) && needed < maxDoubledWait {
+		needed = min(2*needed, maxDoubledWait)
 	}
 	on := min(k.o.Lease.Age(k.o.Now), k.o.Now.Sub(k.c.Boot.From), k.o.Now.Sub(k.interruptedUntil()), k.o.Now.Sub(k.lastStart()))
 	k.require(on >= needed || on+k.c.Boot.Spent >= maxBoots*k.p.StartWithin, "S5", "the machine has been seen on for %s, and may need %s to start", on, needed)

@@ -8,8 +8,8 @@ const excusedWithin = 10 * time.Second
 // maxBoots times startWithin bounds all waits together, so that a boot loop or recurring outages end in a power-off.
 const maxBoots = 3
 
-// maxCordonWait is how far a cordon doubles a short Policy.StartWithin (S5).
-const maxCordonWait = 5 * time.Minute
+// maxDoubledWait is how far a cordon or a possible blackout doubles a short Policy.StartWithin (S5).
+const maxDoubledWait = 5 * time.Minute
 
 // aliveRenewals is how many Lease renewals show that a kubelet is alive. One may have been in flight when the machine
 // died. A second cannot: the kubelet sends it only after the API server has stored the first.

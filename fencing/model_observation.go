@@ -290,3 +290,9 @@ const (
 
 // undated reports whether this leader has only found the last renewal, and not seen it happen. It may be of any age.
 func (l LeaseFacts) undated() bool { return l.Tracked && l.Sent[0].IsZero() }
+
+// mayFollowBlackout reports whether the node's last heartbeat precedes both this leader's term and the end of an outage. The
+// machine may then have lost power unseen, and the boot after that is slow.
+func (o *Observation) mayFollowBlackout() bool {
+	return o.Lease.undated() && !o.Cluster.ReconnectedAt.Before(o.Lease.SeenAt)
+}

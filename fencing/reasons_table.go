@@ -602,7 +602,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonWentOff: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The machine went off before its node missed a heartbeat.",
-		why:      "The power watch detected this, so the proof starts immediately. nodefence does not act until the node is unresponsive too.",
+		why:      "The power watch or a reading after a power-off detected this, so the proof starts immediately. nodefence does not act until the node is unresponsive too.",
 		first:    nothingToDo,
 	}},
 	ReasonOutlived: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{

@@ -30,7 +30,11 @@ var judgeExceptions = []judgeException{{
 		r := j.records[f.node]
 		repaired := !r.broken.within(clockSlack) && r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
 		returned := repaired || time.Since(r.returnedAt) <= reconnectLag
-		return r.silent.began() && r.notReady.within(clockSlack+time.Second) && r.failure.length() > gracePeriod && returned
+		failedFor := r.failure.length()
+		if r.failure.began() { // The Node became Ready while the command was under way.
+			failedFor = r.failure.previous
+		}
+		return r.silent.began() && r.notReady.within(clockSlack+time.Second) && failedFor > gracePeriod && returned
 	},
 }, {
 	name: "Unreported boot of a member", forUsers: true, rules: []judgeRule{lostQuorum},

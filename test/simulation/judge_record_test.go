@@ -138,6 +138,8 @@ type failureRecord struct {
 	span
 	// boot is the boot that failed.
 	boot int
+	// previous is how long the failure before this one lasted.
+	previous time.Duration
 	// explained is set if maintenance or a shared outage may have caused the failure, and seen once it is long enough to count.
 	explained, seen bool
 	wasNotReady     bool
@@ -357,11 +359,11 @@ func (j *judge) faulty(r *nodeRecord) bool {
 
 func (j *judge) recordFailure(r *nodeRecord) {
 	f := &r.failure
-	sinceReturn := time.Since(f.to)
+	sinceReturn, previous := time.Since(f.to), f.length()
 	// Without the API server, healthy kubelets are silent too.
 	f.note(r.down.holds && (!j.apiDown.holds || j.faulty(r)) || r.notReady.holds || r.now.tainted)
 	if f.began() {
-		*f = failureRecord{span: f.span, boot: r.before.boot, explained: !r.before.workload, wasNotReady: f.wasNotReady}
+		*f = failureRecord{span: f.span, boot: r.before.boot, previous: previous, explained: !r.before.workload, wasNotReady: f.wasNotReady}
 		// nodefence dates the beginning and the end of a failure somewhat later.
 		if sinceReturn > flapWindow+time.Minute {
 			r.failures = 0

@@ -127,3 +127,13 @@ func TestDetachNoticeOfAnEmptyNodeEnds(t *testing.T) {
 		}
 	})
 }
+
+// These guests have a short powerOff.startWithin, and Proxmox does not report their restart.
+func TestControlPlaneGuestMayBootSlowlyAfterABlackout(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(2) {
+		withProduct(t, site{platform: onProxmox, mode: guideMode, followsManual: true, seed: seed}, func(p *product) {
+			p.checkFault(faultRow{inject: (*product).blackOut, repair: func(*product) {}, clears: stormClears, confirm: waitsForBoot})
+		})
+	}
+}

@@ -1,0 +1,57 @@
+package fencing
+
+import (
+	"slices"
+	"time"
+)
+
+// A node can return after its power-off was sent, and before the machine stops. The command cannot be recalled, so the case
+// stays open for it. A new case would not know who stopped the machine, and would leave it off (S5).
+
+// stopPending reports whether the machine has not read Off yet, but the case's command may still stop it.
+func (d *decider) stopPending() bool {
+	c := &d.c
+	onlyPowerOff := c.State == PoweringOffMachine && c.Taint == TaintRecord{} && !d.fencesRemain()
+	sameMachine := !d.o.Node.otherThan(c.SystemUUID)
+	return onlyPowerOff && sameMachine && !c.Live && !c.readOffSinceCommand() && d.o.Now.Before(d.stopExpectedBy())
+}
+
+// stopExpectedBy returns when a reading must have shown the effect of the power-off, or zero if it was refused.
+func (d *decider) stopExpectedBy() time.Time {
+	po := &d.c.PowerOff
+	wait := d.p.PowerOffRetry + d.p.ReadInterval + d.p.ReadTimeout
+	switch last, _ := d.c.Witness(po.Provider).lastPowerReading(); {
+	case po.EndedAt.IsZero():
+		return po.IntendedAt.Add(d.p.PowerOffTimeout + wait)
+	case !po.accepted() && po.Failure.Kind != TimedOut:
+		return time.Time{}
+	case last.Power == PoweringOff:
+		wait = max(wait, stopWithin)
+	}
+	return po.EndedAt.Add(wait)
+}
+
+func (c *Case) readOffSinceCommand() bool {
+	return slices.ContainsFunc(c.Witnesses, func(w Witness) bool { return !w.FirstOffAt.IsZero() })
+}
+
+// awaitStop waits for the result and the effect of the power-off.
+func (d *decider) awaitStop() {
+	d.awaitsResult(&d.c.PowerOff, Info, ReasonPowerOffLost)
+	d.wake(d.stopExpectedBy())
+}
+
+// followReturn moves the case to the boot that its power-off has just stopped, if the node had returned. The case becomes live,
+// so that a heartbeat can still refute the proof (S4). No request from before the return permits anything.
+func (d *decider) followReturn() {
+	c := &d.c
+	returned := d.newBoot() || (d.sendsHeartbeats() && d.heartbeatsResumed())
+	if !returned || d.nodeGone(c.NodeUID) {
+		return
+	}
+	c.Live, c.LiveChangedAt, c.BootID = true, d.o.Now, d.o.Node.BootID
+	for i := range c.Requests {
+		c.Requests[i].Void = true
+	}
+	d.note(Info, ReasonWentOff, "the node returned after the power-off was sent, and its machine has now gone off")
+}

@@ -1,0 +1,96 @@
+package simulation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// kubeletReturns are the ways in which the kubelet of node-1 can return.
+var kubeletReturns = map[string]func(*world){
+	"same boot":           func(w *world) { w.kubelets["node-1"].running = true },
+	"same boot, NotReady": func(w *world) { w.kubelets["node-1"].running, w.kubelets["node-1"].notReady = true, true },
+	"new boot":            func(w *world) { w.boot("node-1") },
+	"new boot, NotReady":  func(w *world) { w.boot("node-1"); w.kubelets["node-1"].notReady = true },
+}
+
+// awaitSlowPowerOff hangs node-1, and returns once its BMC has received a power-off, which it accepts but does not execute.
+func (w *world) awaitSlowPowerOff() *process {
+	w.config = strings.Replace(w.config, "  mode: Fence\n", "  mode: Fence\n  powerOff: {recover: PowerOn, startWithin: 1m}\n", 1)
+	leader, m := w.startSettled(), w.machine("node-1")
+	m.set(func(m *machine) { m.ignoresCommands = true })
+	w.hang("node-1")
+	w.await(3*time.Minute, "a power-off", func() bool { return m.timesPoweredOff() == 1 })
+	return leader
+}
+
+func TestNodeThatReturnsDuringItsPowerOffIsStartedAgain(t *testing.T) {
+	t.Parallel()
+	stops := []struct {
+		reads     fencing.PowerState
+		takes     time.Duration
+		newLeader bool
+	}{{fencing.On, 2 * time.Second, false}, {fencing.On, 29 * time.Second, false}, {fencing.PoweringOff, 100 * time.Second, false}, {fencing.On, 2 * time.Second, true}}
+	for name, returns := range kubeletReturns {
+		for _, stop := range stops {
+			t.Run(fmt.Sprintf("%s/%s for %s/new leader=%t", name, stop.reads, stop.takes, stop.newLeader), func(t *testing.T) {
+				withShippedSettings(t, "Fence", func(w *world) {
+					leader := w.awaitSlowPowerOff()
+					returns(w)
+					w.machine("node-1").set(func(m *machine) { m.reportedPower, m.reportedUntil = stop.reads, time.Now().Add(stop.takes) })
+					w.run(stop.takes)
+					w.crash("node-1")
+					w.machine("node-1").set(func(m *machine) { m.ours, m.ignoresCommands = true, false })
+					if stop.newLeader {
+						w.run(8 * time.Second)
+						leader.kill()
+						w.start()
+					}
+					w.await(90*time.Second, "tainted", func() bool { return w.tainted("node-1") })
+					w.kubelets["node-1"].notReady = false
+					w.await(5*time.Minute, "back in service", func() bool { return !w.tainted("node-1") })
+					w.expectNoCriticalAlert()
+					w.expectNoWarningsFor(fencing.ReasonOffByWhom, fencing.ReasonPowerOffFailed, fencing.ReasonPowerOnFailed)
+				})
+			})
+		}
+	}
+}
+
+func TestNodeThatOutlivesItsPowerOffIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	for name, returns := range kubeletReturns {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Fence", func(w *world) {
+				w.awaitSlowPowerOff()
+				returns(w)
+				w.await(45*time.Second, "the end of the power-off", func() bool { return w.state("node-1") != "PoweringOff" })
+				w.run(5 * time.Minute)
+				if got := w.machine("node-1").timesPoweredOff(); got != 1 || w.tainted("node-1") {
+					w.t.Errorf("got %d power-offs and tainted=%t, want 1 and no taint", got, w.tainted("node-1"))
+				}
+			})
+		})
+	}
+}
+
+// The proof after a power-off is too short for two heartbeats to refute it.
+func TestNodeThatReturnsIsNotTaintedOnAFalseOff(t *testing.T) {
+	t.Parallel()
+	for name, returns := range kubeletReturns {
+		t.Run(name, func(t *testing.T) {
+			withShippedSettings(t, "Fence", func(w *world) {
+				w.awaitSlowPowerOff()
+				returns(w)
+				w.run(2 * time.Second)
+				w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Off })
+				if w.until(2*time.Minute, func() bool { return w.tainted("node-1") }) {
+					w.t.Error("got a taint, want none")
+				}
+			})
+		})
+	}
+}
