@@ -4,6 +4,13 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a new leader reads the machine before it reports a conflict": {site{
+		platform: "openbmc", mode: "guide", size: 3, seed: 1798731049234, distribution: "talos-cilium",
+		leaderFails: true, followsManual: true, alertmanagerNode: "node-1", imperfections: []imperfection{"watchdog", "channel-secret"},
+	}, []historyStep{
+		stepAt(0, "hang", "node-1", 1444, 14884911464073532898),
+		stepAt(71, "late-confirmation", "node-2", 175, 1382706162228467367),
+	}},
 	"the end of a storm does not resolve the incident of a node that stays down": {site{
 		platform: "proxmox", mode: "Fence", size: 6, seed: 1798731049147, distribution: "k3s-longhorn",
 		followsManual: true, imperfections: []imperfection{"forgotten-node"},

@@ -77,15 +77,18 @@ func TestNodeThatOutlivesItsPowerOffIsLeftAlone(t *testing.T) {
 	}
 }
 
-// The proof after a power-off is too short for two heartbeats to refute it.
+// The proof after a power-off fits between two heartbeats, if the second is slow but not yet late.
 func TestNodeThatReturnsIsNotTaintedOnAFalseOff(t *testing.T) {
 	t.Parallel()
 	for name, returns := range kubeletReturns {
 		t.Run(name, func(t *testing.T) {
 			withShippedSettings(t, "Fence", func(w *world) {
 				w.awaitSlowPowerOff()
+				w.run(3 * time.Second)
 				returns(w)
-				w.run(2 * time.Second)
+				w.run(time.Second)
+				w.hang("node-1")
+				w.scheduleIn(13*time.Second, func() { w.kubelets["node-1"].running = true })
 				w.machine("node-1").set(func(m *machine) { m.reportedPower = fencing.Off })
 				if w.until(2*time.Minute, func() bool { return w.tainted("node-1") }) {
 					w.t.Error("got a taint, want none")
