@@ -157,6 +157,9 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 		}
 		o.Health = c.healthFacts(&o.Node, &kase, &a)
 		o.Health.Stopping = l.stopping
+		if seen := c.memory.Renewals.Get(kase.Node).SeenAt; seen.After(o.Lease.SeenAt) {
+			o.Lease.SeenAt = seen // A heartbeat arrived while the other reads were in flight.
+		}
 	}
 	if action == fencing.ActionRenewTaint {
 		o.Workloads = c.kube.Workloads(ctx, kase.Node, kase.Taint.Effect)
@@ -178,10 +181,15 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	return nil, errors.Join(errs...)
 }
 
-// stillIntended returns an error if the case has changed since it intended the power command. The
-// node may recover during the final safety check, and a power command has no resource version to
-// reject it (S5).
+// stillIntended returns an error if the case or the node's boot has changed since the power command
+// was intended. That may happen during the final safety check, and a power command has no resource
+// version to reject it (S5).
 func (c *Controller) stillIntended(kase fencing.Case) error {
+	n, exists := c.kube.Node(kase.Node)
+	rebooted := exists && n.Status.NodeInfo.BootID != kase.BootID
+	if rebooted && !kase.Live && kase.State == fencing.PoweringOffMachine { // Such a case stays open, in case the command was sent.
+		return fmt.Errorf("power command for node %s: %w: the node has rebooted", kase.Node, errForbidden)
+	}
 	now, _ := c.memory.Cases.Get(kase.Node)
 	// On a slow API server, the case may already have recorded the attempt as lost.
 	if !now.PowerOff.EndedAt.Equal(kase.PowerOff.EndedAt) || !now.PowerOn.EndedAt.Equal(kase.PowerOn.EndedAt) {

@@ -169,6 +169,8 @@ var ofOne = []mutation{
 	{"S5", "only readings taken after the power-off count", []edit{
 		{streakFile, " && c.countsAfterPowerOff(r) {", " {"},
 	}},
+	{"S5", "a heartbeat during the final safety check cancels a power-off", []edit{{precheckFile, "o.Lease.SeenAt = seen", ""}}},
+	{"S5", "a reboot during the final safety check cancels a power-off", []edit{{precheckFile, "if rebooted &&", "if false && rebooted &&"}}},
 	{"S5", "a power command is cancelled if its case changes during the final safety check", []edit{
 		{precheckFile, "if now.Name != kase.Name ||", "if false && now.Name != kase.Name || false &&"},
 		{precheckFile, "!now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt)", "false"},

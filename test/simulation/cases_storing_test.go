@@ -380,31 +380,6 @@ func TestLostCaseIsClosed(t *testing.T) {
 	})
 }
 
-// A node that returns during a slow final safety check is not powered off (S5).
-func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
-	t.Parallel()
-	inWorld(t, func(w *world) {
-		w.config = noBootWaitConfig
-		checks := 0
-		w.callLatency = func(c call) time.Duration {
-			if c.verb == "get" && c.namespace == "medik8s-leases" {
-				checks++
-				return 8 * time.Second
-			}
-			return 0
-		}
-		w.start()
-		w.run(30 * time.Second)
-		w.hang("node-1")
-		w.await(3*time.Minute, "at the final safety check", func() bool { return checks > 0 })
-		w.kubelets["node-1"].running = true
-		w.run(time.Minute)
-		if n := w.machine("node-1").timesPoweredOff(); n != 0 || checks != 1 {
-			t.Errorf("got %d power-offs and %d final safety checks, want 0 and 1", n, checks)
-		}
-	})
-}
-
 // A case in which nothing changes is not written at each reading.
 func TestSteadyCaseIsSeldomWritten(t *testing.T) {
 	t.Parallel()

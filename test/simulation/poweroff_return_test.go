@@ -2,9 +2,12 @@ package simulation
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -15,6 +18,40 @@ var kubeletReturns = map[string]func(*world){
 	"same boot, NotReady": func(w *world) { w.kubelets["node-1"].running, w.kubelets["node-1"].notReady = true, true },
 	"new boot":            func(w *world) { w.boot("node-1") },
 	"new boot, NotReady":  func(w *world) { w.boot("node-1"); w.kubelets["node-1"].notReady = true },
+}
+
+// A node that returns or is deleted during a slow final safety check is not powered off (S5).
+func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
+	t.Parallel()
+	changes := maps.Clone(kubeletReturns)
+	changes["deleted"] = func(w *world) { w.remove(nodesResource, "", "node-1") }
+	changes["new boot, no heartbeat yet"] = func(w *world) {
+		w.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.BootID = "another boot" })
+	}
+	for name, change := range changes {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.config = noBootWaitConfig
+				checks := 0
+				w.callLatency = func(c call) time.Duration {
+					if c.verb == "get" && c.namespace == "medik8s-leases" {
+						checks++
+						return 8 * time.Second
+					}
+					return 0
+				}
+				w.start()
+				w.run(30 * time.Second)
+				w.hang("node-1")
+				w.await(3*time.Minute, "at the final safety check", func() bool { return checks > 0 })
+				change(w)
+				w.run(25 * time.Second)
+				if n := w.machine("node-1").timesPoweredOff(); n != 0 || checks != 1 {
+					t.Errorf("got %d power-offs and %d final safety checks, want 0 and 1", n, checks)
+				}
+			})
+		})
+	}
 }
 
 // awaitSlowPowerOff hangs node-1, and returns once its BMC has received a power-off, which it accepts but does not execute.
