@@ -123,6 +123,11 @@ func TestVersions(t *testing.T) {
 	if !story.HasEarlier(t.Context()) {
 		t.Skip("needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
+	// The time limit excludes the builds, which are cached.
+	_, err := story.BuildEarlier(t.Context(), writer{t})
+	must(t, err)
+	_, err = controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
+	must(t, err)
 	timing := story.Shortened()
 	timing.StableFor = 12 * time.Second // longer than it takes to change the version twice
 	ctx, w := worldOf(t, story.Options{Timing: timing, Earlier: true, Nodes: map[string]story.Kind{

@@ -21,8 +21,8 @@ func HasEarlier(ctx context.Context) bool {
 	return err == nil && exec.CommandContext(ctx, "git", "-C", root, "cat-file", "-e", earlierCommit+"^{commit}").Run() == nil
 }
 
-// buildEarlier builds nodefence at earlierCommit, and caches the binary.
-func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
+// BuildEarlier builds nodefence at earlierCommit, and caches the binary.
+func BuildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 	root, err := controlplane.Root()
 	if err != nil {
 		return "", err

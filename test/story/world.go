@@ -125,7 +125,7 @@ func New(ctx context.Context, o Options) (*World, error) {
 	}
 	earlier := ""
 	if o.Earlier {
-		earlier, err = buildEarlier(ctx, o.Progress)
+		earlier, err = BuildEarlier(ctx, o.Progress)
 		if err != nil {
 			_ = os.RemoveAll(filepath.Dir(binary))
 			return nil, err
