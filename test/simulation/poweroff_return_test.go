@@ -26,7 +26,8 @@ func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
 	changes := maps.Clone(kubeletReturns)
 	changes["deleted"] = func(w *world) { w.remove(nodesResource, "", "node-1") }
 	changes["new boot, no heartbeat yet"] = func(w *world) {
-		w.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.BootID = "another boot" })
+		w.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.BootID = bootID("node-1", w.kubelets["node-1"].boots+1) })
+		w.scheduleIn(15*time.Second, func() { w.boot("node-1") })
 	}
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
@@ -45,7 +46,7 @@ func TestNodeReturnsDuringTheFinalCheck(t *testing.T) {
 				w.hang("node-1")
 				w.await(3*time.Minute, "at the final safety check", func() bool { return checks > 0 })
 				change(w)
-				w.run(25 * time.Second)
+				w.run(time.Minute)
 				if n := w.machine("node-1").timesPoweredOff(); n != 0 || checks != 1 {
 					t.Errorf("got %d power-offs and %d final safety checks, want 0 and 1", n, checks)
 				}
