@@ -41,6 +41,17 @@ func (d *decider) awaitStop() {
 	d.wake(d.stopExpectedBy())
 }
 
+// refuseDuringStop refuses new requests while the case's evidence is about the previous boot.
+func (d *decider) refuseDuringStop() {
+	for _, r := range d.o.Requests {
+		a := Answer{Request: r.ID, Message: "the node has rebooted, but the power-off that nodefence has sent may still stop it; check the machine again before you repeat the request"}
+		if d.c.hasGranted(r.ID) {
+			a.Granted, a.Message = true, consequence[r.Kind]
+		}
+		d.answers = append(d.answers, a)
+	}
+}
+
 // followReturn moves the case to the boot that its power-off has just stopped, if the node had returned. The case becomes live,
 // so that a heartbeat can still refute the proof (S4). No request from before the return permits anything.
 func (d *decider) followReturn() {

@@ -230,3 +230,19 @@ func TestBudgetAfterPowerOff(t *testing.T) {
 		t.Errorf("without a power-off: held for %q, want a taint", d.Case.Hold.Reason)
 	}
 }
+
+// TestRequestsAreAnsweredWhileAStopIsPending checks a node that reboots after its power-off was sent.
+func TestRequestsAreAnsweredWhileAStopIsPending(t *testing.T) {
+	p, c := hung()
+	c.State, c.PowerOff = fencing.PoweringOffMachine, fencing.PowerOffRecord{Provider: c.Witnesses[0].Provider, Attempts: 1, IntendedAt: at(99)}
+	for _, kind := range []fencing.RequestKind{fencing.RequestConfirmOff, fencing.RequestPowerOff, fencing.RequestRelease, fencing.RequestTrust, fencing.RequestRetire} {
+		d := decideAfterOn(p, c, 100, func(o *fencing.Observation) {
+			o.Node.BootID = "another-boot"
+			o.Requests = []fencing.Request{{ID: "request", Kind: kind, At: o.Now, Force: true}}
+		})
+		wantEqual(t, d.Case.State, fencing.PoweringOffMachine)
+		if len(d.Answers) != 1 || d.Answers[0].Granted {
+			t.Errorf("%s: got the answers %+v, want one refusal", kind, d.Answers)
+		}
+	}
+}
