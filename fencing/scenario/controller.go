@@ -63,6 +63,7 @@ func (w *World) crash(back time.Duration) {
 		n.ctl.reset()
 		n.dropPendingReadings()
 		n.ctl.down = true
+		overdue := n.now.Add(overdueAfter)
 		n.at(n.now.Add(back), "takeover", whileLeader(n.ctl.generation), func(n *World) {
 			n.ctl.down = false
 			if n.ctl.lease.SeenAt.IsZero() { // The new leader was not running as a standby.
@@ -71,6 +72,7 @@ func (w *World) crash(back time.Duration) {
 					n.health.ReadyBootID = ""
 				}
 			}
+			n.addMissedReadings(overdue)
 			n.standby.takeOver()
 			n.recordStandbyTrouble()
 			n.resumeStormWatch()

@@ -23,6 +23,9 @@ type standby struct {
 	readings, handed []*fencing.Reading
 }
 
+// overdueAfter is how long a standby takes to notice that the leader has crashed.
+const overdueAfter = 6 * time.Second
+
 // overdueFor is how long a leader that does not crash stays overdue.
 const overdueFor = 45 * time.Second
 
@@ -73,6 +76,19 @@ func (w *World) standbyReads() {
 		}
 	}
 	w.at(w.now.Add(next), "standby", lasts, (*World).standbyReads)
+}
+
+// addMissedReadings counts the gap in the power watch as a failed reading if the node has outlived the leader, as the controller does.
+func (w *World) addMissedReadings(overdue time.Time) {
+	if w.standby.until.IsZero() || w.policy.WatchEvery == 0 || !w.lease.RenewedAt.After(overdue) {
+		return
+	}
+	for _, b := range w.providers {
+		if !b.watchdog && b.unaddressed == "" {
+			missed := &fencing.Reading{Provider: b.provider, AskedAt: w.now, AnsweredAt: w.now, Failure: fencing.Failure{Kind: fencing.Failed}}
+			w.standby.readings = append(slices.Clip(w.standby.readings), missed)
+		}
+	}
 }
 
 // takeOver makes the standby the leader.

@@ -93,7 +93,8 @@ func TestStandbyProofStartsAgain(t *testing.T) {
 			r.run(20 * time.Second)
 			r.setReachable("node-1", true)
 		}},
-		"a delayed renewal arrives": {window: proofWindow, after: func(r *replicas) {
+		// The node seems to have outlived the leader, so the gap in the power watch counts as trouble.
+		"a delayed renewal arrives": {window: 2 * time.Minute, after: func(r *replicas) {
 			r.run(15 * time.Second)
 			r.renewLease("node-1", r.died)
 		}},
@@ -245,7 +246,7 @@ func TestStandbyAddsLittleLoad(t *testing.T) {
 		"a healthy leader":        {func(r *replicas) { r.crash("node-1"); r.run(2 * time.Minute) }, 0},
 		"no node fails":           {func(r *replicas) { r.killLeader(); r.run(26 * time.Second) }, 0},
 		"a mass outage":           {func(r *replicas) { r.crashAll(r.nodes[2:]); r.killLeader(); r.run(26 * time.Second) }, 0},
-		"a machine that is on":    {func(r *replicas) { r.hang("node-1"); r.killLeader(); r.run(26 * time.Second) }, 1},
+		"a machine that is on":    {func(r *replicas) { r.hang("node-1"); r.killLeader(); r.run(26 * time.Second) }, 5},
 		"a machine that goes off": {func(r *replicas) { r.crash("node-1"); r.killLeader(); r.run(26 * time.Second) }, 5},
 		"a refused password": {func(r *replicas) {
 			r.changeSecret(func(s *corev1.Secret) { s.Data["password"] = []byte("an old one") })
@@ -363,5 +364,51 @@ func TestStandbyTroubleOutlastsTheFirstDecision(t *testing.T) {
 		if w.taints > 0 {
 			w.t.Errorf("got a taint, want none\n%s", w.describe())
 		}
+	})
+}
+
+// The BMC restarts while there is no leader, and then reports the running machine as off for longer than the proof window.
+func TestBMCRestartsDuringATakeover(t *testing.T) {
+	t.Parallel()
+	const second = time.Second
+	// The times count from the leader's death.
+	for _, hangsAt := range []time.Duration{-60 * second, 0, 10 * second, 20 * second, 28 * second} {
+		for _, restartsAt := range []time.Duration{0, 4 * second, 8 * second, 10 * second} {
+			t.Run(fmt.Sprint("hang at ", hangsAt, ", restart at ", restartsAt), func(t *testing.T) {
+				inWorld(t, func(w *world) {
+					w.config = baseConfig + initSettings
+					r := w.startReplicas(0)
+					dies := time.Now().Add(70 * second)
+					w.due = append(w.due,
+						scheduledFunc{dies.Add(hangsAt), func() { w.hang("node-1") }},
+						scheduledFunc{dies.Add(restartsAt), func() { w.setReachable("node-1", false) }},
+						scheduledFunc{dies.Add(restartsAt + 20*second), func() {
+							w.reportFalseOff(0, "node-1")
+							w.setReachable("node-1", true)
+						}})
+					w.run(time.Until(dies))
+					r.killLeader()
+					r.awaitTakeover()
+					w.run(100 * second)
+					if w.taints > 0 {
+						t.Errorf("got a taint, want none\n%s", w.describe())
+					}
+				})
+			})
+		}
+	}
+}
+
+// The new leader's first On ends the doubt about a path that nobody watched during the takeover.
+func TestPowerLossAfterATakeoverGetsTheShortWindow(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.config = baseConfig + initSettings
+		r := w.startReplicas(0)
+		r.killLeader()
+		r.awaitTakeover()
+		w.run(2 * time.Second)
+		w.crash("node-1")
+		w.await(proofWindow+10*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 	})
 }

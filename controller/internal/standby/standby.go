@@ -6,7 +6,6 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -50,7 +49,8 @@ type Standby struct {
 // series holds the readings of one node's machine.
 type series struct {
 	byProvider map[string][]*fencing.Reading
-	// incomplete is set if the readings may hide something that a leader would have seen. Only failures are then handed over.
+	// incomplete is set if the machine has not always read Off, or the readings may hide something that a leader would have
+	// seen. Only failures are then handed over.
 	incomplete bool
 	stop       context.CancelFunc
 }
@@ -147,8 +147,8 @@ func (s *Standby) unresponsive() (missed, late []string) {
 	return missed, late
 }
 
-// follow reads the node's machine for as long as it reads Off. It retries only a failure that can still be excused, so that
-// it cannot lock an account or prolong a rate limit.
+// follow reads the node's machine for as long as it responds, because a BMC that reads On can still restart. It retries only a
+// failure that can still be excused, so that it cannot lock an account or prolong a rate limit.
 func (s *Standby) follow(ctx context.Context, node string, to *series) {
 	defer s.change(func() { to.incomplete = true })
 	known, err := s.recorded(ctx, node)
@@ -189,7 +189,7 @@ func (s *Standby) recorded(ctx context.Context, node string) (*memory.Machines, 
 }
 
 // readAll takes one reading by each path that a leader would use. It returns the interval until the next, or zero unless all
-// were Off.
+// responded.
 func (s *Standby) readAll(ctx context.Context, node string, known *memory.Machines, to *series) time.Duration {
 	n, there := s.prober.Kube.Node(node)
 	if !there {
@@ -203,27 +203,27 @@ func (s *Standby) readAll(ctx context.Context, node string, known *memory.Machin
 	if a.Policy.Combine == fencing.CombineLevels {
 		ways = ways[:1]
 	}
-	off := make([]bool, len(ways))
+	responded := make([]bool, len(ways))
 	var all sync.WaitGroup
 	for i, w := range ways {
 		stored := known.StoredAs(node, w.Source)
 		w.Expected.Learned, w.Strangers = known.Learned(node, string(n.UID), stored), known.Strangers(node, string(n.UID), stored, w.Address)
-		all.Go(func() { off[i] = s.readWithRetries(ctx, a.Policy, w, to) })
+		all.Go(func() { responded[i] = s.readWithRetries(ctx, a.Policy, w, to) })
 	}
 	all.Wait()
-	if slices.Contains(off, false) {
+	if slices.Contains(responded, false) {
 		return 0
 	}
 	return a.Policy.ReadInterval
 }
 
 // readWithRetries is like read, but repeats a lost request as a leader would.
-func (s *Standby) readWithRetries(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (off bool) {
+func (s *Standby) readWithRetries(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (responded bool) {
 	for !s.read(ctx, p, w, to) {
 		var h fencing.PathRecord
 		s.change(func() {
 			for _, r := range to.byProvider[w.Provider] {
-				if !to.incomplete {
+				if !s.handedOver {
 					h = h.After(p, w.Source, *r, fencing.NodeFacts{}, fencing.LeaseFacts{})
 				}
 			}
@@ -241,8 +241,8 @@ func (s *Standby) readWithRetries(ctx context.Context, p fencing.Policy, w fleet
 	return true
 }
 
-// read adds one reading to the series, or two if it stalls, and reports whether the newest was Off.
-func (s *Standby) read(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (off bool) {
+// read adds one reading to the series, or two if it stalls, and reports whether the newest succeeded.
+func (s *Standby) read(ctx context.Context, p fencing.Policy, w fleet.Way, to *series) (responded bool) {
 	resolving, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 	defer cancel()
 	m, err := w.Machine(resolving)
@@ -270,63 +270,15 @@ func (s *Standby) read(ctx context.Context, p fencing.Policy, w fleet.Way, to *s
 		for _, r := range readings {
 			all := to.byProvider[w.Provider]
 			to.byProvider[w.Provider] = append(all[max(0, len(all)+1-maxReadings):], &r)
-			off = r.Power == fencing.Off && !r.Failed()
+			responded = !r.Failed()
+			to.incomplete = to.incomplete || responded && r.Power != fencing.Off
 		}
 	})
-	return off
+	return responded
 }
 
 func (s *Standby) change(do func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	do()
-}
-
-// HandOver stops the readings and puts them in the mailbox. The new leader calls it before it first counts the nodes.
-func (s *Standby) HandOver() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.update()
-	for node, to := range s.nodes {
-		s.recordTrouble(node, to)
-		for provider, all := range to.byProvider {
-			if to.incomplete {
-				all = slices.DeleteFunc(all, func(r *fencing.Reading) bool { return !r.Failed() })
-			}
-			s.prober.Memory.Mailbox.PutStandby(node, provider, all)
-		}
-		if !to.incomplete {
-			// The node may not count as unresponsive yet. Its neighbours must be known all the same, from the first decision on (S6).
-			s.prober.Memory.Nodes.MarkOff(node)
-		}
-	}
-	s.discard()
-	s.handedOver = true
-}
-
-// recordTrouble adds the trouble in a series to the records of the node's paths. Only the first decision sees the readings,
-// and the node may have no case then, but a later case needs the long proof window too (S1).
-func (s *Standby) recordTrouble(node string, from *series) {
-	n, there := s.prober.Kube.Node(node)
-	if !there {
-		return
-	}
-	a := s.prober.Assign(n, fencing.Case{})
-	sources := a.Sources()
-	for _, source := range sources {
-		var seen fencing.PathRecord
-		for _, r := range from.byProvider[source.Provider] {
-			seen = seen.After(a.Policy, source, *r, fencing.NodeFacts{}, fencing.LeaseFacts{})
-		}
-		at := cmp.Or(seen.Retry.Since, seen.AwayAt)
-		for _, other := range sources {
-			if !at.IsZero() && (other.Provider == source.Provider || source.SameBMC(other)) {
-				s.prober.Memory.Statements.Update(node, other, func(h *memory.PathState) {
-					if at.After(h.AwayAt) {
-						h.AwayAt = at
-					}
-				})
-			}
-		}
-	}
 }
