@@ -56,6 +56,19 @@ var judgeExceptions = []judgeException{{
 		})
 	},
 }, {
+	name: "Power loss during a takeover", forUsers: true, rules: []judgeRule{brokenPromise},
+	outcome: "With `proof.watch`, a machine that loses power after the leader has died, and before a standby has taken over, fails over up to 140 s after the takeover.",
+	why:     "Its BMC may have restarted unseen, so the long proof window applies.",
+	applies: func(j *judge, f finding) bool {
+		if !strings.HasPrefix(f.text, "got a failover after") {
+			return false
+		}
+		r := j.records[f.node]
+		outlivedLeader := r.offline.from.Sub(j.noLeader.from) >= 3*time.Second
+		beforeTakeover := r.offline.from.Before(j.noLeader.to.Add(clockSlack))
+		return r.poweredOffAt.Before(r.offline.from) && outlivedLeader && beforeTakeover && j.noLeader.within(140*time.Second)
+	},
+}, {
 	name: "Late reset time", forUsers: true, rules: []judgeRule{brokenPromise},
 	outcome: "A Dell server that restarts and does not return fails over later, by the length of its self-test. Its page is not delayed.",
 	why:     "The wait for a boot starts again when the reset time changes.",
