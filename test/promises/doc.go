@@ -1,9 +1,17 @@
-// Package promises tests the current source against eight released baselines: their commands,
+// Package promises tests the current source against the released baselines, from commit 55991fe to e0cf1abc: their commands,
 // configurations, saved files, stored objects and exported Go names must keep working.
 //
-// testdata holds the baseline of commit 55991fe, and its directories c2ee4c6, 9a4d9be, 49b2b6c6, ac2b68ba, cabec881,
-// 75d9d70c and da680f0b the files that differ at those commits. Do not update them: a failing test here is a compatibility break.
-// Only the correction of a wrong result removes a line, or adds a scenario to testdata/changed.txt.
+// testdata stores each promise once:
 //
-// testdata/added.txt lists the Go names that have been exported on purpose since then.
+//   - api and the text lists are the union of all baselines. The exception is reasons.txt, which has the oldest baseline's
+//     reasons, because a stored case may use only those. The others are in reasons-later.txt.
+//   - A directory named after a commit has the configurations and stored objects that this baseline added.
+//   - Only the oldest and the newest baseline keep their CRDs. The newest are compatible with all earlier ones.
+//   - added.txt lists the Go names that have been exported on purpose since the newest baseline.
+//
+// A failing test here is a compatibility break. Only the correction of a wrong result removes a line, or adds a scenario to
+// changed.txt.
+//
+// To record a release that passes these tests, run gen.go, remove the names from added.txt and extend the text lists. Then
+// create the release's directory, and delete the CRDs of the previous one.
 package promises

@@ -64,13 +64,10 @@ func lines(t *testing.T, file string) []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// baselines are the directories that describe the released commits, oldest first.
-var baselines = []string{"testdata", "testdata/c2ee4c6", "testdata/9a4d9be", "testdata/49b2b6c6", "testdata/ac2b68ba", "testdata/cabec881", "testdata/75d9d70c", "testdata/da680f0b"}
-
-// files returns the files of all baselines that match pattern.
+// files returns the files that match pattern in testdata and in the directory of each later baseline.
 func files(t *testing.T, pattern string) (all []string) {
 	t.Helper()
-	for _, dir := range baselines {
+	for _, dir := range []string{"testdata", "testdata/*"} {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -83,7 +80,7 @@ func files(t *testing.T, pattern string) (all []string) {
 	return all
 }
 
-// stillPresent checks that now contains every line of each baseline's file of that name.
+// stillPresent checks that now contains every line of the files that match the pattern name.
 func stillPresent(t *testing.T, name string, now []string) {
 	t.Helper()
 	slices.Sort(now)
