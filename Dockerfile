@@ -13,9 +13,13 @@
 ARG GO_DIGEST=""
 ARG DEBIAN_DIGEST=""
 
+# Releases and workflows use this Go version too. It has a stage of its own, because Dependabot does not
+# update a tag that is followed by a variable.
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26.12-bookworm AS go
+
 # The compiler runs on the builder's platform, and cross-compiles for the target platform.
 # .dockerignore selects the source files.
-FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26.8-bookworm${GO_DIGEST:+@$GO_DIGEST} AS build
+FROM --platform=$BUILDPLATFORM ${GO_DIGEST:+docker.io/library/golang@}${GO_DIGEST:-go} AS build
 WORKDIR /src
 COPY . .
 ARG TARGETOS TARGETARCH

@@ -17,7 +17,7 @@ IMAGE   ?= nodefence
 FLAVOUR ?= slim
 
 # These targets use the same flags as the tests' Kubernetes build, so that no package is compiled twice.
-ALIKE = env docs generate demo demo-real test test-integration nightly quick promises mutations watchdog lab compat oldest screenshots soak vet lint test-release
+ALIKE = env docs generate demo demo-real test test-integration nightly quick promises mutations watchdog lab compat oldest screenshots soak vet lint test-release compile-macos
 # This file does not exist in the image build.
 TEST_GOFLAGS := $(shell grep -s "^[-']" test/controlplane/goflags)
 # Remove the test flags that `make env` exported to the shell, so that they do not affect a release.
@@ -55,6 +55,10 @@ demo-real: ## Run more scenarios on a real control plane (the first run installs
 .PHONY: test
 test: ## Run the tests that need only Go, except the slowest
 	@$(GO) run ./test/runtests
+
+.PHONY: compile-macos
+compile-macos: ## Check that the demo and the tests of make test compile for macOS, without running them
+	GOOS=darwin GOARCH=arm64 $(GO) list -export -test ./... >/dev/null
 
 .PHONY: test-integration
 test-integration: ## Install a real control plane and third-party tools (as root on Debian), and run the tests that need them or are slow
@@ -169,7 +173,11 @@ vulncheck: ## Check the dependencies for known vulnerabilities (VULNDB=URL selec
 	  echo "make vulncheck: NOTHING WAS CHECKED; see the error above" >&2; \
 	fi; exit $$status
 
-# The output does not depend on the build machine, so anyone can rebuild a release and compare the checksums.
+.PHONY: go-version
+go-version: ## Print the Go version of releases, images and workflows, which the Dockerfile names
+	@sed -nE 's|^FROM .*/golang:([0-9.]+)-.*|\1|p' Dockerfile | grep .
+
+# With the same Go version, the output does not depend on the build machine, so anyone can rebuild a release and compare the checksums.
 .PHONY: release
 release: ## Build the release files in dist: binaries, image, chart, manifests, plugin, checksums (VERSION=v1.2.3)
 	@$(GO) run -C cmd/release . -version "$(VERSION)" -commit "$(COMMIT)" -commit-date "$(COMMIT_DATE)" -pushed-image "$(PUSHED_IMAGE)" -out "$(or $(DIST),$(CURDIR)/dist)" $(ARGS)
@@ -205,7 +213,7 @@ generate: ## Generate the CRDs, deep-copy functions, JSON Schemas and the chart'
 docs: ## Regenerate the golden files, reference pages, alerting rules, JSON Schemas and the chart's manifests
 	$(GO) test -vet=off ./fencing/message ./controller/inspect ./controller/rehearsal -update
 	$(GO) test -vet=off ./fencing ./config/v1alpha1 ./test/alerts ./cmd/nodefence -run 'Page$$|HoldReasonLists|PrometheusRule' -update
-	$(GO) test -vet=off -short ./config -update
+	$(GO) test -vet=off ./config -run 'TestGeneratedSchemasAndChart|TestRefused$$|TestRightsAreCurrent|TestReferenceIsCurrent' -update
 	$(GO) test -vet=off ./test/simulation -run 'TestFailureTables|TestExceptionsAre|TestGuideLists' -update
 	$(GO) test -vet=off $$(git grep -l 'providertest.Page(' providers | sed -E 's|(.*)/.*|./\1|') -run Page -pages
 

@@ -34,8 +34,17 @@ updates:
     update-types: ["version-update:semver-minor"]
   - dependency-name: github.com/nicholas-fedor/shoutrrr
     update-types: ["version-update:semver-minor"]
+# The Dockerfile names the Go version of images, releases and workflows.
+- package-ecosystem: docker
+  directory: /
+  schedule:
+    interval: daily
+  ignore:
+  # A new minor version of Go must change together with go.mod.
+  - dependency-name: "*golang"
+    update-types: ["version-update:semver-major", "version-update:semver-minor"]
 - package-ecosystem: github-actions
-  directories: [/, /.github/actions/cache]
+  directories: [/, /.github/actions/*]
   schedule:
     interval: monthly
   groups:

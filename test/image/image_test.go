@@ -124,16 +124,16 @@ func TestFlavours(t *testing.T) {
 	}
 }
 
-// TestBases checks that the Go image has the version in go.mod, and that each base image can be pinned by digest.
+// TestBases checks that the Go image has the version of releases, and that each base image can be pinned by digest.
 func TestBases(t *testing.T) {
-	mod, err := os.ReadFile(root + "/go.mod")
+	out, err := exec.CommandContext(t.Context(), "make", "--silent", "--no-print-directory", "-C", root, "go-version").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	version := regexp.MustCompile(`(?m)^go (\S+)$`).FindSubmatch(mod)[1]
+	version := strings.TrimSpace(string(out))
 	steps, _ := convert(t, "tools", amd64, nil)
-	if got := strings.Join(bases(steps), " "); !strings.Contains(got, "/golang:"+string(version)+"-") || strings.Contains(got, "@") {
-		t.Errorf("got the images %s, want Go %s as in go.mod, and no digest", got, version)
+	if got := strings.Join(bases(steps), " "); !strings.Contains(got, "/golang:"+version+"-") || strings.Contains(got, "@") {
+		t.Errorf("got the images %s, want Go %s and no digest", got, version)
 	}
 	pinned := "sha256:" + strings.Repeat("0a", 32)
 	steps, _ = convert(t, "tools", amd64, map[string]string{"GO_DIGEST": pinned, "DEBIAN_DIGEST": pinned})
@@ -153,6 +153,7 @@ func TestBasesAreQualified(t *testing.T) {
 	}
 	for _, stage := range stages {
 		base, name := stage[1], stage[2]
+		base = strings.TrimPrefix(base, "${GO_DIGEST:+") // Without a digest, this is an earlier stage.
 		registry, _, hasPath := strings.Cut(base, "/")
 		qualified := hasPath && strings.Contains(registry, ".")
 		if !qualified && !slices.Contains(known, base) {

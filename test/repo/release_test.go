@@ -1,11 +1,31 @@
 package repo
 
 import (
+	"go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 )
+
+// TestReleaseGoVersion checks that the workflows can read the Dockerfile's Go version, and that it can build the module.
+func TestReleaseGoVersion(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "make", "--silent", "go-version").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	mod, err := os.ReadFile("go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := "go" + strings.TrimSpace(string(out))
+	oldest := "go" + string(regexp.MustCompile(`(?m)^go (\S+)$`).FindSubmatch(mod)[1])
+	if version.Lang(got) != version.Lang(oldest) || version.Compare(got, oldest) < 0 {
+		t.Errorf("the Dockerfile has %q, want %s as in go.mod, or a later patch", got, oldest)
+	}
+}
 
 // TestReleaseNotes checks that `make release-notes` prints only the requested version's section.
 func TestReleaseNotes(t *testing.T) {
@@ -29,15 +49,15 @@ func TestReleaseNotes(t *testing.T) {
 	if err := os.WriteFile(changelog, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for version, want := range map[string]string{
+	for tag, want := range map[string]string{
 		"v1.2.0":      "### Fixed\n\n- One \\thing & another.\n",
 		"v1.2.0-rc.1": "- A try.\n",
 		"v1.2":        "",
 		"v2.0.0":      "",
 	} {
-		out, err := exec.CommandContext(t.Context(), "make", "--silent", "release-notes", "CHANGELOG="+changelog, "VERSION="+version).Output()
+		out, err := exec.CommandContext(t.Context(), "make", "--silent", "release-notes", "CHANGELOG="+changelog, "VERSION="+tag).Output()
 		if string(out) != want || (err == nil) != (want != "") {
-			t.Errorf("%s: got %q and error %v, want %q", version, out, err, want)
+			t.Errorf("%s: got %q and error %v, want %q", tag, out, err, want)
 		}
 	}
 }
