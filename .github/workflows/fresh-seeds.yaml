@@ -14,7 +14,5 @@ jobs:
     - uses: actions/checkout@v5
       with:
         persist-credentials: false
-    - uses: actions/setup-go@v6
-      with:
-        go-version-file: go.mod
+    - uses: ./.github/actions/go
     - run: make nightly PART=fresh

@@ -3,7 +3,8 @@ name: nightly
 on:
   schedule: [{cron: "17 2 * * *"}]
   workflow_dispatch:
-permissions: {}
+permissions:
+  contents: read
 jobs:
   nightly:
     strategy:
@@ -35,26 +36,23 @@ jobs:
         - test-release
         - compat
         - oldest
+    uses: ./.github/workflows/job.yaml
+    with:
+      command: make ${{ matrix.targets }}
+      # The other jobs reuse what the workflow ci has compiled, because a repository's cache space is limited.
+      cache: ${{ endsWith(matrix.targets, '=race') && 'race' || 'integration' }}
+  dockerfile:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+        - {flavour: slim, tag: nightly}
+        - {flavour: tools, tag: nightly-tools}
     runs-on: ubuntu-24.04
-    permissions:
-      contents: read
-    container:
-      # The tests need root on Debian to install third-party tools, and to get a kernel for the watchdog test machines.
-      image: golang:1.26.8-bookworm
-      # An init process reaps orphans. Some tests create network namespaces, which Docker denies by default.
-      options: --init --privileged
+    timeout-minutes: 60
     steps:
     - uses: actions/checkout@v5
       with:
         persist-credentials: false
-        # TestVersions builds an earlier commit.
-        fetch-depth: 0
-    - run: git config --global --add safe.directory "$PWD"
-    - uses: ./.github/actions/cache
-      with:
-        # The other jobs reuse what the workflow ci has compiled, because a repository's cache space is limited.
-        name: ${{ endsWith(matrix.targets, '=race') && 'race' || 'ci' }}
-    - name: Install Helm, which Debian does not package
-      if: endsWith(matrix.targets, '=installations') || endsWith(matrix.targets, '=guides')
-      run: go install helm.sh/helm/v4/cmd/helm@v4.3.0
-    - run: make ${{ matrix.targets }}
+    - run: make image VERSION=nightly FLAVOUR=${{ matrix.flavour }}
+    - run: docker run --rm --pull=never --network=none nodefence:${{ matrix.tag }} version

@@ -7,7 +7,18 @@ on:
     tags: ["v*"]
 permissions: {}
 jobs:
+  # This includes make vulncheck.
+  ci:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/ci.yaml
+  test-release:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/job.yaml
+    with: {command: make test-release}
   release:
+    needs: [ci, test-release]
     runs-on: ubuntu-24.04
     permissions:
       contents: write # to create the release and upload its files
@@ -23,10 +34,7 @@ jobs:
     - uses: actions/checkout@v5
       with:
         persist-credentials: false
-    - uses: actions/setup-go@v6
-      with:
-        go-version-file: go.mod
-        cache: false # so that no output of another run ends up in a release
+    - uses: ./.github/actions/go
     - run: make --silent release-notes > notes.md
     - run: make release PUSHED_IMAGE="$IMAGE:$VERSION"
     - uses: actions/attest-build-provenance@v3

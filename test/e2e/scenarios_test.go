@@ -121,7 +121,7 @@ func TestCrashes(t *testing.T) {
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	if !story.HasEarlier(t.Context()) {
-		t.Skip("needs the Git history to build an earlier version; run git fetch --unshallow")
+		peers.Unavailable(t, "needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
 	// The time limit excludes the builds, which are cached.
 	_, err := story.BuildEarlier(t.Context(), writer{t})

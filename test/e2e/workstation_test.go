@@ -19,6 +19,7 @@ import (
 
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/internal/programs"
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 // helmPrograms returns the paths in $NODEFENCE_TEST_HELM, a list like $PATH, or else that of one Helm.
@@ -59,7 +60,7 @@ func isolatedNetwork(t *testing.T, reachable ...string) string {
 	}()
 	err := <-ready
 	if errors.Is(err, unix.EPERM) {
-		t.Skip("needs root, to create a network namespace")
+		peers.Unavailable(t, "needs root, to create a network namespace")
 	}
 	must(t, err)
 	return path

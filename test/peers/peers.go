@@ -128,10 +128,15 @@ func Find(name string) (string, error) {
 	return "", fmt.Errorf("%s is not installed", name)
 }
 
-// missing fails the test in CI. Elsewhere it skips the test and records the skip.
+// missing ends a test that lacks a program.
 func missing(t testing.TB, name string, err error) {
 	t.Helper()
-	reason := Prefix + name + " is missing: " + err.Error()
+	Unavailable(t, Prefix+name+" is missing: "+err.Error())
+}
+
+// Unavailable ends a test that this host cannot run. It fails the test in CI. Elsewhere it skips the test and records the skip.
+func Unavailable(t testing.TB, reason string) {
+	t.Helper()
 	if os.Getenv("CI") != "" {
 		t.Fatal(reason)
 		return

@@ -7,14 +7,14 @@ inputs:
 runs:
   using: composite
   steps:
-  - uses: actions/cache@v4
+  - uses: actions/cache@v5
     with:
       path: |
         /go/pkg/mod
         ~/.cache/go-build
         ~/.cache/nodefence/controlplane
-      # The dependencies take most of the build time. The workflows name the Go version.
-      key: ${{ inputs.name }}-${{ hashFiles('**/go.sum', 'test/controlplane/goflags', '.github/workflows/*.yaml') }}
+      # The dependencies take most of the build time. The Dockerfile names the Go version.
+      key: ${{ inputs.name }}-${{ hashFiles('**/go.sum', 'test/controlplane/goflags', 'Dockerfile') }}
       restore-keys: ${{ inputs.name }}-
   # Go cannot tell that a third-party program has changed, or that a test draws a new seed.
   - run: go clean -testcache
