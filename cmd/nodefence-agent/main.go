@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command nodefence-agent feeds a node's hardware watchdog only while the node is part of its
 // cluster. That lets nodefence prove that an unresponsive node has stopped running
 // (docs/providers/watchdog.md).

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/nodefence/nodefence/test/internal/child"
 	"github.com/nodefence/nodefence/test/internal/programs"
 )
 
@@ -50,7 +51,8 @@ func StartProcess(dir, name string, env []string, path string, args ...string) (
 	p.cmd.Stdout = log
 	p.cmd.Stderr = log
 	p.cmd.Env = append(os.Environ(), env...)
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = child.Attributes()
+	p.cmd.SysProcAttr.Setpgid = true
 	started := make(chan error)
 	spawn <- func() { started <- p.cmd.Start() }
 	err = <-started

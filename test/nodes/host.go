@@ -7,8 +7,8 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
-	"syscall"
 
+	"github.com/nodefence/nodefence/test/internal/child"
 	"github.com/nodefence/nodefence/test/nodes/internal/testbed"
 )
 
@@ -45,7 +45,7 @@ func checkHost(selected []fault) error {
 		problems = append(problems, fmt.Errorf("* tap devices (%w)", err))
 	}
 	probe := exec.Command("true") //nolint:noctx // it exits immediately
-	probe.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	child.IsolateNetwork(probe)
 	if err := probe.Run(); err != nil {
 		problems = append(problems, fmt.Errorf("* root, with the permission to create network namespaces (%w)", err))
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/internal/child"
 	"github.com/nodefence/nodefence/test/internal/programs"
 	"github.com/nodefence/nodefence/test/nodes/internal/artifacts"
 	"github.com/nodefence/nodefence/test/nodes/internal/testbed"
@@ -163,7 +164,7 @@ func (l *launcher) launch(ctx context.Context, name string, j job) error {
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
 	// No proxy is reachable from the namespace.
 	cmd.Env = append(os.Environ(), jobVariable+"="+path, "NO_PROXY=*", "no_proxy=*")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	child.IsolateNetwork(cmd)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = 15 * time.Second
 	var stderr strings.Builder

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
-	"syscall"
 	"testing"
+
+	"github.com/nodefence/nodefence/test/internal/child"
 )
 
 const isolatedVariable = "NODEFENCE_TEST_ISOLATED"
@@ -35,7 +36,7 @@ func Isolated(t *testing.T, test func()) {
 	}
 	cmd := exec.CommandContext(t.Context(), unshare, append(args, os.Args[0], "-test.v", "-test.timeout=30m", "-test.run=^"+t.Name()+"$")...)
 	cmd.Env = append(os.Environ(), isolatedVariable+"="+t.Name())
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attributes()
 	out, err := cmd.CombinedOutput()
 	t.Logf("in the network namespace:\n%s", out)
 	if err != nil || !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")) {
@@ -50,7 +51,7 @@ func Serve(t testing.TB, program string, args ...string) (stop func()) {
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stdout = &out
 	cmd.Stderr = &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attributes()
 	err := cmd.Start()
 	if err != nil {
 		t.Fatal(err)

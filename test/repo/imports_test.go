@@ -57,8 +57,8 @@ var layers = []layer{
 	{cliOnly, slices.Concat(base, loop, views, cliOnly, []string{"fencing/scenario", "config/inventory", "providers/watchdog/protocol"})},
 	{[]string{"cmd/..."}, []string{"cmd/...", "config/...", "controller/...", "fencing/...", "providers/..."}},
 	// Fakes must not share the product's assumptions.
-	{[]string{"test/lab/..."}, []string{"test/lab/...", "test/peers"}},
-	{[]string{"test/peers"}, nil},
+	{[]string{"test/lab/..."}, []string{"test/lab/...", "test/peers", "test/internal/child"}},
+	{[]string{"test/peers", "test/internal/child"}, []string{"test/internal/child"}},
 	{[]string{"test/..."}, []string{"test/...", "config/...", "controller/...", "fencing/...", "providers/..."}},
 }
 

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,9 @@ var (
 	testFunction    = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
 	buildConstraint = regexp.MustCompile(`^//go:build (.+)`)
 )
+
+// systemTags are the build constraints that need no flag.
+var systemTags = []string{"unix", "linux"}
 
 // findTests returns the tests of a module. Unlike go test -list, it compiles nothing.
 func findTests(module fs.FS) (tests []test, err error) {
@@ -40,7 +44,7 @@ func findTests(module fs.FS) (tests []test, err error) {
 			return err
 		}
 		tag := ""
-		if match := buildConstraint.FindSubmatch(source); match != nil && string(match[1]) != "unix" { // That tag needs no flag.
+		if match := buildConstraint.FindSubmatch(source); match != nil && !slices.Contains(systemTags, string(match[1])) {
 			tag = string(match[1])
 		}
 		for _, match := range testFunction.FindAllSubmatch(source, -1) {

@@ -47,8 +47,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	}
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Env = []string{optionsVariable + "=" + string(options), "PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "HOME=" + workDir, "TMPDIR=" + workDir}
-	// When the first process of a PID namespace exits, the kernel kills the others.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Setsid: true, Pdeathsig: syscall.SIGKILL}
+	isolate(cmd)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	runtime.LockOSThread() // Pdeathsig takes effect when the thread that started the child ends.
@@ -72,9 +71,7 @@ func Serve() {
 	}
 	var o Options
 	must(json.Unmarshal([]byte(options), &o))
-	must(syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""))
-	must(syscall.Mount("proc", "/proc", "proc", 0, ""))
-	must(syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""))
+	mountPrivate()
 	must(os.Mkdir(workDir, 0o755))
 	must(os.Chdir(workDir))
 	must(json.NewEncoder(os.Stdout).Encode(newCluster(o).runTrial(context.Background())))

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -64,7 +63,7 @@ func (c *cluster) startDNS(ctx context.Context) {
 		writeFile(filepath.Join("/", target), "")
 	}
 	writeFile("resolv.conf", "nameserver "+gatewayIP+"\nsearch nodefence.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n")
-	must(syscall.Mount("resolv.conf", resolvConf, "", syscall.MS_BIND, ""))
+	bindMount("resolv.conf", resolvConf)
 	zone := map[string]string{receiverName: receiverIP}
 	hosts := "127.0.0.1 localhost\n"
 	for _, m := range c.machines {
@@ -72,7 +71,7 @@ func (c *cluster) startDNS(ctx context.Context) {
 		hosts += m.ip() + " " + m.name() + "\n"
 	}
 	writeFile("hosts", hosts)
-	must(syscall.Mount("hosts", "/etc/hosts", "", syscall.MS_BIND, ""))
+	bindMount("hosts", "/etc/hosts")
 	conn, err := (&net.ListenConfig{}).ListenPacket(ctx, "udp", gatewayIP+":53")
 	must(err)
 	go func() {

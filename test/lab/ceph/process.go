@@ -10,7 +10,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
+
+	"github.com/nodefence/nodefence/test/internal/child"
 )
 
 // process is a child process that cannot outlive the test.
@@ -36,7 +37,8 @@ func spawn(ctx context.Context, dir, name string, onLine func(string), argv []st
 	// No other variable is inherited, because CEPH_ARGS could select a real cluster.
 	p.cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "CEPH_CONF=" + filepath.Join(dir, configFile)}
 	p.cmd.Stderr = log
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = child.Attributes()
+	p.cmd.SysProcAttr.Setpgid = true
 	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/nodefence/nodefence/test/internal/child"
 	"github.com/nodefence/nodefence/test/lab"
-	"github.com/nodefence/nodefence/test/lab/internal/child"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
@@ -106,7 +106,8 @@ func (s *Sim) run(ctx context.Context, exe string, m *lab.Machine, cfg Config) e
 	s.cmd.Stderr = s.output
 	s.cmd.WaitDelay = time.Second // do not wait for a script that outlives it
 	// Use a process group so that the script can be killed too, and die with the test process.
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	s.cmd.SysProcAttr = child.Attributes()
+	s.cmd.SysProcAttr.Setpgid = true
 	s.exited = make(chan struct{})
 	if err := child.Start(s.cmd, s.exited); err != nil {
 		return fmt.Errorf("ipmisim: %w", err)

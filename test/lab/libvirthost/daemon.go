@@ -26,8 +26,8 @@ import (
 	"github.com/digitalocean/go-libvirt/socket/dialers"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/nodefence/nodefence/test/internal/child"
 	"github.com/nodefence/nodefence/test/lab"
-	"github.com/nodefence/nodefence/test/lab/internal/child"
 	"github.com/nodefence/nodefence/test/peers"
 )
 
@@ -107,7 +107,7 @@ host_uuid = %q
 	d.cmd.Stdout = &d.output
 	d.cmd.Stderr = &d.output
 	d.cmd.WaitDelay = time.Second
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.cmd.SysProcAttr = child.Attributes()
 	if err := prepare(d); err != nil {
 		return err
 	}

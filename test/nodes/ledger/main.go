@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command ledger is the writer and the checker of the lab. It also runs on real clusters; see
 // docs/failover-on-real-nodes.md.
 package main

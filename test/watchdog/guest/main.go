@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command guest is /init in the lab's virtual machines. It starts and stops the agent on commands from the console. It
 // also stands in for a workload, by printing its boot ID 10 times per second. On the host, QEMU runs it to forward each
 // connection to the API server.
