@@ -23,7 +23,7 @@ func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 // Health.Stopping for the power-off of a Ready node.
 //
 // Check is a second opinion: it derives the proof, the doubts about a path and the budget from the readings and the
-// observation. "How the rules are checked" in docs/safety.md lists what it shares with Decide.
+// observation. "How the rules are checked" in docs/development/safety-spec.md lists what it shares with Decide.
 //
 //nolint:gocritic // by value on purpose, as Decide
 func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// The safety kernel must stay auditable without the rest of the package, and docs/safety.md must say what it trusts.
+// The safety kernel must stay auditable without the rest of the package, and the safety specification must say what it trusts.
 func TestKernelIsSelfContained(t *testing.T) {
 	s := parseSource(t)
 	var kernel []*ast.File
@@ -31,7 +31,7 @@ func TestKernelIsSelfContained(t *testing.T) {
 		t.Error("want a kernel with Check and without decider")
 	}
 
-	page, err := os.ReadFile("../docs/safety.md")
+	page, err := os.ReadFile("../docs/development/safety-spec.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,13 +45,13 @@ func TestKernelIsSelfContained(t *testing.T) {
 		for field := range pkg.Scope().Lookup(name).Type().Underlying().(*types.Struct).Fields() {
 			listed := regexp.MustCompile("[`.]" + prefix + field.Name() + "[`.]").MatchString(section)
 			if used[field] && !listed {
-				t.Errorf("Check uses %s.%s, but docs/safety.md does not list it", name, field.Name())
+				t.Errorf("Check uses %s.%s, but docs/development/safety-spec.md does not list it", name, field.Name())
 			}
 		}
 	}
 }
 
-// storedTypes maps the parts of a case to the prefix of their fields in docs/safety.md.
+// storedTypes maps the parts of a case to the prefix of their fields in the safety specification.
 var storedTypes = map[string]string{
 	"Case": "", "Verdict": "Verdict.", "BootWait": "Boot.", "Exposure": "Exposure.", "TaintRecord": "Taint.", "PowerOffRecord": "PowerOff.",
 	"StorageRecord": "Storage.", "Witness": "", "Streak": "Streak.",

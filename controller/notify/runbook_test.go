@@ -1,12 +1,16 @@
 package notify
 
 import (
+	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/test/golden"
 )
 
 const runbookPage = "../../docs/runbook.md"
@@ -51,6 +55,19 @@ func TestAlertsLinkToTheRunbook(t *testing.T) {
 	if got := runbookURL(alertTest, ""); got != runbook {
 		t.Errorf("the test alert links to %s", got)
 	}
+}
+
+// TestRunbookPage compares the runbook's index of reasons with reasonSections; -update writes it.
+func TestRunbookPage(t *testing.T) {
+	index := "| Reasons | Go to |\n|---|---|\n"
+	for _, heading := range slices.Sorted(maps.Keys(reasonSections)) {
+		var names []string
+		for _, r := range slices.Sorted(slices.Values(reasonSections[heading])) {
+			names = append(names, "`"+string(r)+"`")
+		}
+		index += fmt.Sprintf("| %s | [%s](%s) |\n", strings.Join(names, ", "), heading, anchor(heading))
+	}
+	golden.Section(t, runbookPage, "<!-- index of reasons -->\n", "<!-- end of index -->\n", index)
 }
 
 // canPage reports whether a notice with the reason can be a warning or critical. Such a reason is a hold of that severity, or

@@ -74,11 +74,14 @@ func TestTemplates(t *testing.T) {
 
 // TestPage checks that the documentation shows the default message and names every field of an event.
 func TestPage(t *testing.T) {
-	body, err := os.ReadFile("../../docs/notifications.md")
-	if err != nil {
-		t.Fatal(err)
+	var page string
+	for _, path := range []string{"docs/notifications.md", "docs/notification-formats.md"} {
+		body, err := os.ReadFile("../../" + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += string(body)
 	}
-	page := string(body)
 	text, err := message.Default().Text(message.Samples()[0].View(""))
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ const maxStormLine = 2000
 const isDown = " is down: "
 
 // View is a notice as templates see it and webhooks send it. Its fields are a contract, listed in
-// docs/notifications.md.
+// docs/notification-formats.md.
 type View struct {
 	// Cluster is the channel's name for the cluster, or empty.
 	Cluster string `json:"cluster,omitempty"`

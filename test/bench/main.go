@@ -1,5 +1,5 @@
 // Command bench implements `make bench`. It measures nodefence's speed and resource use, prints a
-// table, and updates docs/performance.md. To run only some parts:
+// table, and updates docs/performance.md and docs/development/measurements.md. To run only some parts:
 //
 //	go run ./test/bench -run reading,decide
 //

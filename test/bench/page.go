@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -12,11 +14,26 @@ import (
 	"time"
 )
 
-// marker returns the line that precedes a part's table on the performance page.
+// marker returns the line that precedes a part's table on a page.
 func marker(name string) string { return "<!-- measured: " + name + " -->\n" }
 
-// writePages replaces the table of each part that has a marker on the performance page, and writes its plot.
+// measurementsPage has the tables that the performance page omits. Its path is relative to that page.
+const measurementsPage = "development/measurements.md"
+
+// writePages updates the performance page, and the measurements page if there is one beside it.
 func writePages(page string, results []result, machine string) error {
+	if err := writePage(page, results, machine); err != nil {
+		return err
+	}
+	details := filepath.Join(filepath.Dir(page), measurementsPage)
+	if _, err := os.Stat(details); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return writePage(details, results, machine)
+}
+
+// writePage replaces the table of each part that has a marker on the page, and writes its plot.
+func writePage(page string, results []result, machine string) error {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		return err

@@ -20,12 +20,16 @@ func TestPublishedTablesAreWrittenOnce(t *testing.T) {
 	if err := writePages(page, results, "a test host"); err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, path := range []string{page, filepath.Join(docs, measurementsPage)} {
+		body, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, body...)
 	}
 	if got, want := strings.Count(string(text), "a test host"), strings.Count(string(text), "<!-- end of "); got != want || got == 0 {
-		t.Errorf("got %d new tables, want all %d of the page, and at least one", got, want)
+		t.Errorf("got %d new tables, want all %d of the pages, and at least one", got, want)
 	}
 	for _, r := range results {
 		want := strings.Count(string(text), marker(r.part.name))

@@ -51,6 +51,7 @@ const slowSimulations = `
 	TestMachinesMayBootAfterAPowerOutage
 	TestMaintenanceDoesNotDelayLaterFailovers
 	TestMaintenanceIsNotLearnedAsBootTime
+	TestMaintenanceTable
 	TestMemberThatStaysDownPages
 	TestNodeDeletedFromAnIsolatedHostRaisesTheAlarm
 	TestNodeIsForgottenAfterAnHourByTheLeadersOwnClock

@@ -59,6 +59,7 @@
 //	matrix_rows_test.go            the faults, with their outcomes and deadlines
 //	matrix_operations_test.go      the routine operations, in the same form
 //	matrix_firmware_test.go        the faults of BMCs, in the same form
+//	matrix_maintenance_test.go     the maintenance table of docs/maintenance.md
 //	matrix_promises_test.go        the check of a row's outcome and deadline
 //	matrix_cover_test.go           the choice of platforms, modes, clusters and imperfections
 //	history_draw_test.go           how a seed becomes a site and its steps

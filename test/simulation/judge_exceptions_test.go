@@ -15,7 +15,7 @@ import (
 type judgeException struct {
 	name  string
 	rules []judgeRule
-	// forUsers is set if more than an alert's timing is at stake. The others are published with the tests.
+	// forUsers is set if more than an alert's timing is at stake. The known gaps in docs/safety.md must then cover it.
 	forUsers bool
 	// outcome and why are published.
 	outcome, why string

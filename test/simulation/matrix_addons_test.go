@@ -23,7 +23,7 @@ var addOnRows = []faultRow{{
 	repair:  func(p *product) { p.kubelets[p.target()].cannotStopPods = false },
 	confirm: expectation{alertsYou, 6 * time.Minute, mayPage},
 }, {
-	name: "replaced-pod", title: "Such a pod belongs to a Deployment, whose replicas are all `Ready`",
+	name: "replaced-pod", title: "A `Ready` node cannot stop an old pod of a Deployment whose replicas are all `Ready`",
 	inject: func(p *product) { p.stickRollout(1) }, lasts: minutes(6.5, 7), repair: func(p *product) { p.remove(podsResource, "default", oldReplica) },
 	confirm: pagesNobody,
 }, {
@@ -31,7 +31,7 @@ var addOnRows = []faultRow{{
 	inject: func(p *product) { p.runTolerantReplicas(p.nodes[:3]...); p.losePower() }, lasts: minutes(6, 7),
 	confirm: plainFailover,
 }, {
-	name: "last-replica", title: "It leaves behind the only such replica",
+	name: "last-replica", title: "A power loss leaves behind a single replica that tolerates every taint",
 	inject: func(p *product) {
 		p.runTolerantReplicas(p.target())
 		p.losePower()

@@ -11,54 +11,100 @@ import (
 	"github.com/nodefence/nodefence/test/golden"
 )
 
-// TestFailureTables generates the published tables from the rows that TestFaultMatrix enforces.
+// checkSection compares a generated section of a page with text; -update writes it.
+func checkSection(t *testing.T, page, name, text string) {
+	t.Helper()
+	golden.Section(t, page, "<!-- fault matrix: "+name+" -->\n", "<!-- end of "+name+" -->\n", text)
+}
+
+// TestFailureTables generates the published tables from the rows that TestFaultMatrix and TestMaintenanceTable enforce.
 func TestFailureTables(t *testing.T) {
-	check := func(path, name string, rows []faultRow) {
-		golden.Section(t, "../../"+path, "<!-- fault matrix: "+name+" -->\n", "<!-- end of "+name+" -->\n", failureTable(rows))
-	}
 	for _, g := range faultGroups {
-		check("docs/failure-types.md", g.name, g.rows)
+		checkSection(t, "../../docs/failure-types.md", g.name, failureSection(g.rows))
 	}
 	summary := []string{"power-loss", "dead-bmc", "hang", "broken-runtime", "dead-host"}
-	check("docs/unattended-failover.md", "summary", slices.DeleteFunc(matrixRows(), func(r faultRow) bool { return !slices.Contains(summary, r.name) }))
+	checkSection(t, guidePage, "summary", failureTable(slices.DeleteFunc(matrixRows(), func(r faultRow) bool { return !slices.Contains(summary, r.name) })))
+	checkSection(t, "../../docs/maintenance.md", "preparations", maintenanceTable())
 }
 
 func TestExceptionsArePublished(t *testing.T) {
 	rows := map[string]string{}
 	for _, e := range judgeExceptions {
-		page := "../../docs/development/testing.md"
+		section := "timing exceptions"
 		if e.forUsers {
-			page = "../../docs/failure-types.md"
+			section = "exceptions"
 		}
-		rows[page] += fmt.Sprintf("| %s | %s | %s |\n", e.name, e.outcome, e.why)
+		rows[section] += fmt.Sprintf("| %s | %s | %s |\n", e.name, e.outcome, e.why)
 		if slices.Contains(e.rules, wrongTaint) || slices.Contains(e.rules, missingPage) {
 			t.Errorf("got the exception %q for a wrong taint or a missing page, want none", e.name)
 		}
 	}
-	for page, table := range rows {
-		golden.Section(t, page, "<!-- fault matrix: exceptions -->\n", "<!-- end of exceptions -->\n", "| Exception | What can happen | Why |\n|---|---|---|\n"+table)
+	for section, table := range rows {
+		checkSection(t, "../../docs/development/testing.md", section, "| Exception | What can happen | Why |\n|---|---|---|\n"+table)
 	}
 }
 
-// The guide must list each routine operation that its configurations can interrupt.
+// The guide must list each routine operation and short outage in which its configurations can restart a healthy machine.
 func TestGuideListsWhatItCanInterrupt(t *testing.T) {
-	table := "| Work | How to protect it |\n|---|---|\n"
+	var list string
 	for _, row := range slices.Concat(operationRows, thresholdRows) {
-		if row.avoid != "" {
-			table += fmt.Sprintf("| %s | %s |\n", row.title, row.avoid)
+		interrupted := slices.DeleteFunc(row.cells(), func(r matrixRun) bool {
+			outcome := row.expects(r.site).outcome
+			return r.mode != guideMode || outcome != mayInterrupt && outcome != mayReset
+		})
+		switch {
+		case slices.ContainsFunc(interrupted, func(r matrixRun) bool { return !r.memberGuest("node-1") }):
+			list += "* " + row.title + ".\n"
+		case len(interrupted) > 0:
+			list += "* " + row.title + " (only control plane guests).\n"
 		}
 	}
-	golden.Section(t, guidePage, "<!-- fault matrix: interruptions -->\n", "<!-- end of interruptions -->\n", table)
-	for _, row := range operationRows {
-		interrupted := func(r matrixRun) bool {
-			want := row.expects(r.site)
-			return r.mode == guideMode && (want.outcome == mayInterrupt || want.outcome == mayReset)
-		}
-		if slices.ContainsFunc(row.cells(), interrupted) && row.avoid == "" {
-			t.Errorf("got no advice for %s, want some", row.name)
-		}
-	}
+	checkSection(t, guidePage, "interruptions", list)
 }
+
+// failureSection lists the rows that have one outcome in all modes under that outcome, and puts the others in a table.
+func failureSection(rows []faultRow) string {
+	var blocks []string
+	var differing, firstOfList []faultRow
+	lists := map[string]string{}
+	for _, row := range rows {
+		outcome := row.describe(confirmMode)
+		if slices.ContainsFunc(fencingModes, func(m fencingMode) bool { return row.describe(m) != outcome }) {
+			differing = append(differing, row)
+			continue
+		}
+		if lists[outcome] == "" {
+			firstOfList = append(firstOfList, row)
+		}
+		lists[outcome] += "* " + row.title + ".\n"
+	}
+	if len(differing) > 0 {
+		blocks = append(blocks, failureTable(differing))
+	}
+	slices.SortStableFunc(firstOfList, func(a, b faultRow) int {
+		return cmp.Or(cmp.Compare(a.confirm.listOrder(), b.confirm.listOrder()), cmp.Compare(a.confirm.deadline, b.confirm.deadline))
+	})
+	for _, row := range firstOfList {
+		outcome := row.describe(confirmMode)
+		usual, variants, varies := strings.Cut(outcome, "<br>")
+		heading := "**" + sentenceCase(usual) + "**"
+		if varies {
+			heading += " (" + strings.ReplaceAll(variants, "<br>", "; ") + ")"
+		}
+		blocks = append(blocks, heading+"\n\n"+lists[outcome])
+	}
+	return strings.Join(blocks, "\n")
+}
+
+// listOrder sorts failovers before the other outcomes.
+func (e expectation) listOrder() faultOutcome {
+	if e.outcome == failsOver {
+		return 0
+	}
+	return e.outcome
+}
+
+func sentenceCase(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 func failureTable(rows []faultRow) string {
 	var b strings.Builder
@@ -128,13 +174,13 @@ func (e expectation) within() string {
 func (e expectation) String() string {
 	within := e.within()
 	text := map[faultOutcome]string{
-		waits:           "waits; alerts " + within,
-		alertsYou:       "alerts " + within,
+		waits:           "waits; pages " + within,
+		alertsYou:       "pages " + within,
 		failsOver:       "fails over " + within,
 		powersOff:       "powers off; fails over " + within,
-		mayInterrupt:    "may power off and on",
+		mayInterrupt:    "risks a power-off",
 		stopsHeartbeat:  "no alert; only a dead man's switch fires",
-		mayWarn:         "may warn",
+		mayWarn:         "may page",
 		mayReset:        "may reset machines",
 		mayFenceStorage: "may fence its storage",
 	}[e.outcome]
@@ -142,7 +188,7 @@ func (e expectation) String() string {
 		return "pages nobody"
 	}
 	if e.outcome == mayInterrupt && !e.quiet {
-		return text + ", or alerts " + within
+		return text + "; pages " + within
 	}
 	return text
 }

@@ -17,7 +17,7 @@ var firmwareRows = []faultRow{{
 	inject: (*product).losePower, lasts: minutes(0, 1), nextFailover: longFailover + maxLinkLoss,
 	confirm: expectation{failsOver, longFailover + maxLinkLoss, noPage},
 }, {
-	name: "hang-link-loss", title: "The machine hangs, and its power-off has the same effect", needs: sharedPort,
+	name: "hang-link-loss", title: "The machine hangs, and its power-off interrupts its BMC's link for up to 40 s", needs: sharedPort,
 	inject: (*product).hangKernel, lasts: minutes(2, 3), nextFailover: longFailover + maxLinkLoss,
 	confirm: reportsRunning, fence: expectation{powersOff, 9 * time.Minute, mayPage},
 	silent:       expectation{powersOff, fencesSilent.deadline + afterLinkLoss, mayPage},

@@ -34,7 +34,6 @@ var operationRows = []faultRow{{
 	name: "kured-unreported", drains: true, title: "kured drains and reboots a node for up to 9 minutes, and nothing reports the reset", platforms: []platform{onIPMI, onProxmox, onVSphere, onEC2},
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, member: expectation{mayInterrupt, warnsOfDetach.deadline, mayPage}, otherLoss: plainFailover,
-	avoid: "Only for control plane guests: raise `startWithin` if their reboot takes longer than 4 minutes.",
 }, {
 	name: "slow-drain", drains: true, title: "A disruption budget delays a drain for up to 5 minutes, and the node then reboots",
 	inject: func(p *product) {
@@ -63,7 +62,6 @@ var operationRows = []faultRow{{
 	name: "undrained-reboot", title: "An uncordoned node reboots without a graceful node shutdown",
 	inject: func(p *product) { p.disarmWatchdog(p.target()); p.run(2 * time.Second); p.resetMachine() }, lasts: minutes(0.5, 1), repair: func(*product) {},
 	confirm: waitsForBoot, silent: interruptsBoot, otherLoss: plainFailover,
-	avoid: "Cordon the node first, for example with kured.",
 }, {
 	// kubeadm upgrade apply restarts etcd and the API server. The kubelet is upgraded after a drain.
 	name: "kubeadm", drains: true, title: "kubeadm upgrades the control plane, and then a drained node's kubelet",
@@ -89,7 +87,6 @@ var operationRows = []faultRow{{
 	name: "service-restart", title: "The kubelet's service restarts for 150 s on one uncordoned node after another",
 	inject: func(p *product) { p.rollServiceRestart(withoutCordon) }, lasts: serviceRestart, repair: func(p *product) { p.repair(p.target()) },
 	confirm: waitsForBoot, guide: interruptsBoot, otherLoss: plainFailover,
-	avoid: "Drain or pause the node first, or use the [setting for k3s and RKE2](#k3s-and-rke2).",
 }, {
 	name: "rke2-restart", title: "k3s or RKE2 restarts for 150 s on one uncordoned node after another", needs: runsRKE2,
 	inject: func(p *product) { p.rollServiceRestart(withoutCordon) }, lasts: serviceRestart, repair: func(p *product) { p.repair(p.target()) },
@@ -116,7 +113,6 @@ var operationRows = []faultRow{{
 		p.run(clockSlack) // A power-off may be in flight.
 	},
 	confirm: expectation{waits, 7 * time.Minute, noPage}, guide: expectation{mayInterrupt, 7 * time.Minute, noPage}, otherLoss: plainFailover,
-	avoid: "Cordon the node first.",
 }, {
 	// kubeadm certs renew needs a restart of the API server. Kubelets are then restarted with their new certificates.
 	name: "cluster-certificates", title: "The API server and the kubelets restart with new certificates",
@@ -178,7 +174,6 @@ var operationRows = []faultRow{{
 	name: "long-snapshot-backup", title: "A snapshot freezes a guest for 40 to 60 s", platforms: hypervisorPlatforms,
 	inject: (*product).hangKernel, lasts: seconds(40, 60), repair: (*product).thawGuest,
 	confirm: expectation{waits, holdAlert, mayPage}, fence: pagesNobody, silent: interruptsBoot, otherLoss: plainFailover,
-	avoid: "[Pause](requests.md) the node during the backup.",
 }, {
 	name: "stop-backup", title: "A backup stops an undrained guest", platforms: hypervisorPlatforms,
 	inject: func(p *product) { p.stopKubelet(); p.must(p.victim().GracefulShutdown(byTest)) }, lasts: minutes(0, 1), repair: func(p *product) { p.repair(p.target()) },

@@ -34,7 +34,7 @@ var deletionRows = []faultRow{{
 	}, lasts: minutes(2, 3), repair: func(*product) {}, clears: oneOffFor,
 	confirm: reportsRunning,
 }, {
-	name: "deleted-while-off", title: "Such a guest hangs, and its platform deletes the Node after a power-off, which pages you to start the guest",
+	name: "deleted-while-off", title: "A guest without a stateful pod hangs, and its platform deletes the Node after a power-off, which pages you to start the guest",
 	needs: deletesStoppedNodes, platforms: hypervisorPlatforms, size: 6,
 	inject: func(p *product) {
 		p.makeStateless(p.target())

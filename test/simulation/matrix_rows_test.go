@@ -83,12 +83,12 @@ var powerRows = []faultRow{{
 	inject: func(p *product) { p.stopKubelet(); p.must(p.victim().GracefulShutdown(byTest)) }, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage},
 }, {
-	name: "dead-bmc", title: "The BMC loses power too", platforms: bareMetal, restartsBMCs: true,
+	name: "dead-bmc", title: "The machine and its BMC lose power", platforms: bareMetal, restartsBMCs: true,
 	inject: (*product).unplug, lasts: minutes(2.5, 12), repair: (*product).plugIn,
 	confirm:      expectation{alertsYou, holdAlert, mayPage},
 	withWatchdog: byMode{confirm: provedByWatchdog}, withStorageFencing: byMode{confirm: provedByStorage},
 }, {
-	name: "dead-bmc-fast-watchdog", title: "The BMC loses power too, and the watchdog agents use `--interval 2s --timeout 5s`", needs: fastWatchdog, restartsBMCs: true,
+	name: "dead-bmc-fast-watchdog", title: "The machine and its BMC lose power, and the watchdog agents use `--interval 2s --timeout 5s`", needs: fastWatchdog, restartsBMCs: true,
 	inject: (*product).unplug, lasts: minutes(0, 1), repair: (*product).plugIn,
 	confirm: expectation{failsOver, time.Minute, noPage},
 }, {
@@ -211,7 +211,7 @@ var networkRows = []faultRow{{
 	},
 	confirm: reportsRunning, fence: expectation{alertsYou, holdAlert, mayPage},
 }, {
-	name: "long-switch", title: "A switch disconnects two of six nodes for longer", size: 6,
+	name: "long-switch", title: "A switch disconnects two of six nodes and stays down", size: 6,
 	inject: isolating("node-1", "node-2"), lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: expectation{powersOff, 12 * time.Minute, mayPage},
 	withWatchdog: byMode{confirm: reportsReset, fence: expectation{powersOff, 12 * time.Minute, mayPage}},
@@ -319,7 +319,7 @@ var maintenanceRows = []faultRow{{
 	inject:  func(p *product) { p.servicePaused(time.Hour); p.endPause() },
 	confirm: waitsForBoot,
 }, {
-	name: "pause-expires", title: "That pause expires while the machine boots",
+	name: "pause-expires", title: "The pause of an undrained node expires while its machine boots",
 	inject:  func(p *product) { p.servicePaused(0) },
 	confirm: waitsForBoot,
 }}
@@ -334,7 +334,6 @@ var thresholdRows = []faultRow{{
 	inject: isolating("node-1"), lasts: seconds(20, 45),
 	confirm: waitsForBoot, silent: interruptsBoot,
 	withWatchdog: byMode{confirm: expectation{mayReset, waitAlert, mayPage}, guide: interruptsBoot},
-	avoid:        "Cordon the node first, and [disarm](providers/watchdog.md#operate-the-agent) its watchdog.",
 }, {
 	name: "watchdog-brief-outage", title: "With watchdogs, all nodes lose their network for up to 12 s", needs: fallbackWatchdog,
 	inject: (*product).isolateAll, lasts: seconds(5, 12),
@@ -343,13 +342,12 @@ var thresholdRows = []faultRow{{
 	name: "watchdog-outage", title: "With watchdogs, all nodes lose their network for 15 s or more", needs: fallbackWatchdog,
 	inject: (*product).isolateAll, lasts: seconds(15, 60), clears: stormClears,
 	confirm: expectation{mayReset, waitAlert, mayPage},
-	avoid:   "[Disarm all watchdogs](providers/watchdog.md#shut-down-the-control-plane) before you restart a switch.",
 }, {
 	name: "storage-brief-outage", title: "With storage fencing, a node and its BMC are cut off for up to 25 s", needs: storageFencing, platforms: bareMetal,
 	inject: (*product).isolateWithBMC, lasts: seconds(10, 25),
 	confirm: pagesNobody,
 }, {
-	name: "storage-outage", title: "With storage fencing, a node and its BMC are cut off for longer", needs: storageFencing, platforms: bareMetal,
+	name: "storage-outage", title: "With storage fencing, a node and its BMC are cut off for more than 25 s", needs: storageFencing, platforms: bareMetal,
 	inject: (*product).isolateWithBMC, lasts: seconds(40, 120),
 	repair: func(p *product) {
 		p.victim().isolated = false

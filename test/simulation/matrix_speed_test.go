@@ -22,7 +22,7 @@ type speedRow struct {
 	target            time.Duration
 }
 
-// With -v and -long, this prints the figures in docs/performance.md.
+// With -v and -long, this prints the figures in docs/development/measurements.md.
 func TestFaultMatrixSlowBMCs(t *testing.T) {
 	t.Parallel()
 	few, many := sampleSize(3, 20, 20), sampleSize(20, 40, 200)

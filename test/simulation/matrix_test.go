@@ -98,8 +98,6 @@ type faultRow struct {
 	otherLoss expectation
 	// drains is set for work on a drained node, of which the chat must hear almost nothing.
 	drains bool
-	// avoid tells the guide's reader how to keep its configurations from interrupting this work.
-	avoid string
 }
 
 func (r faultRow) end(p *product) {

@@ -67,7 +67,7 @@ func TestRepeatedHangsReachOnCall(t *testing.T) {
 	})
 }
 
-// One upgrade breaks two nodes, and the operator deals with node-2 first. docs/safety.md promises node-1 a new wait of 2 minutes.
+// One upgrade breaks two nodes, and the operator deals with node-2 first. The safety specification promises node-1 a new wait of 2 minutes.
 func TestLastBrokenNodeGetsItsWait(t *testing.T) {
 	t.Parallel()
 	for name, handle := range map[string]func(*product){

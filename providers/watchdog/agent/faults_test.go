@@ -224,17 +224,17 @@ var faults = []struct {
 }
 
 func TestFaultsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/providers/watchdog.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, f := range faults {
-		row := fmt.Sprintf("| %s | %d |", f.name, f.resets)
+		path, row := "docs/providers/watchdog.md", fmt.Sprintf("| %s | %d |", f.name, f.resets)
 		if f.resets == 0 {
-			row = "\n* " + f.name + "\n"
+			path, row = "docs/development/testing.md", "\n* "+f.name+"\n"
+		}
+		page, err := os.ReadFile("../../../" + path)
+		if err != nil {
+			t.Fatal(err)
 		}
 		if !strings.Contains(string(page), row) {
-			t.Errorf("the documentation lacks the row %s", row)
+			t.Errorf("%s lacks the row %s", path, row)
 		}
 	}
 }

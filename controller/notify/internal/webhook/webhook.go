@@ -27,7 +27,7 @@ type Sender struct {
 	Now         func() time.Time
 }
 
-// data is an event's payload; docs/notifications.md lists its fields.
+// data is an event's payload; docs/notification-formats.md lists its fields.
 type data struct {
 	message.View
 	Text    string `json:"text"`
