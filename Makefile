@@ -74,7 +74,7 @@ watchdog: ## Test the watchdog agent on six QEMU machines (about 20 minutes)
 	$(GO) test -tags integration ./test/watchdog -v -count 1 -timeout 60m
 
 .PHONY: lab
-lab: ## Test failovers on virtual machines with real kubelets and a shared disk (docs/failover-on-real-nodes.md)
+lab: ## Test failovers on virtual machines with real kubelets and a shared disk (docs/development/measurements.md)
 	@$(GO) run ./test/nodes $(ARGS)
 
 # Not part of `make test-integration`, because it builds a second Kubernetes version.
@@ -212,7 +212,7 @@ generate: ## Generate the CRDs, deep-copy functions, JSON Schemas and the chart'
 .PHONY: docs
 docs: ## Regenerate the golden files, reference pages, alerting rules, JSON Schemas and the chart's manifests
 	$(GO) test -vet=off ./fencing/message ./controller/inspect ./controller/rehearsal -update
-	$(GO) test -vet=off ./fencing ./config/v1alpha1 ./test/alerts ./cmd/nodefence -run 'Page$$|HoldReasonLists|PrometheusRule' -update
+	$(GO) test -vet=off ./fencing ./config/v1alpha1 ./controller/notify ./test/alerts ./cmd/nodefence -run 'Page$$|HoldReasonLists|PrometheusRule' -update
 	$(GO) test -vet=off ./config -run 'TestGeneratedSchemasAndChart|TestRefused$$|TestRightsAreCurrent|TestReferenceIsCurrent' -update
 	$(GO) test -vet=off ./test/simulation -run 'TestFailureTables|TestExceptionsAre|TestGuideLists' -update
 	$(GO) test -vet=off $$(git grep -l 'providertest.Page(' providers | sed -E 's|(.*)/.*|./\1|') -run Page -pages
