@@ -46,10 +46,16 @@ func (r *room) object(path, apiVersion, kind, name string, fields map[string]any
 // TestInitOperators checks that init follows a Cluster API Machine to its Node, and Tinkerbell Hardware to its BMC. The
 // Metal3 machine reports no UUID, so only its serial number and node name together identify it.
 func TestInitOperators(t *testing.T) {
+	for _, version := range []string{"v1beta1", "v1beta2"} {
+		t.Run(version, func(t *testing.T) { initWithOperators(t, "cluster.x-k8s.io/"+version) })
+	}
+}
+
+func initWithOperators(t *testing.T, clusterAPI string) {
 	r := newRoom(t)
 	metal := r.redfish(r.node("node-a"))
 	metal.Set(redfishbmc.UUIDMissing)
-	r.object("/apis/cluster.x-k8s.io/v1beta1/machines", "cluster.x-k8s.io/v1beta1", "Machine", "md-0-x7", map[string]any{
+	r.object("/apis/"+clusterAPI+"/machines", clusterAPI, "Machine", "md-0-x7", map[string]any{
 		"spec":   map[string]any{"infrastructureRef": map[string]any{"kind": "Metal3Machine", "name": "md-0-x7-m3"}},
 		"status": map[string]any{"nodeRef": map[string]any{"name": "node-a"}},
 	})

@@ -22,7 +22,7 @@ var (
 	bareMetalHosts = schema.GroupVersionResource{Group: "metal3.io", Version: "v1alpha1", Resource: "baremetalhosts"}
 	tinkHardware   = schema.GroupVersionResource{Group: "tinkerbell.org", Version: "v1alpha1", Resource: "hardware"}
 	tinkMachines   = schema.GroupVersionResource{Group: "bmc.tinkerbell.org", Version: "v1alpha1", Resource: "machines"}
-	capiMachines   = schema.GroupVersionResource{Group: "cluster.x-k8s.io", Version: "v1beta1", Resource: "machines"}
+	capiMachines   = schema.GroupVersionResource{Group: "cluster.x-k8s.io", Version: "v1beta2", Resource: "machines"}
 	shiftMachines  = schema.GroupVersionResource{Group: "machine.openshift.io", Version: "v1beta1", Resource: "machines"}
 )
 
@@ -57,10 +57,8 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 			s.rows = append(s.rows, m)
 		}
 	}
-	for _, machines := range []schema.GroupVersionResource{capiMachines, shiftMachines} {
-		for _, m := range s.list(ctx, machines) {
-			s.indexMachine(m)
-		}
+	for _, m := range append(s.list(ctx, capiMachines, "v1beta1"), s.list(ctx, shiftMachines)...) {
+		s.indexMachine(m)
 	}
 	hosts := s.list(ctx, bareMetalHosts)
 	for _, host := range hosts {
@@ -75,13 +73,17 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 	return s, nil
 }
 
-func (s *clusterInventory) list(ctx context.Context, what schema.GroupVersionResource) []unstructured.Unstructured {
+// list returns a resource's objects. If the cluster does not serve its version, list tries the older versions.
+func (s *clusterInventory) list(ctx context.Context, what schema.GroupVersionResource, older ...string) []unstructured.Unstructured {
 	all, err := s.cl.Dynamic.Resource(what).List(ctx, metav1.ListOptions{})
 	switch {
 	case err == nil:
 		return all.Items
 	case !apierrors.IsNotFound(err): // NotFound means that the resource is not installed
 		s.notes = append(s.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
+	case len(older) > 0:
+		what.Version = older[0]
+		return s.list(ctx, what, older[1:]...)
 	}
 	return nil
 }
