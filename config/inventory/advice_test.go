@@ -144,6 +144,8 @@ func TestHostsFiles(t *testing.T) {
 		{in: local, want: "!loopback or multicast"},
 		// These lists have only BMCs.
 		{in: "127.0.0.1\n127.0.0.2 n2\n127.0.0.1:8000 localhost\n", want: "=127.0.0.1 n2=127.0.0.2 localhost=127.0.0.1:8000"},
+		{in: "localhost:8441\nn2 localhost:8442\n127.0.0.1:8443\n", want: "=localhost:8441 n2=localhost:8442 =127.0.0.1:8443"},
+		{in: "name,bmc\nn1,localhost:8441\n", want: "n1=localhost:8441"},
 		{in: "n1-bmc 10.0.0.101\nn2-bmc 10.0.0.102\n", want: "n1-bmc=10.0.0.101 n2-bmc=10.0.0.102"},
 		{in: "10.0.0.101\nn2-ilo.example.com\n", want: "=10.0.0.101 =n2-ilo.example.com"},
 		{in: "10.0.0.101 n1 ipmi\n10.0.0.102 n2\n", want: both},

@@ -52,10 +52,13 @@ func isNodeName(value string) bool {
 // isLogin excludes values such as "root/password".
 func isLogin(value string) bool { return !strings.ContainsAny(value, "/:;,| \t\n") }
 
-// isLiteral reports whether a value starts with an IP address or a URL.
+// isLiteral reports whether a value starts with an IP address, a forwarded port or a URL.
 func isLiteral(value string) bool {
-	return isIP(value) || strings.Contains(value, "://") && urlStart.MatchString(value)
+	return isIP(value) || forwardedPort.MatchString(value) || strings.Contains(value, "://") && urlStart.MatchString(value)
 }
+
+// forwardedPort matches the local end of a tunnel to a BMC.
+var forwardedPort = regexp.MustCompile(`(?i)^localhost:\d{1,5}(/|$)`)
 
 // isIP reports whether a value starts with the IP address of a host, which may have a port or a mask.
 func isIP(value string) bool {
