@@ -188,7 +188,8 @@ type Also struct {
 	// accepted. Default: false.
 	AllowUnproved bool `json:"allowUnproved,omitempty"`
 	// Supply marks a provider that switches the power supply, such as a PDU outlet: no power means off, but power
-	// does not mean on. An outlet reports no identity, so you must verify its address yourself. Default: false.
+	// does not mean on. An outlet reports no identity, so you must verify its address yourself. One path must
+	// switch all of a machine's power cords, so never add a path for each feed. Default: false.
 	Supply bool `json:"supply,omitempty"`
 	// ReadOnly makes nodefence read this path but never power off through it. Default: false.
 	ReadOnly bool `json:"readOnly,omitempty"`

@@ -15,6 +15,8 @@ type NodeView struct {
 	// Ready is the Ready condition. Late is set if the Lease is overdue.
 	Ready fencing.ReadyStatus
 	Late  bool
+	// Ungrouped is set if no group selects the node.
+	Ungrouped bool
 }
 
 // Nodes returns the cached Nodes. It also works on a standby replica.
@@ -24,7 +26,10 @@ func (r *Runner) Nodes() []NodeView {
 	views := make([]NodeView, 0, len(cached))
 	for _, o := range cached {
 		if n, ok := o.(*corev1.Node); ok {
-			views = append(views, NodeView{Name: n.Name, Domain: c.memory.Nodes.Domain(n.Name), Ready: kube.ReadyStatus(n), Late: c.memory.Renewals.Late(n.Name, c.clock.Now())})
+			views = append(views, NodeView{
+				Name: n.Name, Domain: c.memory.Nodes.Domain(n.Name), Ready: kube.ReadyStatus(n), Late: c.memory.Renewals.Late(n.Name, c.clock.Now()),
+				Ungrouped: !c.fleet.Assign(n).Managed,
+			})
 		}
 	}
 	return views

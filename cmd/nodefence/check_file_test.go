@@ -1,10 +1,16 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/providers/all"
 )
 
 // TestFileOnlyReportsUnusableAddresses checks that --file-only reports an unusable address with its line number. Only a syntax
@@ -31,6 +37,39 @@ func TestFileOnlyReportsUnusableAddresses(t *testing.T) {
 		_, output, _ := strings.Cut(strings.Join(strings.Fields(errs), " "), "line 10: ")
 		if (err != nil) != c.invalid || !strings.Contains(output, c.want) {
 			t.Errorf("%s, %s: got error %v, want %q at line 10 (invalid: %t)\n%s", c.driver, c.machine, err, c.want, c.invalid, errs)
+		}
+	}
+}
+
+// Two supply paths may be two routes to one outlet, so they neither fail --strict nor raise an alert.
+func TestCheckWarnsAboutSeveralSupplyPaths(t *testing.T) {
+	const template = `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: bmc, driver: redfish, credentials: {secret: {namespace: a, name: b}}}
+- {name: a, driver: redfish, credentials: {secret: {namespace: a, name: b}}}
+- {name: b, driver: redfish, credentials: {secret: {namespace: a, name: b}}}
+groups:
+- name: g
+  selector: {}
+  provider: bmc
+  machine: {nodes: {n1: 127.0.0.1}}
+  also:
+  - {provider: a, machine: {nodes: {n1: 127.0.0.2}}, supply: true}
+  - {provider: b, machine: {nodes: {n1: 127.0.0.3}}, %s}
+`
+	for second, want := range map[string]bool{"supply: true": true, "supply: true, readOnly: true": true, "supply: false": false} {
+		file := clitest.File(t, "nodefence.yaml", fmt.Sprintf(template, second))
+		_, errs, err := run(t, "check", file, "--file-only", "--strict")
+		if err != nil || strings.Contains(errs, "supply paths a and b") != want {
+			t.Errorf("%s: got error %v, want none, and a warning: %t\n%s", second, err, want, errs)
+		}
+		cfg, err := config.Load(file, all.Registry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := (fleet.Configured{Store: config.NewStore(cfg)}).Assign(&corev1.Node{}).Warning; got != "" {
+			t.Errorf("%s: got the alert %q, want none", second, got)
 		}
 	}
 }

@@ -98,7 +98,7 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 				t.Errorf("%q: the commands %q apply nothing with %q", install, result.Next, want)
 			}
 		}
-		if !slices.Contains(result.Test, "nodefence drill node-2 --fault hang") {
+		if !slices.Contains(result.Test, "nodefence drill node-2 --fault hang --kubeconfig "+r.kubeconfig) {
 			t.Errorf("%q: got the commands %q, want a drill of a worker's hang", install, result.Test)
 		}
 	}

@@ -75,7 +75,7 @@ vcenter,127.0.0.6,vSphere
 	}
 	want := "plain.example.com: redfish at 127.0.0.1\nold: ipmi at 127.0.0.2\n"
 	for _, name := range []string{"twice", "shared-1", "shared-2"} {
-		want += fmt.Sprintf("%s: no group <nil>\n", name)
+		want += fmt.Sprintf("%s: redfish: node %[1]s: groups[1].machine.nodes: has no entry for this node, although group redfish selects it\n", name)
 	}
 	want += "virtual: vsphere at 127.0.0.6\n"
 	if got := r.addresses(r.parsed(out)); got != want || strings.Count(out, "requireFingerprint: true") != 2 {

@@ -240,7 +240,7 @@ func TestRehearseTextAndScenario(t *testing.T) {
 		}
 	}
 	for line := range strings.Lines(out) {
-		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > cli.DefaultColumns {
+		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > cli.DefaultColumns && !strings.HasSuffix(line, h.kubeconfig+"\n") { // A command stays on one line.
 			t.Errorf("line exceeds %d columns: %s", cli.DefaultColumns, line)
 		}
 	}
@@ -370,5 +370,18 @@ func TestCheckAndRehearseAgreeAboutAnUnreachablePath(t *testing.T) {
 				t.Errorf("check: got error %v, want a finding, and a fenceable node: %t\n%s%s", err, k.failsOver, out, errs)
 			}
 		})
+	}
+}
+
+func TestRehearseNamesItsPermissions(t *testing.T) {
+	for path, want := range map[string]string{
+		"/apis/storage.k8s.io/v1/volumeattachments":                      "volumeattachments.storage.k8s.io",
+		"/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases": "leases.coordination.k8s.io",
+	} {
+		h := newRehearsalCluster(t, "Confirm")
+		h.api.Set(path, clitest.Forbidden)
+		if _, _, err := h.rehearse(t, "node-1"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got error %v, want one that names %s", err, want)
+		}
 	}
 }

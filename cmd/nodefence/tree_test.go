@@ -122,6 +122,21 @@ func TestEveryClusterCommandHonoursContext(t *testing.T) {
 	})
 }
 
+// A plugin that runs as part of a request would have only that request's time limit.
+func TestEveryClusterCommandLogsInFirst(t *testing.T) {
+	kubeconfig := clitest.Context{Server: "https://127.0.0.1:1", User: `exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: "false"}`}.Kubeconfig(t)
+	args := validArgs(t)
+	args["status -n shop"] = ""
+	args["history -n shop"] = "--server https://127.0.0.1:1"
+	args["controller"] += " --listen 127.0.0.1:0"
+	for path, more := range args {
+		_, _, err := run(t, strings.Fields(path+" "+more+" --kubeconfig "+kubeconfig)...)
+		if err == nil || !strings.Contains(err.Error(), "log in with the kubeconfig's plugin false") {
+			t.Errorf("%s: got error %v, want a failed login", path, err)
+		}
+	}
+}
+
 // TestEveryOutputAcceptsYAML checks that each -o gets past validation with yaml, and not with an unknown format.
 func TestEveryOutputAcceptsYAML(t *testing.T) {
 	args := validArgs(t)

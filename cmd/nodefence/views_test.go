@@ -86,11 +86,12 @@ func goldenView(t *testing.T, name string) string {
 // TestViews checks that the commands print the views of package inspect, in each format.
 func TestViews(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
+	t.Setenv("KUBECONFIG", kubeconfig)
 	for args, want := range map[string]string{
 		"history": goldenView(t, "history.txt"), "history -o json": goldenView(t, "history.json"), "explain node-1": goldenView(t, "explain-node-1.txt"),
 		"explain node-3 -o json": goldenView(t, "explain-node-3.json"), "report " + cases[0].Name: goldenView(t, "report-node-1.md"), "replay " + cases[0].Name: goldenView(t, "replay.txt"),
 	} {
-		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig)...)
+		out, errs, err := run(t, strings.Fields(args)...)
 		if err != nil || errs != "" || out != want {
 			t.Errorf("nodefence %s: got error %v, %q and\n%s\nwant\n%s", args, err, errs, out, want)
 		}

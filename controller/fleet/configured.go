@@ -38,7 +38,7 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	if group == nil {
 		return Assignment{}
 	}
-	a := Assignment{Managed: true, Policy: group.Policy(), Warning: group.SupplyWarning()}
+	a := Assignment{Managed: true, Policy: group.Policy(), Warning: group.HostSupplyWarning()}
 	for _, w := range group.Ways() {
 		way := f.way(w, view)
 		// Two providers may reach one address by different means, such as two fence agents. Each needs its own record.

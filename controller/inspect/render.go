@@ -9,6 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/nodefence/nodefence/controller/picture"
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Page is a view that can be rendered as text or Markdown.
@@ -97,7 +98,7 @@ func (p Page) Text(s Style) string {
 			fmt.Fprintln(&b, strings.Join(drawn, "\n")+"\n")
 		}
 		for _, t := range part.Text {
-			fmt.Fprintln(&b, trimLines(text.WrapSoft(picture.OneLine(t), s.Width)))
+			fmt.Fprintln(&b, trimLines(wrap(picture.OneLine(t), s.Width)))
 		}
 		if len(part.Rows) > 0 {
 			fmt.Fprintln(&b, trimLines(part.table(s).Render()))
@@ -105,6 +106,21 @@ func (p Page) Text(s Style) string {
 		parts = append(parts, b.String())
 	}
 	return strings.Join(parts, "\n")
+}
+
+// wrap breaks s into lines. A command that selects a cluster gets a line of its own, however long it is.
+func wrap(s string, width int) string {
+	before, command, after := cmdline.Cut(s)
+	if command == "" || text.StringWidthWithoutEscSequences(s) <= width {
+		return text.WrapSoft(s, width)
+	}
+	if before != "" {
+		command = text.WrapSoft(before, width) + "\n" + command
+	}
+	if text.StripEscape(after) == "" {
+		return command + after
+	}
+	return command + "\n" + wrap(after, width)
 }
 
 // Markdown renders the page as Markdown.
@@ -165,7 +181,7 @@ func (p Part) table(s Style) table.Writer {
 	if s.Width > 0 {
 		configs := make([]table.ColumnConfig, 0, len(p.Head))
 		for i, w := range p.widths(s.Width) {
-			configs = append(configs, table.ColumnConfig{Number: i + 1, WidthMax: w, WidthMaxEnforcer: text.WrapSoft})
+			configs = append(configs, table.ColumnConfig{Number: i + 1, WidthMax: w, WidthMaxEnforcer: wrap})
 		}
 		t.SetColumnConfigs(configs)
 	}

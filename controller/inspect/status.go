@@ -25,6 +25,8 @@ type Status struct {
 	NotFenceable []NotFenceable `json:"notFenceable"`
 	// Broken names the nodes without a case whose kubelets report NotReady.
 	Broken []string `json:"broken,omitempty"`
+	// Ungrouped names the nodes for which the controller has recorded no group.
+	Ungrouped []string `json:"ungrouped,omitempty"`
 	// Paused lists the paused nodes.
 	Paused []PausedNode `json:"paused"`
 	// Forgotten names the Nodes that have long been unresponsive, and have nothing to fail over.
@@ -125,6 +127,9 @@ func (c Cluster) Status() Status {
 		if _, inCase := busy[n.Name]; n.broken() && !inCase {
 			s.Broken = append(s.Broken, n.Name)
 		}
+		if group == "" && m.Status.Mode == "" { // A node that two groups select has a mode.
+			s.Ungrouped = append(s.Ungrouped, n.Name)
+		}
 		if n.Gone && !busy[n.Name] {
 			s.Forgotten = append(s.Forgotten, n.Name)
 		}
@@ -182,7 +187,7 @@ func openCase(fc *v1alpha1.FencingCase, now time.Time) OpenCase {
 
 // Page formats the status.
 func (s Status) Page(now time.Time) Page {
-	page := slices.Concat(Page{s.nodes(), s.cases(now)}, s.blocked(), s.notFenceable(now), s.warnings())
+	page := slices.Concat(Page{s.nodes(), s.cases(now)}, s.blocked(), s.notFenceable(now), s.ungrouped(), s.warnings())
 	if len(s.Paused) > 0 {
 		p := Part{Title: "Paused nodes", Head: []string{"node", "reason"}}
 		for _, n := range s.Paused {
@@ -254,6 +259,24 @@ func (s Status) notFenceable(now time.Time) Page {
 		}
 	}
 	return Page{p}
+}
+
+// ungrouped returns the section on nodes without a group, if any. The records do not show why a node has none.
+func (s Status) ungrouped() Page {
+	const maxNames = 20
+	if len(s.Ungrouped) == 0 {
+		return nil
+	}
+	names := strings.Join(s.Ungrouped[:min(len(s.Ungrouped), maxNames)], ", ")
+	if more := len(s.Ungrouped) - maxNames; more > 0 {
+		names += fmt.Sprintf(" and %d more (-o yaml lists them all)", more)
+	}
+	return Page{{Title: "Nodes without a known group", Text: []string{
+		names,
+		"If no group selects a node, nodefence neither fences it nor alerts you when it fails. A node is also listed here until its first periodic check. " +
+			"To see which nodes no group selects, run:",
+		"nodefence check --config FILE --cluster",
+	}}}
 }
 
 // ForgottenAdvice returns what to do about forgotten Nodes (S6).

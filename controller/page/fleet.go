@@ -20,6 +20,8 @@ type Node struct {
 	// Ready is the Ready condition. Late is set if the Lease is overdue.
 	Ready fencing.ReadyStatus
 	Late  bool
+	// Ungrouped is set if no group selects the node.
+	Ungrouped bool
 }
 
 // Condition classifies a node by the worst state that applies.
@@ -33,6 +35,8 @@ const (
 	Silent Condition = "silent"
 	// notReady means that the kubelet reports NotReady, and the node has no case.
 	notReady Condition = "not ready"
+	// noGroup means that no group selects the node, whatever its health.
+	noGroup Condition = "in no group"
 	// NotFenceable means that the node is healthy but could not be fenced.
 	NotFenceable Condition = "not fenceable"
 	// NotSurveyed means that the node is healthy and its machine has not been checked.
@@ -41,7 +45,7 @@ const (
 	Fenceable Condition = "fenceable"
 )
 
-var conditions = []Condition{InCase, Silent, notReady, NotFenceable, NotSurveyed, Fenceable}
+var conditions = []Condition{InCase, Silent, notReady, noGroup, NotFenceable, NotSurveyed, Fenceable}
 
 // Class returns the condition's CSS class.
 func (c Condition) Class() string { return strings.ReplaceAll(string(c), " ", "-") }
@@ -74,6 +78,9 @@ type nodeView struct {
 	Group, Mode, Reason, Why, Since, Watchdog, Checked string
 }
 
+// Down reports whether Kubernetes considers the node NotReady.
+func (n nodeView) Down() bool { return n.Ready != fencing.ReadyTrue }
+
 // warned reports whether the node is healthy, and its periodic check has found a problem.
 func (n nodeView) warned() bool {
 	_, known := fencing.Reason(n.Reason).Text()
@@ -87,6 +94,9 @@ func (n nodeView) Remarks() string {
 	}
 	if n.Condition == notReady {
 		return inspect.BrokenAdvice
+	}
+	if n.Condition == noGroup {
+		return "No group selects this node, so nodefence ignores it."
 	}
 	why := n.Why
 	if n.Condition == Fenceable && !n.warned() {
@@ -173,6 +183,8 @@ func join(nodes []Node, l *snapshot) []nodeView {
 		case v.Case != "":
 			v.Condition = InCase
 			v.progress = progress[v.Case]
+		case n.Ungrouped:
+			v.Condition = noGroup
 		case n.Ready == fencing.ReadyFalse && !n.Late:
 			v.Condition = notReady
 		case n.Ready != fencing.ReadyTrue || n.Late:

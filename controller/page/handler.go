@@ -188,6 +188,8 @@ func (p *pages) fleet(_ *http.Request, l *snapshot) (title string, page any, err
 		case Silent:
 			v.Silent++
 			v.Overdue = v.Overdue || n.Ready != fencing.ReadyTrue
+		case noGroup:
+			v.addUngrouped(n)
 		case notReady:
 			v.Broken++
 		default:

@@ -34,6 +34,9 @@ type fleetPage struct {
 	// Broken counts the nodes without a case whose kubelets report NotReady.
 	Broken    int
 	Watchdogs coverage.Count
+	// Ungrouped lists the nodes that no group selects. The first UngroupedDown of them are NotReady.
+	Ungrouped     []nodeView
+	UngroupedDown int
 	// Storm is set while a storm holds any case.
 	Storm bool
 	// Problems lists what the leader reports about itself.
@@ -102,6 +105,8 @@ func (f *fleetPage) headline() string {
 		return "nodefence is handling " + plural.Count(len(f.Works)+f.MoreOpen.count(), "node")
 	case f.Broken > 0:
 		return plural.Count(f.Broken, "node") + " " + isOrAre(f.Broken) + " NotReady"
+	case f.UngroupedDown > 0:
+		return plural.Count(f.UngroupedDown, "node") + " in no group " + isOrAre(f.UngroupedDown) + " NotReady"
 	}
 	return "No action needed now"
 }
@@ -112,6 +117,19 @@ func members(groups []unfenceableGroup) (n int) {
 	}
 	return n
 }
+
+func (f *fleetPage) addUngrouped(n nodeView) {
+	if n.Down() {
+		f.Ungrouped = slices.Insert(f.Ungrouped, f.UngroupedDown, n)
+		f.UngroupedDown++
+		return
+	}
+	f.Ungrouped = append(f.Ungrouped, n)
+	f.Heard = append(f.Heard, n)
+}
+
+// FirstUngrouped returns the nodes of Ungrouped that the overview names.
+func (f *fleetPage) FirstUngrouped() []nodeView { return f.Ungrouped[:min(len(f.Ungrouped), maxNamed)] }
 
 // BrokenAdvice explains why the nodes in Broken have no case.
 func (*fleetPage) BrokenAdvice() string { return inspect.BrokenAdvice }

@@ -2,17 +2,17 @@ package setup
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/controller/internal/noderole"
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Next returns the commands that install the plan and verify the installation, in order.
 func (n Names) Next(p Plan) []string {
 	var commands []string
-	config := " --config " + shellWord(n.File)
+	config := " --config " + cmdline.Quote(n.File)
 	if create := n.createSecrets(p); create != "" {
 		commands = append(commands, create)
 	}
@@ -31,7 +31,7 @@ func (n Names) Next(p Plan) []string {
 	if len(n.urls()) > 0 {
 		commands = append(commands, "nodefence notify test"+config)
 	}
-	return commands
+	return n.cluster().AddFlagsToEach(commands)
 }
 
 // Test returns the commands that follow those of Next. They take one node out of service, and test its failover before and
@@ -50,11 +50,11 @@ func (n Names) Test(p Plan) []string {
 	if g.unattended {
 		mode, fault = "Fence", " --fault hang"
 	}
-	commands = append(commands, "# In "+shellWord(n.File)+", change each group's mode from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
+	commands = append(commands, "# In "+cmdline.Quote(n.File)+", change each group's mode from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
 	if g.watchdog {
 		commands = append(commands, "# Prepare each machine as in docs/providers/watchdog.md, and then test it. This resets it.", "nodefence watchdog test "+node+" --drain")
 	}
-	return commands
+	return n.cluster().AddFlagsToEach(commands)
 }
 
 // testNode returns the first worker, or else the first node, and its group.
@@ -81,19 +81,19 @@ func (n Names) createSecrets(p Plan) string {
 		flags = n.accounts(p)
 	}
 	for _, u := range n.urls() {
-		flags += " --url " + u.secret + "=" + shellWord(u.file)
+		flags += " --url " + u.secret + "=" + cmdline.Quote(u.file)
 	}
 	if flags == "" {
 		return ""
 	}
-	return "nodefence manifests --secrets-only --config " + shellWord(n.File) + n.inNamespace() + flags + serverSideApply
+	return "nodefence manifests --secrets-only --config " + cmdline.Quote(n.File) + n.inNamespace() + flags + serverSideApply
 }
 
 const serverSideApply = " | kubectl apply --server-side --force-conflicts -f -"
 
 // Check returns the command that reads each machine before the Secrets exist.
 func (n Names) Check(p Plan) string {
-	return "nodefence check --config " + shellWord(n.File) + n.inNamespace() + n.accounts(p)
+	return n.cluster().AddFlags("nodefence check --config " + cmdline.Quote(n.File) + n.inNamespace() + n.accounts(p))
 }
 
 func (n Names) inNamespace() string {
@@ -111,7 +111,7 @@ func (n Names) accounts(p Plan) (flags string) {
 			file = s + ".yaml"
 		}
 		if file != "" {
-			flags += " --account " + s + "=" + shellWord(file)
+			flags += " --account " + s + "=" + cmdline.Quote(file)
 		}
 	}
 	return flags
@@ -121,42 +121,33 @@ func (n Names) accounts(p Plan) (flags string) {
 // operator must replace IMAGE. Only a server-side apply accepts a large configuration.
 func (n Names) Install(p Plan) string {
 	if n.byHelm() {
-		return n.helmInstall(p)
+		return n.cluster().AddFlags(n.helmInstall(p))
 	}
-	return "nodefence manifests --all --config " + shellWord(n.File) + n.inNamespace() + n.accounts(p) +
-		" --image " + cmp.Or(n.Image, "IMAGE") + serverSideApply
+	return n.cluster().AddFlags("nodefence manifests --all --config " + cmdline.Quote(n.File) + n.inNamespace() + n.accounts(p) +
+		" --image " + cmp.Or(n.Image, "IMAGE") + serverSideApply)
 }
 
-var shellSafe = regexp.MustCompile(`^[\w./:@%+-]+$`)
-
-func shellWord(s string) string {
-	if shellSafe.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+func (n Names) cluster() cmdline.Cluster {
+	return cmdline.Cluster{Kubeconfig: n.Kubeconfig, Context: n.Context}
 }
 
 // Wrapped breaks a long command into shell continuation lines.
 func Wrapped(command string) string {
 	const limit = 95
-	if len(command) <= limit {
+	if len(command) <= limit || strings.HasPrefix(command, "#") {
 		return command
 	}
-	lines := []string{""}
-	command, pipe, piped := strings.Cut(command, " | kubectl ")
-	for i, part := range strings.Split(command, " --") {
+	var lines []string
+	for i, part := range cmdline.SplitAtFlags(command) {
 		last := len(lines) - 1
 		switch {
 		case i == 0:
-			lines[0] = part
-		case len(lines[last])+len(part)+5 > limit:
-			lines = append(lines, "  --"+part)
+			lines = append(lines, part)
+		case strings.HasPrefix(part, "|"), len(lines[last])+len(part)+3 > limit:
+			lines = append(lines, "  "+part)
 		default:
-			lines[last] += " --" + part
+			lines[last] += " " + part
 		}
-	}
-	if piped {
-		lines = append(lines, "  | kubectl "+pipe)
 	}
 	return strings.Join(lines, " \\\n")
 }

@@ -64,6 +64,10 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 		if c, changed := k.compare(pairs, missing); changed && (c.Kind != Unread || !k.acceptsUnproved(machines)) {
 			c.Node = k.Node
 			c.Group = k.Group
+			if group := k.betterGroup(pairs[k.Node].Machine, known); group != "" {
+				c.Group = group
+				c.What += "; change the selectors so that only the group " + group + " selects the node"
+			}
 			all = append(all, c)
 		}
 	}
@@ -99,6 +103,19 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 		return Change{Kind: Unread, What: missing[k.Node].Why}, true
 	}
 	return Change{}, false
+}
+
+// betterGroup returns another group that has the driver and the account with which m was read, if the node's own group
+// does not. Otherwise it returns "".
+func (k Configured) betterGroup(m Machine, known []Configured) string {
+	fits := func(c Configured) bool { return c.Driver == m.By && c.Account == m.Account }
+	if m.Endpoint == nil || fits(k) {
+		return ""
+	}
+	if at := slices.IndexFunc(known, fits); at >= 0 && known[at].Group != k.Group {
+		return known[at].Group
+	}
+	return ""
 }
 
 // acceptsUnproved reports whether the machine was read without an identity, and its group allows that.

@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/internal/plural"
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Names are the external names that a draft refers to.
@@ -32,6 +34,8 @@ type Names struct {
 	Pager, Chat, Heartbeat string
 	// Cluster names the cluster in notifications. It may be empty.
 	Cluster string
+	// Kubeconfig and Context select the cluster in the commands. Each may be empty.
+	Kubeconfig, Context string
 }
 
 // ChangeThis marks a setting that the operator must fill in.
@@ -82,6 +86,13 @@ func (d *draft) comment(indent int, format string, args ...any) {
 	d.line(indent, "%s", line)
 }
 
+// command writes a shell command as a comment.
+func (d *draft) command(indent int, command string) {
+	for line := range strings.SplitSeq(Wrapped(command), "\n") {
+		d.line(indent, "#   %s", line)
+	}
+}
+
 var simple = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 
 // notAStringForHelm matches the booleans of YAML 1.1.
@@ -109,14 +120,13 @@ func (p Plan) Draft(names Names) string {
 	}
 	d.line(0, "#")
 	for _, command := range names.Next(p) {
-		for _, line := range strings.Split(Wrapped(command), "\n") {
-			d.line(0, "#   %s", line)
-		}
+		d.command(0, command)
 	}
 	d.line(0, "#")
 	d.comment(0, "In mode Observe, nodefence only reports what it would do; it taints no node and powers off no machine. Test it with nodefence drill. "+
 		"When you trust its decisions, set mode to Confirm: nodefence then automatically taints a node whose machine is proved off, so that its workloads fail over. "+
-		"Mode Fence also powers off hung machines. To see what has changed since this file was generated, run nodefence init --config %s", names.File)
+		"Mode Fence also powers off hung machines. To see what has changed since this file was generated, run %s",
+		names.cluster().AddFlags("nodefence init --config "+cmdline.Quote(names.File)))
 	d.omittedNodes("These nodes are not protected yet:", p.Missing)
 	d.omittedNodes("These nodes need no fencing:", p.Machineless)
 	if names.Values {
@@ -224,7 +234,7 @@ func (d *draft) account(g Group, names Names) {
 	}
 	if g.Secret == kubeconfigSecret {
 		d.comment(2, "First create this Secret from a kubeconfig for the cluster that runs the machines:")
-		d.line(2, "#   kubectl -n %s create secret generic %s --from-file=kubeconfig=FILE", names.Namespace, g.Secret)
+		d.command(2, names.cluster().AddFlags("kubectl -n "+names.Namespace+" create secret generic "+g.Secret+" --from-file=kubeconfig=FILE"))
 		return
 	}
 	d.comment(2, "First write the account to %s.yaml, with the keys username and password. See docs/providers/%s.md for the kind of account.", g.Secret, g.Driver)
@@ -332,9 +342,12 @@ func (p Pair) fingerprint() string {
 func (d *draft) selector(s selection, r role) {
 	byRole := r.with != "" || r.workers()
 	switch {
-	case s.label == "" && !byRole:
+	case s.label == "" && len(s.except) == 0 && !byRole:
 		d.line(2, "selector: {} # all nodes, including those added later")
 		return
+	case len(s.except) > 0:
+		d.comment(2, "This group selects all other nodes, so that nodefence protects or reports a node that joins later. "+
+			"If you extend another group's selector, exclude the same nodes here.")
 	case s.byName:
 		d.comment(2, "No label distinguishes these nodes, so they are listed by name. Select by a label of your own to include new nodes automatically.")
 	case s.label != "":
@@ -344,21 +357,28 @@ func (d *draft) selector(s selection, r role) {
 	if len(s.values) == 1 {
 		d.line(4, "matchLabels: {%s: %s}", yamlString(s.label), yamlString(s.values[0]))
 	}
-	if len(s.values) > 1 || byRole {
+	if len(s.values) > 1 || len(s.except) > 0 || byRole {
 		d.line(4, "matchExpressions:")
 	}
 	if len(s.values) > 1 {
-		d.line(4, "- key: %s", yamlString(s.label))
-		d.line(6, "operator: In")
-		d.line(6, "values:")
-		for _, v := range s.values {
-			d.line(6, "- %s", yamlString(v))
-		}
+		d.expression(s.label, "In", s.values)
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.except)) {
+		d.expression(key, "NotIn", s.except[key])
 	}
 	if r.with != "" {
 		d.line(4, "- {key: %s, operator: Exists}", r.with)
 	}
 	for _, key := range r.without {
 		d.line(4, "- {key: %s, operator: DoesNotExist}", key)
+	}
+}
+
+func (d *draft) expression(key, operator string, values []string) {
+	d.line(4, "- key: %s", yamlString(key))
+	d.line(6, "operator: %s", operator)
+	d.line(6, "values:")
+	for _, v := range values {
+		d.line(6, "- %s", yamlString(v))
 	}
 }

@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // helmInstall returns the Helm command that installs the plan. It keeps the other values of an existing release.
 func (n Names) helmInstall(p Plan) string {
-	command := "helm upgrade --install " + shellWord(cmp.Or(n.Release, "nodefence")) + " config/chart --namespace " + n.Namespace
+	command := "helm upgrade --install " + cmdline.Quote(cmp.Or(n.Release, "nodefence")) + " config/chart --namespace " + n.Namespace
 	switch {
 	case n.Release == "":
-		return command + " --create-namespace --values " + shellWord(n.File)
+		return command + " --create-namespace --values " + cmdline.Quote(n.File)
 	case n.Values:
-		return command + " --reset-then-reuse-values --values " + shellWord(n.File)
+		return command + " --reset-then-reuse-values --values " + cmdline.Quote(n.File)
 	}
-	command += " --reuse-values --set-file config=" + shellWord(n.File) + " --set fast=true"
+	command += " --reuse-values --set-file config=" + cmdline.Quote(n.File) + " --set fast=true"
 	if slices.ContainsFunc(p.paths(), Group.losesNodes) {
 		command += " --set finalizer=true"
 	}

@@ -224,6 +224,9 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 			continue
 		}
 		l := Left{Name: e.Address, Why: e.Unasked}
+		if e.Unasked == rejection(e) && !e.shared() {
+			l.Why = foreignRejection(e)
+		}
 		if at := slices.IndexFunc(machines, func(m Machine) bool { return m.Endpoint == e }); at >= 0 {
 			l.Why = whyStray(machines[at], seen, pairs)
 		}

@@ -68,13 +68,22 @@ func kindOf(n Node) (providerKind, bool) {
 	return providerKind{}, false
 }
 
+// machinelessKind is a label that marks Nodes without a machine to fence.
+type machinelessKind struct{ label, value, why string }
+
+var machinelessKinds = []machinelessKind{
+	{"type", "virtual-kubelet", "it is a virtual node, without a machine of its own"},
+	{"eks.amazonaws.com/compute-type", "fargate", "it runs on Fargate, without an instance of its own"},
+}
+
+func (k machinelessKind) matches(n Node) bool { return n.Labels[k.label] == k.value }
+
 // machineless returns why a Node has no machine to fence, or "".
 func machineless(n Node) string {
-	switch {
-	case n.Labels["type"] == "virtual-kubelet":
-		return "it is a virtual node, without a machine of its own"
-	case n.Labels["eks.amazonaws.com/compute-type"] == "fargate":
-		return "it runs on Fargate, without an instance of its own"
+	for _, kind := range machinelessKinds {
+		if kind.matches(n) {
+			return kind.why
+		}
 	}
 	return ""
 }

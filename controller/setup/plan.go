@@ -82,13 +82,7 @@ func newPlan(nodes []Node, pairs []Pair, missing []Left, unverified bool) Plan {
 	if len(p.Groups) == 0 {
 		return p
 	}
-	members := make([][]Node, len(p.Groups))
-	for i := range p.Groups {
-		members[i] = p.Groups[i].Nodes
-	}
-	for i, s := range chooseSelectors(members, others) {
-		p.Groups[i].selects = s
-	}
+	chooseSelectors(p.Groups, others)
 	p.name()
 	p.splitByRole(nodes)
 	return p

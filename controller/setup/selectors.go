@@ -5,16 +5,20 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/nodefence/nodefence/controller/internal/order"
 )
 
 // selection distinguishes a group's nodes from all others.
 type selection struct {
 	// label is the key, and values are the group's values for it. An empty label selects every
-	// node.
+	// node, apart from those in except.
 	label  string
 	values []string
 	// byName is set if no label separates the groups.
 	byName bool
+	// except holds the excluded values of each label.
+	except map[string][]string
 }
 
 const hostname = "kubernetes.io/hostname"
@@ -41,13 +45,51 @@ func labelRank(key string) int {
 	return last
 }
 
-// chooseSelectors returns a selection for each group. None may select a node of others, which have
-// no machine. Nodes in neither list may match any group.
-func chooseSelectors(groups [][]Node, others []Node) []selection {
-	out := make([]selection, len(groups))
-	if len(groups) == 1 && len(others) == 0 {
-		return out
+// chooseSelectors sets each group's selection. One group selects all nodes that the others do not, because the controller
+// ignores a node without a group. No group selects the kinds of node in others, which have no machine.
+func chooseSelectors(groups []Group, others []Node) {
+	members := make([][]Node, len(groups))
+	for i := range groups {
+		members[i] = groups[i].Nodes
 	}
+	selections := separate(members, others)
+	rest := catchAll(groups, selections[0].byName)
+	except := map[string][]string{}
+	for i, s := range selections {
+		if i != rest {
+			groups[i].selects = s
+			except[s.label] = append(except[s.label], s.values...)
+		}
+	}
+	for _, kind := range machinelessKinds {
+		if slices.ContainsFunc(others, kind.matches) {
+			except[kind.label] = append(except[kind.label], kind.value)
+		}
+	}
+	for _, values := range except {
+		slices.Sort(values)
+	}
+	groups[rest].selects = selection{except: except}
+}
+
+// catchAll returns the index of the group to which a new node most likely belongs. That is the largest one, but a list of
+// names would miss every new cloud instance.
+func catchAll(groups []Group, byName bool) (best int) {
+	for i, g := range groups {
+		rank := cmp.Or(
+			order.TrueFirst(byName && len(g.Pairs) == 0, byName && len(groups[best].Pairs) == 0),
+			len(groups[best].Nodes)-len(g.Nodes),
+			order.TrueFirst(g.Driver == "redfish", groups[best].Driver == "redfish"),
+		)
+		if rank < 0 {
+			best = i
+		}
+	}
+	return best
+}
+
+// separate returns a selection for each group that matches no node of another group, and none of others.
+func separate(groups [][]Node, others []Node) []selection {
 	keys := map[string]bool{}
 	for _, n := range groups[0] {
 		for key := range n.Labels {
@@ -65,6 +107,7 @@ func chooseSelectors(groups [][]Node, others []Node) []selection {
 	if best != nil {
 		return best
 	}
+	out := make([]selection, len(groups))
 	for i, g := range groups {
 		out[i] = selection{label: hostname, byName: true}
 		for _, n := range g {

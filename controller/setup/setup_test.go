@@ -1,6 +1,7 @@
 package setup_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -43,11 +44,11 @@ func TestGroups(t *testing.T) {
 		"a pool":                                  {[]setup.Node{node(0, "pool=old", "zone=a"), node(1, "pool=new", "zone=b"), node(2, "pool=new", "zone=b")}, 1, "{pool: old}"},
 		"a label that a kubelet may not write":    {[]setup.Node{node(0, "pool=old", "node-restriction.kubernetes.io/bmc=a"), node(1, "pool=new", "node-restriction.kubernetes.io/bmc=b")}, 1, "node-restriction.kubernetes.io/bmc: a"},
 		"values that look like numbers":           {[]setup.Node{node(0, "pool=0123"), node(1, "pool=1e3"), node(2, "pool=1e3")}, 1, `{pool: "0123"}`},
-		"several values for one kind":             {[]setup.Node{node(0, "rack=a"), node(1, "rack=b"), node(2, "rack=b"), node(3, "rack=c"), node(4, "rack=c")}, 1, "operator: In"},
+		"several values for one kind":             {[]setup.Node{node(0, "rack=a"), node(1, "rack=b"), node(2, "rack=b"), node(3, "rack=c"), node(4, "rack=c"), node(5, "rack=c")}, 3, "operator: In"},
 		"a label that only some have":             {[]setup.Node{node(0, "pool=old"), node(1), node(2)}, 1, "key: kubernetes.io/hostname"},
 		"a label that both have":                  {[]setup.Node{node(0, "pool=a"), node(1, "pool=a"), node(2, "pool=b")}, 1, "key: kubernetes.io/hostname"},
 		"a label that is different for each node": {[]setup.Node{node(0, "id=a"), node(1, "id=b"), node(2, "id=c"), node(3, "id=d")}, 2, "key: kubernetes.io/hostname"},
-		"hostname differs from node name":         {[]setup.Node{node(0, "kubernetes.io/hostname=a"), node(1, "kubernetes.io/hostname=b"), node(2, "kubernetes.io/hostname=c")}, 1, "- b\n"},
+		"hostname differs from node name":         {[]setup.Node{node(0, "kubernetes.io/hostname=a"), node(1, "kubernetes.io/hostname=b"), node(2, "kubernetes.io/hostname=c")}, 1, "- a\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var machines []setup.Machine
@@ -67,6 +68,11 @@ func TestGroups(t *testing.T) {
 			if !strings.Contains(text, c.want) || !strings.Contains(text, "--account bmc='my file'") {
 				t.Errorf("no %q in\n%s", c.want, text)
 			}
+			for _, later := range []setup.Node{node(9), node(9, "pool=other", "rack=z")} {
+				if g, err := cfg.Group(later.NodeView); err != nil || g == nil || g.Name != "redfish" {
+					t.Errorf("a later node with the labels %v: got group %v and error %v, want redfish", later.Labels, g, err)
+				}
+			}
 			for i, n := range c.nodes {
 				g, err := cfg.Group(n.NodeView)
 				if err != nil || g == nil || (g.Name == "ipmi") != (i < c.ipmi) {
@@ -74,6 +80,43 @@ func TestGroups(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestGroupOfALaterNode(t *testing.T) {
+	const fargate, virtual, controlPlane = "eks.amazonaws.com/compute-type=fargate", "type=virtual-kubelet", "node-role.kubernetes.io/control-plane="
+	instance := node(3)
+	instance.ProviderID = "aws:///eu-west-1a/i-0123456789abcdef0"
+	for name, c := range map[string]struct {
+		nodes []setup.Node
+		// drivers are those of the first nodes' machines.
+		drivers string
+		// want maps a later node's label to its group.
+		want map[string]string
+	}{
+		"mostly IPMI":   {[]setup.Node{node(0), node(1), node(2)}, "redfish ipmi ipmi", map[string]string{"a=b": "ipmi"}},
+		"by label":      {[]setup.Node{node(0, "pool=a"), node(1, "pool=b")}, "redfish ipmi", map[string]string{"pool=b": "ipmi", "pool=c": "redfish"}},
+		"Fargate":       {[]setup.Node{instance, node(1, fargate)}, "", map[string]string{"a=b": "aws", fargate: ""}},
+		"virtual nodes": {[]setup.Node{node(0), node(1), node(2, virtual)}, "ipmi redfish", map[string]string{"a=b": "redfish", virtual: ""}},
+		"hybrid":        {[]setup.Node{node(0), node(1), instance}, "redfish redfish", map[string]string{"a=b": "aws"}},
+		"guests":        {[]setup.Node{node(0, controlPlane), node(1), node(2)}, "redfish vsphere vsphere", map[string]string{"a=b": "vsphere-workers", controlPlane: "vsphere-control-plane"}},
+	} {
+		var machines []setup.Machine
+		for i, driver := range strings.Fields(c.drivers) {
+			machines = append(machines, machine(i, driver))
+			machines[i].Driver = driver
+		}
+		text := setup.NewPlan(c.nodes, setup.Match(c.nodes, machines), nil).Draft(setup.Names{Namespace: "nodefence"})
+		cfg, err := config.Parse([]byte(text), all.Registry())
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", name, err, text)
+		}
+		for label, want := range c.want {
+			g, err := cfg.Group(node(9, label).NodeView)
+			if got := cmp.Or(g, &config.Group{}).Name; err != nil || got != want {
+				t.Errorf("%s, %s: got group %q and error %v, want %q", name, label, got, err, want)
+			}
+		}
 	}
 }
 

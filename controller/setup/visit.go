@@ -156,7 +156,20 @@ func (v Visitor) pauseOrStop(ctx context.Context, last *Endpoint, next []*Endpoi
 }
 
 func rejection(e *Endpoint) string {
-	why := fmt.Sprintf("the account %s was rejected; correct its user name or password, then run this command again", e.Account)
+	return "the account " + e.Account + " was rejected; " + accountAdvice(e)
+}
+
+// foreignRejection is rejection for an address that is not listed for a Node, and so may be another team's BMC or a PDU.
+func foreignRejection(e *Endpoint) string {
+	how := "remove it from the inventory"
+	if e.Guessed() {
+		how = "scan the ranges around it with one --addresses each, or pass only the other certificates with --accept"
+	}
+	return fmt.Sprintf("the account %s was rejected. If this device is not a node's BMC, leave it out: %s. Otherwise %s", e.Account, how, accountAdvice(e))
+}
+
+func accountAdvice(e *Endpoint) string {
+	why := "correct its user name or password, then run this command again"
 	if e.Fingerprint != "" && !e.shared() && !e.BasicAuth && e.Providers["redfish"] == nil {
 		why += "; if both are correct, try --basic-auth"
 	}

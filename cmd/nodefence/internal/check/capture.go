@@ -147,7 +147,7 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	match, _ := m.Expected.Match(r.Identity)
 	fmt.Fprintf(out, "wrote %s with %d responses. Result: power %s, identity %s\n", name, len(c.Answers), r.Power, match)
 	if r.Failed() {
-		fmt.Fprintln(out, r.Failure.Message)
+		cli.Printf(out, "%s\n", r.Failure.Message)
 	}
 	fmt.Fprintln(errs, "review the file before you share it")
 	return status

@@ -146,6 +146,6 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		}
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", inspect.Page{p}.Text(cli.StyleOf(out)))
+	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Page{p}))
 	return status
 }

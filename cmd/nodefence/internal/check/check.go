@@ -21,6 +21,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // configFlags select the configuration and the accounts that stand in for its Secrets.
@@ -47,14 +48,7 @@ func (f *configFlags) nameFile(message string) string {
 	if f.config == mountedConfig || f.config == config.Stdin {
 		return message
 	}
-	return strings.ReplaceAll(message, "--config FILE", "--config "+shellQuoted(f.config))
-}
-
-func shellQuoted(word string) string {
-	if strings.ContainsAny(word, " \t\"'$`&;|<>()*?#") {
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	return word
+	return strings.ReplaceAll(message, "--config FILE", "--config "+cmdline.Quote(f.config))
 }
 
 // load reads the configuration and the accounts, without contacting anything.
@@ -92,8 +86,8 @@ type checkFlags struct {
 	capture                   string
 	fileOnly, cluster, strict bool
 	parallel                  int
-	// clusterFlags repeats the flags with which the user has selected the cluster and the namespace.
-	clusterFlags string
+	// namespaceFlag repeats --namespace, if the user has set it.
+	namespaceFlag string
 }
 
 // NewCommand returns the check command.
@@ -119,8 +113,8 @@ With --cluster, it queries no machines. It checks that the cluster has what node
 resources, the controller's permissions, admission policies, Secrets and Leases. For anything
 that is missing, it prints the command or Helm value that fixes it. It warns if nobody would be
 paged: if there is no paging channel or dead man's switch outside the cluster. It also warns about
-other tools that fail over without proof that a machine is off, such as Longhorn or Stork (see
-docs/storage.md).
+nodes that no group selects, and about other tools that fail over without proof that a machine
+is off, such as Longhorn or Stork (see docs/storage.md).
 
 With --capture, it evaluates a file from nodefence capture as if it were the machine, and
 contacts nothing. If the file has an expected result and the result differs, the status is 2.
@@ -153,10 +147,8 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 			if f.capture != "" {
 				return checkCapture(cmd.Context(), f, cmd.OutOrStdout())
 			}
-			for _, name := range []string{"kubeconfig", "context", "namespace"} {
-				if flag := cmd.Flag(name); flag.Changed {
-					f.clusterFlags += " --" + name + " " + shellQuoted(flag.Value.String())
-				}
+			if f.namespace != "" {
+				f.namespaceFlag = " --namespace " + cmdline.Quote(f.namespace)
 			}
 			return runCheck(cmd.Context(), f, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -190,11 +182,7 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	for _, warning := range problems {
 		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
-	for i := range cfg.Groups {
-		if warning := cfg.Groups[i].SupplyWarning(); warning != "" {
-			cli.PrintWrapped(errs, "warning: group %s: %s", cfg.Groups[i].Name, warning)
-		}
-	}
+	cli.WarnAboutSupplies(cfg, func(text string) { cli.PrintWrapped(errs, "warning: %s", text) })
 	cli.WarnAboutCredentialFiles(ctx, cfg, errs)
 	if f.fileOnly {
 		cli.WarnAboutCAs(cfg, errs)
@@ -239,28 +227,28 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 		// The table wraps the command, so that it cannot be copied from there.
 		pin := f.nameFile("nodefence pin --config FILE --from-cluster --write")
 		if slices.ContainsFunc(results, func(r Result) bool { return strings.Contains(r.Message, pin) }) {
-			fmt.Fprintf(errs, "To verify and pin the certificates, run:\n  %s\n", pin)
+			cli.Printf(errs, "To verify and pin the certificates, run:\n  %s\n", pin)
 		}
 	}
 	if len(results) > 0 && !slices.ContainsFunc(results, func(r Result) bool { return r.Reachable }) {
-		fmt.Fprintf(errs, "If only the cluster can reach the machines, run the check there:\n  %s\n", cli.InPod(cl.Namespace(ctx, f.namespace), "check"))
+		cli.Printf(errs, "nodefence uses no proxy for BMCs. If only the cluster can reach the machines, run the check there:\n  %s\n", cli.InPod(cl.Namespace(ctx, f.namespace), "check"))
 	}
 	if !reachable || slices.ContainsFunc(results, Result.needsRepair) {
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	if f.output == "table" && len(f.accounts) > 0 && len(results) > 0 { // An account file is the sign of a trial.
-		fmt.Fprintf(errs, "To see what nodefence would do if a node failed, run:\n  %s\n", f.rehearseCommand(results[0].Node))
+		cli.Printf(errs, "To see what nodefence would do if a node failed, run:\n  %s\n", f.rehearseCommand(results[0].Node))
 	}
 	return nil
 }
 
-// rehearseCommand returns the command that rehearses a node with the same configuration, accounts and cluster.
+// rehearseCommand returns the command that rehearses a node with the same configuration, accounts and namespace.
 func (f *checkFlags) rehearseCommand(node string) string {
 	command := f.nameFile("nodefence rehearse " + node + " --config FILE")
 	for _, account := range f.accounts {
-		command += " --account " + shellQuoted(account)
+		command += " --account " + cmdline.Quote(account)
 	}
-	return command + f.clusterFlags
+	return command + f.namespaceFlag
 }
 
 // checkMachines queries the machines of all nodes, and warns about empty groups and unmanaged
@@ -286,7 +274,7 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 	}
 	results, unmanaged := checkNodes(ctx, f, fleet, learned, nodes.Items, errs)
 	for i := range results {
-		results[i].Message = f.nameFile(results[i].Message)
+		results[i].Message = cli.ClusterOf(errs).AddFlags(f.nameFile(results[i].Message))
 	}
 	cli.WarnAboutNodeAddresses(errs, sharedWithNodes(results, nodes.Items))
 	if n := len(unmanaged); n > 0 {

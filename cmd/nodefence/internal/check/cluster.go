@@ -22,10 +22,12 @@ import (
 	"github.com/nodefence/nodefence/config/installation"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/election"
+	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/internal/cmdline"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -36,6 +38,9 @@ func checkCluster(ctx context.Context, f checkFlags, cfg *config.Configuration, 
 	findings, err := clusterFindings(ctx, f, cfg, cl)
 	if err != nil {
 		return err
+	}
+	for i := range findings {
+		findings[i].Remedy = cli.ClusterOf(out).AddFlags(f.nameFile(findings[i].Remedy))
 	}
 	if err := printFindings(out, f.output, findings); err != nil {
 		return err
@@ -86,7 +91,8 @@ func clusterFindings(ctx context.Context, f checkFlags, cfg *config.Configuratio
 	findings = append(findings, found...)
 	findings = append(findings, secretFindings(ctx, cfg, cl)...)
 	findings = append(findings, pagingFindings(ctx, cfg, cl.API)...)
-	findings = append(findings, nodesFinding(ctx, cl), leader)
+	findings = append(findings, nodeFindings(ctx, cfg, cl)...)
+	findings = append(findings, leader)
 	findings = append(findings, fenceableFindings(ctx, cl.Dynamic)...)
 	findings = append(findings, storageFindings(ctx, cfg, cl.API.CoreV1(), cl.Dynamic)...)
 	return append(findings, failoverToolFindings(ctx, &toolScan{api: cl.API.CoreV1().RESTClient()})...), nil
@@ -203,21 +209,47 @@ func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now 
 		return f
 	}
 	f.Status = installation.Weak
-	f.Remedy = "nodefence controller --config " + flags.config
+	f.Remedy = "nodefence controller --config " + cmdline.Quote(flags.config)
 	if namespace != installation.DefaultNamespace {
 		f.Remedy += " --namespace " + namespace // Otherwise there could be two leaders.
 	}
 	return f
 }
 
-// nodesFinding checks that every node has a Lease, because nodefence never taints a node without
-// one (S4).
-func nodesFinding(ctx context.Context, cl *cli.Cluster) installation.Finding {
-	f := installation.Finding{Status: installation.OK, What: "Leases of the nodes in " + corev1.NamespaceNodeLease}
+const nodeLeases = "Leases of the nodes in " + corev1.NamespaceNodeLease
+
+// nodeFindings checks that every node has a Lease and a group.
+func nodeFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster) []installation.Finding {
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return unknownFinding(f.What, err)
+		return []installation.Finding{unknownFinding(nodeLeases, err)}
 	}
+	return []installation.Finding{leasesFinding(ctx, cl, nodes), groupsFinding(cfg, nodes)}
+}
+
+// groupsFinding names the nodes that no group selects. That is only a warning, because it may be intended.
+func groupsFinding(cfg *config.Configuration, nodes *corev1.NodeList) installation.Finding {
+	f := installation.Finding{Status: installation.OK, What: "a group for every node"}
+	var ungrouped []string
+	for i := range nodes.Items {
+		if group, err := cfg.Group(fleet.View(&nodes.Items[i])); group == nil && err == nil {
+			ungrouped = append(ungrouped, nodes.Items[i].Name)
+		}
+	}
+	if len(ungrouped) > 0 {
+		f.Status = installation.Weak
+		f.Message = "no group selects these nodes, so nodefence neither fences them nor alerts you when they fail: " + cli.JoinNames(ungrouped)
+		f.Remedy = "to protect a node that has no group, extend a group's selector and add the node's machine"
+	}
+	return f
+}
+
+// leasesFinding checks that every node has a Lease, because nodefence never taints a node without
+// one (S4).
+func leasesFinding(ctx context.Context, cl *cli.Cluster, nodes *corev1.NodeList) installation.Finding {
+	f := installation.Finding{Status: installation.OK, What: nodeLeases}
 	leases, err := cl.API.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return unknownFinding(f.What, err)
@@ -263,7 +295,7 @@ func printFindings(out io.Writer, format string, findings []installation.Finding
 		table = inspect.Part{Text: []string{fmt.Sprintf("%d of %d checks passed. To list them all, add -o yaml.", len(table.Rows), len(findings))}}
 	}
 	page := slices.DeleteFunc(inspect.Page{table, problems}, func(p inspect.Part) bool { return len(p.Rows)+len(p.Text) == 0 })
-	text := page.Text(cli.StyleOf(out))
+	text := cli.PageText(out, page)
 	if len(problems.Rows) == 0 {
 		text += "\nNo problems or warnings.\n"
 	}

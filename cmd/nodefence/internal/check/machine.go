@@ -167,7 +167,7 @@ func printResults(out io.Writer, format string, results []Result) error {
 	if cli.IsStructured(format) {
 		return cli.WriteData(out, format, append([]Result{}, results...))
 	}
-	_, err := io.WriteString(out, resultsPage(results).Text(cli.StyleOf(out)))
+	_, err := io.WriteString(out, cli.PageText(out, resultsPage(results)))
 	return err
 }
 

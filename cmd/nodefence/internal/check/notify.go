@@ -105,7 +105,7 @@ func testChannels(ctx context.Context, f configFlags, a *cli.Access, ring time.D
 		failed = !reportTest(out, message.HeartbeatChannel, "response of the dead man's switch: "+response, err) || failed
 	}
 	if failed {
-		fmt.Fprintf(errs, "If only the cluster can reach a channel, run the test there:\n  %s\n", cli.InPod(cmp.Or(f.namespace, "NAMESPACE"), strings.Join(append([]string{"notify test"}, names...), " ")))
+		cli.Printf(errs, "If only the cluster can reach a channel, run the test there:\n  %s\n", cli.InPod(cmp.Or(f.namespace, "NAMESPACE"), strings.Join(append([]string{"notify test"}, names...), " ")))
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	return nil
@@ -132,7 +132,7 @@ func testChannel(ctx context.Context, s notify.Settings, ch *config.Channel, out
 // reportTest prints the result of one test, and reports whether it succeeded.
 func reportTest(out io.Writer, name, response string, err error) bool {
 	if err != nil {
-		fmt.Fprintf(out, "%s: not sent: %v\n", name, err)
+		cli.Printf(out, "%s: not sent: %v\n", name, err)
 		return false
 	}
 	fmt.Fprintf(out, "%s: sent (%s)\n", name, response)

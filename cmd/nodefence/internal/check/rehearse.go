@@ -18,6 +18,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
+const rehearsePermissions = "rehearse needs permission to get and list nodes, pods, leases.coordination.k8s.io, volumeattachments.storage.k8s.io and, " +
+	"if nodefence is installed, its resources. The built-in role view does not cover them all, so ask your cluster administrator for the missing one"
+
 type rehearseFlags struct {
 	cli.ViewFlags
 	configFlags
@@ -37,8 +40,9 @@ never power off).
 
 Nothing is changed: no power command is sent, and nothing is written to the API server. With the
 default settings, a rehearsal takes about 10 seconds, because it does not wait for the 30-second
-proof window. You need the controller's read permissions. With the role nodefence-impact, the
-output also shows where the workloads could run.
+proof window. You need the controller's read permissions, including those for Nodes, Leases and
+VolumeAttachments. With the role nodefence-impact, the output also shows where the workloads
+could run.
 
 With -o scenario, it writes a scenario file, so that you can try other settings with nodefence
 simulate.
@@ -96,9 +100,7 @@ func (f *rehearseFlags) run(ctx context.Context, node string, out, errs io.Write
 
 func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.Configuration, given cli.Accounts, errs io.Writer) (*rehearsal.Rehearsal, error) {
 	defer cli.ShowWaiting(errs, "querying the machine of "+node)()
-	connecting, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
-	cl, err := cli.Connect(connecting, &f.Access)
+	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +119,9 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 		Fleet: f.fleet(cl, cfg, given),
 	}
 	seen, err := stage.Look(ctx, node)
+	if apierrors.IsForbidden(err) {
+		return nil, fmt.Errorf("%w\n%s", err, rehearsePermissions)
+	}
 	if err != nil {
 		return nil, err
 	}

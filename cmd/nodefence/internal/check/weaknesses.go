@@ -29,9 +29,9 @@ func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.W
 	}
 	// In this mode, the controller never checks whether the account can do more than read.
 	if _, access := providers.Inspect(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
-		remedy := "give nodefence a read-only account; only Fence mode and the command nodefence fence need more permissions"
+		remedy := "give nodefence a read-only account; only Fence mode and the fence command need more permissions"
 		if p.Mode == fencing.Observe {
-			remedy = "keep this account if you plan to use Fence mode or the command nodefence fence; otherwise a read-only account is enough"
+			remedy = "keep this account if you plan to use Fence mode or the fence command; otherwise a read-only account is enough"
 		}
 		r.Weaknesses = append(r.Weaknesses, providers.Weakness{
 			Name:    "MoreThanNeeded",

@@ -55,10 +55,14 @@ func (g APIGroups) PolicyV1() typedpolicyv1.PolicyV1Interface { return g.policy 
 // ErrNoVersion means that the API server did not report its version.
 var ErrNoVersion = errors.New("query the version of the API server")
 
-// Connect creates the clients and queries the API server's version.
+// Connect logs in, creates the clients and queries the API server's version. It has its own time limits, so start a
+// deadline for other requests only afterwards.
 func Connect(ctx context.Context, a *Access) (*Cluster, error) {
 	cfg, err := RESTConfig(a)
 	if err != nil {
+		return nil, err
+	}
+	if err := LogIn(ctx, cfg); err != nil {
 		return nil, err
 	}
 	return ConnectWith(ctx, cfg)

@@ -70,6 +70,15 @@ func WarnAboutTemplates(cfg *config.Configuration, warn func(string)) {
 	}
 }
 
+// WarnAboutSupplies calls warn for each group whose supply paths could report a running machine as off.
+func WarnAboutSupplies(cfg *config.Configuration, warn func(string)) {
+	for i := range cfg.Groups {
+		if warning := cfg.Groups[i].SupplyWarning(); warning != "" {
+			warn("group " + cfg.Groups[i].Name + ": " + warning)
+		}
+	}
+}
+
 // DriversOf returns the names of the drivers on a group's management paths.
 func DriversOf(cfg *config.Configuration, group string) (drivers []string) {
 	for i := range cfg.Groups {

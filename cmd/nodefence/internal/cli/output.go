@@ -82,13 +82,13 @@ func (f *ViewFlags) Show(out io.Writer, page inspect.Page, data any) error {
 	case "json", "yaml":
 		return WriteData(out, f.Output, data)
 	case "markdown":
-		text = page.Markdown()
+		text = withClusterFlags(out, page).Markdown()
 	case "svg":
 		if text = page.SVG(); text == "" {
 			return errors.New("cannot draw the timeline: the case has no start time")
 		}
 	default:
-		text = page.Text(StyleOf(out))
+		text = PageText(out, page)
 	}
 	_, err := io.WriteString(out, text)
 	return err

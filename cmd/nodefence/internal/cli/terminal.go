@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // TerminalInput returns in if it is a terminal, and nil otherwise. Piped input may be meant for a
@@ -33,6 +34,9 @@ const (
 
 // Terminal returns the file descriptor of w, and reports whether w is a terminal.
 func Terminal(w io.Writer) (int, bool) {
+	if wrapped, ok := w.(clusterWriter); ok {
+		return Terminal(wrapped.Writer)
+	}
 	f, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		return 0, false
@@ -55,11 +59,29 @@ func StyleOf(out io.Writer) inspect.Style {
 }
 
 // PrintWrapped prints a message at the width of the tables, and indents continuation lines. It
-// never splits a word, so that paths and fingerprints can be copied.
+// never splits a word or a command that selects a cluster, so that they can be copied.
 func PrintWrapped(out io.Writer, format string, args ...any) {
-	text := Printable(fmt.Sprintf(format, args...))
+	text := Printable(ClusterOf(out).AddFlags(fmt.Sprintf(format, args...)))
 	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
 	width := StyleOf(out).Width
+	for utf8.RuneCountInString(text) > width {
+		before, command, after := cmdline.Cut(text)
+		if command == "" {
+			break
+		}
+		if before != "" {
+			printWords(out, before, indent, width)
+		}
+		fmt.Fprintln(out, indent+command)
+		if after == "" {
+			return
+		}
+		text = indent + after
+	}
+	printWords(out, text, indent, width)
+}
+
+func printWords(out io.Writer, text, indent string, width int) {
 	line := ""
 	for word := range strings.SplitAfterSeq(text, " ") {
 		if utf8.RuneCountInString(line+strings.TrimSpace(word)) > width && strings.TrimSpace(line) != "" {

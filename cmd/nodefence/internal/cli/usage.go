@@ -13,8 +13,10 @@ import (
 
 // UsageError returns an error that states the problem, followed by the usage line of the command.
 func UsageError(cmd *cobra.Command, format string, args ...any) error {
-	return fmt.Errorf("%s\nUsage: %s\nRun '%s --help' for examples", fmt.Sprintf(format, args...), cmd.UseLine(), cmd.CommandPath())
+	return usageError{fmt.Errorf("%s\nUsage: %s\nRun '%s --help' for examples", fmt.Sprintf(format, args...), cmd.UseLine(), cmd.CommandPath())}
 }
+
+type usageError struct{ error }
 
 // NoArgs rejects any argument.
 func NoArgs(cmd *cobra.Command, args []string) error {

@@ -32,7 +32,7 @@ func (f clusterAPIFlags) management(own *rest.Config) (*detectors.Management, er
 	case f.cluster == "":
 		return nil, errors.New("--management-kubeconfig needs --cluster-api NAMESPACE/NAME")
 	case len(validation.IsDNS1123Label(namespace)) > 0 || name == "" || len(validation.IsValidLabelValue(name)) > 0:
-		return nil, fmt.Errorf("--cluster-api: %q is not NAMESPACE/NAME of a Cluster; run kubectl get clusters -A in the management cluster", f.cluster)
+		return nil, fmt.Errorf("--cluster-api: %q is not NAMESPACE/NAME of a Cluster; run \"kubectl get clusters -A\" in the management cluster", f.cluster)
 	case f.kubeconfig == "":
 		return detectors.NewManagement(own, namespace, name)
 	}

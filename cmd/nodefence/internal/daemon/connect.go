@@ -34,6 +34,9 @@ func newCluster(a *cli.Access) (*cli.Cluster, error) {
 // an outage.
 func awaitServer(ctx context.Context, cl *cli.Cluster, notifier *notify.Notifier, replica string, log *zap.Logger) error {
 	if os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
+		if err := cli.LogIn(ctx, cl.Config); err != nil {
+			return err
+		}
 		return cl.ReadVersion(ctx)
 	}
 	var watching sync.WaitGroup

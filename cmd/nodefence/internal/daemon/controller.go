@@ -163,7 +163,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	}
 	store.Set(cfg)
 	defer func() { store.Load().Close() }()
-	cli.WarnAboutTemplates(cfg, func(text string) { log.Warn(text) })
+	logWarnings(cfg, log)
 	tracer, closeTraces, err := openTraces(ctx, f.traces, log)
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func (r *reloader) run(ctx context.Context, changed func()) {
 	r.watcher.Run(ctx, func(c *config.Configuration) {
 		r.store.Set(c)
 		r.m.Reloaded(nil)
-		cli.WarnAboutTemplates(c, func(text string) { r.log.Warn(text) })
+		logWarnings(c, r.log)
 		r.log.Info("configuration changed", zap.String("file", r.watcher.Path), zap.String("digest", c.Digest()))
 		recordInNamespace(r.events, r.namespace, corev1.EventTypeNormal, "ConfigurationChanged", "the configuration "+r.watcher.Path+" was reloaded")
 		changed()
@@ -59,4 +59,11 @@ func (r *reloader) run(ctx context.Context, changed func()) {
 		message := "the configuration " + r.watcher.Path + " was rejected; the previous one stays in effect until you fix the file: " + err.Error()
 		recordInNamespace(r.events, r.namespace, corev1.EventTypeWarning, "ConfigurationRefused", message)
 	})
+}
+
+// logWarnings logs the warnings about a configuration that has just been loaded.
+func logWarnings(cfg *config.Configuration, log *zap.Logger) {
+	warn := func(text string) { log.Warn(text) }
+	cli.WarnAboutTemplates(cfg, warn)
+	cli.WarnAboutSupplies(cfg, warn)
 }

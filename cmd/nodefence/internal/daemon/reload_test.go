@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 	"k8s.io/client-go/tools/record"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
@@ -32,7 +33,8 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	events := record.NewFakeRecorder(10)
-	r := reloader{store: config.NewStore(cfg), m: m, log: zap.NewNop(), events: events, namespace: "nodefence",
+	core, warnings := observer.New(zap.WarnLevel)
+	r := reloader{store: config.NewStore(cfg), m: m, log: zap.New(core), events: events, namespace: "nodefence",
 		watcher: config.Watcher{Path: path, Registry: all.Registry(), Current: cfg, Quiet: time.Millisecond, Every: time.Millisecond}}
 	rejected := &rejection{m: m}
 	r.watcher.Checked = rejected.set
@@ -72,8 +74,16 @@ func TestReload(t *testing.T) {
 	awaitRejection(true)
 	replace(t, path, first) // A rollback ends the rejection, although it changes nothing.
 	awaitRejection(false)
-	replace(t, path, strings.Replace(clitest.Config, "SECRET", "second", 1))
+	second := strings.Replace(clitest.Config, "SECRET", "second", 1) + "  also:\n"
+	for _, pdu := range []string{"a", "b"} {
+		second = strings.Replace(second, "groups:", "- {name: "+pdu+", driver: redfish, credentials: {secret: {namespace: fence, name: pdu}}}\ngroups:", 1)
+		second += "  - {provider: " + pdu + ", supply: true, machine: {annotation: example.com/" + pdu + "}}\n"
+	}
+	replace(t, path, second)
 	next("Normal ConfigurationChanged")
+	if warnings.FilterMessageSnippet("supply paths a and b").Len() != 1 {
+		t.Errorf("got the log %v, want one warning about the two supply paths", warnings.All())
+	}
 	select {
 	case <-requeued:
 	case <-time.After(time.Minute):

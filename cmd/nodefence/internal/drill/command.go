@@ -124,6 +124,7 @@ func (f *flags) run(ctx context.Context, node string, out, errs io.Writer) error
 	if err != nil {
 		return err
 	}
+	r.Remedy = cli.ClusterOf(out).AddFlags(r.Remedy)
 	if err := f.Show(out, r.page(), r); err != nil {
 		return err
 	}

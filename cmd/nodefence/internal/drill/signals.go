@@ -22,7 +22,7 @@ func interruptOnLostTerminal(ctx context.Context, progress io.Writer) (_ context
 	}
 	ctx, interrupt := context.WithCancelCause(ctx)
 	if _, isTerminal := cli.Terminal(progress); !isTerminal {
-		progress = interruptingWriter{progress, interrupt}
+		progress = cli.WithCluster(interruptingWriter{progress, interrupt}, cli.ClusterOf(progress))
 	}
 	return ctx, progress, func() {
 		interrupt(nil)

@@ -38,7 +38,7 @@ func (f manifestFlags) configMap(text []byte, errs io.Writer) (corev1.ConfigMap,
 			"replace machine.nodes with machine.template, or the fingerprints with tls.caFile", len(text), maxConfigMap)
 	}
 	if !fitsClientSide(text) {
-		cli.PrintWrapped(errs, "note: make sure that kubectl apply has --server-side, which a configuration of this size requires")
+		cli.PrintWrapped(errs, "note: apply these manifests with --server-side, which a configuration of this size requires")
 	}
 	return corev1.ConfigMap{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},

@@ -215,12 +215,7 @@ func (f manifestFlags) configuration(ctx context.Context, in io.Reader, errs io.
 // findNamespace sets f.namespace, and warns if the output would damage the installation that it returns. It needs no
 // cluster, because manifests are also generated in CI.
 func (f *manifestFlags) findNamespace(ctx context.Context, errs io.Writer) (installed cli.Installation) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	cl, err := cli.Connect(ctx, &f.access)
-	if err == nil {
-		installed, err = cl.FindInstallation(ctx)
-	}
+	installed, err := f.findInstallation(ctx)
 	guessed := f.namespace == ""
 	f.namespace = cmp.Or(f.namespace, installed.Namespace, installation.DefaultNamespace)
 	switch {
@@ -235,4 +230,22 @@ func (f *manifestFlags) findNamespace(ctx context.Context, errs io.Writer) (inst
 		cli.PrintWrapped(errs, "note: using namespace %s, in which nodefence is installed", f.namespace)
 	}
 	return installed
+}
+
+// findInstallation gives up soon after the login, because the cluster is optional.
+func (f *manifestFlags) findInstallation(ctx context.Context) (cli.Installation, error) {
+	cfg, err := cli.RESTConfig(&f.access)
+	if err == nil {
+		err = cli.LogIn(ctx, cfg)
+	}
+	if err != nil {
+		return cli.Installation{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	cl, err := cli.ConnectWith(ctx, cfg)
+	if err != nil {
+		return cli.Installation{}, err
+	}
+	return cl.FindInstallation(ctx)
 }

@@ -279,7 +279,7 @@ func (i *initRun) printChanges(changes []setup.Change) {
 			entries += "      " + c.Entry + "\n"
 		}
 	}
-	fmt.Fprint(i.out, inspect.Page{p}.Text(cli.StyleOf(i.out)))
+	fmt.Fprint(i.out, cli.PageText(i.out, inspect.Page{p}))
 	if entries != "" {
 		fmt.Fprintf(i.out, "\nUpdated entries for machine.nodes:\n\n%s", entries)
 	}

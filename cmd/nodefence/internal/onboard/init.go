@@ -162,6 +162,8 @@ type initRun struct {
 	endpoints   []*setup.Endpoint
 	// shown holds the endpoints' current fingerprints.
 	shown map[*setup.Endpoint]string
+	// handshakeFailed is set for the endpoints that accepted a connection, but presented no certificate.
+	handshakeFailed map[*setup.Endpoint]bool
 }
 
 func (i *initRun) validate() error {
@@ -188,7 +190,7 @@ func (i *initRun) validate() error {
 	}
 	if i.file != "" {
 		if _, err := os.Lstat(i.file); err == nil {
-			return fmt.Errorf("--out: %s already exists and will not be overwritten; to see what has changed since it was written, use --config %s", i.file, i.file)
+			return fmt.Errorf("--out: %s already exists and will not be overwritten; delete it to start again, or see what has changed since it was written with --config %s", i.file, i.file)
 		}
 		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // fail before the machines are read
 			return fmt.Errorf("--out: create its directory first: %w", err)
@@ -310,6 +312,7 @@ func (i *initRun) findInstallation(ctx context.Context) {
 	i.names = setup.Names{
 		Namespace: i.namespace, File: cmp.Or(i.file, "nodefence.yaml"), Accounts: map[string]string{}, Values: i.helm, Image: i.image, Release: installed.Release,
 		Pager: i.pager, Chat: i.chat, Heartbeat: i.heartbeat, Cluster: clusterName(i.ClusterName(), i.cl.Config),
+		Kubeconfig: i.Kubeconfig, Context: cli.ClusterOf(i.errs).Context,
 	}
 }
 
@@ -362,7 +365,9 @@ func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error 
 		return errors.New("interrupted; no password was sent")
 	}
 	i.shown = map[*setup.Endpoint]string{}
+	i.handshakeFailed = map[*setup.Endpoint]bool{}
 	for _, s := range shown {
+		i.handshakeFailed[s.endpoint] = s.handshakeFailed
 		if s.Problem == "" {
 			i.shown[s.endpoint] = s.Certificates[0].Fingerprint
 		}

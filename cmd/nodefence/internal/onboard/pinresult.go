@@ -7,8 +7,10 @@ import (
 	"crypto/ed25519"
 	"crypto/rsa"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +37,8 @@ type Pin struct {
 	// Entry is the entry for machine.nodes.
 	Entry *config.NodeMachine `json:"entry,omitempty"`
 
+	// handshakeFailed is set if the endpoint accepted a connection, and ended it without a certificate.
+	handshakeFailed bool
 	// ssh is set if the endpoint has an SSH host key.
 	ssh providers.HostKeyed
 	// way and machine are set if the endpoint comes from a configuration.
@@ -78,6 +82,9 @@ func (p *Pin) fetch(ctx context.Context) {
 	}
 	shown, err := providers.ShownCertificates(ctx, p.Endpoint)
 	if err != nil {
+		var op *net.OpError
+		unreachable := errors.As(err, &op) && op.Op == "dial"
+		p.handshakeFailed = !unreachable && ctx.Err() == nil
 		p.fail(err.Error())
 		return
 	}
@@ -155,7 +162,7 @@ func printPins(out io.Writer, format string, pins []Pin) error {
 func (p *Pin) print(out io.Writer, now time.Time) {
 	fmt.Fprintf(out, "# %s at %s\n", p.Node, cli.OrDash(p.Endpoint))
 	if p.Problem != "" {
-		fmt.Fprintf(out, "#   no certificate: %s\n#\n", p.Problem)
+		cli.Printf(out, "#   no certificate: %s\n#\n", p.Problem)
 		return
 	}
 	for i, c := range p.Certificates {

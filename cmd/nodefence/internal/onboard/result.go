@@ -43,12 +43,13 @@ func (i *initRun) visit(ctx context.Context) []setup.Machine {
 }
 
 // strays returns the addresses that lead to no node's machine. It only counts the addresses of a
-// range that presented no certificate.
+// range that did not respond.
 func (i *initRun) strays(machines []setup.Machine, pairs []setup.Pair) []setup.Left {
 	var reported []*setup.Endpoint
 	unresponsive := 0
 	for _, e := range i.endpoints {
-		if e.Guessed() && e.Fingerprint == "" && e.Unasked != NotAccepted {
+		responded := e.Fingerprint != "" || e.Unasked == NotAccepted || i.handshakeFailed[e]
+		if e.Guessed() && !responded {
 			unresponsive++
 			continue
 		}
@@ -153,7 +154,7 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 			return err
 		}
 	} else {
-		fmt.Fprintln(i.errs, r.page().Text(cli.StyleOf(i.errs)))
+		fmt.Fprintln(i.errs, cli.PageText(i.errs, r.page()))
 	}
 	if err := i.write(r.Configuration); err != nil {
 		return err
@@ -170,11 +171,18 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 		case len(i.addresses) == 0 && !i.unverified:
 			i.printf("If only the cluster can reach the machines, add --unverified.")
 		}
+		if len(i.accountList) > 0 && len(i.shown) == 0 && !i.unverified {
+			i.printf("nodefence uses no proxy for BMCs, even if HTTPS_PROXY is set. If you reach them through a jump host, run init there.")
+		}
 		return cli.ExitStatus(cli.ExitFindings)
 	case len(plan.Groups) == 0:
 		i.printf("No configuration was written. Pass a list of machines with --inventory or a BMC network with --addresses, and an account with --account.")
 		return cli.ExitStatus(cli.ExitFindings)
 	case len(r.WithoutMachine) > 0:
+		if i.file != "" {
+			fmt.Fprintln(i.errs)
+			i.printf("Some nodes have no machine. To include them, fix the problems listed above, delete %s, and run init again.", i.file)
+		}
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	return nil

@@ -110,7 +110,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirm
 		}
 		n.notSubmitted++
 		if w.err != nil { // nil if the user interrupted the command
-			fmt.Fprintf(out, "%s: not submitted: %v\n", w.node, w.err)
+			cli.Printf(out, "%s: not submitted: %v\n", w.node, w.err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -138,7 +138,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirm
 		}
 	}
 	if last != nil {
-		fmt.Fprintf(out, "cannot read the responses: %v\n", last)
+		cli.Printf(out, "cannot read the responses: %v\n", last)
 	}
 	return n
 }
@@ -157,7 +157,7 @@ func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []conf
 		}
 		w.responded = true
 		n.pending--
-		fmt.Fprintf(out, "%s: %s: %s\n", w.node, strings.ToLower(a.Answer), cli.Printable(a.Message))
+		cli.Printf(out, "%s: %s: %s\n", w.node, strings.ToLower(a.Answer), cli.Printable(a.Message))
 		if a.Answer == v1alpha1.RequestGranted {
 			n.granted++
 		} else {

@@ -109,7 +109,7 @@ func confirmMany(ctx context.Context, f confirmFlags, which nodeSelection, in io
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(errs, found.page().Text(cli.StyleOf(errs)))
+	fmt.Fprintln(errs, cli.PageText(errs, found.page()))
 	if len(found.eligible) == 0 {
 		return errors.New("none of these nodes can be confirmed off; no request was submitted")
 	}
@@ -136,12 +136,12 @@ func confirmMany(ctx context.Context, f confirmFlags, which nodeSelection, in io
 
 func connectAndFindCandidates(ctx context.Context, f confirmFlags, which nodeSelection, errs io.Writer) (*cli.Cluster, candidates, error) {
 	defer cli.ShowWaiting(errs, "reading the cluster")()
-	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
 		return nil, candidates{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	found, err := findCandidates(ctx, cl, which)
 	return cl, found, err
 }

@@ -200,7 +200,7 @@ func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingReq
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s: %s\n", strings.ToLower(status.Answer), cli.Printable(status.Message))
+	cli.Printf(out, "%s: %s\n", strings.ToLower(status.Answer), cli.Printable(status.Message))
 	if status.Answer != v1alpha1.RequestGranted {
 		return cli.ExitStatus(cli.ExitFindings)
 	}

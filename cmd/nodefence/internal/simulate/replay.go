@@ -51,12 +51,11 @@ or has no recorded decisions.`,
   nodefence replay --config new.yaml
   nodefence replay case.yaml --decision 7 --save taint-too-early.txt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), cli.ReadTimeout)
-			defer cancel()
+			ctx := cmd.Context()
 			if len(args) == 0 {
 				return f.runAll(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			}
-			return cli.Interruptible(cmd.Context(), func() error {
+			return cli.Interruptible(ctx, func() error {
 				return f.run(ctx, args[0], cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
 		},
@@ -118,6 +117,8 @@ func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs 
 		if err != nil {
 			return nil, err
 		}
+		ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+		defer cancel()
 		fc, err := kube.NewCaseClient(cl.Dynamic).Get(ctx, name)
 		if err != nil {
 			return nil, fmt.Errorf("read case %s (to list cases, run nodefence status or nodefence history): %w", name, err)

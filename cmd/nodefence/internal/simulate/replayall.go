@@ -68,6 +68,8 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	cases, err := kube.NewCaseClient(cl.Dynamic).List(ctx)
 	unreadable, err := kube.Tolerate(err)
 	if err != nil {

@@ -24,6 +24,9 @@ healthy node, it shows what would happen if the node failed now.` + cli.ViewExit
 			if err != nil {
 				return err
 			}
+			cluster := cli.ClusterOf(cmd.OutOrStdout())
+			e.Answer = cluster.AddFlagsToEach(e.Answer)
+			e.IfItFailed = cluster.AddFlagsToEach(e.IfItFailed)
 			return f.Show(cmd.OutOrStdout(), e.Page(), e)
 		},
 		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),

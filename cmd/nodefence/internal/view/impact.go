@@ -143,12 +143,12 @@ func (f *impactFlags) inNamespace(l impact.Loss) impact.Loss {
 // the periodic check found about storage fencing, by node.
 func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Snapshot, map[string]*v1alpha1.MachineStorage, error) {
 	defer cli.ShowWaiting(errs, "reading the cluster")()
-	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
 		return nil, nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	s, err := kube.ReadSnapshot(ctx, cl.API)
 	if err != nil {
 		return nil, nil, err
@@ -157,7 +157,7 @@ func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Sna
 	switch {
 	case apierrors.IsNotFound(err): // nodefence is not installed, so no node would be tainted
 	case apierrors.IsForbidden(err):
-		fmt.Fprintf(errs, "warning: cannot determine what nodefence would do, so the times assume Kubernetes alone: %v\n", err)
+		cli.Printf(errs, "warning: cannot determine what nodefence would do, so the times assume Kubernetes alone: %v\n", err)
 	case err != nil:
 		return nil, nil, err
 	}

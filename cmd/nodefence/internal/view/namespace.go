@@ -56,8 +56,6 @@ func (f *namespaceFlags) outages(ctx context.Context, errs io.Writer) (inspect.O
 		return inspect.Outages{}, err
 	}
 	defer cli.ShowWaiting(errs, "reading outages in "+f.namespace)()
-	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
 	if f.page.address != "" {
 		return f.page.outages(ctx, &f.Access, f.namespace)
 	}
@@ -71,6 +69,11 @@ func (f *namespaceFlags) readOutages(ctx context.Context) (inspect.Outages, erro
 	if err != nil {
 		return inspect.Outages{}, err
 	}
+	if err := cli.LogIn(ctx, cfg); err != nil {
+		return inspect.Outages{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	reader, err := cases.NewReader(cfg)
 	if err != nil {
 		return inspect.Outages{}, err

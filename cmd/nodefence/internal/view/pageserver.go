@@ -93,6 +93,13 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 	if err != nil {
 		return o, err
 	}
+	if own, err := a.ClientConfig(); err == nil && at.Scheme == "https" { // Otherwise the client sends no token.
+		if err := cli.LogIn(ctx, own); err != nil {
+			return o, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	retrying := retryablehttp.NewClient()
 	retrying.HTTPClient = client
 	retrying.Logger = nil

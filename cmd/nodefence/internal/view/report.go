@@ -44,12 +44,12 @@ func (f *namespaceFlags) report(ctx context.Context, name string, out, errs io.W
 // findCase returns the case with the given name, or else the latest case of the node with that name.
 func (f *namespaceFlags) findCase(ctx context.Context, name string, errs io.Writer) (*v1alpha1.FencingCase, error) {
 	defer cli.ShowWaiting(errs, "reading the case")()
-	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	client := kube.NewCaseClient(cl.Dynamic)
 	fc, err := client.Get(ctx, name)
 	if apierrors.IsNotFound(err) {

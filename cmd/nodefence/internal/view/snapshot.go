@@ -142,12 +142,12 @@ func loadCluster(ctx context.Context, f *cli.ViewFlags, errs io.Writer, read fun
 		return inspect.Cluster{}, err
 	}
 	defer cli.ShowWaiting(errs, "reading the cluster")()
-	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
-	defer cancel()
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
 		return inspect.Cluster{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
 	s, err := read(ctx, cl)
 	for _, why := range s.unreadable {
 		fmt.Fprintf(errs, "warning: skipped an unreadable object: %v\n", why)

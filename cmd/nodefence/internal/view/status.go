@@ -74,6 +74,9 @@ type ClusterStatus struct {
 // showStatus writes the status of the cluster, starting with a warning if no controller is running.
 func showStatus(f *cli.ViewFlags, out io.Writer, c inspect.Cluster, controller cli.ControllerStatus) error {
 	s := c.Status()
+	for i := range s.OpenCases {
+		s.OpenCases[i].Next = cli.ClusterOf(out).AddFlags(s.OpenCases[i].Next)
+	}
 	page := append(controllerWarnings(controller), s.Page(c.Now)...)
 	if controller.State == cli.ControllerUnknown {
 		page = append(page, inspect.Part{Text: []string{"Cannot determine whether a controller is running: " + controller.Message + "."}})
@@ -131,6 +134,7 @@ func NewStatusCommand() *cobra.Command {
   - how many nodes in each group are Ready and could be fenced
   - the open cases, why any of them is held (blocked), and what to do
   - the machines that could not be fenced if they failed now
+  - the nodes that have no group
   - the paused nodes, and those with the taint of a drill
   - the notification channels that are failing` + namespaceHelp + cli.ViewExitHelp,
 		Example: `  nodefence status

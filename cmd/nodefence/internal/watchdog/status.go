@@ -72,12 +72,12 @@ the namespace nodefence-watchdog.` + cli.ViewExitHelp,
 			if err := f.Validate(); err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), cli.ReadTimeout)
-			defer cancel()
-			cl, err := cli.Connect(ctx, &f.Access)
+			cl, err := cli.Connect(cmd.Context(), &f.Access)
 			if err != nil {
 				return err
 			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), cli.ReadTimeout)
+			defer cancel()
 			leases, err := cl.API.CoordinationV1().Leases(protocol.Namespace).List(ctx, metav1.ListOptions{})
 			if err != nil {
 				return fmt.Errorf("list the agents' Leases: %w", err)

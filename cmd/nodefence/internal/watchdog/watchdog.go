@@ -69,16 +69,16 @@ the outcome is unknown.`,
 			if timeout <= 0 {
 				return fmt.Errorf("--timeout: must be positive, but is %s; use a duration such as 30m", timeout)
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
-			defer cancel()
-			cl, err := cli.Connect(ctx, &a)
+			cl, err := cli.Connect(cmd.Context(), &a)
 			if err != nil {
 				return err
 			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			defer cancel()
 			t.Client, t.Node, t.Progress = cl.API, args[0], cmd.ErrOrStderr()
 			switch bound, err := t.Run(ctx); {
 			case errors.Is(err, trial.ErrRefused), errors.Is(err, trial.ErrFailed):
-				fmt.Fprintf(cmd.OutOrStdout(), "%s is %v\n", t.Node, err)
+				cli.Printf(cmd.OutOrStdout(), "%s is %v\n", t.Node, err)
 				return cli.ExitStatus(cli.ExitFindings)
 			case err != nil:
 				return fmt.Errorf("node %s: %w", t.Node, err)

@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/internal/cmdline"
+)
+
+// RepeatClusterFlags makes the commands that cmd suggests address the cluster that --kubeconfig and --context select. That
+// applies to its error, and to the text from Printf, PrintWrapped, PageText and ViewFlags.Show. Data, such as manifests, is unchanged.
+func RepeatClusterFlags(cmd *cobra.Command) {
+	run := cmd.RunE
+	if run == nil || cmd.Flag("context") == nil {
+		return
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cluster := cmdline.Cluster{Kubeconfig: cmd.Flag("kubeconfig").Value.String(), Context: cmd.Flag("context").Value.String()}
+		cmd.SetOut(WithCluster(cmd.OutOrStdout(), cluster))
+		cmd.SetErr(WithCluster(cmd.ErrOrStderr(), cluster))
+		err := run(cmd, args)
+		if err == nil || errors.As(err, new(usageError)) {
+			return err
+		}
+		if text := cluster.AddFlags(err.Error()); text != err.Error() {
+			return rewordedError{text, err}
+		}
+		return err
+	}
+}
+
+type rewordedError struct {
+	text  string
+	cause error
+}
+
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.cause }
+
+// clusterWriter is the output of a command, and the cluster that its text is about.
+type clusterWriter struct {
+	io.Writer
+	cluster cmdline.Cluster
+}
+
+// WithCluster returns a writer to out, for which ClusterOf returns cluster.
+func WithCluster(out io.Writer, cluster cmdline.Cluster) io.Writer {
+	return clusterWriter{out, cluster}
+}
+
+// ClusterOf returns the cluster that the commands printed to out must address.
+func ClusterOf(out io.Writer) cmdline.Cluster {
+	w, _ := out.(clusterWriter)
+	return w.cluster
+}
+
+// Printf prints text that may suggest a command, without wrapping it.
+func Printf(out io.Writer, format string, args ...any) {
+	fmt.Fprint(out, ClusterOf(out).AddFlags(fmt.Sprintf(format, args...)))
+}
+
+// PageText renders a page for out.
+func PageText(out io.Writer, page inspect.Page) string {
+	return withClusterFlags(out, page).Text(StyleOf(out))
+}
+
+func withClusterFlags(out io.Writer, page inspect.Page) inspect.Page {
+	page = slices.Clone(page)
+	for i := range page {
+		part := &page[i]
+		part.Text = ClusterOf(out).AddFlagsToEach(part.Text)
+		part.Rows = slices.Clone(part.Rows)
+		for j := range part.Rows {
+			part.Rows[j].Cells = ClusterOf(out).AddFlagsToEach(part.Rows[j].Cells)
+		}
+	}
+	return page
+}
