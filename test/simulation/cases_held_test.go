@@ -159,12 +159,17 @@ func TestNodeOfNoGroup(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.config = noBootWaitConfig
 		w.changeNode("node-1", func(n *corev1.Node) { n.Labels[poolLabel] = "laptops" })
-		w.start()
+		leader := w.start()
 		w.run(30 * time.Second)
 		w.crash("node-1")
 		w.run(10 * time.Minute)
 		if len(w.cases()) != 0 || w.machine("node-1").timesRead() != 0 {
 			t.Errorf("got %d readings, want no reading and no case; %s", w.machine("node-1").timesRead(), w.describe())
+		}
+		for _, n := range leader.ctl.Nodes() {
+			if n.Ungrouped != (n.Name == "node-1") {
+				t.Errorf("got %+v for the web page, want only node-1 in no group", n)
+			}
 		}
 		w.changeNode("node-1", func(n *corev1.Node) { n.Labels[poolLabel] = "workers" })
 		w.await(2*time.Minute, "tainted once it is in a group", func() bool { return w.tainted("node-1") })
