@@ -381,8 +381,8 @@ type Records struct {
 	Keep int `json:"keep"`
 	// KeepFor is the maximum time to keep each record. At least 1h. Default: 2160h.
 	KeepFor metav1.Duration `json:"keepFor"`
-	// Summaries is the number of older records to keep as summaries, 0 to 10000. A summary takes about 1 KiB and says
-	// what happened, when, and who requested it. Default: 2000.
+	// Summaries is the number of older records to keep as summaries, 0 to 10000. A summary says what happened, when,
+	// and who requested it. It takes about 1 KiB, plus 0.4 KiB for each of up to 64 affected workloads. Default: 2000.
 	Summaries int `json:"summaries"`
 }
 

@@ -257,11 +257,11 @@ func (o Outage) missed() int {
 	return o.Pods.Total
 }
 
-// FirstOutages returns the MaxOutages outages to track, StatefulSets and virtual machines first.
+// FirstOutages returns the MaxOutages outages to track, StatefulSets and virtual machines first, and then other workloads with volumes.
 func FirstOutages(all []Outage) []Outage {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b Outage) int {
-		return cmp.Or(-compareTrue(a.stateful(), b.stateful()),
+		return cmp.Or(-compareTrue(a.stateful(), b.stateful()), -compareTrue(a.Claims > 0, b.Claims > 0),
 			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	})
 	return all[:min(len(all), MaxOutages)]
