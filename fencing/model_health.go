@@ -76,7 +76,8 @@ type StoppingPod struct {
 	GraceEnd time.Time `json:"GraceEnd"`
 	// Deadline is its deletion timestamp. That is by another clock, so it counts only with Case.PodsStuck.
 	Deadline time.Time `json:"Deadline"`
-	// Replaced is set for a ReplicaSet's pod whose workload has all of its replicas Ready. Unchecked is set until that is known.
+	// Replaced is set for a ReplicaSet's pod whose workload has all of its replicas Ready, or has only briefly lacked some.
+	// Unchecked is set until that is known.
 	Replaced  bool `json:"Replaced,omitzero"`
 	Unchecked bool `json:"Unchecked,omitzero"`
 }

@@ -12,8 +12,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// recheckReplacedAfter is how often the workloads of a node's stuck pods are read.
-const recheckReplacedAfter = 20 * time.Second
+const (
+	// recheckReplacedAfter is how often the workloads of a node's stuck pods are read.
+	recheckReplacedAfter = 20 * time.Second
+	// staysReplacedFor is how long a workload that was complete may lack some replicas, as in a scale-up, a restart or a rollout,
+	// before its stuck pod counts as the cause.
+	staysReplacedFor = 5 * time.Minute
+)
 
 // replacedPods is the state of that query for one node.
 type replacedPods struct {
@@ -23,23 +28,27 @@ type replacedPods struct {
 
 type replacedResult struct {
 	at time.Time
-	// byPod has an entry for each pod that was checked.
-	byPod map[string]bool
+	// completeAt has an entry for each pod that was checked: when its workload last had all of its replicas Ready, or zero if the
+	// pod does not count as replaced.
+	completeAt map[string]time.Time
 }
 
 // markReplacedPods completes the unchecked pods in o.Health.Stopping, as far as the queries in the background have got.
-func (a *Inquirer) markReplacedPods(o *fencing.Observation) {
+func (a *Inquirer) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
 	if o.Node.Ready != fencing.ReadyTrue || !slices.ContainsFunc(o.Health.Stopping, func(p fencing.StoppingPod) bool { return p.Unchecked }) {
 		return
 	}
 	state := &a.volumeClaims.of(o.Node.Name).replaced
 	found := ptr.Deref(state.latest.Load(), replacedResult{})
-	var names []string
+	completeAt := map[string]time.Time{}
 	for i := range o.Health.Stopping {
 		if p := &o.Health.Stopping[i]; p.Unchecked {
-			replaced, checked := found.byPod[p.Name]
-			p.Replaced, p.Unchecked = replaced, !checked
-			names = append(names, p.Name)
+			at, checked := found.completeAt[p.Name]
+			p.Replaced, p.Unchecked = !at.IsZero(), !checked
+			if !checked && foundHarmless(kase, p) {
+				at = o.Now
+			}
+			completeAt[p.Name] = at
 		}
 	}
 	if o.Now.Sub(found.at).Abs() < recheckReplacedAfter || !state.inFlight.CompareAndSwap(false, true) {
@@ -47,22 +56,33 @@ func (a *Inquirer) markReplacedPods(o *fencing.Observation) {
 	}
 	a.query(o.Node.Name, func(ctx context.Context) {
 		defer state.inFlight.Store(false)
-		byPod := map[string]bool{}
-		for _, name := range names {
-			byPod[name] = a.replaced(ctx, name)
+		for pod, before := range completeAt {
+			completeAt[pod] = a.lastComplete(ctx, pod, before)
 		}
-		state.latest.Store(&replacedResult{a.Clock.Now(), byPod})
+		state.latest.Store(&replacedResult{a.Clock.Now(), completeAt})
 	})
 }
 
-// replaced reports whether the pod's workload is known to run with all of its replicas. One that was scaled to zero may have to
-// free its volume for another pod.
-func (a *Inquirer) replaced(ctx context.Context, pod string) bool {
+// foundHarmless reports whether the case has reported the stuck pod, and has no page open. An earlier leader has then found it replaced.
+func foundHarmless(kase *fencing.Case, p *fencing.StoppingPod) bool {
+	reports := func(e fencing.Entry) bool { return e.Reason == fencing.ReasonBroken && e.At.After(p.Deadline) }
+	return kase.PodsStuck && !kase.Held() && slices.ContainsFunc(kase.Timeline, reports)
+}
+
+// lastComplete returns the pod's next entry in replacedResult.completeAt. A workload without a Ready replica gets no time. Even one
+// that was scaled to zero may have to free its volume for another pod.
+func (a *Inquirer) lastComplete(ctx context.Context, pod string, before time.Time) time.Time {
 	workload, ready := a.Kube.ReadyReplicas(pod)
 	if ready == 0 {
-		return false
+		return time.Time{}
 	}
 	namespace, name, _ := strings.Cut(workload.Name, "/")
 	o, err := a.readOwner(ctx, workload.Kind, namespace, name)
-	return err == nil && ready >= ptr.Deref(o.Spec.Replicas, 1)
+	switch now := a.Clock.Now(); {
+	case err == nil && ready >= ptr.Deref(o.Spec.Replicas, 1):
+		return now
+	case now.Sub(before).Abs() < staysReplacedFor:
+		return before
+	}
+	return time.Time{}
 }

@@ -86,7 +86,7 @@ func (b *claimCache) forget(node string) {
 // AddVolumes adds to o the pods of a NotReady node that Kubernetes replaces by itself (S18) and, after a while, its
 // attached volumes and their users (S16). On a Ready node, it marks the stopping pods that have been replaced.
 func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
-	a.markReplacedPods(o)
+	a.markReplacedPods(o, &kase)
 	if !o.Workloads.Known || !o.Node.NotReady() || kase.NotReadySince.IsZero() {
 		return
 	}

@@ -58,6 +58,9 @@ func TestStuckReplicaPagesWhileItsWorkloadLacksOne(t *testing.T) {
 					t.Errorf("got %d chat messages, want 1", got)
 				}
 				spoil(p)
+				if name != "the new pod is not Ready" { // One replica still serves.
+					p.wantPagesAfter(4*time.Minute + 30*time.Second)
+				}
 				p.wantPagesAfter(time.Minute, "NodeBroken")
 				p.scaleDeployment("web", 1)
 				p.changePod(newReplica, func(pod *corev1.Pod) { pod.Status.Conditions = podReadiness(true) })
@@ -65,4 +68,34 @@ func TestStuckReplicaPagesWhileItsWorkloadLacksOne(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBriefShortagesBesideAStuckPodPageNobody(t *testing.T) {
+	t.Parallel()
+	withProduct(t, manualsSite(3), func(p *product) {
+		p.stickRollout(1)
+		p.run(7 * time.Minute)
+		for i, suffix := range []string{"bbbbb", "ccccc", "ddddd"} {
+			p.scaleDeployment("web", 2+i)
+			if i == 1 {
+				p.stopLeaderAndWait()
+			}
+			p.run(3 * time.Minute)
+			p.runDeploymentPod("node-3", "web", "7d9c5b6f4", suffix, mountNFS)
+			p.wantPagesAfter(time.Minute)
+		}
+	})
+}
+
+func TestStuckPodOfAWorkloadThatWasNeverCompleteGetsNoExtraTime(t *testing.T) {
+	t.Parallel()
+	withProduct(t, manualsSite(3), func(p *product) {
+		p.stickRollout(2)
+		p.wantPagesAfter(6*time.Minute, "NodeBroken")
+		p.stopLeaderAndWait()
+		p.wantPagesAfter(time.Minute, "NodeBroken")
+		if !p.pager.all()[0].firing() {
+			t.Error("got the page resolved by the new leader, want it open")
+		}
+	})
 }

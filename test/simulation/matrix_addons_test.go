@@ -24,7 +24,11 @@ var addOnRows = []faultRow{{
 	confirm: expectation{alertsYou, 6 * time.Minute, mayPage},
 }, {
 	name: "replaced-pod", title: "A `Ready` node cannot stop an old pod of a Deployment whose replicas are all `Ready`",
-	inject: func(p *product) { p.stickRollout(1) }, lasts: minutes(6.5, 7), repair: func(p *product) { p.remove(podsResource, "default", oldReplica) },
+	inject: func(p *product) {
+		p.stickRollout(1)
+		p.scheduleIn(6*time.Minute, func() { p.scaleDeployment("web", 2) }) // An autoscaler adds a replica, which needs a minute to start.
+		p.scheduleIn(7*time.Minute, func() { p.runDeploymentPod("node-3", "web", "7d9c5b6f4", "npqrs", mountNFS) })
+	}, lasts: minutes(7.5, 8), repair: func(p *product) { p.remove(podsResource, "default", oldReplica) },
 	confirm: pagesNobody,
 }, {
 	name: "spare-replica", title: "A power loss leaves behind one of three replicas that tolerate every taint",
