@@ -135,6 +135,7 @@ type Controller struct {
 	dumps         *machines.Dumps
 	leaseFeed     *leaseFeed
 	caseWatch     cache.SharedIndexInformer
+	caseSource    caseSource
 	requests      *requests.Cache
 	detectors     *detectors.Tracker
 	drainer       *illness.Drainer
@@ -216,6 +217,7 @@ func New(s Settings) (*Controller, error) {
 	c.drainer = &illness.Drainer{Clock: now, Kube: cluster, Election: leader, Requests: c.requests, People: c.reporter, Rules: s.Illness, Budget: s.Fleet.Budget,
 		Storm: func() bool { return c.storms.get().On() }, Lease: known.Renewals.Get, Orders: c.detectors.Orders}
 	s.Metrics.Count(known.Cases.All)
+	c.caseSource.kube = cluster
 	c.leaseFeed = &leaseFeed{c: c, from: s.Renewals}
 	if err := c.addHandlers(); err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
@@ -20,23 +19,20 @@ import (
 
 // loadCases lists all cases from the API server and resumes the open ones.
 func (c *Controller) loadCases(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	all, err := c.caseClient.List(ctx)
-	unreadable, err := kube.Tolerate(err)
+	all, err := c.caseSource.load(ctx)
 	if err != nil {
 		return err
 	}
 	open := map[string]*memory.OpenCase{}
 	known := map[string]bool{}
-	for _, u := range unreadable {
+	for _, u := range all.unreadable {
 		known[u.GetName()] = true
 		c.recallPowerOffs(u)
 		if state, _ := u.Text("status", "state"); state != fencing.Closed.String() { // A closed case needs no action.
 			c.blockUnreadable(u)
 		}
 	}
-	for _, fc := range all {
+	for _, fc := range all.readable {
 		known[fc.Name] = true
 		if at := fc.Status.BrokenPowerOffAt; at != nil {
 			c.kubelets.Broken.Add(fc.Name, at.UTC(), c.clock.Now())

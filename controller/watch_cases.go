@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"sync"
 	"time"
 
@@ -10,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/dynamic/dynamicinformer"
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -39,6 +39,18 @@ func (s *caseStub) DeepCopyObject() runtime.Object {
 	return &out
 }
 
+func stubOf(fc *v1alpha1.FencingCase) *caseStub {
+	s := &caseStub{
+		ObjectMeta: metav1.ObjectMeta{Name: fc.Name, UID: fc.UID, ResourceVersion: fc.ResourceVersion},
+		node:       fc.Spec.NodeName, statusless: reflect.ValueOf(fc.Status).IsZero(), summary: fc.Status.SummarizedAt != nil,
+	}
+	if at := fc.Status.ClosedAt; at != nil && fc.Status.State == fencing.Closed.String() {
+		s.closed = at.UTC()
+	}
+	return s
+}
+
+// trimCase is stubOf for a watched case, which may not decode.
 func trimCase(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
@@ -96,7 +108,7 @@ func (c *Controller) caseDeleted(s *caseStub) {
 
 // watchCases starts the watch of cases. stop waits for it to end after ctx does.
 func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
-	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: statuslessByNode}, nil).Informer()
+	c.caseWatch = cache.NewSharedIndexInformer(c.caseSource.listWatch(), &unstructured.Unstructured{}, 0, cache.Indexers{kube.NodeIndex: statuslessByNode})
 	if err := c.caseWatch.SetTransform(trimCase); err != nil {
 		return nil, fmt.Errorf("watch cases: %w", err)
 	}
