@@ -184,7 +184,7 @@ func New(s Settings) (*Controller, error) {
 	c := &Controller{
 		kube: cluster, memory: known, election: leader, guard: term.NewGuard(leader), fleet: s.Fleet, metrics: s.Metrics, tracer: s.Tracer, log: s.Log, retryLog: retryLog, clock: now,
 		caseClient: kube.NewCaseClient(s.Dynamic), leases: s.Client.CoordinationV1().Leases(s.Election.Namespace),
-		ownNode: s.Node, gateMayBeOff: s.TaintGateMayBeOff, storms: &stormWatch{}, dumps: s.Dumps, extraTask: s.Beside,
+		ownNode: s.Node, gateMayBeOff: s.TaintGateMayBeOff, storms: &stormWatch{advised: map[string]bool{}}, dumps: s.Dumps, extraTask: s.Beside,
 		rejection: s.Rejection, health: publisher,
 	}
 	c.reporter = people.New(people.Reporter{Clock: now, Log: s.Log, Again: retryLog, Events: c.guard.Events(s.Events), Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})

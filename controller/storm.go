@@ -16,6 +16,7 @@ import (
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 const stormCheckEvery = time.Second
@@ -26,6 +27,23 @@ type stormWatch struct {
 	storm fencing.Storm
 	// recorded is whether the storm Lease says that there is a storm.
 	recorded bool
+	// advised has the nodes that this outage's remedies have covered.
+	advised map[string]bool
+}
+
+// advise records the nodes that a remedy covers, and reports whether any of them is new.
+func (w *stormWatch) advise(nodes []string) (added bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.storm.Since.IsZero() {
+		clear(w.advised)
+		return false
+	}
+	for _, node := range nodes {
+		added = added || !w.advised[node]
+		w.advised[node] = true
+	}
+	return added
 }
 
 func (w *stormWatch) get() fencing.Storm {
@@ -64,6 +82,9 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 	c.storms.change(func(fencing.Storm) fencing.Storm {
 		return fencing.Storm{Since: c.health.Record().StormSince, Mild: true}
 	})
+	var inherited fencing.ClusterView
+	c.memory.Cases.AddHeld(&inherited)
+	c.storms.advise(inherited.Waiting)
 	l, err := c.leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
@@ -123,7 +144,10 @@ func (c *Controller) checkStorm(ctx context.Context) {
 		}
 	}
 	for _, e := range entries {
-		c.reporter.Storm(e)
+		n := message.OfStorm(e)
+		n.Remedy = storm.Remedy
+		n.Again = !c.storms.advise(seen.Confirmable) && n.Remedy != ""
+		c.reporter.StormNotice(n)
 	}
 }
 

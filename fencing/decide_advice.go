@@ -40,6 +40,9 @@ func (d *decider) advice() string {
 	switch {
 	case h.Reason == ReasonBroken && d.o.Node.Ready == ReadyTrue:
 		w.first = "Check the storage server first, because its failure also keeps pods from stopping. If it works, repair the node or power it off."
+	case h.Reason == ReasonPoweredOn && d.mayBootUnseen():
+		w.first = "Check the machine's console first, because it may still be booting."
+		w.then = sentences("", "If it is not booting, repair it or power it off.", w.then)
 	case h.Reason == ReasonContradiction && d.c.Taint == (TaintRecord{}) && !d.o.Node.Taint.Present:
 		w.first = "The node was never tainted, so check its workloads only if something else has moved them."
 		w.then = thenRestoreTrust
@@ -58,6 +61,31 @@ func (d *decider) advice() string {
 		return ""
 	}
 	return w.remedy(d.c.Node)
+}
+
+// mayBootUnseen reports whether a machine that is on may well be booting, although no reading shows that. Either it counted as off
+// for the taint, or its BMC reports a reset only after the self-test.
+func (d *decider) mayBootUnseen() bool {
+	e, _ := d.c.Deciding()
+	return d.c.unverified() || e.Hints.ResetLags
+}
+
+// confirmable returns Decision.Confirmable. Unlike refuseConfirmOff, it ignores a sign of power that a later reading has replaced.
+// That refusal ends within recentPowerWindow, which an operator needs anyway to check the machine.
+func (d *decider) confirmable() bool {
+	c, n := &d.c, &d.o.Node
+	if c.State != Suspected || c.Verdict.Kind == VerdictOff || d.leaseFresh() || d.o.Workloads.NothingToMove() {
+		return false
+	}
+	if !n.NotReady() && d.o.Cluster.Unnoticed > d.p.Budget.Limit(d.o.Cluster.Nodes) {
+		return false // Every Lease looks late in a stale view.
+	}
+	hasPower := c.Verdict.contradictsOff() || slices.ContainsFunc(d.o.Sources, func(s Source) bool {
+		e, _ := c.Witness(s.Provider).Newest()
+		return s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow
+	})
+	permitted := d.p.Mode != Observe && n.Paused == ""
+	return permitted && !hasPower && !c.agentVetoes(d.o.Now)
 }
 
 const onlyObserves = "The group's mode is Observe, so nodefence will not fail over the node's workloads."

@@ -14,6 +14,10 @@ const (
 	ProvedWithin = 3 * time.Minute
 	// stormAlertEvery is how often a storm is announced again.
 	stormAlertEvery = 5 * time.Minute
+	// stormUpdateEvery replaces it if the command in the last announcement is out of date.
+	stormUpdateEvery = time.Minute
+	// maxCommandNames bounds the bytes of the names in that command, so that a service with a limit of 1,024 shows all of it.
+	maxCommandNames = 360
 )
 
 // Storm is a period in which so many nodes are unresponsive that the network or the control plane
@@ -31,6 +35,8 @@ type Storm struct {
 	Mild bool
 	// Asked is set if the last announcement listed waiting cases.
 	Asked bool
+	// Remedy is the advice that belongs to the last announcement. It is empty if the general remedy of ReasonStorm applies.
+	Remedy string
 }
 
 // ClusterView is the state of the whole cluster that Storm.Next needs.
@@ -47,6 +53,8 @@ type ClusterView struct {
 	// the message of one.
 	Waiting    []string
 	WaitingFor string
+	// Confirmable names the outage's nodes that need a manual confirmation (Decision.Confirmable), including those that are not held yet.
+	Confirmable []string
 	// Down holds the first few cases whose workloads have not failed over, in the order of their nodes.
 	Down []Case
 }
@@ -75,7 +83,7 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	if stale := seen.Now.Before(seen.RegainedAt.Add(LateAfter)); !s.On() || (stale && len(s.Seen) == 0) {
 		counted = Counts.settled
 	}
-	next := Storm{Since: s.Since, Seen: map[string]time.Time{}, Height: s.Height, ToldAt: s.ToldAt, Asked: s.Asked}
+	next := Storm{Since: s.Since, Seen: map[string]time.Time{}, Height: s.Height, ToldAt: s.ToldAt, Asked: s.Asked, Remedy: s.Remedy}
 	for name, at := range s.Seen {
 		at = earliest(at, seen.Now)
 		if seen.Now.Before(at.Add(b.Cooldown)) {
@@ -104,11 +112,17 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	if seen.Nodes.unhealthy() > next.Height.unhealthy() {
 		next.Height = seen.Nodes
 	}
-	asks := len(seen.Waiting) > 0 && !next.Asked
-	if !asks && !next.ToldAt.IsZero() && !next.ToldAt.After(seen.Now) && seen.Now.Before(next.ToldAt.Add(stormAlertEvery)) {
+	remedy := seen.remedy(b)
+	asks := (len(seen.Waiting) > 0 && !s.Asked) || (remedy != "" && s.Remedy == "")
+	every := stormAlertEvery
+	if remedy != s.Remedy {
+		every = stormUpdateEvery
+	}
+	if !asks && !next.ToldAt.IsZero() && !next.ToldAt.After(seen.Now) && seen.Now.Before(next.ToldAt.Add(every)) {
 		return next, nil
 	}
 	next.ToldAt, next.Asked = seen.Now, len(seen.Waiting) > 0
+	next.Remedy = remedy
 	return next, []Entry{{At: seen.Now, Severity: Warning, Reason: ReasonStorm, Message: next.describe(b, seen)}}
 }
 
@@ -183,7 +197,7 @@ func (s Storm) describe(b Budget, seen ClusterView) string {
 	if seen.Holding > 0 {
 		message += fmt.Sprintf("; cases held for the storm: %d", seen.Holding)
 	}
-	return message + seen.describeWaiting(b, names)
+	return message + seen.describeWaiting()
 }
 
 // describeDown names the affected nodes, with the state of each machine and its first workload.
@@ -206,23 +220,42 @@ func (seen ClusterView) describeDown() string {
 	return "; " + listingOf("down", nodes, max(len(nodes), seen.Nodes.Silent()))
 }
 
-// describeWaiting lists the cases that wait for an operator, with one command that confirms all
-// their machines off.
-func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
+// describeWaiting counts the cases that wait for an operator, and quotes the cause of one.
+func (seen ClusterView) describeWaiting() string {
 	if len(seen.Waiting) == 0 {
 		return ""
 	}
-	of := strings.Join(seen.Waiting[:min(len(seen.Waiting), 20)], " ")
+	if n := len(unique(slices.Concat(seen.Waiting, seen.Confirmable))); n > 1 {
+		return fmt.Sprintf("; %d cases are waiting for you (see nodefence status): %s", n, seen.WaitingFor)
+	}
+	return "; 1 case is waiting for you: " + seen.WaitingFor
+}
+
+// remedy returns Storm.Remedy. Its command names all of the confirmable nodes, or none of them.
+func (seen ClusterView) remedy(b Budget) string {
+	const checkEach = "They may be on different hosts and may still be running, so check each one first."
+	count, nodes := len(seen.Confirmable), strings.Join(seen.Confirmable, " ")
+	var advice string
+	switch {
+	case count == 0:
+		return ""
+	case count == 1:
+		advice = "1 machine is not proved off. It may still be running, so check it first. Only if it is off"
+	case len(nodes) <= maxCommandNames:
+		advice = fmt.Sprintf("%d machines are not proved off. %s Only if all are off", count, checkEach)
+	default:
+		advice = fmt.Sprintf("%d machines are not proved off, and nodefence status lists them. %s Only if all that the label selects are off", count, checkEach)
+		nodes = "-l " + seen.selector(b)
+	}
+	return fmt.Sprintf("%s %s, run: nodefence confirm-off %s --reason WHY", ReasonStorm.Mend(""), advice, nodes)
+}
+
+// selector returns the label of the failure domain whose unresponsive nodes are exactly the confirmable ones, or a placeholder.
+func (seen ClusterView) selector(b Budget) string {
 	for name, c := range seen.Domains {
-		if len(byDomain) == 1 && c.Silent() >= len(seen.Waiting) {
-			of = "-l " + b.PerDomain.named(name)
+		if c.Silent() == seen.Nodes.Silent() && c.Silent() == len(seen.Confirmable) {
+			return b.PerDomain.named(name)
 		}
 	}
-	cases := "cases are waiting"
-	machines := "these machines are"
-	if len(seen.Waiting) == 1 {
-		cases = "case is waiting"
-		machines = "its machine is"
-	}
-	return fmt.Sprintf("; %d %s for you: %s. Only if you have verified that %s off, run: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
+	return "LABEL=VALUE"
 }

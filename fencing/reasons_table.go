@@ -482,8 +482,9 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonNotReturned: {infoOnce, perCase, alertHeld, waits, noRule, noRule, wording{
 		sentence: "The workloads have left the node, but it has not returned to service.",
-		why:      "The machine may be unable to boot, isolated from the network, or running a kubelet that reports NotReady. No workload is waiting for it.",
-		first:    "Check the machine's console and its network during working hours.",
+		why:      "The machine may be unable to boot, isolated from the network, or running a kubelet that reports NotReady. nodefence does not follow the pods that a drain has evicted.",
+		first:    "Look for Pending pods that need this node, for example for a local volume.",
+		then:     "If there are none, check the machine's console and its network during working hours.",
 	}},
 	ReasonQuorumAtRisk: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "The control plane cannot survive the loss of another member.",
@@ -575,7 +576,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonNothingToMove: {infoOnce, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "The node has no workloads that need to fail over.",
 		why:      "A taint would have no effect. No volume is attached, and every pod tolerates the taint, has finished or belongs to a DaemonSet. The case continues if that changes.",
-		first:    nothingToDo,
+		first:    "If the node stays down, look for Pending pods that need it, for example for a local volume.",
 	}},
 	ReasonOffWhileReady: {warning, perOutage, alertHeld, declines, "S11", "S2", wording{
 		sentence:     "The provider reported the machine as off while its node was healthy.",

@@ -25,8 +25,8 @@ type inspection struct {
 	access  fencing.Access
 }
 
-// Inspect returns the next reading of a watched machine, with the account's access. ok is false if a case opens, the path
-// changes or ctx ends first.
+// Inspect returns the next reading by the power watch or an idle case, with the account's access. ok is false if a case needs the
+// machine, the path changes or ctx ends first.
 func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Way) (_ fencing.Reading, _ fencing.Access, ok bool) {
 	key, result := pathOf{n.Name, w.Provider}, make(chan inspection, 1)
 	a.inspections.Store(key, result)
@@ -48,10 +48,10 @@ func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Way) (_ fe
 	}
 }
 
-// unchanged returns the node's assignment if it has no case, and w still leads to its machine (S3).
+// unchanged returns the node's assignment if it has no busy case, and w still leads to its machine (S3).
 func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, bool) {
 	n, there := a.Kube.Node(before.Name)
-	if kase, _ := a.Memory.Cases.Get(before.Name); kase.Open() || !there || n.UID != before.UID {
+	if a.Memory.Cases.Busy(before.Name) || !there || n.UID != before.UID {
 		return fleet.Assignment{}, false
 	}
 	assignment := a.Assign(n, fencing.Case{})
@@ -59,10 +59,10 @@ func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, 
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
-// inspector returns the channel on which Inspect is waiting for the path's next reading, or nil. Inspect never extends a case's
+// inspector returns the channel on which Inspect is waiting for the path's next reading, or nil. Inspect never extends a busy case's
 // reading, because that takes longer.
 func (a *Prober) inspector(path pathOf) chan inspection {
-	if result, waiting := a.inspections.Load(path); waiting && !a.hasCase(path.node) {
+	if result, waiting := a.inspections.Load(path); waiting && !a.Memory.Cases.Busy(path.node) {
 		return result.(chan inspection)
 	}
 	return nil

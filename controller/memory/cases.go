@@ -18,13 +18,26 @@ type Cases struct {
 	mu     sync.Mutex
 	byNode map[string]*OpenCase
 	// acting indexes the nodes whose case is in action, which every decision needs.
-	acting map[string]bool
+	acting nodeSet
 	// nearTaint indexes the nodes whose machine reads Off and that are neither held nor tainted yet.
-	nearTaint map[string]bool
+	nearTaint nodeSet
+	// idle and confirmable index the nodes whose latest decision has set the field of that name.
+	idle, confirmable nodeSet
 	// blocked maps a node to the UID of its unreadable case.
 	blocked map[string]string
 	// unconfirmed holds, by node, the failed writes of which one may have succeeded.
 	unconfirmed map[string][]unconfirmedWrite
+}
+
+type nodeSet map[string]bool
+
+// set adds or removes a node.
+func (s nodeSet) set(node string, member bool) {
+	if member {
+		s[node] = true
+	} else {
+		delete(s, node)
+	}
 }
 
 // unconfirmedWrite is a decision and the time at which storing it failed.
@@ -60,19 +73,13 @@ func NewOpenCase(kase fencing.Case, stored *v1alpha1.FencingCase) *OpenCase {
 func (b *Cases) set(node string, p *OpenCase) {
 	if p == nil {
 		delete(b.byNode, node)
+		delete(b.idle, node)
+		delete(b.confirmable, node)
 	} else {
 		b.byNode[node] = p
 	}
-	if p != nil && (p.reserved || p.Case.InAction()) {
-		b.acting[node] = true
-	} else {
-		delete(b.acting, node)
-	}
-	if p != nil && !p.Case.Held() && (p.Case.NearProof() || p.Case.State == fencing.Tainting) {
-		b.nearTaint[node] = true
-	} else {
-		delete(b.nearTaint, node)
-	}
+	b.acting.set(node, p != nil && (p.reserved || p.Case.InAction()))
+	b.nearTaint.set(node, p != nil && !p.Case.Held() && (p.Case.NearProof() || p.Case.State == fencing.Tainting))
 }
 
 // evidenceEvery is how often readings that change nothing else are stored. A new leader
@@ -90,7 +97,10 @@ func evidenceInterval(kase *fencing.Case, now time.Time) time.Duration {
 }
 
 func newCases() *Cases {
-	return &Cases{byNode: map[string]*OpenCase{}, acting: map[string]bool{}, nearTaint: map[string]bool{}, blocked: map[string]string{}, unconfirmed: map[string][]unconfirmedWrite{}}
+	return &Cases{
+		byNode: map[string]*OpenCase{}, acting: nodeSet{}, nearTaint: nodeSet{}, idle: nodeSet{}, confirmable: nodeSet{},
+		blocked: map[string]string{}, unconfirmed: map[string][]unconfirmedWrite{},
+	}
 }
 
 // Get returns the node's open case, or zero values.
@@ -103,12 +113,22 @@ func (b *Cases) Get(node string) (fencing.Case, *v1alpha1.FencingCase) {
 	return fencing.Case{}, nil
 }
 
+// Busy reports whether the node has an open case that the periodic check could delay or disturb.
+func (b *Cases) Busy(node string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.byNode[node]
+	return p != nil && p.Case.Open() && !b.idle[node]
+}
+
 // Decide calls decide under the lock, with the other nodes in action. It reserves a slot in the
 // budget if the decision needs one.
 func (b *Cases) Decide(node string, now time.Time, decide func(inAction []string) fencing.Decision) fencing.Decision {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	dec := decide(b.othersInAction(node, now))
+	b.idle.set(node, dec.Idle)
+	b.confirmable.set(node, dec.Confirmable)
 	p := b.byNode[node]
 	if p == nil && dec.Case.InAction() {
 		p = &OpenCase{}
@@ -346,6 +366,7 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 			seen.WaitingFor = max(seen.WaitingFor, h.Message)
 		}
 	}
+	seen.Confirmable = b.awaitingConfirmation()
 	slices.Sort(seen.Waiting)
 	slices.Sort(down)
 	for _, node := range down[:min(len(down), fencing.MaxListed)] {
@@ -353,12 +374,36 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 	}
 }
 
+// awaitingConfirmation returns ClusterView.Confirmable. The cases of one outage are held seconds apart, and its page may precede
+// them all. So a case without a hold counts too, if its verdict is one that blocks a NotReady node. The caller holds mu.
+func (b *Cases) awaitingConfirmation() (nodes []string) {
+	byVerdict := map[fencing.Reason][]string{}
+	blocks := map[fencing.Reason]bool{}
+	for node, p := range b.byNode {
+		c := &p.Case
+		shared := c.Hold.ToldForAll() && !slices.Contains(pagedByFirstCase, c.Hold.Reason)
+		if !b.confirmable[node] || c.Held() && !shared {
+			continue
+		}
+		byVerdict[c.Verdict.Reason] = append(byVerdict[c.Verdict.Reason], node)
+		waiting := shared && c.Hold.Reason != fencing.ReasonStorm
+		if waiting || !c.NotReadySince.IsZero() && !c.Proving() {
+			blocks[c.Verdict.Reason] = true
+		}
+	}
+	for reason := range blocks {
+		nodes = append(nodes, byVerdict[reason]...)
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
 // Reset replaces all open cases.
 func (b *Cases) Reset(open map[string]*OpenCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.byNode = open
-	b.acting, b.nearTaint = map[string]bool{}, map[string]bool{}
+	b.acting, b.nearTaint = nodeSet{}, nodeSet{}
 	for node, p := range open {
 		b.set(node, p)
 	}

@@ -128,7 +128,8 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 		return false
 	}
 	last, known := w.lastNotified[key]
-	n.Again = n.Again || known && n.Kind == message.Storm
+	// If a storm has its own remedy, the controller sets Again unless the command has gained a node.
+	n.Again = n.Again || known && n.Kind == message.Storm && n.Remedy == ""
 	// Allow for jitter in the reminders from the controller.
 	if known && n.Again && now.Sub(last) < every-time.Second {
 		return false

@@ -4,6 +4,7 @@
 package people
 
 import (
+	"cmp"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	corev1 "k8s.io/api/core/v1"
@@ -108,13 +109,17 @@ func (p *Reporter) Event(about *corev1.ObjectReference, kind, reason, message st
 
 // Storm raises one alert for a cause that holds many cases (S14). Its Event is on nodefence's
 // Namespace.
-func (p *Reporter) Storm(e fencing.Entry) {
-	p.Notifier.Tell(message.OfStorm(e))
-	e.Message += ". " + e.Reason.Remedy("")
-	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
+func (p *Reporter) Storm(e fencing.Entry) { p.StormNotice(message.OfStorm(e)) }
+
+// StormNotice is Storm for a notice that may have its own remedy. The Event shortens the message to keep that remedy whole.
+func (p *Reporter) StormNotice(n message.Notice) {
+	p.Notifier.Tell(n)
+	e := n.Entry
+	remedy := ". " + cmp.Or(n.Remedy, e.Reason.Remedy(""))
+	p.Log.Log(level(e.Severity), "ALERT: "+e.Message+remedy, zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
 	p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
 	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: p.Namespace, Namespace: metav1.NamespaceDefault}
-	p.Event(ref, eventType(e.Severity), string(e.Reason), e.Message)
+	p.Event(ref, eventType(e.Severity), string(e.Reason), fencing.Truncate(e.Message, maxEventBytes-len(remedy))+remedy)
 }
 
 // Machine reports that a node's machine is not fenceable, or is fenceable again.
@@ -139,7 +144,9 @@ func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 }
 
 // Cut truncates an Event's message to fit the API's limit of 1024 bytes.
-func Cut(s string) string { return fencing.Truncate(s, 1000) }
+func Cut(s string) string { return fencing.Truncate(s, maxEventBytes) }
+
+const maxEventBytes = 1000
 
 // Excerpt returns s, or its first maxBytes bytes and an ellipsis.
 //

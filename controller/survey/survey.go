@@ -262,7 +262,7 @@ func (s *Survey) outdated(n *corev1.Node) bool {
 	return known.Group != group || known.Mode != mode || s.storage.Unlearned(n, a.Policy) || s.prober.Ports.Unchecked(n, &a.Policy)
 }
 
-// check checks one machine, unless it has an open case. store reports whether to persist status.
+// check checks one machine, unless its case is busy. store reports whether to persist status.
 func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.FencingMachineStatus, store bool) {
 	a := s.prober.Assign(n, fencing.Case{})
 	kase, _ := s.prober.Memory.Cases.Get(n.Name)
@@ -274,7 +274,7 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 		s.skip(n.Name, a.Policy)
 		return status, false
 	}
-	if kase.Open() {
+	if s.prober.Memory.Cases.Busy(n.Name) {
 		s.postpone(n.Name, recheckAfter)
 		return status, false
 	}
@@ -291,7 +291,8 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 	found.kubelet, ofPort = s.prober.Ports.Survey(ctx, n, &a.Policy)
 	found.storage, ofStorage = s.storage.Survey(ctx, n, a.Policy)
 	found.result = worstOf(found.result, s.staleClaim(n, a.Policy), ofStorage, ofPort)
-	if s.unrecordable(ctx, n.Name, found.result) {
+	alreadyPaged := kase.State == fencing.Distrusted && found.result.Reason == fencing.ReasonOffWhileReady
+	if alreadyPaged || s.unrecordable(ctx, n.Name, found.result) {
 		s.postpone(n.Name, recheckAfter)
 		return status, false
 	}
@@ -356,11 +357,12 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 	return f, true
 }
 
-// readPath reads one path, by the power watch if there is one.
+// readPath reads one path, by the power watch or the idle case if there is one.
 func (s *Survey) readPath(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) (f finding, complete bool) {
 	node := n.Name
-	switch {
-	case p.WatchEvery > 0 && !w.Watchdog:
+	kase, _ := s.prober.Memory.Cases.Get(node)
+	switch polled := p.WatchEvery > 0 || kase.Live; {
+	case polled && !w.Watchdog:
 		f.reading, f.access, complete = s.prober.Inspect(ctx, n, w)
 	case s.prober.Memory.Mailbox.BeginReading(node, w.Provider):
 		f, complete = s.readOne(ctx, n, p, w)
@@ -382,7 +384,7 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 		}
 	}()
 	ctx, skipped := providers.WithPriority(ctx, func() providers.Priority {
-		if open() {
+		if s.prober.Memory.Cases.Busy(node) {
 			return providers.CasePriority
 		}
 		return providers.CheckPriority

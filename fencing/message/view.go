@@ -13,7 +13,7 @@ import (
 // maxLine is the maximum length in bytes of a quoted message. It leaves room for an error and the advice that follows it.
 const maxLine = 1000
 
-// maxStormLine is longer, because a storm's message replaces those of its nodes, and ends with a command.
+// maxStormLine is longer, because a storm's message replaces those of its nodes.
 const maxStormLine = 2000
 
 // isDown follows the node's name in the title of an outage.
@@ -125,6 +125,7 @@ func (n Notice) View(cluster string) View {
 		v.Command = "kubectl describe node " + n.Node
 	case Storm:
 		v.Command = "nodefence status"
+		v.Remedy = cmp.Or(n.Remedy, v.Remedy)
 		v.Message = fencing.Truncate(collapse(n.Entry.Message), maxStormLine)
 	case Machine:
 		if n.Provider != "" {
@@ -271,7 +272,7 @@ func (n Notice) failedOver() bool {
 	proved := proof == fencing.ProofMachineOff || proof == fencing.ProofBootEnded
 	remain := c.Hold.Reason == fencing.ReasonWorkloadsStuck || c.Hold.Reason == fencing.ReasonVolumeKept
 	evacuated := !c.Taint.EvacuatedAt.IsZero() && !remain
-	left := (proved && evacuated) || c.Hold.Reason == fencing.ReasonNotReturned
+	left := (proved && evacuated) || c.Hold.Reason == fencing.ReasonNotReturned || n.Entry.Reason == fencing.ReasonNotReturned
 	return left && !n.Over && n.Entry.Severity != fencing.Critical
 }
 
@@ -310,9 +311,9 @@ func (n Notice) impact() string {
 	return "nodefence cannot fail over the node's workloads until this is resolved."
 }
 
-// affected summarises the affected workloads in one line.
+// affected summarises the affected workloads in one line. It returns "" for an empty node, because a pod that has left it may still need it.
 func affected(d fencing.Disruption) string {
-	if d.RecordedAt.IsZero() {
+	if d.RecordedAt.IsZero() || d.Pods.Total+d.Volumes.Total == 0 {
 		return ""
 	}
 	text := count(d.Pods.Total, "pod")

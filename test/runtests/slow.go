@@ -14,8 +14,11 @@ const slowSimulations = `
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
 	TestBlockedCaseReservesNoBudget
 	TestBriefAPIOutagesRaiseNothingCritical
+	TestBriefShortagesBesideAStuckPodPageNobody
 	TestBrokenNodeMustBeTheOnlyUnhealthyOne
 	TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd
+	TestCheckOfAnIdleCaseDelaysNoFailover
+	TestCommandOfAnOutagePageDoesTheWholeJob
 	TestCommonCauseIsOneMessageAlthoughChecksAreMinutesApart
 	TestCompletedDrainAnnouncesAReboot
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
@@ -105,6 +108,7 @@ const slowSimulations = `
 	TestStatefulSetNodesGoFirst
 	TestStoppedKubeletThatWillReturnKeepsItsMachine
 	TestStorageFenceSurvivesAnEndAtEveryWrite
+	TestStuckPodsDoNotStopThePeriodicCheck
 	TestStuckWorkloadsAreOneAlert
 	TestTaintStaysIfTheMachineDiesAgain
 	TestThirdFailoverOfADayPages
@@ -119,6 +123,7 @@ const slowSimulations = `
 	TestWatchdogResetWaitsForTheController
 	TestWatchdogResetsOnlyForAFailover
 	TestWatchdogThatCoversNothingPagesOnlyWithoutABMC
+	TestWorkloadWithAVolumeIsFollowedBeyondTheLimit
 	TestWrongMachineResponds
 `
 

@@ -1,7 +1,9 @@
 package simulation
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -61,5 +63,40 @@ func (j *judge) judgeFinalWarning(c *judgedChannel, r *nodeRecord, reason string
 	j.requirePage(c, problemKey{"the end of the case of ", r.name}, due, open || delivered, time.Minute)
 	if due && delivered && !open {
 		j.fail(brokenPage, r.name, "on %s, %s of %s ended before its %s", c.name, reason, r.name, oneOffFor)
+	}
+}
+
+var confirmOffCommand = regexp.MustCompile(`(?m)nodefence confirm-off ((?:node-\d+ )+)--reason WHY$`)
+
+// nodesToConfirm returns the nodes that the alert's confirm-off command names.
+func (a receivedAlert) nodesToConfirm() []string {
+	if command := confirmOffCommand.FindStringSubmatch(a.Annotations["description"]); command != nil {
+		return strings.Fields(command[1])
+	}
+	return nil
+}
+
+// judgeOutageCommand requires that the command in an outage's page names no machine that is known to be running, and that it names
+// all of the nodes that were lost together with their management path.
+func (j *judge) judgeOutageCommand(c *judgedChannel, a receivedAlert) {
+	if a.Labels["reason"] != "Storm" || c.delayed.within(time.Minute) {
+		return
+	}
+	named := a.nodesToConfirm()
+	for _, node := range named {
+		r := j.records[node]
+		if r == nil {
+			continue
+		}
+		if !r.silent.within(time.Minute) || r.on.lasts(time.Minute) && !r.hidden.within(time.Minute) {
+			j.failPage(falsePage, c, a, ", whose command names the running %s", node)
+		}
+		for _, other := range j.records {
+			together := other.hidden.holds && other.hidden.from.Equal(r.hidden.from) && other.silent.from.Equal(r.silent.from)
+			waits := other.silent.holds && other.now.workload && !other.now.tainted && !other.paused.holds
+			if together && waits && j.leaderSince.Before(r.silent.from) && !slices.Contains(named, other.name) && !c.covers(other.name) {
+				j.failPage(missingPage, c, a, ", whose command lacks %s", other.name)
+			}
+		}
 	}
 }

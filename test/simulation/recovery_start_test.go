@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,7 +87,28 @@ func TestDellStartsSoonAfterAConfirmation(t *testing.T) {
 		if p.run(6 * time.Minute); p.gotCritical("WordDoubted")() || p.gotCritical("Contradiction")() {
 			t.Error("got a critical page for an ordinary start, want none")
 		}
+		p.wantBootBeforePowerOff()
 	})
+}
+
+func TestPageAboutARebootingDellMentionsTheBoot(t *testing.T) {
+	t.Parallel()
+	withProduct(t, commonServers["Dell"], func(p *product) {
+		p.rebootUntilRepair()
+		p.run(2 * time.Minute)
+		p.wantBootBeforePowerOff()
+	})
+}
+
+// wantBootBeforePowerOff requires a PoweredOn page that mentions the boot before it advises a power-off.
+func (p *product) wantBootBeforePowerOff() {
+	p.t.Helper()
+	if !slices.ContainsFunc(p.pager.all(), func(a receivedAlert) bool {
+		before, _, _ := strings.Cut(a.Annotations["description"], "power it off")
+		return a.Labels["reason"] == "PoweredOn" && strings.Contains(before, "may still be booting")
+	}) {
+		p.t.Errorf("got %s, want a PoweredOn page that first mentions the boot", p.pager)
+	}
 }
 
 func TestLateResetTimeStillExtendsTheWait(t *testing.T) {
