@@ -4,6 +4,19 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a new leader may repeat a warning into its open incident": {site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 1798802465027, distribution: "talos-cilium", followsManual: true,
+	}, []historyStep{
+		stepAt(0, "drained-without-reboot", "node-1", 762, 13074537174508996362),
+		stepAt(960, "drained-without-reboot", "node-3", 100, 11868691633021278361),
+	}},
+	"a stuck pod does not hide a dead BMC": {manualsSite(3), []historyStep{
+		stepAt(0, "replaced-pod", "node-1", 1800, 1),
+		stepAt(400, "long-bmc-update", "node-1", 1300, 2),
+	}},
+	"one command covers the guests of a dead host": {site{platform: "proxmox", mode: "guide", size: 9, seed: 101, followsManual: true}, []historyStep{
+		stepAt(0, "dead-host", "node-1", 150, 1),
+	}},
 	"a new leader reads the machine before it reports a conflict": {site{
 		platform: "openbmc", mode: "guide", size: 3, seed: 1798731049234, distribution: "talos-cilium",
 		leaderFails: true, followsManual: true, alertmanagerNode: "node-1", imperfections: []imperfection{"watchdog", "channel-secret"},

@@ -85,7 +85,7 @@ func (j *judge) judgeTaint(r *nodeRecord) {
 	if r.on.holds && !r.fenced.holds && j.node(r.name).Status.NodeInfo.BootID == bootID(r.name, r.now.boot) {
 		j.fail(wrongTaint, r.name, "the running boot of %s was tainted", r.name)
 	}
-	if r.stranded.within(clockSlack) && r.stranded.length() < pageDeadline-pageLag && !j.mayBeThirdPowerOff() {
+	if r.stranded.within(clockSlack) && r.stranded.length() < pageDeadline-pageLag && !j.mayBeThirdPowerOff(r) {
 		j.judgePagesInHindsight(r)
 	}
 }
@@ -156,8 +156,12 @@ func (j *judge) judgeRepeatedPowerOff(r *nodeRecord) {
 	}
 }
 
-// mayBeThirdPowerOff reports whether enough power-offs, including failed ones, are recent to justify a page about another.
-func (j *judge) mayBeThirdPowerOff() bool {
+// mayBeThirdPowerOff reports whether the node's failure has needed a power-off, and enough of them, including failed ones, are recent
+// to justify a page about it.
+func (j *judge) mayBeThirdPowerOff(of *nodeRecord) bool {
+	if latest(of.poweredOffAt, of.unstoppable.to).Before(of.failure.from) {
+		return false
+	}
 	const recent = time.Hour + pageDeadline
 	count := j.powerOffsWithin(anySetting, recent)
 	for _, r := range j.records {

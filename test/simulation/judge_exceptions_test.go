@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,11 @@ type judgeException struct {
 	outcome, why string
 	applies      func(*judge, finding) bool
 }
+
+// leaderOverdueAfter is two missed renewals of the leader's Lease, less the second by which the judge may see a renewal late.
+const leaderOverdueAfter = 5 * time.Second
+
+var powerWatchSetting = regexp.MustCompile(`(?m)^ +watch: [1-9]`)
 
 var judgeExceptions = []judgeException{{
 	name: "Late power-off", forUsers: true, rules: []judgeRule{wrongPowerOff},
@@ -60,11 +66,11 @@ var judgeExceptions = []judgeException{{
 	outcome: "With `proof.watch`, a machine that loses power after the leader has died, and before a standby has taken over, fails over up to 140 s after the takeover.",
 	why:     "Its BMC may have restarted unseen, so the long proof window applies.",
 	applies: func(j *judge, f finding) bool {
-		if !strings.HasPrefix(f.text, "got a failover after") {
+		if !powerWatchSetting.MatchString(j.config) || !strings.HasPrefix(f.text, "got a failover after") {
 			return false
 		}
 		r := j.records[f.node]
-		outlivedLeader := r.offline.from.Sub(j.noLeader.from) >= 3*time.Second
+		outlivedLeader := j.kubelets[f.node].renewed.Sub(j.formerRenewedAt) >= leaderOverdueAfter
 		beforeTakeover := r.offline.from.Before(j.noLeader.to.Add(clockSlack))
 		return r.poweredOffAt.Before(r.offline.from) && outlivedLeader && beforeTakeover && j.noLeader.within(140*time.Second)
 	},
@@ -87,7 +93,11 @@ var judgeExceptions = []judgeException{{
 	outcome: "`DetachedUnproved` pages if a drained control plane guest with an attached volume needs more than 7 minutes to reboot.",
 	why:     "Its short `startWithin` ends the wait, and hypervisors do not report the reboot.",
 	applies: func(j *judge, f finding) bool {
-		return f.page.Labels["reason"] == "DetachedUnproved" && j.memberGuest(f.node)
+		if f.page.Labels["reason"] != "DetachedUnproved" || !j.memberGuest(f.node) {
+			return false
+		}
+		late := j.records[f.node].lateFromDrain
+		return !f.page.firedAt.Before(late.from) && f.page.firedAt.Before(late.to.Add(pageLag))
 	},
 }, {
 	name: "Change of leader after a shutdown", rules: []judgeRule{latePage},
@@ -248,10 +258,10 @@ var judgeExceptions = []judgeException{{
 	},
 }, {
 	name: "Machine warning during a case", rules: []judgeRule{stalePage},
-	outcome: "`MachineNotFenceable` can outlast its cause for as long as the node is down or flapping.",
-	why:     "The warning ends with a periodic check, which skips a node that has an open case.",
+	outcome: "`MachineNotFenceable` can outlast its cause for as long as the node is down.",
+	why:     "The warning ends with a periodic check, which skips a node that is unresponsive or tainted.",
 	applies: func(j *judge, f finding) bool {
-		inCase := j.evaluate(func(_ *judge, r *nodeRecord) span { return r.failure.or(r.flapping) }, f.page)
+		inCase := j.evaluate(func(_ *judge, r *nodeRecord) span { return r.failure.span }, f.page)
 		return f.page.aboutMachine() && inCase.within(machineDeadline)
 	},
 }, {

@@ -100,6 +100,7 @@ func (j *judge) judgePages(c *judgedChannel) {
 	for i := c.judged; i < len(alerts); i++ {
 		if a := alerts[i]; a.pages() && !slices.ContainsFunc(alerts[:i], a.continues) {
 			j.judgeNewPage(c, a)
+			j.judgeOutageCommand(c, a)
 		}
 	}
 	c.judged = len(alerts)
@@ -137,6 +138,11 @@ func (a receivedAlert) continues(earlier receivedAlert) bool {
 	return a.Labels["reason"] == "NoLeader" && a.String() == earlier.String() && a.firedAt.Sub(earlier.EndsAt) < 10*time.Second
 }
 
+// repeats reports whether a pager only adds the alert to an incident that is open for the same reason.
+func (a receivedAlert) repeats(open receivedAlert) bool {
+	return a.incident != "" && a.incident == open.incident && a.Labels["reason"] == open.Labels["reason"]
+}
+
 // judgeNewPage requires the page's condition. nodefence sees the cluster somewhat late, and may have had to queue the page.
 func (j *judge) judgeNewPage(c *judgedChannel, a receivedAlert) {
 	condition, known := a.condition()
@@ -147,6 +153,9 @@ func (j *judge) judgeNewPage(c *judgedChannel, a receivedAlert) {
 	lag := pageLag
 	if c.delayed.within(pageLag) {
 		lag += time.Since(c.delayed.from)
+	}
+	if condition.lingers == oneOffFor && c.has(a.repeats) { // It wakes nobody, and the event's page is still due.
+		lag = max(lag, oneOffFor)
 	}
 	caused := condition.cause == nil || j.evaluate(condition.cause, a).within(lag) || j.continuesPage(c, a)
 	if !caused || !j.evaluate(condition.problem, a).within(lag) {

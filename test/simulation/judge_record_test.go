@@ -165,6 +165,8 @@ type clusterRecord struct {
 	// leaseVersion is the version of the leader's Lease since renewedAt.
 	leaseVersion string
 	renewedAt    time.Time
+	// formerRenewedAt is the last renewal before the latest time without a leader.
+	formerRenewedAt time.Time
 	// replicas counts the running replicas, which last became fewer at replicaLostAt.
 	replicas      int
 	replicaLostAt time.Time
@@ -206,6 +208,9 @@ func (j *judge) recordCluster() {
 	j.taintsDenied.note(j.deniesTaints)
 	j.noQuorum.note(!j.hasQuorum())
 	j.noLeader.note(j.termEnded() || leader == "" || j.servers[leader].isolated || apiDown)
+	if j.noLeader.began() {
+		j.formerRenewedAt = j.renewedAt
+	}
 }
 
 // termEnded reports whether the leader's Lease has gone without a renewal for too long. It names its last holder until the next election.
