@@ -42,7 +42,7 @@ groups:
   provider: bmcs
   mode: MODE
   machine: {nodes: {node-1: {address: "ADDRESS"}}}
-  proof: {interval: 100ms, timeout: 10s}
+  proof: {interval: 1s, timeout: 10s}
 `
 )
 

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // The behaviours of a fake service. The values appear in subtest names.
@@ -174,7 +176,7 @@ func (x *fakeInternet) addService(id string, s *serviceSpec) *fakeService {
 func newFakeInternet(t *testing.T) *fakeInternet {
 	t.Helper()
 	x := &fakeInternet{fakes: map[string]*fakeService{}}
-	secure := httptest.NewTLSServer(x)
+	secure := fasttls.NewServer(x)
 	x.plain = httptest.NewServer(x)
 	before := http.DefaultTransport
 	here := &http.Transport{

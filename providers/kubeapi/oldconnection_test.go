@@ -15,7 +15,7 @@ func TestConformanceOfOldConnections(t *testing.T) {
 			s := startServer(t, true, func(http.ResponseWriter, *http.Request, *http.Request) bool { return false })
 			drivertest.OldConnection{
 				API: s, New: op.factory, Network: func() drivertest.Network { return memnet.New() },
-				Settings: providers.Settings{Options: []byte(op.options)}, Machine: s.machine(0),
+				Settings: providers.Settings{Options: []byte(op.options)}, Machine: s.machine(0), Certificates: s.TLS.Certificates,
 			}.Run(t)
 		})
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/nodefence/nodefence/providers/kubevirt"
 	"github.com/nodefence/nodefence/providers/metal3"
 	"github.com/nodefence/nodefence/providers/tinkerbell"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 type interceptor = func(http.ResponseWriter, *http.Request, *http.Request) bool
@@ -42,7 +43,7 @@ type apiServer struct {
 
 func startServer(t *testing.T, on bool, intercept interceptor) *apiServer {
 	s := &apiServer{now: time.Now, on: on, intercept: intercept, rufio: newRufio(1, 0)}
-	s.Server = httptest.NewTLSServer(s)
+	s.Server = fasttls.NewServer(s)
 	t.Cleanup(s.Close)
 	return s
 }

@@ -3,7 +3,6 @@ package redfish_test
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers/capture"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/redfish"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // TestCaptures replays the responses of real BMCs, and checks each capture's expected result and that no session
@@ -38,7 +38,7 @@ func TestCaptures(t *testing.T) {
 // Otherwise each reading would leak a session until the BMC rejects all clients.
 func TestSessionsThatCannotBeClosed(t *testing.T) {
 	logIns := 0
-	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := fasttls.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			logIns++
 			w.Header().Set("X-Auth-Token", "t")

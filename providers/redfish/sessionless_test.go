@@ -3,7 +3,6 @@ package redfish_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // sessionlessBMC has a service root without sessions, and answers a login with the given status. It counts the requests that a BMC
@@ -47,7 +47,7 @@ func (b *sessionlessBMC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (b *sessionlessBMC) start(t *testing.T, options string) (providers.Driver, providers.Machine) {
 	t.Helper()
-	s := httptest.NewTLSServer(b)
+	s := fasttls.NewServer(b)
 	t.Cleanup(s.Close)
 	m := providers.Machine{Node: "node-1", Address: s.URL, Credentials: providers.Credentials{Username: "fencer", Password: password}}
 	m.Expected.Serial = "CZ2D1507XK"

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // staticBMC is a Redfish service made of a few static documents. It covers what the lab's service cannot simulate:
@@ -39,7 +39,7 @@ func newStaticBMC(t *testing.T) *staticBMC {
 		"/redfish/v1/Systems":   `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"}]}`,
 		"/redfish/v1/Systems/1": document("/redfish/v1/Systems/1", uuid, "On"),
 	}, action: func(*http.Request) int { return http.StatusNoContent }}
-	srv := httptest.NewTLSServer(http.HandlerFunc(h.serve))
+	srv := fasttls.NewServer(http.HandlerFunc(h.serve))
 	t.Cleanup(srv.Close)
 	h.fixture = &fixture{labend.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 20 * time.Second, Target: providers.Machine{
 		Node: "node-1", Address: srv.URL, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}},

@@ -25,6 +25,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // faultProxy is a proxy between a driver and the API server. It counts requests and injects faults.
@@ -63,7 +64,7 @@ func newFaultProxy(t *testing.T) *faultProxy {
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}, // The driver has disconnected.
 	}}
 	f.api.ModifyResponse = f.modifyResponse
-	f.Server = httptest.NewTLSServer(f)
+	f.Server = fasttls.NewServer(f)
 	t.Cleanup(func() {
 		f.close()
 		transport.CloseIdleConnections()

@@ -92,8 +92,14 @@ func wantPage(t *testing.T, from, target, anchor string) {
 	if anchor == "" {
 		return
 	}
-	body, err := os.ReadFile(target)
-	if err != nil || !slices.Contains(anchors(string(body)), anchor) {
+	if anchorsByPage[target] == nil {
+		body, err := os.ReadFile(target)
+		if err != nil {
+			t.Error(err)
+		}
+		anchorsByPage[target] = anchors(string(body))
+	}
+	if !slices.Contains(anchorsByPage[target], anchor) {
 		t.Errorf("%s names %s%s, and there is no such heading", from, target, anchor)
 	}
 }
@@ -159,3 +165,6 @@ func TestInstallCommandsNameAnImage(t *testing.T) {
 		}
 	}
 }
+
+// anchorsByPage caches the anchors of each file that wantPage has read.
+var anchorsByPage = map[string][]string{}

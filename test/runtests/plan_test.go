@@ -17,6 +17,16 @@ func declared(t *testing.T) []test {
 	return tests
 }
 
+// compiled caches the steps' patterns, each of which is matched against thousands of names.
+var compiled = map[string]*regexp.Regexp{}
+
+func matches(pattern, name string) bool {
+	if compiled[pattern] == nil {
+		compiled[pattern] = regexp.MustCompile(pattern)
+	}
+	return compiled[pattern].MatchString(name)
+}
+
 // includes reports whether one of the steps runs a test of the main module.
 func includes(steps []step, t test) bool {
 	return slices.ContainsFunc(steps, func(s step) bool {
@@ -25,7 +35,7 @@ func includes(steps []step, t test) bool {
 			return pattern == t.pkg || below && strings.HasPrefix(t.pkg+"/", parent)
 		})
 		return s.module == "" && listed && (t.tag == "" || t.tag == s.tag) &&
-			regexp.MustCompile(s.run).MatchString(t.name) && (s.skip == "" || !regexp.MustCompile(s.skip).MatchString(t.name))
+			matches(s.run, t.name) && (s.skip == "" || !matches(s.skip, t.name))
 	})
 }
 

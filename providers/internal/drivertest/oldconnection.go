@@ -26,6 +26,8 @@ type OldConnection struct {
 	API      http.Handler
 	New      providers.Factory
 	Settings providers.Settings
+	// Certificates replace that of package httptest, for a driver whose kubeconfig says what to trust.
+	Certificates []tls.Certificate
 	// Machine is running.
 	Machine providers.Machine
 	// LoginPath ends the path at which the driver gets a token. It is empty if each request carries the credentials.
@@ -51,7 +53,7 @@ func (o OldConnection) Run(t *testing.T) {
 		var handshakes atomic.Int32
 		server := &httptest.Server{
 			Listener: network.Listen("api:443"), EnableHTTP2: true,
-			TLS: &tls.Config{NextProtos: []string{"h2", "http/1.1"}, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			TLS: &tls.Config{Certificates: o.Certificates, NextProtos: []string{"h2", "http/1.1"}, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 				if handshakes.Add(1); rejectHandshakes.Load() {
 					return nil, errors.New("no usable certificate")
 				}

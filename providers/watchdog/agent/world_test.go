@@ -39,6 +39,8 @@ type world struct {
 	version    int
 	machines   []*machine
 	over       bool
+	// parsed caches statements by their text, because the prover reads each Lease several times per second.
+	parsed map[string]protocol.Statement
 }
 
 // machine is guarded by the world's lock.
@@ -74,7 +76,7 @@ type machine struct {
 // have not tested their watchdogs.
 func simulate(t *testing.T, racks string, scenario func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, random: rand.New(rand.NewPCG(1, 1))}
+		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, parsed: map[string]protocol.Statement{}, random: rand.New(rand.NewPCG(1, 1))}
 		for i, rack := range racks {
 			name := fmt.Sprintf("%c-%d", rack, i)
 			w.machines = append(w.machines, &machine{
@@ -114,7 +116,12 @@ func (w *world) advance(d time.Duration) {
 
 func (w *world) sight(node string) *protocol.Sight {
 	m := w.leases[node].Metadata
-	s, _ := protocol.Parse(m.Annotations[protocol.StatementKey])
+	text := m.Annotations[protocol.StatementKey]
+	s, known := w.parsed[text]
+	if !known {
+		s, _ = protocol.Parse(text)
+		w.parsed[text] = s
+	}
 	return &protocol.Sight{AskedAt: time.Now(), AnsweredAt: time.Now(), UID: m.UID, ResourceVersion: m.ResourceVersion, Statement: s}
 }
 

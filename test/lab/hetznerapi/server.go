@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -60,7 +61,7 @@ type Hetzner struct {
 // Start starts the APIs.
 func Start(tokens ...Token) *Hetzner {
 	h := &Hetzner{tokens: tokens, servers: map[int64]*Server{}, dedicated: map[int64]string{}}
-	h.http = httptest.NewTLSServer(h)
+	h.http = fasttls.NewServer(h)
 	return h
 }
 

@@ -6,7 +6,7 @@ import (
 
 	client "github.com/digitalocean/go-libvirt"
 
-	"github.com/nodefence/nodefence/test/lab/internal/endpoint"
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
 // Record is what a daemon reports about a domain.
@@ -36,7 +36,7 @@ type Scripted struct {
 
 // Serve accepts TLS connections from any client until l is closed.
 func (s Scripted) Serve(l net.Listener) {
-	l = tls.NewListener(l, endpoint.CheapTLS())
+	l = tls.NewListener(l, fasttls.Config())
 	for {
 		conn, err := l.Accept()
 		if err != nil {

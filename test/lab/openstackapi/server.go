@@ -79,7 +79,7 @@ func Start(credentials ...Credential) *Cloud {
 		credentials: credentials, regions: []string{"RegionOne"}, servers: map[string]*Server{},
 		tokens: map[string]token{}, life: time.Hour, perPage: 1000,
 	}
-	c.http = endpoint.NewServer(endpoint.Loopback(), c)
+	c.http = endpoint.NewServer(nil, c)
 	c.http.StartTLS()
 	return c
 }

@@ -8,8 +8,6 @@ package prismapi
 
 import (
 	"encoding/pem"
-	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -75,14 +73,13 @@ type Server struct {
 
 // Start starts a Prism Central.
 func Start(records Records, accounts ...Account) *Server {
-	return StartOn(endpoint.Loopback(), records, accounts...)
+	return StartOn(nil, records, accounts...)
 }
 
 // StartOn is like Start, but serves on l.
 func StartOn(l net.Listener, records Records, accounts ...Account) *Server {
 	s := &Server{accounts: accounts, records: records}
 	s.http = endpoint.NewServer(l, s.admit(s.routes()))
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()
 	return s
 }

@@ -20,8 +20,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -104,7 +102,6 @@ func StartOn(l net.Listener, tokens ...Token) *Server {
 	s.Workers, s.Connections = quota.NewQueue(workers), quota.NewQueue(maxConnections)
 	s.http = endpoint.NewServer(l, s)
 	s.http.Listener = newCappedListener(s.http.Listener, s.Connections)
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.Config.IdleTimeout = idleTimeout
 	s.http.StartTLS()
 	return s

@@ -138,6 +138,7 @@ func Start(cfg Config) (*BMC, error) {
 		defer close(b.served)
 		_ = b.server.Serve(tls.NewListener(b.listener, &tls.Config{
 			GetCertificate: b.certs.get, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
+			CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256}, // A post-quantum key exchange costs more CPU time.
 		}))
 	}()
 	return b, nil

@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -90,7 +89,6 @@ func Start(cfg Config) (*Server, error) {
 	service.Listen = &url.URL{User: url.UserPassword("nobody", "")} // makes the simulator call ValidLogin
 	service.RegisterSDK(s.registry())
 	s.http = endpoint.NewServer(cfg.Listener, http.HandlerFunc(s.serve))
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // some tests abort handshakes on purpose
 	s.http.StartTLS()
 	return s, nil
 }

@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/lab/fasttls"
 	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
@@ -63,7 +64,7 @@ type Server struct {
 // Start starts an endpoint that knows these keys.
 func Start(keys ...Key) *Server {
 	s := &Server{keys: keys, now: time.Now, machines: map[string]Machine{}, nonces: map[string]bool{}}
-	s.http = httptest.NewTLSServer(s)
+	s.http = fasttls.NewServer(s)
 	return s
 }
 

@@ -20,7 +20,7 @@ type Endpoint[C any] struct {
 }
 
 // Listen starts serving h on a free port. Call it once, before any other method.
-func (e *Endpoint[C]) Listen(h http.Handler) { e.ListenOn(Loopback(), h) }
+func (e *Endpoint[C]) Listen(h http.Handler) { e.ListenOn(nil, h) }
 
 // ListenOn is like Listen, but serves on l unless that is nil.
 func (e *Endpoint[C]) ListenOn(l net.Listener, h http.Handler) {
