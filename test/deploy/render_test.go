@@ -22,6 +22,7 @@ import (
 
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
+	chartv2 "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
 )
@@ -71,8 +72,8 @@ func kustomized(t *testing.T, dir string) objects {
 	return parse(t, string(text))
 }
 
-// renderChart returns the objects that `helm install` applies, and the notes that it prints.
-func renderChart(t *testing.T, namespace, values string) (out objects, printed string, err error) {
+// loadChart returns the chart and the parsed values.
+func loadChart(t *testing.T, values string) (*chartv2.Chart, map[string]any) {
 	t.Helper()
 	chart, err := loader.LoadDir(chartDir)
 	if err != nil {
@@ -82,12 +83,24 @@ func renderChart(t *testing.T, namespace, values string) (out objects, printed s
 	if err := yaml.UnmarshalStrict([]byte(values), &given); err != nil {
 		t.Fatal(err)
 	}
+	return chart, given
+}
+
+// renderFiles returns the output of each template.
+func renderFiles(t *testing.T, chart *chartv2.Chart, namespace string, given map[string]any) (map[string]string, error) {
 	release := common.ReleaseOptions{Name: "nodefence", Namespace: namespace, Revision: 1, IsInstall: true}
 	all, err := util.ToRenderValues(chart, given, release, common.DefaultCapabilities)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	files, err := engine.Engine{Strict: true}.RenderWithContext(t.Context(), chart, all)
+	return engine.Engine{Strict: true}.RenderWithContext(t.Context(), chart, all)
+}
+
+// renderChart returns the objects that `helm install` applies, and the notes that it prints.
+func renderChart(t *testing.T, namespace, values string) (out objects, printed string, err error) {
+	t.Helper()
+	chart, given := loadChart(t, values)
+	files, err := renderFiles(t, chart, namespace, given)
 	if err != nil {
 		return nil, "", err
 	}
