@@ -311,7 +311,7 @@ type PowerOff struct {
 	// StartWithin is the longest time that a machine needs from a reset to its kubelet's first heartbeat. See
 	// [A machine that may be starting](safety.md#a-machine-that-may-be-starting). Default: 5m.
 	StartWithin metav1.Duration `json:"startWithin"`
-	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port, within the hourly limit of automatic
+	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port, within the hourly threshold of automatic
 	// power-offs. This can interrupt an unannounced reboot. See [A silent host](safety.md#a-silent-host). Default: false.
 	WhenSilent bool `json:"whenSilent"`
 	// WhenBroken powers off a node that sends heartbeats but stays `NotReady`, if it is the only unhealthy node. With `whenSilent`, it
@@ -338,7 +338,7 @@ type PowerOff struct {
 type Taint struct {
 	// Effect is the taint's effect on pods. See [Taint effects](#taint-effects). Default: NoExecute.
 	Effect fencing.TaintEffect `json:"effect"`
-	// Fast marks the node `NotReady` as soon as its machine is proved off, and deletes its terminating pods without a
+	// Fast marks the node `NotReady` as soon as its machine is proved off, and deletes its stateful and terminating pods without a
 	// grace period. See [Faster failover](#faster-failover) for the permissions that it requires. Default: false.
 	Fast bool `json:"fast"`
 	// Finalizer delays the deletion of a failed Node by up to 5 minutes, until its volumes have detached. Set it if a

@@ -84,7 +84,7 @@ func changesNode(dec fencing.Decision) bool {
 		//exhaustive:enforce
 		switch a.Kind {
 		case fencing.ActionTaint, fencing.ActionUntaint, fencing.ActionNotReady, fencing.ActionForceDelete, fencing.ActionDeleteNode,
-			fencing.ActionFenceStorage, fencing.ActionLiftStorage, fencing.ActionRenewTaint:
+			fencing.ActionFenceStorage, fencing.ActionLiftStorage, fencing.ActionRenewTaint, fencing.ActionCompleteTaint:
 			return true
 		case fencing.ActionRead, fencing.ActionAlert, fencing.ActionAskNeighbours, fencing.ActionPowerOff, fencing.ActionPowerOn:
 		}
@@ -95,7 +95,8 @@ func changesNode(dec fencing.Decision) bool {
 // laneOf returns the priority with which a decision is stored and carried out.
 func laneOf(dec fencing.Decision) queue.Lane {
 	taints := slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool {
-		return a.Kind == fencing.ActionTaint || a.Kind == fencing.ActionFenceStorage
+		continuesTaint := a.Deferred || a.Kind == fencing.ActionCompleteTaint
+		return a.Kind == fencing.ActionTaint || a.Kind == fencing.ActionFenceStorage || continuesTaint
 	})
 	switch {
 	case taints, dec.Case.State == fencing.Tainting:
@@ -128,7 +129,9 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 		case fencing.ActionPowerOff, fencing.ActionPowerOn:
 			c.switchPower(dec.Case, a, action.Kind)
 		case fencing.ActionTaint, fencing.ActionUntaint:
-			errs = append(errs, c.patchTaint(ctx, dec.Case, action.Kind))
+			errs = append(errs, c.patchTaint(ctx, dec.Case, action.Kind, action.Deferred))
+		case fencing.ActionCompleteTaint:
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.CompleteTaint))
 		case fencing.ActionRenewTaint:
 			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.RenewTaint))
 		case fencing.ActionNotReady:
@@ -136,7 +139,7 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 				return c.markNotReady(ctx, n, dec.Case.TaintEffect(a.Policy))
 			}))
 		case fencing.ActionForceDelete:
-			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.ForceDelete))
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, func(ctx context.Context, n *corev1.Node) error { return c.forceDelete(ctx, &dec.Case, n) }))
 		case fencing.ActionDeleteNode:
 			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.DeleteNode))
 		case fencing.ActionFenceStorage:
@@ -146,7 +149,7 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 		}
 		if n := len(errs); n > done {
 			c.tracer.Action(dec.Case, action.Kind, begin, c.clock.Now(), errs[n-1])
-			c.attempts.note(node, action.Kind, begin, errs[n-1])
+			c.attempts.note(node, action.Kind, begin, c.clock.Now(), errs[n-1])
 			done = n
 		}
 	}

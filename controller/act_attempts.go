@@ -20,9 +20,11 @@ type attempts struct {
 type lastAttempt struct {
 	failure   string
 	renewedAt time.Time
+	// taintedAt is when an attempt to apply the taint last ended.
+	taintedAt time.Time
 }
 
-func (a *attempts) note(node string, action fencing.ActionKind, at time.Time, err error) {
+func (a *attempts) note(node string, action fencing.ActionKind, begin, end time.Time, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.nodes == nil {
@@ -30,8 +32,11 @@ func (a *attempts) note(node string, action fencing.ActionKind, at time.Time, er
 	}
 	last := a.nodes[node]
 	last.failure = quoteError(err)
-	if action == fencing.ActionRenewTaint {
-		last.renewedAt = at
+	if action == fencing.ActionRenewTaint || action == fencing.ActionCompleteTaint {
+		last.renewedAt = begin
+	}
+	if action == fencing.ActionTaint {
+		last.taintedAt = end
 	}
 	a.nodes[node] = last
 }
@@ -41,6 +46,12 @@ func (a *attempts) show(o *fencing.Observation) {
 	defer a.mu.Unlock()
 	last := a.nodes[o.Node.Name]
 	o.ActionError, o.Node.Taint.RenewedAt = last.failure, last.renewedAt
+}
+
+func (a *attempts) taintedAt(node string) time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.nodes[node].taintedAt
 }
 
 func (a *attempts) forget(node string) {

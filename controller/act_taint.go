@@ -17,12 +17,15 @@ import (
 )
 
 // patchTaint applies or removes the out-of-service taint (S10).
-func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
+func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind, deferred bool) error {
 	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
 		return nil // The cache is behind. Another check would only delay other taints.
 	}
 	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
 		ops := kube.TaintPatch(n, kase)
+		if deferred {
+			ops = kube.DeferredTaintPatch(n, kase)
+		}
 		ok := true
 		if action == fencing.ActionUntaint {
 			ops, ok = kube.UntaintPatch(n)

@@ -22,6 +22,7 @@ import (
 	"github.com/nodefence/nodefence/controller/election"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/illness"
+	"github.com/nodefence/nodefence/controller/internal/deferral"
 	"github.com/nodefence/nodefence/controller/internal/finalizer"
 	"github.com/nodefence/nodefence/controller/internal/health"
 	"github.com/nodefence/nodefence/controller/internal/kubelet"
@@ -146,6 +147,7 @@ type Controller struct {
 	// slowWrites holds the names of the nodes whose changes get a longer deadline.
 	slowWrites sync.Map
 	attempts   attempts
+	deferrals  deferral.Tracker
 
 	// These are the input and the output of the self-check.
 	failures  health.Failures

@@ -43,6 +43,7 @@ func (c *Controller) observe(ctx context.Context, node string, seen *observed) (
 		c.memory.Mailbox.Take(node, &seen.Observation)
 		return "no group in the configuration selects the node, or the node does not exist"
 	}
+	c.observeStatefulPods(&seen.Observation, &seen.kase, &seen.assignment.Policy)
 	seen.Requests = requests
 	seen.RetireForbidden = forbidden
 	c.prober.ShowPermissions(&seen.Observation, &seen.kase, seen.assignment)

@@ -129,6 +129,9 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	if action == fencing.ActionTaint && kase.Name != "" && kube.NodeFacts(n).Taint.Case == kase.Name {
 		return nil, errAlreadyDone
 	}
+	if action == fencing.ActionCompleteTaint && !kube.NodeFacts(n).Taint.Deferred {
+		return nil, errAlreadyDone
+	}
 	if action == fencing.ActionNotReady && kube.ReadyStatus(n) == fencing.ReadyUnknown {
 		return nil, errAlreadyDone
 	}

@@ -46,6 +46,8 @@ func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
 		k.checkNotReady()
 	case ActionForceDelete:
 		k.checkForceDelete()
+	case ActionCompleteTaint:
+		k.checkCompleteTaint()
 	case ActionRenewTaint:
 		k.checkRenewal()
 	case ActionDeleteNode:

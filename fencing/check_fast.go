@@ -30,3 +30,22 @@ func (k *checker) checkForceDelete() {
 		k.requireProof()
 	}
 }
+
+// checkCompleteTaint requires the case's deferred taint, and no sign that the boot that was proved off is still running (S4, S11).
+func (k *checker) checkCompleteTaint() {
+	c, n, l := &k.c, &k.o.Node, &k.o.Lease
+	k.require(k.p.Mode != Observe, "S5", "mode %s does not allow changing the taint's effect", k.p.Mode)
+	k.require(n.Paused == "", "S5", "paused: %s", n.Paused)
+	k.require(c.State == Tainted || c.State == Recovering, "S9", "the case is %s", c.State)
+	k.require(n.Taint.Present && n.Taint.Case == c.Name, "S10", "the node does not have this case's taint")
+	k.require(n.Taint.Deferred && c.Taint.Effect == NoExecute, "S10", "the taint already has its configured effect")
+	rebooted := c.boot() != "" && n.BootID != "" && n.BootID != c.boot()
+	k.require(!c.proofDoubted() || (rebooted && c.Verdict.Kind.alive()), "S11", "the proof is in doubt: %s", c.Verdict.Message)
+	if rebooted {
+		return
+	}
+	k.require(n.NotReady(), "S11", "the node's Ready condition is %s, and it has not rebooted", n.Ready)
+	k.require(!n.Host, "S8", "the leader is running on this node")
+	renewed := l.Exists && l.SeenAt.After(c.Taint.AppliedAt) && !l.RenewedAt.Equal(c.LeaseRenewedAt)
+	k.require(!renewed || l.Late(k.o.Now, k.p.SuspectAfter), "S11", "%s", k.lastRenewal())
+}

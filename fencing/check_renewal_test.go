@@ -35,16 +35,6 @@ func TestEachConditionOfARenewalIsNecessary(t *testing.T) {
 		m := &moment{Observation: later(70), policy: p}
 		m.Workloads = fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Undeleted: map[string]time.Duration{"db-0": 0}}
 		k.change(m)
-		d := fencing.Decide(m.policy, c, m.Observation)
-		if has(d, fencing.ActionRenewTaint) != k.decided {
-			t.Errorf("%s: got the actions %v, want a renewal: %t", name, d.Actions, k.decided)
-		}
-		stored := c
-		if m.Sources[0].Reading != nil {
-			stored = d.Case
-		}
-		if got := fencing.Check(m.policy, stored, m.Observation, fencing.ActionRenewTaint); (len(got) == 0) != k.permitted {
-			t.Errorf("%s: got the violations %v, want it permitted: %t", name, got, k.permitted)
-		}
+		checkDecidedAndPermitted(t, name, m, c, fencing.ActionRenewTaint, k.decided, k.permitted)
 	}
 }

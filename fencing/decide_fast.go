@@ -25,15 +25,24 @@ func (d *decider) markNotReady() {
 // forceDelete deletes terminating pods that still have a grace period. No kubelet will finish them,
 // and the pod garbage collector runs only every 20 s.
 func (d *decider) forceDelete() {
-	n := d.o.Node
-	if !d.p.Fast || d.p.Mode == Observe || d.o.Workloads.Lingering == 0 || !n.NotReady() || n.BootID != d.c.boot() {
-		return
-	}
-	if !d.ourTaint() || d.leftAlone() || d.verdictForDeletion().Kind != VerdictOff {
+	evicts := d.ourTaint() && !d.o.Node.Taint.Deferred
+	if !evicts || d.o.Workloads.Lingering == 0 || !d.mayForceDelete() {
 		return
 	}
 	d.noteFast("nodefence is force-deleting the terminating pods on the tainted node")
 	d.actions = append(d.actions, Action{Kind: ActionForceDelete})
+}
+
+// mayForceDelete reports whether pods may be force-deleted under the case's taint.
+func (d *decider) mayForceDelete() bool {
+	n := &d.o.Node
+	switch {
+	case !d.p.Fast, d.p.Mode == Observe:
+		return false
+	case !n.NotReady(), n.BootID != d.c.boot(), d.leftAlone():
+		return false
+	}
+	return d.verdictForDeletion().Kind == VerdictOff
 }
 
 // leftAlone reports whether a pause, claim, cordon, missing Lease or the leader's own location

@@ -23,21 +23,27 @@ func (d *decider) renewTaint() {
 	if len(w.Undeleted) == 0 || !d.mayRenew() {
 		return
 	}
-	pods := len(w.Leaving) * max(1, d.o.Cluster.NotReady)
-	pause := max(renewEvery, time.Duration(pods)*attemptsTake)
+	pause := d.evictionTakes(len(w.Leaving))
+	// The last pods of a full node are still queued when the others have left.
+	firstPause := max(pause, d.evictionTakes(d.c.Disruption.Pods.Total))
 	due := d.o.Node.Taint.RenewedAt.Add(pause)
-	if !d.o.Now.Before(due) && len(d.undeleted(pause)) > 0 {
+	if !d.o.Now.Before(due) && len(d.undeleted(firstPause)) > 0 {
 		d.actions = append(d.actions, Action{Kind: ActionRenewTaint})
 	}
 	d.wake(due)
 	d.wake(d.o.Now.Add(pause))
 }
 
+// evictionTakes returns how long to wait for Kubernetes to evict that many pods from each NotReady node.
+func (d *decider) evictionTakes(pods int) time.Duration {
+	return max(renewEvery, time.Duration(pods*max(1, d.o.Cluster.NotReady))*attemptsTake)
+}
+
 // mayRenew reports whether the case's taint is on a node that is still down, and nothing casts doubt on its proof (S4).
 func (d *decider) mayRenew() bool {
 	c, n := &d.c, &d.o.Node
 	switch {
-	case c.State != Tainted && c.State != Recovering, !d.ourTaint():
+	case c.State != Tainted && c.State != Recovering, !d.ourTaint(), n.Taint.Deferred:
 		return false
 	case !n.NotReady(), d.leaseFresh(), n.BootID != c.boot():
 		return false

@@ -18,7 +18,7 @@ const (
 	ActionUntaint
 	// ActionNotReady sets the Node's Ready condition to Unknown.
 	ActionNotReady
-	// ActionForceDelete deletes the tainted node's terminating pods without a grace period.
+	// ActionForceDelete deletes the tainted node's terminating pods without a grace period, or its stateful pods if the taint is deferred.
 	ActionForceDelete
 	// ActionDeleteNode deletes the Node of a machine that is permanently off.
 	ActionDeleteNode
@@ -32,9 +32,11 @@ const (
 	ActionLiftStorage
 	// ActionRenewTaint changes the time of the case's taint, so that Kubernetes retries its evictions.
 	ActionRenewTaint
+	// ActionCompleteTaint changes the effect of a deferred taint to NoExecute, so that Kubernetes starts to evict.
+	ActionCompleteTaint
 )
 
-var actionNames = [...]string{"", "Read", "PowerOff", "PowerOn", "Taint", "Untaint", "NotReady", "ForceDelete", "DeleteNode", "Alert", "AskNeighbours", "FenceStorage", "LiftStorage", "RenewTaint"}
+var actionNames = [...]string{"", "Read", "PowerOff", "PowerOn", "Taint", "Untaint", "NotReady", "ForceDelete", "DeleteNode", "Alert", "AskNeighbours", "FenceStorage", "LiftStorage", "RenewTaint", "CompleteTaint"}
 
 // String returns the action's name.
 func (k ActionKind) String() string { return enumName(actionNames[:], uint8(k), "ActionKind") }
@@ -46,4 +48,6 @@ type Action struct {
 	Provider string
 	// Alert is set only for ActionAlert.
 	Alert Entry
+	// Deferred is set if ActionTaint applies a deferred taint (TaintFacts.Deferred), or ActionForceDelete acts under one.
+	Deferred bool `json:"Deferred,omitzero"`
 }

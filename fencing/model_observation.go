@@ -54,6 +54,8 @@ type Observation struct {
 	PowerOn *PowerOnResult `json:"PowerOn"`
 	// Storage describes the node's storage fences.
 	Storage StorageFacts `json:"Storage,omitzero"`
+	// Deferral is the progress under a deferred taint.
+	Deferral Deferral `json:"Deferral,omitzero"`
 	// ActionError is the error of the last attempt to change the Node, its pods or its storage, or empty.
 	ActionError string `json:"ActionError,omitzero"`
 	// RetireForbidden is set if one of Requests retires the node, and the controller is known to lack the permission to delete it.
@@ -108,17 +110,30 @@ type TaintFacts struct {
 	// empty for a foreign taint (S10).
 	Case string `json:"Case"`
 	// BootID is the node's boot ID when nodefence applied the taint.
-	BootID string      `json:"BootID"`
-	Effect TaintEffect `json:"Effect"`
+	BootID string `json:"BootID"`
+	// Effect is the configured effect. Deferred is set while the taint has NoSchedule instead, so that the stateful pods can leave
+	// before Kubernetes starts to evict.
+	Effect   TaintEffect `json:"Effect"`
+	Deferred bool        `json:"Deferred,omitzero"`
 	// Since is when the taint was intended, to the second.
 	Since time.Time `json:"Since"`
-	// RenewedAt is when this leader last attempted ActionRenewTaint, or zero.
+	// RenewedAt is when this leader last attempted ActionRenewTaint or ActionCompleteTaint, or zero.
 	RenewedAt time.Time `json:"RenewedAt,omitzero"`
 	// Removed names the case whose mark is on the Node without its taint, because someone else
 	// removed the taint.
 	Removed string `json:"Removed"`
 	// RemovedSince is when that taint was intended, to the second.
 	RemovedSince time.Time `json:"RemovedSince"`
+}
+
+// Deferral describes this leader's deletion of the stateful pods under a deferred taint.
+type Deferral struct {
+	// Since is when this leader first saw the taint, or when a pause or Observe mode then ended.
+	Since time.Time `json:"Since,omitzero"`
+	// Refused is set once RBAC or an admission policy has refused a deletion.
+	Refused bool `json:"Refused,omitzero"`
+	// DoneAt is when the pods were first seen gone or, after a refusal, when another pod was last deleted. Otherwise it is zero.
+	DoneAt time.Time `json:"DoneAt,omitzero"`
 }
 
 // ReadyStatus is the status of a Node's Ready condition.
@@ -210,8 +225,11 @@ type Workloads struct {
 	// Terminating counts the pods in Leaving that are already being deleted. They are stuck on an
 	// unresponsive node.
 	Terminating int `json:"Terminating"`
-	// Lingering counts the terminating pods that still have a grace period.
+	// Lingering counts the terminating pods that still have a grace period. With NoExecute, it omits those whose replacement
+	// may reuse their name.
 	Lingering int `json:"Lingering"`
+	// Stateful counts the pods in Leaving that Policy.Fast deletes before Kubernetes starts to evict.
+	Stateful int `json:"Stateful,omitzero"`
 	// Undeleted maps each pod in Leaving that is not terminating to how long it tolerates the taint. It is set only on a tainted node.
 	Undeleted map[string]time.Duration `json:"Undeleted,omitzero"`
 	// Staying names all other pods. They and their volumes stay on the node.

@@ -97,7 +97,7 @@ type Policy struct {
 
 	TaintEffect TaintEffect `json:"TaintEffect"`
 	// Fast marks a node NotReady as soon as its machine is proved off, and force-deletes its
-	// terminating pods.
+	// stateful and terminating pods.
 	Fast bool `json:"Fast"`
 	// Finalizer delays the deletion of a failed Node until its volumes have detached (S15).
 	Finalizer bool `json:"Finalizer,omitzero"`

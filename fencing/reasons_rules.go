@@ -25,7 +25,7 @@ func (h Hold) Rule() string { return reasonTable[h.Reason].holdRule.or("") }
 func (k ActionKind) Rule() string {
 	//exhaustive:enforce
 	switch k {
-	case ActionTaint, ActionNotReady, ActionForceDelete, ActionRenewTaint:
+	case ActionTaint, ActionNotReady, ActionForceDelete, ActionRenewTaint, ActionCompleteTaint:
 		return "S4"
 	case ActionPowerOff, ActionPowerOn:
 		return "S5"

@@ -2,7 +2,7 @@
 # nodefence or kubelet token. Requires Kubernetes 1.30 or later.
 #
 # On a Node, nodefence's ServiceAccount may only:
-# - apply its out-of-service taint if the node is not Ready, and renew or remove that taint;
+# - apply its out-of-service taint if the node is not Ready, and change or remove that taint;
 # - in a dry run, add the taint nodefence.io/dry-run:PreferNoSchedule;
 # - change the annotations that mark the taint;
 # - set the Ready condition to Unknown;
@@ -139,7 +139,7 @@ spec:
   policyName: nodefence-nodes
   validationActions: [Deny]
 ---
-# With config/rbac/fast, nodefence may delete pods that are already terminating, and mark pods as not ready.
+# With config/rbac/fast, nodefence may mark pods as not ready, and delete those that are terminating, or stateful and not ready.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -159,9 +159,24 @@ spec:
   matchConditions:
   - name: is-nodefence
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
+  variables:
+  - name: owners
+    expression: oldObject.metadata.?ownerReferences.orValue([]).map(o, o.kind)
+  - name: stateful
+    expression: "'StatefulSet' in variables.owners || oldObject.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim) || has(v.ephemeral))"
+  - name: movable
+    expression: "!variables.owners.exists(k, k in ['Job', 'Pod', 'DaemonSet', 'Node']) && !(oldObject.status.phase in ['Succeeded', 'Failed'])"
+  - name: tolerant
+    expression: >-
+      oldObject.spec.?tolerations.orValue([]).exists(t, t.?key.orValue('') in ['', 'node.kubernetes.io/out-of-service'] &&
+      t.?effect.orValue('') in ['', 'NoExecute'] && (t.?operator.orValue('') == 'Exists' || t.?value.orValue('') == 'nodeshutdown'))
+  - name: notReady
+    expression: oldObject.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'False')
   validations:
-  - expression: request.operation != 'DELETE' || has(oldObject.metadata.deletionTimestamp)
-    message: nodefence may delete only pods that are already terminating
+  - expression: >-
+      request.operation != 'DELETE' || has(oldObject.metadata.deletionTimestamp) ||
+      variables.stateful && variables.movable && !variables.tolerant && variables.notReady
+    message: nodefence may delete only pods that are already terminating, or stateful and not ready
   - expression: >-
       request.operation == 'DELETE' ||
       object.status.?conditions.orValue([]).filter(c, c.type == 'Ready').map(c, c.status) == ['False'] &&

@@ -37,30 +37,44 @@ func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
 	return nil
 }
 
-// ForceDelete deletes the node's terminating pods without a grace period.
+// ForceDelete deletes the node's terminating pods without a grace period. It leaves a pod to Kubernetes if a queued eviction could
+// delete its replacement.
 func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 	pods, err := k.PodsOn(n.Name)
 	if err != nil {
 		return err
 	}
+	effect := taintFacts(n).Effect
 	var errs []error
 	for _, pod := range pods {
-		if !lingers(pod) {
+		if !forceDeletable(pod, effect) {
 			continue
 		}
-		err := k.Client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
-			GracePeriodSeconds: new(int64), Preconditions: &metav1.Preconditions{UID: &pod.UID},
-		})
-		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-			errs = append(errs, fmt.Errorf("delete pod %s/%s of node %s: %w", pod.Namespace, pod.Name, n.Name, err))
+		if err := k.ForceDeletePod(ctx, pod); err != nil {
+			errs = append(errs, err)
 			if ctx.Err() != nil || apierrors.IsForbidden(err) {
 				break // The remaining calls would fail too.
 			}
-			continue
 		}
-		k.log.Info("pod deleted without a grace period", zap.String("node", n.Name), zap.String("pod", pod.Namespace+"/"+pod.Name))
 	}
-	return withRBACHint(errors.Join(errs...))
+	return errors.Join(errs...)
+}
+
+// ForceDeletePod deletes a pod by its UID, without a grace period. It is no error if the pod is gone, or waits only for finalizers.
+func (k *Cluster) ForceDeletePod(ctx context.Context, pod *corev1.Pod) error {
+	if pod.DeletionTimestamp != nil && !lingers(pod) {
+		return nil
+	}
+	err := k.Client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
+		GracePeriodSeconds: new(int64), Preconditions: &metav1.Preconditions{UID: &pod.UID},
+	})
+	switch {
+	case err == nil:
+		k.log.Info("pod deleted without a grace period", zap.String("node", pod.Spec.NodeName), zap.String("pod", pod.Namespace+"/"+pod.Name))
+	case !apierrors.IsNotFound(err) && !apierrors.IsConflict(err):
+		return withRBACHint(fmt.Errorf("delete pod %s/%s of node %s: %w", pod.Namespace, pod.Name, pod.Spec.NodeName, err))
+	}
+	return nil
 }
 
 // withRBACHint adds the remedy to a Forbidden error.

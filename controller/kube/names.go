@@ -18,6 +18,9 @@ const (
 	SinceAnnotation = "nodefence.io/out-of-service-since"
 	// intendedAnnotation keeps the first timeAdded of a taint that has been renewed.
 	intendedAnnotation = "nodefence.io/out-of-service-intended"
+	// deferredAnnotation marks a NoSchedule taint whose configured effect is NoExecute. It repeats the taint's first timeAdded, so
+	// that a leftover annotation cannot change a later taint.
+	deferredAnnotation = "nodefence.io/out-of-service-deferred"
 	// dryRunTaint is the key of the taint that tests admission. It is never stored.
 	dryRunTaint = "nodefence.io/dry-run"
 	// PausedAnnotation pauses fencing of a Node. Its value says who paused it and why.

@@ -77,7 +77,13 @@ func taintFacts(n *corev1.Node) (f fencing.TaintFacts) {
 		f.Present = true
 		if ours(n, t) {
 			f.Case, f.BootID, f.Since = n.Annotations[CaseAnnotation], n.Annotations[BootIDAnnotation], intendedAt(n, t.TimeAdded.UTC())
-			if t.Effect == corev1.TaintEffectNoSchedule {
+			switch {
+			case t.Effect != corev1.TaintEffectNoSchedule:
+			case n.Annotations[deferredAnnotation] == f.Since.Format(time.RFC3339):
+				// Someone else may have added the taint with NoExecute, and a Node cannot have that twice.
+				evicting := ourTaint(fencing.NoExecute)
+				f.Deferred = !slices.ContainsFunc(n.Spec.Taints, func(other corev1.Taint) bool { return other.MatchTaint(&evicting) })
+			default:
 				f.Effect = fencing.NoSchedule
 			}
 		}

@@ -80,7 +80,7 @@ func drainTaints(n *corev1.Node) []corev1.Taint {
 }
 
 func tolerates(p *corev1.Pod, taint corev1.Taint) bool {
-	return slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Background(), &taint, false) })
+	return tolerationOf(p, taint) != nil
 }
 
 // hasSharedVolume reports whether a pod has a claim, or a network or attachable volume.

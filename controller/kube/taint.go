@@ -44,6 +44,27 @@ func TaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
 		PatchOp{"add", annotationPath(SinceAnnotation), since.Format(time.RFC3339)})
 }
 
+// DeferredTaintPatch is like TaintPatch, but the taint has the effect NoSchedule until Cluster.CompleteTaint changes it.
+func DeferredTaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
+	kase.Taint.Effect = fencing.NoSchedule
+	return append(TaintPatch(n, kase), PatchOp{"add", annotationPath(deferredAnnotation), kase.Taint.IntendedAt.UTC().Format(time.RFC3339)})
+}
+
+// CompleteTaint changes the effect of nodefence's deferred taint to NoExecute, in place. It fails if the Node has changed.
+func (k *Cluster) CompleteTaint(ctx context.Context, n *corev1.Node) error {
+	if !taintFacts(n).Deferred {
+		return fmt.Errorf("change the effect of the taint of node %s: %w", n.Name, ErrChanged)
+	}
+	return k.PatchNode(ctx, n.Name, append(preconditions(n),
+		PatchOp{"replace", fmt.Sprintf("/spec/taints/%d/effect", ourTaintIndex(n)), corev1.TaintEffectNoExecute},
+		PatchOp{Op: "remove", Path: annotationPath(deferredAnnotation)}))
+}
+
+// ourTaintIndex returns the position of nodefence's taint, or -1.
+func ourTaintIndex(n *corev1.Node) int {
+	return slices.IndexFunc(n.Spec.Taints, func(t corev1.Taint) bool { return ours(n, &t) && t.Key == OutOfServiceTaint })
+}
+
 func addTaint(n *corev1.Node, taint corev1.Taint) PatchOp {
 	if len(n.Spec.Taints) == 0 {
 		return PatchOp{"add", "/spec/taints", []corev1.Taint{taint}}
@@ -59,7 +80,7 @@ const renewalShift = time.Second
 // timeAdded alternates between its first value and a second earlier. It never advances, because whoever adopts the taint, in any
 // version, takes it for the time from which the machine was off (S11).
 func (k *Cluster) RenewTaint(ctx context.Context, n *corev1.Node) error {
-	i := slices.IndexFunc(n.Spec.Taints, func(t corev1.Taint) bool { return ours(n, &t) && t.Key == OutOfServiceTaint })
+	i := ourTaintIndex(n)
 	if i < 0 {
 		return fmt.Errorf("renew the taint of node %s: %w", n.Name, ErrChanged)
 	}
@@ -97,7 +118,7 @@ func UntaintPatch(n *corev1.Node) (ops []PatchOp, ok bool) {
 			ok = true
 		}
 	}
-	for _, a := range []string{CaseAnnotation, BootIDAnnotation, SinceAnnotation, intendedAnnotation} {
+	for _, a := range []string{CaseAnnotation, BootIDAnnotation, SinceAnnotation, intendedAnnotation, deferredAnnotation} {
 		if _, there := n.Annotations[a]; there {
 			ops = append(ops, PatchOp{Op: "remove", Path: annotationPath(a)})
 		}

@@ -39,6 +39,9 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 		case spent(pod):
 		case !stays(pod, effect):
 			addLeaving(&w, pod, name, idle(pod) || left)
+			if forceDeletable(pod, effect) {
+				w.Lingering++
+			}
 			if tainted && pod.DeletionTimestamp == nil {
 				addUndeleted(&w, pod, name)
 			}
@@ -86,9 +89,6 @@ func addLeaving(w *fencing.Workloads, pod *corev1.Pod, name string, idle bool) {
 	w.Leaving = append(w.Leaving, name)
 	if !pod.DeletionTimestamp.IsZero() {
 		w.Terminating++
-	}
-	if lingers(pod) {
-		w.Lingering++
 	}
 	if idle {
 		w.Idle++

@@ -149,6 +149,9 @@ func (w *World) cmdTaint(a *args) {
 
 func (w *World) cmdWorkloads(a *args) {
 	switch what := a.word(); what {
+	case "stateful":
+		w.stateful = true
+		w.work.Leaving = []string{statefulPod, "web-1"}
 	case "stuck":
 		w.stuck = true
 	case "leave":

@@ -22,6 +22,7 @@ type controller struct {
 	fencing    bool
 	lease      fencing.LeaseFacts // As last seen.
 	port       fencing.PortFacts
+	deferral   fencing.Deferral
 	wake       time.Time
 	// reconnected is this node's part of fencing.ClusterFacts.ReconnectedAt.
 	reconnected time.Time
@@ -104,6 +105,8 @@ func (w *World) observe() fencing.Observation {
 		w.successor.SeenAt = w.now
 	}
 	o.Successor = w.successor
+	o.Deferral = w.ctl.deferral
+	o.Workloads.Stateful = w.statefulPods()
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
 	for _, b := range w.providers {
 		s := b.source(w)
@@ -143,6 +146,7 @@ func (w *World) reconcile() {
 		return
 	}
 	w.checkStorm()
+	w.trackDeferral()
 	old := w.ctl.stored
 	o := w.observe()
 	d := fencing.Decide(w.policy, old, o)
@@ -232,7 +236,7 @@ func (w *World) act(c fencing.Case, a fencing.Action) {
 	case fencing.ActionPowerOn:
 		w.sendPowerOn(c, w.providerNamed(a.Provider))
 	case fencing.ActionTaint:
-		w.patch(c, a, func(w *World) { w.taint(c) })
+		w.patch(c, a, func(w *World) { w.taint(c, a.Deferred) })
 	case fencing.ActionNotReady:
 		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
 			w.setReady(fencing.ReadyUnknown)
@@ -241,13 +245,10 @@ func (w *World) act(c fencing.Case, a fencing.Action) {
 		}
 	case fencing.ActionForceDelete:
 		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
-			w.work.Lingering = 0
-			if !w.stuck { // by finalizers
-				w.work.Leaving = nil
-				w.printf("pods    are gone")
-			}
-			w.reconcileSoon()
+			w.forceDelete(c)
 		}
+	case fencing.ActionCompleteTaint:
+		w.patch(c, a, func(w *World) { w.completeTaint(c) })
 	case fencing.ActionDeleteNode:
 		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
 			w.checkDeletion(c)
@@ -275,15 +276,21 @@ func (w *World) patch(c fencing.Case, a fencing.Action, apply func(*World)) {
 	}
 }
 
-func (w *World) taint(c fencing.Case) {
-	w.node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: c.BootID, Since: c.Taint.IntendedAt.Truncate(time.Second), Effect: c.Taint.Effect}
-	w.printf("node    tainted")
+func (w *World) taint(c fencing.Case, deferred bool) {
+	w.node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: c.BootID, Since: c.Taint.IntendedAt.Truncate(time.Second), Effect: c.Taint.Effect, Deferred: deferred}
+	if deferred {
+		w.printf("node    tainted with NoSchedule")
+	} else {
+		w.printf("node    tainted")
+	}
 	w.checkTaint(c)
 	if w.taintContested {
 		w.node.Taint = fencing.TaintFacts{Removed: c.Name, RemovedSince: c.Taint.IntendedAt.Truncate(time.Second)}
 		w.printf("node    someone else removes the taint")
 	}
-	w.evacuate()
+	if !deferred {
+		w.evacuate()
+	}
 	w.reconcileSoon()
 }
 

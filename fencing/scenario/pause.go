@@ -37,7 +37,7 @@ func (w *World) cmdPause(a *args) {
 		a.fail(fmt.Errorf("unknown point %q in the reconcile loop", p.at))
 	case p.on == 0:
 		a.fail(fmt.Errorf("there is no action %q", name))
-	case p.at == beforePatch && p.on != fencing.ActionTaint && p.on != fencing.ActionUntaint:
+	case p.at == beforePatch && p.on != fencing.ActionTaint && p.on != fencing.ActionCompleteTaint && p.on != fencing.ActionUntaint:
 		a.fail(fmt.Errorf("the action %s is not a patch of the taint", name))
 	default:
 		w.ctl.pause = p
@@ -46,7 +46,7 @@ func (w *World) cmdPause(a *args) {
 
 // actionNamed returns the action with that name, or zero.
 func actionNamed(name string) fencing.ActionKind {
-	for k := fencing.ActionRead; k <= fencing.ActionLiftStorage; k++ {
+	for k := fencing.ActionRead; k <= fencing.ActionCompleteTaint; k++ {
 		if k.String() == name {
 			return k
 		}

@@ -45,6 +45,7 @@ type World struct {
 	neighbours neighbours
 
 	stuck          bool
+	stateful       bool // The node has statefulPod.
 	taintContested bool // Someone removes our taint immediately.
 	refuses        bool // The API server rejects Node patches.
 	quiet          bool // The transcript omits changes of verdict.

@@ -209,29 +209,11 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 		return nil, err
 	}
 	defer w.Close()
-	if s.hangs {
-		if _, err := w.WriteConfig("Fence"); err != nil {
-			return nil, err
-		}
+	leader, stop, err := s.startFencer(ctx, w)
+	if err != nil {
+		return nil, err
 	}
-	var leader *controlplane.Process
-	switch {
-	case s.byScript:
-		stop, err := startScript(ctx, w)
-		if err != nil {
-			return nil, err
-		}
-		defer stop()
-	case s.leaderDies:
-		if leader, err = w.StartReplicas(ctx, w.Nodes["node-0"], w.Nodes["node-1"]); err != nil {
-			return nil, err
-		}
-		defer leader.Kill()
-	default:
-		if err := w.StartNodefence(ctx); err != nil {
-			return nil, err
-		}
-	}
+	defer stop()
 	for i := range losses {
 		if err := w.Place(ctx, fmt.Sprintf("app%d", i), w.Nodes[fmt.Sprintf("node-%d", i)]); err != nil {
 			return nil, err
@@ -258,6 +240,24 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 		})
 	}
 	return all, g.Wait()
+}
+
+// startFencer starts nodefence or the baseline script. leader is nil unless the leader is to die with node-0.
+func (s setting) startFencer(ctx context.Context, w *story.World) (leader *controlplane.Process, stop func(), err error) {
+	if s.hangs {
+		if _, err := w.WriteConfig("Fence"); err != nil {
+			return nil, nil, err
+		}
+	}
+	switch {
+	case s.byScript:
+		stop, err = startScript(ctx, w)
+		return nil, stop, err
+	case s.leaderDies:
+		leader, err = w.StartReplicas(ctx, w.Nodes["node-0"], w.Nodes["node-1"])
+		return leader, leader.Kill, err
+	}
+	return nil, func() {}, w.StartNodefence(ctx)
 }
 
 // podGCPeriod is how often the pod garbage collector runs, and defaultStatusEvery how often a kubelet looks for newly attached

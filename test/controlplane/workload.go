@@ -58,7 +58,46 @@ func (c *Cluster) Ledger() ([]LedgerEvent, error) {
 // CreateStatefulSet creates a StatefulSet with one replica and its own disk, which prefers the node
 // prefer.
 func (c *Cluster) CreateStatefulSet(ctx context.Context, namespace, name, prefer string, tolerates ...corev1.Toleration) error {
-	claim := "data-" + name + "-0"
+	if err := c.createDisk(ctx, name, namespace, "data-"+name+"-0"); err != nil {
+		return err
+	}
+	labels := map[string]string{"app": name}
+	_, err := c.Admin.AppsV1().StatefulSets(namespace).Create(ctx, &appsv1.StatefulSet{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec: appsv1.StatefulSetSpec{
+			Replicas: ptr.To[int32](1), ServiceName: name, Selector: &metav1.LabelSelector{MatchLabels: labels},
+			Template: corev1.PodTemplateSpec{
+				ObjectMeta: metav1.ObjectMeta{Labels: labels},
+				Spec: corev1.PodSpec{
+					Affinity:                     preferNode(prefer),
+					Tolerations:                  tolerates,
+					AutomountServiceAccountToken: ptr.To(false),
+					// The hollow node's volume manager is slow, and no test is about the grace
+					// period.
+					TerminationGracePeriodSeconds: ptr.To[int64](1),
+					Containers:                    []corev1.Container{{Name: "db", Image: "lab/db:1", VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}}},
+				},
+			},
+			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{*diskClaim("data")},
+		},
+	}, metav1.CreateOptions{})
+	if err != nil {
+		return fmt.Errorf("create StatefulSet %s: %w", name, err)
+	}
+	return nil
+}
+
+// CreateClaim creates a PersistentVolumeClaim with its own disk.
+func (c *Cluster) CreateClaim(ctx context.Context, namespace, name string) error {
+	if err := c.createDisk(ctx, name, namespace, name); err != nil {
+		return err
+	}
+	_, err := c.Admin.CoreV1().PersistentVolumeClaims(namespace).Create(ctx, diskClaim(name), metav1.CreateOptions{})
+	return err
+}
+
+// createDisk creates a workload's PersistentVolume, and reserves it for the claim.
+func (c *Cluster) createDisk(ctx context.Context, name, namespace, claim string) error {
 	_, err := c.Admin.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: "disk-" + name},
 		Spec: corev1.PersistentVolumeSpec{
@@ -72,36 +111,17 @@ func (c *Cluster) CreateStatefulSet(ctx context.Context, namespace, name, prefer
 	if err != nil {
 		return fmt.Errorf("create the disk of %s: %w", name, err)
 	}
-	labels := map[string]string{"app": name}
-	_, err = c.Admin.AppsV1().StatefulSets(namespace).Create(ctx, &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
-		Spec: appsv1.StatefulSetSpec{
-			Replicas: ptr.To[int32](1), ServiceName: name, Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: labels},
-				Spec: corev1.PodSpec{
-					Affinity:                     preferNode(prefer),
-					Tolerations:                  tolerates,
-					AutomountServiceAccountToken: ptr.To(false),
-					// The hollow node's volume manager is slow, and no test is about the grace
-					// period.
-					TerminationGracePeriodSeconds: ptr.To[int64](1),
-					Containers:                    []corev1.Container{{Name: "db", Image: "lab/db", VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}}},
-				},
-			},
-			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{
-				ObjectMeta: metav1.ObjectMeta{Name: "data"},
-				Spec: corev1.PersistentVolumeClaimSpec{
-					AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: ptr.To(""),
-					Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
-				},
-			}},
-		},
-	}, metav1.CreateOptions{})
-	if err != nil {
-		return fmt.Errorf("create StatefulSet %s: %w", name, err)
-	}
 	return nil
+}
+
+func diskClaim(name string) *corev1.PersistentVolumeClaim {
+	return &corev1.PersistentVolumeClaim{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec: corev1.PersistentVolumeClaimSpec{
+			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: ptr.To(""),
+			Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
+		},
+	}
 }
 
 func preferNode(name string) *corev1.Affinity {

@@ -21,6 +21,7 @@ const (
 	stepsFile         = "fencing/decide_suspected.go"
 	caseFile          = "fencing/case.go"
 	decideFile        = "fencing/decide.go"
+	statefulFile      = "fencing/decide_stateful.go"
 	detachFile        = "fencing/decide_detach.go"
 	holdFile          = "fencing/decide_hold.go"
 	budgetFile        = "fencing/guard_budget.go"

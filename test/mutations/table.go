@@ -207,12 +207,12 @@ var ofOne = []mutation{
 		{"fencing/check_fast.go", "\tif !k.confirmedOff() {\n\t\tk.requireOffOrBootEnded()\n\t}\n", ""},
 	}},
 	{"S1", "force-deleting pods requires a proof", []edit{
-		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind != VerdictOff", "false"},
+		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind == VerdictOff", "true"},
 		{"fencing/check_fast.go", "\tif !k.confirmedOff() && !k.taintConfirmed() {\n\t\tk.requireProof()\n\t}\n", ""},
 	}},
 	{"S5", "marking a node NotReady and force-deleting pods must be enabled", []edit{
 		{"fencing/decide_fast.go", "!d.p.Fast || d.modeNow()", "d.modeNow()"},
-		{"fencing/decide_fast.go", "!d.p.Fast || d.p.Mode", "d.p.Mode"},
+		{"fencing/decide_fast.go", "!d.p.Fast, d.p.Mode", "d.p.Mode"},
 		{"fencing/check_fast.go", "k.p.Fast && k.mode(Confirm)", "k.mode(Confirm)"},
 		{"fencing/check_fast.go", "k.p.Fast && k.p.Mode", "k.p.Mode"},
 	}},

@@ -9,7 +9,15 @@ const (
 
 // ofWorkloads covers what happens to pods and volumes around the taint.
 var ofWorkloads = []mutation{
-	{"S10", "only the case's own taint is renewed", []edit{{"fencing/decide_renewal.go", ", !d.ourTaint():", ":"}}},
+	{"S4", "a deferred taint needs a proof that permits forced deletions", []edit{{statefulFile, "== 0 {\n\t\treturn false\n\t}\n\treturn d.mayForceDelete()", "== 0 {\n\t\treturn false\n\t}\n\treturn true"}}},
+	{"S4", "a deferred taint is completed a second after its stateful pods", []edit{{statefulFile, "limit).Add(evictionLag)", "limit)"}}},
+	{"S5", "a deferred taint is not completed during a pause", []edit{{statefulFile, `Observe, n.Paused != "":`, "Observe:"}}},
+	{"S11", "a deferred taint is not completed on a doubted proof", []edit{{statefulFile, "!running && !c.proofDoubted()", "!running"}}},
+	{"S11", "the final safety check keeps a deferred taint on a node that is Ready without a reboot", []edit{{"fencing/check_fast.go", "k.require(n.NotReady(),", "k.require(true,"}}},
+	{"S10", "the final safety check changes the effect only of a deferred taint", []edit{{"fencing/check_fast.go", "n.Taint.Deferred && ", ""}}},
+	{"S10", "a leftover annotation makes no deferred taint", []edit{{"controller/kube/node.go", "== f.Since.Format(time.RFC3339)", `!= ""`}}},
+	{"S4", "a reused name is freed only under a deferred taint", []edit{{"controller/kube/statefulpods.go", "NoSchedule || !reusesName(p)", "NoSchedule || true"}}},
+	{"S10", "only the case's own taint is renewed", []edit{{"fencing/decide_renewal.go", " !d.ourTaint(),", ""}}},
 	{"S10", "the final safety check refuses to renew a removed or foreign taint", []edit{{checkRenewalFile, "n.Taint.Present && n.Taint.Case == c.Name", "true"}}},
 	{"S4", "the final safety check refuses a renewal on a Ready node", []edit{{checkRenewalFile, "k.require(n.NotReady(),", "k.require(true,"}}},
 	{"S4", "the final safety check refuses a renewal without an undeleted pod", []edit{{checkRenewalFile, "k.require(overdue,", "k.require(overdue || true,"}}},

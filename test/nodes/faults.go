@@ -33,6 +33,8 @@ const (
 var faults = []fault{
 	{name: "power-loss", setup: byManifests, mode: confirm, run: powerLossAndRecovery,
 		summary: "The writer's machine loses power, and later returns."},
+	{name: "power-loss-full", setup: byManifests, mode: confirmInit, run: fullNodePowerLoss,
+		summary: "With the settings of nodefence init: the writer's machine is full of pods, and loses power."},
 	{name: "power-loss-helm", setup: byHelm, mode: fence, run: powerLoss,
 		summary: "The writer's machine loses power."},
 	{name: "power-loss-leader", setup: byManifests, mode: confirm, run: leaderPowerLoss,

@@ -41,6 +41,8 @@ type mode string
 const (
 	confirm mode = "Confirm"
 	fence   mode = "Fence"
+	// confirmInit is Confirm with taint.fast and proof.watch, as nodefence init writes them.
+	confirmInit mode = "Confirm-init"
 	// fenceSilent is Fence with powerOff.whenSilent.
 	fenceSilent mode = "Fence-silent"
 	// fenceBroken is Fence with powerOff.whenBroken.
@@ -57,6 +59,9 @@ func (m mode) Mode() string {
 	name, _, _ := strings.Cut(string(m), "-")
 	return name
 }
+
+// FromInit reports whether the group has the settings of nodefence init.
+func (m mode) FromInit() bool { return m == confirmInit }
 
 // WhenSilent returns the value of the group's powerOff.whenSilent.
 func (m mode) WhenSilent() bool { return m == fenceSilent }
@@ -125,7 +130,7 @@ func (r *run) writeFile(name, text string) {
 func (r *run) writeConfiguration() {
 	modes := []mode{confirm, fence}
 	if r.Setup == byManifests {
-		modes = append(modes, fenceSilent, fenceBroken, fenceDegraded)
+		modes = append(modes, confirmInit, fenceSilent, fenceBroken, fenceDegraded)
 	}
 	var text strings.Builder
 	err := template.Must(template.New("").Parse(configTemplate)).Execute(&text, struct {

@@ -33,7 +33,7 @@ const (
 // the nightly part "scenarios".
 const (
 	// coreScenarios run in `make test-integration`: failover, crashes, permissions and the installation.
-	coreScenarios = "TestStories|TestCrashes|TestStolenTokens|TestInstall|TestSplitBrain|TestReadmeTrial"
+	coreScenarios = "TestStories|TestCrashes|TestFullNode|TestStolenTokens|TestInstall|TestSplitBrain|TestReadmeTrial"
 	// guides follow the documentation and the advice that commands print.
 	guides = "TestManual|TestReadme|TestInstallFromRelease|TestFirstHourInTheCloud|TestProxmoxGuide|TestHungGuest|TestUnattendedFailoverPagesNobody|TestDrillsOfOneServer|TestTenNodes|TestRemedies|TestColumns"
 	// installations install, upgrade or remove nodefence or the demo, or check what is installed.

@@ -56,7 +56,12 @@ func checkNodeLiveness(w *scenario.World) []string {
 	if c := w.Facts().Case; c.Held() && c.Hold.AlertedAt.IsZero() {
 		violations = append(violations, fmt.Sprintf("S14: held for %s, and no alert was raised", c.Hold.Reason))
 	}
-	off := runUntil(w, clearFaults+"workloads return\nmachine loses-power", taintedWithin, func(f scenario.Facts) bool { return f.Node.Taint.Present })
+	off := runUntil(w, clearFaults+"workloads return\nmachine loses-power", taintedWithin, func(f scenario.Facts) bool {
+		return f.Node.Taint.Present && !f.Node.Taint.Deferred
+	})
+	if off.Node.Taint.Deferred {
+		violations = append(violations, "no further fault occurs and the machine is off, but its taint keeps the effect NoSchedule")
+	}
 	startedAgain := off.Power == fencing.On
 	moved := off.Case.Hold.Reason == fencing.ReasonNothingToMove
 	if off.Node.Exists && !startedAgain && !moved && !off.Node.Taint.Present && !awaitsOperator(off.Case) {

@@ -75,6 +75,20 @@ var powerSettings = []Setting{
 		}),
 	},
 	{
+		Name:  "a taint whose eviction is deferred, and a leader that has died",
+		Setup: "policy fast=true\nworkloads stateful\nrun 1m\ncrash after-action Taint back=30s\nmachine loses-power\nrun 50s\n",
+		Events: join(machine, leader[:1], []Event{
+			{Commands: "crash after-action ForceDelete back=20s", Enabled: hasLeader},
+			{Commands: "pause before-patch CompleteTaint", Enabled: hasLeader},
+			{Commands: "case deleted", Enabled: hasCase},
+			{Commands: "taint removed", Enabled: isTainted},
+			{Commands: "node paused=repair"},
+			{Commands: "node resumed"},
+			{Commands: "workloads stuck"},
+			{Commands: "bmc fails=Unreachable"},
+		}),
+	},
+	{
 		Name:  "a standby that reads the machine, and takes over",
 		Setup: "policy mode=Fence start-within=0s fast=true watch=5s\n",
 		Events: join(takeover, []Event{

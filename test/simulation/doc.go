@@ -15,6 +15,7 @@
 //	harness_invariants_test.go     the safety rules that are checked in every test
 //	harness_apiserver_test.go      the API server and its clients
 //	harness_eviction_test.go       the eviction of pods, by a taint or by a drain
+//	harness_fullnode_test.go       nodes with 100 pods, which Kubernetes evicts by name and at its real rate
 //	harness_notifications_test.go  Alertmanager and a webhook
 //	harness_detectors_test.go      requests from Node Health Check and other detectors
 //	harness_storage_test.go        Ceph and csi-addons
@@ -60,6 +61,7 @@
 //	matrix_operations_test.go      the routine operations, in the same form
 //	matrix_firmware_test.go        the faults of BMCs, in the same form
 //	matrix_maintenance_test.go     the maintenance table of docs/maintenance.md
+//	matrix_fullnode_test.go        the faults of nodes with 100 pods, in the same form
 //	matrix_promises_test.go        the check of a row's outcome and deadline
 //	matrix_cover_test.go           the choice of platforms, modes, clusters and imperfections
 //	history_draw_test.go           how a seed becomes a site and its steps

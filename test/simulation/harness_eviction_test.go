@@ -19,6 +19,9 @@ import (
 )
 
 type evictionState struct {
+	fullNodeState
+	// refusesEarlyDeletion applies the admission policy of earlier versions, which protects every pod that is not terminating.
+	refusesEarlyDeletion atomic.Bool
 	// podWebhookDown makes the API server refuse every deletion of a pod.
 	podWebhookDown atomic.Bool
 	// refusedUnder has the NoExecute taints under which Kubernetes last failed to evict a node's pods.
@@ -42,8 +45,11 @@ func (w *world) evict(node string) {
 		w.evicting[node] = time.Now()
 	}
 	since := time.Since(w.evicting[node])
-	if w.evictionRefused(n) || w.keepPods {
+	if _, full := w.evictedUnder[node]; full || w.evictionRefused(n) || w.keepPods {
 		return
+	}
+	if taintDeferred(n) {
+		return // Kubernetes evicts nothing yet.
 	}
 	if since >= 2*time.Second {
 		w.deletePods(node)
@@ -60,12 +66,7 @@ func (w *world) evictionRefused(n *corev1.Node) bool {
 	if !down && w.refusedUnder[n.Name] == "" || !slices.ContainsFunc(w.pods(n.Name), w.mustLeave) {
 		return false
 	}
-	taints := ""
-	for _, t := range n.Spec.Taints {
-		if t.Effect == corev1.TaintEffectNoExecute {
-			taints += fmt.Sprint(t.ToString(), t.TimeAdded)
-		}
-	}
+	taints := noExecuteTaints(n)
 	if !down && w.refusedUnder[n.Name] != taints {
 		delete(w.refusedUnder, n.Name)
 		return false
@@ -75,6 +76,52 @@ func (w *world) evictionRefused(n *corev1.Node) bool {
 	}
 	w.refusedUnder[n.Name] = taints
 	return true
+}
+
+func noExecuteTaints(n *corev1.Node) string {
+	taints := ""
+	for _, t := range n.Spec.Taints {
+		if t.Effect == corev1.TaintEffectNoExecute {
+			taints += fmt.Sprint(t.ToString(), t.TimeAdded)
+		}
+	}
+	return taints
+}
+
+const deferredMark = "nodefence.io/out-of-service-deferred"
+
+func taintDeferred(n *corev1.Node) bool { return kube.NodeFacts(n).Taint.Deferred }
+
+func (c call) completesTaint() bool { return bytes.Contains(c.patch, []byte(`/effect"`)) }
+
+// checkCompletion checks that a change of the taint's effect changes nothing else, and only a deferred taint (S10).
+func (w *world) checkCompletion(c call) {
+	o, _ := w.api.DryRunPatch(nodesResource, "", c.name, types.JSONPatchType, c.patch) // A patch that fails changes nothing.
+	completed, applies := o.(*corev1.Node)
+	if !applies {
+		return
+	}
+	before, after := kube.NodeFacts(w.node(c.name)).Taint, kube.NodeFacts(completed).Taint
+	want := before
+	want.Deferred = false
+	if !before.Deferred || after != want {
+		w.violateFor(c.name, "S10: a change of the effect turns the taint %+v into %+v", before, after)
+	}
+}
+
+// admitDeletion follows the admission policy nodefence-pods, and checks that the pod's machine is off (S1).
+func (w *world) admitDeletion(pod *corev1.Pod) error {
+	if pod.DeletionTimestamp != nil {
+		return nil
+	}
+	notReady := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionFalse
+	})
+	if !notReady || w.refusesEarlyDeletion.Load() || w.keepPods {
+		return apierrors.NewInvalid(corev1.SchemeGroupVersion.WithKind("Pod").GroupKind(), pod.Name, nil)
+	}
+	w.checkOff("a running pod is deleted", pod.Spec.NodeName)
+	return nil
 }
 
 func (c call) renewsTaint() bool { return bytes.Contains(c.patch, []byte(`/timeAdded"`)) }

@@ -31,6 +31,10 @@ func (w *world) checkCall(c call, by types.UID) {
 		}
 		return
 	}
+	if c.completesTaint() {
+		w.checkCompletion(c)
+		return
+	}
 	if c.renewsTaint() {
 		w.checkRenewal(c)
 		return
@@ -64,7 +68,7 @@ func (w *world) removesTaint(c call) bool {
 
 // intendedBy returns the stored case that intends a patch of its Node, if there is one.
 func (w *world) intendedBy(c call) types.UID {
-	if c.verb != "patch" || c.resource != "nodes" || c.dryRun || c.renewsTaint() || c.revokes() || c.changesFinalizers() {
+	if c.verb != "patch" || c.resource != "nodes" || c.dryRun || c.renewsTaint() || c.completesTaint() || c.revokes() || c.changesFinalizers() {
 		return ""
 	}
 	fc := w.newestCase(c.name)
@@ -195,7 +199,7 @@ func (w *world) clean(node string) error {
 		return fmt.Errorf("node %s has lost its unrelated taint: %v", node, n.Spec.Taints)
 	case n.Annotations[bmcKey] == "":
 		return fmt.Errorf("node %s has lost its unrelated annotation: %v", node, n.Annotations)
-	case n.Annotations[kube.CaseAnnotation]+n.Annotations[kube.BootIDAnnotation]+n.Annotations[kube.SinceAnnotation] != "":
+	case n.Annotations[kube.CaseAnnotation]+n.Annotations[kube.BootIDAnnotation]+n.Annotations[kube.SinceAnnotation]+n.Annotations[deferredMark] != "":
 		return fmt.Errorf("node %s still has nodefence's annotations: %v", node, n.Annotations)
 	}
 	return nil

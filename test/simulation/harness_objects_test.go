@@ -207,14 +207,15 @@ func (w *world) inUse(node string) bool {
 
 // mustLeave reports whether a pod must leave its node when the node is tainted.
 func (w *world) mustLeave(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || len(pod.Spec.Tolerations) == 0 && !w.taintKeepsPods(pod.Spec.NodeName)
+	intolerant := len(pod.Spec.Tolerations) == 0 || pod.Namespace == appsNamespace
+	return pod.DeletionTimestamp != nil || intolerant && !w.taintKeepsPods(pod.Spec.NodeName)
 }
 
 // taintKeepsPods reports whether the node's out-of-service taint deletes no pods.
 func (w *world) taintKeepsPods(node string) bool {
 	n := w.node(node)
 	return n != nil && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		return t.Key == kube.OutOfServiceTaint && t.Effect == corev1.TaintEffectNoSchedule
+		return t.Key == kube.OutOfServiceTaint && t.Effect == corev1.TaintEffectNoSchedule && !taintDeferred(n)
 	})
 }
 

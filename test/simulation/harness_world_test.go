@@ -389,6 +389,7 @@ func (w *world) stepCluster() {
 		w.evict(name)
 		w.stopEvicted(name)
 	}
+	w.stepFullNodes()
 }
 
 // jitterRand is the source of randomness for client-go's informers and leader election. TestMain replaces it.

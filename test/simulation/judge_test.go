@@ -30,24 +30,25 @@ type judge struct {
 type judgeRule string
 
 const (
-	wrongTaint     judgeRule = "wrong taint"
-	earlyUntaint   judgeRule = "early removal of the taint"
-	wrongPowerOff  judgeRule = "wrong power-off"
-	beforeItsTime  judgeRule = "power-off before its announced time"
-	drainedTooSoon judgeRule = "power-off of a drained machine"
-	overTheLimit   judgeRule = "too many power-offs"
-	lostQuorum     judgeRule = "lost quorum"
-	disruption     judgeRule = "needless disruption"
-	falsePage      judgeRule = "false page"
-	needlessPage   judgeRule = "needless page"
-	stalePage      judgeRule = "stale page"
-	latePage       judgeRule = "late page"
-	lateFlapping   judgeRule = "late page about repeated failures"
-	missingPage    judgeRule = "missing page"
-	brokenPage     judgeRule = "interrupted page"
-	wrongHeartbeat judgeRule = "wrong heartbeat"
-	noRecovery     judgeRule = "no recovery"
-	brokenPromise  judgeRule = "broken promise"
+	wrongTaint      judgeRule = "wrong taint"
+	earlyUntaint    judgeRule = "early removal of the taint"
+	wrongPowerOff   judgeRule = "wrong power-off"
+	beforeItsTime   judgeRule = "power-off before its announced time"
+	drainedTooSoon  judgeRule = "power-off of a drained machine"
+	overTheLimit    judgeRule = "too many power-offs"
+	lostQuorum      judgeRule = "lost quorum"
+	disruption      judgeRule = "needless disruption"
+	lostReplacement judgeRule = "deleted replacement"
+	falsePage       judgeRule = "false page"
+	needlessPage    judgeRule = "needless page"
+	stalePage       judgeRule = "stale page"
+	latePage        judgeRule = "late page"
+	lateFlapping    judgeRule = "late page about repeated failures"
+	missingPage     judgeRule = "missing page"
+	brokenPage      judgeRule = "interrupted page"
+	wrongHeartbeat  judgeRule = "wrong heartbeat"
+	noRecovery      judgeRule = "no recovery"
+	brokenPromise   judgeRule = "broken promise"
 )
 
 // finding is a violation of a rule.
@@ -93,6 +94,7 @@ func (j *judge) observe() {
 		j.judgeActions(j.records[node])
 	}
 	j.judgeQuorum()
+	j.judgeReplacements()
 	for _, c := range j.channels {
 		j.judgePages(c)
 	}

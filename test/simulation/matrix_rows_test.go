@@ -20,7 +20,7 @@ var faultGroups = []struct {
 }{
 	{"power", powerRows}, {"hangs", hangRows}, {"firmware", firmwareRows}, {"network", networkRows}, {"outages", slices.Concat(outageRows, protectionRows)},
 	{"virtual", slices.Concat(cloudRows, neighbourRows, hostRows)}, {"maintenance", slices.Concat(maintenanceRows, deletionRows)}, {"thresholds", thresholdRows},
-	{"operations", operationRows}, {"add-ons", addOnRows},
+	{"operations", operationRows}, {"add-ons", slices.Concat(addOnRows, fullNodeRows)},
 }
 
 func matrixRows() (rows []faultRow) {

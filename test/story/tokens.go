@@ -161,7 +161,7 @@ func (w *World) tryPodChanges(ctx context.Context, cfg *rest.Config) error {
 			return failf("patch a pod's status with %s, using nodefence's token: %v", patch, err)
 		}
 	}
-	return nil
+	return w.tryPodDeletions(ctx, client)
 }
 
 // tryForgeRecords checks that RBAC write access to the custom resources is not enough to forge nodefence's records.

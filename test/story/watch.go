@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/tools/cache"
 
@@ -22,6 +23,7 @@ type watcher struct {
 	taints     []taintSeen
 	notReadyAt map[string]time.Time // when each node was last seen to become not Ready
 	gone       map[string]time.Time // when each pod was last seen to disappear, by its name
+	pods       map[types.UID]podRecord
 }
 
 // taintSeen is the appearance of the out-of-service taint on a node.
@@ -33,7 +35,7 @@ type taintSeen struct {
 }
 
 func (w *World) startWatching(ctx context.Context) (*watcher, error) {
-	s := &watcher{w: w, notReadyAt: map[string]time.Time{}, gone: map[string]time.Time{}}
+	s := &watcher{w: w, notReadyAt: map[string]time.Time{}, gone: map[string]time.Time{}, pods: map[types.UID]podRecord{}}
 	f := informers.NewSharedInformerFactory(w.Cluster.Admin, 0)
 	for _, err := range []error{
 		handle(f.Core().V1().Nodes().Informer(), s.node),
@@ -125,6 +127,7 @@ func outOfService(n *corev1.Node) bool {
 }
 
 func (s *watcher) pod(before, after *corev1.Pod) {
+	s.recordPod(before, after)
 	t := s.w.Timeline
 	switch {
 	case after == nil:

@@ -13,7 +13,7 @@ rules:
 - apiGroups: [""]
   resources: [pods/status]
   verbs: [patch]
-# To force-delete terminating pods on a node whose machine is proved off (only with fast.yaml).
+# To force-delete stateful and terminating pods on a node whose machine is proved off (only with fast.yaml).
 - apiGroups: [""]
   resources: [pods]
   verbs: [delete]

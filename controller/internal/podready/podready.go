@@ -52,8 +52,8 @@ func (m *Marker) Permitted(ctx context.Context, n *corev1.Node, effect fencing.T
 	if i < 0 {
 		return true
 	}
-	err := m.mark(ctx, pods[i], probeTimeout)
-	if !denied(err) {
+	err := m.Mark(ctx, pods[i], probeTimeout)
+	if !Denied(err) {
 		return true // Run retries any other failure.
 	}
 	m.warn(n, "taint.fast is waiting for Kubernetes to mark the node NotReady, because nodefence may not take its pods out of their Services", err)
@@ -93,7 +93,7 @@ func (m *Marker) markAll(ctx context.Context, node string) (last error) {
 		if err := term.Check(ctx); err != nil {
 			return err
 		}
-		err := m.mark(ctx, pod, markTimeout)
+		err := m.Mark(ctx, pod, markTimeout)
 		if err != nil {
 			last = err
 		}
@@ -117,8 +117,8 @@ func (m *Marker) serving(node string) []*corev1.Pod {
 	})
 }
 
-// mark names the pod's UID, because a StatefulSet's replacement has the same name. It is no error if the pod is gone.
-func (m *Marker) mark(ctx context.Context, pod *corev1.Pod, timeout time.Duration) error {
+// Mark marks one pod by its UID, because a StatefulSet's replacement has the same name. It is no error if the pod is gone.
+func (m *Marker) Mark(ctx context.Context, pod *corev1.Pod, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q},"status":{"conditions":[{"type":"Ready","status":"False","reason":%q,"lastTransitionTime":%q}]}}`,
@@ -131,8 +131,8 @@ func (m *Marker) mark(ctx context.Context, pod *corev1.Pod, timeout time.Duratio
 	return fmt.Errorf("mark pod %s/%s as not ready: %w", pod.Namespace, pod.Name, err)
 }
 
-// denied reports whether RBAC, an admission policy or a webhook rejected a request.
-func denied(err error) bool {
+// Denied reports whether RBAC, an admission policy or a webhook rejected a request.
+func Denied(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }
 

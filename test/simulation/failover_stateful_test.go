@@ -1,0 +1,295 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// taintEffect returns the effect of the node's out-of-service taint, or "".
+func (w *world) taintEffect(node string) corev1.TaintEffect {
+	for _, t := range w.node(node).Spec.Taints {
+		if t.Key == kube.OutOfServiceTaint {
+			return t.Effect
+		}
+	}
+	return ""
+}
+
+func (w *world) awaitEffect(within time.Duration, want corev1.TaintEffect) {
+	w.t.Helper()
+	w.await(within, "the effect "+string(want), func() bool { return w.taintEffect("node-1") == want })
+}
+
+func (w *world) crashUntilTainted() {
+	w.t.Helper()
+	w.crash("node-1")
+	w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+}
+
+func (w *world) startWithFullNode() {
+	w.useDefaults("Confirm", initSettings)
+	w.fillNode("node-1")
+	w.startSettled()
+}
+
+func TestStatefulPodsLeaveAFullNodeFirst(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{followsManual: true, mode: guideMode, distribution: kubeadmCalico}, func(p *product) {
+		p.judged()
+		p.fillNode("node-1")
+		p.timeFailover("node-1", usualFailover)
+		p.await(time.Second, "the stateful pods gone", func() bool { return p.statefulPodsOn("node-1") == 0 })
+		p.awaitEffect(2*time.Second, corev1.TaintEffectNoExecute)
+		p.await(fullEviction, "all pods gone", func() bool { return p.leftOn("node-1") == 0 })
+		p.run(6 * time.Minute)
+		if p.pagerRings() || p.taintRenewals.Load() > 0 {
+			t.Errorf("got a page or %d renewals of the taint, want neither", p.taintRenewals.Load())
+		}
+		told := 0
+		for _, workload := range p.newestCase("node-1").Status.Workloads {
+			if workload.Name == "sql" || workload.Name == "wiki" {
+				told++
+			}
+		}
+		if told != 2 {
+			t.Errorf("the case follows %d of the 2 stateful workloads", told)
+		}
+	})
+}
+
+// This is the order that loses replacements: the taint evicts at once, and a name is freed while its eviction is queued.
+func TestJudgeFindsADeletedReplacement(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{}, func(p *product) {
+		j := p.newJudge(func(finding) {})
+		p.refusesEarlyDeletion.Store(true)
+		p.fillNode("node-1")
+		p.timeFailover("node-1", usualFailover)
+		p.run(2 * time.Second)
+		p.remove(podsResource, appsNamespace, "sql-0")
+		p.run(time.Minute)
+		if !slices.ContainsFunc(j.findings, func(f finding) bool { return f.rule == lostReplacement && strings.Contains(f.text, "sql-0") }) {
+			t.Errorf("got the findings %v, want the deleted replacement of sql-0", j.findings)
+		}
+	})
+}
+
+// A queued eviction would delete the replacement of each of these pods.
+func TestReusedNamesAreLeftToKubernetesDuringAnEviction(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]func(*world) (pod string){
+		"an operator's pod without a claim": func(w *world) string {
+			w.addApp("node-1", "broker", "0", "StrimziPodSet")
+			return "broker-0"
+		},
+		"a refused pod": func(w *world) string {
+			w.refusesEarlyDeletion.Store(true)
+			return "sql-0"
+		},
+		"a pod whose toleration has just expired": func(w *world) string {
+			w.pauseByAnnotation(true)
+			w.crash("node-1")
+			w.await(7*time.Minute, "queued evictions", func() bool { return len(w.evictions.waiting) > 0 })
+			w.pauseByAnnotation(false)
+			return "sql-0"
+		},
+	}, func(w *world, prepare func(*world) string) {
+		w.startWithFullNode()
+		pod := prepare(w)
+		w.onResponse = func(c call) error {
+			if c.verb == "delete" && c.name == pod {
+				w.violate("nodefence has deleted %s, want it left to Kubernetes", pod)
+			}
+			return nil
+		}
+		w.crashUntilTainted()
+		w.await(time.Minute, "all pods gone", func() bool { return w.leftOn("node-1") == 0 })
+	})
+}
+
+func TestTerminatingStatefulPodsLeaveFirst(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.startWithFullNode()
+		w.hang("node-1")
+		w.run(7 * time.Minute)
+		w.crashUntilTainted()
+		w.await(time.Second, "the stateful pods gone", func() bool { return w.statefulPodsOn("node-1") == 0 })
+		w.run(time.Minute)
+		if left := w.leftOn("node-1"); left > 0 || len(w.deletedReplacements) > 0 {
+			t.Errorf("got %d remaining pods and the deleted replacements %v, want none", left, w.deletedReplacements)
+		}
+	})
+}
+
+func (w *world) pauseByAnnotation(paused bool) {
+	w.changeNode("node-1", func(n *corev1.Node) {
+		delete(n.Annotations, kube.PausedAnnotation)
+		if paused {
+			n.Annotations[kube.PausedAnnotation] = "jane"
+		}
+	})
+}
+
+func (w *world) failPodDeletions(err error) {
+	w.intercept(func(c call) error {
+		if c.verb == "delete" && c.resource == "pods" {
+			return err
+		}
+		return nil
+	})
+}
+
+func (w *world) giveShopAFinalizer() {
+	w.changePod("shop-0", func(p *corev1.Pod) { p.Finalizers = []string{"example.com/cleanup"} })
+}
+
+func TestEffectFollowsInTime(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		after   time.Duration
+		prepare func(*world)
+	}
+	const limit = 4500 * time.Millisecond
+	forEach(t, map[string]variant{
+		"the pod is deleted": {time.Second, func(*world) {}},
+		"an earlier policy":  {0, func(w *world) { w.refusesEarlyDeletion.Store(true) }},
+		"no permission": {0, func(w *world) {
+			w.failPodDeletions(apierrors.NewForbidden(podsResource.GroupResource(), "shop-0", errors.New("RBAC")))
+		}},
+		"a webhook that is down": {limit, func(w *world) { w.failPodDeletions(errPodWebhookDown) }},
+		"a finalizer":            {limit, (*world).giveShopAFinalizer},
+		"a webhook that hangs": {limit, func(w *world) {
+			w.callLatency = func(c call) time.Duration {
+				if c.verb == "delete" {
+					return 10 * time.Second
+				}
+				return 0
+			}
+		}},
+	}, func(w *world, v variant) {
+		w.useDefaults("Confirm", initSettings)
+		w.addShop()
+		v.prepare(w)
+		var completed atomic.Int64
+		w.onResponse = func(c call) error {
+			if c.completesTaint() {
+				completed.Store(time.Now().UnixNano())
+			}
+			return nil
+		}
+		w.startSettled()
+		w.crashUntilTainted()
+		w.awaitEffect(5*time.Second, corev1.TaintEffectNoExecute)
+		taint := w.newestCase("node-1").Status.Taint
+		if got := time.Unix(0, completed.Load()).Sub(taint.AppliedAt.Time); (got - v.after).Abs() > 100*time.Millisecond {
+			w.t.Errorf("the effect followed after %s, want %s", got, v.after)
+		}
+	})
+}
+
+func TestEarlierPolicyPagesNobody(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{followsManual: true, mode: guideMode}, func(p *product) {
+		p.refusesEarlyDeletion.Store(true)
+		p.checkFault(powerRows[0])
+	})
+}
+
+func TestDeferredTaintIsAlwaysCompleted(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]func(*world){
+		"a new leader":     func(w *world) { w.processes[0].stop(); w.start() },
+		"an adopting case": func(w *world) { w.deleteCase(w.newestCase("node-1")) },
+		"taint.fast is disabled": func(w *world) {
+			w.processes[0].stop()
+			w.useDefaults("Confirm", "  taint: {effect: NoSchedule}\n")
+			w.start()
+		},
+		"a reboot without a leader": func(w *world) {
+			w.processes[0].stop()
+			w.boot("node-1")
+			w.run(time.Minute)
+			w.start()
+		},
+		"a pause": func(w *world) {
+			w.pauseByAnnotation(true)
+			w.run(6 * time.Minute)
+			if got := w.holdMessage("node-1"); !strings.Contains(got, "NoSchedule, because the node is paused") {
+				w.t.Errorf("got the hold %q, want it to blame the pause", got)
+			}
+			w.pauseByAnnotation(false)
+		},
+	}, func(w *world, interrupt func(*world)) {
+		w.useDefaults("Confirm", initSettings)
+		w.addShop()
+		w.giveShopAFinalizer()
+		w.startSettled()
+		w.crashUntilTainted()
+		w.awaitEffect(0, corev1.TaintEffectNoSchedule)
+		interrupt(w)
+		w.awaitEffect(7*time.Second, corev1.TaintEffectNoExecute)
+		if got := w.newestCase("node-1").Status.Taint.Effect; got == "NoSchedule" || w.taints != 1 {
+			w.t.Errorf("got the stored effect %q and %d taints, want NoExecute and 1", got, w.taints)
+		}
+	})
+}
+
+func TestOnlyFastNoExecuteTaintsAreDeferred(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		settings, owner string
+		want            corev1.TaintEffect
+	}
+	forEach(t, map[string]variant{
+		"the defaults":    {"", "StatefulSet", corev1.TaintEffectNoExecute},
+		"no stateful pod": {initSettings, "Job", corev1.TaintEffectNoExecute},
+		"NoSchedule":      {"  taint: {fast: true, effect: NoSchedule}\n", "StatefulSet", corev1.TaintEffectNoSchedule},
+	}, func(w *world, v variant) {
+		w.useDefaults("Confirm", v.settings)
+		w.readyPod("node-1", "shop-0", v.owner, "shop", nil)
+		w.changePod("shop-0", mountClaim)
+		// An earlier version removes the taint, but not this annotation.
+		w.changeNode("node-1", func(n *corev1.Node) { n.Annotations[deferredMark] = metav1.Now().UTC().Format(time.RFC3339) })
+		w.intercept(func(c call) error {
+			if c.completesTaint() || c.verb == "delete" && c.resource == "pods" {
+				w.violate("got %s, want the pods left to Kubernetes", c)
+			}
+			return nil
+		})
+		w.startSettled()
+		w.crashUntilTainted()
+		w.deleteCase(w.newestCase("node-1"))
+		w.run(time.Minute)
+		w.awaitEffect(0, v.want)
+	})
+}
+
+// KubeVirt removes a hot-plugged volume's pod itself, after the launcher.
+func TestLauncherLeavesBeforeItsHelper(t *testing.T) {
+	t.Parallel()
+	withConfig(t, baseConfig+initSettings, func(w *world) {
+		w.runVirtualMachine(map[string]any{"runStrategy": "Always"})
+		w.changePod(oldLauncher, mountClaim)
+		w.changePod("hp-volume-k9k9k", mountClaim)
+		w.crashUntilTainted()
+		if w.hasPod(oldLauncher) || !w.hasPod("hp-volume-k9k9k") {
+			t.Errorf("got the launcher: %t, and its helper: %t; want only the helper", w.hasPod(oldLauncher), w.hasPod("hp-volume-k9k9k"))
+		}
+		w.run(time.Minute)
+		if got := fmt.Sprint(w.newestCase("node-1").Status.Workloads); !strings.Contains(got, "VirtualMachine") {
+			t.Errorf("got the workloads %s, want the virtual machine", got)
+		}
+	})
+}
