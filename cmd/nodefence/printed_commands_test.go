@@ -16,13 +16,12 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // secondCluster returns flags that need quoting, and select the server instead of the current context.
-func secondCluster(t *testing.T, server string) cmdline.Cluster {
+func secondCluster(t *testing.T, server string) inspect.ClusterFlags {
 	t.Helper()
-	return cmdline.Cluster{Context: "Bob's lab", Kubeconfig: clitest.File(t, "kube config", fmt.Sprintf(`current-context: live
+	return inspect.ClusterFlags{Context: "Bob's lab", Kubeconfig: clitest.File(t, "kube config", fmt.Sprintf(`current-context: live
 clusters: [{name: a, cluster: {server: "http://127.0.0.1:1"}}, {name: b, cluster: {server: %q}}]
 contexts: [{name: live, context: {cluster: a}}, {name: "Bob's lab", context: {cluster: b}}]`, server))}
 }
@@ -47,7 +46,7 @@ func printedStages(t *testing.T, text string) (stages [][]string) {
 }
 
 // wantCommandsFor checks that each command in text parses, and selects the cluster on the same line if it can.
-func wantCommandsFor(t *testing.T, cluster cmdline.Cluster, text string) {
+func wantCommandsFor(t *testing.T, cluster inspect.ClusterFlags, text string) {
 	t.Helper()
 	for _, words := range printedStages(t, strings.ReplaceAll(text, "WHY", "checked")) {
 		want := []string{"--kubeconfig", cluster.Kubeconfig, "--context", cluster.Context}
@@ -122,7 +121,7 @@ func TestErrorsAddressTheSelectedCluster(t *testing.T) {
 }
 
 func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
-	cluster := cmdline.Cluster{Kubeconfig: strings.Repeat("/long", 20), Context: "Bob's lab"}
+	cluster := inspect.ClusterFlags{Kubeconfig: strings.Repeat("/long", 20), Context: "Bob's lab"}
 	var printed bytes.Buffer
 	out := cli.WithCluster(&printed, cluster)
 	for _, reason := range fencing.Reasons() {
@@ -136,7 +135,7 @@ func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
 func TestEveryClusterCommandIsRecognizedInText(t *testing.T) {
 	eachCommand(newRootCommand(), func(c *cobra.Command) {
 		text := c.CommandPath() + " --config FILE"
-		got := cmdline.Cluster{Context: "a"}.AddFlags(text)
+		got := inspect.ClusterFlags{Context: "a"}.AddFlags(text)
 		if accepts := c.Flag("context") != nil; accepts != (got != text) {
 			t.Errorf("got %q, want --context: %t", got, accepts)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/picture"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Page is a view that can be rendered as text or Markdown.

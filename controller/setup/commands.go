@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/internal/noderole"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Next returns the commands that install the plan and verify the installation, in order.

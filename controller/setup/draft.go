@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/internal/plural"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // Names are the external names that a draft refers to.

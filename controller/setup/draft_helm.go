@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nodefence/nodefence/internal/cmdline"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 )
 
 // helmInstall returns the Helm command that installs the plan. It keeps the other values of an existing release.

@@ -38,7 +38,7 @@ type layer struct{ packages, mayImport []string }
 // layers says which of the project's packages a package may import. The first row that matches
 // the package applies. A trailing /... includes everything below.
 var layers = []layer{
-	{[]string{"fencing", "internal/cmdline"}, nil},
+	{[]string{"fencing"}, nil},
 	{[]string{"fencing/..."}, core},
 	{agent, agent},
 	{driverAPI, append([]string{"fencing"}, driverAPI...)},
@@ -53,9 +53,9 @@ var layers = []layer{
 	{loop, slices.Concat(base, loop)},
 	{outputs, slices.Concat(base, outputs, []string{"controller/internal/..."})},
 	{[]string{"controller/impact", "controller/picture"}, []string{"fencing", "controller/internal/..."}},
-	{views, slices.Concat(base, views, []string{"internal/cmdline", "fencing/scenario", "controller/kube", "controller/internal/..."})},
-	{cliOnly, slices.Concat(base, loop, views, cliOnly, []string{"internal/cmdline", "fencing/scenario", "config/inventory", "providers/watchdog/protocol"})},
-	{[]string{"cmd/..."}, []string{"cmd/...", "config/...", "controller/...", "fencing/...", "internal/...", "providers/..."}},
+	{views, slices.Concat(base, views, []string{"fencing/scenario", "controller/kube", "controller/internal/..."})},
+	{cliOnly, slices.Concat(base, loop, views, cliOnly, []string{"fencing/scenario", "config/inventory", "providers/watchdog/protocol"})},
+	{[]string{"cmd/..."}, []string{"cmd/...", "config/...", "controller/...", "fencing/...", "providers/..."}},
 	// Fakes must not share the product's assumptions.
 	{[]string{"test/lab/..."}, []string{"test/lab/...", "test/peers", "test/internal/child"}},
 	{[]string{"test/peers", "test/internal/child"}, []string{"test/internal/child"}},

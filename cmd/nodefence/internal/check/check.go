@@ -18,10 +18,10 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // configFlags select the configuration and the accounts that stand in for its Secrets.
@@ -48,7 +48,7 @@ func (f *configFlags) nameFile(message string) string {
 	if f.config == mountedConfig || f.config == config.Stdin {
 		return message
 	}
-	return strings.ReplaceAll(message, "--config FILE", "--config "+cmdline.Quote(f.config))
+	return strings.ReplaceAll(message, "--config FILE", "--config "+inspect.ShellQuote(f.config))
 }
 
 // load reads the configuration and the accounts, without contacting anything.
@@ -148,7 +148,7 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 				return checkCapture(cmd.Context(), f, cmd.OutOrStdout())
 			}
 			if f.namespace != "" {
-				f.namespaceFlag = " --namespace " + cmdline.Quote(f.namespace)
+				f.namespaceFlag = " --namespace " + inspect.ShellQuote(f.namespace)
 			}
 			return runCheck(cmd.Context(), f, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -246,7 +246,7 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 func (f *checkFlags) rehearseCommand(node string) string {
 	command := f.nameFile("nodefence rehearse " + node + " --config FILE")
 	for _, account := range f.accounts {
-		command += " --account " + cmdline.Quote(account)
+		command += " --account " + inspect.ShellQuote(account)
 	}
 	return command + f.namespaceFlag
 }

@@ -27,7 +27,6 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/notify"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/internal/cmdline"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -209,7 +208,7 @@ func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now 
 		return f
 	}
 	f.Status = installation.Weak
-	f.Remedy = "nodefence controller --config " + cmdline.Quote(flags.config)
+	f.Remedy = "nodefence controller --config " + inspect.ShellQuote(flags.config)
 	if namespace != installation.DefaultNamespace {
 		f.Remedy += " --namespace " + namespace // Otherwise there could be two leaders.
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // RepeatClusterFlags makes the commands that cmd suggests address the cluster that --kubeconfig and --context select. That
@@ -20,7 +19,7 @@ func RepeatClusterFlags(cmd *cobra.Command) {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cluster := cmdline.Cluster{Kubeconfig: cmd.Flag("kubeconfig").Value.String(), Context: cmd.Flag("context").Value.String()}
+		cluster := inspect.ClusterFlags{Kubeconfig: cmd.Flag("kubeconfig").Value.String(), Context: cmd.Flag("context").Value.String()}
 		cmd.SetOut(WithCluster(cmd.OutOrStdout(), cluster))
 		cmd.SetErr(WithCluster(cmd.ErrOrStderr(), cluster))
 		err := run(cmd, args)
@@ -45,16 +44,16 @@ func (e rewordedError) Unwrap() error { return e.cause }
 // clusterWriter is the output of a command, and the cluster that its text is about.
 type clusterWriter struct {
 	io.Writer
-	cluster cmdline.Cluster
+	cluster inspect.ClusterFlags
 }
 
 // WithCluster returns a writer to out, for which ClusterOf returns cluster.
-func WithCluster(out io.Writer, cluster cmdline.Cluster) io.Writer {
+func WithCluster(out io.Writer, cluster inspect.ClusterFlags) io.Writer {
 	return clusterWriter{out, cluster}
 }
 
 // ClusterOf returns the cluster that the commands printed to out must address.
-func ClusterOf(out io.Writer) cmdline.Cluster {
+func ClusterOf(out io.Writer) inspect.ClusterFlags {
 	w, _ := out.(clusterWriter)
 	return w.cluster
 }

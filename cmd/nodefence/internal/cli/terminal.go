@@ -11,7 +11,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/internal/cmdline"
 )
 
 // TerminalInput returns in if it is a terminal, and nil otherwise. Piped input may be meant for a
@@ -65,7 +64,7 @@ func PrintWrapped(out io.Writer, format string, args ...any) {
 	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
 	width := StyleOf(out).Width
 	for utf8.RuneCountInString(text) > width {
-		before, command, after := cmdline.Cut(text)
+		before, command, after := inspect.CutCommand(text)
 		if command == "" {
 			break
 		}

@@ -146,9 +146,24 @@ spec:
   matchConditions:
   - name: is-nodefence
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
+  variables:
+  - name: owners
+    expression: oldObject.metadata.?ownerReferences.orValue([]).map(o, o.kind)
+  - name: stateful
+    expression: "'StatefulSet' in variables.owners || oldObject.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim) || has(v.ephemeral))"
+  - name: movable
+    expression: "!variables.owners.exists(k, k in ['Job', 'Pod', 'DaemonSet', 'Node']) && !(oldObject.status.phase in ['Succeeded', 'Failed'])"
+  - name: tolerant
+    expression: >-
+      oldObject.spec.?tolerations.orValue([]).exists(t, t.?key.orValue('') in ['', 'node.kubernetes.io/out-of-service'] &&
+      t.?effect.orValue('') in ['', 'NoExecute'] && (t.?operator.orValue('') == 'Exists' || t.?value.orValue('') == 'nodeshutdown'))
+  - name: notReady
+    expression: oldObject.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'False')
   validations:
-  - expression: request.operation != 'DELETE' || has(oldObject.metadata.deletionTimestamp)
-    message: nodefence may delete only pods that are already terminating
+  - expression: >-
+      request.operation != 'DELETE' || has(oldObject.metadata.deletionTimestamp) ||
+      variables.stateful && variables.movable && !variables.tolerant && variables.notReady
+    message: nodefence may delete only pods that are already terminating, or stateful and not ready
   - expression: >-
       request.operation == 'DELETE' ||
       object.status.?conditions.orValue([]).filter(c, c.type == 'Ready').map(c, c.status) == ['False'] &&
