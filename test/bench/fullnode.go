@@ -28,11 +28,17 @@ type fullSetting struct {
 
 const onlyStateful = "init: only the 7 stateful pods"
 
-var fullSettings = []fullSetting{
+type fullSettings []fullSetting
+
+var fullNodes = fullSettings{
 	{setting: setting{name: onlyStateful, timing: fromInit}, load: story.Load{OnlyStateful: true}},
 	{setting: setting{name: "init: a full node", timing: fromInit}, slack: 3 * time.Second},
 	{setting: setting{name: "init: three full nodes", timing: fromInit}, others: 2, slack: 10 * time.Second},
 	{setting: setting{name: "default settings: a full node"}},
+}
+
+// evictionRaces are the other paths on which Kubernetes might delete a replacement.
+var evictionRaces = fullSettings{
 	{setting: setting{name: "init: the leader's full node", timing: fromInit, leaderDies: true}},
 	{setting: setting{name: "init: a hang", timing: withBootWait(0), hangs: true}},
 	{setting: setting{name: "init: a hang, with terminating pods", timing: withBootWait(time.Minute), hangs: true}, load: story.Load{Tolerates: 10 * time.Second}},
@@ -55,9 +61,9 @@ type fullRun struct {
 	deleted                             int
 }
 
-// measureFullNodes fails nodes with 100 pods, under the default rate limits of kube-controller-manager.
-func measureFullNodes(ctx context.Context, o options) (r result, err error) {
-	chosen := slices.DeleteFunc(slices.Clone(fullSettings), func(s fullSetting) bool { return !strings.Contains(s.name, o.Settings) })
+// measure fails nodes with 100 pods, under the default rate limits of kube-controller-manager.
+func (all fullSettings) measure(ctx context.Context, o options) (r result, err error) {
+	chosen := slices.DeleteFunc(slices.Clone(all), func(s fullSetting) bool { return !strings.Contains(s.name, o.Settings) })
 	runs := make([][]fullRun, len(chosen))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(max(1, o.Clusters))

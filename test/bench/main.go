@@ -30,7 +30,8 @@ func parts() []part {
 	return []part{
 		{"reading", "Time to query one machine", measureReading},
 		{"decide", "Cost of one decision", measureDecide},
-		{"full", "Failover time of a full node", measureFullNodes},
+		{"full", "Failover time of a full node", fullNodes.measure},
+		{"races", "Deleted replacements after other failures of a full node", evictionRaces.measure},
 		{"recovery", "Failover time after a power loss", measureRecovery},
 		{"hang", "Failover time after a hang", measureHangs},
 		{"stacked", "Failover time with a stacked control plane", measureStacked},
@@ -69,12 +70,12 @@ func run() int {
 		return printSilentHang(os.Args[2])
 	}
 	var o options
-	only := flag.String("run", "", "the parts to run: reading, decide, full, recovery, hang, stacked, scale, outage, growth, lists (default: all)")
+	only := flag.String("run", "", "the parts to run: reading, decide, full, races, recovery, hang, stacked, scale, outage, growth, lists (default: all)")
 	page := flag.String("write", "docs/performance.md", "the performance page to update; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
-	flag.IntVar(&o.Losses, "losses", 3, "full, recovery, hang, stacked: failures to measure for each setting")
-	flag.StringVar(&o.Settings, "settings", "", "full, recovery, hang, stacked: run only the settings whose name contains this text, and leave the page unchanged")
-	flag.IntVar(&o.Clusters, "clusters", 1, "full, recovery, hang, stacked: number of clusters to run concurrently")
+	flag.IntVar(&o.Losses, "losses", 3, "full, races, recovery, hang, stacked: failures to measure for each setting")
+	flag.StringVar(&o.Settings, "settings", "", "full, races, recovery, hang, stacked: run only the settings whose name contains this text, and leave the page unchanged")
+	flag.IntVar(&o.Clusters, "clusters", 1, "full, races, recovery, hang, stacked: number of clusters to run concurrently")
 	flag.IntVar(&o.Nodes, "nodes", 5000, "number of nodes in the large cluster")
 	flag.IntVar(&o.Smaller, "smaller", 2000, "number of nodes in a second cluster, measured after the large one; 0 for none")
 	flag.IntVar(&o.Pods, "pods", 2, "pods per node in the large cluster")

@@ -24,6 +24,7 @@ const slowSimulations = `
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
 	TestDeletingTheNodeOfARenamedMachine
 	TestEachDistributionLosesOnlyOneMember
+	TestEarlierPolicyPagesNobody
 	TestEndAtEveryCall
 	TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff
 	TestEvacuatedMachineThatDoesNotBootPagesNobody

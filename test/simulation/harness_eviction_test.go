@@ -48,13 +48,13 @@ func (w *world) evict(node string) {
 	if _, full := w.evictedUnder[node]; full || w.evictionRefused(n) || w.keepPods {
 		return
 	}
-	if taintDeferred(n) {
-		return // Kubernetes evicts nothing yet.
-	}
-	if since >= 2*time.Second {
+	// A deferred taint evicts nothing, but releases the volumes of the pods that have gone.
+	deferred := taintDeferred(n)
+	if since >= 2*time.Second && !deferred {
 		w.deletePods(node)
 	}
-	if since >= 4*time.Second && !w.inUse(node) {
+	mounted := w.inUse(node) || deferred && w.hasPod("db-"+node)
+	if since >= 4*time.Second && !mounted {
 		w.deleteAttachments(node)
 	}
 }
