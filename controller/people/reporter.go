@@ -5,6 +5,7 @@ package people
 
 import (
 	"cmp"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	corev1 "k8s.io/api/core/v1"
