@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/controller/internal/podready"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -35,6 +36,10 @@ func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action f
 		}
 		answered := c.latency.Asks(kase.Node)
 		err := c.kube.PatchNode(ctx, kase.Node, ops)
+		if deferred && podready.Denied(err) {
+			// A site's policy may allow only NoExecute. If the Node has changed instead, this patch fails too.
+			err = c.kube.PatchNode(ctx, kase.Node, kube.TaintPatch(n, kase))
+		}
 		answered()
 		if err != nil {
 			if action == fencing.ActionTaint && !health.Rejected(err) {

@@ -207,6 +207,22 @@ func TestEarlierPolicyPagesNobody(t *testing.T) {
 	})
 }
 
+func TestPolicyAgainstNoScheduleBlocksNoFailover(t *testing.T) {
+	t.Parallel()
+	withConfig(t, baseConfig+initSettings, func(w *world) {
+		w.addShop()
+		w.intercept(func(c call) error {
+			if strings.Contains(string(c.patch), `"effect":"NoSchedule"`) {
+				return apierrors.NewInvalid(corev1.SchemeGroupVersion.WithKind("Node").GroupKind(), c.name, nil)
+			}
+			return nil
+		})
+		w.startSettled()
+		w.crash("node-1")
+		w.awaitEffect(usualFailover, corev1.TaintEffectNoExecute)
+	})
+}
+
 func TestDeferredTaintIsAlwaysCompleted(t *testing.T) {
 	t.Parallel()
 	forEach(t, map[string]func(*world){
