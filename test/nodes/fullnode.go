@@ -10,8 +10,12 @@ import (
 	"github.com/nodefence/nodefence/test/nodes/internal/testbed"
 )
 
-// extraPods nearly exhausts a machine's 61 pod addresses, and leaves a few for sandboxes that are being retried.
-const extraPods = 55
+const (
+	// maxExtraPods nearly exhausts a machine's 61 pod addresses, and leaves a few for sandboxes that are being retried.
+	maxExtraPods = 55
+	// fillFor limits an emulated machine to fewer pods, because it runs out of CPU time first.
+	fillFor = 4 * time.Minute
+)
 
 // extraManifest binds its pods to one node, so that their replacements do not starve the other emulated machines.
 const extraManifest = `apiVersion: apps/v1
@@ -65,12 +69,12 @@ func fullNodePowerLoss(r *run) {
 	})
 }
 
-// fill starts the extra pods a few at a time, because an emulated machine would otherwise miss its heartbeats.
+// fill starts the extra pods one at a time, because the container runtime of an emulated machine would otherwise time out.
 func (r *run) fill(m *testbed.Machine) {
-	const batch = 5
+	began := time.Now()
 	r.writeFile("extra.yaml", fmt.Sprintf(extraManifest, m.Name()))
 	r.shell("kubectl apply -f extra.yaml")
-	for replicas := batch; replicas <= extraPods; replicas += batch {
+	for replicas := 1; replicas <= maxExtraPods && time.Since(began) < fillFor; replicas++ {
 		r.shell(fmt.Sprintf("kubectl scale deployment/extra --replicas %d; kubectl rollout status deployment/extra", replicas))
 	}
 }
