@@ -225,16 +225,21 @@ func TestPolicyAgainstNoScheduleBlocksNoFailover(t *testing.T) {
 
 func TestDeferredTaintIsAlwaysCompleted(t *testing.T) {
 	t.Parallel()
+	stopLeader := func(w *world) {
+		if err := w.processes[0].stop(); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	forEach(t, map[string]func(*world){
-		"a new leader":     func(w *world) { w.processes[0].stop(); w.start() },
+		"a new leader":     func(w *world) { stopLeader(w); w.start() },
 		"an adopting case": func(w *world) { w.deleteCase(w.newestCase("node-1")) },
 		"taint.fast is disabled": func(w *world) {
-			w.processes[0].stop()
+			stopLeader(w)
 			w.useDefaults("Confirm", "  taint: {effect: NoSchedule}\n")
 			w.start()
 		},
 		"a reboot without a leader": func(w *world) {
-			w.processes[0].stop()
+			stopLeader(w)
 			w.boot("node-1")
 			w.run(time.Minute)
 			w.start()
