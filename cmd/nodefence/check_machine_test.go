@@ -149,7 +149,7 @@ groups:
 	_, errs, err = run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig)
 	_, below, _ := strings.Cut(errs, "is valid\n")
 	for line := range strings.SplitSeq(below, "\n") {
-		if len([]rune(line)) > 100 {
+		if len([]rune(line)) > 100 && !strings.Contains(line, " --kubeconfig ") { // A command stays on one line.
 			t.Errorf("line exceeds 100 columns: %s", line)
 		}
 	}
