@@ -43,8 +43,8 @@ func TestEmptiedNodeIsNotCalledHarmless(t *testing.T) {
 	kase.Hold.Reason = fencing.ReasonNothingToMove
 	for _, reason := range []fencing.Reason{fencing.ReasonNotReturned, fencing.ReasonNothingToMove} {
 		v := message.Notice{Kind: message.Held, Entry: fencing.Entry{Reason: reason}, Node: kase.Node, Case: kase}.View("")
-		if v.Affected != "" || !strings.Contains(v.Remedy, "Pending pods") {
-			t.Errorf("%s: got the affected workloads %q and the remedy %q, want only the advice to look for Pending pods", reason, v.Affected, v.Remedy)
+		if strings.Contains(v.Affected, "0 pods") || !strings.Contains(v.Remedy, "Pending pods") {
+			t.Errorf("%s: got the affected workloads %q and the remedy %q, want no count, and the advice to look for Pending pods", reason, v.Affected, v.Remedy)
 		}
 	}
 }

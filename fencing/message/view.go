@@ -311,10 +311,13 @@ func (n Notice) impact() string {
 	return "nodefence cannot fail over the node's workloads until this is resolved."
 }
 
-// affected summarises the affected workloads in one line. It returns "" for an empty node, because a pod that has left it may still need it.
+// affected summarises the affected workloads in one line.
 func affected(d fencing.Disruption) string {
-	if d.RecordedAt.IsZero() || d.Pods.Total+d.Volumes.Total == 0 {
+	if d.RecordedAt.IsZero() {
 		return ""
+	}
+	if d.Pods.Total+d.Volumes.Total == 0 {
+		return "any pod that can run only on this node" // It may have been evicted, and be Pending.
 	}
 	text := count(d.Pods.Total, "pod")
 	var owners []string
