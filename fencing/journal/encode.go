@@ -11,22 +11,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// zeroTime is the JSON form of the zero time.
-const zeroTime = "0001-01-01T00:00:00Z"
-
-// encode returns v as one line of JSON, without its zero members.
+// encode returns v as one line of JSON, without its zero members and without HTML escaping.
 func encode(v any) ([]byte, error) {
-	text, err := marshal(v)
-	if err != nil {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
 		return nil, err
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	var tree any
-	if err := d.Decode(&tree); err != nil {
-		return nil, err
-	}
-	return marshal(prune(tree))
+	return prune(bytes.TrimSuffix(b.Bytes(), []byte("\n"))), nil
 }
 
 // Lines splits the JSON object for v into lines. Each is an object with some of its members, of at
@@ -52,49 +45,51 @@ func Lines(v any, maxBytes int) ([]string, error) {
 	return lines, nil
 }
 
-// marshal is json.Marshal without HTML escaping.
-func marshal(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
-}
-
-// prune removes the members with a zero value. It keeps empty objects, which distinguish a pointer
-// from nil.
-func prune(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		for key, member := range v {
-			if zero(member) {
-				delete(v, key)
-			} else {
-				v[key] = prune(member)
-			}
+// prune removes the members with a zero value from the output of a json.Encoder, which is valid and has no whitespace.
+// It keeps empty objects, which distinguish a pointer from nil. It works on the text, because decoding it would take
+// several times as long as encoding it, and every intent waits for this.
+func prune(text []byte) []byte {
+	var kept []byte
+	for len(text) > 0 {
+		n := 1
+		if text[0] == '"' {
+			n = quotedLength(text)
 		}
-	case []any:
-		for i := range v {
-			v[i] = prune(v[i])
+		rest, isZero := cutZero(text[n:])
+		switch {
+		case !isZero:
+			kept, text = append(kept, text[:n]...), rest
+		case rest[0] == ',':
+			text = rest[1:]
+		default: // The member was the object's last.
+			kept, text = bytes.TrimSuffix(kept, []byte(",")), rest
 		}
 	}
-	return v
+	return kept
 }
 
-func zero(v any) bool {
-	switch v := v.(type) {
-	case nil:
-		return true
-	case bool:
-		return !v
-	case string:
-		return v == "" || v == zeroTime
-	case json.Number:
-		return v == "0"
-	case []any:
-		return len(v) == 0
+// quotedLength returns the length of the string at the start of text, including its quotes.
+func quotedLength(text []byte) int {
+	end := 1
+	for ; text[end] != '"'; end++ {
+		if text[end] == '\\' {
+			end++
+		}
 	}
-	return false
+	return end + 1
+}
+
+// cutZero removes a colon and a zero value from the start of text, and reports whether they were there.
+func cutZero(text []byte) (rest []byte, found bool) {
+	if !bytes.HasPrefix(text, []byte(":")) {
+		return text, false
+	}
+	end := bytes.IndexAny(text, ",}")
+	switch string(text[1:end]) {
+	case `null`, `false`, `0`, `""`, `[]`, `"0001-01-01T00:00:00Z"`:
+		return text[end:], true
+	}
+	return text, false
 }
 
 // trimTimeline keeps only the text that Decide looks up: the last entry's message, and the prefix
