@@ -71,7 +71,7 @@ func (b *Tracker) updateOne(ctx context.Context, r remediation, withMessages boo
 func (b *Tracker) awaitsUntaint(node string, to Outcome) bool {
 	if b.Node != nil {
 		n, exists := b.Node(node)
-		to.ready = exists && kube.NodeFacts(n).Ready == fencing.ReadyTrue
+		to.ready = exists && kube.ReadyStatus(n) == fencing.ReadyTrue
 	}
 	return to.tainted && to.ready
 }

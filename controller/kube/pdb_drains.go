@@ -56,7 +56,7 @@ func (b PodBudget) blockedPods(pods []corev1.Pod) (kept int) {
 func (k *Cluster) recentlyCordoned() []string {
 	var nodes []*corev1.Node
 	for _, o := range k.Nodes.GetStore().List() {
-		if n, ok := o.(*corev1.Node); ok && n.Spec.Unschedulable && NodeFacts(n).Ready == fencing.ReadyTrue {
+		if n, ok := o.(*corev1.Node); ok && n.Spec.Unschedulable && ReadyStatus(n) == fencing.ReadyTrue {
 			nodes = append(nodes, n)
 		}
 	}

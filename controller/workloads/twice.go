@@ -11,7 +11,7 @@ import (
 // unresponsive reports whether no kubelet can confirm that the pods of an open case's node have stopped.
 func (a *Inquirer) unresponsive(o *outage) bool {
 	n, there := a.Kube.Node(o.node)
-	return o.closed == nil && there && kube.NodeFacts(n).Ready == fencing.ReadyUnknown
+	return o.closed == nil && there && kube.ReadyStatus(n) == fencing.ReadyUnknown
 }
 
 // withTwice starts or ends the period in which a workload may be running twice. removed is set if
