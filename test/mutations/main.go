@@ -21,7 +21,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/internal/programs"
 )
 
 // options holds the flags.
@@ -54,7 +54,7 @@ func run(o options) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("-only: no mutation matches %q", o.only)
 	}
-	root, err := controlplane.Root()
+	root, err := programs.Root()
 	if err != nil {
 		return err
 	}

@@ -3,13 +3,13 @@ package main
 import (
 	"testing"
 
-	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/internal/programs"
 )
 
 // TestTableIsCurrent checks that each edit matches the current code exactly once, so that the
 // table does not become outdated between runs of `make mutations`.
 func TestTableIsCurrent(t *testing.T) {
-	root, err := controlplane.Root()
+	root, err := programs.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestTableIsCurrent(t *testing.T) {
 // TestEveryMutationHasAResult checks that results.md names an existing test for each mutation. A
 // mutation without a row may never have run.
 func TestEveryMutationHasAResult(t *testing.T) {
-	root, err := controlplane.Root()
+	root, err := programs.Root()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -110,15 +110,15 @@ func (s step) execute(ctx context.Context, r *report) error {
 	if s.race {
 		env = append(env, "CGO_ENABLED=1")
 	}
+	// Trade memory for CPU time, except where nodefence must collect garbage as it does for users.
+	if os.Getenv("GOGC") == "" && !slices.Contains(s.packages, "./test/e2e") {
+		env = append(env, "GOGC=400")
+	}
 	// Compile first, to show progress, and because a step's -p would start more compilers than there are CPUs.
 	fmt.Println("Compiling the tests ...")
 	err := programs.Compile(ctx, os.Stdout, dir, env, "list", append([]string{"-export", "-test"}, build...)...)
 	if err != nil {
 		return fmt.Errorf("compile the tests: %w", err)
-	}
-	// Trade memory for CPU time, except where nodefence must collect garbage as it does for users.
-	if os.Getenv("GOGC") == "" && !slices.Contains(s.packages, "./test/e2e") {
-		env = append(env, "GOGC=400")
 	}
 	fmt.Println("Running the tests ...")
 	args := []string{"test", "-json", "-vet=off", "-timeout=60m", "-run=" + s.run, "-skip=" + s.skip}
