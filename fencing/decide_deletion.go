@@ -146,17 +146,26 @@ func (c *Case) readSincePowerOff() bool {
 // without the Node.
 func (d *decider) reportIfLeftOff() bool {
 	on := d.c.PowerOn
+	failingOver := d.c.Moving() || d.goingOff() || d.heldAfterPowerOff()
 	var why string
 	switch {
 	case !d.p.Finalizer, !d.owesPowerOn():
 		return false
 	case on.Failure.Kind != NoFailure && d.o.Now.Sub(on.EndedAt) < d.p.PowerOffRetry:
 		why = "the power-on failed, and cannot be repeated because the Node was deleted: " + on.Failure.Message
-	case !d.c.DeletionAssessed && d.c.Taint.EvacuatedAt.IsZero() && (d.c.Moving() || d.goingOff()):
+	case !d.c.DeletionAssessed && d.c.Taint.EvacuatedAt.IsZero() && failingOver:
 		why = "the Node was deleted before nodefence could power its machine on again"
 	default:
 		return false
 	}
 	d.alert(Warning, ReasonPowerOnFailed, why)
 	return true
+}
+
+// heldAfterPowerOff reports whether a hold has returned the case to Suspected, although its recent power-off may have worked.
+// A Node's deletion causes such a hold if its Lease is seen to go first.
+func (d *decider) heldAfterPowerOff() bool {
+	recent := d.o.Now.Sub(d.c.PowerOff.EndedAt) < outcomeWithin
+	stayedOn := d.c.Verdict.Kind.alive() && d.c.readSincePowerOff() && d.o.Now.After(d.stopExpectedBy())
+	return d.c.State == Suspected && recent && !stayedOn
 }

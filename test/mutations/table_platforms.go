@@ -13,6 +13,7 @@ var ofPlatforms = []mutation{
 	{"S15", "a deleted Node is released when its machine starts", []edit{{deletionFile, " || d.kubeletMayStart() {", " {"}}},
 	{"S15", "a reading from before a deletion does not release the Node", []edit{{deletionFile, "(started && e.AskedAt.After(d.o.Node.Deletion.At))", "started"}}},
 	{"S15", "a pending deletion is not repeated", []edit{{"fencing/decide_retire.go", "if d.o.Node.Deletion.pending() {", "if false {"}}},
+	{"S14", "a hold does not hide that a deleted Node's machine stays off", []edit{{deletionFile, " || d.heldAfterPowerOff()", ""}}},
 	{"S18", "a pending deletion counts as a deletion", []edit{{splitBrainFile, "\td.assessDeletion()\n", ""}}},
 	{"S5", "a deleted Node is released before a power-on", []edit{{"controller/act_power.go", "err := c.finalizers.RemoveNow(ctx, n); err != nil {", "n == nil {"}}},
 	{"S5", "no power-on while another finalizer delays a deletion", []edit{

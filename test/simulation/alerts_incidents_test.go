@@ -292,6 +292,51 @@ func TestDeletionThatAReconcileSeesFirstPagesForTheMachineLeftOff(t *testing.T) 
 	})
 }
 
+// A hold returns the case to Suspected, but the machine stays off. The deletion itself causes one if the watch of the Leases is
+// ahead of the watch of the Nodes.
+func TestDeletionAfterAHeldPowerOffPagesForTheMachineLeftOff(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		hold      func(*world)
+		heldFor   time.Duration
+		wantPages []string
+	}
+	loseLease := func(w *world) { w.remove(leasesResource, corev1.NamespaceNodeLease, "node-1") }
+	pause := func(w *world) { w.pauseByAnnotation(true) }
+	stayOn := func(w *world) {
+		w.machine("node-1").set(func(m *machine) { m.ignoresCommands = true })
+		loseLease(w)
+	}
+	leftOff := []string{"PowerOnFailed"}
+	forEach(t, map[string]variant{
+		"no Lease, before a reading": {loseLease, 0, leftOff},
+		"no Lease, during the proof": {loseLease, 5 * time.Second, leftOff},
+		"no Lease, after the proof":  {loseLease, time.Minute, leftOff},
+		"paused, before a reading":   {pause, 0, leftOff},
+		"paused, after the proof":    {pause, time.Minute, leftOff},
+		"deleted much later":         {pause, 11 * time.Minute, nil},
+		"the machine stays on":       {stayOn, 2 * time.Minute, []string{"NodeDeleted"}},
+	}, func(w *world, v variant) {
+		w.config, w.receiver = quickPowerOnConfig+finalizerSetting+channels, newReceiver()
+		w.makeStateless("node-1")
+		w.machine("node-1").set(func(m *machine) { m.latency = 3 * time.Second })
+		w.startSettled()
+		w.hang("node-1")
+		w.await(5*time.Minute, "a power-off", func() bool { return w.state("node-1") == "PoweringOff" })
+		w.run(time.Second)
+		v.hold(w)
+		w.await(10*time.Second, "a hold", func() bool { return w.state("node-1") == "Suspected" })
+		w.run(v.heldFor)
+		w.remove(nodesResource, "", "node-1")
+		w.run(time.Minute)
+		for _, reason := range v.wantPages {
+			w.expectAlerts("reason:"+reason, 1)
+		}
+		w.expectAlerts("severity:warning", len(v.wantPages))
+		w.expectAlerts("severity:critical", 0)
+	})
+}
+
 func TestMetricShowsDeniedTaintsWhileTheyLast(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
