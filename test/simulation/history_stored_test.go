@@ -58,6 +58,13 @@ var shortHistories = map[string]history{
 		stepAt(0, "kubeadm", "node-3", 104, 17439461069137889902),
 		stepAt(194, "false-off", "node-3", 269, 18142096099287448852),
 	}},
+	"another node's repair does not interrupt a BMC's restart": {site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 1798826509080, distribution: "kubeadm-calico",
+		followsManual: true, imperfections: []imperfection{"false-off"},
+	}, []historyStep{
+		stepAt(0, "hang", "node-2", 978, 9985069831895537062),
+		stepAt(883, "bmc-restart-in-outage", "node-1", 253, 7238835549521102415),
+	}},
 	"the page about a flapping node resumes after another warning": {site{
 		platform: "openbmc", mode: "guide", size: 4, seed: 1798658314072, distribution: "talos-cilium",
 		followsManual: true, alertmanagerNode: "node-4",

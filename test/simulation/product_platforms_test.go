@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/pem"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -219,9 +220,14 @@ func (p *product) setManagementDown(down bool) {
 	}
 }
 
-// setEndpointDown cuts off the nth endpoint, counted from 1, or reconnects it.
+// setEndpointDown cuts off the nth endpoint, counted from 1, or reconnects it. A concurrent actor ends only its own outage.
+// Otherwise its repair would make a BMC respond in the middle of a restart, which would then leave no trace.
 func (p *product) setEndpointDown(n int, down bool) {
-	down = down || p.nodes[n-1] == p.withDeadBMC
+	p.cutOffBy[n] = slices.DeleteFunc(p.cutOffBy[n], func(a *actor) bool { return a == &p.actor || !p.concurrent() })
+	if down {
+		p.cutOffBy[n] = append(p.cutOffBy[n], &p.actor)
+	}
+	down = len(p.cutOffBy[n]) > 0 || p.nodes[n-1] == p.withDeadBMC
 	p.net.SetDown(p.managementHosts[n-1], down)
 	for i, node := range p.nodes {
 		if i%len(p.managementHosts) == n-1 {

@@ -95,6 +95,8 @@ type installation struct {
 	apiDownAt time.Time
 	// unmanaged contains the nodes whose machines nodefence cannot read because of an injected fault.
 	unmanaged map[string]bool
+	// cutOffBy lists the actors that keep each management endpoint down, by its number.
+	cutOffBy map[int][]*actor
 	// wrongPassword is set while the Secret and the platform disagree, and hostLost while the first hypervisor host is disconnected.
 	wrongPassword, hostLost bool
 	// deniesTaints is set while an admission policy rejects nodefence's changes to Nodes.
@@ -164,7 +166,7 @@ func withProduct(t *testing.T, d site, scenario func(*product)) {
 		d.withPager, d.deadMansSwitch = true, true
 	}
 	inWorld(t, func(w *world) {
-		shared := &installation{world: w, site: d, net: memnet.New(), servers: map[string]*server{}, unmanaged: map[string]bool{}}
+		shared := &installation{world: w, site: d, net: memnet.New(), servers: map[string]*server{}, unmanaged: map[string]bool{}, cutOffBy: map[int][]*actor{}}
 		p := &product{shared, actor{random: rand.New(rand.NewPCG(d.seed, 0))}}
 		w.product, w.discardCalls, w.receiver, w.dns = p, true, newReceiver(), &dnsServer{}
 		w.workers, w.maxReadings, w.everySecond = 8, 64, p.step
