@@ -14,7 +14,7 @@ import (
 // disconnect on purpose.
 func NewServer(l net.Listener, h http.Handler) *httptest.Server {
 	if l == nil {
-		l = httptest.NewUnstartedServer(nil).Listener
+		l = listenReserved()
 	}
 	return &httptest.Server{Listener: l, Config: &http.Server{Handler: h, ErrorLog: log.New(io.Discard, "", 0)}, TLS: fasttls.Config()}
 }
