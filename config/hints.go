@@ -141,9 +141,6 @@ const maxPort = 1<<16 - 1
 
 // checkAddressSyntax returns an error if the address is malformed for every driver.
 func checkAddressSyntax(address string) error {
-	if ip, err := netip.ParseAddr(address); err == nil && ip.Is4() {
-		return nil // This is the usual form, and every reconcile checks it.
-	}
 	scheme, rest, isURL := strings.Cut(address, "://")
 	if isURL {
 		if meant := suggest(strings.ToLower(scheme), []string{"https", "http"}); meant != "" {

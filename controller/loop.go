@@ -58,19 +58,6 @@ func (c *Controller) decide(seen *observed) fencing.Decision {
 	return dec
 }
 
-// growStack grows the goroutine's stack in one step to the size that a reconcile needs. Otherwise the runtime copies it about five
-// times, which takes a sixth of a reconcile's CPU time. Pass a negative index, so that the memory stays untouched. The index
-// only keeps the compiler from removing the array.
-//
-//go:noinline
-func growStack(index int) byte { //nolint:unparam // see above
-	if index < 0 {
-		return 0
-	}
-	var frame [96 << 10]byte
-	return frame[index]
-}
-
 // worker processes nodes until the queue is shut down.
 func (c *Controller) worker(ctx context.Context) {
 	for {
@@ -81,10 +68,7 @@ func (c *Controller) worker(ctx context.Context) {
 		// A reconcile grows a large stack. Its own goroutine frees that; hundreds of workers would
 		// not.
 		var running sync.WaitGroup
-		running.Go(func() {
-			growStack(-1)
-			c.process(ctx, node)
-		})
+		running.Go(func() { c.process(ctx, node) })
 		running.Wait()
 		c.queue.Done(node)
 	}

@@ -20,15 +20,11 @@ func Recognise(taints, annotations map[string]string) []Claim {
 }
 
 func (c *Claimant) sign(taints, annotations map[string]string) string {
-	if c.TaintKey != "" {
-		if value, there := taints[c.TaintKey]; there {
-			return taintSign(c.TaintKey, value)
-		}
+	if value, there := taints[c.TaintKey]; there && c.TaintKey != "" {
+		return taintSign(c.TaintKey, value)
 	}
-	if c.Annotation != "" {
-		if value, there := annotations[c.Annotation]; there && (c.Value == "" || c.Value == value) {
-			return fmt.Sprintf("annotation %s: %s", c.Annotation, value)
-		}
+	if value, there := annotations[c.Annotation]; there && c.Annotation != "" && (c.Value == "" || c.Value == value) {
+		return fmt.Sprintf("annotation %s: %s", c.Annotation, value)
 	}
 	if c.TaintPrefix == "" && c.TaintSuffix == "" {
 		return ""

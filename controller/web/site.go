@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
-	"sync"
 
 	"go.uber.org/zap"
 	"k8s.io/client-go/rest"
@@ -77,14 +76,13 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	return s, s.open(ctx, address)
 }
 
-// selfSignedForHost returns the same certificate for every site of a process, because RSA keys are slow to generate.
-var selfSignedForHost = sync.OnceValues(func() (GetCertificate, error) {
+func selfSignedForHost() (GetCertificate, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return nil, fmt.Errorf("generate a certificate: %w", err)
 	}
 	return SelfSigned(host)
-})
+}
 
 // ListenProfiles opens an address for pprof. It requires a loopback address, because profiles
 // expose memory, including credentials.
