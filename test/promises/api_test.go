@@ -17,7 +17,7 @@ import (
 )
 
 // TestExportedNames compiles programs that use every name that the baselines exported. Each line uses one function,
-// method, field or constant.
+// method, field or constant. A function or method must keep its exact signature.
 func TestExportedNames(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	if err != nil {

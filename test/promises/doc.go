@@ -1,4 +1,4 @@
-// Package promises tests the current source against the released baselines, from commit 55991fe to e0cf1abc: their commands,
+// Package promises tests the current source against the released baselines, from commit 55991fe to 7da5c696: their commands,
 // configurations, saved files, stored objects and exported Go names must keep working.
 //
 // testdata stores each promise once:

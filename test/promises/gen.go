@@ -168,36 +168,34 @@ func (w *writer) hidden(t types.Type) bool {
 	return unexportedName.MatchString(w.name(t)) || strings.Contains(t.String(), "/internal/")
 }
 
-// call adds a call with an argument of each parameter type, and assigns the results to typed variables.
-func (w *writer) call(about, params, full string, s *types.Signature) {
+// signature assigns a function or a method expression to a variable of its type. Unlike a call, that fails after any change
+// of the signature, such as a new variadic parameter. A method expression has its receiver as the first parameter.
+func (w *writer) signature(about, expression string, s *types.Signature, receiver ...*types.Var) {
 	if w.hidden(s) {
-		w.line(about, params, "_ = %s", full)
+		w.line(about, "", "_ = %s", expression)
 		return
 	}
-	var declared, results, args []string
-	for i := range s.Results().Len() {
-		declared = append(declared, fmt.Sprintf("var r%d %s; ", i, w.name(s.Results().At(i).Type())))
-		results = append(results, fmt.Sprintf("r%d", i))
-	}
-	for i := range s.Params().Len() {
-		a := "*new(" + w.name(s.Params().At(i).Type()) + ")"
-		if s.Variadic() && i == s.Params().Len()-1 {
-			a += "..."
-		}
-		args = append(args, a)
-	}
-	text := full + "(" + strings.Join(args, ", ") + ")"
-	if len(results) > 0 {
-		r := strings.Join(results, ", ")
-		text = strings.Join(declared, "") + r + " = " + text + "; " + strings.Repeat("_, ", len(results)-1) + "_ = " + r
-	}
-	w.line(about, params, "%s", text)
+	params := slices.AppendSeq(receiver, s.Params().Variables())
+	results := slices.Collect(s.Results().Variables())
+	exact := types.NewSignatureType(nil, nil, nil, unnamed(params), unnamed(results), s.Variadic())
+	w.line(about, "", "var _ %s = %s", w.name(exact), expression)
 }
 
-// function adds a call of a function. It instantiates a generic function first.
+// unnamed returns the variables without their names, which are not part of the promise.
+func unnamed(variables []*types.Var) *types.Tuple {
+	var bare []*types.Var
+	for _, v := range variables {
+		bare = append(bare, parameter(v.Type()))
+	}
+	return types.NewTuple(bare...)
+}
+
+func parameter(t types.Type) *types.Var { return types.NewParam(token.NoPos, nil, "", t) }
+
+// function adds the signature of a function. It instantiates a generic function first.
 func (w *writer) function(full string, s *types.Signature) {
 	if s.TypeParams().Len() == 0 {
-		w.call(full, "", full, s)
+		w.signature(full, full, s)
 		return
 	}
 	args := typeArguments(s.TypeParams())
@@ -209,7 +207,7 @@ func (w *writer) function(full string, s *types.Signature) {
 	for _, arg := range args {
 		names = append(names, w.name(arg))
 	}
-	w.call(full, "", full+"["+strings.Join(names, ", ")+"]", instance.(*types.Signature))
+	w.signature(full, full+"["+strings.Join(names, ", ")+"]", instance.(*types.Signature))
 }
 
 // typeArguments returns a type for each parameter: its constraint if that is an ordinary interface with methods, or else string.
@@ -257,14 +255,20 @@ func (w *writer) named(full string, o *types.TypeName) {
 	default:
 		w.line(full, "", "_ = %s(*new(%s))", written, w.name(u))
 	}
-	receiver, params := types.Type(types.NewPointer(t)), "x *"+written
-	if types.IsInterface(t) {
-		receiver, params = t, "x "+written
-	}
-	set := types.NewMethodSet(receiver)
-	for i := range set.Len() {
-		if m := set.At(i); m.Obj().Exported() && strings.HasPrefix(m.Obj().Pkg().Path(), module) {
-			w.call(full+"."+m.Obj().Name(), params, "x."+m.Obj().Name(), m.Type().(*types.Signature))
+	w.methods(full, t)
+}
+
+// methods adds the signature of each method of t. A method with a value receiver must keep it.
+func (w *writer) methods(full string, t types.Type) {
+	added := map[string]bool{}
+	for _, receiver := range []types.Type{t, types.NewPointer(t)} {
+		for m := range types.NewMethodSet(receiver).Methods() {
+			name := m.Obj().Name()
+			promised := m.Obj().Exported() && m.Obj().Pkg() != nil && strings.HasPrefix(m.Obj().Pkg().Path(), module)
+			if promised && !added[name] {
+				added[name] = true
+				w.signature(full+"."+name, "("+w.name(receiver)+")."+name, m.Type().(*types.Signature), parameter(receiver))
+			}
 		}
 	}
 }
