@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// encode returns v as one line of JSON, without its zero members and without HTML escaping.
+// encode returns v as one line of JSON, without the zero fields of its structs and without HTML escaping.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -19,7 +20,7 @@ func encode(v any) ([]byte, error) {
 	if err := e.Encode(v); err != nil {
 		return nil, err
 	}
-	return prune(bytes.TrimSuffix(b.Bytes(), []byte("\n"))), nil
+	return prune(bytes.TrimSuffix(b.Bytes(), []byte("\n")), reflect.TypeOf(v)), nil
 }
 
 // Lines splits the JSON object for v into lines. Each is an object with some of its members, of at
@@ -45,20 +46,28 @@ func Lines(v any, maxBytes int) ([]string, error) {
 	return lines, nil
 }
 
-// prune removes the members with a zero value from the output of a json.Encoder, which is valid and has no whitespace.
-// It keeps empty objects, which distinguish a pointer from nil. It works on the text, because decoding it would take
-// several times as long as encoding it, and every intent waits for this.
-func prune(text []byte) []byte {
-	var kept []byte
+// prune removes the struct fields with a zero value from the output of a json.Encoder for a value of type root. That output is
+// valid and has no whitespace. It keeps every map entry, because a missing key differs from a zero value. It also keeps empty
+// objects, which distinguish a pointer from nil. It works on the text, because decoding it would take several times as long as
+// encoding it, and every intent waits for this.
+func prune(text []byte, root reflect.Type) []byte {
+	var kept, lastString []byte
+	position := nesting{root: root}
 	for len(text) > 0 {
 		n := 1
-		if text[0] == '"' {
+		switch text[0] {
+		case '"':
 			n = quotedLength(text)
+			lastString = text[1 : n-1]
+		case '{', '[':
+			position.enter(string(lastString))
+		case '}', ']':
+			position.leave()
 		}
 		rest, isZero := cutZero(text[n:])
 		switch {
-		case !isZero:
-			kept, text = append(kept, text[:n]...), rest
+		case !isZero || !position.inStruct():
+			kept, text = append(kept, text[:n]...), text[n:]
 		case rest[0] == ',':
 			text = rest[1:]
 		default: // The member was the object's last.
@@ -66,6 +75,44 @@ func prune(text []byte) []byte {
 		}
 	}
 	return kept
+}
+
+// nesting tracks the Go types of the objects and arrays that enclose a position in JSON text.
+type nesting struct {
+	root reflect.Type
+	open []reflect.Type
+}
+
+// enter opens an object or an array. Inside a struct, name is the field that contains it.
+func (n *nesting) enter(name string) {
+	t := n.root
+	if len(n.open) > 0 {
+		t = memberType(n.innermost(), name)
+	}
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	n.open = append(n.open, t)
+}
+
+func (n *nesting) leave() { n.open = n.open[:len(n.open)-1] }
+
+func (n *nesting) innermost() reflect.Type { return n.open[len(n.open)-1] }
+
+func (n *nesting) inStruct() bool { return n.innermost().Kind() == reflect.Struct }
+
+// memberType returns the type of a container's elements, or of a struct's field, which the journal stores under its Go name.
+// If the type is unknown, it returns that of any, so that the value is kept whole.
+func memberType(container reflect.Type, name string) reflect.Type {
+	switch container.Kind() {
+	case reflect.Map, reflect.Slice, reflect.Array:
+		return container.Elem()
+	case reflect.Struct:
+		if field, found := container.FieldByName(name); found {
+			return field.Type
+		}
+	}
+	return reflect.TypeFor[any]()
 }
 
 // quotedLength returns the length of the string at the start of text, including its quotes.

@@ -2,10 +2,9 @@ package journal
 
 import (
 	"encoding/json"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -14,7 +13,7 @@ const zeroTime = "0001-01-01T00:00:00Z"
 
 // jsonText generates strings that look like JSON, as a BMC's error message may.
 var jsonText = rapid.Map(
-	rapid.SliceOfN(rapid.SampledFrom([]string{`"`, `\`, `:`, `,`, `}`, `0`, `":0,`, `":""}`, `null`, "\n", "é", zeroTime}), 0, 3),
+	rapid.SliceOfN(rapid.SampledFrom([]string{`"`, `\`, `:`, `,`, `}`, `0`, `":0,`, `":""}`, `null`, "\n", "é", "After", `{`, `[`, `]`, zeroTime}), 0, 3),
 	func(parts []string) string { return strings.Join(parts, "") },
 )
 
@@ -28,34 +27,52 @@ func jsonValue(depth int) *rapid.Generator[any] {
 	return rapid.OneOf(rapid.MapOfN(jsonText, inner, 0, 4).AsAny(), rapid.SliceOfN(inner, 0, 3).AsAny(), scalar)
 }
 
-// deleteZeroMembers does to decoded JSON what prune does to its text.
-func deleteZeroMembers(v any) {
-	switch v := v.(type) {
-	case map[string]any:
-		for key, member := range v {
-			deleteZeroMembers(member)
-			if slices.ContainsFunc([]any{nil, false, 0.0, "", zeroTime, []any{}}, func(zero any) bool { return reflect.DeepEqual(member, zero) }) {
-				delete(v, key)
-			}
+func TestEncodeKeepsEveryMapEntry(t *testing.T) {
+	type record struct {
+		Before, Text string
+		Entries      map[string]any
+		After        int
+	}
+	entries := rapid.MapOfN(jsonText, jsonValue(2), 0, 4)
+	for seed := range 3000 {
+		r := record{Text: "x" + jsonText.Example(seed), Entries: entries.Example(seed)}
+		got, err := encode(r)
+		if err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
 		}
-	case []any:
-		for _, element := range v {
-			deleteZeroMembers(element)
+		if want, err := json.Marshal(struct{ Text, Entries any }{r.Text, r.Entries}); err != nil || string(got) != string(want) {
+			t.Fatalf("seed %d: got %s, want %s (%v)", seed, got, want, err)
 		}
 	}
 }
 
-func TestEncodeOmitsExactlyTheZeroMembers(t *testing.T) {
-	values := jsonValue(3)
-	for seed := range 3000 {
-		v := values.Example(seed)
-		got, err := encode(v)
-		if err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
-		deleteZeroMembers(v)
-		if want, err := json.Marshal(v); err != nil || string(got) != string(want) {
-			t.Fatalf("seed %d: got %s, want %s (%v)", seed, got, want, err)
+func TestEncodeOmitsExactlyTheZeroFields(t *testing.T) {
+	type Leaf struct {
+		Flag   bool
+		Counts map[string]int
+		Text   string
+		Number float64
+		At     time.Time
+	}
+	type tree struct {
+		Leaf
+		Pointer *Leaf
+		List    []Leaf
+		ByName  map[string]*Leaf
+	}
+	counted := Leaf{Counts: map[string]int{"Number": 0}}
+	for want, v := range map[string]any{
+		`null`:                                  nil,
+		`{}`:                                    tree{List: []Leaf{}},
+		`{"Flag":true,"Text":"0","Number":0.5}`: &Leaf{Flag: true, Text: "0", Number: 0.5},
+		`{"Counts":{}}`:                         Leaf{Counts: map[string]int{}},
+		`{"Number":0}`:                          counted.Counts,
+		`{"Counts":{"Number":0},"Pointer":{}}`:  tree{Leaf: counted, Pointer: &Leaf{}},
+		`{"List":[{"Counts":{"Number":0}},{}]}`: tree{List: []Leaf{counted, {}}},
+		`{"ByName":{"Counts":{},"Pointer":null}}`: tree{ByName: map[string]*Leaf{"Counts": {}, "Pointer": nil}},
+	} {
+		if got, err := encode(v); err != nil || string(got) != want {
+			t.Errorf("got %s and error %v, want %s", got, err, want)
 		}
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
@@ -201,4 +203,23 @@ func BenchmarkAppend(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(len(stored)), "bytes")
+}
+
+// An ordinary pod tolerates the taint for zero seconds, and its entry makes Decide renew the taint. An exhausted
+// disruption budget allows zero disruptions, which differs from an unknown budget.
+func TestJournalKeepsMapEntriesThatAreZero(t *testing.T) {
+	var d journal.Decision
+	d.Observation.Workloads.Undeleted = map[string]time.Duration{"shop/db-0": 0, "shop/cache-0": time.Minute, "Now": 0, "": 0}
+	d.Observation.AllowedNow = map[string]int{"shop/db": 0, "Shop/DB": 0}
+	stored, err := journal.Append(nil, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	read, err := journal.Read(stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := read[0].Observation; !reflect.DeepEqual(got, d.Observation) {
+		t.Errorf("got %+v, want %+v", got, d.Observation)
+	}
 }
