@@ -17,8 +17,13 @@ jobs:
       contents: read
     uses: ./.github/workflows/job.yaml
     with: {command: make test-release}
+  race:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/job.yaml
+    with: {command: make nightly PART=race, cache: race}
   release:
-    needs: [ci, test-release]
+    needs: [ci, test-release, race]
     runs-on: ubuntu-24.04
     permissions:
       contents: write # to create the release and upload its files
