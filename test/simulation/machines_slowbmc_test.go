@@ -23,13 +23,17 @@ func TestSlowBMCWithAFalseOffCausesNoTaint(t *testing.T) {
 	onlyChassisKnows := func(quirks ...rf.Quirk) func(*product) {
 		return func(p *product) { p.redfish[node].Add(append(quirks, rf.PowerStateText("Off"))...) }
 	}
-	restartsIPMI := func(p *product) {
-		p.ipmi[node].SetFaults(ipmibmc.Faults{Dead: true})
-		p.run(40 * time.Second)
-		p.ipmi[node].SetFaults(ipmibmc.Faults{ReadsOff: true})
-		p.run(falseFor)
-		p.ipmi[node].SetFaults(ipmibmc.Faults{})
+	interruptsIPMI := func(down time.Duration, resume func(*product, string, ipmibmc.Faults)) func(*product) {
+		return func(p *product) {
+			p.ipmi[node].SetFaults(ipmibmc.Faults{Dead: true})
+			p.run(down)
+			resume(p, node, ipmibmc.Faults{ReadsOff: true})
+			p.run(falseFor)
+			p.ipmi[node].SetFaults(ipmibmc.Faults{})
+		}
 	}
+	restartsIPMI := interruptsIPMI(40*time.Second, (*product).restartIPMI)
+	keepSessions := func(p *product, node string, f ipmibmc.Faults) { p.ipmi[node].SetFaults(f) }
 	slow := site{latency: 2 * time.Second}
 	slower := site{latency: 4 * time.Second, edit: func(config string) string {
 		return strings.Replace(config, "  proof:\n", "  proof:\n    timeout: 25s\n    freshness: 30s\n", 1)
@@ -52,6 +56,8 @@ func TestSlowBMCWithAFalseOffCausesNoTaint(t *testing.T) {
 		"chassis at 4 s":              {slower, onlyChassisKnows()},
 		"IPMI restart":                {site{platform: onIPMI}, restartsIPMI},
 		"IPMI restart at 2 s":         {site{platform: onIPMI, latency: 2 * time.Second}, restartsIPMI},
+		"IPMI, only a lost session":   {site{platform: onIPMI}, interruptsIPMI(0, (*product).restartIPMI)},
+		"IPMI, only an outage":        {site{platform: onIPMI}, interruptsIPMI(40*time.Second, keepSessions)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

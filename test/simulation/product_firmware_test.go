@@ -78,8 +78,8 @@ func (p *product) finishBMCRestart(node string) {
 	}
 	if p.platform.driver() == onRedfish {
 		p.redfish[node].RestartBMC(0, readsOff)
-	} else if readsOff > 0 {
-		p.ipmi[node].SetFaults(ipmibmc.Faults{ReadsOff: true})
+	} else {
+		p.restartIPMI(node, ipmibmc.Faults{ReadsOff: readsOff > 0})
 	}
 }
 

@@ -104,22 +104,36 @@ func (p *product) startRedfish() (entries []inventoryEntry) {
 }
 
 func (p *product) startIPMI() (entries []inventoryEntry) {
+	p.ipmi = map[string]*ipmibmc.BMC{}
+	for i, node := range p.nodes {
+		host := managementHost(i + 1)
+		p.serveIPMI(node, p.addEndpoint(host, 623, cmp.Or(p.latency, 50*time.Millisecond)))
+		p.stops = append(p.stops, func() { p.must(p.ipmi[node].Close()) })
+		entries = append(entries, inventoryEntry{host: host})
+	}
+	return entries
+}
+
+// serveIPMI starts a node's IPMI BMC at the address.
+func (p *product) serveIPMI(node, address string) {
 	privilege := ipmibmc.Operator
 	if p.readOnly {
 		privilege = ipmibmc.ReadOnly
 	}
-	p.ipmi = map[string]*ipmibmc.BMC{}
-	for i, node := range p.nodes {
-		host := managementHost(i + 1)
-		b, err := ipmibmc.Start(p.servers[node].Machine, ipmibmc.Config{
-			Users: []ipmibmc.User{{Name: "operator", Password: p.account().Password, Privilege: privilege}},
-			Conn:  p.net.ListenPacket(p.addEndpoint(host, 623, cmp.Or(p.latency, 50*time.Millisecond))),
-		})
-		p.must(err)
-		p.ipmi[node], p.stops = b, append(p.stops, func() { p.must(b.Close()) })
-		entries = append(entries, inventoryEntry{host: host})
-	}
-	return entries
+	b, err := ipmibmc.Start(p.servers[node].Machine, ipmibmc.Config{
+		Users: []ipmibmc.User{{Name: "operator", Password: p.account().Password, Privilege: privilege}},
+		Conn:  p.net.ListenPacket(address),
+	})
+	p.must(err)
+	p.ipmi[node] = b
+}
+
+// restartIPMI replaces a node's IPMI BMC with one that has the same address, no sessions and the given faults.
+func (p *product) restartIPMI(node string, faults ipmibmc.Faults) {
+	old := p.ipmi[node]
+	p.must(old.Close())
+	p.serveIPMI(node, old.Addr())
+	p.ipmi[node].SetFaults(faults)
 }
 
 // vmID returns the ID of a node's virtual machine on Proxmox.
