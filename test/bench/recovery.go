@@ -192,7 +192,9 @@ func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, 
 
 // phase returns the delay of the i-th of n power losses. It spreads them evenly over the period of the pod garbage collector. An odd
 // n also spreads them over the heartbeat's period, which is half as long.
-func phase(i, n int) time.Duration { return podGCPeriod * time.Duration(i) / time.Duration(n) }
+func phase(i, n int) time.Duration {
+	return controlplane.CollectorPeriod * time.Duration(i) / time.Duration(n)
+}
 
 // inOneWorld makes several machines fail, each in its own phase after the delay.
 func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration) ([]story.Moments, error) {
@@ -260,9 +262,8 @@ func (s setting) startFencer(ctx context.Context, w *story.World) (leader *contr
 	return nil, func() {}, w.StartNodefence(ctx)
 }
 
-// podGCPeriod is how often the pod garbage collector runs, and defaultStatusEvery how often a kubelet looks for newly attached
-// volumes (k8s.io/kubernetes, gcCheckPeriod in pkg/controller/podgc, and nodeStatusUpdateFrequency).
-const podGCPeriod, defaultStatusEvery = 20 * time.Second, 10 * time.Second
+// defaultStatusEvery is how often a kubelet looks for newly attached volumes (nodeStatusUpdateFrequency).
+const defaultStatusEvery = 10 * time.Second
 
 // span is the earliest and the latest time after a power loss at which the timers allow a phase to end.
 type span struct{ earliest, latest time.Duration }
@@ -281,7 +282,7 @@ func printPhases(out io.Writer, t story.Timing, all []story.Moments) {
 		read = span{0, min(t.Watch, late)}
 	}
 	proved := read.plus(t.Hold, t.Hold)
-	notReady, collected := renewed.plus(t.GracePeriod, t.GracePeriod+t.MonitorPeriod), podGCPeriod
+	notReady, collected := renewed.plus(t.GracePeriod, t.GracePeriod+t.MonitorPeriod), controlplane.CollectorPeriod
 	if t.Fast {
 		notReady, collected = proved.after(suspected), 0
 	}

@@ -4,10 +4,7 @@ package e2e
 
 import (
 	"context"
-	"encoding/json"
-	"encoding/pem"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -50,30 +47,7 @@ func TestAdmission(t *testing.T) {
 
 // serveWebhook starts and registers a validating webhook that fails closed.
 func serveWebhook(ctx context.Context, t *testing.T, w *story.World, op registrationv1.OperationType, resource string, admit func(*admissionv1.AdmissionRequest) bool) {
-	server := httptest.NewTLSServer(http.HandlerFunc(func(out http.ResponseWriter, in *http.Request) {
-		var review admissionv1.AdmissionReview
-		if err := json.NewDecoder(in.Body).Decode(&review); err != nil {
-			http.Error(out, err.Error(), http.StatusBadRequest)
-			return
-		}
-		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: admit(review.Request)}
-		out.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(out).Encode(review) // The API server may have given up.
-	}))
-	t.Cleanup(server.Close)
-	_, err := w.Cluster.Admin.AdmissionregistrationV1().ValidatingWebhookConfigurations().Create(ctx, &registrationv1.ValidatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: resource},
-		Webhooks: []registrationv1.ValidatingWebhook{{
-			Name: resource + ".example.com", AdmissionReviewVersions: []string{"v1"},
-			SideEffects: new(registrationv1.SideEffectClassNone), FailurePolicy: new(registrationv1.Fail),
-			ClientConfig: registrationv1.WebhookClientConfig{URL: &server.URL, CABundle: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})},
-			Rules: []registrationv1.RuleWithOperations{{
-				Operations: []registrationv1.OperationType{op},
-				Rule:       registrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{resource}},
-			}},
-		}},
-	}, metav1.CreateOptions{})
-	must(t, err)
+	must(t, w.ServeWebhook(ctx, op, resource, func(_ context.Context, r *admissionv1.AdmissionRequest) bool { return admit(r) }))
 }
 
 func checkDryRunPolicy(ctx context.Context, t *testing.T, w *story.World) {

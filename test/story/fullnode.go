@@ -9,9 +9,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
+
+	"github.com/nodefence/nodefence/test/controlplane"
 )
 
 // Evacuation is the outcome of a failover of the nodes that Fill has filled.
@@ -23,12 +24,18 @@ type Evacuation struct {
 	DeletedReplacements []string
 	// Evicted names the stateful pods that waited for Kubernetes' eviction.
 	Evicted []string
+	// CollectorPass is the first pass of the pod garbage collector that found a pod around or after the taint, or zero.
+	CollectorPass time.Time
+	// CollectedHalfDeleted names the stateful pods that the collector found between the two writes of a forced deletion.
+	CollectedHalfDeleted []string
 }
 
 // podRecord is the last state of a pod. Each time is zero until the pod was seen to run or to go.
 type podRecord struct {
 	*corev1.Pod
 	runningAt, goneAt time.Time
+	// forced is set if the pod's first deletion had no grace period.
+	forced bool
 }
 
 func (r podRecord) deleted() bool { return r.DeletionTimestamp != nil || !r.goneAt.IsZero() }
@@ -43,11 +50,14 @@ func (s *watcher) recordPod(before, after *corev1.Pod) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if after == nil {
-		s.pods[before.UID] = podRecord{Pod: before, goneAt: time.Now()}
+		s.pods[before.UID] = podRecord{Pod: before, goneAt: time.Now(), forced: s.pods[before.UID].forced}
 		return
 	}
 	r := s.pods[after.UID]
 	r.Pod = after
+	if before != nil && before.DeletionTimestamp == nil {
+		r.forced = ptr.Equal(after.DeletionGracePeriodSeconds, new(int64(0)))
+	}
 	if after.Status.Phase == corev1.PodRunning && r.runningAt.IsZero() {
 		r.runningAt = time.Now()
 	}
@@ -56,14 +66,9 @@ func (s *watcher) recordPod(before, after *corev1.Pod) {
 
 // AwaitEvacuation waits until the failed nodes are empty, Kubernetes has no more deletions queued, and the stateful pods run elsewhere.
 func (w *World) AwaitEvacuation(ctx context.Context, failed ...*Node) (e Evacuation, err error) {
-	var requests string
-	err = wait.PollUntilContextTimeout(ctx, 3*time.Second, 10*time.Minute, false, func(ctx context.Context) (done bool, err error) {
-		if e, done = w.watch.evacuation(failed); !done {
-			return false, nil
-		}
-		before := requests
-		requests, err = w.podRequests(ctx)
-		return requests == before, err
+	err = w.awaitSettled(ctx, func() (done bool) {
+		e, done = w.watch.evacuation(failed)
+		return done
 	})
 	if err != nil {
 		return e, fmt.Errorf("wait for the evacuation: %w", err)
@@ -73,9 +78,10 @@ func (w *World) AwaitEvacuation(ctx context.Context, failed ...*Node) (e Evacuat
 		if len(taints) != 1 {
 			return e, failf("node %s was tainted %d times, want once", n.Name, len(taints))
 		}
-		if e.Tainted.IsZero() || taints[0].at.Before(e.Tainted) {
-			e.Tainted = taints[0].at
-		}
+	}
+	e.Tainted = w.watch.firstTaint()
+	if err := w.addCollections(&e); err != nil {
+		return e, err
 	}
 	ledger, err := w.Cluster.Ledger()
 	if err != nil {
@@ -91,6 +97,38 @@ func (w *World) AwaitEvacuation(ctx context.Context, failed ...*Node) (e Evacuat
 	return e, w.GroundTruth()
 }
 
+// addCollections records what the pod garbage collector did during the evacuation.
+func (w *World) addCollections(e *Evacuation) error {
+	const watchDelay = time.Second // The collector may see the taint before the watcher does.
+	all, err := w.Cluster.Collections()
+	if err != nil {
+		return err
+	}
+	for _, c := range all {
+		if e.CollectorPass.IsZero() && c.At.After(e.Tainted.Add(-watchDelay)) {
+			e.CollectorPass = c.At
+		}
+		if w.watch.halfDeleted(c) {
+			e.CollectedHalfDeleted = append(e.CollectedHalfDeleted, c.Pod)
+		}
+	}
+	return nil
+}
+
+// halfDeleted reports whether the collector found a stateful pod between the two writes of a forced deletion. It finds only
+// terminating pods, and a force-deleted pod is terminating only between those writes.
+func (s *watcher) halfDeleted(c controlplane.Collection) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.pods {
+		onTainted := slices.ContainsFunc(s.taints, func(t taintSeen) bool { return t.node == p.Spec.NodeName })
+		if p.Name == c.Pod && onTainted {
+			return p.hasDisk() && p.forced
+		}
+	}
+	return false
+}
+
 // evacuation returns what has happened to the pods so far, and whether they have all moved.
 func (s *watcher) evacuation(failed []*Node) (e Evacuation, done bool) {
 	s.mu.Lock()
@@ -100,6 +138,7 @@ func (s *watcher) evacuation(failed []*Node) (e Evacuation, done bool) {
 	for _, p := range s.pods {
 		onFailed := slices.ContainsFunc(failed, func(n *Node) bool { return n.Name == p.Spec.NodeName })
 		switch {
+		case p.Name == controlplane.CollectorProbe:
 		case onFailed && !p.goneAt.IsZero():
 			gone = append(gone, p.goneAt)
 			if p.hasDisk() && p.evicted() {
@@ -123,6 +162,19 @@ func (s *watcher) evacuation(failed []*Node) (e Evacuation, done bool) {
 	return e, true
 }
 
+// awaitSettled waits until done reports true, and no request for a pod is queued or waiting for a webhook.
+func (w *World) awaitSettled(ctx context.Context, done func() bool) error {
+	var requests string
+	return wait.PollUntilContextTimeout(ctx, 3*time.Second, 10*time.Minute, false, func(ctx context.Context) (settled bool, err error) {
+		if !done() || w.pendingAdmissions.Load() > 0 {
+			return false, nil
+		}
+		before := requests
+		requests, err = w.podRequests(ctx)
+		return requests == before, err
+	})
+}
+
 var podRequestCounters = regexp.MustCompile(`(?m)^apiserver_request_total\{.*,resource="pods",.*verb="(GET|PATCH|DELETE)".*$`)
 
 // podRequests returns the API server's counters of the requests that an eviction makes. They change while any eviction is queued.
@@ -136,11 +188,4 @@ func (w *World) podRequests(ctx context.Context) (string, error) {
 		return "", failf("the API server's metrics count no requests for pods")
 	}
 	return strings.Join(counters, "\n"), nil
-}
-
-// RefuseEarlyDeletions restores the admission rule of earlier versions, under which nodefence may delete only terminating pods.
-func (w *World) RefuseEarlyDeletions(ctx context.Context) error {
-	const patch = `[{"op":"replace","path":"/spec/validations/0/expression","value":"request.operation != 'DELETE' || has(oldObject.metadata.deletionTimestamp)"}]`
-	_, err := w.Cluster.Admin.AdmissionregistrationV1().ValidatingAdmissionPolicies().Patch(ctx, "nodefence-pods", types.JSONPatchType, []byte(patch), metav1.PatchOptions{})
-	return err
 }

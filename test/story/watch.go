@@ -172,6 +172,16 @@ func (s *watcher) tainted(node string, since time.Time) []taintSeen {
 	return out
 }
 
+// firstTaint returns when the first node was tainted, or zero if none was.
+func (s *watcher) firstTaint() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.taints) == 0 {
+		return time.Time{}
+	}
+	return s.taints[0].at
+}
+
 // notReady returns when the node last became NotReady, or zero if that was not after since.
 func (s *watcher) notReady(node string, since time.Time) time.Time {
 	s.mu.Lock()

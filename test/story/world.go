@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -56,6 +57,8 @@ type World struct {
 	// alerts is nil if the world has no Alertmanager.
 	alerts *alerts
 	watch  *watcher
+	// pendingAdmissions counts the calls to which the webhooks have not responded yet.
+	pendingAdmissions atomic.Int32
 	// background ends with the world.
 	background context.Context
 	fleet      *Fleet
