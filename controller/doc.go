@@ -4,7 +4,8 @@
 // # Packages
 //
 //   - Used by the loop: kube (API server), machines (queries of machines), memory (the leader's
-//     state), fleet (each node's policy and providers), election, queue, clock, internal/term.
+//     state), fleet (each node's policy and providers), election, queue, clock, internal/term,
+//     internal/ownerkind (kinds of owners, by API group).
 //   - Run alongside the loop: requests, detectors, survey (periodic check), workloads,
 //     illness (degraded nodes).
 //   - Outputs: people (log, Events, notices), metrics, tracing, web, notify.

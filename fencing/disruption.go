@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -83,8 +84,11 @@ func (q *Inquiry) firstBudgets() []BudgetRecord {
 	return fewOf(all)
 }
 
-// keepsState reports whether the owner replaces a pod only after the old one is gone.
-func (o Owner) keepsState() bool { return o.Kind == "StatefulSet" }
+// keepsState reports whether the owner replaces a pod only after the old one is gone, as a StatefulSet of any API group does.
+func (o Owner) keepsState() bool {
+	kind, _, _ := strings.Cut(o.Kind, ".")
+	return kind == "StatefulSet"
+}
 
 func compareTrue(a, b bool) int {
 	switch {

@@ -80,7 +80,8 @@ type Names struct {
 
 // Owner is a controller that runs pods of the node.
 type Owner struct {
-	// Kind is a kind such as StatefulSet or Deployment, or Pod for a pod without a controller.
+	// Kind is a kind such as StatefulSet or Deployment, or Pod for a pod without a controller. If another
+	// project reuses the name of such a kind, its API group follows, as in Job.batch.volcano.sh.
 	Kind string `json:"Kind"`
 	// Name is its namespace and name.
 	Name string `json:"Name"`

@@ -160,8 +160,11 @@ spec:
   - name: is-nodefence
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
   variables:
+  # A StatefulSet or DaemonSet counts in any API group. Another project's Job, Pod or Node is like any unknown owner.
   - name: owners
-    expression: oldObject.metadata.?ownerReferences.orValue([]).map(o, o.kind)
+    expression: >-
+      oldObject.metadata.?ownerReferences.orValue([]).filter(o, o.kind in ['StatefulSet', 'DaemonSet'] ||
+      o.apiVersion.indexOf('/') <= 0 || o.kind == 'Job' && o.apiVersion.startsWith('batch/')).map(o, o.kind)
   - name: stateful
     expression: "'StatefulSet' in variables.owners || oldObject.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim) || has(v.ephemeral))"
   - name: movable

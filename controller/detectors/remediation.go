@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -61,7 +62,7 @@ func (r remediation) createdAt() time.Time { return r.GetCreationTimestamp().Add
 func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fencing.Order {
 	order := fencing.Order{By: "FencingRemediation " + r.GetName(), At: ours(r.createdAt())}
 	owners := r.GetOwnerReferences()
-	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, o.Kind) })
+	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, ownerkind.Of(&o)) })
 	if i < 0 {
 		return order
 	}

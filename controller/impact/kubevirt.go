@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 )
 
 // The rules in this file follow KubeVirt at d923fdb8: pkg/virt-controller/watch/vm (syncRunStrategy)
@@ -23,11 +25,8 @@ type instance struct{ controller, runStrategy, node string }
 // AddVirtualMachineInstance adds a KubeVirt instance. runStrategy is that of its VirtualMachine, or
 // empty if it has none or that could not be read.
 func (s *Snapshot) AddVirtualMachineInstance(vmi *metav1.ObjectMeta, runStrategy string) {
-	added := instance{runStrategy: runStrategy, node: vmi.Labels[instanceNodeLabel]}
-	if owner := metav1.GetControllerOfNoCopy(vmi); owner != nil {
-		added.controller = owner.Kind
-	}
-	s.instances[vmi.Namespace+"/"+vmi.Name] = added
+	controller := ownerkind.Of(metav1.GetControllerOfNoCopy(vmi))
+	s.instances[vmi.Namespace+"/"+vmi.Name] = instance{controller: controller, runStrategy: runStrategy, node: vmi.Labels[instanceNodeLabel]}
 }
 
 // restart returns why the instance would stay down, or "" if it would restart. known is false if

@@ -280,9 +280,10 @@ func (o Outages) Only(f OutageFilter) Outages {
 // shortNames has kubectl's abbreviations of workload kinds.
 var shortNames = map[string]string{"sts": "statefulset", "deploy": "deployment", "ds": "daemonset", "rs": "replicaset", "rc": "replicationcontroller", "cj": "cronjob", "po": "pod", "vm": "virtualmachine", "vmi": "virtualmachineinstance"}
 
-// isKind reports whether kubectl accepts word for kind.
+// isKind reports whether kubectl accepts word for kind. If kind includes an API group, word may omit it.
 func isKind(kind, word string) bool {
-	word = strings.ToLower(word)
-	kind = strings.ToLower(kind)
-	return word == kind || word == kind+"s" || shortNames[word] == kind
+	word, wantedGroup, _ := strings.Cut(strings.ToLower(word), ".")
+	kind, group, _ := strings.Cut(strings.ToLower(kind), ".")
+	sameKind := word == kind || word == kind+"s" || shortNames[word] == kind
+	return sameKind && (wantedGroup == "" || wantedGroup == group)
 }

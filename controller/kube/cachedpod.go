@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -25,7 +26,7 @@ type cachedPod struct {
 	claims      []string
 	tolerations []unique.Handle[toleration]
 	phase       unique.Handle[corev1.PodPhase]
-	// owner is the owner's kind, and role the control plane component. Both may be empty.
+	// owner is the owner's kind as ownerkind.Of returns it, and role the control plane component. Both may be empty.
 	owner, role unique.Handle[string]
 	// replicaOf is the workload of a pod that a ReplicaSet or a ReplicationController owns, or the zero handle.
 	replicaOf             unique.Handle[fencing.Owner]
@@ -70,16 +71,13 @@ func newCachedPod(p *corev1.Pod) *cachedPod {
 }
 
 func ownerKind(p *corev1.Pod) string {
-	owner := metav1.GetControllerOfNoCopy(p)
 	switch {
 	case ownedByDaemonSet(p):
 		return daemonSet
 	case mirror(p):
 		return mirrorOwner
-	case owner != nil:
-		return owner.Kind
 	}
-	return ""
+	return ownerkind.Of(metav1.GetControllerOfNoCopy(p))
 }
 
 // GetObjectMeta returns the pod's identity and version for the cache.

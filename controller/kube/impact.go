@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 )
 
 // ReadSnapshot reads the objects that an impact analysis needs, one page at a time.
@@ -41,7 +42,7 @@ func ReadSnapshot(ctx context.Context, client API) (*impact.Snapshot, error) {
 			for i := range l.Items {
 				s.AddPod(&l.Items[i], ownerOf(&l.Items[i]))
 				owner := metav1.GetControllerOfNoCopy(&l.Items[i])
-				hasInstances = hasInstances || owner != nil && owner.Kind == "VirtualMachineInstance"
+				hasInstances = hasInstances || ownerkind.Of(owner) == "VirtualMachineInstance"
 			}
 		})
 		if err != nil || !hasInstances {

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -60,9 +61,10 @@ func ownerOf(pod *corev1.Pod) fencing.Owner {
 	if owner == nil {
 		return fencing.Owner{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name}
 	}
+	kind := ownerkind.Of(owner)
 	hash := pod.Labels["pod-template-hash"]
-	if name, ok := strings.CutSuffix(owner.Name, "-"+hash); ok && hash != "" && owner.Kind == "ReplicaSet" {
+	if name, ok := strings.CutSuffix(owner.Name, "-"+hash); ok && hash != "" && kind == "ReplicaSet" {
 		return fencing.Owner{Kind: "Deployment", Name: pod.Namespace + "/" + name}
 	}
-	return fencing.Owner{Kind: owner.Kind, Name: pod.Namespace + "/" + owner.Name}
+	return fencing.Owner{Kind: kind, Name: pod.Namespace + "/" + owner.Name}
 }

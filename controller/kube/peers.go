@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -65,7 +66,7 @@ func (k *Cluster) countReplicas(pod *corev1.Pod, all []corev1.Pod) (peers Peers)
 	for i := range all {
 		p := &all[i]
 		// An operator's resource may own pods with different roles, which it names differently.
-		sameRole := owner.Kind == "StatefulSet" || familyOf(owner.Kind, "", p.Name) == familyOf(owner.Kind, "", pod.Name)
+		sameRole := ownerkind.IsStatefulSet(owner.Kind) || familyOf(owner.Kind, "", p.Name) == familyOf(owner.Kind, "", pod.Name)
 		if ownerOf(p) != owner || !sameRole || finished(p) || p.DeletionTimestamp != nil {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -62,7 +63,7 @@ func boundedSeconds(n int64) time.Duration {
 // leftover reports whether a pod remains after its node's drain without being a workload that waits for a failover. The drain
 // cannot keep it away, and it has no state that another node could reach. An example is the Job that upgrades the node.
 func leftover(p *corev1.Pod, n *corev1.Node) bool {
-	if hasSharedVolume(p) || ownedBy(p, "StatefulSet") || !NodeFacts(n).Draining() {
+	if hasSharedVolume(p) || ownedByStatefulSet(p) || !NodeFacts(n).Draining() {
 		return false
 	}
 	return !slices.ContainsFunc(drainTaints(n), func(taint corev1.Taint) bool { return !tolerates(p, taint) })
@@ -105,7 +106,7 @@ func idle(p *corev1.Pod) bool {
 	if pinned(p) {
 		return true
 	}
-	awaited := p.DeletionTimestamp != nil && slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return !slices.Contains(renamingOwners, o.Kind) })
+	awaited := p.DeletionTimestamp != nil && slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return !slices.Contains(renamingOwners, ownerkind.Of(&o)) })
 	return finished(p) && !awaited
 }
 
@@ -130,8 +131,14 @@ func mirror(p *corev1.Pod) bool {
 
 func ownedByDaemonSet(p *corev1.Pod) bool { return ownedBy(p, daemonSet) }
 
+// ownedByStatefulSet reports whether a StatefulSet of any API group owns a pod.
+func ownedByStatefulSet(p *corev1.Pod) bool {
+	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return ownerkind.IsStatefulSet(ownerkind.Of(&o)) })
+}
+
+// ownedBy reports whether a pod has an owner of one of the kinds. A foreign owner does not count: see ownerkind.Of.
 func ownedBy(p *corev1.Pod, kinds ...string) bool {
-	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return slices.Contains(kinds, o.Kind) })
+	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return slices.Contains(kinds, ownerkind.Of(&o)) })
 }
 
 // exclusive reports whether a pod may do harm if it runs beside its replacement. A replica without a claim cannot:

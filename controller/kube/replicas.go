@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -59,7 +60,7 @@ func serves(pod *corev1.Pod) bool { return podReady(pod) && pod.Status.Phase != 
 
 const deployment = "Deployment"
 
-// neverComplete lists the kinds for which a Succeeded pod is a leftover rather than finished work.
+// neverComplete lists the kinds, of any API group, for which a Succeeded pod is a leftover rather than finished work.
 // KubeVirt leaves one behind for each live migration, and the kubelet for each graceful shutdown.
 var neverComplete = []string{deployment, "ReplicaSet", "ReplicationController", "StatefulSet", "VirtualMachine", "VirtualMachineInstance"}
 
@@ -122,10 +123,10 @@ func generated(pod string, dash int) bool {
 func familyOf(kind, namespace, pod string) family {
 	all := familiesOf(namespace, pod)
 	depth := 1
-	switch kind {
-	case "Pod", "StatefulSet": // The replacement has the same name.
+	switch {
+	case kind == "Pod", ownerkind.IsStatefulSet(kind): // The replacement has the same name.
 		depth = 0
-	case deployment:
+	case kind == deployment:
 		depth = 2
 	}
 	for all[depth].stem == "" { // The owner names its pods differently.
@@ -176,7 +177,8 @@ func (k *Cluster) count(r *fencing.Replicas, pod *corev1.Pod, lost *Lost) {
 	node := pod.Spec.NodeName
 	n, there := k.Node(node)
 	nodeReady := there && IsReady(n)
-	runs := serves(pod) && pod.DeletionTimestamp == nil || pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(neverComplete, lost.Kind)
+	completed := pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(neverComplete, ownerkind.WithoutGroup(lost.Kind))
+	runs := serves(pod) && pod.DeletionTimestamp == nil || completed
 	waits := (nodeReady || node == "") && !runs && !finished(pod) && pod.DeletionTimestamp == nil
 	if waits && (r.Waiting == "" || pod.Name < r.Waiting) { // The cache has no order, but the result must be stable.
 		r.Waiting = pod.Name

@@ -22,6 +22,7 @@ func TestFamily(t *testing.T) {
 	}{
 		{"StatefulSet", "db-0", "db-0", true},
 		{"StatefulSet", "db-0", "db-1", false},
+		{"StatefulSet.apps.kruise.io", "db-0", "db-1", false},
 		{"Pod", "tool", "tool", true},
 		{"Pod", "tool-0", "tool-1", false},
 		{"Deployment", "web-5d4f8c7b9-x2x4k", "web-5d4f8c7b9-bbbbb", true},

@@ -34,8 +34,8 @@ func statefulPods(pods []*corev1.Pod, n *corev1.Node, notReadyFor time.Duration)
 	return append(terminating, others...)
 }
 
-// movesFirst must agree with the admission policy nodefence-pods. A Job needs the DisruptionTarget condition that only an eviction
-// sets, and another pod's helper leaves with that pod.
+// movesFirst must agree with the admission policy nodefence-pods. Kubernetes' Job needs the DisruptionTarget condition that only an
+// eviction sets, and another pod's helper leaves with that pod.
 func movesFirst(p *corev1.Pod, n *corev1.Node) bool {
 	if !mustMove(p, n) || ownedBy(p, "Job", "Pod") {
 		return false
@@ -43,7 +43,7 @@ func movesFirst(p *corev1.Pod, n *corev1.Node) bool {
 	if t := tolerationOf(p, ourTaint(fencing.NoExecute)); t != nil && t.TolerationSeconds != nil {
 		return false
 	}
-	return ownedBy(p, "StatefulSet") || len(pvcNames(p)) > 0
+	return ownedByStatefulSet(p) || len(pvcNames(p)) > 0
 }
 
 // evictionMargin allows for the time that a deletion takes, and for a late sight of the NotReady condition.

@@ -29,7 +29,7 @@ type deletion struct {
 
 func awaitsKubelet(p *corev1.Pod) bool { return lingers(p) && !idle(p) && p.Spec.NodeName != "" }
 
-func stateful(p *corev1.Pod) bool { return hasSharedVolume(p) || ownedBy(p, "StatefulSet") }
+func stateful(p *corev1.Pod) bool { return hasSharedVolume(p) || ownedByStatefulSet(p) }
 
 // replace records a change in the cache, and reports whether the new pod is stopping. Either pod may be nil.
 func (d *deletions) replace(old, p *cachedPod, now time.Time) (stopping bool) {

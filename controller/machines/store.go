@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/util/flowcontrol"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -290,7 +291,7 @@ func sameMachine(a, b v1alpha1.FencingMachineStatus) bool {
 // about to be garbage collected.
 func ownedByAnother(fm *v1alpha1.FencingMachine, n *corev1.Node) bool {
 	for _, o := range fm.OwnerReferences {
-		if o.Kind == "Node" && o.UID != n.UID {
+		if ownerkind.Of(&o) == "Node" && o.UID != n.UID {
 			return true
 		}
 	}

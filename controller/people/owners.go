@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -134,7 +135,7 @@ func (o *Owners) report(ctx context.Context) {
 }
 
 func rank(kind string) int {
-	if kind == "StatefulSet" || kind == "VirtualMachine" {
+	if ownerkind.IsStatefulSet(kind) || kind == "VirtualMachine" {
 		return 0
 	}
 	return 1
@@ -154,7 +155,7 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 	at := metav1.NewTime(n.Entry.At)
 	_, err := o.Write.CreateWithEventNamespaceWithContext(ctx, &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: l.Namespace, Name: fmt.Sprintf("%s.%x", name, sum[:8])},
-		InvolvedObject: corev1.ObjectReference{APIVersion: versions[l.Kind], Kind: l.Kind, Namespace: l.Namespace, Name: l.Name, UID: o.uid(ctx, l)},
+		InvolvedObject: corev1.ObjectReference{APIVersion: versions[l.Kind], Kind: ownerkind.WithoutGroup(l.Kind), Namespace: l.Namespace, Name: l.Name, UID: o.uid(ctx, l)},
 		Type:           kind, Reason: string(n.Entry.Reason), Message: Cut(n.Entry.Message), Source: corev1.EventSource{Component: "nodefence"},
 		FirstTimestamp: at, LastTimestamp: at, Count: 1, ReportingController: "nodefence",
 	})

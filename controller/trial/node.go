@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -74,8 +75,8 @@ func usesStorage(p *corev1.Pod) bool {
 
 // reschedulable reports whether a controller would recreate the pod on another node.
 func reschedulable(p *corev1.Pod) bool {
-	owner := metav1.GetControllerOfNoCopy(p)
-	return owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Node"
+	kind := ownerkind.Of(metav1.GetControllerOfNoCopy(p))
+	return kind != "" && kind != "DaemonSet" && kind != "Node"
 }
 
 func names(pods []corev1.Pod) string {

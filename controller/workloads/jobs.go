@@ -8,6 +8,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -42,7 +43,7 @@ func (a *Inquirer) readAwaitedPods(ctx context.Context, node string) (names []st
 	}
 	for _, pod := range pods {
 		by := metav1.GetControllerOfNoCopy(pod.Pod)
-		if by == nil || by.Kind != "Job" || !pod.Moves {
+		if ownerkind.Of(by) != "Job" || !pod.Moves {
 			continue
 		}
 		job, err := a.readOwner(ctx, by.Kind, pod.Namespace, by.Name)

@@ -8,6 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/ptr"
 
+	"github.com/nodefence/nodefence/controller/internal/ownerkind"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -23,11 +24,11 @@ const (
 	startsOnNode
 )
 
-// unreplicated lists the kinds whose pods do not stand in for each other.
+// unreplicated lists the kinds, of any API group, whose pods do not stand in for each other.
 var unreplicated = []string{"Pod", "Job", virtualMachine, instance}
 
 func (a *Inquirer) redundancyOf(ctx context.Context, p *downWorkload) (redundancy, error) {
-	if p.scan.Waiting == "" || slices.Contains(unreplicated, p.Kind) {
+	if p.scan.Waiting == "" || slices.Contains(unreplicated, ownerkind.WithoutGroup(p.Kind)) {
 		return notRedundant, nil
 	}
 	if !p.Redundant && !a.Kube.Unscheduled(p.Namespace, p.scan.Waiting) {
@@ -61,7 +62,7 @@ func (a *Inquirer) wantedReplicas(ctx context.Context, p *downWorkload) (n int, 
 			return 0, false, err
 		}
 	}
-	return p.Elsewhere + p.Pods.Total, p.Kind != "StatefulSet", nil
+	return p.Elsewhere + p.Pods.Total, !ownerkind.IsStatefulSet(p.Kind), nil
 }
 
 // redundant returns the next value of fencing.Outage.Redundant. A replica whose node has returned gets the usual time to start.

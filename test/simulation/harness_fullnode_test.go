@@ -155,7 +155,8 @@ func (w *world) stepFullNodes() {
 // pod with a claim waits for its volume.
 func (w *world) replaceApps() {
 	w.toReplace = slices.DeleteFunc(w.toReplace, func(template *corev1.Pod) bool {
-		renames := template.OwnerReferences[0].Kind == "ReplicaSet"
+		owner := template.OwnerReferences[0]
+		renames := owner.Kind == "ReplicaSet" && (owner.APIVersion == "" || owner.APIVersion == "apps/v1")
 		old, err := w.api.get(podsResource, appsNamespace, template.Name)
 		if err == nil && (!renames || hasClaim(template) || old.GetDeletionTimestamp() == nil) {
 			return false

@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes"
 )
 
@@ -21,22 +22,31 @@ func (w *World) tryPodDeletions(ctx context.Context, client kubernetes.Interface
 		tolerations []corev1.Toleration
 		want        string
 	}{
-		"database":      {owner: "StatefulSet", ready: notReady},
-		"wiki":          {owner: "ReplicaSet", claim: true, ready: notReady},
-		"launcher":      {owner: "VirtualMachineInstance", claim: true, ready: notReady},
-		"runs-anywhere": {owner: "StatefulSet", ready: notReady, tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}}},
-		"ready":         {owner: "StatefulSet", claim: true, ready: corev1.ConditionTrue, want: denial},
-		"unknown":       {owner: "StatefulSet", claim: true, ready: corev1.ConditionUnknown, want: denial},
-		"stateless":     {owner: "ReplicaSet", ready: notReady, want: denial},
-		"job":           {owner: "Job", claim: true, ready: notReady, want: denial},
+		"database":      {owner: "StatefulSet.apps", ready: notReady},
+		"wiki":          {owner: "ReplicaSet.apps", claim: true, ready: notReady},
+		"launcher":      {owner: "VirtualMachineInstance.kubevirt.io", claim: true, ready: notReady},
+		"runs-anywhere": {owner: "StatefulSet.apps", ready: notReady, tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}}},
+		"ready":         {owner: "StatefulSet.apps", claim: true, ready: corev1.ConditionTrue, want: denial},
+		"unknown":       {owner: "StatefulSet.apps", claim: true, ready: corev1.ConditionUnknown, want: denial},
+		"stateless":     {owner: "ReplicaSet.apps", ready: notReady, want: denial},
+		"job":           {owner: "Job.batch", claim: true, ready: notReady, want: denial},
 		"helper":        {owner: "Pod", claim: true, ready: notReady, want: denial},
-		"daemon":        {owner: "DaemonSet", claim: true, ready: notReady, want: denial},
-		"tolerant":      {owner: "StatefulSet", ready: notReady, tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, want: denial},
-		"timed":         {owner: "StatefulSet", ready: notReady, tolerations: []corev1.Toleration{timed}, want: denial},
+		"daemon":        {owner: "DaemonSet.apps", claim: true, ready: notReady, want: denial},
+		"tolerant":      {owner: "StatefulSet.apps", ready: notReady, tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, want: denial},
+		"timed":         {owner: "StatefulSet.apps", ready: notReady, tolerations: []corev1.Toleration{timed}, want: denial},
+		"static":        {owner: "Node", claim: true, ready: notReady, want: denial},
+
+		"foreign-database":  {owner: "StatefulSet.apps.kruise.io", ready: notReady},
+		"foreign-job":       {owner: "Job.batch.volcano.sh", claim: true, ready: notReady},
+		"foreign-pod":       {owner: "Pod.example.com", claim: true, ready: notReady},
+		"foreign-node":      {owner: "Node.longhorn.io", claim: true, ready: notReady},
+		"foreign-stateless": {owner: "Job.batch.volcano.sh", ready: notReady, want: denial},
+		"foreign-daemon":    {owner: "DaemonSet.apps.kruise.io", claim: true, ready: notReady, want: denial},
 	} {
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: Load{}.template(name).Spec}
-		// The garbage collector leaves a pod alone if its owner's API group is unknown.
-		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "example.com/v1", Kind: k.owner, Name: name, UID: "owner", Controller: new(true)}}
+		// The garbage collector leaves a pod alone if its owner's API version is not served.
+		apiVersion, kind := schema.ParseGroupKind(k.owner).WithVersion("v99").ToAPIVersionAndKind()
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: apiVersion, Kind: kind, Name: name, UID: "owner", Controller: new(true)}}
 		pod.Spec.SchedulerName = "nobody"
 		pod.Spec.Tolerations = k.tolerations
 		if k.claim {

@@ -148,7 +148,9 @@ spec:
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
   variables:
   - name: owners
-    expression: oldObject.metadata.?ownerReferences.orValue([]).map(o, o.kind)
+    expression: >-
+      oldObject.metadata.?ownerReferences.orValue([]).filter(o, o.kind in ['StatefulSet', 'DaemonSet'] ||
+      o.apiVersion.indexOf('/') <= 0 || o.kind == 'Job' && o.apiVersion.startsWith('batch/')).map(o, o.kind)
   - name: stateful
     expression: "'StatefulSet' in variables.owners || oldObject.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim) || has(v.ephemeral))"
   - name: movable
