@@ -39,3 +39,22 @@ func TestClusterCheckWarnsAboutUngroupedNodes(t *testing.T) {
 		t.Errorf("got %s, want a warning about only the node without a group", got)
 	}
 }
+
+func TestClusterCheckWarnsAboutOverlappingGroups(t *testing.T) {
+	r := newRoom(t)
+	r.node("once", "role", "worker")
+	r.node("twice", "role", "worker", "generation", "older")
+	r.api.Set("POST *", clitest.Forbidden)
+	file := clitest.File(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: bmcs, driver: redfish, credentials: {secret: {namespace: nodefence, name: bmc}}}
+groups:
+- {name: workers, selector: {matchLabels: {role: worker}}, provider: bmcs, machine: {annotation: example.com/bmc}}
+- {name: older, selector: {matchLabels: {generation: older}}, provider: bmcs, machine: {annotation: example.com/bmc}}
+`)
+	_, got := r.expect(cli.ExitFindings, "check", file, "--cluster", "-o", "yaml")
+	if !strings.Contains(got, "several groups select these nodes: twice;") || strings.Contains(got, "status: ok what: a group for every node") {
+		t.Errorf("got %s, want a warning about only the node in two groups", got)
+	}
+}

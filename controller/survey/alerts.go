@@ -225,7 +225,8 @@ func (s *Survey) announce(own message.Notice, k *surveyed, p subject.Problem, re
 	s.setProblem(node, &k.outage, subject.Problem{})
 	own = s.graded(own, urgent)
 	pages := own.Entry.Severity > fencing.Info
-	if due || pages && !k.paged {
+	leftSharedAlert := !due && !k.own
+	if due || leftSharedAlert || pages && !k.paged {
 		k.own = true
 		k.paged = pages
 		s.reporter.Notifier.Tell(own)

@@ -23,11 +23,15 @@ const maxNamed = 3
 
 // providerAlert is the state of a problem that at least one of a provider's machines has.
 type providerAlert struct {
-	// nodes have the problem.
-	nodes map[string]bool
+	// nodes have the problem, and former nodes have had it.
+	nodes, former map[string]bool
 	// open is set while the provider's alert is open, and paged if it is a warning. alerted is when this leader last sent it.
 	open, paged bool
 	alerted     time.Time
+}
+
+func newProviderAlert() *providerAlert {
+	return &providerAlert{nodes: map[string]bool{}, former: map[string]bool{}}
 }
 
 // problem returns the result as a problem of its provider, or the zero value if the machines cannot share it. A result that no
@@ -77,8 +81,9 @@ func (s *Survey) setProblem(node string, current *subject.Problem, p subject.Pro
 	if *current == p {
 		return
 	}
-	if former := s.problems[*current]; former != nil {
-		delete(former.nodes, node)
+	if a := s.problems[*current]; a != nil {
+		delete(a.nodes, node)
+		a.former[node] = true
 		s.resolveIfUnused(*current)
 	}
 	*current = p
@@ -86,7 +91,7 @@ func (s *Survey) setProblem(node string, current *subject.Problem, p subject.Pro
 		return
 	}
 	if s.problems[p] == nil {
-		s.problems[p] = &providerAlert{nodes: map[string]bool{}}
+		s.problems[p] = newProviderAlert()
 	}
 	s.problems[p].nodes[node] = true
 }
@@ -97,9 +102,43 @@ func (s *Survey) resolveIfUnused(p subject.Problem) {
 		return
 	}
 	delete(s.problems, p)
-	if a.open {
-		s.reporter.Notifier.Tell(p.Resolution(s.prober.Clock.Now()))
+	if !a.open {
+		return
 	}
+	resolution := p.Resolution(s.prober.Clock.Now())
+	if nodes := s.unrepaired(p, a); len(nodes) > 0 {
+		resolution.Entry.Message = "these nodes may still have the problem: " + nameNodes(nodes)
+	}
+	s.reporter.Notifier.Tell(resolution)
+}
+
+// unrepaired returns the nodes that the end of a provider's alert must not declare repaired. A node also leaves that alert if it
+// fails or its group changes, and one with an alert of its own may never have joined. The caller holds mu.
+func (s *Survey) unrepaired(p subject.Problem, a *providerAlert) (nodes []string) {
+	for _, node := range s.prober.Kube.Nodes.GetStore().ListKeys() {
+		providers := s.providers[node]
+		related := a.former[node] || slices.Contains(providers, p.Provider) || slices.Contains(providers, "")
+		if !related {
+			continue
+		}
+		noLongerChecked := a.former[node] && (len(providers) == 0 || s.reporting(node) == nil)
+		if noLongerChecked || s.lastReason(node) == p.Reason {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// lastReason returns the reason of a machine's latest check, which an earlier leader may have made. The caller holds mu.
+func (s *Survey) lastReason(node string) fencing.Reason {
+	if k := s.nodes[node]; k != nil && !k.checked.IsZero() {
+		return k.last
+	}
+	known, _ := s.prober.Memory.Machines.Get(node)
+	if c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable); c != nil {
+		return fencing.Reason(c.Reason)
+	}
+	return ""
 }
 
 // share reports whether the provider's alert covers a confirmed problem, and sends that alert if it is due. The caller holds mu.
@@ -171,12 +210,17 @@ func (s *Survey) checkPeers(p subject.Problem, limit int, now time.Time) {
 
 // describe names the nodes, and quotes the result of one.
 func (a *providerAlert) describe(node string, result fencing.Readiness) string {
-	nodes := slices.Sorted(maps.Keys(a.nodes))
+	return fmt.Sprintf("Nodes so far: %s. For %s: %s", nameNodes(slices.Collect(maps.Keys(a.nodes))), node, result.Message)
+}
+
+// nameNodes sorts the nodes in place, names the first few, and counts the rest.
+func nameNodes(nodes []string) string {
+	slices.Sort(nodes)
 	names := strings.Join(nodes[:min(len(nodes), maxNamed)], ", ")
 	if len(nodes) > maxNamed {
 		names += fmt.Sprintf(" and %d more", len(nodes)-maxNamed)
 	}
-	return fmt.Sprintf("Nodes so far: %s. For %s: %s", names, node, result.Message)
+	return names
 }
 
 // inheritProblem takes over a provider's alert for the nodes whose FencingMachines may show its problem. The caller holds mu.
@@ -188,16 +232,15 @@ func (s *Survey) inheritProblem(p subject.Problem) {
 	if s.problems[p] != nil {
 		return // Several channels have the alert.
 	}
-	s.problems[p] = &providerAlert{nodes: map[string]bool{}, open: true}
+	s.problems[p] = newProviderAlert()
+	s.problems[p].open = true
 	for name, k := range s.nodes {
 		n, there := s.prober.Kube.Node(name)
-		known, _ := s.prober.Memory.Machines.Get(name)
-		c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
 		current := &k.problem
 		if unavailable(p.Reason) {
 			current = &k.outage
 		}
-		if !there || c == nil || c.Reason != string(p.Reason) || *current != (subject.Problem{}) {
+		if !there || s.lastReason(name) != p.Reason || *current != (subject.Problem{}) {
 			continue
 		}
 		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {

@@ -249,6 +249,10 @@ func (n Notice) describeProvider(v *View) string {
 	v.Command = "kubectl get fencingmachines -o wide"
 	if n.Over {
 		v.Remedy = ""
+		if n.Entry.Message != "" { // It names the machines that are not known to be repaired.
+			v.brief = "Not fully resolved for " + n.Provider + ": " + text.Sentence
+			return "The shared alert of provider " + n.Provider + " has ended, but some machines may still have this problem: " + text.Sentence
+		}
 		v.brief = "Resolved for " + n.Provider + ": " + text.Sentence
 		return "The machines of provider " + n.Provider + " no longer have this problem: " + text.Sentence
 	}

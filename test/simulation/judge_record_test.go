@@ -338,7 +338,8 @@ func (j *judge) recordProtection(r *nodeRecord) {
 func (p *product) hides(node string) bool {
 	onLostHost := p.hostLost && numberOf(node)%3 == 1
 	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost
-	return unreachable || p.servers[node].vanished || p.servers[node].bmc.hidesPower()
+	s := p.servers[node]
+	return unreachable || s.vanished || s.unaddressed || s.bmc.hidesPower()
 }
 
 // recordOutages follows what depends on several nodes.

@@ -250,6 +250,9 @@ func TestFailedManagementNetworkIsOneAlertBesideADeadBMC(t *testing.T) {
 		w.run(20 * time.Minute)
 		w.expectAlerts(machineAlert, 1)
 		w.expectAlerts("provider:bmcs", 0)
+		if !strings.Contains(w.receiver.allBodies(), "may still have the problem: node-1") {
+			w.t.Error("got no exception for the dead BMC at the end of the provider's alert, want one")
+		}
 	})
 }
 
@@ -400,4 +403,56 @@ func TestAlertAboutAMachineEndsWhenItsNodeStaysAway(t *testing.T) {
 		}
 		p.await(2*time.Minute, "the end of the alert", resolved)
 	})
+}
+
+const olderGroup = `- name: older
+  selector: {matchLabels: {protocol: ipmi}}
+  provider: bmcs
+  mode: Confirm
+  machine: {annotation: example.com/bmc}
+`
+
+// Two nodes without addresses share an alert. Something happens to node-2, and then both get their addresses.
+func TestAllClearCoversOnlyRepairedMachines(t *testing.T) {
+	t.Parallel()
+	joinGroup := func(w *world) { w.label("node-2", "protocol", "ipmi") }
+	leaveGroup := func(w *world) { w.label("node-2", "pool", "other") }
+	for name, c := range map[string]struct {
+		change          func(*world)
+		allClear, alert bool
+	}{
+		"moved to another group": {change: func(w *world) { leaveGroup(w); joinGroup(w) }, allClear: true},
+		"in two groups":          {change: joinGroup, alert: true},
+		"in no group":            {change: leaveGroup},
+		"down":                   {change: func(w *world) { w.hang("node-2"); w.run(2 * time.Minute) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withConfig(t, surveying("15m")+olderGroup+channels, func(w *world) {
+				w.receiver = newReceiver()
+				w.addNodes(6)
+				addresses := map[string]string{}
+				for _, node := range []string{"node-1", "node-2"} {
+					addresses[node] = w.node(node).Annotations[bmcKey]
+					w.changeNode(node, func(n *corev1.Node) { n.Annotations[bmcKey] = "" })
+				}
+				w.startSettled()
+				w.await(20*time.Minute, "an alert", w.warnsOfAMachine)
+				w.run(5 * time.Minute)
+				c.change(w)
+				for node, address := range addresses {
+					w.changeNode(node, func(n *corev1.Node) { n.Annotations[bmcKey] = address })
+				}
+				w.run(20 * time.Minute)
+				if got := w.warnsOfAMachine(); got != c.alert {
+					w.t.Errorf("got an open alert: %t, want %t", got, c.alert)
+				}
+				sent := w.receiver.allBodies()
+				allClear := strings.Contains(sent, "no longer have this problem")
+				namesNode := strings.Contains(sent, "may still have the problem: node-2")
+				if allClear != c.allClear || namesNode == c.allClear {
+					w.t.Errorf("got an all-clear: %t, and an exception for node-2: %t, want an all-clear: %t", allClear, namesNode, c.allClear)
+				}
+			})
+		})
+	}
 }

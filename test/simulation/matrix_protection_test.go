@@ -21,7 +21,36 @@ var protectionRows = []faultRow{{
 	name: "taints-denied", title: "An admission policy denies taints", platforms: []platform{onIPMI, onEC2},
 	inject: func(p *product) { p.deniesTaints = true }, lasts: minutes(21, 25), repair: func(p *product) { p.deniesTaints = false },
 	confirm: expectation{alertsYou, machineDeadline, mayPage},
+}, {
+	name: "overlapping-groups", title: "You add the missing addresses of two nodes, but two groups now select one of them, which keeps an `Info` alert",
+	platforms: []platform{onIPMI}, size: 6,
+	inject: (*product).addAddressesWithOverlap, lasts: minutes(21, 25),
+	repair: func(p *product) {
+		p.label(p.target(), "generation", "current")
+		p.victim().unaddressed = false
+	},
+	confirm: pagesNobody,
 }}
+
+// addAddressesWithOverlap lets node-1 and node-2 share an alert about their missing addresses. It then restores the addresses, and
+// puts node-1 into a second group.
+func (p *product) addAddressesWithOverlap() {
+	for _, node := range []string{p.target(), "node-2"} {
+		p.reconfigure(node+":", "misspelled-"+node+":")
+		p.servers[node].unaddressed = true
+	}
+	p.run(5 * time.Minute)
+	p.label(p.target(), "generation", "older")
+	p.reconfigure("\ngroups:\n", `
+groups:
+- name: older
+  selector: {matchLabels: {generation: older}}
+  provider: ipmi
+  machine: {annotation: example.com/bmc}
+`)
+	p.reconfigure("misspelled-", "")
+	p.servers["node-2"].unaddressed = false
+}
 
 // deletionRows end a case with a warning. The judge requires its page on each channel, for 5 minutes.
 var deletionRows = []faultRow{{

@@ -131,6 +131,8 @@ type server struct {
 	renamed bool
 	// vanished is set once the platform no longer lists the machine.
 	vanished bool
+	// unaddressed is set while the configuration gives the node no address, or two groups.
+	unaddressed bool
 	// watchdogBoot is the last boot that the watchdog caused.
 	watchdogBoot int
 	// pausedUntil is the end of the node's pause.

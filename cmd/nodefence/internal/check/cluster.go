@@ -225,24 +225,42 @@ func nodeFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluste
 	if err != nil {
 		return []installation.Finding{unknownFinding(nodeLeases, err)}
 	}
-	return []installation.Finding{leasesFinding(ctx, cl, nodes), groupsFinding(cfg, nodes)}
+	return append([]installation.Finding{leasesFinding(ctx, cl, nodes)}, groupFindings(cfg, nodes)...)
 }
 
-// groupsFinding names the nodes that no group selects. That is only a warning, because it may be intended.
-func groupsFinding(cfg *config.Configuration, nodes *corev1.NodeList) installation.Finding {
-	f := installation.Finding{Status: installation.OK, What: "a group for every node"}
-	var ungrouped []string
+// groupFindings names the nodes that no group selects, or more than one. These are only warnings, because the exit status is about
+// the installation.
+func groupFindings(cfg *config.Configuration, nodes *corev1.NodeList) (findings []installation.Finding) {
+	const what = "a group for every node"
+	var ungrouped, overlapping []string
+	var firstOverlap error
 	for i := range nodes.Items {
-		if group, err := cfg.Group(fleet.View(&nodes.Items[i])); group == nil && err == nil {
+		switch group, err := cfg.Group(fleet.View(&nodes.Items[i])); {
+		case err != nil:
+			overlapping = append(overlapping, nodes.Items[i].Name)
+			firstOverlap = cmp.Or(firstOverlap, err)
+		case group == nil:
 			ungrouped = append(ungrouped, nodes.Items[i].Name)
 		}
 	}
 	if len(ungrouped) > 0 {
-		f.Status = installation.Weak
-		f.Message = "no group selects these nodes, so nodefence neither fences them nor alerts you when they fail: " + cli.JoinNames(ungrouped)
-		f.Remedy = "to protect a node that has no group, extend a group's selector and add the node's machine"
+		findings = append(findings, installation.Finding{
+			Status: installation.Weak, What: what,
+			Message: "no group selects these nodes, so nodefence neither fences them nor alerts you when they fail: " + cli.JoinNames(ungrouped),
+			Remedy:  "to protect a node that has no group, extend a group's selector and add the node's machine",
+		})
 	}
-	return f
+	if len(overlapping) > 0 {
+		findings = append(findings, installation.Finding{
+			Status: installation.Weak, What: what,
+			Message: fmt.Sprintf("several groups select these nodes: %s; for example, %v", cli.JoinNames(overlapping), firstOverlap),
+			Remedy:  "change the groups' selectors or the nodes' labels, so that only one group selects each node",
+		})
+	}
+	if len(findings) == 0 {
+		return []installation.Finding{{Status: installation.OK, What: what}}
+	}
+	return findings
 }
 
 // leasesFinding checks that every node has a Lease, because nodefence never taints a node without
