@@ -20,7 +20,7 @@ import (
 )
 
 // failoverTool is a program that can remove pods or attachments from an unreachable node without
-// proof that its machine is off. docs/storage.md cites the source of each.
+// proof that its machine is off, or whose own fencing can hit a healthy node. docs/storage.md cites the source of each.
 type failoverTool struct {
 	name string
 	// group is an API group that the tool installs. Every user may list the groups, whereas a
@@ -32,34 +32,40 @@ type failoverTool struct {
 	enabled func(ctx context.Context, s *toolScan, group string) (string, error)
 }
 
+const withoutProof = ", without proof that the machine is off, so a workload can run twice"
+
 var failoverTools = []failoverTool{
 	{
-		"Longhorn", "longhorn.io", "force-deletes pods and their attachments on a NotReady node",
+		"Longhorn", "longhorn.io", "force-deletes pods and their attachments on a NotReady node" + withoutProof,
 		"set Longhorn's setting node-down-pod-deletion-policy to do-nothing", longhornEnabled,
 	},
 	{
-		"Harvester", "harvesterhci.io", "sets the out-of-service taint on an unreachable node",
+		"Harvester", "harvesterhci.io", "sets the out-of-service taint on an unreachable node" + withoutProof,
 		`set "enable" to false in Harvester's setting vm-force-reset-policy`, harvesterEnabled,
 	},
 	{
-		"Kueue", "kueue.x-k8s.io", "force-deletes pods annotated with kueue.x-k8s.io/safe-to-forcefully-delete on an unreachable node",
+		"Kueue", "kueue.x-k8s.io", "force-deletes pods annotated with kueue.x-k8s.io/safe-to-forcefully-delete on an unreachable node" + withoutProof,
 		"disable Kueue's feature gate FailureRecoveryPolicy, or use its annotation only on pods that can safely run twice", kueueEnabled,
 	},
 	{
-		"Stork (Portworx)", "stork.libopenstorage.org", "force-deletes pods and their attachments on an unreachable node",
+		"Stork (Portworx)", "stork.libopenstorage.org", "force-deletes pods and their attachments on an unreachable node" + withoutProof,
 		`run Stork with --health-monitor=false (in a StorageCluster, set health-monitor: "false" in spec.stork.args)`, storkEnabled,
 	},
 	{
-		"Trident", "trident.netapp.io", "force-deletes pods and their attachments on an unhealthy node if enableForceDetach is set",
+		"Trident", "trident.netapp.io", "force-deletes pods and their attachments on an unhealthy node if enableForceDetach is set" + withoutProof,
 		"remove the TridentNodeRemediationTemplate from the NodeHealthCheck, and keep enableForceDetach", tridentEnabled,
 	},
 	{
-		"Dell CSM for Resiliency", "storage.dell.com", "revokes an unreachable node's access to the array, then force-deletes its labelled pods",
+		"Dell CSM for Resiliency", "storage.dell.com", "revokes an unreachable node's access to the array, then force-deletes its labelled pods" + withoutProof,
 		"remove the label podmon.dellemc.com/driver from pods that must never run twice, or disable podmon", podmonEnabled,
 	},
 	{
-		"Piraeus HA controller (LINSTOR)", "piraeus.io", "force-deletes pods and their attachments on a node that has lost DRBD quorum",
+		"Piraeus HA controller (LINSTOR)", "piraeus.io", "force-deletes pods and their attachments on a node that has lost DRBD quorum" + withoutProof,
 		"if its pods must never run twice, set spec.highAvailabilityController.enabled to false in the LinstorCluster", piraeusEnabled,
+	},
+	{
+		"Rook", "ceph.rook.io", "blocklists the current clients of a tainted node's volumes, which can include the healthy node that has taken them over",
+		"upgrade Rook to v1.14.12, or to v1.15.4 or later, or set " + rookSetting + ` to "false" in the ConfigMap ` + rookConfigMap, rookEnabled,
 	},
 }
 
@@ -74,7 +80,7 @@ func failoverToolFindings(ctx context.Context, s *toolScan) (findings []installa
 	for _, tool := range failoverTools {
 		setting, err := tool.enabled(ctx, s, tool.group)
 		f := installation.Finding{Status: installation.Weak, What: "failover by " + tool.name, Remedy: tool.remedy}
-		risk := "it " + tool.effect + ", without proof that the machine is off, so a workload can run twice"
+		risk := "it " + tool.effect
 		switch {
 		case setting != "":
 			f.Message = providers.CleanRaw(setting) + ": " + risk
@@ -208,9 +214,15 @@ func piraeusEnabled(_ context.Context, s *toolScan, _ string) (string, error) {
 
 // imageName returns the last element of a container's image, without its tag or digest.
 func imageName(c *corev1.Container) string {
-	image, _, _ := strings.Cut(c.Image, "@")
-	name, _, _ := strings.Cut(path.Base(image), ":")
+	name, _ := splitImage(c)
 	return name
+}
+
+// splitImage returns the last element of a container's image and its tag, which may be empty.
+func splitImage(c *corev1.Container) (name, tag string) {
+	image, _, _ := strings.Cut(c.Image, "@")
+	name, tag, _ = strings.Cut(path.Base(image), ":")
+	return name, tag
 }
 
 // flagValue returns the last value of a flag with one or two dashes, or "". A flag without a value

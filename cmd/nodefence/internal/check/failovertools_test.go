@@ -58,6 +58,10 @@ func TestFailoverTools(t *testing.T) {
 		checks    = "/apis/remediation.medik8s.io/v1alpha1/nodehealthchecks"
 		config    = "/api/v1/namespaces/ns/configmaps/manager-config"
 		kueueAPI  = "/apis/kueue.x-k8s.io/v1beta2/workloads"
+
+		rookAPI    = "/apis/ceph.rook.io/v1/cephclusters"
+		rookConfig = "/api/v1/namespaces/ns/configmaps/rook-ceph-operator-config"
+		fences     = "/apis/csiaddons.openshift.io/v1alpha1/networkfences"
 	)
 	policy := func(value string) objects {
 		return objects{longhorn: {fmt.Sprintf(`{"metadata":{"name":"node-down-pod-deletion-policy"},"value":%q}`, value)}}
@@ -78,6 +82,20 @@ func TestFailoverTools(t *testing.T) {
 			file = fmt.Sprintf(`{"data":{"key":%q}}`, file)
 		}
 		return objects{kueueAPI: nil, config: {file}, deployments: {running("manager", "example.com/kueue/kueue:v0.15.0", args...)}}
+	}
+	// rook returns a cluster with CSI-Addons. An empty setting is absent.
+	rook := func(tag, inConfigMap, inEnvironment string) objects {
+		operator := running("c", "mirror:5000/rook/ceph"+tag, "ceph", "operator")
+		if inEnvironment != "" {
+			operator = strings.Replace(operator, `"args"`, fmt.Sprintf(`"env":[{"name":%q,"value":%q}],"args"`, rookSetting, inEnvironment), 1)
+		}
+		found := objects{rookAPI: nil, fences: nil, deployments: {operator}}
+		if inConfigMap == "403" {
+			found[rookConfig] = []string{inConfigMap}
+		} else if inConfigMap != "" {
+			found[rookConfig] = []string{fmt.Sprintf(`{"data":{%q:%q}}`, rookSetting, inConfigMap)}
+		}
+		return found
 	}
 	const gateOn, on, maybe = "featureGates: {FailureRecoveryPolicy: true}", "+", "?"
 	for name, c := range map[string]struct {
@@ -118,6 +136,22 @@ func TestFailoverTools(t *testing.T) {
 		"podmon on nodes":          {objects{daemonSets: {running("podmon", "x", "-csisock=unix:/s", "-mode=node")}}, ""},
 		"another podmon":           {objects{deployments: {running("podmon", "x")}}, ""},
 		"Piraeus":                  {objects{deployments: {"403"}, daemonSets: {running("c", "example.com/piraeus-ha-controller:v1.2.1")}}, on + "Piraeus"},
+		"Rook v1.11.11":            {rook(":v1.11.11", "", ""), ""},
+		"Rook v1.12.0":             {rook(":v1.12.0", "", ""), on + "Rook"},
+		"Rook v1.14.11":            {rook(":v1.14.11", "", ""), on + "Rook"},
+		"Rook v1.14.12":            {rook(":v1.14.12", "", ""), ""},
+		"Rook v1.15.3":             {rook(":v1.15.3", "", ""), on + "Rook"},
+		"Rook v1.15.4":             {rook(":v1.15.4", "", ""), ""},
+		"Rook v1.20.6":             {rook(":v1.20.6", "", ""), ""},
+		"Rook by tag and digest":   {rook(":v1.15.0-1@sha256:0a", "", ""), on + "Rook"},
+		"Rook by digest":           {rook("@sha256:0a", "", ""), maybe + "Rook"},
+		"Rook off by ConfigMap":    {rook(":v1.15.3", "false", ""), ""},
+		"Rook off by environment":  {rook(":v1.15.3", "", "false"), ""},
+		"Rook's ConfigMap wins":    {rook(":v1.15.3", "true", "false"), on + "Rook"},
+		"Rook's setting forbidden": {rook(":v1.15.3", "403", ""), maybe + "Rook"},
+		"Rook forbidden":           {objects{rookAPI: nil, fences: nil, deployments: {"403"}}, maybe + "Rook"},
+		"Rook without CSI-Addons":  {objects{rookAPI: nil, deployments: rook(":v1.15.3", "", "")[deployments]}, ""},
+		"Rook's toolbox":           {objects{rookAPI: nil, fences: nil, deployments: {running("tools", "rook/ceph:v1.15.3")}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := ""

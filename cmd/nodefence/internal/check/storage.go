@@ -19,6 +19,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
+const csiAddonsGroup = "csiaddons.openshift.io"
+
 // storageFindings warns about the nodes whose storage nodefence would refuse to fence (S19), once for each reason.
 func storageFindings(ctx context.Context, cfg *config.Configuration, api typedcorev1.CoreV1Interface, dyn dynamic.Interface) (findings []installation.Finding) {
 	if !slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return len(g.Proof.StorageFence) > 0 }) {
@@ -62,7 +64,7 @@ func driverFencingFindings(ctx context.Context, s *toolScan) (findings []install
 		return nil
 	}
 	type fenceClass struct{ Spec struct{ Provisioner string } }
-	classes, err := listCustom[fenceClass](ctx, s, "csiaddons.openshift.io", "networkfenceclasses", "")
+	classes, err := listCustom[fenceClass](ctx, s, csiAddonsGroup, "networkfenceclasses", "")
 	for _, c := range classes {
 		delete(drivers, c.Spec.Provisioner)
 	}

@@ -94,15 +94,22 @@ func (s *toolScan) mountedFile(ctx context.Context, w *workload, c *corev1.Conta
 		if !mounted || i < 0 {
 			continue
 		}
-		var cm corev1.ConfigMap
-		if err := decode(ctx, s.api.Get().AbsPath("/api/v1/namespaces", w.Metadata.Namespace, "configmaps", volumes[i].ConfigMap.Name), &cm); err != nil {
+		data, err := s.configMap(ctx, w, volumes[i].ConfigMap.Name)
+		if err != nil {
 			return "", err
 		}
-		if text, ok := cm.Data[path.Join(m.SubPath, below)]; ok {
+		if text, ok := data[path.Join(m.SubPath, below)]; ok {
 			return text, nil
 		}
 	}
 	return "", fmt.Errorf("%s of %s is not a key of a mounted ConfigMap", file, w)
+}
+
+// configMap returns the data of a ConfigMap in the workload's namespace.
+func (s *toolScan) configMap(ctx context.Context, w *workload, name string) (map[string]string, error) {
+	var cm corev1.ConfigMap
+	err := decode(ctx, s.api.Get().AbsPath("/api/v1/namespaces", w.Metadata.Namespace, "configmaps", name), &cm)
+	return cm.Data, err
 }
 
 // listCustom lists a custom resource in all namespaces. It returns nothing if that is not installed.
