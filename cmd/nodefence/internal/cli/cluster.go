@@ -82,7 +82,7 @@ func ConnectWith(ctx context.Context, cfg *rest.Config) (*Cluster, error) {
 
 // NewCluster creates the clients. It sends no request, so Server is nil.
 func NewCluster(cfg *rest.Config) (*Cluster, error) {
-	client, err := rest.HTTPClientFor(cfg)
+	client, err := httpClientFor(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -12,12 +13,20 @@ import (
 // loginTimeout allows for a login in a browser.
 const loginTimeout = 2 * time.Minute
 
+// authenticating counts the calls that are waiting for a credential plugin. It is global, like the terminal on which a plugin prompts.
+var authenticating atomic.Int32
+
+// LoggingIn reports whether a credential plugin may be prompting the user. Nothing may erase the terminal meanwhile.
+func LoggingIn() bool { return authenticating.Load() > 0 }
+
 // LogIn runs the kubeconfig's credential plugin, if it has one, without contacting the API server. client-go caches the
 // credentials for all clients, so the login does not count against the time limit of a request.
 func LogIn(ctx context.Context, cfg *rest.Config) error {
 	if cfg.ExecProvider == nil {
 		return nil
 	}
+	authenticating.Add(1)
+	defer authenticating.Add(-1)
 	ctx, cancel := context.WithTimeoutCause(ctx, loginTimeout, fmt.Errorf("it did not finish within %s; complete the login, then run this command again", loginTimeout))
 	defer cancel()
 	err := Interruptible(ctx, func() error { return runPlugin(ctx, cfg) }) // client-go cannot cancel a plugin.
@@ -53,4 +62,32 @@ type discardTransport struct{}
 
 func (discardTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
+}
+
+// httpClientFor returns a client whose logins LoggingIn reports. client-go runs the plugin again within a request if the
+// credentials have expired or are rejected, so a request counts as authenticating except while it is on the network.
+func httpClientFor(cfg *rest.Config) (*http.Client, error) {
+	if cfg.ExecProvider == nil {
+		return rest.HTTPClientFor(cfg)
+	}
+	counted := *cfg
+	counted.Wrap(func(network http.RoundTripper) http.RoundTripper { return countingTransport{network, -1} })
+	client, err := rest.HTTPClientFor(&counted)
+	if err != nil {
+		return nil, err
+	}
+	client.Transport = countingTransport{client.Transport, 1}
+	return client, nil
+}
+
+// countingTransport adds delta to authenticating for the duration of each request.
+type countingTransport struct {
+	next  http.RoundTripper
+	delta int32
+}
+
+func (t countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	authenticating.Add(t.delta)
+	defer authenticating.Add(-t.delta)
+	return t.next.RoundTrip(r)
 }

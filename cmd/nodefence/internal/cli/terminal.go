@@ -92,7 +92,7 @@ func printWords(out io.Writer, text, indent string, width int) {
 	fmt.Fprintln(out, line)
 }
 
-// ShowWaiting shows a timer on a terminal, starting after one second. Call end to remove it.
+// ShowWaiting shows a timer on a terminal, starting after one second, except during a login. Call end to remove it.
 func ShowWaiting(errs io.Writer, what string) (end func()) {
 	if _, is := Terminal(errs); !is {
 		return func() {}
@@ -113,6 +113,9 @@ func ShowWaiting(errs io.Writer, what string) (end func()) {
 				}
 				return
 			case <-tick.C:
+				if LoggingIn() {
+					continue
+				}
 				shown = true
 				_, _ = fmt.Fprintf(errs, "\r\x1b[K%s ... %s", what, time.Since(begin).Round(time.Second))
 			}

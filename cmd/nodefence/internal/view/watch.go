@@ -67,6 +67,9 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 				continue
 			}
 		}
+		if interactive && cli.LoggingIn() {
+			continue // The next tick redraws the screen.
+		}
 		seen := watched()
 		seen.outages = last.outages
 		seen.outagesError = last.outagesError
