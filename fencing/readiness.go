@@ -87,7 +87,8 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	}
 	if p.Mode == Fence && p.StartWithin > 0 && s.Starts.Took > 2*p.StartWithin {
 		return Readiness{Reason: ReasonSetting, Warning: true,
-			Message: fmt.Sprintf("the machine's latest boot took %s, so nodefence could power it off while it boots; raise powerOff.startWithin, which is %s", s.Starts.Took, p.StartWithin)}
+			Message: fmt.Sprintf("the machine's last two returns each took %s or longer, so nodefence could power it off while it boots; "+
+				"if repairs or outages caused that, the next ordinary reboot ends this warning; otherwise raise powerOff.startWithin, which is %s", s.Starts.Took, p.StartWithin)}
 	}
 	return Readiness{}
 }

@@ -593,7 +593,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonSetting: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "A setting is missing or needs a different value.",
 		impact:   "Readings work now, but nodefence may not handle a failure of this machine as intended.",
-		first:    "Change the setting that the message names.",
+		first:    "Follow the advice in the message, which names the setting.",
 		then:     "To verify it, run kubectl get fencingmachines -o wide.",
 	}},
 	ReasonOpened: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{

@@ -69,8 +69,11 @@ func TestMachineThatAlwaysBootsSlowlyIsReported(t *testing.T) {
 			awaitVictimsReturn(p, 15*time.Minute)
 			p.run(20 * time.Minute)
 		}
-		if !slices.ContainsFunc(firingPages(p), func(a receivedAlert) bool { return a.Labels["alertname"] == "MachineNotFenceable" }) {
-			t.Error("got no warning after two boots of 12 minutes, want one")
+		saysWhatEndsIt := func(a receivedAlert) bool {
+			return a.Labels["alertname"] == "MachineNotFenceable" && strings.Contains(a.Annotations["description"], "reboot ends this warning; otherwise raise powerOff.startWithin")
+		}
+		if pages := firingPages(p); !slices.ContainsFunc(pages, saysWhatEndsIt) {
+			t.Errorf("got %v after two boots of 12 minutes, want a warning that says what ends it", pages)
 		}
 	})
 }
