@@ -43,7 +43,7 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing
 		return done
 	}
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("permission denied; set the Helm value drain or, without Helm, apply config/rbac/drain: %w", err)
+		err = fmt.Errorf("permission denied; set the Helm value drain or, without Helm, run `nodefence manifests rbac/drain/drain.yaml | kubectl apply -f -`: %w", err)
 	}
 	d.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
 	return fencing.DrainDecision{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}

@@ -85,7 +85,7 @@ func (k *Cluster) OnClaim(changed func(node string)) error {
 	return Handle(k.claims, notify, notify)
 }
 
-const claimsRemedy = "upgrade the Helm release or, without Helm, apply config/rbac to grant the permission"
+const claimsRemedy = "upgrade the Helm release or, without Helm, upgrade all of nodefence's manifests to grant the permission"
 
 // watchClaims watches the Leases once their namespace exists.
 func (k *Cluster) watchClaims(ctx context.Context) {

@@ -17,7 +17,7 @@ func (k *Cluster) DeleteNode(ctx context.Context, n *corev1.Node) error {
 	case apierrors.IsNotFound(err):
 		return nil
 	case apierrors.IsForbidden(err): // It is not wrapped, because an alert would then quote the response without the advice.
-		return fmt.Errorf("delete node %s: permission denied; set the Helm value retire or, without Helm, apply config/rbac/retire: %s", n.Name, err.Error())
+		return fmt.Errorf("delete node %s: permission denied; set the Helm value retire or, without Helm, run `nodefence manifests rbac/retire/retire.yaml | kubectl apply -f -`: %s", n.Name, err.Error())
 	case err != nil:
 		return fmt.Errorf("delete node %s: %w", n.Name, err)
 	}

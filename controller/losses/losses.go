@@ -101,7 +101,7 @@ func (w Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, erro
 	defer cancel()
 	s, err := w.Read(ctx)
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("permission denied; set the Helm value impact or, without Helm, apply config/rbac/impact: %w", err)
+		err = fmt.Errorf("permission denied; set the Helm value impact or, without Helm, run `nodefence manifests rbac/impact/impact.yaml | kubectl apply -f -`: %w", err)
 	}
 	if err != nil {
 		return impact.Fragile{}, err

@@ -95,7 +95,7 @@ func TestFailure(t *testing.T) {
 		err  error
 		want string
 	}{
-		"no permission": {apierrors.NewForbidden(schema.GroupResource{Resource: "persistentvolumes"}, "", errors.New("no")), "apply config/rbac/impact"},
+		"no permission": {apierrors.NewForbidden(schema.GroupResource{Resource: "persistentvolumes"}, "", errors.New("no")), "nodefence manifests rbac/impact/impact.yaml"},
 		"no response":   {errors.New("connection refused"), "connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -258,7 +258,7 @@ func (m *Store) refused(err error) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.suspendedUntil.IsZero() {
-		m.prober.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; upgrade the Helm release or, without Helm, apply config/crd and config/rbac", zap.Error(err))
+		m.prober.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; upgrade the Helm release or, without Helm, upgrade all of nodefence's manifests", zap.Error(err))
 	}
 	m.suspendedUntil = m.prober.Clock.Now().Add(machineRetry)
 	return true

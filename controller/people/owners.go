@@ -164,7 +164,7 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 		return true // The Event exists, or its namespace is gone.
 	case apierrors.IsForbidden(err):
 		if o.forbidden.IsZero() {
-			o.Log.Warn("cannot send Events to workload owners, because nodefence may not create Events in all namespaces; set the Helm value owners or, without Helm, apply config/rbac/owners.yaml to allow it", zap.Error(err))
+			o.Log.Warn("cannot send Events to workload owners, because nodefence may not create Events in all namespaces; set the Helm value owners or, without Helm, run `nodefence manifests rbac/owners.yaml | kubectl apply -f -` to allow it", zap.Error(err))
 		}
 		o.forbidden = o.Clock.Now().Add(forbiddenFor)
 		return false

@@ -96,7 +96,7 @@ func (d *draft) explainFailover(groups []Group) {
 	d.comment(0, "* proof.watch: how often nodefence reads the machines of healthy nodes. The proof then starts when a machine goes off, instead of after "+
 		"15 s without a heartbeat. The comment on each value gives its cost; 0s disables it.")
 	d.comment(0, "* taint.fast: workloads fail over as soon as the machine is proved off, instead of after Kubernetes' own wait of 50 s or more. It needs extra permissions, "+
-		"which the Helm chart and manifests --all include. With them, anyone who steals nodefence's token could also taint healthy nodes. Set it to false to avoid that risk.")
+		"which the Helm chart and manifests --all include. With them, anyone who steals nodefence's token could also taint healthy nodes, and force-delete stateful pods on any node. Set it to false to avoid that risk.")
 	if restarts {
 		d.comment(0, "* proof.hold: the proof window, for which a machine must read as off. A BMC also reports off during a restart, and a restart that reads as off for longer "+
 			"is mistaken for a failure. If you have measured that yours never read as off for more than 5 s, setting 10s saves another 20 s.")

@@ -157,7 +157,7 @@ func TestReviewFailsClosed(t *testing.T) {
 					t.Errorf("%s is empty or contains the token: %q", where, text)
 				}
 			}
-			if name == "forbids the review" && !strings.Contains(s.log(), "config/rbac/rbac.yaml") {
+			if name == "forbids the review" && !strings.Contains(s.log(), "upgrade all of nodefence's manifests") {
 				t.Errorf("the log does not say what to do: %s", s.log())
 			}
 		})

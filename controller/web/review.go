@@ -217,7 +217,7 @@ func sanitize(ctx context.Context, err error) error {
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		return errors.New("the API server did not respond in time")
 	case apierrors.IsForbidden(err):
-		return errors.New("nodefence lacks permission to create reviews; upgrade the Helm release or, without Helm, apply config/rbac/rbac.yaml")
+		return errors.New("nodefence lacks permission to create reviews; upgrade the Helm release or, without Helm, upgrade all of nodefence's manifests")
 	case errors.As(err, &status) && status.Status().Code != 0:
 		code := int(status.Status().Code)
 		return fmt.Errorf("the API server responded with status %d %s", code, http.StatusText(code))

@@ -340,8 +340,8 @@ func TestFastFailoverWithoutThePodPermission(t *testing.T) {
 			t.Errorf("got a Ready condition with nodefence's reason %s, want the one from Kubernetes", got)
 		}
 		events := w.eventsOf("Node", "node-1", "FastLane")
-		if !slices.ContainsFunc(events, func(e event) bool { return strings.Contains(e.message, "config/rbac/fast") }) {
-			t.Errorf("got the Events %v, want one that names config/rbac/fast", events)
+		if !slices.ContainsFunc(events, func(e event) bool { return strings.Contains(e.message, "rbac/fast/fast.yaml") }) {
+			t.Errorf("got the Events %v, want one that names rbac/fast/fast.yaml", events)
 		}
 	})
 }

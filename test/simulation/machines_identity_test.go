@@ -227,7 +227,7 @@ func TestWithoutTheResource(t *testing.T) {
 				w.machine("node-1").set(func(m *machine) { m.uuid = "" })
 				w.crash("node-1")
 				w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
-				if n := p.logs.FilterMessageSnippet("apply config/crd and config/rbac").Len(); n != 1 {
+				if n := p.logs.FilterMessageSnippet("upgrade all of nodefence's manifests").Len(); n != 1 {
 					t.Errorf("got %d log entries, want 1", n)
 				}
 				w.intercept(nil)

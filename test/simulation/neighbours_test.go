@@ -198,7 +198,7 @@ func TestRejectedFinalizerDelaysNoTaint(t *testing.T) {
 		w.crash("node-1")
 		w.await(52*time.Second, "tainted", func() bool { return w.tainted("node-1") })
 		events := w.eventsOf("Node", "node-1", string(fencing.ReasonActionStuck))
-		if len(events) == 0 || !strings.Contains(events[0].message, "config/rbac/finalizer") {
+		if len(events) == 0 || !strings.Contains(events[0].message, "rbac/finalizer/finalizer.yaml") {
 			w.t.Errorf("got the Events %v, want one that names the missing permission", events)
 		}
 	})

@@ -99,7 +99,7 @@ func TestWorkloadEventsAreForbidden(t *testing.T) {
 				p := w.start()
 				w.failOverAndRecover("node-1")
 				w.run(time.Hour)
-				if logEntries := p.logs.FilterMessageSnippet("config/rbac/owners.yaml to allow it").Len(); logEntries != tt.logEntries {
+				if logEntries := p.logs.FilterMessageSnippet("nodefence manifests rbac/owners.yaml").Len(); logEntries != tt.logEntries {
 					t.Errorf("got %d log entries about the permission, want one only if it is missing", logEntries)
 				}
 				if tried == 0 || tried > 10 {

@@ -116,7 +116,7 @@ func (k *Keeper) add(ctx context.Context, cached *corev1.Node) error {
 	case err == nil, apierrors.IsNotFound(err):
 		return nil
 	case apierrors.IsForbidden(err), errors.Is(err, kube.ErrChanged):
-		err = fmt.Errorf("set the Helm value finalizer or, without Helm, apply config/rbac and config/rbac/finalizer from this version: %w", err)
+		err = fmt.Errorf("set the Helm value finalizer or, without Helm, run `nodefence manifests rbac/limits.yaml rbac/finalizer/finalizer.yaml | kubectl apply -f -` with this version: %w", err)
 	}
 	return fmt.Errorf("add the finalizer, without which a deletion of the Node would prevent its failover: %w", err)
 }

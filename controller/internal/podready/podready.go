@@ -138,7 +138,7 @@ func Denied(err error) bool {
 
 func (m *Marker) warn(n *corev1.Node, what string, err error) {
 	if apierrors.IsForbidden(err) {
-		what += "; upgrade the Helm release or, without Helm, apply config/rbac/fast from this version"
+		what += "; upgrade the Helm release or, without Helm, run `nodefence manifests rbac/limits.yaml rbac/fast/fast.yaml | kubectl apply -f -` with this version"
 	}
 	m.Log.Warn(what, zap.String("node", n.Name), zap.Error(err))
 	node := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}

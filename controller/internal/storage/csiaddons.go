@@ -135,7 +135,7 @@ func list[T any](ctx context.Context, client dynamic.Interface, resource schema.
 	for opts := (metav1.ListOptions{Limit: 500}); ; {
 		page, err := client.Resource(resource).List(ctx, opts)
 		if err != nil {
-			return nil, fmt.Errorf("list %s (requires csi-addons, and the Helm value storage or config/rbac/storage): %w", resource.Resource, err)
+			return nil, fmt.Errorf("list %s (requires csi-addons, and the Helm value storage or the permissions that nodefence manifests rbac/storage/storage.yaml prints): %w", resource.Resource, err)
 		}
 		for i := range page.Items {
 			var t T

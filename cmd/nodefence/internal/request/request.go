@@ -127,7 +127,7 @@ cause first, then run this command.`,
 nodefence waits for both, because Kubernetes treats the pods of a deleted Node as gone even if
 the machine is still running. A manual confirmation (nodefence confirm-off) counts as proof, but
 a storage fence does not. The request is refused unless the controller may delete Nodes (the Helm
-value retire, or config/rbac/retire).`,
+value retire, or the output of nodefence manifests rbac/retire/retire.yaml).`,
 			`  nodefence retire node-3 --reason "the board is dead, replacement ordered"`, ""),
 		newPauseCommand(),
 		newResumeCommand(),
