@@ -129,7 +129,7 @@ func (s *selfCheck) probe(ctx context.Context) {
 }
 
 // errCaseUnusable is a rejection, because another replica could not read the case either.
-var errCaseUnusable = apierrors.NewBadRequest("its case is unusable; see kubectl describe fencingcases")
+var errCaseUnusable = apierrors.NewBadRequest("its case is unusable; see kubectl describe fencingcases for the cause")
 
 // strandedWithoutCase reports whether the node has workloads that must move, but an unusable case, which no hold can report.
 func (s *selfCheck) strandedWithoutCase(node string) bool {

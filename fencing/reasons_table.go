@@ -114,7 +114,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "nodefence does not know how to reach the node's machine.",
 		why:          "Without an address for the machine, nodefence has no evidence and takes no action.",
 		first:        "Correct the node's group, address or credentials in the configuration.",
-		then:         "To see the result for each node, run kubectl get fencingmachines -o wide.",
+		then:         "Run kubectl get fencingmachines -o wide to see the result for each node.",
 		unresponsive: confirmManually,
 	}},
 	ReasonNoReading: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
@@ -207,7 +207,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "A different machine responds at the configured address.",
 		why:          "That machine's power state says nothing about the node's machine. The address may have been reassigned, or a cable swapped.",
 		first:        "Correct the machine's address, or check for a swapped cable.",
-		then:         "Only if the machine or its mainboard was replaced, reset its recorded identity: kubectl delete fencingmachine NODE.",
+		then:         "Only if the machine or its mainboard was replaced, run kubectl delete fencingmachine NODE to reset its recorded identity.",
 		unresponsive: confirmManually,
 	}},
 	ReasonIdentityUnproved: {warning, perCase, alertHeld, declines, noRule, "S3", wording{
@@ -381,7 +381,7 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "For at least a minute, the leader has been unable to watch the cluster, or to read or store a case.",
 		impact:   "The workloads of a failed node may not fail over.",
 		first:    "Check the API servers, etcd and nodefence's permissions.",
-		then:     "To list missing permissions, run nodefence check --config FILE --cluster.",
+		then:     "Run nodefence check --config FILE --cluster to list missing permissions.",
 	}},
 	ReasonNoLeader: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "A nodefence replica sees no leader.",
@@ -395,7 +395,7 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "The configuration file is invalid or unreadable.",
 		impact:   "The previous configuration stays in effect, but a pod that restarts will fail to start.",
 		first:    "Correct or revert the configuration.",
-		then:     "To test it, run nodefence check --config FILE --file-only.",
+		then:     "Run nodefence check --config FILE --file-only to test it.",
 	}},
 	ReasonTaintDenied: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The cluster does not let nodefence taint nodes.",
@@ -512,7 +512,7 @@ var reasonTable = map[Reason]reasonRow{
 		why:      "Kubernetes cannot remove them, because an admission webhook or a finalizer blocks a pod, or a volume cannot be detached. The warning about workloads that do not start after a failover has this reason too.",
 		impact:   "These workloads may be unable to start on another node.",
 		first:    "Check the pods and volumes in the message for finalizers and detach errors.",
-		then:     "Use kubectl describe pod and kubectl get volumeattachments.",
+		then:     "Use kubectl describe pod and kubectl get volumeattachments to see them.",
 	}},
 	ReasonVolumeKept: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "A pod that tolerates the taint stays down on the unresponsive node.",
@@ -594,7 +594,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence: "A setting is missing or needs a different value.",
 		impact:   "Readings work now, but nodefence may not handle a failure of this machine as intended.",
 		first:    "Follow the advice in the message, which names the setting.",
-		then:     "To verify it, run kubectl get fencingmachines -o wide.",
+		then:     "Run kubectl get fencingmachines -o wide to verify the result.",
 	}},
 	ReasonOpened: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node has become unresponsive.",

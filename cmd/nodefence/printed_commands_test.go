@@ -149,3 +149,17 @@ func TestClusterFlagsLeaveManifestsAlone(t *testing.T) {
 		t.Errorf("got error %v and %d bytes, want the same %d bytes as without --kubeconfig", err, len(got), len(want))
 	}
 }
+
+// A period would be copied with the command, and become part of its last argument.
+func TestNoSuggestedCommandEndsInAPeriod(t *testing.T) {
+	var texts []string
+	for _, reason := range fencing.Reasons() {
+		texts = append(texts, reason.Remedy("node-1"))
+	}
+	eachCommand(newRootCommand(), func(c *cobra.Command) { texts = append(texts, c.Long) })
+	for _, text := range (inspect.ClusterFlags{Context: "staging"}).AddFlagsToEach(texts) {
+		if strings.Contains(text, "context staging.") {
+			t.Errorf("got a period after a command in %q", text)
+		}
+	}
+}

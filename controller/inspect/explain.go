@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/picture"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
@@ -85,15 +86,15 @@ func summary(fc *v1alpha1.FencingCase, now time.Time) []string {
 	case s.Hold != nil:
 		state = "The node is not fenced."
 	case s.Verdict != nil:
-		state = fmt.Sprintf("The node is not fenced yet: %s.", s.Verdict.Message)
+		state = "The node is not fenced yet: " + cmdline.EndSentence(s.Verdict.Message)
 	}
 	next := message.NextStep(ComingOf(fc))
-	nextLine := "Next: " + next.Text(now) + "."
+	nextLine := "Next: " + cmdline.EndSentence(next.Text(now))
 	if s.Hold == nil {
 		return []string{state, nextLine}
 	}
 	why := fencing.Reason(s.Hold.Why())
-	text := []string{fmt.Sprintf("%s Its case has been held (blocked) since %s with reason %s: %s.", state, clock(s.Hold.Since), why, strings.TrimSuffix(s.Hold.Message, "."))}
+	text := []string{fmt.Sprintf("%s Its case has been held (blocked) since %s with reason %s: %s", state, clock(s.Hold.Since), why, cmdline.EndSentence(s.Hold.Message))}
 	if !message.NeedsOperator(why) {
 		return append(text, nextLine)
 	}
@@ -169,7 +170,7 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	case f.Status == metav1.ConditionFalse:
 		return []string{"nodefence could not prove the machine off, so it would only notify you: " + f.Message}
 	case m.Status.Mode == "":
-		return []string{"Unknown, because nodefence has not checked the machine. To see whether a group selects the node, run nodefence check."}
+		return []string{"Unknown, because nodefence has not checked the machine. To see whether a group selects the node, run: nodefence check"}
 	}
 	steps := slices.Clone(modeSteps[m.Status.Mode])
 	if f.Status != metav1.ConditionTrue {

@@ -321,7 +321,7 @@ func dash(s string) string { return cmp.Or(s, "-") }
 
 // facts returns the message without the reason's general remedy.
 func (n NotFenceable) facts() string {
-	return strings.TrimSuffix(n.Message, ". "+fencing.Reason(n.Reason).Mend(n.Node))
+	return strings.TrimRight(strings.TrimSuffix(n.Message, fencing.Reason(n.Reason).Mend(n.Node)), ".; ")
 }
 
 // warnings returns the section on nodes that are fenceable despite a problem, if any. It quotes one node for each reason, because

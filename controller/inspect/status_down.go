@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -36,7 +37,7 @@ func summaryOf(fc *v1alpha1.FencingCase, now time.Time) string {
 	for _, o := range DownOf(fc, now) {
 		names = append(names, o.Namespace+" "+o.Workload())
 	}
-	text := fmt.Sprintf("Machine: %s. Cause: %s.", PowerOf(fc), strings.Join(facts, "; "))
+	text := fmt.Sprintf("Machine: %s. Cause: %s", PowerOf(fc), cmdline.EndSentence(strings.Join(facts, "; ")))
 	if len(names) > 0 {
 		text = "Affected: " + firstNames(names) + ". " + text
 	}
@@ -60,7 +61,7 @@ func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
 	if !o.NeedsOperator {
 		o.NeedsOperator, o.Next, o.NextAt = true, "Fix what keeps the node's workloads from starting elsewhere", time.Time{}
 	}
-	o.Summary = strings.TrimSpace(o.Summary + " Not recovered: " + strings.TrimSuffix(n.Entry.Message, ".") + ".")
+	o.Summary = cmdline.JoinSentences(o.Summary, "Not recovered: "+cmdline.EndSentence(n.Entry.Message))
 }
 
 // firstNames lists a few names, and counts the rest.
@@ -78,7 +79,7 @@ func (s Status) blocked() Page {
 	p := Part{Title: "Details"}
 	for _, c := range s.OpenCases {
 		if c.Summary != "" && len(p.Text) < maxCases {
-			p.Text = append(p.Text, c.Node+": "+c.Summary+" More: nodefence explain "+c.Node)
+			p.Text = append(p.Text, c.Node+": "+cmdline.JoinSentences(c.Summary, "More: nodefence explain "+c.Node))
 		}
 	}
 	if len(p.Text) == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/cases"
 	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -105,7 +106,7 @@ func (n nodeView) Remarks() string {
 	if n.Watchdog == "" || n.Reason == string(fencing.ReasonNotCovered) {
 		return why
 	}
-	return strings.TrimSpace("Watchdog: " + n.Watchdog + ". " + why)
+	return strings.TrimSpace(cmdline.JoinSentences("Watchdog: "+n.Watchdog, why))
 }
 
 // domainView is a failure domain.
@@ -158,7 +159,7 @@ func groupUnfenceable(nodes []nodeView, in Condition, needs []attentionGroup) []
 			all[i].More++
 			continue
 		}
-		n.Why = strings.TrimSpace(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Mend(n.Name)))
+		n.Why = strings.TrimRight(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Mend(n.Name)), "; ")
 		all[i].Nodes = append(all[i].Nodes, n)
 	}
 	slices.SortStableFunc(all, func(a, b unfenceableGroup) int { return len(b.Nodes) + b.More - len(a.Nodes) - a.More })
@@ -213,7 +214,7 @@ func describeCase(c cases.Row, l *snapshot) string {
 	if held.Sentence != "" && rowNeedsOperator(c) {
 		text += held.Sentence + " "
 	}
-	return text + "Next: " + message.NextStep(next).Text(l.at) + "."
+	return text + "Next: " + cmdline.EndSentence(message.NextStep(next).Text(l.at))
 }
 
 type groupAdvice struct{ Group, Text string }

@@ -5,6 +5,8 @@ import (
 	"html/template"
 	"strings"
 	"time"
+
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 )
 
 //go:embed templates/*.html
@@ -16,6 +18,7 @@ var templates = func() map[string]*template.Template {
 	for _, name := range []string{"fleet", "nodes", "case", "namespace", "problem"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
 			"counted": countedInTemplate, "is": isOrAre, "label": Condition.label, "unnamed": unnamed, "readings": readings, "machine": machineTime, "clock": clock, "sentence": sentence, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
+			"endSentence": cmdline.EndSentence,
 		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/"+name+".html"))
 	}
 	return pages

@@ -16,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/controller/metrics"
 	"github.com/nodefence/nodefence/fencing"
@@ -78,7 +79,7 @@ func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 	if e.Reason != kase.Hold.Reason { // The remedy of an event may depend on its severity.
 		remedy = message.Notice{Kind: message.Held, Entry: e, Node: kase.Node, Case: kase}.View("").Remedy
 	}
-	e.Message += ". " + remedy
+	e.Message = cmdline.JoinSentences(e.Message, remedy)
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),
 		zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
 	p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
@@ -138,7 +139,7 @@ func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 		event = "FenceableNotForLong"
 		message = "the machine's readings work now, but fencing it may fail later: "
 	}
-	message += string(result.Reason) + ": " + result.Message + ". " + result.Reason.Mend(n.Name)
+	message += string(result.Reason) + ": " + cmdline.JoinSentences(result.Message, result.Reason.Mend(n.Name))
 	log.Warn("ALERT: "+message, zap.String("reason", string(result.Reason)))
 	p.Metrics.Alerts.WithLabelValues(string(result.Reason), fencing.Warning.String()).Inc()
 	p.Event(ref, corev1.EventTypeWarning, event, message)

@@ -8,6 +8,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -80,7 +81,7 @@ func (r *Rehearsal) problemsPart() inspect.Part {
 	p := inspect.Part{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
-			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, m.Message + ". " + m.Reason.Mend(r.Node)}, Tone: inspect.Alarming})
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.Mend(r.Node))}, Tone: inspect.Alarming})
 		}
 	}
 	return p

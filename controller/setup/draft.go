@@ -123,7 +123,7 @@ func (p Plan) Draft(names Names) string {
 		d.command(0, command)
 	}
 	d.line(0, "#")
-	d.comment(0, "In mode Observe, nodefence only reports what it would do; it taints no node and powers off no machine. Test it with nodefence drill. "+
+	d.comment(0, "In mode Observe, nodefence only reports what it would do; it taints no node and powers off no machine. Run nodefence drill to test it. "+
 		"When you trust its decisions, set mode to Confirm: nodefence then automatically taints a node whose machine is proved off, so that its workloads fail over. "+
 		"Mode Fence also powers off hung machines. To see what has changed since this file was generated, run %s",
 		names.cluster().AddFlags("nodefence init --config "+cmdline.Quote(names.File)))

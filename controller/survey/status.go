@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/controller/internal/coverage"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
@@ -49,7 +50,7 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	}
 	c := metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionTrue, Reason: readyReason, Message: "nodefence could fence this node if it failed now"}
 	if f.result.Reason != "" {
-		c.Reason, c.Message = string(f.result.Reason), f.result.Message+". "+f.result.Reason.Mend(n.Name)
+		c.Reason, c.Message = string(f.result.Reason), cmdline.JoinSentences(f.result.Message, f.result.Reason.Mend(n.Name))
 	}
 	if !f.result.Ready() {
 		c.Status = metav1.ConditionFalse

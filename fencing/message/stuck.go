@@ -56,7 +56,7 @@ func (n Notice) describeStuck(v *View) (sentence string) {
 	}
 	v.Impact = "The workloads stay down, or their volumes unusable, until this is resolved."
 	v.firstStep = "Fix the error in the message."
-	v.Remedy = v.firstStep + " For details, use kubectl describe pod and kubectl get volumeattachments." +
+	v.Remedy = v.firstStep + " Use kubectl describe pod and kubectl get volumeattachments for details." +
 		" Do not break a storage lock unless you know that the old machine is off or has restarted."
 	return "Workloads or volumes of the failed node have not recovered."
 }

@@ -54,3 +54,18 @@ func TestCutKeepsAPipelineTogether(t *testing.T) {
 		t.Errorf("got %q after %q, want %q", got, before, want)
 	}
 }
+
+func TestNoPeriodFollowsACommand(t *testing.T) {
+	for text, want := range map[string]struct{ ended, joined string }{
+		"pin it with: nodefence pin --write": {"", "; Wait."},
+		"run nodefence status to see it":     {".", ". Wait."},
+		"the machine is on":                  {".", ". Wait."},
+	} {
+		if got := EndSentence(text); got != text+want.ended {
+			t.Errorf("got %q, want %q", got, text+want.ended)
+		}
+		if got := JoinSentences(text, "Wait."); got != text+want.joined {
+			t.Errorf("got %q, want %q", got, text+want.joined)
+		}
+	}
+}

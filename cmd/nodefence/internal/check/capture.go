@@ -46,7 +46,7 @@ file. This supports the redfish, ipmi and bmc drivers, and changes neither node 
 Passwords, addresses, serial numbers, UUIDs and host names are replaced with consistent
 placeholders, and text that no driver needs is omitted. Review the file before you share it.
 
-To evaluate the file as if it were the machine, run nodefence check --capture FILE.
+To evaluate the file as if it were the machine, run: nodefence check --capture FILE
 
 With --watch, capture keeps reading the machine while you power-cycle it and restart its BMC. It
 prints a timeline, reports whether proof.hold, proof.holdDomain and powerOff.startWithin are long

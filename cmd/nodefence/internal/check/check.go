@@ -105,7 +105,7 @@ once, in parallel and exactly as the controller would, to check that:
 
 The command also warns about weaknesses that could give others access to the machines. Nothing
 is changed on any node or machine. The secrets of the notification channels are read, but no
-message is sent. To send one, run nodefence notify test.
+message is sent. To send one, run: nodefence notify test
 
 With --file-only, it only validates the file. In CI, add --strict.
 

@@ -168,7 +168,7 @@ func (s *situation) mayFenceSilentHost() bool {
 // whyFullWait returns why powerOff.whenSilent is known not to apply, or "".
 func (s *situation) whyFullWait() string {
 	if k := s.machine.Kubelet; k == nil || k.Address == "" || k.BootID != s.node.Status.NodeInfo.BootID {
-		return "the periodic check has not reached the kubelet's port; see kubectl describe fencingmachine " + s.node.Name
+		return "the periodic check has not reached the kubelet's port; see kubectl describe fencingmachine " + s.node.Name + " for the cause"
 	}
 	var earlier []time.Time
 	for i := range s.cases {

@@ -336,7 +336,7 @@ func (j *judge) failWithCase(c *fencing.Case, what string) {
 	}
 	j.fail(reason, what+": "+message)
 	if j.fault != hang && reason == fencing.ReasonPoweredOn {
-		j.conclusion.Remedy = "If you hung the machine, run the drill with --fault hang. If it is off, its provider reports the wrong state; run nodefence capture."
+		j.conclusion.Remedy = "If you hung the machine, run the drill with --fault hang. If it is off, its provider reports the wrong state; run nodefence capture to record its responses."
 	}
 }
 
@@ -355,7 +355,7 @@ func (j *judge) awaitPage(o *observation) {
 			why += fmt.Sprintf("; channel %s: %s", outage.Channel, outage.Answer)
 		}
 		j.conclude(failed, "NotificationsFail", why)
-		j.conclusion.Remedy = "Run nodefence status, which lists the failing channels, and then nodefence notify test."
+		j.conclusion.Remedy = "Run nodefence status, which lists the failing channels, and then nodefence notify test to try them."
 	}
 }
 

@@ -36,13 +36,13 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "manifests [FILE...]",
 		Short: "Print the manifests that install this version of nodefence",
-		Long: `Print this version's manifests for kubectl apply. Without arguments, the command lists the
+		Long: `Print this version's manifests for use with kubectl. Without arguments, the command lists the
 available files from config/crd, config/rbac and config/alerts. With FILE, it prints those files.
 
 With --all or --config, it prints the complete installation: the CRDs, the permissions that your
 configuration needs, the Deployment, and a ConfigMap. The ConfigMap contains your configuration,
 or the minimal sample if you omit --config. A configuration above about 250 KiB is stored
-compressed, and one that still exceeds that size needs kubectl apply --server-side. Each
+compressed, and one that still exceeds that size needs kubectl's --server-side flag. Each
 tls.caFile must exist on this computer, because its content is copied into the ConfigMap.
 
 With --account or --url, the output also contains Secrets with your passwords and URLs. Pipe it

@@ -76,7 +76,7 @@ A machine matches the node with the same system UUID or, if the UUID is missing 
 the same serial number. A name only decides between addresses that report the same identity.
 
 With --unverified, init contacts no machine and needs no account. The installed controller then
-records each certificate, and nodefence pin --from-cluster --write pins those that you accept.
+records each certificate. Run nodefence pin --from-cluster --write to pin those that you accept.
 
 With --config, init writes nothing. It compares an existing configuration with the current state,
 and reports new and removed nodes, moved machines and changed certificates.

@@ -58,7 +58,8 @@ func newPauseCommand() *cobra.Command {
 		Short: "Pause fencing for a node, a group or all nodes",
 		Long: `Pause fencing for maintenance, or as an emergency stop. nodefence keeps monitoring the paused
 nodes, but does not taint them, power them off or fence their storage until the pause expires or
-you run nodefence resume. It still removes an existing taint when the node recovers.
+you run nodefence resume to end it. nodefence still removes an existing taint when the node
+recovers.
 
 A pause does not stop an armed watchdog, which can still reset its machine.
 

@@ -38,7 +38,7 @@ that this configuration sets for the case's group.
 Without an argument, the command replays all retained cases and shows the first difference in
 each. Run it before you change a policy or upgrade nodefence.
 
-The case is read from the cluster, or from a file written by kubectl get fencingcase -o yaml. The
+The case is read from the cluster, or from a file that kubectl get fencingcase -o yaml prints. The
 file name must end in .yaml, .yml or .json. Use - for standard input.
 
 With --save, the decisions are written to a scenario file. Run it with nodefence simulate --verify

@@ -30,8 +30,8 @@ func newManifestsCommand() *cobra.Command {
 	image := manifests.Image(cli.Build.Version)
 	cmd := &cobra.Command{
 		Use: "manifests", Short: "Print the manifests that run the watchdog agent on every node", Args: cli.NoArgs,
-		Long: `Print the agent's DaemonSet and permissions for kubectl apply. The agent arms a watchdog only
-after the machine has passed nodefence watchdog test.`,
+		Long: `Print the agent's DaemonSet and permissions for kubectl. The agent arms a watchdog only
+after the machine has passed this test: nodefence watchdog test NODE`,
 		Example: `  nodefence watchdog manifests --image registry.example.com/nodefence:mine | kubectl apply -f -`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := manifests.CheckImage(cmd); err != nil {
