@@ -64,18 +64,20 @@ func (c *Configuration) WithPins(pins []Pin) ([]byte, error) {
 		w := pin.Way
 		value := strconv.Quote(pin.Fingerprint)
 		entry := child(nodeAt(root, w.path+".machine.nodes"), pin.Node)
-		switch {
-		case entry != nil && entry.Kind == yaml.ScalarNode:
-			e.replace(entry, fmt.Sprintf("{address: %q, fingerprint: %s}", entry.Value, value))
-		case entry != nil:
-			e.set(entry, "fingerprint", value)
-		case !c.hasOneEndpoint(w):
-			return nil, fmt.Errorf("node %s: %s.machine has no place for its fingerprint; list the machines under machine.nodes, or trust their CA with tls.ca", pin.Node, w.path)
-		case ofProvider[w.provider] == "":
+		switch shared := c.PinsOnProvider(w, pin.Node); {
+		case shared && ofProvider[w.provider] == "":
 			ofProvider[w.provider] = value
 			e.pinProvider(nodeAt(root, w.provider.path), value)
-		case ofProvider[w.provider] != value:
-			return nil, fmt.Errorf("the endpoint of provider %s presented several certificates; trust their CA with tls.ca", w.name)
+		case shared:
+			if ofProvider[w.provider] != value {
+				return nil, fmt.Errorf("the endpoint of provider %s presented several certificates; trust their CA with tls.ca", w.name)
+			}
+		case entry == nil:
+			return nil, fmt.Errorf("node %s: %s.machine has no place for its fingerprint; list the machines under machine.nodes, or trust their CA with tls.ca", pin.Node, w.path)
+		case entry.Kind == yaml.ScalarNode:
+			e.replace(entry, fmt.Sprintf("{address: %q, fingerprint: %s}", entry.Value, value))
+		default:
+			e.set(entry, "fingerprint", value)
 		}
 	}
 	if e.err != nil {
@@ -88,12 +90,35 @@ func (c *Configuration) WithPins(pins []Pin) ([]byte, error) {
 	return text, nil
 }
 
-// hasOneEndpoint reports whether all machines of the path's provider have the same address, as with a hypervisor.
-func (c *Configuration) hasOneEndpoint(w *Way) bool {
-	address := w.addressing.Template
-	return address != "" && !strings.Contains(address, "{{") && !slices.ContainsFunc(c.Groups, func(g Group) bool {
-		return slices.ContainsFunc(g.managementPaths, func(o *Way) bool { return o.provider == w.provider && o.addressing.Template != address })
-	})
+// PinsOnProvider reports whether the pin for a node's machine belongs in the provider's tls instead of the node's entry.
+// A provider's pin is replaced in place, because pins in the entries would override a CA that the provider gets later.
+func (c *Configuration) PinsOnProvider(w *Way, node string) bool {
+	entry, listed := w.addressing.Nodes[node]
+	inheritsPin := entry.Fingerprint == "" && w.provider.TLS.Fingerprint != ""
+	return (inheritsPin || !listed) && c.hasOneEndpoint(w.provider)
+}
+
+// hasOneEndpoint reports whether all machines of the provider have the same address, as with a hypervisor.
+func (c *Configuration) hasOneEndpoint(p *Provider) bool {
+	addresses := map[string]bool{}
+	for i := range c.Groups {
+		for _, w := range c.Groups[i].managementPaths {
+			if w.provider != p {
+				continue
+			}
+			a := w.addressing
+			if a.Annotation != "" || strings.Contains(a.Template, "{{") {
+				return false
+			}
+			if a.Template != "" {
+				addresses[SameAddress(a.Template)] = true
+			}
+			for _, entry := range a.Nodes {
+				addresses[SameAddress(entry.Address)] = true
+			}
+		}
+	}
+	return len(addresses) == 1
 }
 
 // document returns the YAML from which c was decoded.

@@ -102,3 +102,28 @@ func TestPinsNeedAnEntry(t *testing.T) {
 		t.Errorf("got error %v, want %q", err, want)
 	}
 }
+
+func TestProviderPinIsReplacedOnlyForOneAddress(t *testing.T) {
+	old, accepted := strings.Repeat("ab", 32), strings.Repeat("12", 32)
+	for _, k := range []struct{ entry, otherGroup, want string }{
+		{"127.0.0.1", "nodes: {b: {address: 127.0.0.1, system: b}}", accepted},
+		{"127.0.0.1", `nodes: {b: {address: "https://127.0.0.1", system: b}}`, accepted},
+		{"127.0.0.1", `template: 127.0.0.1, system: "{{ .Name }}"`, accepted},
+		{"127.0.0.1, fingerprint: " + old, "nodes: {b: {address: 127.0.0.1, system: b}}", old},
+		{"127.0.0.1", "nodes: {b: 127.0.0.2}", old},
+		{"127.0.0.1", `template: "{{ .Name }}.invalid"`, old},
+		{"127.0.0.1", "annotation: bmc, allowedHosts: [127.0.0.0/8]", old},
+	} {
+		c := mustParse(t, `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers: [{name: host, driver: redfish, credentials: {secret: {name: bmc}}, tls: {fingerprint: `+old+`}}]
+groups:
+- {name: a, selector: {matchLabels: {rack: a}}, provider: host, machine: {nodes: {a: {system: a, address: `+k.entry+`}}}}
+- {name: b, selector: {matchLabels: {rack: b}}, provider: host, machine: {`+k.otherGroup+"}}\n")
+		text, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", accepted}})
+		noError(t, err)
+		if mustParse(t, string(text)).Providers[0].TLS.Fingerprint != k.want || strings.Count(string(text), accepted) != 1 {
+			t.Errorf("want one new pin, and %s on the provider, got\n%s", k.want, text)
+		}
+	}
+}

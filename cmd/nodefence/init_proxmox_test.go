@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/test/lab/pveapi"
@@ -15,6 +16,8 @@ import (
 type pveCluster struct {
 	*pveapi.Server
 	hosts []*httptest.Server
+	// certificates renews the certificates of the hosts, and has their CA.
+	certificates *pveapi.Hosts
 	// rows lists the hosts for an inventory.
 	rows string
 }
@@ -22,12 +25,11 @@ type pveCluster struct {
 func (r *room) pveCluster(name string) pveCluster {
 	c := pveCluster{Server: pveapi.Start(pveapi.Token{ID: "admin", Secret: "adminpass"})}
 	r.t.Cleanup(c.Close)
-	for i := range 3 {
+	c.certificates = c.StartHosts(r.t, 3, time.Now().AddDate(1, 0, 0))
+	c.hosts = c.certificates.Servers
+	for i, host := range c.hosts {
 		m := r.node(fmt.Sprint(name, "-", i))
 		c.Put(pveapi.VM{ID: 100 + i, Name: m.Name(), Node: fmt.Sprint("pve-", i+1), UUID: m.UUID().String(), Uptime: 3600, Status: "running"})
-		host := httptest.NewTLSServer(c.Server)
-		r.t.Cleanup(host.Close)
-		c.hosts = append(c.hosts, host)
 		c.rows += fmt.Sprintf("pve-%d,%s,Proxmox\n", i+1, host.Listener.Addr())
 	}
 	return c
@@ -128,6 +130,39 @@ func TestCheckWarnsAboutHostFailures(t *testing.T) {
 	} {
 		if out := r.checkOutput(text); !strings.Contains(out, want) {
 			t.Errorf("got %s, want a warning with %q", out, want)
+		}
+	}
+}
+
+func TestInitWarnsThatProxmoxRenewsCertificates(t *testing.T) {
+	r := newRoom(t)
+	args := []string{"--inventory", clitest.File(t, "hosts.csv", "name,address,type\n"+r.pveCluster("node").rows), "--account", r.account("pve")}
+	for _, args := range [][]string{args, append(args, "--unverified")} {
+		if _, errs, _ := r.init(args...); strings.Count(errs, "Proxmox VE renews") != 1 {
+			t.Errorf("init %v: want one note about renewals, got\n%s", args, errs)
+		}
+	}
+}
+
+func TestCheckListsEachNodeOncePerWeakness(t *testing.T) {
+	r := newRoom(t)
+	if out := r.checkOutput(r.initFromRows(r.pveCluster("node").rows)); !strings.Contains(out, "nodes: node-0, node-1, node-2 ") {
+		t.Errorf("got %s, want a weakness that lists each node once", out)
+	}
+}
+
+// A pin in a node's entry would override the provider's CA, and break at the next renewal.
+func TestInitSuggestsNoPinForAGuest(t *testing.T) {
+	r := newRoom(t)
+	c := r.pveCluster("node")
+	pinned := r.initFromRows(c.rows)
+	c.certificates.Renew(t, time.Now().AddDate(2, 0, 0))
+	added := r.node("node-3")
+	c.Put(pveapi.VM{ID: 103, Name: added.Name(), Node: "pve-1", UUID: added.UUID().String(), Uptime: 3600, Status: "running"})
+	for want, text := range map[string]string{"--write": pinned, `system: "103"`: c.withCA(pinned)} {
+		out, errs, _ := r.init("--config", clitest.File(t, "nodefence.yaml", text), "--account", r.account("pve"))
+		if !strings.Contains(out, want) || strings.Contains(out, "fingerprint:") {
+			t.Errorf("want %s and no entry with a fingerprint, got\n%s%s", want, out, errs)
 		}
 	}
 }

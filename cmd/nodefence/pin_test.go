@@ -2,11 +2,15 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
@@ -113,5 +117,68 @@ func TestPinAddresses(t *testing.T) {
 		if _, _, err := run(t, strings.Fields(args)...); clitest.ExitStatus(err) != cli.ExitFailure {
 			t.Errorf("%s: got error %v, want status 1", args, err)
 		}
+	}
+}
+
+// repin accepts all that pin prints for a configuration. It returns the new configuration and the output of both commands.
+func (r *room) repin(text string) (written, printed, messages string) {
+	r.t.Helper()
+	file := clitest.File(r.t, "nodefence.yaml", text)
+	args := []string{"pin", "--kubeconfig", r.kubeconfig, "--config", file}
+	printed, _, _ = run(r.t, args...)
+	_, messages, err := run(r.t, append(args, "--write", "--accept", clitest.File(r.t, "accepted.txt", printed))...)
+	if err != nil {
+		r.t.Fatalf("pin: %v\n%s%s", err, printed, messages)
+	}
+	body, err := os.ReadFile(file)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return string(body), printed, messages
+}
+
+// withCA replaces each provider's pin with the cluster's CA.
+func (c pveCluster) withCA(text string) string {
+	return regexp.MustCompile(`tls: \{fingerprint: [^}]*\}`).ReplaceAllLiteralString(text, fmt.Sprintf("tls: {ca: %q}", c.certificates.CAPEM))
+}
+
+// After one renewal, the operator pins the new certificates. Before the next, they switch to the CA.
+func TestCAWorksAfterRepinningHosts(t *testing.T) {
+	r := newRoom(t)
+	c := r.pveCluster("node")
+	expectPaths := func(when, text string, want int) {
+		t.Helper()
+		if got := strings.Count(r.checkOutput(text), "Proved On"); got != want {
+			t.Errorf("%s: got %d working paths, want %d", when, got, want)
+		}
+	}
+	text := r.initFromRows(c.rows)
+	c.certificates.Renew(t, time.Now().AddDate(2, 0, 0))
+	expectPaths("with the old pins", text, 0)
+	text, printed, messages := r.repin(text)
+	expectPaths("with the new pins", text, 9)
+	if strings.Count(printed, "SHA-256") != 3 || strings.Count(printed, "fingerprint:") != 3 {
+		t.Errorf("want one certificate and one pin per host, got\n%s", printed)
+	}
+	if strings.Count(messages, "node-0") != 1 || !strings.Contains(messages, "3 machines") {
+		t.Errorf("want each node named and counted once, got\n%s", messages)
+	}
+	c.certificates.Renew(t, time.Now().AddDate(3, 0, 0))
+	expectPaths("with the CA", c.withCA(text), 9)
+}
+
+// A BMC keeps its own pin, even while it is its provider's only one.
+func TestRepinningABMCKeepsItsOwnPin(t *testing.T) {
+	r := newRoom(t)
+	c := r.pveCluster("node")
+	b := r.redfish(r.node("one"))
+	text := r.initFromRows(c.rows + "one," + b.Addr() + ",Redfish\n")
+	c.certificates.Renew(t, time.Now().AddDate(2, 0, 0))
+	if err := b.SetCertificate(redfishbmc.CertSelfSigned); err != nil {
+		t.Fatal(err)
+	}
+	text, _, _ = r.repin(text)
+	if out := r.checkOutput(text); strings.Count(out, "Proved On") != 10 || strings.Count(text, "tls:") != 3 {
+		t.Errorf("got %s, want 10 working paths, and a tls only for the 3 hosts\n%s", out, text)
 	}
 }

@@ -61,7 +61,7 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	}
 	var all []Change
 	for _, k := range known {
-		if c, changed := k.compare(pairs, missing); changed && (c.Kind != Unread || !k.acceptsUnproved(machines)) {
+		if c, changed := k.compare(pairs, missing, known); changed && (c.Kind != Unread || !k.acceptsUnproved(machines)) {
 			c.Node = k.Node
 			c.Group = k.Group
 			if group := k.betterGroup(pairs[k.Node].Machine, known); group != "" {
@@ -79,11 +79,11 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	return all
 }
 
-func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Change, bool) {
+func (k Configured) compare(pairs map[string]Pair, missing map[string]Left, known []Configured) (Change, bool) {
 	p, found := pairs[k.Node]
 	switch {
 	case k.Missing != "" && found:
-		return Change{Kind: New, What: fmt.Sprintf("%s; its machine is at %s (%s)", k.Missing, p.Machine.Address, p.Proof), Entry: p.Entry()}, true
+		return Change{Kind: New, What: fmt.Sprintf("%s; its machine is at %s (%s)", k.Missing, p.Machine.Address, p.Proof), Entry: p.entryAmong(known)}, true
 	case k.Missing != "":
 		return Change{Kind: New, What: k.Missing + "; " + missing[k.Node].Why}, true
 	case k.Endpoint == nil:
@@ -91,11 +91,15 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 	case found && slices.Contains(k.Hosts, p.Machine.Address):
 		return Change{}, false
 	case found && p.Machine.Endpoint != k.Endpoint:
-		return Change{Kind: Moved, What: fmt.Sprintf("its machine now responds at %s instead of %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.Entry()}, true
+		return Change{Kind: Moved, What: fmt.Sprintf("its machine now responds at %s instead of %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.entryAmong(known)}, true
 	case found && k.Driver == "proxmox" && k.Entry.System != "" && k.Entry.System != p.Machine.vmID():
-		return Change{Kind: Moved, What: fmt.Sprintf("its machine now has the VM ID %s instead of %s; update every management path", p.Machine.vmID(), k.Entry.System), Entry: p.Entry()}, true
+		return Change{Kind: Moved, What: fmt.Sprintf("its machine now has the VM ID %s instead of %s; update every management path", p.Machine.vmID(), k.Entry.System), Entry: p.entryAmong(known)}, true
 	case k.otherCertificate():
 		c := Change{Kind: Certificate, What: fmt.Sprintf("%s presents a certificate that differs from the pinned one. Either the certificate was renewed or another device is responding. Verify the fingerprint before you pin it", k.Entry.Address)}
+		if k.trustsThroughProvider() {
+			c.What += " with nodefence pin --write"
+			return c, true
+		}
 		entry := Pair{Node: Node{NodeView: config.NodeView{Name: k.Node}}, Machine: Machine{Endpoint: &Endpoint{Address: k.Entry.Address, System: k.Entry.System, Fingerprint: k.Shown}, By: k.Driver}, Serial: k.Entry.Serial}
 		c.Entry = entry.Entry()
 		return c, true
@@ -103,6 +107,25 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 		return Change{Kind: Unread, What: missing[k.Node].Why}, true
 	}
 	return Change{}, false
+}
+
+// trustsThroughProvider reports whether the machine is behind a hypervisor that the provider's own pin or CA verifies.
+func (k Configured) trustsThroughProvider() bool {
+	if k.Endpoint == nil || !k.Endpoint.shared() || k.Endpoint.Providers[k.Driver] == nil {
+		return false
+	}
+	pin, _, _ := strings.Cut(k.Endpoint.Providers[k.Driver].Trust().Fingerprint, ",")
+	return k.Entry.Fingerprint == pin
+}
+
+// entryAmong is like Entry, but omits a fingerprint that would override the provider's pin or CA for the same endpoint.
+func (p Pair) entryAmong(known []Configured) string {
+	if slices.ContainsFunc(known, func(k Configured) bool { return k.Endpoint == p.Machine.Endpoint && k.trustsThroughProvider() }) {
+		unpinned := *p.Machine.Endpoint
+		unpinned.Fingerprint = ""
+		p.Machine.Endpoint = &unpinned
+	}
+	return p.Entry()
 }
 
 // betterGroup returns another group that has the driver and the account with which m was read, if the node's own group

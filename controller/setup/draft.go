@@ -199,7 +199,7 @@ func (d *draft) provider(g Group, names Names) {
 			d.line(4, "allowRSAKeyExchange: true # no forward secrecy; remove this once the BMCs' firmware supports ECDHE")
 		}
 	case g.oneEndpoint():
-		d.comment(2, "The certificate that you accepted.")
+		d.comment(2, "The certificate that you accepted. A renewal breaks this pin, so prefer a CA; see docs/providers/%s.md.", g.Driver)
 		d.line(2, "tls: {fingerprint: %s}", yamlString(g.Pairs[0].Machine.Fingerprint))
 	case g.workarounds.rsaKeyExchange:
 		d.comment(2, "RSA key exchange has no forward secrecy. Remove this line once the BMCs' firmware supports ECDHE.")

@@ -197,6 +197,9 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a.Header.Set("Location", redfishapi.SessionPath(path, a.Header, a.Body))
 	}
 	a.Body = redfishapi.Readable(a.Body)
+	if path == redfishapi.Root && redfishdoc.RejectsHostName(x.base, a) {
+		err = redfishdoc.ErrHostName
+	}
 	isDocument := req.Method == http.MethodGet && a.Status == http.StatusOK && strings.HasPrefix(path, "/redfish/")
 	if isDocument && redfishdoc.IsSystemsCollection(path) {
 		a.Body, err = x.onlySystem(ctx, header, a.Body)

@@ -99,6 +99,10 @@ func (c *conn) get(ctx context.Context, path string) (providers.Answer, error) {
 		if err != nil || a.Status == http.StatusOK {
 			return a, err
 		}
+		mayBeFirst := path == redfishapi.Root || c.basic // Without a login, a configured system is read directly.
+		if mayBeFirst && redfishdoc.RejectsHostName(c.base, a) {
+			return a, providers.Refusedf(fencing.Failed, "GET %s: %v", path, redfishdoc.ErrHostName)
+		}
 		to, _, _ := redfishapi.Redirect(c.base, a.Status, a.Header.Get("Location"))
 		if to == "" {
 			return a, c.responseProblem("GET "+path, a)

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -13,6 +15,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
+
+const extendedInfo = "@Message.ExtendedInfo"
 
 // ParseError returns the failure kind and a description of an error response (DSP0266 section 8.6).
 // It accepts the message layouts of all known vendors. Without a message, the status decides.
@@ -37,13 +41,12 @@ func ParseError(status int, body []byte, redact func(string) string) (fencing.Fa
 			shownText = quote(message, 120)
 		}
 	}
-	const extended = "@Message.ExtendedInfo"
 	top := object(body)
 	e := top.object("error")
 	for _, o := range []Object{e, top} {
-		infos := o.list(extended)
+		infos := o.list(extendedInfo)
 		if infos == nil {
-			infos = []json.RawMessage{o[extended]} // some BMCs send one object instead of an array
+			infos = []json.RawMessage{o[extendedInfo]} // some BMCs send one object instead of an array
 		}
 		for _, raw := range infos {
 			info := object(raw)
@@ -71,6 +74,25 @@ const (
 // 403, as for a missing privilege.
 func PasswordExpired(body []byte) bool {
 	return bytes.Contains(body, []byte(`.PasswordChangeRequired"`))
+}
+
+// ErrHostName describes a response for which RejectsHostName is true.
+var ErrHostName = errors.New("HTTP 400; the BMC may reject this host name, so use its IP address or configure the name on the BMC")
+
+// RejectsHostName reports whether the response to a first request suggests that the BMC does not know the host name in
+// base. An iDRAC's web server then refuses every request, without a Redfish message.
+func RejectsHostName(base string, a providers.Answer) bool {
+	if a.Status != http.StatusBadRequest {
+		return false
+	}
+	u, err := url.Parse(base)
+	if err != nil {
+		return false
+	}
+	ip, _ := netip.ParseAddr(u.Hostname())
+	body := object(a.Body)
+	hasMessage := body["error"] != nil || body[extendedInfo] != nil
+	return !ip.IsValid() && !hasMessage
 }
 
 // LacksSessions reports whether the status of a login means that the service has no sessions.

@@ -308,6 +308,7 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, max(1, f.parallel))
+	queried := map[string]bool{}
 	begin := time.Now()
 	for i := range nodes {
 		n := &nodes[i]
@@ -334,8 +335,10 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 				mu.Lock()
 				defer mu.Unlock()
 				results = append(results, r)
-				if time.Since(begin) > time.Second {
-					fmt.Fprintf(progress, "queried %d machines\n", len(results))
+				firstPath := !queried[n.Name]
+				queried[n.Name] = true
+				if firstPath && time.Since(begin) > time.Second {
+					fmt.Fprintf(progress, "queried %d machines\n", len(queried))
 				}
 			})
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/controller/fleet"
@@ -41,7 +42,7 @@ func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.W
 	}
 }
 
-// printWeaknesses prints each weakness once, with all affected nodes.
+// printWeaknesses prints each weakness once, with each affected node once. The results must be sorted by node.
 func printWeaknesses(out io.Writer, results []Result) {
 	nodes := map[providers.Weakness][]string{}
 	order := []providers.Weakness{}
@@ -62,7 +63,7 @@ func printWeaknesses(out io.Writer, results []Result) {
 			kind = "note"
 		}
 		cli.PrintWrapped(out, "%s: %s: %s", kind, w.Name, w.Message)
-		cli.PrintWrapped(out, "  nodes:  %s", cli.JoinNames(nodes[w]))
+		cli.PrintWrapped(out, "  nodes:  %s", cli.JoinNames(slices.Compact(nodes[w])))
 		cli.PrintWrapped(out, "  remedy: %s", w.Remedy)
 	}
 }

@@ -161,7 +161,11 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 	return all, nil
 }
 
-var machineSection = regexp.MustCompile(`(?m)^machine:\s*$`)
+// These patterns match the output of printEntries.
+var (
+	machineSection = regexp.MustCompile(`(?m)^machine:\s*$`)
+	providerPin    = regexp.MustCompile(`(?m)^tls: \{fingerprint: "(\w+)"\} # (\S+)`)
+)
 
 // printedEntries returns the entries with a fingerprint in any output format of pin, or nil if body is something else.
 func printedEntries(body []byte) (entries []config.NodeMachine) {
@@ -170,6 +174,10 @@ func printedEntries(body []byte) (entries []config.NodeMachine) {
 			entries = append(entries, *e)
 		}
 	}
+	for _, found := range providerPin.FindAllStringSubmatch(string(body), -1) {
+		add(&config.NodeMachine{Fingerprint: found[1], Address: found[2]})
+	}
+	body = providerPin.ReplaceAll(body, nil)
 	var pins []struct{ Entry *config.NodeMachine }
 	if yaml.Unmarshal(body, &pins) == nil {
 		for _, p := range pins {

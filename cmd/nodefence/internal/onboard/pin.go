@@ -174,7 +174,9 @@ func configuredPins(ctx context.Context, f pinFlags, cfg *config.Configuration, 
 				fmt.Fprintf(errs, "node %s: the driver %s of provider %s has no certificates\n", view.Name, w.Provider().DriverName, w.Provider().Name)
 				continue
 			}
-			pins = append(pins, configuredPin(group, w, view))
+			p := configuredPin(group, w, view)
+			p.onProvider = cfg.PinsOnProvider(w, view.Name)
+			pins = append(pins, p)
 		}
 	}
 	if f.fromCluster {

@@ -44,6 +44,8 @@ type Pin struct {
 	// way and machine are set if the endpoint comes from a configuration.
 	way     *config.Way
 	machine providers.Machine
+	// onProvider is set if the fingerprint belongs in the provider's tls instead of Entry.
+	onProvider bool
 }
 
 // certificate holds the fields that the operator verifies.
@@ -153,14 +155,48 @@ func printPins(out io.Writer, format string, pins []Pin) error {
 		return cli.WriteData(out, format, append([]Pin{}, pins...))
 	}
 	now := time.Now()
-	for _, p := range pins {
-		p.print(out, now)
+	for _, same := range groupBy(pins, findingOf) {
+		fmt.Fprintf(out, "# %s at %s\n", cli.JoinNames(nodesOf(same)), cli.OrDash(same[0].Endpoint))
+		same[0].print(out, now)
 	}
 	return printEntries(out, pins)
 }
 
+// finding is the part of a Pin that the nodes behind one endpoint have in common.
+type finding struct{ endpoint, fingerprint, known, problem string }
+
+func findingOf(p Pin) finding {
+	f := finding{endpoint: p.Endpoint, known: p.Known, problem: p.Problem}
+	if p.Problem == "" {
+		f.fingerprint = p.Entry.Fingerprint
+	}
+	return f
+}
+
+// groupBy returns the pins with equal keys, in the order of their first appearance.
+func groupBy[K comparable](pins []Pin, key func(Pin) K) (groups [][]Pin) {
+	index := map[K]int{}
+	for _, p := range pins {
+		k := key(p)
+		if _, seen := index[k]; !seen {
+			index[k] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], p)
+	}
+	return groups
+}
+
+// nodesOf returns each node once, however many management paths it has.
+func nodesOf(pins []Pin) (nodes []string) {
+	for _, p := range pins {
+		nodes = append(nodes, p.Node)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 func (p *Pin) print(out io.Writer, now time.Time) {
-	fmt.Fprintf(out, "# %s at %s\n", p.Node, cli.OrDash(p.Endpoint))
 	if p.Problem != "" {
 		cli.Printf(out, "#   no certificate: %s\n#\n", p.Problem)
 		return
@@ -206,30 +242,36 @@ func WithColons(s string) string {
 	return b.String()
 }
 
-// printEntries prints one machine section per group and provider. All other output is YAML
-// comments, so it can be saved as a whole.
+// printEntries prints the providers' own pins, and then one machine section per group and provider. All other output is
+// YAML comments, so it can be saved as a whole.
 func printEntries(out io.Writer, pins []Pin) error {
-	type owner struct{ group, provider string }
-	entries := map[owner]map[string]*config.NodeMachine{}
-	order := []owner{}
+	var ofProviders, ofNodes []Pin
 	for _, p := range pins {
-		if p.Problem != "" {
-			continue
+		switch {
+		case p.Problem != "":
+		case p.onProvider:
+			ofProviders = append(ofProviders, p)
+		default:
+			ofNodes = append(ofNodes, p)
 		}
-		o := owner{p.Group, p.Provider}
-		if entries[o] == nil {
-			entries[o], order = map[string]*config.NodeMachine{}, append(order, o)
-		}
-		entries[o][p.Node] = p.Entry
 	}
-	for _, o := range order {
-		body, err := yaml.Marshal(map[string]any{"machine": map[string]any{"nodes": entries[o]}})
+	for _, same := range groupBy(ofProviders, func(p Pin) [2]string { return [2]string{p.Provider, p.Entry.Fingerprint} }) {
+		p := same[0]
+		fmt.Fprintf(out, "# After you verify the fingerprint, replace any pin or CA of provider %s with it:\n", p.Provider)
+		fmt.Fprintf(out, "tls: {fingerprint: %q} # %s\n", p.Entry.Fingerprint, p.Entry.Address)
+	}
+	for _, section := range groupBy(ofNodes, func(p Pin) [2]string { return [2]string{p.Group, p.Provider} }) {
+		entries := map[string]*config.NodeMachine{}
+		for _, p := range section {
+			entries[p.Node] = p.Entry
+		}
+		body, err := yaml.Marshal(map[string]any{"machine": map[string]any{"nodes": entries}})
 		if err != nil {
 			return err
 		}
 		whose := "Add this to the group of these nodes, with the real Node names"
-		if o.group != "" {
-			whose = fmt.Sprintf("Add this to group %s for provider %s", o.group, o.provider)
+		if p := section[0]; p.Group != "" {
+			whose = fmt.Sprintf("Add this to group %s for provider %s", p.Group, p.Provider)
 		}
 		fmt.Fprintf(out, "# %s, after you verify the fingerprints:\n%s", whose, body)
 	}

@@ -19,13 +19,20 @@ import (
 func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins []Pin, in io.Reader, out, errs io.Writer) error {
 	var fresh []Pin
 	var status error
+	reported := map[string]bool{} // A node may have several management paths.
+	report := func(line string) {
+		if !reported[line] {
+			reported[line] = true
+			cli.PrintWrapped(errs, "%s", line)
+		}
+	}
 	for _, p := range pins {
 		switch {
 		case p.Problem != "":
-			cli.PrintWrapped(errs, "%s: %s", p.Node, p.Problem)
+			report(p.Node + ": " + p.Problem)
 			status = cli.ExitStatus(cli.ExitFindings)
 		case p.Known == "other":
-			cli.PrintWrapped(errs, "warning: %s presents a DIFFERENT certificate than the pinned one; accept it only if you know why", p.Node)
+			report("warning: " + p.Node + " presents a DIFFERENT certificate than the pinned one; accept it only if you know why")
 			fresh = append(fresh, p)
 		case p.Known == "":
 			fresh = append(fresh, p)
@@ -47,7 +54,7 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 	var toAdd []Pin
 	for _, p := range fresh {
 		if !approved.has(p.Entry.Address, p.Entry.Fingerprint) {
-			cli.PrintWrapped(errs, "%s: %s", p.Node, NotAccepted)
+			report(p.Node + ": " + NotAccepted)
 			status = cli.ExitStatus(cli.ExitFindings)
 			continue
 		}
@@ -65,7 +72,7 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 	if err := rewrite(f.config, cfg, text); err != nil {
 		return fmt.Errorf("%s was not changed: %w", f.config, err)
 	}
-	cli.PrintWrapped(errs, "Pinned the certificates of %s in %s. Install the file again to apply them.", count(len(chosen), "1 machine", "%d machines"), f.config)
+	cli.PrintWrapped(errs, "Pinned the certificates of %s in %s. Install the file again to apply them.", count(len(nodesOf(toAdd)), "1 machine", "%d machines"), f.config)
 	return status
 }
 
@@ -75,12 +82,12 @@ func (f pinFlags) acceptance(ctx context.Context, pins []Pin, in io.Reader, out,
 		return readAccepted(f.accept, in)
 	}
 	var shown []shownCertificate
-	seen := map[[2]string]bool{} // A hypervisor serves many nodes.
-	for _, p := range pins {
-		if id := [2]string{p.Entry.Address, p.Entry.Fingerprint}; !seen[id] {
-			seen[id] = true
-			shown = append(shown, shownCertificate{p, &setup.Endpoint{Address: p.Entry.Address}})
+	for _, same := range groupBy(pins, func(p Pin) [2]string { return [2]string{p.Entry.Address, p.Entry.Fingerprint} }) {
+		p := same[0]
+		if len(nodesOf(same)) > 1 {
+			p.Node = p.Provider // The certificate is a hypervisor's, not that of any one node.
 		}
+		shown = append(shown, shownCertificate{p, &setup.Endpoint{Address: p.Entry.Address}})
 	}
 	if terminal := cli.TerminalInput(in); terminal != nil {
 		return askToAccept(ctx, shown, 0, terminal, errs)

@@ -159,16 +159,18 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	if err := i.write(r.Configuration); err != nil {
 		return err
 	}
+	i.warnAboutRenewals(plan)
 	if len(r.Next) > 0 && !cli.IsStructured(i.output) {
 		i.printCommands(plan, &r)
 	}
 	switch {
 	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
 		i.printf("No configuration was written. Fix the problems listed above, then run init again.")
+		allResponded := len(i.shown) == len(i.endpoints)
 		switch {
 		case len(i.addresses) > 0 && len(i.accountList) > 0 && len(i.shown) == 0:
 			i.printf("Check that this computer can reach the BMCs on port 443. If they use another port or only IPMI, list them with --inventory (docs/inventories.md).")
-		case len(i.addresses) == 0 && !i.unverified:
+		case len(i.addresses) == 0 && !i.unverified && !allResponded:
 			i.printf("If only the cluster can reach the machines, add --unverified.")
 		}
 		if len(i.accountList) > 0 && len(i.shown) == 0 && !i.unverified {
@@ -186,6 +188,17 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	return nil
+}
+
+// warnAboutRenewals names the platforms in the plan that replace their certificates by themselves.
+func (i *initRun) warnAboutRenewals(plan setup.Plan) {
+	for _, platform := range []struct{ driver, name string }{{"proxmox", "Proxmox VE"}, {"vsphere", "vCenter 8.0 Update 3h or later"}} {
+		if slices.ContainsFunc(plan.Groups, func(g setup.Group) bool { return g.Driver == platform.driver && len(g.Pairs) > 0 }) {
+			i.printf("note: %s renews its certificates automatically. A pinned fingerprint then stops matching, which can prevent a failover. "+
+				"Before production, replace the pins with the CA, as docs/providers/%s.md describes.", platform.name, platform.driver)
+			fmt.Fprintln(i.errs)
+		}
+	}
 }
 
 // printCommands prints the commands that install and test the configuration.
