@@ -4,9 +4,9 @@ package e2e
 
 import (
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +18,7 @@ import (
 )
 
 // TestProxmoxGuide runs the commands in docs/providers/proxmox.md on a real control plane, with three mock Proxmox VE
-// hosts on loopback. It changes the mock instead of running pveum and qm.
+// hosts on loopback. It changes the mock instead of running pveum and qm. Finally, every host renews its certificate.
 func TestProxmoxGuide(t *testing.T) {
 	t.Parallel()
 	ctx, c := bareCluster(t, 15*time.Minute, controlplane.Options{NodeMonitorGracePeriod: 20 * time.Second, NodeMonitorPeriod: time.Second})
@@ -34,10 +34,10 @@ func TestProxmoxGuide(t *testing.T) {
 	reachable := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://")}
 	var vm pveapi.VM // The last machine is the one that fails.
 	var node *controlplane.NodeAgent
+	expiry := time.Now().AddDate(0, 0, 13) // Proxmox VE's next daily job will renew these certificates.
+	hosts := pve.StartHosts(t, 3, expiry)
 	for i := 1; i <= 3; i++ {
-		host := httptest.NewTLSServer(pve)
-		t.Cleanup(host.Close)
-		reachable = append(reachable, host.Listener.Addr().String())
+		reachable = append(reachable, hosts.Servers[i-1].Listener.Addr().String())
 		page = strings.ReplaceAll(page, fmt.Sprint("10.0.0.1", i), reachable[i])
 		vm = pveapi.VM{ID: 100 + i, Name: fmt.Sprint("node-", i), Node: fmt.Sprint("pve-", i), UUID: uuid.NewString(), Uptime: 3600, Status: "running"}
 		node = start(vm)
@@ -73,4 +73,26 @@ func TestProxmoxGuide(t *testing.T) {
 	vm.Uptime = 1
 	start(vm)
 	g.until(ctx, t, "kubectl get node "+vm.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
+
+	must(t, os.WriteFile(filepath.Join(g.dir, "pve-root-ca.pem"), hosts.CAPEM, 0o600))
+	setting := func(key string) string { return regexp.MustCompile(`(?m)^` + key + `: .*`).FindString(page) }
+	frequentSurvey := strings.Replace(setting("survey"), "{", "{every: 1m, ", 1)
+	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1%s/' values.yaml`, setting("tls"), frequentSurvey))
+	g.step(ctx, t, "5. Trust the CA", 0, 1)
+	g.mount(ctx, t)
+	awaitAllPaths := func(trustedUntil time.Time) {
+		const paths = 9
+		g.until(ctx, t, "kubectl get fencingmachines -o jsonpath='{.items[*].status.providers[*].trustedUntil} '",
+			strings.Repeat(trustedUntil.UTC().Format(time.RFC3339)+" ", paths))
+		g.run(ctx, t, `kubectl wait fencingmachines --all --for=jsonpath='{.status.conditions[?(@.type=="Fenceable")].reason}'=Ready`)
+	}
+	awaitAllPaths(expiry)
+	renewed := expiry.AddDate(2, 0, 0)
+	hosts.Renew(t, renewed)
+	awaitAllPaths(renewed)
+	events, err := g.command(ctx, "kubectl get events --all-namespaces").CombinedOutput()
+	must(t, err)
+	if regexp.MustCompile(`(?i)untrusted|certificate`).Match(events) { // Each alert about a machine is also an Event.
+		t.Errorf("want no alert about a certificate, got\n%s", events)
+	}
 }
