@@ -293,14 +293,7 @@ func (t table[T, L]) remove(ctx context.Context, name string, opts metav1.Delete
 			return o, nil
 		}
 		if pod, is := o.(*corev1.Pod); is {
-			if err := t.p.w.admitDeletion(pod); err != nil {
-				return nil, err
-			}
-			if len(pod.Finalizers) > 0 {
-				pod = pod.DeepCopy()
-				beginGracePeriod(pod, 0)
-				return t.p.w.api.update(podsResource, pod)
-			}
+			return o, t.p.forceDeleteInTwoWrites(ctx, pod)
 		}
 		return o, t.p.w.api.remove(t.resource, t.ns, name)
 	})

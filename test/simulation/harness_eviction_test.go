@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,9 @@ type evictionState struct {
 	refusesEarlyDeletion atomic.Bool
 	// podWebhookDown makes the API server refuse every deletion of a pod.
 	podWebhookDown atomic.Bool
+	// deletionWebhook, if set, is called for each write of nodefence's deletions. podWrites makes each such write atomic.
+	deletionWebhook func(context.Context, *corev1.Pod) error
+	podWrites       sync.Mutex
 	// refusedUnder has the NoExecute taints under which Kubernetes last failed to evict a node's pods.
 	refusedUnder map[string]string
 	// anyEvicted is set once the Eviction API has been used.
@@ -111,6 +115,12 @@ func (w *world) checkCompletion(c call) {
 
 // admitDeletion follows the admission policy nodefence-pods, and checks that the pod's machine is off (S1).
 func (w *world) admitDeletion(pod *corev1.Pod) error {
+	if node := pod.Spec.NodeName; w.node(node) != nil && !w.tainted(node) && w.state(node) == "Tainting" {
+		w.checkOff("a pod is deleted before the taint", node)
+		if pod.DeletionTimestamp == nil {
+			w.violateFor(node, "S4: %s is deleted before the taint, although it is not terminating", pod.Name)
+		}
+	}
 	if pod.DeletionTimestamp != nil {
 		return nil
 	}
@@ -122,6 +132,65 @@ func (w *world) admitDeletion(pod *corev1.Pod) error {
 	}
 	w.checkOff("a running pod is deleted", pod.Spec.NodeName)
 	return nil
+}
+
+// forceDeleteInTwoWrites follows Store.Delete of k8s.io/apiserver v0.37.2. The first write sets the grace period to 0, and the second
+// removes a pod without finalizers. Each calls the webhooks, and does so again after a conflict.
+func (p *process) forceDeleteInTwoWrites(ctx context.Context, pod *corev1.Pod) error {
+	w := p.w
+	if err := w.admitDeletion(pod); err != nil {
+		return err
+	}
+	for uid := pod.UID; ; {
+		if w.deletionWebhook != nil {
+			if err := w.deletionWebhook(ctx, pod); err != nil {
+				return err
+			}
+		}
+		if done, err := w.writeDeletion(pod); done {
+			return err
+		}
+		if pod = w.podNamed(pod.Namespace, pod.Name); pod == nil || pod.UID != uid {
+			return errConflict
+		}
+		// delayCall has waited for this webhook's first call.
+		if err := respondAfter(ctx, time.Duration(p.podWebhookTimeout.Load()), nil); err != nil {
+			return err
+		}
+	}
+}
+
+// writeDeletion makes the next write of a forced deletion, unless the pod has changed since it was read.
+func (w *world) writeDeletion(read *corev1.Pod) (done bool, err error) {
+	w.podWrites.Lock()
+	defer w.podWrites.Unlock()
+	pod := w.podNamed(read.Namespace, read.Name)
+	switch {
+	case pod == nil, pod.ResourceVersion != read.ResourceVersion:
+		return false, nil
+	case betweenTwoWrites(pod):
+		return true, w.api.remove(podsResource, pod.Namespace, pod.Name)
+	}
+	beginGracePeriod(pod, 0)
+	_, err = w.api.update(podsResource, pod)
+	return err == nil && len(pod.Finalizers) > 0, err
+}
+
+func betweenTwoWrites(pod *corev1.Pod) bool {
+	return pod.DeletionGracePeriodSeconds != nil && *pod.DeletionGracePeriodSeconds == 0 && len(pod.Finalizers) == 0
+}
+
+// respondAfter returns the result of a webhook's call, which ends early if its request is cancelled.
+func respondAfter(ctx context.Context, wait time.Duration, result error) error {
+	if wait == 0 {
+		return result
+	}
+	select {
+	case <-time.After(wait):
+		return result
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func (c call) renewsTaint() bool { return bytes.Contains(c.patch, []byte(`/timeAdded"`)) }

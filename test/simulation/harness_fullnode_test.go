@@ -239,10 +239,18 @@ func (w *world) evictByName(namespace, name string, attempts int) {
 	})
 }
 
-// collect checks the pod's UID in one request, and force-deletes it by name in the next.
+// collect marks the pod as Failed by its UID in one request, and force-deletes it by name in the next.
 func (w *world) collect(listed *corev1.Pod) {
 	w.collection.add(func() {
-		if pod := w.podNamed(listed.Namespace, listed.Name); pod == nil || pod.UID != listed.UID {
+		marked := w.podNamed(listed.Namespace, listed.Name)
+		if marked == nil {
+			return
+		}
+		marked.UID, marked.ResourceVersion = listed.UID, ""
+		if marked.Status.Phase != corev1.PodSucceeded {
+			marked.Status.Phase = corev1.PodFailed
+		}
+		if _, err := w.api.update(podsResource, marked); err != nil {
 			return
 		}
 		w.collection.add(func() {

@@ -149,7 +149,10 @@ func (s *Store) Update(r schema.GroupVersionResource, o Object) (Object, error) 
 	}
 	o.SetUID(old.GetUID())
 	what := watch.Modified
-	if o.GetDeletionTimestamp() != nil && len(old.GetFinalizers()) > 0 && len(o.GetFinalizers()) == 0 {
+	// Any write removes a pod that is between the two writes of a forced deletion (k8s.io/apiserver, ShouldDeleteDuringUpdate).
+	grace := old.GetDeletionGracePeriodSeconds()
+	awaitsRemoval := len(old.GetFinalizers()) > 0 || grace != nil && *grace == 0
+	if o.GetDeletionTimestamp() != nil && awaitsRemoval && len(o.GetFinalizers()) == 0 {
 		what = watch.Deleted
 	}
 	k.store(what, o)
