@@ -48,7 +48,7 @@ func (d *decider) advice() string {
 		w.then = thenRestoreTrust
 	case h.Reason == ReasonWorkloadsStuck && len(d.undeleted(renewEvery)) > 0:
 		w.first = "Repair the admission webhook or policy that refuses the deletion of the pods."
-		w.then = "To see its error, run kubectl delete pod with --dry-run=server. If there is none, check kube-controller-manager."
+		w.then = "Run kubectl delete pod with --dry-run=server to see its error. If there is none, check kube-controller-manager."
 	}
 	if d.powerOffUndone() {
 		w.then = sentences("", w.then, "Something started the machine after nodefence powered it off. If Metal3 or another controller manages its power, power it off there.")
