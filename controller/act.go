@@ -113,6 +113,9 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 	var errs []error
 	done := 0
 	for _, action := range dec.Actions {
+		if action.Kind == fencing.ActionTaint && c.awaitsDeletions(node) {
+			continue
+		}
 		c.metrics.Actions.WithLabelValues(action.Kind.String()).Inc()
 		begin := c.clock.Now()
 		//exhaustive:enforce
@@ -139,7 +142,11 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 				return c.markNotReady(ctx, n, dec.Case.TaintEffect(a.Policy))
 			}))
 		case fencing.ActionForceDelete:
-			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, func(ctx context.Context, n *corev1.Node) error { return c.forceDelete(ctx, &dec.Case, n) }))
+			if action.Deferred {
+				c.deferrals.Start(node)
+			} else {
+				errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.ForceDelete))
+			}
 		case fencing.ActionDeleteNode:
 			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.DeleteNode))
 		case fencing.ActionFenceStorage:

@@ -1,13 +1,10 @@
 package controller
 
 import (
-	"errors"
-	"strings"
 	"sync"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
+	"github.com/nodefence/nodefence/controller/internal/health"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -31,7 +28,7 @@ func (a *attempts) note(node string, action fencing.ActionKind, begin, end time.
 		a.nodes = map[string]lastAttempt{}
 	}
 	last := a.nodes[node]
-	last.failure = quoteError(err)
+	last.failure = health.Quote(err)
 	if action == fencing.ActionRenewTaint || action == fencing.ActionCompleteTaint {
 		last.renewedAt = begin
 	}
@@ -58,18 +55,4 @@ func (a *attempts) forget(node string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.nodes, node)
-}
-
-const maxQuotedError = 500
-
-// quoteError returns an error as one bounded line, in the API server's own words if it has responded. It returns "" for nil.
-func quoteError(err error) string {
-	if err == nil {
-		return ""
-	}
-	var status *apierrors.StatusError
-	if errors.As(err, &status) {
-		err = status
-	}
-	return fencing.Truncate(strings.Join(strings.Fields(err.Error()), " "), maxQuotedError)
 }

@@ -2,35 +2,34 @@ package controller
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/nodefence/nodefence/controller/internal/podready"
+	"github.com/nodefence/nodefence/controller/internal/deferral"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
-const (
-	// maxDeletions bounds the stateful pods of one node that are deleted concurrently.
-	maxDeletions = 8
-	// collectedAfter is how long after the taint a terminating pod is left to the pod garbage collector, which may have queued it by
-	// then. That deletes by name, and without a grace period.
-	collectedAfter = 2 * time.Second
-)
-
 // observeStatefulPods adds what fencing needs to move the stateful pods before Kubernetes' eviction.
 func (c *Controller) observeStatefulPods(o *fencing.Observation, kase *fencing.Case, p *fencing.Policy) {
-	taint := &o.Node.Taint
-	if p.Fast && o.Node.NotReady() && (taint.Deferred || !taint.Present) {
-		o.Workloads.Stateful = len(c.statefulPods(kase, o.Node.Name))
+	node, taint := o.Node.Name, &o.Node.Taint
+	proceeds := o.Node.Paused == "" && p.Mode != fencing.Observe
+	if proceeds && taint.Deferred {
+		o.Deferral, o.Workloads.Stateful = c.deferrals.Observe(node, p.Fast && o.Node.NotReady(), o.Now)
+		return
 	}
-	proceeds := taint.Deferred && o.Node.Paused == "" && p.Mode != fencing.Observe
-	o.Deferral = c.deferrals.Observe(o.Node.Name, proceeds, o.Workloads.Stateful, o.Now)
+	if taint.Present || kase.State != fencing.Tainting {
+		c.deferrals.Forget(node)
+	}
+	if p.Fast && o.Node.NotReady() && !taint.Present {
+		pods := c.statefulPods(kase, node)
+		o.Workloads.Stateful = len(pods)
+		o.Workloads.StatefulTerminating = slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
+	}
 }
 
 func (c *Controller) statefulPods(kase *fencing.Case, node string) []*corev1.Pod {
@@ -41,60 +40,52 @@ func (c *Controller) statefulPods(kase *fencing.Case, node string) []*corev1.Pod
 	return c.kube.StatefulPods(node, notReadyFor)
 }
 
-// forceDelete deletes the pods that the Node's taint calls for.
-func (c *Controller) forceDelete(ctx context.Context, kase *fencing.Case, n *corev1.Node) error {
-	if !kube.NodeFacts(n).Taint.Deferred {
-		return c.kube.ForceDelete(ctx, n)
-	}
-	// The back-off after a failed reconcile would delay the change to NoExecute.
-	if err := c.deleteStatefulPods(ctx, kase); err != nil {
-		c.retryLog.Warn("failed to delete a stateful pod, so it may have to wait for Kubernetes' eviction", zap.String("node", n.Name), zap.Error(err))
-	}
-	return nil
+func (c *Controller) podsToDelete(node string) deferral.Pods {
+	kase, _ := c.memory.Cases.Get(node)
+	stateful := c.statefulPods(&kase, node) // It is read first, so that a pod that All lacks is really gone.
+	all, _ := c.kube.PodsOn(node)           // It fails only if the cache has no such index.
+	return deferral.Pods{All: all, Stateful: stateful, TaintedAt: c.attempts.taintedAt(node)}
 }
 
-// deleteStatefulPods returns the first error. One refused pod does not keep the others on the node.
-func (c *Controller) deleteStatefulPods(ctx context.Context, kase *fencing.Case) error {
-	now := c.clock.Now()
-	ctx, cancel := context.WithTimeout(ctx, c.deferrals.Deadline(kase.Node).Sub(now))
-	defer cancel()
-	pods := c.statefulPods(kase, kase.Node)
-	if now.Sub(c.attempts.taintedAt(kase.Node)) > collectedAfter {
-		pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
-	}
-	var deleted, refused atomic.Bool
-	var g errgroup.Group
-	g.SetLimit(maxDeletions)
-	for _, pod := range pods {
-		g.Go(func() error {
-			err := c.deleteStatefulPod(ctx, pod)
-			switch {
-			case err == nil:
-				deleted.Store(true)
-			case podready.Denied(err):
-				refused.Store(true)
-			}
-			return err
-		})
-	}
-	err := g.Wait()
-	c.deferrals.Attempted(kase.Node, deleted.Load(), refused.Load(), c.clock.Now())
-	if refused.Load() {
-		c.queue.Add(kase.Node) // No watch event may follow.
-	}
-	return err
+// deletesStatefulPods reports whether an action starts or continues the deletions before Kubernetes' eviction.
+func deletesStatefulPods(a fencing.Action) bool {
+	return a.Kind == fencing.ActionForceDelete && a.Deferred
 }
 
-// deleteStatefulPod marks the pod first, because the admission policy protects a pod unless it is terminating or not ready.
+// checkStatefulDeletion is the final safety check for those deletions (S4, S8). It reports whether the Node has the taint.
+func (c *Controller) checkStatefulDeletion(ctx context.Context, node string) (tainted bool, err error) {
+	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
+		return false, err
+	}
+	kase, _ := c.memory.Cases.Get(node)
+	n, err := c.precheck(ctx, kase, fencing.ActionForceDelete)
+	if errors.Is(err, errForbidden) {
+		return false, fmt.Errorf("%w: %w", deferral.ErrForbidden, err)
+	}
+	if err != nil {
+		return false, err
+	}
+	taint := kube.NodeFacts(n).Taint
+	if taint.Present && !taint.Deferred {
+		return true, fmt.Errorf("%w: Kubernetes is already evicting the pods", deferral.ErrForbidden)
+	}
+	return taint.Present, nil
+}
+
+// awaitsDeletions reports whether the node's taint must still wait for the deletion of terminating pods, and then queues the node
+// for later. Waiting here would hold a slot that another taint needs.
+func (c *Controller) awaitsDeletions(node string) bool {
+	wait := c.deferrals.TaintDelay(node)
+	if wait > 0 {
+		c.queue.AddAfter(node, wait)
+	}
+	return wait > 0
+}
+
 func (c *Controller) deleteStatefulPod(ctx context.Context, pod *corev1.Pod) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	if pod.DeletionTimestamp == nil {
-		// A denial does not matter if Kubernetes has marked the pod already.
-		if err := c.pods.Mark(ctx, pod, fencing.DeleteStatefulWithin); err != nil && !podready.Denied(err) {
-			return err
-		}
-	}
-	return c.kube.ForceDeletePod(ctx, pod)
+	kase, _ := c.memory.Cases.Get(pod.Spec.NodeName)
+	begin := c.clock.Now()
+	err := c.kube.ForceDeletePod(ctx, pod)
+	c.tracer.Action(kase, fencing.ActionForceDelete, begin, c.clock.Now(), err)
+	return err
 }

@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/internal/health"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -50,7 +51,7 @@ func (c *Controller) checkAdmission(ctx context.Context) {
 		case last == nil, deniesTaints(err) && !deniesTaints(last): // An API server that is starting may deny anything.
 			lastAt = time.Time{}
 		case deniesTaints(err):
-			c.taintDenial.Store(new("the dry run of a taint was denied: " + quoteError(err)))
+			c.taintDenial.Store(new("the dry run of a taint was denied: " + health.Quote(err)))
 		case deniedByOwnPolicy(err):
 			c.taintDenial.Store(new(""))
 			fallthrough

@@ -147,7 +147,7 @@ type Controller struct {
 	// slowWrites holds the names of the nodes whose changes get a longer deadline.
 	slowWrites sync.Map
 	attempts   attempts
-	deferrals  deferral.Tracker
+	deferrals  *deferral.Deleter
 
 	// These are the input and the output of the self-check.
 	failures  health.Failures
@@ -206,6 +206,8 @@ func New(s Settings) (*Controller, error) {
 		Wake: enqueue, Background: c.background, StormSeenAt: func() time.Time { return c.storms.get().SeenFor("") }}
 	c.workloads = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: retryLog, Wake: enqueue, Background: c.background})
 	c.pods = &podready.Marker{Clock: now, Kube: cluster, Reporter: c.reporter, Log: retryLog}
+	c.deferrals = deferral.New(&deferral.Deleter{Now: now.Now, Pods: c.podsToDelete, Check: c.checkStatefulDeletion, Mark: c.pods.Mark, Delete: c.deleteStatefulPod,
+		Wake: enqueue, Background: c.background, Log: retryLog})
 	c.finalizers = finalizer.New(&finalizer.Keeper{Kube: cluster, Reporter: c.reporter, Log: retryLog, Wake: enqueue, Background: c.background})
 	c.owners = &people.Owners{Teller: c.reporter, Kube: cluster, Losses: c.workloads.Losses, Write: s.OwnerEvents}
 	c.requests, err = requests.New(&requests.Cache{Clock: now, Kube: cluster, Fleet: s.Fleet, People: c.reporter, Log: s.Log, Again: retryLog, Wake: c.enqueue})

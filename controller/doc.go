@@ -7,7 +7,7 @@
 //     state), fleet (each node's policy and providers), election, queue, clock, internal/term,
 //     internal/ownerkind (kinds of owners, by API group).
 //   - Run alongside the loop: requests, detectors, survey (periodic check), workloads,
-//     illness (degraded nodes).
+//     illness (degraded nodes), internal/deferral (deletion of stateful pods).
 //   - Outputs: people (log, Events, notices), metrics, tracing, web, notify.
 //   - Read-only views: inspect, cases, page, picture, impact, losses.
 //   - Command line only: setup, rehearsal, trial.

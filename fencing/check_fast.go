@@ -18,20 +18,26 @@ func (k *checker) checkNotReady() {
 }
 
 // checkForceDelete requires the case's taint, which lets Kubernetes delete the pods too, and a
-// current proof.
+// current proof. Before the taint, it requires the stored intent and everything that the taint does.
 func (k *checker) checkForceDelete() {
 	n := k.o.Node
 	k.require(k.p.Fast && k.p.Mode != Observe, "S5", "the group's settings do not allow force-deleting pods")
-	k.require(k.c.State == Tainted, "S9", "the case is %s", k.c.State)
-	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
+	intended := k.c.State == Tainting && k.c.Taint.Effect == NoExecute && k.c.deletesBeforeTaint()
+	k.require(k.c.State == Tainted || intended, "S9", "the case is %s", k.c.State)
+	if intended && !n.Taint.Present {
+		k.checkTaint()
+	} else {
+		k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
+	}
 	k.requireUnresponsive()
 	k.require(n.BootID == k.c.boot(), "S11", "the node's boot ID is %q, but was %q", n.BootID, k.c.boot())
-	if !k.confirmedOff() && !k.taintConfirmed() {
+	if !k.confirmedOff() && (intended || !k.taintConfirmed()) {
 		k.requireProof()
 	}
 }
 
 // checkCompleteTaint requires the case's deferred taint, and no sign that the boot that was proved off is still running (S4, S11).
+// A later boot must be sending heartbeats.
 func (k *checker) checkCompleteTaint() {
 	c, n, l := &k.c, &k.o.Node, &k.o.Lease
 	k.require(k.p.Mode != Observe, "S5", "mode %s does not allow changing the taint's effect", k.p.Mode)
@@ -42,6 +48,9 @@ func (k *checker) checkCompleteTaint() {
 	rebooted := c.boot() != "" && n.BootID != "" && n.BootID != c.boot()
 	k.require(!c.proofDoubted() || (rebooted && c.Verdict.Kind.alive()), "S11", "the proof is in doubt: %s", c.Verdict.Message)
 	if rebooted {
+		k.require(n.Ready == ReadyTrue || n.Ready == ReadyFalse, "S4", "the node has rebooted since the proof, and its Ready condition is %s", n.Ready)
+		renewing := l.Exists && !l.mayBeOld(k.o.Now) && !l.Late(k.o.Now, k.p.SuspectAfter)
+		k.require(renewing, "S4", "the node has rebooted since the proof, and %s", k.lastRenewal())
 		return
 	}
 	k.require(n.NotReady(), "S11", "the node's Ready condition is %s, and it has not rebooted", n.Ready)

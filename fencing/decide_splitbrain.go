@@ -50,10 +50,13 @@ func (x Exposure) describe() string {
 // of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps continue.
 func (d *decider) watchExposure() {
 	x, v := &d.c.Exposure, d.c.Verdict
+	keepsIntent, intendedAt := d.c.deletesBeforeTaint(), x.ReleasedAt
 	switch s := d.c.State; {
 	case v.Kind == VerdictOff && v.Reason != ReasonConfirmedOff: // A confirmation may yet be refuted.
 		*x = Exposure{LeaseRenewedAt: d.o.Lease.RenewedAt} // Nothing is recorded again until the next heartbeat.
 		d.c.Boot.Drained = d.c.Boot.Drained || (d.c.untouched() && d.drained())
+	case s == Tainting && d.p.Fast && d.c.Taint.Proof == ProofManual && !d.ourTaint():
+		// Pods may be deleted before the taint. If it is withdrawn, they count as released.
 	case s != Suspected && s != PoweringOffMachine, d.ourTaint():
 		*x = Exposure{}
 	case d.c.Live:
@@ -62,6 +65,9 @@ func (d *decider) watchExposure() {
 		d.trackExposure()
 	}
 	d.assessDeletion()
+	if keepsIntent {
+		x.Cause, x.ReleasedAt = deletedBeforeTaint, intendedAt
+	}
 	if x.splitBrain() && v.Reason == ReasonStorageFenced {
 		d.setVerdict() // The fence covers only the pods that are still on the node (S19).
 	}

@@ -8,8 +8,10 @@ import "time"
 // then changes the effect to NoExecute.
 
 const (
-	// DeleteStatefulWithin is how long after Deferral.Since the deletions of stateful pods must have ended.
+	// DeleteStatefulWithin is how long after Deferral.Since the deletions of stateful pods must have ended, unless one is pending.
 	DeleteStatefulWithin = 3500 * time.Millisecond
+	// FinishStatefulWithin is the limit for pending deletions. It outlasts a webhook's default timeout of 10 seconds.
+	FinishStatefulWithin = 14500 * time.Millisecond
 	// evictionLag is how long the eviction controller's cache may take to drop a deleted pod.
 	evictionLag = time.Second
 	// ownersWithin is how long the deletions wait for the lookup of the pods' owners, which needs the pods.
@@ -18,7 +20,8 @@ const (
 
 // defersEviction reports whether the taint that is about to be applied starts with NoSchedule.
 func (d *decider) defersEviction() bool {
-	if d.c.Taint.Effect != NoExecute || d.o.Workloads.Stateful == 0 {
+	movesPods := d.o.Workloads.Stateful > 0 || d.c.deletesBeforeTaint() // The eviction controller may still have a deleted pod in its cache.
+	if d.c.Taint.Effect != NoExecute || !movesPods {
 		return false
 	}
 	return d.mayForceDelete()
@@ -29,23 +32,43 @@ func (d *decider) moveStatefulPods() {
 	if !d.mayCompleteTaint() {
 		return
 	}
-	due := d.o.Deferral.endsAt()
+	permitted := d.c.State == Tainted && d.mayForceDelete()
+	f := d.o.Deferral
+	f.Pending = f.Pending && permitted
+	ended := f.Refused || !d.o.Now.Before(f.deletionsEndAt())
+	if ended {
+		d.noteUndeleted(permitted)
+	}
+	d.wake(d.o.Now.Add(retryAction))
+	due := f.endsAt()
 	if !d.o.Now.Before(due) {
 		d.actions = append(d.actions, Action{Kind: ActionCompleteTaint})
-		d.wake(d.o.Now.Add(retryAction))
 		return
 	}
 	d.wake(due)
-	d.wake(d.o.Now.Add(retryAction))
-	if d.deletesStatefulPods() {
-		d.noteFast("nodefence is force-deleting the stateful pods on the tainted node, before Kubernetes evicts the other pods")
-		d.actions = append(d.actions, Action{Kind: ActionForceDelete, Deferred: true})
+	if ended || !permitted || d.o.Workloads.Stateful == 0 {
+		return
 	}
+	if d.c.Disruption.RecordedAt.IsZero() && d.o.Now.Sub(f.Since) < ownersWithin {
+		return
+	}
+	d.wake(f.deletionsEndAt())
+	d.noteFast("nodefence is force-deleting the stateful pods on the tainted node, before Kubernetes evicts the other pods")
+	d.actions = append(d.actions, Action{Kind: ActionForceDelete, Deferred: true})
+}
+
+// deletionsEndAt returns when the deletions must end or, if pending ones have outlasted the usual limit, when they did.
+func (f Deferral) deletionsEndAt() time.Time {
+	longest := f.Since.Add(FinishStatefulWithin)
+	if f.Pending {
+		return longest
+	}
+	return earliest(latest(f.Since.Add(DeleteStatefulWithin), f.DeletedAt), longest)
 }
 
 // endsAt returns when the effect must change to NoExecute.
 func (f Deferral) endsAt() time.Time {
-	limit := f.Since.Add(DeleteStatefulWithin)
+	limit := f.deletionsEndAt()
 	switch {
 	case !f.DoneAt.IsZero():
 		return earliest(f.DoneAt, limit).Add(evictionLag)
@@ -55,17 +78,21 @@ func (f Deferral) endsAt() time.Time {
 	return limit.Add(evictionLag)
 }
 
-func (d *decider) deletesStatefulPods() bool {
-	elapsed := d.o.Now.Sub(d.o.Deferral.Since)
-	switch {
-	case d.c.State != Tainted, d.o.Workloads.Stateful == 0:
-		return false
-	case d.o.Deferral.Refused, elapsed >= DeleteStatefulWithin:
-		return false
-	case d.c.Disruption.RecordedAt.IsZero() && elapsed < ownersWithin:
-		return false
+// noteUndeleted records once that the deletions have left a pod behind. The failover continues, so it raises no alert.
+func (d *decider) noteUndeleted(permitted bool) {
+	f := &d.o.Deferral
+	if f.Problem == "" {
+		return
 	}
-	return d.mayForceDelete()
+	cause, next := "the time ran out ("+f.Problem+")", "check the API server and the admission webhooks for pods"
+	switch {
+	case f.Refused:
+		cause, next = "the cluster refused ("+f.Problem+")", "check your admission policies and webhooks, and run nodefence check --cluster"
+	case !permitted:
+		cause, next = "the state of the node or its machine no longer permits that", "check that the replacements are running"
+	}
+	d.noteOnce(ReasonFastLane, "nodefence could not delete every stateful pod first, because ", cause,
+		"Kubernetes will evict the rest, which is slower and can delete a replacement pod", next)
 }
 
 // mayCompleteTaint reports whether the case's taint is deferred, and nothing casts doubt on its proof (S4). It needs no current
@@ -80,7 +107,9 @@ func (d *decider) mayCompleteTaint() bool {
 	case d.p.Mode == Observe, n.Paused != "":
 		return false
 	case d.newBoot():
-		return c.Verdict.Kind.alive() || !c.proofDoubted()
+		// The new boot runs the pods that remain, and only a kubelet that sees their eviction stops them. A new proof ends newBoot.
+		reachable := d.sendsHeartbeats() && !d.o.Lease.mayBeOld(d.o.Now)
+		return reachable && (c.Verdict.Kind.alive() || !c.proofDoubted())
 	}
 	renewed := !d.o.Lease.RenewedAt.Equal(c.LeaseRenewedAt) && d.o.Lease.SeenAt.After(c.Taint.AppliedAt)
 	running := !n.NotReady() || n.Host || (renewed && d.leaseFresh())

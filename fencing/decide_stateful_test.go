@@ -11,28 +11,34 @@ func TestEachConditionOfTheChangeToNoExecuteIsNecessary(t *testing.T) {
 	rebooted := func(m *moment) {
 		m.Node.BootID = "boot-2"
 		m.Node.Ready = fencing.ReadyTrue
+		m.Lease.RenewedAt, m.Lease.SeenAt = at(69), at(69)
 	}
 	for name, k := range map[string]struct {
 		decided, permitted bool
 		change             func(*moment)
 	}{
-		"the time is up":          {true, true, func(*moment) {}},
-		"a reboot":                {true, true, rebooted},
-		"a cordon":                {true, true, func(m *moment) { m.Node.Cordoned, m.policy.HoldCordoned = true, true }},
-		"a Lease first seen now":  {true, true, func(m *moment) { m.Lease.SeenAt = at(70) }},
-		"a refusal":               {true, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(70), Refused: true} }},
-		"pods gone for a second":  {true, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69)} }},
-		"pods just gone":          {false, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69.1)} }},
-		"a refusal of some pods":  {false, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69.1), Refused: true} }},
-		"remaining pods":          {false, true, func(m *moment) { m.Deferral.Since = at(66) }},
-		"a configured NoSchedule": {change: func(m *moment) { m.Node.Taint.Deferred, m.Node.Taint.Effect = false, fencing.NoSchedule }},
-		"another case's taint":    {change: func(m *moment) { m.Node.Taint.Case = "another" }},
-		"Ready without a reboot":  {change: func(m *moment) { m.Node.Ready = fencing.ReadyTrue }},
-		"a heartbeat":             {change: func(m *moment) { m.Lease.RenewedAt, m.Lease.SeenAt = at(69), at(69) }},
-		"a pause":                 {change: func(m *moment) { m.Node.Paused = "maintenance" }},
-		"a pause after a reboot":  {change: func(m *moment) { rebooted(m); m.Node.Paused = "maintenance" }},
-		"mode Observe":            {change: func(m *moment) { m.policy.Mode = fencing.Observe }},
-		"the leader's node":       {change: func(m *moment) { m.Node.Host = true }},
+		"the time is up":               {true, true, func(*moment) {}},
+		"a reboot":                     {true, true, rebooted},
+		"a cordon":                     {true, true, func(m *moment) { m.Node.Cordoned, m.policy.HoldCordoned = true, true }},
+		"a Lease first seen now":       {true, true, func(m *moment) { m.Lease.SeenAt = at(70) }},
+		"a refusal":                    {true, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(70), Refused: true} }},
+		"pods gone for a second":       {true, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69)} }},
+		"pods just gone":               {false, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69.1)} }},
+		"a refusal of some pods":       {false, true, func(m *moment) { m.Deferral = fencing.Deferral{Since: at(69), DoneAt: at(69.1), Refused: true} }},
+		"remaining pods":               {false, true, func(m *moment) { m.Deferral.Since = at(66) }},
+		"a configured NoSchedule":      {change: func(m *moment) { m.Node.Taint.Deferred, m.Node.Taint.Effect = false, fencing.NoSchedule }},
+		"another case's taint":         {change: func(m *moment) { m.Node.Taint.Case = "another" }},
+		"Ready without a reboot":       {change: func(m *moment) { m.Node.Ready = fencing.ReadyTrue }},
+		"a heartbeat":                  {change: func(m *moment) { m.Lease.RenewedAt, m.Lease.SeenAt = at(69), at(69) }},
+		"a new boot with a late Lease": {change: func(m *moment) { rebooted(m); m.Lease.SeenAt = at(53) }},
+		"a new boot with an old Lease": {change: func(m *moment) { rebooted(m); m.Lease.RenewedAt, m.Lease.Tracked = at(53), true }},
+		"an unresponsive new boot":     {change: func(m *moment) { rebooted(m); m.Node.Ready = fencing.ReadyUnknown }},
+		"pending, but not permitted":   {true, true, func(m *moment) { m.Deferral.Pending = true }},
+		"a late deletion":              {false, true, func(m *moment) { m.Deferral.DeletedAt = at(69.5) }},
+		"a pause":                      {change: func(m *moment) { m.Node.Paused = "maintenance" }},
+		"a pause after a reboot":       {change: func(m *moment) { rebooted(m); m.Node.Paused = "maintenance" }},
+		"mode Observe":                 {change: func(m *moment) { m.policy.Mode = fencing.Observe }},
+		"the leader's node":            {change: func(m *moment) { m.Node.Host = true }},
 		"another machine": {change: func(m *moment) {
 			m.Sources[0].Reading = new(reading(69, fencing.Off))
 			m.Sources[0].Reading.Identity.UUID = otherUUID
@@ -44,6 +50,54 @@ func TestEachConditionOfTheChangeToNoExecuteIsNecessary(t *testing.T) {
 		k.change(m)
 		checkDecidedAndPermitted(t, name, m, c, fencing.ActionCompleteTaint, k.decided, k.permitted)
 	}
+}
+
+func TestEachConditionOfADeletionBeforeTheTaintIsNecessary(t *testing.T) {
+	p, c, _ := tainting(t)
+	p.Fast = true
+	usual := func() *moment {
+		m := &moment{Observation: unresponsive(50.2), policy: p}
+		m.Workloads.Stateful, m.Workloads.StatefulTerminating = 1, true
+		m.Inquiry = &fencing.Inquiry{}
+		return m
+	}
+	checkDecidedAndPermitted(t, "the intent is not stored", usual(), c, fencing.ActionForceDelete, true, false)
+	m := usual()
+	m.Inquiry = nil
+	checkDecidedAndPermitted(t, "the owners are unknown", m, c, fencing.ActionForceDelete, false, false)
+	c = fencing.Decide(p, c, usual().Observation).Case
+	for name, k := range map[string]struct {
+		decided, permitted bool
+		change             func(*moment)
+	}{
+		"no obstacle":        {true, true, func(*moment) {}},
+		"no terminating pod": {false, true, func(m *moment) { m.Workloads.StatefulTerminating = false }},
+		"no taint.fast":      {change: func(m *moment) { m.policy.Fast = false }},
+		"a pause":            {change: func(m *moment) { m.Node.Paused = "maintenance" }},
+		"a foreign taint":    {change: func(m *moment) { m.Node.Taint.Present = true }},
+		"a removed taint":    {change: func(m *moment) { m.Node.Taint.Removed, m.Node.Taint.RemovedSince = c.Name, at(50) }},
+		"a heartbeat":        {change: func(m *moment) { m.Lease.RenewedAt, m.Lease.SeenAt = at(50), at(50) }},
+		"a stale proof":      {change: func(m *moment) { m.Now = at(120) }},
+	} {
+		m := usual()
+		k.change(m)
+		checkDecidedAndPermitted(t, name, m, c, fencing.ActionForceDelete, k.decided, k.permitted)
+	}
+}
+
+func TestLongCaseRemembersTheDeletionBeforeTheTaint(t *testing.T) {
+	p, c, o := tainting(t)
+	p.Fast = true
+	o.Workloads.Stateful, o.Workloads.StatefulTerminating = 1, true
+	o.Inquiry = &fencing.Inquiry{}
+	c = fencing.Decide(p, c, o).Case
+	for i := range fencing.MaxTimeline {
+		c = feed(p, c, reading(float64(55+10*i), fencing.Unknown))
+		c = feed(p, c, reading(float64(60+10*i), fencing.On))
+	}
+	o = unresponsive(60 + 10*fencing.MaxTimeline)
+	o.Node.Ready = fencing.ReadyTrue
+	wantState(t, fencing.Decide(p, c, o).Case, fencing.Distrusted)
 }
 
 // checkDecidedAndPermitted checks Decide and Check separately. Check gets the new case only if a reading has changed its verdict.

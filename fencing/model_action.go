@@ -19,6 +19,7 @@ const (
 	// ActionNotReady sets the Node's Ready condition to Unknown.
 	ActionNotReady
 	// ActionForceDelete deletes the tainted node's terminating pods without a grace period, or its stateful pods if the taint is deferred.
+	// Just before a deferred taint, it deletes the stateful pods that are terminating.
 	ActionForceDelete
 	// ActionDeleteNode deletes the Node of a machine that is permanently off.
 	ActionDeleteNode
@@ -48,6 +49,6 @@ type Action struct {
 	Provider string
 	// Alert is set only for ActionAlert.
 	Alert Entry
-	// Deferred is set if ActionTaint applies a deferred taint (TaintFacts.Deferred), or ActionForceDelete acts under one.
+	// Deferred is set if ActionTaint applies a deferred taint (TaintFacts.Deferred), or ActionForceDelete acts under or just before one.
 	Deferred bool `json:"Deferred,omitzero"`
 }

@@ -257,7 +257,7 @@ type BootWait struct {
 }
 
 // Exposure tracks the pods and volumes that may still be in use on an unresponsive node's machine (S18). Its lists are
-// empty once a provider has proved the machine off, and in every state but Suspected and PoweringOffMachine.
+// empty once a provider has proved the machine off, and under the taint.
 type Exposure struct {
 	// LeaseRenewedAt is the last heartbeat before Running was recorded, or zero if it was not.
 	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
@@ -265,7 +265,7 @@ type Exposure struct {
 	Running []string `json:"Running"`
 	// Released is the rest, which is free to start on another node. It never shrinks.
 	Released []string `json:"Released"`
-	// ReleasedAt and Cause say when and how the first of them was released.
+	// ReleasedAt and Cause say when and how the first of them was released. They also store the intent to delete pods before the taint.
 	ReleasedAt time.Time `json:"ReleasedAt"`
 	Cause      string    `json:"Cause"`
 	// Suspects accumulates Workloads.Removers, whose traces disappear with the pods and volumes.
@@ -275,6 +275,14 @@ type Exposure struct {
 	Restarted bool `json:"Restarted,omitzero"`
 	// ForceDeleted is set if a running pod was deleted around the time of that heartbeat, so that no drain counts as complete.
 	ForceDeleted bool `json:"ForceDeleted,omitzero"`
+}
+
+// deletedBeforeTaint is the Exposure.Cause that stores that intent (S9). Stored cases contain it, so it must not be reworded.
+const deletedBeforeTaint = "nodefence began to force-delete the terminating stateful pods"
+
+// deletesBeforeTaint reports whether pods may have been deleted for a taint that has not been applied.
+func (c *Case) deletesBeforeTaint() bool {
+	return c.Exposure.Cause == deletedBeforeTaint && c.Taint.AppliedAt.IsZero()
 }
 
 // failedAt returns when the node's current failure was noticed. A case that has been live can cover several.

@@ -130,10 +130,16 @@ type TaintFacts struct {
 type Deferral struct {
 	// Since is when this leader first saw the taint, or when a pause or Observe mode then ended.
 	Since time.Time `json:"Since,omitzero"`
-	// Refused is set once RBAC or an admission policy has refused a deletion.
+	// Refused is set once RBAC or an admission policy has refused a deletion, and the others have ended.
 	Refused bool `json:"Refused,omitzero"`
 	// DoneAt is when the pods were first seen gone or, after a refusal, when another pod was last deleted. Otherwise it is zero.
 	DoneAt time.Time `json:"DoneAt,omitzero"`
+	// Pending is set while a deletion is unsent, unanswered or half done.
+	Pending bool `json:"Pending,omitzero"`
+	// DeletedAt is when a deletion last succeeded, or zero.
+	DeletedAt time.Time `json:"DeletedAt,omitzero"`
+	// Problem names a pod whose deletion has not succeeded so far, and the cause. Otherwise it is empty.
+	Problem string `json:"Problem,omitzero"`
 }
 
 // ReadyStatus is the status of a Node's Ready condition.
@@ -164,7 +170,7 @@ func (n NodeFacts) NotReady() bool {
 // LeaseFacts describes the node's Lease.
 type LeaseFacts struct {
 	Exists bool `json:"Exists"`
-	// RenewedAt is the renewal time that the kubelet wrote, by its clock. It is never compared with the controller's clock.
+	// RenewedAt is the renewal time that the kubelet wrote, by its clock. A comparison with the controller's clock can only delay an action.
 	RenewedAt time.Time `json:"RenewedAt"`
 	// SeenAt is when the controller first saw this renewal, by its own clock.
 	SeenAt time.Time `json:"SeenAt"`
@@ -230,6 +236,8 @@ type Workloads struct {
 	Lingering int `json:"Lingering"`
 	// Stateful counts the pods in Leaving that Policy.Fast deletes before Kubernetes starts to evict.
 	Stateful int `json:"Stateful,omitzero"`
+	// StatefulTerminating is set if one of those pods is terminating on an untainted node.
+	StatefulTerminating bool `json:"StatefulTerminating,omitzero"`
 	// Undeleted maps each pod in Leaving that is not terminating to how long it tolerates the taint. It is set only on a tainted node.
 	Undeleted map[string]time.Duration `json:"Undeleted,omitzero"`
 	// Staying names all other pods. They and their volumes stay on the node.
@@ -308,6 +316,11 @@ const (
 
 // undated reports whether this leader has only found the last renewal, and not seen it happen. It may be of any age.
 func (l LeaseFacts) undated() bool { return l.Tracked && l.Sent[0].IsZero() }
+
+// mayBeOld reports whether an undated renewal is not recent by its own timestamp either. If the clocks only differ, the next one ends the doubt.
+func (l LeaseFacts) mayBeOld(now time.Time) bool {
+	return l.undated() && now.Sub(l.RenewedAt).Abs() >= l.LateAfter(0)
+}
 
 // mayFollowBlackout reports whether the node's last heartbeat precedes both this leader's term and the end of an outage. The
 // machine may then have lost power unseen, and the boot after that is slow.

@@ -12,6 +12,9 @@ import (
 
 // refutation describes the evidence against the proof that the taint rests on, or returns "".
 func (d *decider) refutation() string {
+	if d.c.deletesBeforeTaint() {
+		return d.aliveAfterDeletion()
+	}
 	if d.c.State != Tainted && d.c.State != Recovering && d.c.State != Untainting {
 		return ""
 	}

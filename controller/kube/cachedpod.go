@@ -33,6 +33,7 @@ type cachedPod struct {
 	ready, running, kueue bool
 	// inlineDisk is set if the pod names a Fibre Channel or iSCSI volume without a claim. sharedVolume is hasSharedVolume.
 	inlineDisk, sharedVolume bool
+	hasFinalizers            bool
 }
 
 // toleration is a corev1.Toleration that compares by value. seconds applies if bounded is set.
@@ -52,7 +53,7 @@ func trimPod(o any) (any, error) {
 func newCachedPod(p *corev1.Pod) *cachedPod {
 	c := &cachedPod{
 		namespace: p.Namespace, name: p.Name, version: p.ResourceVersion, node: p.Spec.NodeName, uid: p.UID,
-		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds,
+		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds, hasFinalizers: len(p.Finalizers) > 0,
 		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
 		ready: podReady(p), running: anyRuns(p), kueue: kueueMayDelete(p), inlineDisk: hasInlineDisk(p), sharedVolume: hasSharedVolume(p),
 	}
@@ -117,6 +118,9 @@ func (c *cachedPod) pod() *corev1.Pod {
 	if kind := c.owner.Value(); kind != "" {
 		p.OwnerReferences = []metav1.OwnerReference{{Kind: kind}}
 	}
+	if c.hasFinalizers {
+		p.Finalizers = finalizerMark
+	}
 	if c.kueue {
 		p.Annotations = map[string]string{kueueAnnotation: "true"}
 	}
@@ -129,10 +133,11 @@ func (c *cachedPod) pod() *corev1.Pod {
 	return p
 }
 
-// These statuses are shared by all Ready and all running pods.
+// These values are shared by all pods that have finalizers, are Ready or are running.
 var (
-	readyMark   = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	runningMark = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
+	finalizerMark = []string{"unnamed"}
+	readyMark     = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	runningMark   = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 )
 
 func podNode(o any) ([]string, error) {

@@ -62,7 +62,7 @@ func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 
 // ForceDeletePod deletes a pod by its UID, without a grace period. It is no error if the pod is gone, or waits only for finalizers.
 func (k *Cluster) ForceDeletePod(ctx context.Context, pod *corev1.Pod) error {
-	if pod.DeletionTimestamp != nil && !lingers(pod) {
+	if pod.DeletionTimestamp != nil && !lingers(pod) && len(pod.Finalizers) > 0 {
 		return nil
 	}
 	err := k.Client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
@@ -80,7 +80,7 @@ func (k *Cluster) ForceDeletePod(ctx context.Context, pod *corev1.Pod) error {
 // withRBACHint adds the remedy to a Forbidden error.
 func withRBACHint(err error) error {
 	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("permission denied; set the Helm value fast or, without Helm, apply config/rbac/fast: %w", err)
+		return fmt.Errorf("permission denied; set the Helm value fast or, without Helm, run `nodefence manifests rbac/limits.yaml rbac/fast/fast.yaml | kubectl apply -f -`: %w", err)
 	}
 	return err
 }

@@ -152,6 +152,10 @@ func (w *World) cmdWorkloads(a *args) {
 	case "stateful":
 		w.stateful = true
 		w.work.Leaving = []string{statefulPod, "web-1"}
+	case "terminating":
+		w.deletion.terminating = true
+	case "slow":
+		w.deletion.slow = true
 	case "stuck":
 		w.stuck = true
 	case "leave":

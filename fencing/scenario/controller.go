@@ -24,6 +24,8 @@ type controller struct {
 	port       fencing.PortFacts
 	deferral   fencing.Deferral
 	wake       time.Time
+	// deletionDue is when a slow deletion will succeed, or zero.
+	deletionDue time.Time
 	// reconnected is this node's part of fencing.ClusterFacts.ReconnectedAt.
 	reconnected time.Time
 	// waits is the case's entry in the budget's wait list, valid until waitsUntil.
@@ -105,8 +107,7 @@ func (w *World) observe() fencing.Observation {
 		w.successor.SeenAt = w.now
 	}
 	o.Successor = w.successor
-	o.Deferral = w.ctl.deferral
-	o.Workloads.Stateful = w.statefulPods()
+	w.observeStatefulPod(&o)
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
 	for _, b := range w.providers {
 		s := b.source(w)
@@ -160,6 +161,7 @@ func (w *World) reconcile() {
 		w.trustAgain()
 	}
 	w.checkDistrust(old, d.Case)
+	w.trackDeletion(&old, &d)
 	w.ctl.stored = d.Case
 	w.report(old, d)
 	w.updateWaitList(old, d)
@@ -193,6 +195,10 @@ func (w *World) reconcile() {
 	generation := w.ctl.generation
 	for _, a := range d.Actions {
 		w.act(d.Case, a)
+		precedesTaint := a.Kind == fencing.ActionForceDelete && !w.node.Taint.Present
+		if precedesTaint && w.ctl.crashOn == a.Kind && w.crashes("after-action", d) {
+			return
+		}
 	}
 	if w.ctl.generation == generation {
 		w.crashes("after-action", d)

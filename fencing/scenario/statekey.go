@@ -135,6 +135,10 @@ func (k *keyMaker) ofCluster(w *World) {
 		n.Taint.Present, n.Taint.Case == "", n.Taint.Case == c.stored.Name, n.Taint.Removed == "", w.lease.Exists, w.lease.RenewedAt.Equal(c.stored.LeaseRenewedAt),
 		w.work.Known, w.stuck, w.refuses, w.taintContested, c.down, c.fencing, c.powerOff != nil, c.powerOn != nil, c.written)
 	k.numbers(int(n.Ready), len(w.work.Leaving), len(w.work.Attachments), len(w.requests), int(c.crashOn), w.cluster.NotReady)
+	if w.stateful {
+		k.booleans(w.deletion.slow, w.deletion.terminating, w.deletion.beforeTaint)
+		k.times(c.deletionDue)
+	}
 	if n.Taint.Deferred {
 		k.times(c.deferral.Since, c.deferral.DoneAt)
 	}

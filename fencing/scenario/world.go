@@ -46,6 +46,7 @@ type World struct {
 
 	stuck          bool
 	stateful       bool // The node has statefulPod.
+	deletion       deletionState
 	taintContested bool // Someone removes our taint immediately.
 	refuses        bool // The API server rejects Node patches.
 	quiet          bool // The transcript omits changes of verdict.

@@ -9,7 +9,17 @@ const (
 
 // ofWorkloads covers what happens to pods and volumes around the taint.
 var ofWorkloads = []mutation{
-	{"S4", "a deferred taint needs a proof that permits forced deletions", []edit{{statefulFile, "== 0 {\n\t\treturn false\n\t}\n\treturn d.mayForceDelete()", "== 0 {\n\t\treturn false\n\t}\n\treturn true"}}},
+	{"S4", "a deferred taint needs a proof that permits forced deletions", []edit{{statefulFile, "return d.mayForceDelete()", "return true"}}},
+	{"S4", "a deferred taint is not completed on a new boot without heartbeats", []edit{{statefulFile, "return reachable &&", "return (reachable || true) &&"}}},
+	{"S4", "the final safety check keeps a deferred taint on a new boot without heartbeats", []edit{{"fencing/check_fast.go", "k.require(renewing,", "k.require(renewing || true,"}}},
+	{"S4", "a pending deletion extends the deferral", []edit{{statefulFile, "if f.Pending {", "if false {"}}},
+	{"S4", "a pending deletion extends the deferral only while it is permitted", []edit{{statefulFile, "f.Pending && permitted", "f.Pending && true"}}},
+	{"S4", "a pending deletion is cancelled if the final safety check fails", []edit{{"controller/internal/deferral/rounds.go", "case errors.Is(err, ErrForbidden):", "case errors.Is(err, ErrForbidden) && false:"}}},
+	{"S9", "a deletion before the taint needs its stored intent", []edit{{"fencing/check_fast.go", " && k.c.deletesBeforeTaint()", ""}}},
+	{"S4", "a deletion before the taint needs everything that the taint does", []edit{{"fencing/check_fast.go", "k.checkTaint()", ""}}},
+	{"S4", "a deletion before the taint spares the pods that are not terminating", []edit{{"controller/internal/deferral/progress.go", "case p.Since.IsZero() && pod", "case false && pod"}}},
+	{"S11", "a sign of life after a deletion before the taint is a contradiction", []edit{{"fencing/verdict_contradiction.go", "if d.c.deletesBeforeTaint() {", "if false {"}}},
+	{"S18", "a deletion before the taint raises the alarm if its confirmation is refuted", []edit{{splitBrainFile, "case s == Tainting &&", "case false &&"}}},
 	{"S4", "a deferred taint is completed a second after its stateful pods", []edit{{statefulFile, "limit).Add(evictionLag)", "limit)"}}},
 	{"S5", "a deferred taint is not completed during a pause", []edit{{statefulFile, `Observe, n.Paused != "":`, "Observe:"}}},
 	{"S11", "a deferred taint is not completed on a doubted proof", []edit{{statefulFile, "!running && !c.proofDoubted()", "!running"}}},

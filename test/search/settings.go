@@ -85,7 +85,27 @@ var powerSettings = []Setting{
 			{Commands: "node paused=repair"},
 			{Commands: "node resumed"},
 			{Commands: "workloads stuck"},
+			{Commands: "workloads slow"},
 			{Commands: "bmc fails=Unreachable"},
+		}),
+	},
+	{
+		Name:  "a machine that has rebooted under a deferred taint",
+		Setup: "policy fast=true\nworkloads stateful\nrun 1m\ncrash after-action Taint back=30s\nmachine loses-power\nrun 50s\nnode paused=repair\nmachine on boot=60s\nrun 70s\n",
+		Events: join(machine, leader[:1], []Event{
+			{Commands: "kubelet stops\nrun 1m", Enabled: hasKubelet},
+			{Commands: "node resumed"},
+		}),
+	},
+	{
+		Name:  "a terminating pod that is deleted before the taint",
+		Setup: "policy fast=true\nworkloads stateful\nworkloads terminating\nrun 1m\nbmc fails=Unreachable\nkubelet stops\nrun 1m\n",
+		Events: join(machine, leader, []Event{
+			{Commands: "ask ConfirmOff"},
+			{Commands: "crash after-action ForceDelete back=20s\nask ConfirmOff", Enabled: hasLeader},
+			{Commands: "workloads slow"},
+			{Commands: "node paused=repair"},
+			{Commands: "bmc ok"},
 		}),
 	},
 	{

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -170,12 +171,27 @@ func TestEffectFollowsInTime(t *testing.T) {
 		}},
 		"a webhook that is down": {limit, func(w *world) { w.failPodDeletions(errPodWebhookDown) }},
 		"a finalizer":            {limit, (*world).giveShopAFinalizer},
-		"a webhook that hangs": {limit, func(w *world) {
-			w.callLatency = func(c call) time.Duration {
-				if c.verb == "delete" {
-					return 10 * time.Second
+		"a webhook that hangs":   {15500 * time.Millisecond, func(w *world) { w.delayDeletionWrites(30 * time.Second) }},
+		"a slow API server":      {11 * time.Second, func(w *world) { w.delayPodDeletions(10 * time.Second) }},
+		"a slow refusal": {6 * time.Second, func(w *world) {
+			w.deletionWebhook = func(ctx context.Context, _ *corev1.Pod) error {
+				return respondAfter(ctx, 6*time.Second, apierrors.NewBadRequest("denied"))
+			}
+		}},
+		"a webhook that fails after a moment": {limit, func(w *world) {
+			w.deletionWebhook = func(ctx context.Context, _ *corev1.Pod) error {
+				return respondAfter(ctx, 700*time.Millisecond, errPodWebhookDown)
+			}
+		}},
+		"a replacement on the dead node": {limit, func(w *world) {
+			var replaced atomic.Bool
+			w.deletionWebhook = func(ctx context.Context, _ *corev1.Pod) error {
+				if replaced.Swap(true) {
+					return respondAfter(ctx, time.Minute, nil)
 				}
-				return 0
+				w.remove(podsResource, "default", "shop-0")
+				w.addShop()
+				return nil
 			}
 		}},
 	}, func(w *world, v variant) {
@@ -191,7 +207,7 @@ func TestEffectFollowsInTime(t *testing.T) {
 		}
 		w.startSettled()
 		w.crashUntilTainted()
-		w.awaitEffect(5*time.Second, corev1.TaintEffectNoExecute)
+		w.awaitEffect(16*time.Second, corev1.TaintEffectNoExecute)
 		taint := w.newestCase("node-1").Status.Taint
 		if got := time.Unix(0, completed.Load()).Sub(taint.AppliedAt.Time); (got - v.after).Abs() > 100*time.Millisecond {
 			w.t.Errorf("the effect followed after %s, want %s", got, v.after)
@@ -312,5 +328,50 @@ func TestLauncherLeavesBeforeItsHelper(t *testing.T) {
 		if got := fmt.Sprint(w.newestCase("node-1").Status.Workloads); !strings.Contains(got, "VirtualMachine") {
 			t.Errorf("got the workloads %s, want the virtual machine", got)
 		}
+	})
+}
+
+// A kubelet ignores NoSchedule, so a new boot runs the pods that are still bound to its node. The proof says nothing about them.
+func TestDeferredTaintAfterAReboot(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		then func(*world)
+		want corev1.TaintEffect
+	}
+	forEach(t, map[string]variant{
+		"it sends heartbeats":      {func(*world) {}, corev1.TaintEffectNoExecute},
+		"it loses power":           {func(w *world) { w.crash("node-1"); w.run(70 * time.Second) }, corev1.TaintEffectNoExecute},
+		"it is cut off":            {func(w *world) { w.hang("node-1"); w.run(70 * time.Second) }, corev1.TaintEffectNoSchedule},
+		"it is cut off, but Ready": {func(w *world) { w.hang("node-1"); w.run(20 * time.Second) }, corev1.TaintEffectNoSchedule},
+		"a new leader finds it so": {func(w *world) {
+			w.hang("node-1")
+			if err := w.processes[0].stop(); err != nil {
+				w.t.Fatal(err)
+			}
+			w.run(20 * time.Second)
+			w.start()
+		}, corev1.TaintEffectNoSchedule},
+	}, func(w *world, v variant) {
+		w.useDefaults("Confirm", initSettings)
+		w.addShop()
+		w.interceptResponses(func(c call) error {
+			if strings.Contains(string(c.patch), `"effect":"NoSchedule"`) {
+				w.pauseByAnnotation(true)
+			}
+			return nil
+		})
+		w.startSettled()
+		w.crashUntilTainted()
+		w.run(30 * time.Second)
+		w.boot("node-1")
+		w.run(time.Minute)
+		v.then(w)
+		w.pauseByAnnotation(false)
+		if v.want == corev1.TaintEffectNoExecute {
+			w.await(10*time.Second, "the pod gone", func() bool { return !w.hasPod("shop-0") })
+			return
+		}
+		w.await(7*time.Minute, "a page", w.hasWarning)
+		w.awaitEffect(0, v.want)
 	})
 }

@@ -313,8 +313,10 @@ var incidents = map[string]struct {
 	fail      func(*world)
 	powerOffs int // The maximum if the controller crashes once.
 }{
-	"Confirm":  {baseConfig, func(w *world) { w.crash("node-1") }, 0},
-	"stateful": {baseConfig + fastConfig, func(w *world) { w.addShop(); w.crash("node-1") }, 0},
+	"Confirm":       {baseConfig, func(w *world) { w.crash("node-1") }, 0},
+	"stateful":      {baseConfig + fastConfig, func(w *world) { w.addShop(); w.crash("node-1") }, 0},
+	"terminating":   {baseConfig + fastConfig, func(w *world) { w.addTerminatingShop(); w.crash("node-1") }, 0},
+	"slow deletion": {baseConfig + fastConfig, func(w *world) { w.addShop(); w.delayPodDeletions(5 * time.Second); w.crash("node-1") }, 0},
 	// The result of one power-off may be lost in the crash.
 	"Fence":   {noBootWaitConfig, func(w *world) { w.hang("node-1") }, 2},
 	"PowerOn": {powerOnConfig, func(w *world) { w.hang("node-1") }, 2},

@@ -18,6 +18,10 @@ var fullNodeRows = []faultRow{{
 	name: "full-node-shutdown", title: "A graceful node shutdown of 20 s leaves 100 pods behind",
 	inject: onFullNode((*product).announceShutdown), lasts: minutes(1, 1.5),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage}.whenFull(),
+}, {
+	name: "full-node-webhook", title: "A node with 100 pods loses power, and with it a replica of a webhook for pod deletions",
+	inject: onFullNode(func(p *product) { p.loseWebhookReplica(); p.losePower() }), lasts: minutes(1, 1.5),
+	confirm: plainFailover.whenFull(),
 }}
 
 func onFullNode(fault func(*product)) func(*product) {
