@@ -34,8 +34,8 @@ type Evacuation struct {
 type podRecord struct {
 	*corev1.Pod
 	runningAt, goneAt time.Time
-	// forced is set if the pod's first deletion had no grace period.
-	forced bool
+	// forcedAt is when the pod began to terminate, if that deletion had no grace period.
+	forcedAt time.Time
 }
 
 func (r podRecord) deleted() bool { return r.DeletionTimestamp != nil || !r.goneAt.IsZero() }
@@ -50,13 +50,14 @@ func (s *watcher) recordPod(before, after *corev1.Pod) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if after == nil {
-		s.pods[before.UID] = podRecord{Pod: before, goneAt: time.Now(), forced: s.pods[before.UID].forced}
+		s.pods[before.UID] = podRecord{Pod: before, goneAt: time.Now(), forcedAt: s.pods[before.UID].forcedAt}
 		return
 	}
 	r := s.pods[after.UID]
 	r.Pod = after
-	if before != nil && before.DeletionTimestamp == nil {
-		r.forced = ptr.Equal(after.DeletionGracePeriodSeconds, new(int64(0)))
+	firstDeletion := before != nil && before.DeletionTimestamp == nil
+	if firstDeletion && ptr.Equal(after.DeletionGracePeriodSeconds, new(int64(0))) {
+		r.forcedAt = time.Now()
 	}
 	if after.Status.Phase == corev1.PodRunning && r.runningAt.IsZero() {
 		r.runningAt = time.Now()
@@ -116,14 +117,16 @@ func (w *World) addCollections(e *Evacuation) error {
 }
 
 // halfDeleted reports whether the collector found a stateful pod between the two writes of a forced deletion. It finds only
-// terminating pods, and a force-deleted pod is terminating only between those writes.
+// terminating pods, and a force-deleted pod is terminating only between those writes. A deletion whose second write
+// is overdue does not count, because nodefence should have finished it.
 func (s *watcher) halfDeleted(c controlplane.Collection) bool {
+	const secondWriteDue = slowWebhookCall + time.Second
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.pods {
 		onTainted := slices.ContainsFunc(s.taints, func(t taintSeen) bool { return t.node == p.Spec.NodeName })
 		if p.Name == c.Pod && onTainted {
-			return p.hasDisk() && p.forced
+			return p.hasDisk() && c.At.Before(p.forcedAt.Add(secondWriteDue))
 		}
 	}
 	return false

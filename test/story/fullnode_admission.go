@@ -11,10 +11,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// SlowDownDeletions adds a webhook for pod deletions that takes 2 seconds per call. A forced deletion has two writes, and each calls it.
+const slowWebhookCall = 2 * time.Second
+
+// SlowDownDeletions adds a webhook for pod deletions that takes slowWebhookCall per call. A forced deletion has two writes, and each calls it.
 func (w *World) SlowDownDeletions(ctx context.Context) error {
 	return w.ServeWebhook(ctx, registrationv1.Delete, "pods", func(ctx context.Context, _ *admissionv1.AdmissionRequest) bool {
-		return pause(ctx, 2*time.Second) == nil
+		return pause(ctx, slowWebhookCall) == nil
 	})
 }
 
