@@ -208,7 +208,7 @@ var ofOne = []mutation{
 	}},
 	{"S1", "force-deleting pods requires a proof", []edit{
 		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind == VerdictOff", "true"},
-		{"fencing/check_fast.go", "\tif !k.confirmedOff() && !k.taintConfirmed() {\n\t\tk.requireProof()\n\t}\n", ""},
+		{"fencing/check_fast.go", "\tif !k.confirmedOff() && (intended || !k.taintConfirmed()) {\n\t\tk.requireProof()\n\t}\n", ""},
 	}},
 	{"S5", "marking a node NotReady and force-deleting pods must be enabled", []edit{
 		{"fencing/decide_fast.go", "!d.p.Fast || d.modeNow()", "d.modeNow()"},
@@ -357,7 +357,7 @@ var ofOne = []mutation{
 	}},
 	{"S15", "deleting a Node requires a second proof", []edit{
 		{"fencing/decide_retire.go", "v := d.verdictForDeletion(); v.Kind != VerdictOff {", "v := d.verdictForDeletion(); v.Kind == Running {"},
-		{checkRequestsFile, "if !k.confirmedOff() && !k.taintConfirmed() {", "if false {"},
+		{checkRequestsFile, "if !k.confirmedOff() && (intended || !k.taintConfirmed()) {", "if false {"},
 	}},
 	{"S15", "no Node is deleted in Observe mode", []edit{
 		{"fencing/decide_retire.go", "if d.p.Mode == Observe ||", "if false ||"},

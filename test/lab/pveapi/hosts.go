@@ -48,7 +48,7 @@ func (s *Server) StartHosts(t testing.TB, count int, expiry time.Time) *Hosts {
 	return h
 }
 
-// Renew gives every host a new certificate and closes its connections, as Proxmox VE's daily job does.
+// Renew replaces every host's certificate and closes its connections, as Proxmox VE's daily job does.
 func (h *Hosts) Renew(t testing.TB, expiry time.Time) {
 	t.Helper()
 	for i, host := range h.Servers {
