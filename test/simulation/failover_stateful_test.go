@@ -108,12 +108,12 @@ func TestReusedNamesAreLeftToKubernetesDuringAnEviction(t *testing.T) {
 	}, func(w *world, prepare func(*world) string) {
 		w.startWithFullNode()
 		pod := prepare(w)
-		w.onResponse = func(c call) error {
+		w.interceptResponses(func(c call) error {
 			if c.verb == "delete" && c.name == pod {
 				w.violate("nodefence has deleted %s, want it left to Kubernetes", pod)
 			}
 			return nil
-		}
+		})
 		w.crashUntilTainted()
 		w.await(time.Minute, "all pods gone", func() bool { return w.leftOn("node-1") == 0 })
 	})
