@@ -149,7 +149,7 @@ var judgeExceptions = []judgeException{{
 		if r == nil || !j.has(skewedReplica) {
 			return false
 		}
-		event := r.finalEvents.latest()
+		event := r.finalEvents.latest().or(r.oldBootBack)
 		if !event.within(oneOffFor+j.replicaSkew().Abs()) || j.leaderSince.Before(event.from.Add(-pageLag)) {
 			return false
 		}

@@ -18,6 +18,8 @@ type finalEvents struct {
 	uncleanReturn span
 	// deletedAlive is the deletion of a stranded Node whose machine is on, and deletedOff that of one whose machine nodefence should start.
 	deletedAlive, deletedOff span
+	// registered is the existence of the Node.
+	registered span
 }
 
 func (e finalEvents) latest() span { return e.uncleanReturn.or(e.deletedAlive).or(e.deletedOff) }
@@ -31,7 +33,8 @@ func (j *judge) recordFinalEvents(r *nodeRecord) {
 	deleted := j.node(r.name) == nil
 	r.uncleanReturn.note(!deleted && r.before.tainted && !r.now.tainted && r.before.workload && j.keepPods)
 	r.deletedAlive.note(deleted && r.stranded.within(time.Second) && r.on.holds && !r.renamed.within(time.Second))
-	r.deletedOff.note(deleted && r.notReady.within(pageLag) && j.owedPowerOn(r.name))
+	r.registered.note(!deleted) // A Node can become NotReady and be deleted between two steps of the judge.
+	r.deletedOff.note(deleted && r.registered.within(pageLag) && j.owedPowerOn(r.name))
 }
 
 func (j *judge) judgeIncident(c *judgedChannel, r *nodeRecord) {
