@@ -357,7 +357,7 @@ var ofOne = []mutation{
 	}},
 	{"S15", "deleting a Node requires a second proof", []edit{
 		{"fencing/decide_retire.go", "v := d.verdictForDeletion(); v.Kind != VerdictOff {", "v := d.verdictForDeletion(); v.Kind == Running {"},
-		{checkRequestsFile, "if !k.confirmedOff() && (intended || !k.taintConfirmed()) {", "if false {"},
+		{checkRequestsFile, "if !k.confirmedOff() && !k.taintConfirmed() {", "if false {"},
 	}},
 	{"S15", "no Node is deleted in Observe mode", []edit{
 		{"fencing/decide_retire.go", "if d.p.Mode == Observe ||", "if false ||"},
