@@ -67,7 +67,8 @@ func (c Case) Explained(n NodeFacts) bool {
 	parked := c.heldEmpty() && (n.Draining() || !c.ShutdownAt.IsZero())
 	stillOff := !c.ProvedOffAt.IsZero() && c.Verdict.Reason == ReasonOffNotProved // A new leader repeats the proof.
 	taintedAsOff := c.Taint.on() && !c.Verdict.Kind.alive() && !c.Storage.Stands()
-	return c.Open() && (c.Verdict.Kind == VerdictOff || stillOff || taintedAsOff || parked)
+	off := c.Verdict.Kind == VerdictOff || stillOff || taintedAsOff
+	return c.Open() && (off || parked)
 }
 
 // PoweredOff reports whether nodefence may have powered the machine off in this case. Such a machine counts against

@@ -77,10 +77,11 @@ func (k *checker) requireUnclaimed() {
 	}
 	proved := k.c.Verdict.Reason != ReasonConfirmedOff && !k.c.ProvedOffAt.IsZero()
 	failsOver := k.action == ActionTaint || k.action == ActionNotReady || k.action == ActionForceDelete
+	failsOverOnProof := failsOver && proved && k.c.Verdict.Kind == VerdictOff
 	timedOut := k.action == ActionTaint && proved && k.p.ClaimTimeout > 0 && k.o.Now.Sub(k.c.ProvedOffAt) >= k.p.ClaimTimeout
 	for _, c := range k.o.Node.Claims {
 		deletes := c.By == "cluster-autoscaler" || c.By == "karpenter" || c.By == "karpenter-before-v1"
-		ignored := timedOut || (deletes && failsOver && proved && k.c.Verdict.Kind == VerdictOff)
+		ignored := timedOut || (deletes && failsOverOnProof)
 		for _, r := range k.o.Orders {
 			ignored = ignored || (r.Holder != "" && r.Holder == c.Holder)
 			ignored = ignored || (r.CurrentStep && c.By == "medik8s-remediation")

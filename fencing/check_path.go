@@ -44,7 +44,8 @@ func (k *checker) contradictedSince(s Source) time.Time {
 func (k *checker) showedPowerSince(s Source, t time.Time) bool {
 	return slices.ContainsFunc(k.c.Witness(s.Provider).Readings, func(e *Evidence) bool {
 		match, _ := s.Expected.Match(e.Identity)
-		return !e.Failed() && e.Power != Off && e.Power != Unknown && k.identityAccepted(s, match) && !e.AnsweredAt.Before(t)
+		hasPower := !e.Failed() && e.Power != Off && e.Power != Unknown
+		return hasPower && k.identityAccepted(s, match) && !e.AnsweredAt.Before(t)
 	})
 }
 

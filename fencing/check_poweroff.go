@@ -59,7 +59,9 @@ func (k *checker) requireSeenWithPower() {
 	k.require(k.identityAccepted(s, match), "S3", "%s", why)
 	k.require(!e.Failed(), "S5", "the latest reading failed: %s", e.Failure.Kind)
 	r, asked := k.validRequest(RequestPowerOff)
-	k.require(e.Power == On || e.Power.Transitional() || (e.Power == Suspended && asked && r.Force), "S5", "the machine reads %s", e.Power)
+	running := e.Power == On || e.Power.Transitional()
+	forced := asked && r.Force
+	k.require(running || (e.Power == Suspended && forced), "S5", "the machine reads %s", e.Power)
 	k.requireSuspensionSeen(s, e.Power)
 	age := k.o.Now.Sub(e.AskedAt)
 	k.require(age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S5", "the latest reading is %s", readingAge(age))

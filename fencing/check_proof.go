@@ -210,7 +210,8 @@ func (k *checker) newest(s Source) (Evidence, bool) {
 
 // identityAccepted reports whether the identity is proved, or is allowed to be unproved (S3).
 func (k *checker) identityAccepted(s Source, m IdentityMatch) bool {
-	return m == IdentityProved || (m == IdentityUnproved && (k.p.AllowUnproved || s.AllowUnproved) && !s.Shared)
+	mayBeUnproved := (k.p.AllowUnproved || s.AllowUnproved) && !s.Shared
+	return m == IdentityProved || (m == IdentityUnproved && mayBeUnproved)
 }
 
 // holdNeeded returns the proof window for a run that starts with oldest (S1). It is short only
@@ -289,7 +290,8 @@ func (k *checker) excused(w *Witness, i int) bool {
 func (k *checker) cleanOff(s Source, e *Evidence) bool {
 	match, _ := s.Expected.Match(e.Identity)
 	timed := !e.AskedAt.IsZero() && !e.AnsweredAt.Before(e.AskedAt)
-	return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == "" && k.identityAccepted(s, match) && timed
+	conclusiveOff := e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == ""
+	return conclusiveOff && k.identityAccepted(s, match) && timed
 }
 
 // follows reports whether b continues the run that contains a.

@@ -28,7 +28,9 @@ func (c Case) verifiedRequests(o Observation) (granted []Granted, unasked []Viol
 // the API server is authoritative, and compares the Lease renewal only if the requester stated one.
 func (g Granted) matches(r Request, nodeUID string) bool {
 	judges := r.Kind == RequestConfirmOff || (r.Kind == RequestPowerOff && r.LiveBootID == "") || r.Kind == RequestRetire
-	if (r.NodeUID != "" && r.NodeUID != nodeUID) || (judges && !r.LeaseRenewedAt.IsZero() && !r.LeaseRenewedAt.Equal(g.LeaseRenewedAt)) {
+	otherNode := r.NodeUID != "" && r.NodeUID != nodeUID
+	otherRenewal := !r.LeaseRenewedAt.IsZero() && !r.LeaseRenewedAt.Equal(g.LeaseRenewedAt)
+	if otherNode || (judges && otherRenewal) {
 		return false
 	}
 	r.At = g.At
@@ -74,7 +76,8 @@ func (k *checker) mode(needed Mode) bool {
 		return true
 	}
 	off, confirmed := k.validRequest(RequestConfirmOff)
-	return k.p.Mode == Fence || (needed == Confirm && (k.p.Mode == Confirm || (confirmed && off.Force)))
+	mayTaint := k.p.Mode == Confirm || (confirmed && off.Force)
+	return k.p.Mode == Fence || (needed == Confirm && mayTaint)
 }
 
 // confirmedOff reports whether a manual confirmation is valid. Unless it is forced, no provider may
@@ -134,7 +137,9 @@ func (k *checker) checkDeletion() {
 func (k *checker) taintConfirmed() bool {
 	for _, r := range k.granted {
 		silent := !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)
-		if r.Kind == RequestConfirmOff && k.c.Taint.Provider == "" && silent && (r.Force || !k.aliveSince(r.GrantedAt)) {
+		supportsTaint := r.Kind == RequestConfirmOff && k.c.Taint.Provider == ""
+		unrefuted := r.Force || !k.aliveSince(r.GrantedAt)
+		if supportsTaint && silent && unrefuted {
 			k.requireAgentStopped(r)
 			return true
 		}

@@ -55,7 +55,11 @@ func (k *checker) probedThroughout(first, last time.Time) bool {
 func (k *checker) watchdogArmed() bool {
 	return slices.ContainsFunc(k.o.Sources, func(s Source) bool {
 		e, read := k.newest(s)
-		return s.Watchdog && read && e.Watchdog.Uncovered == "" && e.Watchdog.Bound > 0 && e.Watchdog.BootID == k.o.Node.BootID
+		if !s.Watchdog || !read {
+			return false
+		}
+		armed := e.Watchdog.Uncovered == "" && e.Watchdog.Bound > 0
+		return armed && e.Watchdog.BootID == k.o.Node.BootID
 	})
 }
 

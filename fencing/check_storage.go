@@ -61,7 +61,8 @@ func (k *checker) requireStorageFenced() {
 	k.require(k.c.Storage.LiftIntendedAt.IsZero(), "S19", "the storage fence is being lifted")
 	for _, t := range k.requireCovered() {
 		succeeded := slices.ContainsFunc(k.o.Storage.Fences, func(f StorageFence) bool {
-			return f.equal(t) && f.Done && f.Case == k.c.Name && f.NodeUID == k.o.Node.UID && f.BootID == k.o.Node.BootID
+			ofThisFailure := f.Case == k.c.Name && f.NodeUID == k.o.Node.UID && f.BootID == k.o.Node.BootID
+			return f.equal(t) && f.Done && ofThisFailure
 		})
 		k.require(succeeded, "S19", "no fence of class %s at %s has succeeded for this case", t.Class, strings.Join(t.CIDRs, ", "))
 	}
@@ -99,7 +100,9 @@ func (k *checker) requireStorageUsable() {
 	k.requireLifted()
 	r, n := &k.c.Storage, k.o.Node
 	_, trusted := k.c.granted(RequestTrust)
-	if !r.DriverFences || (r.Attached == 0 && r.DetachedAt.IsZero()) || trusted || k.releaseRequested() {
+	hadVolumes := r.Attached != 0 || !r.DetachedAt.IsZero()
+	overruled := trusted || k.releaseRequested()
+	if !r.DriverFences || !hadVolumes || overruled {
 		return
 	}
 	k.require(n.BootID != "" && n.BootID != k.c.boot(), "S10", "a CSI driver may have blocked the node, which has not rebooted")

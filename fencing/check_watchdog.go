@@ -7,7 +7,9 @@ func (k *checker) requireBootEnded(s Source) {
 	e, _ := k.newest(s)
 	w := e.Watchdog
 	k.require(k.o.Unaddressed+s.Unaddressed == "", "S1", "the machine cannot be queried: %s", k.o.Unaddressed+s.Unaddressed)
-	ended := e.Failure.Kind == NoFailure && w.Uncovered == "" && !w.EndedBy.IsZero() && w.Bound > 0 && w.Silent >= w.Bound
+	armed := e.Failure.Kind == NoFailure && w.Uncovered == "" && w.Bound > 0
+	expired := !w.EndedBy.IsZero() && w.Silent >= w.Bound
+	ended := armed && expired
 	k.require(ended, "S17", "%s: the latest reading does not show that the boot has ended", s.Provider)
 	k.require(w.BootID != "" && w.BootID == k.o.Node.BootID, "S17", "%s reports on boot %q, but the node's boot ID is %q", s.Provider, w.BootID, k.o.Node.BootID)
 	age := k.o.Now.Sub(e.AskedAt)

@@ -122,5 +122,7 @@ func (d *decider) whyNoPowerOff() (why string) {
 func (d *decider) powerOffUndone() bool {
 	po := d.c.PowerOff
 	w := d.c.Witness(po.Provider)
-	return w != nil && !w.FirstOffAt.IsZero() && po.Failure.Kind == NoFailure && d.c.Verdict.Kind.alive() && d.c.Taint.AppliedAt.IsZero()
+	wentOff := w != nil && !w.FirstOffAt.IsZero() && po.Failure.Kind == NoFailure
+	onBeforeTaint := d.c.Verdict.Kind.alive() && d.c.Taint.AppliedAt.IsZero()
+	return wentOff && onBeforeTaint
 }

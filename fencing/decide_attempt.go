@@ -6,7 +6,11 @@ import "fmt"
 
 // absorb stores r, and returns true, if r is the first result of the recorded attempt.
 func (po *PowerOffRecord) absorb(r *PowerOffResult) bool {
-	if r == nil || r.Provider != po.Provider || r.Attempt != po.Attempts || !po.EndedAt.IsZero() || r.StartedAt.Before(po.IntendedAt) {
+	if r == nil || !po.EndedAt.IsZero() {
+		return false
+	}
+	otherAttempt := r.Provider != po.Provider || r.Attempt != po.Attempts || r.StartedAt.Before(po.IntendedAt)
+	if otherAttempt {
 		return false
 	}
 	po.EndedAt = r.EndedAt

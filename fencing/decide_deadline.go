@@ -39,7 +39,11 @@ func (d *decider) keepsPage() bool {
 // watchDeadline holds the case of a stranded node that no other hold has reported in time.
 func (d *decider) watchDeadline() {
 	reason := d.c.Hold.Reason
-	if !d.stranded() || d.premature || (reason.pages() && reason != ReasonOverdue) || d.awaitsDrainedNode() {
+	if !d.stranded() || d.premature {
+		return
+	}
+	otherHoldPages := reason.pages() && reason != ReasonOverdue
+	if otherHoldPages || d.awaitsDrainedNode() {
 		return
 	}
 	if due := d.pageDue(); d.o.Now.Before(due) && reason != ReasonOverdue {

@@ -14,7 +14,10 @@ func (d *decider) markNotReady() {
 	if n.Ready != ReadyTrue || n.Taint.Present || d.c.Verdict.Kind != VerdictOff || d.leaseFresh() {
 		return
 	}
-	if d.staleView() != "" || d.leftAlone() || n.BootID != d.c.BootID || (!d.fencingRequested() && d.o.Workloads.NothingToMove()) {
+	blocked := d.staleView() != "" || d.leftAlone()
+	rebooted := n.BootID != d.c.BootID
+	needless := !d.fencingRequested() && d.o.Workloads.NothingToMove()
+	if blocked || rebooted || needless {
 		return
 	}
 	d.noteFast("the machine is proved off, so nodefence is marking the node NotReady")
@@ -52,7 +55,9 @@ func (d *decider) leftAlone() bool {
 	l := d.o.Lease
 	claimed, _ := d.claimAgainstFailover()
 	others := (claimed != "" || (n.Cordoned && d.p.HoldCordoned)) && !d.c.forced(d.o)
-	return others || n.Paused != "" || n.Host || !l.Exists || l.RenewedAt.IsZero()
+	reserved := others || n.Paused != ""
+	leaseMissing := !l.Exists || l.RenewedAt.IsZero()
+	return reserved || n.Host || leaseMissing
 }
 
 func (d *decider) noteFast(message string) { d.noteOnce(ReasonFastLane, message) }

@@ -13,7 +13,10 @@ func (d *decider) stopPending() bool {
 	c := &d.c
 	onlyPowerOff := c.State == PoweringOffMachine && c.Taint == TaintRecord{} && !d.fencesRemain()
 	sameMachine := !d.o.Node.otherThan(c.SystemUUID)
-	return onlyPowerOff && sameMachine && !c.Live && !c.readOffSinceCommand() && d.o.Now.Before(d.stopExpectedBy())
+	if !onlyPowerOff || !sameMachine || c.Live {
+		return false
+	}
+	return !c.readOffSinceCommand() && d.o.Now.Before(d.stopExpectedBy())
 }
 
 // stopExpectedBy returns when a reading must have shown the effect of the power-off, or zero if it was refused.

@@ -176,6 +176,10 @@ func (d *decider) refusal(r Request) string {
 func (d *decider) refuseOutdated(r Request) string {
 	l := d.o.Lease
 	saw := !r.LeaseRenewedAt.IsZero()
+	renewedSince := l.SeenAt.After(r.At)
+	if saw {
+		renewedSince = !r.LeaseRenewedAt.Equal(l.RenewedAt)
+	}
 	switch {
 	case d.c.State == Distrusted:
 		return "the node is distrusted because its evidence was contradicted; nodefence takes no action until you run nodefence trust or delete the case"
@@ -187,7 +191,7 @@ func (d *decider) refuseOutdated(r Request) string {
 		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago, so the machine is running", l.Age(d.o.Now).Round(time.Second)) + r.liveHint()
 	case !r.live() && !saw && l.undated() && l.SeenAt.After(r.At):
 		return "nodefence cannot tell whether the kubelet has sent a heartbeat since the request was made, because the controller has restarted; check the machine again before you repeat the request"
-	case !r.live() && ((saw && !r.LeaseRenewedAt.Equal(l.RenewedAt)) || (!saw && l.SeenAt.After(r.At))):
+	case !r.live() && renewedSince:
 		return "the node's kubelet has renewed its Lease since the request was made; check the machine again before you repeat the request"
 	case d.o.Node.Ready == ReadyTrue && d.c.State != Suspected:
 		return "the node is Ready"

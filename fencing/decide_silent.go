@@ -15,7 +15,9 @@ const promptInterval = time.Second
 func (c *Case) ProbesPort(p *Policy) bool {
 	untainted := c.State == Suspected || c.State == PoweringOffMachine
 	maySkipWait := c.Boot.FullWait == "" || (p.PowerOffWhenBroken && c.Boot.NotBroken == "")
-	return p.PowerOffWhenSilent && p.Mode == Fence && !c.Live && untainted && maySkipWait
+	enabled := p.PowerOffWhenSilent && p.Mode == Fence
+	awaitsFailover := !c.Live && untainted
+	return enabled && awaitsFailover && maySkipWait
 }
 
 // trackSilence records the first event that rules out each shortcut, so that the next leader knows of it too.

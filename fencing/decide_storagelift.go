@@ -29,7 +29,9 @@ func (d *decider) watchStorage() {
 	case d.c.State == Recovering && r.blockedByDriver() && !d.newBoot() && d.o.Node.Ready == ReadyTrue:
 		reason, message = ReasonStorageFenced, driverBlocks
 	}
-	if earlier := r.NodeUID != d.c.NodeUID || r.BootID != d.c.BootID; earlier && d.c.State == Suspected && d.o.Node.NotReady() && !d.leaseFresh() {
+	earlier := r.NodeUID != d.c.NodeUID || r.BootID != d.c.BootID
+	failedAgain := d.c.State == Suspected && d.o.Node.NotReady() && !d.leaseFresh()
+	if earlier && failedAgain {
 		reason = "" // The fence is from an earlier failure, and must not hide what holds this one.
 	}
 	switch held := d.c.Hold.Reason; {

@@ -47,7 +47,9 @@ func (d *decider) brokenButReady() bool {
 	}
 	due := d.stuckPageDue(graceEnd)
 	d.wake(due)
-	return d.c.Live || d.c.PodsStuck || d.pageOpen() || d.whyReadyForbids() == "" || !d.o.Now.Before(due)
+	alreadyTracked := d.c.Live || d.c.PodsStuck || d.pageOpen()
+	mayPowerOff := d.whyReadyForbids() == ""
+	return alreadyTracked || mayPowerOff || !d.o.Now.Before(due)
 }
 
 // stuckPageDue allows for an outage of the API server, during which no kubelet can remove a pod.

@@ -70,7 +70,9 @@ const (
 // because a fault may reach their machines later.
 func (d *decider) askNeighbours() {
 	proving := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting || d.c.State == Recovering
-	if !proving && (d.c.State != Tainted || d.c.unverified() || (!d.c.Moving() && !d.needsProofAgain())) {
+	taintedOnReadings := d.c.State == Tainted && !d.c.unverified()
+	reliesOnProof := taintedOnReadings && (d.c.Moving() || d.needsProofAgain())
+	if !proving && !reliesOnProof {
 		return
 	}
 	every := min(max(minNeighbourInterval, d.o.Now.Sub(d.c.OpenedAt)/8), maxNeighbourInterval)
@@ -78,7 +80,9 @@ func (d *decider) askNeighbours() {
 		w := d.c.Witness(s.Provider)
 		n := s.Neighbours
 		e, ok := w.Newest()
-		if !ok || !e.SaysOff() || (!n.needed() && !n.contradicted()) || n.Living == 0 {
+		readsOff := ok && e.SaysOff()
+		pathInDoubt := n.needed() || n.contradicted()
+		if !readsOff || !pathInDoubt || n.Living == 0 {
 			continue
 		}
 		due := n.AskedAt.Add(every)

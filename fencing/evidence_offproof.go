@@ -116,7 +116,8 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	w.boundReadings()
 	// New trouble may be a restart, so the other paths' long window counts from here. Trouble that only continues must not
 	// restart it, or one broken protocol would block the proof for ever.
-	begins := h.Retry.pending() || (ok && (last.TroubleAt().IsZero() || (r.Failed() && !last.Failed())))
+	worsened := last.TroubleAt().IsZero() || (r.Failed() && !last.Failed())
+	begins := h.Retry.pending() || (ok && worsened)
 	c.shareTrouble(o.Sources, s, trouble, begins)
 }
 

@@ -2,7 +2,8 @@ package fencing
 
 // accepts reports whether a reading with that identity match may be used (S3).
 func (s Source) accepts(p Policy, m IdentityMatch) bool {
-	return m == IdentityProved || (m == IdentityUnproved && !s.Shared && (p.AllowUnproved || s.AllowUnproved))
+	mayBeUnproved := !s.Shared && (p.AllowUnproved || s.AllowUnproved)
+	return m == IdentityProved || (m == IdentityUnproved && mayBeUnproved)
 }
 
 // reportsPower reports whether a reading says that a machine has power that may be the node's. The identity need not be

@@ -103,7 +103,9 @@ func (d *decider) fenceLost() string {
 	for _, intended := range r.Fences {
 		f, exists := s.fence(intended.Name)
 		changed := f.Lifting || f.Undone != "" || !f.equal(intended.StorageTarget)
-		if intended.Seen && ((exists && changed) || (!exists && !accepted)) {
+		altered := exists && changed
+		missing := !exists && !accepted
+		if intended.Seen && (altered || missing) {
 			return d.c.notInEffect(s, intended) + " although the machine has not restarted, so it may be writing to volumes that have failed over"
 		}
 	}

@@ -54,7 +54,7 @@ var ofOne = []mutation{
 		{proofFile, "!inconclusive && match != IdentityMismatch", "!inconclusive && k.identityAccepted(s, match)"},
 	}},
 	{"S3", "an address that two Nodes share requires a proved identity", []edit{
-		{"fencing/evidence_source.go", "m == IdentityUnproved && !s.Shared &&", "m == IdentityUnproved &&"},
+		{"fencing/evidence_source.go", "mayBeUnproved := !s.Shared &&", "mayBeUnproved :="},
 		{proofFile, "(k.p.AllowUnproved || s.AllowUnproved) && !s.Shared", "(k.p.AllowUnproved || s.AllowUnproved)"},
 	}},
 	{"S4", "the final safety check includes newly arrived readings", []edit{
@@ -77,13 +77,13 @@ var ofOne = []mutation{
 	}},
 	{"S2", "PoweringOff does not count as Off", []edit{
 		{"fencing/model_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
-		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == PoweringOff) &&"},
+		{proofFile, "conclusiveOff := e.Power == Off &&", "conclusiveOff := (e.Power == Off || e.Power == PoweringOff) &&"},
 		{verdictFile, "case e.Power.Transitional():", "case e.Power == PoweringOn:"},
 	}},
 	{"S2", "a reading with conflicting power states does not count as Off", []edit{
 		{chassisFile, "!s.Supply && c.inConflict(other)", "false"},
 		{"fencing/model_reading.go", " && r.Hints.Conflict == \"\"", ""},
-		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
+		{proofFile, `NoFailure && e.Hints.Conflict == ""`, "NoFailure"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
 		{"fencing/evidence_source.go", " || e.Hints.Conflict != \"\"", ""},
 	}},
@@ -115,7 +115,7 @@ var ofOne = []mutation{
 	}},
 	{"S3", "a reading of a different machine does not count as Off", []edit{
 		{"fencing/evidence_source.go", "return m == IdentityProved ||", "return m == IdentityMismatch || m == IdentityProved ||"},
-		{proofFile, "return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && k.identityAccepted(s, match) && timed", "_ = match; return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && timed"},
+		{proofFile, "return conclusiveOff && k.identityAccepted(s, match)", "_ = match; return conclusiveOff"},
 		{verdictFile, "case e.Match == IdentityMismatch:", "case false:"},
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
@@ -164,7 +164,7 @@ var ofOne = []mutation{
 	{"S5", "a pause blocks taints and power-offs", []edit{
 		{stepsFile, "case n.Paused != \"\" && matters:", "case false:"},
 		{checkFile, "k.require(k.o.Node.Paused == \"\",", "k.require(true,"},
-		{"fencing/decide_taint.go", "!n.NotReady() || n.Paused != \"\" ||", "!n.NotReady() ||"},
+		{"fencing/decide_taint.go", `fencingDisabled := n.Paused != "" ||`, "fencingDisabled :="},
 	}},
 	{"S5", "only readings taken after the power-off count", []edit{
 		{streakFile, " && c.countsAfterPowerOff(r) {", " {"},
@@ -252,15 +252,15 @@ var ofOne = []mutation{
 		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node already has an out-of-service taint\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
 	}},
 	{"S10", "the node must be stable before the taint is removed", []edit{
-		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) &&", "return"},
+		{recoveryFile, "stable := ", "stable := true || "},
 		{checkFile, "k.require(ready >= k.p.StableFor,", "k.require(true,"},
 	}},
 	{"S10", "the node must have rebooted before the taint is removed", []edit{
-		{recoveryFile, " && d.c.proof().rules().obsolete(d)", ""},
+		{recoveryFile, "d.c.proof().rules().obsolete(d)", "true"},
 		{checkFile, "k.require(k.c.BootID != \"\" && n.BootID != \"\" && n.BootID != k.c.boot(),", "k.require(true,"},
 	}},
 	{"S10", "the workloads must have left before the taint is removed", []edit{
-		{recoveryFile, "obsolete(d) && d.o.Workloads.Gone()", "obsolete(d)"},
+		{recoveryFile, "!outlivedProof || !d.o.Workloads.Gone()", "!outlivedProof"},
 		{checkFile, "k.require(k.o.Workloads.Gone(),", "k.require(true,"},
 	}},
 	{"S10", "the taint is removed after maxWait regardless of the workloads", []edit{
@@ -293,7 +293,7 @@ var ofOne = []mutation{
 	{"S12", "Suspended does not count as Off", []edit{
 		{verdictFile, "case e.Power == Suspended:", "case false:"},
 		{"fencing/model_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
-		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == Suspended) &&"},
+		{proofFile, "conclusiveOff := e.Power == Off &&", "conclusiveOff := (e.Power == Off || e.Power == Suspended) &&"},
 		{"fencing/evidence_source.go", "says := (e.Power != Off &&", "says := (e.Power != Off && e.Power != Suspended &&"},
 	}},
 	{"S8", "another controller's claim blocks fencing", []edit{
@@ -338,7 +338,7 @@ var ofOne = []mutation{
 		{checkRequestsFile, "k.require(retired || due,", "k.require(retired || due || true,"},
 	}},
 	{"S4", "a request is refused if the Lease was renewed after it was made", []edit{
-		{"fencing/decide_request.go", "case !r.live() && ((saw &&", "case false && ((saw &&"},
+		{"fencing/decide_request.go", "case !r.live() && renewedSince:", "case false && renewedSince:"},
 	}},
 	{"S11", "renewals from the same boot refute a manual confirmation", []edit{
 		{contradictionFile, "case alive(n,", "case !d.c.unverified() && alive(n,"},

@@ -109,7 +109,7 @@ var ofMany = []mutation{
 		{caseFile, "return c.sentPowerOff() && c.Moving()", "return false"},
 	}},
 	{"S6", "a node that reads Off counts towards a storm until it is proved off", []edit{
-		{caseFile, "return c.Open() && (c.Verdict.Kind == VerdictOff ||", "return c.Open() && (c.readsOff() ||"},
+		{caseFile, "off := c.Verdict.Kind == VerdictOff ||", "off := c.readsOff() ||"},
 	}},
 	{"S6", "a path that reports a healthy node's machine as off is marked as contradicted", []edit{
 		{pathFile, "	return h.OffSince\n", "	return time.Time{}\n"},
@@ -118,7 +118,7 @@ var ofMany = []mutation{
 		{pathFile, "return h.Wrong || alive(", "return alive("},
 	}},
 	{"S6", "healthy machines are read until the workloads have failed over", []edit{
-		{neighboursFile, "!n.contradicted()) || n.Living == 0 {", "!n.contradicted()) || n.Living == 0 || n.On > 0 {"},
+		{neighboursFile, "!pathInDoubt || n.Living == 0 {", "!pathInDoubt || n.Living == 0 || n.On > 0 {"},
 	}},
 	{"S6", "every provider is queried if a whole failure domain is unresponsive", []edit{
 		{combineFile, "if o.Cluster.Domain.allSilent() &&", "if false &&"},

@@ -25,7 +25,7 @@ var ofPlatforms = []mutation{
 	{"S10", "a followed taint is never removed", []edit{{recoveryFile, "\tcase !d.ourTaint():\n\t\td.holdFrom(", "\tcase false:\n\t\td.holdFrom("}}},
 	{"S8", "an announced deletion yields only to a proof", []edit{
 		{claimsFile, " || !d.stillProvedOff() })", " })"},
-		{checkBudgetFile, "(deletes && failsOver && proved && k.c.Verdict.Kind == VerdictOff)", "(deletes && failsOver)"},
+		{checkBudgetFile, "failsOver && proved && k.c.Verdict.Kind == VerdictOff", "failsOver"},
 	}},
-	{"S8", "an announced deletion prevents power commands", []edit{{checkBudgetFile, "(deletes && failsOver && ", "(deletes && (failsOver || true) && "}}},
+	{"S8", "an announced deletion prevents power commands", []edit{{checkBudgetFile, ":= failsOver && ", ":= (failsOver || true) && "}}},
 }
