@@ -95,7 +95,7 @@ func (c *cachedPod) DeepCopyObject() runtime.Object { return c }
 // pod returns a Pod with all the fields that decisions use.
 func (c *cachedPod) pod() *corev1.Pod {
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, DeletionTimestamp: c.deleted, DeletionGracePeriodSeconds: c.graceSeconds},
+		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, ResourceVersion: c.version, DeletionTimestamp: c.deleted, DeletionGracePeriodSeconds: c.graceSeconds},
 		Spec:       corev1.PodSpec{NodeName: c.node},
 		Status:     corev1.PodStatus{Phase: c.phase.Value()},
 	}

@@ -103,6 +103,48 @@ func (w *world) expectStatefulPodsFirst(within time.Duration) {
 	}
 }
 
+func (w *world) addShards(n int) {
+	for i := range n {
+		w.addApp("node-1", "shard", fmt.Sprint(i), "StatefulSet", mountClaim)
+	}
+}
+
+// With a dead webhook that fails open, the half-done deletions hold all 64 slots.
+func TestHalfDoneDeletionsAreFinishedWithoutAFreeSlot(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.delayDeletionWrites(10 * time.Second)
+		w.addShards(57)
+		w.startWithFullNode()
+		w.taintAfterCollection()
+		w.expectStatefulPodsFirst(16 * time.Second)
+	})
+}
+
+// The periodic patch is in a webhook when the deletion begins, so the API server retries it on the half-deleted pod.
+func TestPeriodicMarkingSparesAReplacement(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.useDefaults("Confirm", initSettings)
+		w.statusWebhookDelay = 5 * time.Second
+		w.deletionWebhook = func(ctx context.Context, pod *corev1.Pod) error {
+			if betweenTwoWrites(pod) {
+				return respondAfter(ctx, 3500*time.Millisecond, nil)
+			}
+			return nil
+		}
+		w.addShop()
+		w.startSettled()
+		w.crashUntilTainted()
+		w.await(15*time.Second, "the pod gone", func() bool { return !w.hasPod("shop-0") })
+		w.readyPod("node-2", "shop-0", "StatefulSet", "shop", nil)
+		w.run(30 * time.Second)
+		if !w.hasPod("shop-0") {
+			t.Error("the replacement was removed")
+		}
+	})
+}
+
 func TestStrainedDeletionsAreFinished(t *testing.T) {
 	t.Parallel()
 	type variant struct {
@@ -124,9 +166,7 @@ func TestStrainedDeletionsAreFinished(t *testing.T) {
 		"a slow API server": {10, func(w *world) { w.callLatency = func(call) time.Duration { return 1200 * time.Millisecond } }},
 		"a slow webhook and 90 more pods": {12, func(w *world) {
 			w.delayDeletionWrites(2 * time.Second)
-			for i := range 90 {
-				w.addApp("node-1", "shard", fmt.Sprint(i), "StatefulSet", mountClaim)
-			}
+			w.addShards(90)
 		}},
 	}, func(w *world, v variant) {
 		v.strain(w)

@@ -137,6 +137,9 @@ func (t table[T, L]) Patch(ctx context.Context, name string, kind types.PatchTyp
 	if c.dryRun = len(opts.DryRun) > 0; c.dryRun {
 		return t.one(ctx, c, func() (object, error) { return t.p.w.api.DryRunPatch(t.resource, t.ns, name, kind, patch) })
 	}
+	if t.resource == podsResource && t.p.w.statusWebhookDelay > 0 {
+		return t.one(ctx, c, func() (object, error) { return t.p.w.patchThroughWebhook(ctx, c, kind) })
+	}
 	return t.one(ctx, c, func() (object, error) { return t.p.w.api.patch(t.resource, t.ns, name, kind, patch) })
 }
 

@@ -28,6 +28,8 @@ type evictionState struct {
 	// deletionWebhook, if set, is called for each write of nodefence's deletions. podWrites makes each such write atomic.
 	deletionWebhook func(context.Context, *corev1.Pod) error
 	podWrites       sync.Mutex
+	// statusWebhookDelay, if set, is how long a webhook for pods/status takes for each attempt to apply a patch.
+	statusWebhookDelay time.Duration
 	// refusedUnder has the NoExecute taints under which Kubernetes last failed to evict a node's pods.
 	refusedUnder map[string]string
 	// anyEvicted is set once the Eviction API has been used.
@@ -174,6 +176,30 @@ func (w *world) writeDeletion(read *corev1.Pod) (done bool, err error) {
 	beginGracePeriod(pod, 0)
 	_, err = w.api.update(podsResource, pod)
 	return err == nil && len(pod.Finalizers) > 0, err
+}
+
+// patchThroughWebhook follows Store.Update of k8s.io/apiserver. Each attempt checks the preconditions and then calls the webhook. If
+// an attempt after a conflict has read a half-deleted pod, it removes whichever pod has the name by then.
+func (w *world) patchThroughWebhook(ctx context.Context, c call, kind types.PatchType) (object, error) {
+	for retried := false; ; retried = true {
+		read := w.podNamed(c.namespace, c.name)
+		patched, err := w.api.DryRunPatch(podsResource, c.namespace, c.name, kind, c.patch)
+		if err != nil {
+			return nil, err
+		}
+		if read == nil || patched.GetUID() != read.UID || patched.GetResourceVersion() != read.ResourceVersion {
+			return nil, errConflict
+		}
+		if err := respondAfter(ctx, w.statusWebhookDelay, nil); err != nil {
+			return nil, err
+		}
+		if retried && betweenTwoWrites(read) {
+			return patched, w.api.remove(podsResource, c.namespace, c.name)
+		}
+		if stored, err := w.api.update(podsResource, patched); !apierrors.IsConflict(err) {
+			return stored, err
+		}
+	}
 }
 
 func betweenTwoWrites(pod *corev1.Pod) bool {

@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// These limits apply to the requests of all nodes together.
+// These limits apply to the requests of all nodes together, except those that finish a half-done deletion.
 const (
 	// maxRecent bounds the requests that the API server is probably working on. An older one is probably waiting for a webhook.
 	maxRecent = 16
@@ -35,7 +35,9 @@ var errNotSent = errors.New("the request was not sent")
 type request struct {
 	cancel    context.CancelFunc
 	duplicate bool
-	sentAt    time.Time
+	// finishes is set for the one request that finishes a half-done deletion with a patch.
+	finishes bool
+	sentAt   time.Time
 	// answered is set once the current call has had a response. If the call then lasts, client-go is obeying a Retry-After header.
 	answered atomic.Bool
 }
@@ -54,7 +56,7 @@ func (d *Deleter) startRequests(ctx context.Context, p *progress) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, fencing.FinishStatefulWithin)
-		r := &request{cancel: cancel, duplicate: duplicate}
+		r := &request{cancel: cancel, duplicate: duplicate, finishes: x.needsPatch()}
 		x.requests = append(x.requests, r)
 		patience := p.patience
 		d.Background(func(context.Context) {
@@ -72,6 +74,9 @@ func (d *Deleter) startRequests(ctx context.Context, p *progress) {
 
 // admit waits until the limits allow a request. A duplicate has already been counted against maxDuplicates.
 func (d *Deleter) admit(ctx context.Context, r *request, patience time.Duration) (release func(), err error) {
+	if r.finishes {
+		return func() {}, nil // The half-done deletions may hold every slot.
+	}
 	total := d.duplicates
 	if !r.duplicate {
 		total = d.originals

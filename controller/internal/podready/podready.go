@@ -93,7 +93,8 @@ func (m *Marker) markAll(ctx context.Context, node string) (last error) {
 		if err := term.Check(ctx); err != nil {
 			return err
 		}
-		err := m.Mark(ctx, pod, markTimeout)
+		// Nothing cancels this call if the pod is deleted meanwhile. After a conflict, the next pass tries again.
+		err := m.mark(ctx, pod, fmt.Sprintf(`{"uid":%q,"resourceVersion":%q}`, pod.UID, pod.ResourceVersion), markTimeout)
 		if err != nil {
 			last = err
 		}
@@ -117,12 +118,20 @@ func (m *Marker) serving(node string) []*corev1.Pod {
 	})
 }
 
-// Mark marks one pod by its UID, because a StatefulSet's replacement has the same name. It is no error if the pod is gone.
+// Mark marks one pod by its UID. It is no error if the pod is gone.
+//
+// The UID protects a replacement of the same name only if that exists before the admission webhooks are called. Afterwards, the API
+// server removes a half-deleted pod by name (k8s.io/apiserver, deleteWithoutFinalizers). So end the call once the pod is gone.
 func (m *Marker) Mark(ctx context.Context, pod *corev1.Pod, timeout time.Duration) error {
+	return m.mark(ctx, pod, fmt.Sprintf(`{"uid":%q}`, pod.UID), timeout)
+}
+
+// mark patches the pod if its metadata matches the JSON object in preconditions.
+func (m *Marker) mark(ctx context.Context, pod *corev1.Pod, preconditions string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q},"status":{"conditions":[{"type":"Ready","status":"False","reason":%q,"lastTransitionTime":%q}]}}`,
-		pod.UID, kube.NotReadyReason, m.Clock.Now().UTC().Format(time.RFC3339))
+	patch := fmt.Appendf(nil, `{"metadata":%s,"status":{"conditions":[{"type":"Ready","status":"False","reason":%q,"lastTransitionTime":%q}]}}`,
+		preconditions, kube.NotReadyReason, m.Clock.Now().UTC().Format(time.RFC3339))
 	_, err := m.Kube.Client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{FieldManager: "nodefence"}, "status")
 	cause, _ := apierrors.StatusCause(err, metav1.CauseTypeFieldValueInvalid)
 	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) || cause.Field == "metadata.uid" {
