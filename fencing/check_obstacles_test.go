@@ -176,6 +176,11 @@ var situations = map[string]situation{
 		}
 	}, obstacles{
 		"one node too many": func(m *moment) { m.Cluster.NotReady = 4 },
+		"a restored request": func(m *moment) {
+			r := m.Requests[0]
+			r.LeaseRenewedAt = at(0).Add(-fencing.RequestLasts)
+			m.request(r)
+		},
 		"a reboot": func(m *moment) {
 			if m.second > 40 {
 				m.Node.BootID = "boot-2"

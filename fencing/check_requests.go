@@ -30,7 +30,8 @@ func (g Granted) matches(r Request, nodeUID string) bool {
 	judges := r.Kind == RequestConfirmOff || (r.Kind == RequestPowerOff && r.LiveBootID == "") || r.Kind == RequestRetire
 	otherNode := r.NodeUID != "" && r.NodeUID != nodeUID
 	otherRenewal := !r.LeaseRenewedAt.IsZero() && !r.LeaseRenewedAt.Equal(g.LeaseRenewedAt)
-	if otherNode || (judges && otherRenewal) {
+	restored := r.Kind == RequestPowerOff && otherRenewal && g.LeaseRenewedAt.Sub(r.LeaseRenewedAt) > RequestLasts
+	if otherNode || restored || (judges && otherRenewal) {
 		return false
 	}
 	r.At = g.At

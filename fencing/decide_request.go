@@ -187,6 +187,8 @@ func (d *decider) refuseOutdated(r Request) string {
 		return "the node has rebooted since the request was made; check it again before you repeat the request"
 	case r.live() && d.c.ReadySince.After(latest(r.At, d.c.OpenedAt)):
 		return "the node has become Ready since the request was made; check it again before you repeat the request"
+	case r.live() && saw && l.RenewedAt.Sub(r.LeaseRenewedAt) > RequestLasts: // Both times are by the kubelet's clock.
+		return fmt.Sprintf("the request records a heartbeat that is more than %s old, so it may have been restored from a backup; check the node again before you repeat the request", RequestLasts)
 	case !r.live() && d.leaseFresh():
 		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago, so the machine is running", l.Age(d.o.Now).Round(time.Second)) + r.liveHint()
 	case !r.live() && !saw && l.undated() && l.SeenAt.After(r.At):

@@ -356,3 +356,31 @@ func TestRequestWaitsForANewControllerToDateTheLease(t *testing.T) {
 		w.expectAnswer(v1alpha1.FencingRequestSpec{Action: "ConfirmOff"}, want)
 	})
 }
+
+// restoreFenceRequest creates a request of nodefence fence --despite-heartbeats from that long ago, as a backup tool does: with a
+// new creation time, and without its answer.
+func (w *world) restoreFenceRequest(node string, age time.Duration) {
+	n := w.node(node)
+	w.createRequest(v1alpha1.FencingRequestSpec{
+		Action: "PowerOff", NodeName: node, NodeUID: string(n.UID), LiveBootID: n.Status.NodeInfo.BootID,
+		LeaseRenewedAt: new(metav1.NewMicroTime(time.Now().Add(-age))),
+	})
+}
+
+func TestRequestDespiteHeartbeatsAgesFromItsRecordedHeartbeat(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		age       time.Duration
+		powerOffs int
+	}
+	forEach(t, map[string]variant{
+		"recent":  {fencing.RequestLasts - time.Minute, 1},
+		"expired": {fencing.RequestLasts + time.Minute, 0},
+	}, func(w *world, v variant) {
+		w.useDefaults("Confirm", "")
+		w.startSettled()
+		w.restoreFenceRequest("node-1", v.age)
+		w.run(2 * time.Minute)
+		w.expectTotalPowerOffs(v.powerOffs)
+	})
+}
