@@ -1,6 +1,7 @@
 package fencing_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -51,7 +52,7 @@ func TestRefusedCredentialsSlowDown(t *testing.T) {
 	}
 }
 
-// TestTimelineIsBounded checks that a full timeline keeps its first entry and as many of the newest as fit.
+// TestTimelineIsBounded checks that a full timeline keeps its first entry and the newest.
 func TestTimelineIsBounded(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, reading(15, fencing.On))
@@ -68,6 +69,32 @@ func TestTimelineIsBounded(t *testing.T) {
 	}
 	if last := c.Timeline[len(c.Timeline)-1]; last.At.Before(at(1000)) {
 		t.Errorf("the last entry is dated %s, want second 1000 or later", last.At)
+	}
+}
+
+func TestFullTimelineKeepsTheTaint(t *testing.T) {
+	for name, k := range map[string]struct {
+		filler fencing.Entry
+		want   []fencing.Reason
+	}{
+		"routine verdicts": {fencing.Entry{Severity: fencing.Info, Reason: fencing.ReasonVerdict}, []fencing.Reason{fencing.ReasonTaintIntended, fencing.ReasonTaintApplied}},
+		"warnings":         {fencing.Entry{Severity: fencing.Warning, Reason: fencing.ReasonVerdict}, []fencing.Reason{fencing.ReasonTaintApplied}},
+		"ended holds":      {fencing.Entry{Severity: fencing.Info, Reason: fencing.ReasonReleased}, []fencing.Reason{fencing.ReasonTaintApplied}},
+	} {
+		p, c, later := tainted(t)
+		c.Timeline = append(c.Timeline, slices.Repeat([]fencing.Entry{k.filler}, fencing.MaxTimeline)...)
+		o := later(70)
+		o.Sources[0].Reading = new(reading(69, fencing.On))
+		d := fencing.Decide(p, c, o)
+		got := d.Case.Timeline
+		if len(got) != fencing.MaxTimeline || !slices.Equal(got[len(got)-len(d.Entries):], d.Entries) {
+			t.Errorf("%s: got %+v, want a full timeline that ends with the new entries", name, got)
+		}
+		for _, reason := range k.want {
+			if !slices.ContainsFunc(got, func(e fencing.Entry) bool { return e.Reason == reason }) {
+				t.Errorf("%s: the timeline has lost %s", name, reason)
+			}
+		}
 	}
 }
 

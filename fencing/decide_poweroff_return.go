@@ -63,9 +63,6 @@ func (d *decider) followReturn() {
 	if !returned || d.nodeGone(c.NodeUID) {
 		return
 	}
-	if d.newBoot() && c.deletesBeforeTaint() {
-		c.Exposure = Exposure{} // Those pods belonged to the old boot.
-	}
 	c.Live, c.LiveChangedAt, c.BootID = true, d.o.Now, d.o.Node.BootID
 	for i := range c.Requests {
 		c.Requests[i].Void = true

@@ -115,6 +115,7 @@ func (d *decider) answerForFormer() {
 // releaseFormer ends the alarm and lifts the fences of a former machine that is confirmed off.
 func (d *decider) releaseFormer() {
 	d.c.Exposure = Exposure{}
+	d.c.Taint.EarlyDeletionAt = time.Time{} // The new machine's readings cannot refute a proof about the former one.
 	if d.c.State != Distrusted && d.c.Hold.Reason != ReasonStorageBlocked {
 		d.clearHold()
 	}

@@ -50,7 +50,6 @@ func (x Exposure) describe() string {
 // of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps continue.
 func (d *decider) watchExposure() {
 	x, v := &d.c.Exposure, d.c.Verdict
-	keepsIntent, intendedAt := d.c.deletesBeforeTaint(), x.ReleasedAt
 	switch s := d.c.State; {
 	case v.Kind == VerdictOff && v.Reason != ReasonConfirmedOff: // A confirmation may yet be refuted.
 		*x = Exposure{LeaseRenewedAt: d.o.Lease.RenewedAt} // Nothing is recorded again until the next heartbeat.
@@ -65,9 +64,6 @@ func (d *decider) watchExposure() {
 		d.trackExposure()
 	}
 	d.assessDeletion()
-	if keepsIntent {
-		x.Cause, x.ReleasedAt = deletedBeforeTaint, intendedAt
-	}
 	if x.splitBrain() && v.Reason == ReasonStorageFenced {
 		d.setVerdict() // The fence covers only the pods that are still on the node (S19).
 	}
@@ -101,6 +97,9 @@ func (d *decider) trackExposure() {
 	}
 	if len(w.Removers) > 0 {
 		x.Suspects = unique(slices.Concat(x.Suspects, w.Removers))
+	}
+	if d.c.deletesBeforeTaint() {
+		x.Suspects = unique(slices.Concat(x.Suspects, []string{"nodefence's forced deletion of terminating pods"}))
 	}
 	d.forgetUnused()
 	if t := d.o.Node.Taint; t.Present && t.Case == "" {

@@ -81,9 +81,10 @@ func (f Deferral) endsAt() time.Time {
 // noteUndeleted records once that the deletions have left a pod behind. The failover continues, so it raises no alert.
 func (d *decider) noteUndeleted(permitted bool) {
 	f := &d.o.Deferral
-	if f.Problem == "" {
+	if f.Problem == "" || d.c.Taint.DeletionIncomplete {
 		return
 	}
+	d.c.Taint.DeletionIncomplete = true
 	cause, next := "the time ran out ("+f.Problem+")", "check the API server and the admission webhooks for pods"
 	switch {
 	case f.Refused:
@@ -91,8 +92,8 @@ func (d *decider) noteUndeleted(permitted bool) {
 	case !permitted:
 		cause, next = "the state of the node or its machine no longer permits that", "check that the replacements are running"
 	}
-	d.noteOnce(ReasonFastLane, "nodefence could not delete every stateful pod first, because ", cause,
-		"Kubernetes will evict the rest, which is slower and can delete a replacement pod", next)
+	d.noteFast("nodefence could not delete every stateful pod first, because " + cause +
+		"; Kubernetes will evict the rest, which is slower and can delete a replacement pod; " + next)
 }
 
 // mayCompleteTaint reports whether the case's taint is deferred, and nothing casts doubt on its proof (S4). It needs no current

@@ -100,6 +100,30 @@ func TestLongCaseRemembersTheDeletionBeforeTheTaint(t *testing.T) {
 	wantState(t, fencing.Decide(p, c, o).Case, fencing.Distrusted)
 }
 
+func TestSecondIntentRemembersTheDeletionBeforeTheTaint(t *testing.T) {
+	p, c, o := tainting(t)
+	c.Taint.EarlyDeletionAt = o.Now
+	o.Node.Paused = "maintenance"
+	c = fencing.Decide(p, c, o).Case
+	wantState(t, c, fencing.Suspected)
+	o.Node.Paused = ""
+	c = fencing.Decide(p, c, o).Case
+	wantState(t, c, fencing.Tainting)
+	o.Node.Ready = fencing.ReadyTrue
+	wantState(t, fencing.Decide(p, c, o).Case, fencing.Distrusted)
+}
+
+func TestDeletionBeforeTheTaintKeepsTheCauseOfASplitBrain(t *testing.T) {
+	p, c, o := tainting(t)
+	c.Taint.EarlyDeletionAt = o.Now
+	o.Node.Paused = "maintenance"
+	c = feed(p, fencing.Decide(p, c, o).Case, reading(55, fencing.On))
+	c.Exposure.Released, c.Exposure.ReleasedAt, c.Exposure.Cause = []string{"pod shop/db-0"}, at(40), "someone else deleted it"
+	if got := feed(p, c, reading(60, fencing.On)).Exposure; got.Cause != c.Exposure.Cause || !got.ReleasedAt.Equal(at(40)) {
+		t.Errorf("got %+v, want the cause and time of %+v", got, c.Exposure)
+	}
+}
+
 // checkDecidedAndPermitted checks Decide and Check separately. Check gets the new case only if a reading has changed its verdict.
 func checkDecidedAndPermitted(t *testing.T, name string, m *moment, c fencing.Case, action fencing.ActionKind, decided, permitted bool) {
 	t.Helper()

@@ -15,7 +15,7 @@ func (d *decider) deleteTerminatingPods() {
 		return
 	}
 	if !d.c.deletesBeforeTaint() {
-		d.c.Exposure.Cause, d.c.Exposure.ReleasedAt = deletedBeforeTaint, d.o.Now
+		d.c.Taint.EarlyDeletionAt = d.o.Now
 		d.noteFast("nodefence is force-deleting the stateful pods that are already terminating, just before the taint")
 	}
 	d.actions = append(d.actions, Action{Kind: ActionForceDelete, Deferred: true})

@@ -11,7 +11,7 @@ const (
 	// MaxReadings is how many readings are kept per provider: the newest, and those that began the
 	// streak.
 	MaxReadings = 20
-	// MaxTimeline is how many timeline entries are kept: the first and the newest.
+	// MaxTimeline is how many timeline entries are kept. They include the first, the newest and that of the taint.
 	MaxTimeline = 60
 )
 
@@ -154,7 +154,19 @@ type PowerOffRecord struct {
 	Doubt string `json:"Doubt,omitzero"`
 }
 
-// TaintRecord describes the case's taint. Each time is zero until its event has happened.
+// TaintRecord describes the case's taint. Each time is zero until its event has happened. While the case's Node exists, each
+// state guarantees the following. Code that compares with a time that is not "set" must handle zero.
+//
+//	State                   OffSince  IntendedAt  WithdrawnAt  AppliedAt  UntaintIntendedAt
+//	Suspected, PoweringOff  either    zero        either       zero       zero
+//	Tainting                set       set         zero         zero       zero
+//	Tainted, Recovering     either    either      either       set        either
+//	Untainting              either    either      either       set        set
+//	Distrusted, Closed      either    either      either       either     either
+//
+// In every state, EvacuatedAt, StuckAt, RecoveringSince and RemovedAt imply AppliedAt. EarlyDeletionAt implies only OffSince, so
+// workloads can rest on a proof while AppliedAt is zero. Package scenario checks that each decision preserves these guarantees. A
+// stored case that lacks one is never rejected.
 type TaintRecord struct {
 	// FirstProof and FirstProvider are the proof on which the taint was applied. Read them through Case.TaintProof.
 	FirstProof    ProofKind `json:"FirstProof,omitzero"`
@@ -178,6 +190,10 @@ type TaintRecord struct {
 	// IntendedAt is stored before the Node is patched (S9). It is zero for an adopted or withdrawn
 	// taint.
 	IntendedAt time.Time `json:"IntendedAt"`
+	// EarlyDeletionAt is stored before terminating pods are force-deleted ahead of the taint (S9). It outlasts a withdrawn intent.
+	EarlyDeletionAt time.Time `json:"EarlyDeletionAt,omitzero"`
+	// DeletionIncomplete is set once the case has reported that it could not delete every stateful pod before Kubernetes' eviction.
+	DeletionIncomplete bool `json:"DeletionIncomplete,omitzero"`
 	// WithdrawnAt is when the intent was withdrawn. The patch may still arrive, so the case stays
 	// in action for ArrivesWithin, after which the field is cleared.
 	WithdrawnAt time.Time `json:"WithdrawnAt"`
@@ -265,7 +281,7 @@ type Exposure struct {
 	Running []string `json:"Running"`
 	// Released is the rest, which is free to start on another node. It never shrinks.
 	Released []string `json:"Released"`
-	// ReleasedAt and Cause say when and how the first of them was released. They also store the intent to delete pods before the taint.
+	// ReleasedAt and Cause say when and how the first of them was released.
 	ReleasedAt time.Time `json:"ReleasedAt"`
 	Cause      string    `json:"Cause"`
 	// Suspects accumulates Workloads.Removers, whose traces disappear with the pods and volumes.
@@ -277,12 +293,21 @@ type Exposure struct {
 	ForceDeleted bool `json:"ForceDeleted,omitzero"`
 }
 
-// deletedBeforeTaint is the Exposure.Cause that stores that intent (S9). Stored cases contain it, so it must not be reworded.
-const deletedBeforeTaint = "nodefence began to force-delete the terminating stateful pods"
+// upgrade reads Taint.EarlyDeletionAt from a stored case or a journal of an earlier version, which kept it in the Exposure.
+func (c *Case) upgrade() {
+	x := &c.Exposure
+	if x.Cause != "nodefence began to force-delete the terminating stateful pods" {
+		return
+	}
+	c.Taint.EarlyDeletionAt = x.ReleasedAt
+	if len(x.Released) == 0 { // Otherwise the alarm quotes both.
+		x.Cause, x.ReleasedAt = "", time.Time{}
+	}
+}
 
 // deletesBeforeTaint reports whether pods may have been deleted for a taint that has not been applied.
 func (c *Case) deletesBeforeTaint() bool {
-	return c.Exposure.Cause == deletedBeforeTaint && c.Taint.AppliedAt.IsZero()
+	return !c.Taint.EarlyDeletionAt.IsZero() && c.Taint.AppliedAt.IsZero()
 }
 
 // failedAt returns when the node's current failure was noticed. A case that has been live can cover several.

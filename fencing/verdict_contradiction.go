@@ -67,10 +67,10 @@ func (d *decider) neverReset() string {
 		w := &d.c.Witnesses[i]
 		e, _ := w.Newest()
 		reset := e.Hints.LastReset
-		onUnderTaint := e.Power == On && e.Match == IdentityProved && e.AskedAt.After(t.AppliedAt)
+		onSinceProof := e.Power == On && e.Match == IdentityProved && e.AskedAt.After(cmp.Or(t.AppliedAt, t.OffSince))
 		resetBeforeProof := !reset.Before(minResetTime) && reset.Before(t.OffSince)
 		resetMayLag := e.Hints.ResetLags || e.AskedAt.Sub(w.onSince()) < resetLag
-		if !onUnderTaint || !resetBeforeProof || resetMayLag {
+		if !onSinceProof || !resetBeforeProof || resetMayLag {
 			continue
 		}
 		unchanged := reset.Equal(t.LastReset)

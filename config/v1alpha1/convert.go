@@ -61,6 +61,8 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 		s.Taint = &Taint{Provider: t.Provider, Proof: t.Proof.String(), RecoveringSince: micro(t.RecoveringSince), BootID: t.BootID, OffSince: micro(t.OffSince), LastReset: micro(t.LastReset), Effect: t.Effect.String(), IntendedAt: micro(t.IntendedAt), AppliedAt: micro(t.AppliedAt),
 			WithdrawnAt: micro(t.WithdrawnAt), EvacuatedAt: micro(t.EvacuatedAt), StuckAt: micro(t.StuckAt), UntaintIntendedAt: micro(t.UntaintIntendedAt), RemovedAt: micro(t.RemovedAt)}
 		s.Taint.Unplanned = t.Unplanned
+		s.Taint.EarlyDeletionAt = micro(t.EarlyDeletionAt)
+		s.Taint.DeletionIncomplete = t.DeletionIncomplete
 		s.Taint.FirstProof, s.Taint.FirstProvider = t.FirstProof.String(), t.FirstProvider
 	}
 	for i := range c.Witnesses {
@@ -184,6 +186,8 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 		c.Taint = fencing.TaintRecord{Provider: t.Provider, RecoveringSince: timeOf(t.RecoveringSince), BootID: t.BootID, OffSince: timeOf(t.OffSince), LastReset: timeOf(t.LastReset), IntendedAt: timeOf(t.IntendedAt), AppliedAt: timeOf(t.AppliedAt),
 			WithdrawnAt: timeOf(t.WithdrawnAt), EvacuatedAt: timeOf(t.EvacuatedAt), StuckAt: timeOf(t.StuckAt), UntaintIntendedAt: timeOf(t.UntaintIntendedAt), RemovedAt: timeOf(t.RemovedAt)}
 		c.Taint.Unplanned = t.Unplanned
+		c.Taint.EarlyDeletionAt = timeOf(t.EarlyDeletionAt)
+		c.Taint.DeletionIncomplete = t.DeletionIncomplete
 		c.Taint.FirstProvider = t.FirstProvider
 		r.text("status.taint.firstProof", &c.Taint.FirstProof, t.FirstProof)
 		r.text("status.taint.proof", &c.Taint.Proof, t.Proof)

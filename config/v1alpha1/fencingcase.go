@@ -212,7 +212,7 @@ type FencingCaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Namespaces string `json:"namespaces,omitempty"`
-	// Events of the case, oldest first. A long timeline keeps only the first entry and the newest entries.
+	// Events of the case, oldest first. A long timeline drops older entries, starting with routine changes of the verdict.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100
@@ -347,6 +347,12 @@ type Taint struct {
 	// minute, so the case counts against the budget until then.
 	// +optional
 	WithdrawnAt *metav1.MicroTime `json:"withdrawnAt,omitempty"`
+	// When nodefence recorded its decision to force-delete terminating stateful pods before the taint.
+	// +optional
+	EarlyDeletionAt *metav1.MicroTime `json:"earlyDeletionAt,omitempty"`
+	// True if nodefence could not delete every stateful pod before Kubernetes' eviction. The timeline has the cause.
+	// +optional
+	DeletionIncomplete bool `json:"deletionIncomplete,omitempty"`
 	// When nodefence first saw the taint on the Node.
 	// +optional
 	AppliedAt *metav1.MicroTime `json:"appliedAt,omitempty"`

@@ -89,8 +89,8 @@ func TestNothingBecomesOff(t *testing.T) {
 		junk = []any{"", "off"}
 	}
 	tried := 0
-	o := onObject(t, 0)
-	visit(onObject(t, 0), func(at func(o map[string]any) (parent any, key any)) {
+	o := onObject(t, 1)
+	visit(onObject(t, 1), func(at func(o map[string]any) (parent any, key any)) {
 		parent, key := at(o)
 		defer change(parent, key, step(parent, key))
 		for _, value := range append(junk, absent{}) {

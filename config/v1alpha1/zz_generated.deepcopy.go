@@ -1133,6 +1133,10 @@ func (in *Taint) DeepCopyInto(out *Taint) {
 		in, out := &in.WithdrawnAt, &out.WithdrawnAt
 		*out = (*in).DeepCopy()
 	}
+	if in.EarlyDeletionAt != nil {
+		in, out := &in.EarlyDeletionAt, &out.EarlyDeletionAt
+		*out = (*in).DeepCopy()
+	}
 	if in.AppliedAt != nil {
 		in, out := &in.AppliedAt, &out.AppliedAt
 		*out = (*in).DeepCopy()

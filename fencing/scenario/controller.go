@@ -151,6 +151,7 @@ func (w *World) reconcile() {
 	old := w.ctl.stored
 	o := w.observe()
 	d := fencing.Decide(w.policy, old, o)
+	w.checkTaintTimes(&old, &d.Case)
 	w.notifyObserver(o, old, d)
 	if w.crashes(beforeStore, d) || w.pauses(beforeStore, d.Actions, (*World).caseVersion, func(w *World) { w.storeLate(d.Case) }) {
 		return

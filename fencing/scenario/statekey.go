@@ -162,7 +162,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		k.booleans(c.Boot.Storm, c.Boot.Paused, c.Boot.Resumed, c.Boot.Drained, c.Boot.FullWait == "", c.Boot.NotBroken == "")
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))
 	}
-	k.booleans(c.PowerOff.Doubt == "", c.Taint.Unplanned, c.Boot.Limited, c.Boot.Detached)
+	k.booleans(c.PowerOff.Doubt == "", c.Taint.Unplanned, c.Taint.EarlyDeletionAt.IsZero(), c.Boot.Limited, c.Boot.Detached)
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
 	k.times(c.OpenedAt, c.MemberDownSince, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,

@@ -38,7 +38,7 @@ var notInKey = map[string]string{
 	"PowerOff.Failure.Message": onlyReported, "PowerOff.Failure.RetryAfter": constant, "PowerOff.Failure.Throttled": constant, "PowerOff.Failure.PortClosed": constant,
 	"PowerOn.Failure.Message": onlyReported, "PowerOn.Failure.RetryAfter": constant, "PowerOn.Failure.Throttled": constant, "PowerOn.Failure.PortClosed": constant,
 	"PowerOff.Failure.HostLost": constant, "PowerOff.Failure.RestartExpected": constant, "PowerOn.Failure.HostLost": constant, "PowerOn.Failure.RestartExpected": constant,
-	"Taint.Effect": constant, "Taint.FirstProof": onlyReported, "Taint.FirstProvider": onlyReported,
+	"Taint.Effect": constant, "Taint.FirstProof": onlyReported, "Taint.FirstProvider": onlyReported, "Taint.DeletionIncomplete": onlyReported,
 	"SystemUUID": constant, "Storage.SystemUUID": constant, "ReplacedAt": constant, "Boot.PowerOffAt": onlyReported,
 
 	"Storage.Fences.Name": "it is derived from the time", "Storage.Fences.Class": constant, "Storage.Fences.CIDRs": constant,

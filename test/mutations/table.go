@@ -337,6 +337,10 @@ var ofOne = []mutation{
 	{"S15", "deleting a Node requires a retire request or untaint.deleteNodeAfter", []edit{
 		{checkRequestsFile, "k.require(retired || due,", "k.require(retired || due || true,"},
 	}},
+	{"S4", "a restored request despite heartbeats is refused", []edit{
+		{"fencing/decide_request.go", "case r.live() && saw &&", "case false &&"},
+		{checkRequestsFile, "restored := ", "restored := false && "},
+	}},
 	{"S4", "a request is refused if the Lease was renewed after it was made", []edit{
 		{"fencing/decide_request.go", "case !r.live() && renewedSince:", "case false && renewedSince:"},
 	}},

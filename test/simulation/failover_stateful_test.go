@@ -354,17 +354,8 @@ func TestDeferredTaintAfterAReboot(t *testing.T) {
 	}, func(w *world, v variant) {
 		w.useDefaults("Confirm", initSettings)
 		w.addShop()
-		w.interceptResponses(func(c call) error {
-			if strings.Contains(string(c.patch), `"effect":"NoSchedule"`) {
-				w.pauseByAnnotation(true)
-			}
-			return nil
-		})
 		w.startSettled()
-		w.crashUntilTainted()
-		w.run(30 * time.Second)
-		w.boot("node-1")
-		w.run(time.Minute)
+		w.rebootUnderDeferredTaint()
 		v.then(w)
 		w.pauseByAnnotation(false)
 		if v.want == corev1.TaintEffectNoExecute {
@@ -373,5 +364,56 @@ func TestDeferredTaintAfterAReboot(t *testing.T) {
 		}
 		w.await(7*time.Minute, "a page", w.hasWarning)
 		w.awaitEffect(0, v.want)
+	})
+}
+
+// rebootUnderDeferredTaint pauses node-1 while its taint has the effect NoSchedule, and boots it. It starts its pods again.
+func (w *world) rebootUnderDeferredTaint() {
+	w.interceptResponses(func(c call) error {
+		if strings.Contains(string(c.patch), `"effect":"NoSchedule"`) {
+			w.pauseByAnnotation(true)
+		}
+		return nil
+	})
+	w.crashUntilTainted()
+	w.run(30 * time.Second)
+	w.boot("node-1")
+	w.run(time.Minute)
+}
+
+// Kubernetes fails the pods over when their toleration expires, so they may run twice from then on.
+func TestPageOutlastsTheEvictionOfARebootedNode(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]string{"the page is due first": "", "the eviction is due first": "  untaint: {maxWait: 8m}\n"}, func(w *world, settings string) {
+		w.useDefaults("Confirm", initSettings+settings)
+		w.fillNode("node-1")
+		w.startSettled()
+		w.rebootUnderDeferredTaint()
+		w.hang("node-1")
+		w.run(70 * time.Second)
+		w.pauseByAnnotation(false)
+		w.await(9*time.Minute, "a page", w.hasWarning)
+		ended := w.until(5*time.Minute, func() bool { return !w.hasWarning() })
+		if left := w.statefulPodsOn("node-1"); ended || left > 0 {
+			w.t.Errorf("got the hold %s and %d remaining pods, want an open page after the eviction", w.heldFor("node-1"), left)
+		}
+		w.crash("node-1")
+		w.await(2*time.Minute, "the page resolved by a new proof", func() bool { return !w.hasWarning() })
+	})
+}
+
+func TestFailedBootAfterACompleteFailoverPagesNobody(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.startWithFullNode()
+		w.crashUntilTainted()
+		w.run(time.Minute)
+		w.boot("node-1")
+		w.run(5 * time.Second)
+		w.hang("node-1")
+		if w.until(10*time.Minute, w.hasWarning) {
+			t.Errorf("got a page, want none\n%s", w.describe())
+		}
+		w.expectNoCriticalAlert()
 	})
 }

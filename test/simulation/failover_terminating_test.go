@@ -74,17 +74,11 @@ func (w *world) deleteShopWithoutTaint(fail func(node string)) (allowTaint func(
 	w.setReachable("node-1", false)
 	w.run(2 * time.Minute)
 	w.terminateShop()
-	var allowed atomic.Bool
-	w.intercept(func(c call) error {
-		if strings.Contains(string(c.patch), "nodeshutdown") && !allowed.Load() {
-			return errTooBusy
-		}
-		return nil
-	})
+	allowTaint = w.failTaintPatches()
 	w.run(time.Second)
 	w.confirmFirstNode()
 	w.await(2*time.Second, "the pod gone", func() bool { return !w.hasPod("shop-0") })
-	return func() { allowed.Store(true) }
+	return allowTaint
 }
 
 // interruptionsBeforeTheTaint may follow the deletions.
@@ -145,11 +139,90 @@ func TestSignOfLifeAfterADeletionPages(t *testing.T) {
 				interrupt(w)
 				w.expectNoCriticalAlert()
 				sign(w)
-				w.await(time.Minute, "a critical alert", func() bool {
-					active, _ := w.receiver.alerts("severity:critical")
-					return active > 0
-				})
+				w.await(time.Minute, "a critical alert", w.criticalAlertIsActive)
 			})
 		})
 	}
+}
+
+func (w *world) criticalAlertIsActive() bool {
+	active, _ := w.receiver.alerts("severity:critical")
+	return active > 0
+}
+
+func reportMonthOldReset(m *machine) {
+	m.reportsReset, m.resetAt = true, time.Now().Add(-30*24*time.Hour)
+}
+
+// A fallback path read the hung machine as On, minutes before an operator powered it off.
+func TestOnReadingFromBeforeTheProofRefutesNothing(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.config = strings.Replace(secondProviderConfig, "combine: Any", "combine: Levels", 1) + initSettings + channels
+		w.receiver = newReceiver()
+		for _, node := range w.nodes {
+			w.addToSecondProvider(node).set(reportMonthOldReset)
+		}
+		w.addShop()
+		w.startSettled()
+		w.hang("node-1")
+		w.setReachable("node-1", false)
+		w.run(2 * time.Minute)
+		w.setReachable("node-1", true)
+		w.run(4 * time.Minute)
+		w.terminateShop()
+		w.crash("node-1")
+		w.machines["other-node-1"].set(func(m *machine) { m.power = fencing.Off })
+		w.awaitEffect(3*time.Minute, corev1.TaintEffectNoExecute)
+	})
+}
+
+func TestOnReadingWithAnOldResetRefutesADeletionBeforeTheTaint(t *testing.T) {
+	t.Parallel()
+	withConfig(t, "", func(w *world) {
+		w.taintExcused = func(string) bool { return true } // The confirmation is wrong.
+		w.machine("node-1").set(reportMonthOldReset)
+		w.deleteShopWithoutTaint(w.hang)
+		w.setReachable("node-1", true)
+		w.await(time.Minute, "an alarm that names the deletion", func() bool { return strings.Contains(w.holdMessage("node-1"), "nodefence's forced deletion") })
+		w.await(3*time.Minute, "distrusted", func() bool { return w.state("node-1") == "Distrusted" })
+	})
+}
+
+func TestNodeEmptiedBeforeItsTaintIsPoweredOnAgain(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]func(*world){
+		"a pause":         interruptionsBeforeTheTaint["a pause"],
+		"the leader dies": interruptionsBeforeTheTaint["the leader dies"],
+		"a failed reading": func(w *world) {
+			w.setReachable("node-1", false)
+			w.run(20 * time.Second)
+			w.setReachable("node-1", true)
+		},
+	}, func(w *world, interrupt func(*world)) {
+		w.config = powerOnConfig + initSettings
+		w.deletePods("node-1")
+		w.deleteAttachments("node-1")
+		w.addShop()
+		w.startSettled()
+		allowTaint := w.failTaintPatches()
+		w.hang("node-1")
+		w.terminateShop()
+		w.await(5*time.Minute, "the pod gone", func() bool { return !w.hasPod("shop-0") })
+		interrupt(w)
+		allowTaint()
+		w.await(5*time.Minute, "powered on", func() bool { return w.machine("node-1").state() == fencing.On })
+	})
+}
+
+// failTaintPatches fails each attempt to apply the taint until allow is called.
+func (w *world) failTaintPatches() (allow func()) {
+	var allowed atomic.Bool
+	w.intercept(func(c call) error {
+		if strings.Contains(string(c.patch), "nodeshutdown") && !allowed.Load() {
+			return errTooBusy
+		}
+		return nil
+	})
+	return func() { allowed.Store(true) }
 }

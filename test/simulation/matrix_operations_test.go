@@ -35,6 +35,10 @@ var operationRows = []faultRow{{
 	inject: (*product).rebootLikeKured, lasts: minutes(0.5, 9), repair: (*product).bootAndUncordon,
 	confirm: pagesNobody, member: expectation{mayInterrupt, warnsOfDetach.deadline, mayPage}, otherLoss: plainFailover,
 }, {
+	name: "restored-request", title: "A backup tool restores an old request to power off a node",
+	inject: func(p *product) { p.restoreFenceRequest(p.target(), 2*time.Hour) }, lasts: minutes(1, 2), repair: func(*product) {},
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
 	name: "slow-drain", drains: true, title: "A disruption budget delays a drain for up to 5 minutes, and the node then reboots",
 	inject: func(p *product) {
 		p.cordon(p.target(), true)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -145,6 +146,28 @@ func TestNodeThatStaysBrokenAfterItsPowerCycleIsReported(t *testing.T) {
 		p.run(25 * time.Minute)
 		if !slices.ContainsFunc(p.alertmanager.all(), func(a receivedAlert) bool { return a.firing() && a.Labels["node"] == "node-1" }) {
 			p.t.Errorf("got no open alert after 25 minutes about a control plane node whose Ready condition is %s after %d boots, want one", ready(p.node("node-1")), p.victim().boot())
+		}
+	})
+}
+
+func TestUnsteadyBMCDoesNotEndTheAlertOfATaint(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{followsManual: true, mode: guideMode, distribution: kubeadmCalico}, func(p *product) {
+		p.judged()
+		p.losePower()
+		awaitVictimsFailover(p)
+		for range 40 {
+			p.setEndpointDown(p.endpoint(), true)
+			p.run(time.Minute)
+			p.setEndpointDown(p.endpoint(), false)
+			p.run(time.Minute)
+		}
+		if got := len(p.newestCase("node-1").Status.Timeline); got != fencing.MaxTimeline {
+			t.Errorf("got %d entries, want a full timeline", got)
+		}
+		fenced := func(a receivedAlert) bool { return a.Labels["alertname"] == "NodeFenced" && a.firing() }
+		if !slices.ContainsFunc(p.alertmanager.all(), fenced) {
+			t.Error("NodeFenced has ended, although the node is still tainted")
 		}
 	})
 }
