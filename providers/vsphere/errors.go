@@ -39,7 +39,7 @@ var faults = map[string]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	"InvalidLogin":                 {fencing.Unauthorized, "correct the credentials; a locked account causes the same error"},
+	"InvalidLogin":                 {fencing.Unauthorized, "correct the credentials; an expired password or a locked account causes the same error"},
 	"InvalidLocale":                {fencing.Unauthorized, "correct the credentials"},
 	"PasswordExpired":              {fencing.Unauthorized, "the password has expired: set a new one for the account"},
 	"NoPermission":                 {fencing.Forbidden, "add the privilege to the account's role; see docs/providers/vsphere.md"},

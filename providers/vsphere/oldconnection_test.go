@@ -93,3 +93,12 @@ func TestConformanceOfOldSessions(t *testing.T) {
 		}
 	})
 }
+
+// vCenter can report an expired password with the same fault as a wrong one.
+func TestRejectedLoginNamesPasswordExpiry(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, s *vcenter.Server, d providers.Driver) {
+		s.Intercept(onMethod("Login", respondWith(http.StatusInternalServerError, invalidLoginFault)))
+		r, _ := providers.Survey(t.Context(), d, node(s, uuid), false)
+		want(t, "after the expiry", r, fencing.Unknown, fencing.Unauthorized, "expired password")
+	})
+}
