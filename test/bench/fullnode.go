@@ -146,7 +146,10 @@ func fullRow(what string, runs []fullRun) (row, time.Duration) {
 	w := failoverRow(what, tainted, running)
 	w.details += fmt.Sprintf("; volumes moved %s after the taint; empty after %s; %d replacements deleted", formatDuration(median(attached)), formatDuration(median(emptied)), deleted)
 	if overtaken > 0 {
-		w.details += fmt.Sprintf(", %d of them when the collector's pass fell between the two writes of a deletion (%d of %d failovers)", deletedIfOvertaken, overtaken, len(runs))
+		w.details += fmt.Sprintf("; the garbage collector found a half-done deletion in %d of %d failovers", overtaken, len(runs))
+	}
+	if deletedIfOvertaken > 0 {
+		w.details += fmt.Sprintf(", which lost %d of those replacements", deletedIfOvertaken)
 	}
 	return w, median(attached)
 }

@@ -22,7 +22,7 @@ var protectionRows = []faultRow{{
 	inject: func(p *product) { p.deniesTaints = true }, lasts: minutes(21, 25), repair: func(p *product) { p.deniesTaints = false },
 	confirm: expectation{alertsYou, machineDeadline, mayPage},
 }, {
-	name: "overlapping-groups", title: "You add the missing addresses of two nodes, but two groups now select one of them, which keeps an `Info` alert",
+	name: "overlapping-groups", title: "A configuration mistake puts a node in two groups for up to 25 minutes",
 	platforms: []platform{onIPMI}, size: 6,
 	inject: (*product).addAddressesWithOverlap, lasts: minutes(21, 25),
 	repair: func(p *product) {
