@@ -405,9 +405,9 @@ var reasonTable = map[Reason]reasonRow{
 		then:     "Or allow it the taint keys node.kubernetes.io/out-of-service and nodefence.io/dry-run.",
 	}},
 	ReasonStormOver: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
-		sentence: "The multi-node outage is over.",
-		why:      "The cooldown has passed, and no case is held for the outage. nodefence may power off hung machines again.",
-		first:    nothingToDo,
+		sentence: "The alert about the multi-node outage has ended.",
+		why:      "The cooldown has passed, and no case is held for the outage, but machines may still be off. nodefence may power off hung machines again.",
+		first:    "Check whether any nodes or workloads are still down.",
 	}},
 	ReasonQuorum: {warning, perCase, alertHeld, declines, "S7", noRule, wording{
 		sentence: "Powering off this machine would endanger the control plane.",

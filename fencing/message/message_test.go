@@ -54,6 +54,29 @@ func TestSamples(t *testing.T) {
 	wantGolden(t, "kinds.txt", all.String())
 }
 
+// An outage's alert ends when its machines return, but also when they are confirmed off. The all-clear must be true for both.
+func TestOutageAllClearClaimsNoRecovery(t *testing.T) {
+	at := time.Date(2026, 3, 1, 3, 14, 15, 0, time.UTC)
+	for name, nodes := range map[string]fencing.Counts{
+		"still off": {Nodes: 24, NotReady: 8, Explained: 8},
+		"returned":  {Nodes: 24},
+	} {
+		outage := fencing.Storm{Since: at.Add(-time.Hour)}
+		_, entries := outage.Next(fencing.DefaultPolicy().Budget, fencing.ClusterView{Now: at, Nodes: nodes})
+		if len(entries) != 1 {
+			t.Fatalf("%s: got %+v, want one all-clear", name, entries)
+		}
+		view := message.OfStorm(entries[0]).View("")
+		text, err := message.Default().Text(view)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !view.Over || strings.Contains(text, "outage is over") || !strings.Contains(text, "To do: Check whether") {
+			t.Errorf("%s: want a resolved alert that claims no recovery and asks for a check, got resolved=%t:\n%s", name, view.Over, text)
+		}
+	}
+}
+
 func TestTemplates(t *testing.T) {
 	for text, want := range map[string]string{
 		"{{.Node}} {{.Severity}}": "",
