@@ -20,6 +20,14 @@ func NewUUID() UUID {
 	return u
 }
 
+// NewMachineID returns a random /etc/machine-id, which a kubelet reports as the system UUID of a board without one. Linux ignores an
+// SMBIOS UUID of zeros (dmi_save_uuid), and cAdvisor then falls back to that file (GetSystemUUID). That the BMC of such a board
+// still reports a UUID is an inference.
+func NewMachineID() string {
+	u := NewUUID()
+	return hex.EncodeToString(u[:])
+}
+
 // ParseUUID parses the hyphenated form, in upper or lower case.
 func ParseUUID(s string) (UUID, error) {
 	var u UUID

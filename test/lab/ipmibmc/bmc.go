@@ -63,6 +63,8 @@ type Config struct {
 	Conn net.PacketConn
 	// Doors enables insecure login methods.
 	Doors Doors
+	// GUID is the system GUID that the BMC reports, such as a [SupermicroGUID]. It defaults to the machine's UUID.
+	GUID lab.UUID
 }
 
 // BMC is a running fake. Create it with [Start].
@@ -92,6 +94,7 @@ func Start(m *lab.Machine, cfg Config) (*BMC, error) {
 		cfg.CycleOff = time.Second
 	}
 	cfg.Lockout = cmp.Or(cfg.Lockout, lab.SupermicroLockout)
+	cfg.GUID = cmp.Or(cfg.GUID, m.UUID())
 	suites := make([]types.CipherSuiteID, 0, len(cfg.CipherSuites))
 	for _, s := range cfg.CipherSuites {
 		if !bmc.SupportedCipherSuite(types.CipherSuiteID(s)) {
@@ -100,7 +103,7 @@ func Start(m *lab.Machine, cfg Config) (*BMC, error) {
 		suites = append(suites, types.CipherSuiteID(s))
 	}
 	// The first three fields are sent byte-swapped, as in SMBIOS.
-	guid := m.UUID().Swapped()
+	guid := cfg.GUID.Swapped()
 	b := &BMC{machine: m, cfg: cfg, served: make(chan struct{})}
 	b.bmc = bmc.New(bmc.DeviceInfo{
 		DeviceID: 0x20, DeviceRevision: 1, FirmwareMajor: 9, FirmwareMinor: 0x08, IPMIVersion: 0x02,

@@ -152,7 +152,7 @@ func (b *BMC) systemGUID(context.Context, *handlers.HandlerContext, []byte) ([]b
 	if b.Faults().Booting {
 		return nil, codeUnspecified, nil
 	}
-	guid := b.machine.UUID().Swapped()
+	guid := b.cfg.GUID.Swapped()
 	if b.Faults().ZeroGUID {
 		guid = lab.UUID{}
 	}

@@ -147,6 +147,8 @@ func TestOtherResourceQuirks(t *testing.T) {
 		{rf.RootUUIDIsSystems, "/redfish/v1/Managers/1", hasProperty("UUID", "00112233-4455-6677-8899-aabbccddeeff")},
 		{rf.ManagerWithoutPowerState, "/redfish/v1/Managers/1", missing("PowerState")},
 		{rf.ChassisPower("Off"), "/redfish/v1/Chassis/1", hasProperty("PowerState", "Off")},
+		{rf.Unlicensed, "/redfish/v1/Systems", responds(403, "OemLicenseNotPassed")},
+		{rf.Disabled, "/redfish/v1/", responds(404, "ResourceMissingAtURI")},
 		{rf.NoMembers, "/redfish/v1/Systems", missing("Members")},
 		{rf.EmptyCollection, "/redfish/v1/Systems", responds(200, `"Members":[]`)},
 		{rf.MemberNull, "/redfish/v1/Systems", responds(200, `"Members":[null]`)},
