@@ -29,7 +29,7 @@ var publicProperties = []string{
 
 // Patterns that identify a machine or network in any string.
 var (
-	uuids = regexp.MustCompile(`(?i)\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b`)
+	uuids = regexp.MustCompile(`(?i)\b([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}|[0-9a-f]{32})\b`)
 	// An IPMI GUID, after its completion code.
 	guids     = regexp.MustCompile(`^00( [0-9a-f]{2}){16}$`)
 	hosts     = regexp.MustCompile(`(https?:)?//[^/\s]+`)
@@ -158,6 +158,9 @@ func (a *anonymizer) text(s string) string {
 		}
 		substitute := a.uuid([16]byte(b))
 		h := hex.EncodeToString(substitute[:])
+		if !strings.Contains(u, "-") {
+			return h
+		}
 		return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
 	})
 	return addresses.ReplaceAllString(s, "192.0.2.1")

@@ -57,13 +57,13 @@ func TestTake(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.Node, m.Credentials = "rack7-node3", providers.Credentials{Username: "fencer", Password: password}
-		m.Expected.UUID = strings.ToUpper(uuid)
+		m.Expected.UUID = map[string]string{"redfish": strings.ToUpper(uuid), "ipmi": strings.ReplaceAll(uuid, "-", "")}[driver]
 		c, read := capture.Take(t.Context(), d, m, nil)
 		text, err := json.Marshal(c)
 		if err != nil || read.Power != fencing.Off {
 			t.Fatalf("%s: got %v, %v (%s); want Off", driver, err, read.Power, read.Failure.Message)
 		}
-		for _, private := range []string{uuid, serial, password, "fencer", "rack7", "127.0.0.1", "c6 c0 4f"} {
+		for _, private := range []string{uuid, m.Expected.UUID, serial, password, "fencer", "rack7", "127.0.0.1", "c6 c0 4f"} {
 			if strings.Contains(strings.ToLower(string(text)), strings.ToLower(private)) {
 				t.Errorf("%s: the capture reveals %s: %s", driver, private, text)
 			}
