@@ -39,7 +39,7 @@ groups:
     system: "{{ .Name }}"
     allowedHosts: [10.0.0.0/8]
     nodes:
-      node-1: {address: 10.0.0.1, system: "1", fingerprint: "00", serial: A1, uuid: "0", instanceID: i-1}
+      node-1: {address: 10.0.0.1, system: "1", fingerprint: "00", serial: A1, uuid: "0", reportedUUID: "0", instanceID: i-1}
   combine: Any
   also:
   - provider: bmcs
@@ -82,6 +82,7 @@ var quoted = set(`
 	groups[].selector.matchExpressions[].key  groups[].selector.matchExpressions[].operator  groups[].selector.matchExpressions[].values[]
 	groups[].machine.annotation  groups[].machine.allowedHosts[]
 	groups[].machine.nodes  groups[].machine.nodes/key  groups[].machine.nodes.node-1  groups[].machine.nodes.node-1.address  groups[].machine.nodes.node-1.uuid
+	groups[].machine.nodes.node-1.reportedUUID
 	groups[].proof.hold  groups[].proof.holdAfterPowerOff  groups[].proof.freshness  groups[].proof.interval  groups[].proof.timeout
 	groups[].proof.suspectAfter  groups[].alerts.holdAfter  groups[].alerts.every
 	groups[].powerOff.after  groups[].powerOff.timeout  groups[].powerOff.retryAfter  groups[].untaint.stableFor  groups[].untaint.maxWait

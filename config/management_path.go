@@ -65,7 +65,7 @@ func managementPathsOf(g *Group) []*Way {
 }
 
 // Machine returns the machine of a node in the group. The caller adds the credentials, from
-// ProviderFor, and Expected.SharedUUID, which depends on all Nodes.
+// ProviderFor, and Expected.SharedUUID, which depends on all Nodes. So does NodeView.RejectForeignUUID.
 func (w *Way) Machine(node NodeView) (providers.Machine, error) {
 	m := providers.Machine{Node: node.Name, AllowUnproved: w.allowUnproved}
 	entry, path, err := w.entry(node)
@@ -109,7 +109,8 @@ func (w *Way) entry(node NodeView) (NodeMachine, string, error) {
 
 // identity returns the identity that the machine must have. A configured identifier replaces one
 // that is missing from the Node or is a vendor placeholder. A conflict with a real identifier is an
-// error, because one of the two belongs to another machine.
+// error, because one of the two belongs to another machine. A reportedUUID applies only while the Node has
+// the entry's uuid, because nothing else would show that the node has moved to other hardware (S3).
 func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, error) {
 	id := fencing.Identity{UUID: node.SystemUUID, Serial: entry.Serial, InstanceID: entry.InstanceID}
 	if entry.UUID != "" {
@@ -117,6 +118,12 @@ func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, erro
 			return id, fmt.Errorf("uuid: is %s, but the Node's system UUID is %s: one of them belongs to another machine", entry.UUID, node.SystemUUID)
 		}
 		id.UUID = entry.UUID
+	}
+	if entry.ReportedUUID != "" {
+		if !fencing.SameUUID(entry.UUID, node.SystemUUID) {
+			return id, fmt.Errorf("uuid: is %s, but the Node's system UUID is %q, which cannot identify a machine: reportedUUID requires them to be equal", entry.UUID, clip(node.SystemUUID))
+		}
+		id.UUID = entry.ReportedUUID
 	}
 	if namer, ok := w.provider.driver.(providers.Namer); ok {
 		named := namer.InstanceID(node.ProviderID)
@@ -126,6 +133,15 @@ func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, erro
 		id.InstanceID = cmp.Or(named, entry.InstanceID)
 	}
 	return id, nil
+}
+
+// RejectForeignUUID returns an error if the UUID that a management path expects is another Node's and not n's own. The path must
+// then not be used, because it would prove that Node's machine (S3). elsewhere reports whether any other Node has a UUID.
+func (n NodeView) RejectForeignUUID(expected string, elsewhere func(node, uuid string) bool) error {
+	if fencing.SameUUID(expected, n.SystemUUID) || !elsewhere(n.Name, expected) {
+		return nil
+	}
+	return fmt.Errorf("node %s: its entry in machine.nodes names %s, which is another Node's system UUID; check the entry's address, and correct its uuid or reportedUUID", n.Name, expected)
 }
 
 // locate returns the node's machine, and the path of the field that defines it.

@@ -232,6 +232,9 @@ type NodeMachine struct {
 	// UUID is the system UUID that the machine must have, in any byte order.
 	// Default: the one in the Node's status.
 	UUID string `json:"uuid,omitempty"`
+	// ReportedUUID is the UUID that the BMC reports instead of the system UUID. The Node must then have `uuid`.
+	// [Verify the value first](providers/README.md#accept-a-bmc-that-reports-another-uuid). Default: none.
+	ReportedUUID string `json:"reportedUUID,omitempty"`
 	// InstanceID is the cloud or hypervisor ID that the machine must have. Default: not compared.
 	InstanceID string `json:"instanceID,omitempty"`
 }

@@ -159,8 +159,13 @@ func validateNode(name string, m NodeMachine, w *Way, path string, p *problems) 
 		p.add(join(path, "address"), "is missing")
 	}
 	validateFingerprints(m.Fingerprint, m.NextFingerprint, path, p)
-	if m.UUID != "" && !fencing.UsableUUID(m.UUID) {
-		p.add(join(path, "uuid"), "is %q, which cannot identify a machine: it is not a UUID, or it is a vendor placeholder", clip(m.UUID))
+	for field, v := range map[string]string{"uuid": m.UUID, "reportedUUID": m.ReportedUUID} {
+		if v != "" && !fencing.UsableUUID(v) {
+			p.add(join(path, field), "is %q, which cannot identify a machine: it is not a UUID, or it is a vendor placeholder", clip(v))
+		}
+	}
+	if m.ReportedUUID != "" && m.UUID == "" {
+		p.add(join(path, "uuid"), "is missing, but reportedUUID requires it; set it to the Node's status.nodeInfo.systemUUID")
 	}
 	for field, v := range map[string]string{"serial": m.Serial, "instanceID": m.InstanceID} {
 		if v != "" && !fencing.UsableSerial(v) {
@@ -199,7 +204,11 @@ func validateDistinct(c *Configuration, p *problems) {
 				if m.Address != "" && (m.System != "" || w.addressing.System == "") {
 					claim("address and system", fmt.Sprintf("%s %q", strings.ToLower(m.Address), m.System), path, node)
 				}
-				claim("uuid", fencing.UUIDKey(m.UUID), path, node)
+				if m.ReportedUUID != "" { // Such nodes may share a system UUID.
+					claim("uuid", fencing.UUIDKey(m.ReportedUUID), join(path, "reportedUUID"), node)
+				} else {
+					claim("uuid", fencing.UUIDKey(m.UUID), path, node)
+				}
 				claim("serial", strings.ToLower(strings.TrimSpace(m.Serial)), path, node)
 				claim("instanceID", m.InstanceID, path, node)
 			}

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -23,11 +24,7 @@ func (c *Controller) successor(n *corev1.Node) (s fencing.Successor) {
 		}
 	}
 	own := c.memory.Renewals.Get(n.Name)
-	known, _ := c.memory.Machines.Get(n.Name)
-	recorded := slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool {
-		return fencing.SameUUID(c.memory.Machines.Learned(n.Name, string(n.UID), p.Provider).UUID, uuid)
-	})
-	if !recorded && (len(others) != 1 || !others[0].CreationTimestamp.After(own.RenewedAt)) {
+	if !c.hasRecordedUUID(n) && (len(others) != 1 || !others[0].CreationTimestamp.After(own.RenewedAt)) {
 		return s
 	}
 	for _, other := range others {
@@ -39,4 +36,15 @@ func (c *Controller) successor(n *corev1.Node) (s fencing.Successor) {
 		}
 	}
 	return s
+}
+
+// hasRecordedUUID reports whether n's system UUID, or a reportedUUID that replaces it, is recorded for n's machine alone.
+func (c *Controller) hasRecordedUUID(n *corev1.Node) bool {
+	paths := c.fleet.Assign(n).Ways
+	known, _ := c.memory.Machines.Get(n.Name)
+	return slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool {
+		recorded := c.memory.Machines.Learned(n.Name, string(n.UID), p.Provider).UUID
+		expectsIt := func(w fleet.Way) bool { return fencing.SameUUID(recorded, w.Expected.UUID) }
+		return fencing.SameUUID(recorded, n.Status.NodeInfo.SystemUUID) || slices.ContainsFunc(paths, expectsIt)
+	})
 }

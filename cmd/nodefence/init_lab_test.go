@@ -73,7 +73,13 @@ func (r *room) redfish(machines ...*lab.Machine) *redfishbmc.BMC {
 
 func (r *room) ipmi(m *lab.Machine) *ipmibmc.BMC {
 	r.t.Helper()
-	b, err := ipmibmc.Start(m, ipmibmc.Config{})
+	return r.ipmiReporting(m, m.UUID())
+}
+
+// ipmiReporting starts an IPMI BMC that reports guid as the machine's system GUID.
+func (r *room) ipmiReporting(m *lab.Machine, guid lab.UUID) *ipmibmc.BMC {
+	r.t.Helper()
+	b, err := ipmibmc.Start(m, ipmibmc.Config{GUID: guid})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -242,7 +242,11 @@ func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 	for i := range assignment.Ways {
 		x := &assignment.Ways[i].Expected
 		assignment.Ways[i].Shared = a.Neighbours.sharesAddress(n.Name, assignment.Ways[i].Provider)
-		x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)
+		if err := fleet.View(n).RejectForeignUUID(x.UUID, a.Memory.Nodes.Elsewhere); err != nil {
+			assignment.Ways[i].Unaddressed = err.Error()
+			assignment.Ways[i].Driver = nil
+		}
+		x.SharedUUID = a.Memory.Nodes.Shared(n.Status.NodeInfo.SystemUUID)
 		x.SharedInstanceID = a.Memory.Nodes.Claimed(n.Spec.ProviderID)
 		assignment.Ways[i].ChassisOn = !a.Memory.Statements.Of(n.Name, assignment.Ways[i].Source).ChassisOn.IsZero()
 		assignment.Ways[i].Starts = a.Memory.Statements.Of(n.Name, assignment.Ways[i].Source).Starts

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,9 +60,13 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	for _, l := range Missing(nodes, endpoints, machines, matched) {
 		missing[l.Name] = l
 	}
+	systemUUIDs := map[string]string{}
+	for _, n := range nodes {
+		systemUUIDs[n.Name] = n.SystemUUID
+	}
 	var all []Change
 	for _, k := range known {
-		if c, changed := k.compare(pairs, missing, known); changed && (c.Kind != Unread || !k.acceptsUnproved(machines)) {
+		if c, changed := k.compare(pairs, missing, known); changed && (c.Kind != Unread || !k.acceptsUnproved(systemUUIDs[k.Node], machines)) {
 			c.Node = k.Node
 			c.Group = k.Group
 			if group := k.betterGroup(pairs[k.Node].Machine, known); group != "" {
@@ -81,6 +86,7 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 
 func (k Configured) compare(pairs map[string]Pair, missing map[string]Left, known []Configured) (Change, bool) {
 	p, found := pairs[k.Node]
+	p.configured = k.Entry
 	switch {
 	case k.Missing != "" && found:
 		return Change{Kind: New, What: fmt.Sprintf("%s; its machine is at %s (%s)", k.Missing, p.Machine.Address, p.Proof), Entry: p.entryAmong(known)}, true
@@ -100,7 +106,7 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left, know
 			c.What += " with nodefence pin --write"
 			return c, true
 		}
-		entry := Pair{Node: Node{NodeView: config.NodeView{Name: k.Node}}, Machine: Machine{Endpoint: &Endpoint{Address: k.Entry.Address, System: k.Entry.System, Fingerprint: k.Shown}, By: k.Driver}, Serial: k.Entry.Serial}
+		entry := Pair{Node: Node{NodeView: config.NodeView{Name: k.Node}}, Machine: Machine{Endpoint: &Endpoint{Address: k.Entry.Address, System: k.Entry.System, Fingerprint: k.Shown}, By: k.Driver}, configured: k.Entry}
 		c.Entry = entry.Entry()
 		return c, true
 	case !found:
@@ -142,8 +148,8 @@ func (k Configured) betterGroup(m Machine, known []Configured) string {
 }
 
 // acceptsUnproved reports whether the machine was read without an identity, and its group allows that.
-func (k Configured) acceptsUnproved(machines []Machine) bool {
-	expected := fencing.Expectation{Identity: fencing.Identity{UUID: k.Entry.UUID, Serial: k.Entry.Serial}}
+func (k Configured) acceptsUnproved(systemUUID string, machines []Machine) bool {
+	expected := fencing.Expectation{Identity: fencing.Identity{UUID: cmp.Or(k.Entry.ReportedUUID, k.Entry.UUID, systemUUID), Serial: k.Entry.Serial}}
 	return k.AllowUnproved && slices.ContainsFunc(machines, func(m Machine) bool {
 		if m.Endpoint != k.Endpoint {
 			return false

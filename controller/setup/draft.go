@@ -322,7 +322,8 @@ func (p Pair) Entry() string {
 func (p Pair) fields() []string {
 	var fields []string
 	for _, f := range []struct{ name, value string }{
-		{"address", p.Machine.Address}, {"system", cmp.Or(p.Machine.Path, p.Machine.vmID(), p.Machine.System)}, {"serial", p.Serial}, {"fingerprint", p.fingerprint()},
+		{"address", p.Machine.Address}, {"system", cmp.Or(p.Machine.Path, p.Machine.vmID(), p.Machine.System)}, {"serial", cmp.Or(p.Serial, p.configured.Serial)},
+		{"uuid", p.configured.UUID}, {"reportedUUID", p.configured.ReportedUUID}, {"fingerprint", p.fingerprint()},
 	} {
 		if f.value != "" {
 			fields = append(fields, f.name+": "+yamlString(f.value))

@@ -21,6 +21,9 @@ type Pair struct {
 
 	// cluster holds the Proxmox hosts that report the machine, if there are several.
 	cluster []*Endpoint
+	// configured is the node's existing entry, whose identifiers an updated entry keeps. A UUID is never taken from the machine,
+	// because its address may be wrong (S3).
+	configured config.NodeMachine
 }
 
 // Left is a Node without a machine, or a machine without a Node.
@@ -253,7 +256,7 @@ func whyStray(m Machine, seen uuidIndex, pairs []Pair) string {
 	if !fencing.UsableUUID(m.Identity.UUID) {
 		return fmt.Sprintf("it reports no usable UUID (%q), and no inventory assigns its serial number %q to a Node", m.Identity.UUID, m.Identity.Serial)
 	}
-	return "no Node has its system UUID " + m.Identity.UUID
+	return "no Node has its system UUID " + m.Identity.UUID + "; if it is a node's machine, list it under that node's name in an inventory (docs/inventories.md)"
 }
 
 // Missing returns the Nodes without a machine, each with its closest match.
@@ -299,12 +302,20 @@ func whyMismatch(m Machine, n Node, seen uuidIndex, pairs []Pair) string {
 	if other, copied := seen.duplicate(m); copied {
 		return duplicateUUIDMessage(other)
 	}
+	match, why := fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}.Match(m.Identity)
 	for _, p := range pairs {
-		if p.Machine.Endpoint == m.Endpoint {
+		hasItsUUID := match == fencing.IdentityMismatch && fencing.SameUUID(p.Node.SystemUUID, m.Identity.UUID)
+		if p.Machine.Endpoint == m.Endpoint || hasItsUUID {
 			return fmt.Sprintf("the machine at that address belongs to %s", p.Node.Name)
 		}
 	}
-	_, why := fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}.Match(m.Identity)
+	switch match {
+	case fencing.IdentityProved: // Only a shared UUID matches without making a pair.
+		return fmt.Sprintf("UUID %s is shared by several Nodes, so it does not identify a machine; "+
+			"only if you have verified the address, use --unverified and set identity.allowUnproved", n.SystemUUID)
+	case fencing.IdentityMismatch:
+		why += `; check the address, which may be wrong; only if it is right, set reportedUUID (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
+	}
 	if m.By == "ipmi" {
 		why += "; VirtualBMC cannot report the UUID, and needs a handwritten configuration with ignoreLoginGUID (docs/providers/ipmi.md)"
 	}

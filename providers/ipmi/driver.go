@@ -154,7 +154,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 	err := d.withSession(ctx, m, d.opts.PowerOffPrivilege, func(ctx context.Context, s *session) error {
 		switch match, why := m.Expected.Match(fencing.Identity{UUID: s.uuid}); {
 		case match == fencing.IdentityMismatch && s.fromLogin:
-			return providers.Problemf(fencing.WrongMachine, "%s; nothing was sent; %s", why, s.mismatchAdvice())
+			return providers.Problemf(fencing.WrongMachine, "%s; nothing was sent; %s", why, s.mismatchAdvice(m.Expected))
 		case match == fencing.IdentityMismatch:
 			return providers.Problemf(fencing.WrongMachine, "%s; nothing was sent", why)
 		case match != fencing.IdentityProved && !m.AllowUnproved:
@@ -212,12 +212,17 @@ func (d *driver) identify(ctx context.Context, s *session) error {
 	return nil
 }
 
-// mismatchAdvice returns a harmless cause of an unexpected identity, or "".
-func (s *session) mismatchAdvice() string {
-	if !s.fromLogin {
-		return ""
+// mismatchAdvice returns the next steps after an unexpected identity. It omits reportedUUID if an identity is recorded, because the
+// right BMC has then reported the expected UUID before.
+func (s *session) mismatchAdvice(expected fencing.Expectation) string {
+	advice := "check the address, which may be wrong"
+	if expected.Learned.Empty() {
+		advice += `; only if it is right, set reportedUUID (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
 	}
-	return "the BMC reports a GUID only at login, and VirtualBMC's is random; only if you have verified the address, set ignoreLoginGUID and identity.allowUnproved"
+	if s.fromLogin {
+		advice += "; the BMC reports a GUID only at login, and VirtualBMC's is random; only if you have verified the address, set ignoreLoginGUID and identity.allowUnproved"
+	}
+	return advice
 }
 
 // status returns the chassis status, and the raw response for the record.

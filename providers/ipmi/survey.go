@@ -25,7 +25,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	observe := func(ctx context.Context, s *session, r *fencing.Reading) error {
 		err := d.observe(ctx, s, r)
 		if match, _ := m.Expected.Match(r.Identity); match == fencing.IdentityMismatch {
-			a.Foreseen = s.mismatchAdvice()
+			a.Foreseen = s.mismatchAdvice(m.Expected)
 		} else if err == nil {
 			a.Foreseen = d.settingWarning(ctx, key.address, s, r.Power)
 		}

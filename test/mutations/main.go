@@ -129,6 +129,7 @@ var suites = []suite{
 	{"lost host tests", []string{"./providers/proxmox", "./providers/libvirt", "./providers/kubevirt", "./providers/kubeapi", "./providers/openstack", "-test.run", "StatisticsExpire|RunningCopy|DeadHost|Harvester|DownCell|AnEvacuation"}},
 	{"Redfish cross-check tests", []string{"./providers/redfish", "-test.run", "CrossCheck"}},
 	{"IPMI session tests", []string{"./providers/ipmi", "-test.run", "KeptSession|LostSession"}},
+	{"configuration tests", []string{"./config", "-test.run", "TestRefused$"}},
 	{"notification tests", []string{"./fencing/message", "./controller/notify", "-test.short"}},
 	{"controller tests", []string{"./controller", "./controller/kube", "./controller/memory", "./controller/internal/deferral", "./controller/internal/fresh", "./controller/internal/storage", "./test/simulation", "-test.short", "-test.skip", "TestSeeds"}},
 	{"randomized simulation", []string{"./test/simulation", "-test.run", "TestSeeds", "-seeds", "40"}},

@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // mutations lists the mutations of all safety rules.
-var mutations = slices.Concat(ofOne, ofAPIServer, ofFenceMode, ofReboots, ofChassis, ofIPMI, ofDetectors, ofIllness, ofMany, ofEvidence, ofWatchdogs, ofWorkloads, ofAlerts, ofIntegrations, ofStorage, ofProofs, ofDNS, ofPlatforms, ofTakeoverAndOutage)
+var mutations = slices.Concat(ofOne, ofAPIServer, ofFenceMode, ofReboots, ofChassis, ofIPMI, ofIdentity, ofDetectors, ofIllness, ofMany, ofEvidence, ofWatchdogs, ofWorkloads, ofAlerts, ofIntegrations, ofStorage, ofProofs, ofDNS, ofPlatforms, ofTakeoverAndOutage)
 
 // ofOne covers the rules for a single node.
 var ofOne = []mutation{
@@ -120,7 +120,7 @@ var ofOne = []mutation{
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
 	{"S3", "a UUID that several Nodes share proves no identity", []edit{
-		{"controller/machines/prober.go", "x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)", "_ = x"},
+		{"controller/machines/prober.go", "x.SharedUUID = a.Memory.Nodes.Shared(n.Status.NodeInfo.SystemUUID)", "_ = x"},
 	}},
 	{"S3", "the identity must match the recorded one", []edit{
 		{"fencing/model_identity.go", "case then == IdentityMismatch:", "case false:"},

@@ -103,6 +103,9 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	if err != nil {
 		return err
 	}
+	if err := rejectForeignUUID(ctx, cl, fleet.View(n), w.Expected.UUID); err != nil {
+		return err
+	}
 	options, err := captureOptions(cfg, w.Provider)
 	if err != nil {
 		return err
@@ -195,6 +198,18 @@ func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error
 		}
 	}
 	return fleet.Way{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
+}
+
+// rejectForeignUUID returns an error if expected is another Node's UUID. It lists the Nodes only for a configured value.
+func rejectForeignUUID(ctx context.Context, cl *cli.Cluster, node config.NodeView, expected string) error {
+	if expected == node.SystemUUID {
+		return nil
+	}
+	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return fmt.Errorf("list the nodes: %w", err)
+	}
+	return node.RejectForeignUUID(expected, cli.UUIDsOf(nodes.Items).Elsewhere)
 }
 
 // captureOptions returns a provider's options, or an error if its driver does not support capture.

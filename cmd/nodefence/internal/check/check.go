@@ -21,7 +21,6 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
-	"github.com/nodefence/nodefence/fencing"
 )
 
 // configFlags select the configuration and the accounts that stand in for its Secrets.
@@ -296,11 +295,10 @@ func sharedWithNodes(results []Result, nodes []corev1.Node) (shared []string) {
 }
 
 // checkNodes queries the machine of each managed node once through each of its providers.
-func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned machines.Learned, nodes []corev1.Node, progress io.Writer) (results []Result, unmanaged []string) {
-	shared := map[string]int{}
+func checkNodes(ctx context.Context, f checkFlags, configured fleet.Fleet, learned machines.Learned, nodes []corev1.Node, progress io.Writer) (results []Result, unmanaged []string) {
+	uuids := cli.UUIDsOf(nodes)
 	claimed := map[string]int{}
 	for i := range nodes {
-		shared[fencing.UUIDKey(nodes[i].Status.NodeInfo.SystemUUID)]++
 		if id := nodes[i].Spec.ProviderID; id != "" {
 			claimed[id]++
 		}
@@ -312,7 +310,7 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 	begin := time.Now()
 	for i := range nodes {
 		n := &nodes[i]
-		a := fleet.Assign(n)
+		a := configured.Assign(n)
 		if !a.Managed {
 			unmanaged = append(unmanaged, n.Name)
 			continue
@@ -324,7 +322,10 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 		}
 		for _, w := range a.Ways {
 			w = learned.With(n, w)
-			w.Expected.SharedUUID = shared[fencing.UUIDKey(w.Expected.UUID)] > 1
+			if err := fleet.View(n).RejectForeignUUID(w.Expected.UUID, uuids.Elsewhere); err != nil {
+				w.Unaddressed = err.Error()
+			}
+			w.Expected.SharedUUID = uuids.Elsewhere(n.Name, n.Status.NodeInfo.SystemUUID)
 			w.Expected.SharedInstanceID = claimed[n.Spec.ProviderID] > 1
 			wg.Go(func() {
 				slots <- struct{}{}

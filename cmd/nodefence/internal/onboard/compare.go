@@ -138,6 +138,10 @@ func (i *initRun) configuredAccounts(ctx context.Context, cfg *config.Configurat
 func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, accepted) {
 	var known []setup.Configured
 	pinned := accepted{}
+	uuids := cli.NodeUUIDs{}
+	for _, n := range i.cluster.nodes {
+		uuids.Add(n.Name, n.SystemUUID)
+	}
 	for at, n := range i.cluster.nodes {
 		k := setup.Configured{Node: n.Name}
 		group, err := cfg.Group(n.NodeView)
@@ -149,14 +153,14 @@ func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, acc
 		default:
 			way := group.Ways()[0]
 			k.Group, k.Provider, k.Account, k.Driver = group.Name, way.Provider().Name, accountOf(way.ProviderFor(n.Name)), way.Provider().DriverName
-			m, err := way.Machine(n.NodeView)
+			entry, m, err := configuredMachine(group, n.NodeView, uuids)
 			if err != nil {
-				k.Missing = fmt.Sprintf("the group %s has no machine for it", group.Name)
+				k.Missing = err.Error()
 			}
-			k.Entry = config.NodeMachine{Address: m.Address, System: m.System, UUID: m.Expected.UUID, Serial: m.Expected.Serial}
+			k.Entry = config.NodeMachine{Address: m.Address, System: m.System, UUID: entry.UUID, ReportedUUID: entry.ReportedUUID, Serial: entry.Serial}
 			k.Entry.Fingerprint, k.Entry.NextFingerprint, _ = strings.Cut(cmp.Or(m.Fingerprint, way.Provider().Trust().Fingerprint), ",")
 			k.AllowUnproved = m.AllowUnproved
-			i.cluster.nodes[at].SystemUUID = cmp.Or(m.Expected.UUID, n.SystemUUID) // a configured uuid replaces a placeholder
+			i.cluster.nodes[at].SystemUUID = cmp.Or(m.Expected.UUID, n.SystemUUID) // machines are matched by the UUID that they must report
 			if _, err := strconv.Atoi(m.System); err != nil {                      // of the ways to select a virtual machine, only a VM ID is compared
 				k.Entry.System = endpointSystem(k)
 			}
@@ -168,6 +172,23 @@ func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, acc
 		known = append(known, k)
 	}
 	return known, pinned
+}
+
+// configuredMachine returns the node's entry and machine on the group's first path. Both are zero if that path is unusable.
+func configuredMachine(group *config.Group, node config.NodeView, uuids cli.NodeUUIDs) (config.NodeMachine, providers.Machine, error) {
+	way := group.Ways()[0]
+	entry, err := way.Entry(node)
+	if err != nil {
+		return config.NodeMachine{}, providers.Machine{}, fmt.Errorf("the group %s has no machine for it", group.Name)
+	}
+	m, err := way.Machine(node)
+	if err == nil {
+		err = node.RejectForeignUUID(m.Expected.UUID, uuids.Elsewhere)
+	}
+	if err != nil {
+		return config.NodeMachine{}, providers.Machine{}, err
+	}
+	return entry, m, nil
 }
 
 // addCATrusted adds to pinned the certificates that the configuration trusts through a CA.

@@ -162,6 +162,8 @@ type initRun struct {
 	endpoints   []*setup.Endpoint
 	// shown holds the endpoints' current fingerprints.
 	shown map[*setup.Endpoint]string
+	// readWithoutTLS counts the endpoints that were read although they presented no certificate, as with IPMI.
+	readWithoutTLS int
 	// handshakeFailed is set for the endpoints that accepted a connection, but presented no certificate.
 	handshakeFailed map[*setup.Endpoint]bool
 }

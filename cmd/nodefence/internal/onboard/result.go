@@ -34,6 +34,11 @@ func (i *initRun) visit(ctx context.Context) []setup.Machine {
 	}
 	machines := v.Visit(ctx, i.endpoints, i.cluster.nodes)
 	progress.stop()
+	for _, m := range machines {
+		if i.shown[m.Endpoint] == "" {
+			i.readWithoutTLS++
+		}
+	}
 	for _, e := range i.endpoints {
 		if advice := fencing.DefaultPolicy().TimeoutAdvice(slowest[e]); advice != "" {
 			i.printf("warning: %s responds slowly, which can delay or prevent a failover: %s", e.Address, advice)
@@ -166,14 +171,15 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	switch {
 	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
 		i.printf("No configuration was written. Fix the problems listed above, then run init again.")
-		allResponded := len(i.shown) == len(i.endpoints)
+		responded := len(i.shown) + i.readWithoutTLS
+		allResponded := responded == len(i.endpoints)
 		switch {
 		case len(i.addresses) > 0 && len(i.accountList) > 0 && len(i.shown) == 0:
 			i.printf("Check that this computer can reach the BMCs on port 443. If they use another port or only IPMI, list them with --inventory (docs/inventories.md).")
 		case len(i.addresses) == 0 && !i.unverified && !allResponded:
 			i.printf("If only the cluster can reach the machines, add --unverified.")
 		}
-		if len(i.accountList) > 0 && len(i.shown) == 0 && !i.unverified {
+		if len(i.accountList) > 0 && responded == 0 && !i.unverified {
 			i.printf("nodefence uses no proxy for BMCs, even if HTTPS_PROXY is set. If you reach them through a jump host, run init there.")
 		}
 		return cli.ExitStatus(cli.ExitFindings)

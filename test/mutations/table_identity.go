@@ -1,0 +1,32 @@
+package main
+
+// ofIdentity covers the UUIDs in a node's entry.
+var ofIdentity = []mutation{
+	{"S3", "a configured uuid does not override the Node's", []edit{
+		{"config/management_path.go", "fencing.UsableUUID(node.SystemUUID) && !fencing.SameUUID(entry.UUID, node.SystemUUID)", "false"},
+	}},
+	{"S3", "a reportedUUID requires uuid", []edit{
+		{"config/validate_group.go", `m.ReportedUUID != "" && m.UUID == ""`, "false"},
+	}},
+	{"S3", "a reportedUUID is not a placeholder", []edit{
+		{"config/validate_group.go", `, "reportedUUID": m.ReportedUUID}`, "}"},
+	}},
+	{"S3", "two nodes cannot have one reportedUUID", []edit{
+		{"config/validate_group.go", "fencing.UUIDKey(m.ReportedUUID)", `""`},
+	}},
+	{"S3", "a reportedUUID applies only while the Node has the entry's uuid", []edit{
+		{"config/management_path.go", "if !fencing.SameUUID(entry.UUID, node.SystemUUID) {", "if false {"},
+	}},
+	{"S3", "a reportedUUID proves nothing while the system UUID is shared", []edit{
+		{"controller/machines/prober.go", "Shared(n.Status.NodeInfo.SystemUUID)", "Shared(x.UUID)"},
+	}},
+	{"S3", "a recorded reportedUUID counts as the Node's recorded UUID", []edit{
+		{"controller/successor.go", "fencing.SameUUID(recorded, w.Expected.UUID)", "false"},
+	}},
+	{"S3", "an entry cannot name another Node's UUID", []edit{
+		{"config/management_path.go", "!elsewhere(n.Name, expected)", "true"},
+	}},
+	{"S3", "a shared UUID does not count as another Node's UUID", []edit{
+		{"config/management_path.go", "fencing.SameUUID(expected, n.SystemUUID)", "false"},
+	}},
+}
