@@ -20,7 +20,9 @@ func TestAdviceForARejectedHostName(t *testing.T) {
 		advised bool
 	}{
 		{"localhost", http.StatusBadRequest, "<html>", true},
-		{"localhost", http.StatusBadRequest, `{"error": {"code": "Base.1.8.QueryNotSupported"}}`, false},
+		{"localhost", http.StatusBadRequest, `{"error": {"code": "Base.1.8.QueryNotSupported"}}`, true},
+		{"localhost", http.StatusBadRequest, `{"error": {"code": "Base.1.8.GeneralError"}}`, false},
+		{"127.0.0.1", http.StatusBadRequest, `{"error": {"code": "Base.1.8.QueryNotSupported"}}`, false},
 		{"localhost", http.StatusInternalServerError, "<html>", false},
 		{"127.0.0.1", http.StatusBadRequest, "<html>", false},
 	} {

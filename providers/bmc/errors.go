@@ -20,9 +20,12 @@ func parseRefusal(e *common.Error, redact func(string) string) (fencing.FailureK
 }
 
 // adviceFor returns the next step after an error from bmclib, or "".
-func adviceFor(kind fencing.FailureKind, err error) string {
-	if redfishdoc.PasswordExpired([]byte(firstCause(err).Error())) { // gofish's errors quote the response
-		return redfishdoc.ChangePassword
+func (s *session) adviceFor(kind fencing.FailureKind, err error) string {
+	if specific := redfishdoc.Advice([]byte(firstCause(err).Error())); specific != "" { // gofish's errors quote the response
+		return specific
+	}
+	if kind == fencing.NotFound && s.x.redfishDisabled() {
+		return redfishdoc.EnableRedfish
 	}
 	return advice[kind]
 }

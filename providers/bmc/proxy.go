@@ -64,6 +64,8 @@ type proxy struct {
 	proved *redfishdoc.System
 	// loginStatus is the status of the response to the login, or 0.
 	loginStatus int
+	// noRoot is set if the service root was not found.
+	noRoot bool
 	// token and session are the X-Auth-Token and the path of the open session.
 	token, session string
 	// getHeader is the header of bmclib's latest GET, which has the credentials.
@@ -235,6 +237,8 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a.Body = x.recordSystem(path, a.Body)
 	case login && x.loginStatus == 0:
 		x.loginStatus = a.Status
+	case redfishdoc.Disabled(path, a.Status):
+		x.noRoot = true
 	}
 	return a, nil
 }
@@ -308,6 +312,13 @@ func (x *proxy) lacksSessions() (status int, lacks bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.loginStatus, redfishdoc.LacksSessions(x.loginStatus)
+}
+
+// redfishDisabled reports whether a response suggests that the BMC serves no Redfish at all.
+func (x *proxy) redfishDisabled() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.noRoot
 }
 
 func (x *proxy) certificateExpiry() time.Time {

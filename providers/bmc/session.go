@@ -146,7 +146,7 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 func (s *session) explain(ctx context.Context, what string, err error) error {
 	kind, words := s.classify(ctx, err)
 	words = fencing.Truncate(s.redact(words), 300) // leave room for the advice
-	if a := adviceFor(kind, err); a != "" {
+	if a := s.adviceFor(kind, err); a != "" {
 		words += "; " + a
 	}
 	return problemf(kind, "bmclib's %s could not %s: %s", s.name, what, words).CausedBy(errors.Join(err, s.x.failure()))

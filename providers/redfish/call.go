@@ -139,7 +139,7 @@ func (d *driver) recordFailure(ctx context.Context, c *conn, err error) error {
 func (c *conn) withoutSecrets(err error) *providers.Problem {
 	p := providers.ProblemOf(err)
 	// A gap in the fixed advice would reveal a password such as "password".
-	for _, fixed := range []string{redfishdoc.ChangePassword, redfishdoc.ErrHostName.Error(), advice[p.Kind]} {
+	for _, fixed := range []string{redfishdoc.ChangePassword, redfishdoc.LicenseRedfish, redfishdoc.EnableRedfish, redfishdoc.ErrHostName.Error(), advice[p.Kind]} {
 		if before, after, advised := strings.Cut(p.Text, fixed); advised {
 			p.Text = c.redact(before) + fixed + c.redact(after)
 			return p

@@ -1,6 +1,7 @@
 package redfish
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -100,7 +101,8 @@ func (c *conn) get(ctx context.Context, path string) (providers.Answer, error) {
 			return a, err
 		}
 		mayBeFirst := path == redfishapi.Root || c.basic // Without a login, a configured system is read directly.
-		if mayBeFirst && redfishdoc.RejectsHostName(c.base, a) {
+		hasQuery := strings.Contains(path, "?")
+		if mayBeFirst && !hasQuery && redfishdoc.RejectsHostName(c.base, a) {
 			return a, providers.Refusedf(fencing.Failed, "GET %s: %v", path, redfishdoc.ErrHostName)
 		}
 		to, _, _ := redfishapi.Redirect(c.base, a.Status, a.Header.Get("Location"))
@@ -144,7 +146,7 @@ var advice = map[fencing.FailureKind]string{
 	fencing.Malformed:    "unexpected status",
 }
 
-// responseProblem classifies an unexpected response to request. The problem's Code is the status.
+// responseProblem classifies an unexpected response to request, which is a method and a path. The problem's Code is the status.
 func (c *conn) responseProblem(request string, a providers.Answer) *providers.Problem {
 	if _, host, redirected := redfishapi.Redirect(c.base, a.Status, a.Header.Get("Location")); redirected {
 		return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s; nodefence does not send credentials to another endpoint: set the machine's address to the right host",
@@ -155,10 +157,10 @@ func (c *conn) responseProblem(request string, a providers.Answer) *providers.Pr
 		kind = fencing.Malformed
 	}
 	remedy := advice[kind]
-	if redfishdoc.PasswordExpired(a.Body) {
-		remedy = redfishdoc.ChangePassword
+	if _, path, _ := strings.Cut(request, " "); kind == fencing.NotFound && redfishdoc.Disabled(path, a.Status) {
+		remedy = redfishdoc.EnableRedfish
 	}
-	p := providers.Problemf(kind, "%s: %s; %s", request, description, remedy)
+	p := providers.Problemf(kind, "%s: %s; %s", request, description, cmp.Or(redfishdoc.Advice(a.Body), remedy))
 	p.Code, p.Refused = strconv.Itoa(a.Status), a.Status < http.StatusInternalServerError
 	if kind == fencing.Busy {
 		p.RetryAfter = providers.RetryAfter(a.Header, c.now())

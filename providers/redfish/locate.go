@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -56,6 +57,11 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 			p := providers.ProblemOf(err)
 			p.Text += "; `system` must be the ComputerSystem's own @odata.id, not an alias (for sushy-tools, the path with the UUID)"
 			return system{}, p
+		}
+		if refresh && statusOf(err) == http.StatusNotFound { // Without a login, nothing has shown yet that Redfish is enabled.
+			if _, rootErr := d.root(ctx, c); statusOf(rootErr) == http.StatusNotFound {
+				return system{}, rootErr
+			}
 		}
 		if alone := identify(m, s, nil); err != nil || !proves(m, alone) {
 			return alone, err

@@ -92,7 +92,7 @@ func (d *driver) timeCrossChecks(ctx context.Context, c *conn, s *system, r *fen
 // permission returns whether the account's roles allow a reset, and a description. The result is
 // unknown if the service hides the roles, as many do.
 func (d *driver) permission(ctx context.Context, c *conn) (fencing.Permission, string) {
-	var found []string
+	var found, oem []string
 	for _, role := range d.roles(ctx, c) {
 		if role == nil || role.AssignedPrivileges == nil {
 			return fencing.PermissionUnknown, ""
@@ -105,11 +105,16 @@ func (d *driver) permission(ctx context.Context, c *conn) (fencing.Permission, s
 		if i := slices.IndexFunc(role.OemPrivileges, permitsReset); i >= 0 {
 			return fencing.Permitted, found[len(found)-1] + ", " + role.OemPrivileges[i]
 		}
+		oem = append(oem, role.OemPrivileges...)
 	}
 	if len(found) == 0 {
 		return fencing.PermissionUnknown, ""
 	}
-	return fencing.Denied, fmt.Sprintf("%s; %s is required", strings.Join(found, "; "), resetPrivilege)
+	why := fmt.Sprintf("%s; %s is required", strings.Join(found, "; "), resetPrivilege)
+	if len(oem) > 0 {
+		why += fmt.Sprintf(", because nodefence cannot tell whether the vendor's own privileges (%s) permit a power-off", strings.Join(oem, ", "))
+	}
+	return fencing.Denied, why
 }
 
 // permitsReset reports whether an OEM privilege replaces resetPrivilege, as these do on Lenovo's XClarity Controller.

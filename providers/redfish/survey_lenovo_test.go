@@ -1,6 +1,7 @@
 package redfish_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -35,5 +36,12 @@ func TestLenovoCustomRoles(t *testing.T) {
 		if a := lenovoAccess(t, oem); a.PowerOff != want {
 			t.Errorf("with [%s], got %q (%s), want %q", oem, a.PowerOff, a.Account, want)
 		}
+	}
+}
+
+// Cisco's role "user" has this privilege. Whether it permits a reset is unknown.
+func TestUnknownOEMPrivilegeIsNamed(t *testing.T) {
+	if a := lenovoAccess(t, `"OemPowerControl"`); a.PowerOff != fencing.Denied || !strings.Contains(a.Account, "OemPowerControl") {
+		t.Errorf("got %q (%s), want a denial that names the privilege", a.PowerOff, a.Account)
 	}
 }

@@ -68,19 +68,41 @@ const (
 	NoSessions = "the BMC does not support sessions; " + SetBasicAuth
 	// ChangePassword is the advice for an expired password.
 	ChangePassword = "the account's password has expired; change it on the BMC, and then in the Secret"
+	// LicenseRedfish and EnableRedfish are the advice for a BMC without usable Redfish.
+	LicenseRedfish = "the BMC needs a license for Redfish; install one, " + orUseIPMI
+	EnableRedfish  = "Redfish may be disabled, or this may not be a BMC; check the address, and enable Redfish, " + orUseIPMI
+
+	orUseIPMI = "or use the ipmi driver by listing the BMC as ipmi://HOST in an inventory for init (docs/inventories.md)"
 )
 
-// PasswordExpired reports whether an error response has the Base registry's message for an expired password. Its status is
-// 403, as for a missing privilege.
-func PasswordExpired(body []byte) bool {
-	return bytes.Contains(body, []byte(`.PasswordChangeRequired"`))
+// Advice returns the next step for an error response whose status alone would suggest a wrong one, or "". An expired password
+// and Supermicro's missing license both have the status of a missing privilege.
+func Advice(body []byte) string {
+	switch {
+	case hasMessageID(body, "PasswordChangeRequired"):
+		return ChangePassword
+	case hasMessageID(body, "OemLicenseNotPassed"):
+		return LicenseRedfish
+	}
+	return ""
+}
+
+// hasMessageID reports whether an error response has the message, from any registry and version.
+func hasMessageID(body []byte, id string) bool {
+	return bytes.Contains(body, []byte("."+id+`"`))
+}
+
+// Disabled reports whether the status of a request for path suggests that the BMC serves no Redfish at all.
+func Disabled(path string, status int) bool {
+	return status == http.StatusNotFound && strings.TrimSuffix(path, "/")+"/" == redfishapi.Root
 }
 
 // ErrHostName describes a response for which RejectsHostName is true.
 var ErrHostName = errors.New("HTTP 400; the BMC may reject this host name, so use its IP address or configure the name on the BMC")
 
 // RejectsHostName reports whether the response to a first request suggests that the BMC does not know the host name in
-// base. An iDRAC's web server then refuses every request, without a Redfish message.
+// base. An iDRAC's web server then refuses every request, with QueryNotSupported or without a Redfish message. Other
+// messages do not count, because an iDRAC that is starting also responds with 400.
 func RejectsHostName(base string, a providers.Answer) bool {
 	if a.Status != http.StatusBadRequest {
 		return false
@@ -92,7 +114,7 @@ func RejectsHostName(base string, a providers.Answer) bool {
 	ip, _ := netip.ParseAddr(u.Hostname())
 	body := object(a.Body)
 	hasMessage := body["error"] != nil || body[extendedInfo] != nil
-	return !ip.IsValid() && !hasMessage
+	return !ip.IsValid() && (!hasMessage || hasMessageID(a.Body, "QueryNotSupported"))
 }
 
 // LacksSessions reports whether the status of a login means that the service has no sessions.
