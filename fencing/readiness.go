@@ -66,7 +66,7 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 // need.
 func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
-		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, Truncate(a.Account, MaxRawLength))}
+		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but does not grant the privilege that nodefence requires for a power-off: %s", e.Driver, e.Address, Truncate(a.Account, MaxRawLength))}
 	}
 	foreseen := Readiness{Reason: ReasonSetting, Warning: !a.OfChassis, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, Truncate(a.Foreseen, MaxRawLength))}
 	if a.OfChassis && !s.ChassisOn { // The chassis would veto every Off.

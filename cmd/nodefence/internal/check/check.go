@@ -100,7 +100,7 @@ once, in parallel and exactly as the controller would, to check that:
 
   - the machine is reachable, is the right machine, and is on
   - the account can power it off, if the group's mode needs that
-  - its certificate is not about to expire
+  - its certificate is not about to expire, if the driver reports its expiry
 
 The command also warns about weaknesses that could give others access to the machines. Nothing
 is changed on any node or machine. The secrets of the notification channels are read, but no
