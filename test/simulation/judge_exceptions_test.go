@@ -62,6 +62,11 @@ var judgeExceptions = []judgeException{{
 		})
 	},
 }, {
+	name: "Taint during Kubernetes' eviction", forUsers: true, rules: []judgeRule{lostReplacement},
+	outcome: "Kubernetes can delete the replacements of a full node's stateful pods if the taint comes between 7 s before and 15 s after the end of their 5-minute toleration. The default wait for a boot can end then if the leader failed too.",
+	why:     "An eviction may already be queued for their names, so nodefence must leave those pods to Kubernetes.",
+	applies: func(j *judge, _ finding) bool { return slices.ContainsFunc(j.nodes, j.taintedAsTolerationExpired) },
+}, {
 	name: "Power loss during a takeover", forUsers: true, rules: []judgeRule{brokenPromise},
 	outcome: "With `proof.watch`, a machine that loses power after the leader has died, and before a standby has taken over, fails over up to 140 s after the takeover.",
 	why:     "Its BMC may have restarted unseen, so the long proof window applies.",
