@@ -89,6 +89,7 @@ func (w *world) addApp(node, owner, suffix, kind string, changes ...func(*corev1
 		Spec:       corev1.PodSpec{NodeName: node, Tolerations: forFiveMinutes},
 		Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: podReadiness(true)},
 	}
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: owner, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 	for _, change := range changes {
 		change(pod)
 	}
