@@ -978,6 +978,15 @@ spec:
                     description: The node's boot ID, if the node became unresponsive
                       again while it was tainted.
                     type: string
+                  deletionIncomplete:
+                    description: True if nodefence could not delete every stateful
+                      pod before Kubernetes' eviction. The timeline has the cause.
+                    type: boolean
+                  earlyDeletionAt:
+                    description: When nodefence recorded its decision to force-delete
+                      terminating stateful pods before the taint.
+                    format: date-time
+                    type: string
                   effect:
                     description: Effect of the taint. NoExecute if absent.
                     enum:
@@ -1051,8 +1060,8 @@ spec:
                     type: string
                 type: object
               timeline:
-                description: Events of the case, oldest first. A long timeline keeps
-                  only the first entry and the newest entries.
+                description: Events of the case, oldest first. A long timeline drops
+                  older entries, starting with routine changes of the verdict.
                 items:
                   description: TimelineEntry is one event in a case.
                   properties:
