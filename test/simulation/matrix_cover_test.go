@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -166,8 +167,10 @@ func (r matrixRun) cost() int {
 // coverMatrix returns runs that cover every pair of values, and every pair of a row and an imperfection. A sample has only one run for
 // each of a row's expectations, and prefers cheap runs.
 func coverMatrix(seed uint64, sample bool) (all []matrixRun) {
-	random, covered := rand.New(rand.NewPCG(seed, 0)), pairCover{}
+	covered := pairCover{}
 	for _, row := range matrixRows() {
+		// Each row has its own generator, so that a change to one row does not redraw the others.
+		random := rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(row.name)))))
 		var runs []matrixRun
 		cells := row.cells()
 		random.Shuffle(len(cells), func(i, j int) { cells[i], cells[j] = cells[j], cells[i] })
