@@ -281,6 +281,8 @@ func (h *watchdogHost) startAgent() {
 	}
 	h.agent = p
 	go func() {
+		// Go's scheduler would decide the order of agents that act at the same virtual instant.
+		time.Sleep(time.Duration(numberOf(h.node)) * 17 * time.Millisecond)
 		err := agent.Run(ctx, agent.Settings{
 			Node: h.node, Address: h.address, DomainLabel: corev1.LabelTopologyZone, Interval: interval, Machine: p, Socket: p, Log: slog.New(slog.DiscardHandler),
 			API: &agent.API{Server: "https://api", Transport: p, Token: func() ([]byte, error) { return nil, nil }},
@@ -362,6 +364,7 @@ func (p *agentProcess) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int
 
 // RoundTrip serves a request from the store that the controllers use.
 func (p *agentProcess) RoundTrip(r *http.Request) (*http.Response, error) {
+	time.Sleep(time.Duration(len(r.URL.String())) * time.Microsecond) // This gives an agent's concurrent requests a fixed order.
 	var link watchdogLink
 	p.do(func() { link = p.h.link })
 	if link != connected {
