@@ -47,7 +47,8 @@ var warningConditions = []pageCondition{
 	}},
 	{
 		reasons: "PowerOffResultLost", text: "a node is down whose leader stopped during its power-off",
-		problem: func(_ *judge, r *nodeRecord) span { return r.failure.span }, cause: func(j *judge, _ *nodeRecord) span { return j.noLeader },
+		problem: func(_ *judge, r *nodeRecord) span { return r.failure.span },
+		cause:   func(j *judge, _ *nodeRecord) span { return j.noLeader.or(span{from: j.leaderSince, to: j.leaderSince}) },
 	},
 	{reasons: "UntaintOverdue", text: "a taint was just removed before the cleanup", problem: func(_ *judge, r *nodeRecord) span { return r.uncleanReturn }, lingers: oneOffFor},
 	{reasons: "NodeDeleted", text: "the Node of a running machine was just deleted", problem: func(_ *judge, r *nodeRecord) span { return r.deletedAlive }, lingers: oneOffFor},

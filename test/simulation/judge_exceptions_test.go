@@ -270,8 +270,8 @@ var judgeExceptions = []judgeException{{
 		return f.page.aboutMachine() && inCase.within(machineDeadline)
 	},
 }, {
-	name: "Quick boot after a power loss", rules: []judgeRule{falsePage, stalePage, noRecovery},
-	outcome: "`SettingMissing` reports two slow boots although the machine has also booted quickly after it was off.",
+	name: "Quick boot after a power loss or an outage", rules: []judgeRule{falsePage, stalePage, noRecovery},
+	outcome: "`SettingMissing` reports two slow boots although the machine has also booted quickly after it was off, or while several nodes were down.",
 	why:     "nodefence may have missed the start of that boot, so it does not shorten the learned time.",
 	applies: func(j *judge, f finding) bool {
 		slow := func(node string) bool {

@@ -115,7 +115,7 @@ type nodeRecord struct {
 	failuresInStorm int
 	// slowBoots counts the latest boots in a row that outlasted powerOff.startWithin. returnedIn is the last boot with heartbeats.
 	slowBoots, returnedIn int
-	// slowReboots is slowBoots without regard to the quick boots that followed a time without power.
+	// slowReboots is slowBoots without regard to the quick boots that followed a time without power, or an outage of several nodes.
 	slowReboots int
 	// forceDeleted is set if the workload's pod was removed without its kubelet or a taint.
 	forceDeleted bool
@@ -308,7 +308,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 		case time.Since(began) >= j.bootWait(r.name)-time.Minute: // nodefence may date a boot from the last heartbeat before it.
 			r.slowBoots++
 			r.slowReboots++
-		case r.on.from.After(r.failure.from):
+		case r.on.from.After(r.failure.from), j.severalDown.to.After(r.failure.from):
 			r.slowBoots = 0
 		default:
 			r.slowBoots, r.slowReboots = 0, 0

@@ -224,6 +224,7 @@ func (p *product) drainVictim(detaches bool) {
 	node := p.target()
 	p.cordon(node, true)
 	p.terminate(node)
+	p.victim().drains++
 	p.run(p.between(time.Second, 10*time.Second))
 	// Another actor's fault can delay the drain, or fail the pod over.
 	stopsPods := func() bool { return p.kubelets[node].running && !p.kubelets[node].notReady }
@@ -231,6 +232,7 @@ func (p *product) drainVictim(detaches bool) {
 	if p.workloadOf(node) != nil {
 		p.stopPod(node)
 	}
+	p.victim().drains--
 	boot, forcedAt := p.victim().boot(), time.Now().Add(6*time.Minute)
 	p.repeat(time.Second, func() bool {
 		k := p.kubelets[node]

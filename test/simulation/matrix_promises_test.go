@@ -52,6 +52,11 @@ func (j *judge) runFault(row faultRow) {
 	want.faultActive, want.maxSilence = false, max(deadline, waitAlert)
 	repaired := time.Now()
 	row.end(j.product)
+	pausedUntil := j.servers["node-1"].pausedUntil
+	skewedPause := j.has(skewedReplica) && !pausedUntil.IsZero() // The exception "Pause with a wrong clock" applies.
+	if skewedPause {
+		j.startMachinesLeftOff()
+	}
 	j.until(time.Hour, lossRepaired)
 	if j.has(restartDuringPage) && j.channels[0].hasReason("Storm") {
 		row.clears = max(row.clears, stormClears) // A new leader restarts the cooldown.
@@ -67,8 +72,8 @@ func (j *judge) runFault(row faultRow) {
 	if row.restartsBMCs && (j.platform.driver() == onRedfish || j.has(falseOffAfterRestart)) {
 		j.run(time.Until(repaired.Add(10 * time.Minute)))
 	}
-	if paused := j.servers["node-1"].pausedUntil; j.has(skewedReplica) && !paused.IsZero() { // The exception "Pause with a wrong clock" applies.
-		j.run(max(0, time.Until(paused.Add(-j.replicaSkew()))))
+	if skewedPause {
+		j.run(max(0, time.Until(pausedUntil.Add(-j.replicaSkew()))))
 	}
 	j.run(j.between(time.Minute, 75*time.Second))
 	nodes := slices.DeleteFunc(slices.Clone(j.nodes), func(node string) bool { return j.node(node) == nil || node == j.withDeadBMC })

@@ -341,7 +341,7 @@ var thresholdRows = []faultRow{{
 }, {
 	name: "watchdog-outage", title: "With watchdogs, all nodes lose their network for 15 s or more", needs: fallbackWatchdog,
 	inject: (*product).isolateAll, lasts: seconds(15, 60), clears: stormClears,
-	confirm: expectation{mayReset, waitAlert, mayPage},
+	confirm: expectation{mayReset, waitAlert, mayPage}, guide: interruptsBoot,
 }, {
 	name: "storage-brief-outage", title: "With storage fencing, a node and its BMC are cut off for up to 25 s", needs: storageFencing, platforms: bareMetal,
 	inject: (*product).isolateWithBMC, lasts: seconds(10, 25),

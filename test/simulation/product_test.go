@@ -125,6 +125,8 @@ type server struct {
 	kubeletStopped bool
 	// bootsUntil prolongs a boot.
 	bootsUntil time.Time
+	// drains counts the drains in progress. A drain decides itself when the pod stops, and whether its volume detaches.
+	drains int
 	// kexecs counts the boots that bypassed the firmware.
 	kexecs int
 	// renamed is set if the kubelet registers another Node.
@@ -324,18 +326,19 @@ func (p *product) stepKubelet(node string) {
 // stepWorkload evicts the pod of a node that has been NotReady for 5 minutes, and gives a recovered node a new one.
 func (p *product) stepWorkload(node string) {
 	s, pod := p.servers[node], p.workloadOf(node)
+	terminating := pod != nil && pod.DeletionTimestamp != nil
+	stopsPod := !p.kubelets[node].cannotStopPods && s.drains == 0
 	switch {
-	case pod != nil && pod.DeletionTimestamp == nil && time.Since(s.readyAt) > 5*time.Minute && !p.nodeControllerDown:
+	case pod != nil && !terminating && time.Since(s.readyAt) > 5*time.Minute && !p.nodeControllerDown:
 		p.terminate(node)
-	case !p.schedulable(node):
-	case pod == nil:
+	case terminating && stopsPod && p.healthy(node):
+		p.stopWorkload(node)
+	case pod == nil && p.schedulable(node):
 		p.deleteAttachments(node)
 		p.addWorkload(node)
 		p.changePod(s.workload.Name, func(pod *corev1.Pod) {
 			pod.Annotations, pod.Spec, pod.Status = s.workload.Annotations, s.workload.Spec, s.workload.Status
 		})
-	case pod.DeletionTimestamp != nil && !p.kubelets[node].cannotStopPods:
-		p.stopWorkload(node)
 	}
 }
 
@@ -363,8 +366,13 @@ func (p *product) workloadOf(node string) *corev1.Pod {
 
 // schedulable reports whether a new pod would run on the node.
 func (p *product) schedulable(node string) bool {
+	return p.healthy(node) && !p.node(node).Spec.Unschedulable
+}
+
+// healthy reports whether the node is Ready and untainted, and has a working kubelet. It may be cordoned.
+func (p *product) healthy(node string) bool {
 	n, k := p.node(node), p.kubelets[node]
-	return n != nil && k.running && !k.notReady && ready(n) == corev1.ConditionTrue && !n.Spec.Unschedulable && !p.tainted(node)
+	return n != nil && k.running && !k.notReady && ready(n) == corev1.ConditionTrue && !p.tainted(node)
 }
 
 // repair ends every fault of a node's server, and starts or resets the server if necessary.
