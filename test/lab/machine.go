@@ -58,19 +58,20 @@ type Machine struct {
 
 // State is a snapshot of a machine's real state.
 type State struct {
-	Power     Power
-	Mains     bool
-	Hung      bool
-	BootID    string // the current boot, or the last one if the machine is off
-	Boots     int
-	Progress  BootProgress
-	LastReset time.Time // the last power-on or reset
-	Restore   RestorePolicy
-	LastOnBy  string // the actor of the last power-on
-	LastOffBy string // the actor of the last power-off
-	OffSince  time.Time
-	OnFor     time.Duration // how long the power has been on, 0 when off
-	PoweredAt time.Time     // the last power-on; a reset does not change it
+	Power        Power
+	Mains        bool
+	Hung         bool
+	BootID       string // the current boot, or the last one if the machine is off
+	Boots        int
+	Progress     BootProgress
+	LastReset    time.Time // the last power-on or reset
+	Restore      RestorePolicy
+	LastOnBy     string // the actor of the last power-on
+	LastOffBy    string // the actor of the last power-off
+	OffSince     time.Time
+	OnFor        time.Duration // how long the power has been on, 0 when off
+	PoweredAt    time.Time     // the last power-on; a reset does not change it
+	ShutdownEnds time.Time     // when the last graceful shutdown was due to cut the power
 }
 
 // New returns a machine, which is off unless cfg.Running is set.

@@ -53,6 +53,7 @@ func (m *Machine) GracefulShutdown(by string) error {
 		accepted := st.Power == On && !st.Hung && st.Progress == BootOSRunning
 		if accepted {
 			m.st.Power = PoweringOff
+			m.st.ShutdownEnds = time.Now().Add(m.cfg.ShutdownTime)
 		}
 		m.mu.Unlock()
 		if accepted {

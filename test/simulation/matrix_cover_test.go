@@ -54,7 +54,7 @@ func (r faultRow) cells() (all []matrixRun) {
 var (
 	// costlyImperfections occur once in a row, and never together. The others are in about half of the runs that admit them.
 	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
-	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart)
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart, proLiant)
 )
 
 // admits reports whether the imperfection can be added to the run.
@@ -70,6 +70,8 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
 	case noResetTime, lateResetTime: // The row must not rely on a reported reset.
 		return r.platform == onRedfish && r.reportsResets() && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
+	case proLiant:
+		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
 	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
@@ -82,6 +84,12 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.row.expects(r.site).outcome == alertsYou
 	}
 	return true
+}
+
+// switchesPower reports whether a machine shuts down, or nodefence may power one off. nodefence powers on no other machine.
+func (r matrixRun) switchesPower() bool {
+	outcome := r.row.expects(r.site).outcome
+	return r.row.shutsDown || outcome == powersOff || outcome == mayInterrupt
 }
 
 func (r matrixRun) with(i imperfection) matrixRun {
@@ -194,7 +202,7 @@ func commonServerRuns() (runs []matrixRun) {
 		run := matrixRun{rowNamed(name), servers}
 		runs = append(runs, run.with(lateResetTime), run.with(noResetTime))
 	}
-	return runs
+	return append(runs, matrixRun{rowNamed("hang"), servers}.with(noResetTime).with(proLiant))
 }
 
 // sample returns one of the row's cells for each expectation.

@@ -57,6 +57,7 @@ func (j *judge) runFault(row faultRow) {
 	if skewedPause {
 		j.startMachinesLeftOff()
 	}
+	j.run(j.slowPowerOff()) // A command may be under way.
 	j.until(time.Hour, lossRepaired)
 	if j.has(restartDuringPage) && j.channels[0].hasReason("Storm") {
 		row.clears = max(row.clears, stormClears) // A new leader restarts the cooldown.

@@ -66,7 +66,7 @@ var powerRows = []faultRow{{
 	inject: (*product).losePower, lasts: minutes(0, 1),
 	confirm: plainFailover,
 }, {
-	name: "graceful-shutdown", title: "A graceful node shutdown stops all pods",
+	name: "graceful-shutdown", shutsDown: true, title: "A graceful node shutdown stops all pods",
 	inject: func(p *product) {
 		p.announceShutdown()
 		if !p.victim().kubeletStopped && p.workloadOf(p.target()) != nil { // Another step of a history may have come first.
@@ -75,11 +75,11 @@ var powerRows = []faultRow{{
 	}, lasts: minutes(0.5, 3),
 	confirm: pagesNobody,
 }, {
-	name: "incomplete-shutdown", title: "A graceful node shutdown of 20 s leaves pods behind",
+	name: "incomplete-shutdown", shutsDown: true, title: "A graceful node shutdown of 20 s leaves pods behind",
 	inject: (*product).announceShutdown, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage},
 }, {
-	name: "undetected-shutdown", title: "The kubelet [does not detect](#shutdowns-that-the-kubelet-does-not-detect) a shutdown of 20 s",
+	name: "undetected-shutdown", shutsDown: true, title: "The kubelet [does not detect](#shutdowns-that-the-kubelet-does-not-detect) a shutdown of 20 s",
 	inject: func(p *product) { p.stopKubelet(); p.must(p.victim().GracefulShutdown(byTest)) }, lasts: minutes(0, 1),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage},
 }, {

@@ -98,6 +98,8 @@ type faultRow struct {
 	otherLoss expectation
 	// drains is set for work on a drained node, of which the chat must hear almost nothing.
 	drains bool
+	// shutsDown is set if the operating system switches its machine off.
+	shutsDown bool
 }
 
 func (r faultRow) end(p *product) {

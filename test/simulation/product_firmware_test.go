@@ -20,6 +20,8 @@ const (
 	noResetTime imperfection = "no-reset-time"
 	// lateResetTime is Dell's BMC, which reports a reset only after a self-test of 2 to 6 minutes.
 	lateResetTime imperfection = "late-reset-time"
+	// proLiant is HPE's BMC, which switches the power slowly, and reads Reset just before the machine is off.
+	proLiant imperfection = "proliant"
 )
 
 // A Dell's operating system starts at least afterSelfTest after the end of its self-test.
@@ -48,6 +50,14 @@ func (s site) reportsResets() bool {
 	return s.platform.driver() == onRedfish && !s.has(noResetTime) && !s.has(lateResetTime)
 }
 
+// slowPowerOff returns the time that the site's imperfections add between a power-off command and the loss of power.
+func (s site) slowPowerOff() time.Duration {
+	if s.has(proLiant) {
+		return redfishbmc.ProLiantPowerOff
+	}
+	return 0
+}
+
 // setFirmwareFaults gives a node's Redfish BMC the site's usual behaviour, and the given faults.
 func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
 	quirks := slices.Concat([]redfishbmc.Quirk{redfishbmc.Slow(cmp.Or(p.latency, 200*time.Millisecond))}, faults)
@@ -62,6 +72,9 @@ func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
 	}
 	if p.has(lateResetTime) {
 		quirks = append(quirks, redfishbmc.Dell(p.servers[node].selfTest()))
+	}
+	if p.has(proLiant) {
+		quirks = append(quirks, redfishbmc.ProLiant()...)
 	}
 	if p.has(falseOffAfterRestart) {
 		quirks = append(quirks, redfishbmc.ChassisSharesFalseOff)

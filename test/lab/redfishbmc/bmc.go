@@ -76,6 +76,8 @@ type system struct {
 	offAccepted bool      // a shutdown is accepted but pending
 	// buttonPressedAt is when OpenBMC last began a ForceOff.
 	buttonPressedAt time.Time
+	// forcedOffAt is when a ProLiant's last ForceOff cuts the power.
+	forcedOffAt time.Time
 }
 
 // StartOne runs a service for one machine, at /redfish/v1/Systems/1.
