@@ -28,6 +28,8 @@ var powerStates = map[redfish.PowerState]fencing.PowerState{
 	redfish.PausedPowerState:      fencing.Suspended,   // resumes with its old memory
 	"Sleeping":                    fencing.Suspended,   // newer than gofish's schema, like the next
 	"Hibernating":                 fencing.Suspended,
+	// HPE's own value can precede both a start and a loss of power. Only PoweringOn protects a boot from a power-off.
+	"Reset": fencing.PoweringOn,
 }
 
 // PowerState returns the meaning of a PowerState value. It matches exactly, because looser matching

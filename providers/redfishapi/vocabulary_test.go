@@ -13,8 +13,8 @@ import (
 func TestPowerState(t *testing.T) {
 	for word, want := range map[string]fencing.PowerState{
 		"On": fencing.On, "Off": fencing.Off, "PoweringOn": fencing.PoweringOn, "PoweringOff": fencing.PoweringOff, "Paused": fencing.Suspended,
-		"Sleeping": fencing.Suspended, "Hibernating": fencing.Suspended,
-		"": 0, "off": 0, "OFF": 0, " Off": 0, "Off\n": 0, "Powering Off": 0, "SoftOff": 0, "Reset": 0, "Unknown": 0, "Standby": 0, "null": 0, "0": 0,
+		"Sleeping": fencing.Suspended, "Hibernating": fencing.Suspended, "Reset": fencing.PoweringOn,
+		"": 0, "off": 0, "OFF": 0, " Off": 0, "Off\n": 0, "Powering Off": 0, "SoftOff": 0, "reset": 0, "Unknown": 0, "Standby": 0, "null": 0, "0": 0,
 		"Chassis Power is off": 0,
 	} {
 		if got := redfishapi.PowerState(word); got != want {

@@ -20,7 +20,7 @@ func TestParsePower(t *testing.T) {
 		`"PoweringOff"`: fencing.PoweringOff, `"Paused"`: fencing.Suspended, ` "Off" `: fencing.Off, `"\u004fff"`: fencing.Off,
 
 		`null`: 0, `""`: 0, `"off"`: 0, `"OFF"`: 0, `"Off "`: 0, `" Off"`: 0, `"Off\u0000"`: 0, `"Offline"`: 0, `"PowerOff"`: 0,
-		`"Powering Off"`: 0, `"Reset"`: 0, `"Unknown"`: 0, `"Suspended"`: 0, `"SoftOff"`: 0, `"Standby"`: 0, `"0ff"`: 0, `"Оff"`: 0,
+		`"Powering Off"`: 0, `"Resetting"`: 0, `"Unknown"`: 0, `"Suspended"`: 0, `"SoftOff"`: 0, `"Standby"`: 0, `"0ff"`: 0, `"Оff"`: 0,
 		`0`: 0, `1`: 0, `true`: 0, `false`: 0, `["Off"]`: 0, `{"Off":"Off"}`: 0, `{}`: 0, `[]`: 0, `"`: 0, `Off`: 0, ``: 0,
 	} {
 		got, why := parsePower(json.RawMessage(raw))
@@ -70,7 +70,7 @@ func TestParseSystem(t *testing.T) {
 		{"no version in the type", document("@odata.type", `"#ComputerSystem.ComputerSystem"`), fencing.Off, false},
 		{"OpenBMC: the property is missing", document("PowerState", "-"), fencing.Unknown, false},
 		{"HPE: null", document("PowerState", `null`), fencing.Unknown, false},
-		{"HPE: Reset", document("PowerState", `"Reset"`), fencing.Unknown, false},
+		{"HPE: Reset", document("PowerState", `"Reset"`), fencing.PoweringOn, false},
 		{"HPE: Unknown", document("PowerState", `"Unknown"`), fencing.Unknown, false},
 		{"a name in another case", document("PowerState", "-", "powerState", `"Off"`), fencing.Unknown, false},
 		{"N/A for a number", document("MemorySummary", `{"TotalSystemMemoryGiB":"N/A"}`), fencing.Off, false},

@@ -59,7 +59,7 @@ var Faults = []Fault{
 	{"login redirected by 307", rf.SessionRedirect(307, "https://other.invalid"), Outcome{fencing.Failed, "other.invalid"}, Outcome{fencing.Failed, "HTTP 307"}},
 	{"state null", rf.PowerStateNull, Outcome{fencing.Malformed, "null"}, Outcome{fencing.Malformed, `""`}},
 	{"state missing", rf.PowerStateMissing, Outcome{fencing.Malformed, "PowerState is missing"}, Outcome{fencing.Malformed, `""`}},
-	{"state Reset", rf.PowerStateText("Reset"), Outcome{fencing.Malformed, `"Reset"`}, Outcome{fencing.Malformed, `"Reset"`}},
+	{"state Unknown", rf.PowerStateText("Unknown"), Outcome{fencing.Malformed, `"Unknown"`}, Outcome{fencing.Malformed, `"Unknown"`}},
 	{"state off", rf.PowerStateText("off"), Outcome{fencing.Malformed, `"off"`}, Outcome{fencing.Malformed, `"off"`}},
 	{"state a number", rf.PowerStateValue(0), Outcome{fencing.Malformed, "not a string"}, Outcome{fencing.Malformed, "the reading is inconclusive"}},
 	{"N/A for a number", rf.NotANumber, Outcome{}, Outcome{fencing.Malformed, "the reading is inconclusive"}},
