@@ -8,7 +8,7 @@ import (
 // PathRecord is what is known of one management path to a machine (Source.Path). Every reading updates it, whether the
 // periodic check, the power watch or a case asked for the reading. A case stores a copy in its Witness.
 type PathRecord struct {
-	// Power is On or Off if the newest reading said so about the right machine, and Unknown otherwise.
+	// Power is the state in the newest reading if that is conclusive and about the right machine, and Unknown otherwise.
 	Power PowerState
 	// AskedAt is when the newest reading began.
 	AskedAt time.Time
@@ -51,6 +51,8 @@ func (h PathRecord) after(p Policy, s Source, e Evidence, n NodeFacts, l LeaseFa
 		h.Power, h.Wrong = Off, h.Wrong || l.renewalsSince(h.OffSince) >= aliveRenewals
 	case e.Power == On && !e.Failed() && s.accepts(p, e.Match):
 		return PathRecord{Power: On, AskedAt: e.AskedAt}
+	case e.Power != Off && e.conclusive(p, s):
+		h.Power = e.Power // Like On and Off, a transition can excuse a lost request that follows it (S2).
 	}
 	return h
 }

@@ -70,6 +70,24 @@ func TestLostRequests(t *testing.T) {
 	}
 }
 
+// Check also reads the controller's record of the path. If only the case excused a failure, Check would refuse its taint.
+func TestCaseAndPathRecordExcuseTheSameFailures(t *testing.T) {
+	for before, excused := range map[fencing.PowerState]bool{
+		fencing.On: true, fencing.Off: true, fencing.PoweringOn: true, fencing.PoweringOff: true, fencing.Suspended: true, fencing.Unknown: false,
+	} {
+		p, o := policy(), unresponsive(27)
+		readings := slices.Concat([]fencing.Reading{reading(20, before)}, failedReadings(fencing.TimedOut, 25), offReadings(26, 26))
+		var record fencing.PathRecord
+		for _, r := range readings {
+			record = record.After(p, o.Sources[0], r, o.Node, o.Lease)
+		}
+		byCase := feed(p, fencing.Case{}, readings...).Witnesses[0].AwayAt.IsZero()
+		if byRecord := record.AwayAt.IsZero(); byCase != excused || byRecord != excused {
+			t.Errorf("after %s: got excused %t by the case and %t by the record, want %t", before, byCase, byRecord, excused)
+		}
+	}
+}
+
 // Check finds a failure that Decide should not have excused.
 func TestCheckVerifiesAnExcusedFailure(t *testing.T) {
 	p := policy()

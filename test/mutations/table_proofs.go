@@ -22,6 +22,7 @@ var ofProofs = []mutation{
 	{"S11", "a live agent vetoes a confirmation", []edit{{agentVetoFile, "agentRecently)) > 0", "agentRecently)) < 0"}}},
 	{"S11", "Check lets a live agent veto a confirmation", []edit{{checkWatchdogFile, "k.require(stopped,", "k.require(stopped || true,"}}},
 	{"S2", "a lost request needs an answer within 10 s", []edit{{retryFile, "min(excusedWithin, p.Freshness)", "p.Freshness"}}},
+	{"S2", "a transition excuses a lost request in the path's record too", []edit{{"fencing/evidence_path.go", "case e.Power != Off &&", "case false &&"}}},
 	{"S2", "a lost request needs a recent answer before it", []edit{{retryFile, "h.AskedAt.Add(shortestRestart)", "h.AskedAt.Add(time.Hour)"}}},
 	{"S2", "a lost request is not excused after a sign of a restart", []edit{{retryFile, " && e.TroubleAt().IsZero()", ""}}},
 	{"S2", "a lost request of another leader is not excused", []edit{{caseFile, "w.Retry.Until = time.Time{}", ""}}},
