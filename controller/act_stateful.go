@@ -14,6 +14,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
+// evictionTime is how long Kubernetes may need to evict a full node's pods. An eviction that is due for longer has probably failed.
+const evictionTime = 25 * time.Second
+
 // observeStatefulPods adds what fencing needs to move the stateful pods before Kubernetes' eviction.
 func (c *Controller) observeStatefulPods(o *fencing.Observation, kase *fencing.Case, p *fencing.Policy) {
 	node, taint := o.Node.Name, &o.Node.Taint
@@ -26,24 +29,25 @@ func (c *Controller) observeStatefulPods(o *fencing.Observation, kase *fencing.C
 		c.deferrals.Forget(node)
 	}
 	if p.Fast && o.Node.NotReady() && !taint.Present {
-		pods := c.statefulPods(kase, node)
+		notReadyFor := c.notReadyFor(kase)
+		pods := c.kube.StatefulPods(node, notReadyFor)
 		o.Workloads.Stateful = len(pods)
+		o.Workloads.StatefulEvicting = len(c.kube.StatefulPods(node, notReadyFor-evictionTime)) > len(pods)
 		o.Workloads.StatefulTerminating = slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
 	}
 }
 
-func (c *Controller) statefulPods(kase *fencing.Case, node string) []*corev1.Pod {
-	var notReadyFor time.Duration
-	if !kase.NotReadySince.IsZero() {
-		notReadyFor = c.clock.Now().Sub(kase.NotReadySince)
+func (c *Controller) notReadyFor(kase *fencing.Case) time.Duration {
+	if kase.NotReadySince.IsZero() {
+		return 0
 	}
-	return c.kube.StatefulPods(node, notReadyFor)
+	return c.clock.Now().Sub(kase.NotReadySince)
 }
 
 func (c *Controller) podsToDelete(node string) deferral.Pods {
 	kase, _ := c.memory.Cases.Get(node)
-	stateful := c.statefulPods(&kase, node) // It is read first, so that a pod that All lacks is really gone.
-	all, _ := c.kube.PodsOn(node)           // It fails only if the cache has no such index.
+	stateful := c.kube.StatefulPods(node, c.notReadyFor(&kase)) // It is read first, so that a pod that All lacks is really gone.
+	all, _ := c.kube.PodsOn(node)                               // It fails only if the cache has no such index.
 	return deferral.Pods{All: all, Stateful: stateful, TaintedAt: c.attempts.taintedAt(node)}
 }
 

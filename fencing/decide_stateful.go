@@ -16,7 +16,21 @@ const (
 	evictionLag = time.Second
 	// ownersWithin is how long the deletions wait for the lookup of the pods' owners, which needs the pods.
 	ownersWithin = time.Second
+	// maxEvictionWait limits how long an intended taint waits for Kubernetes' own eviction. It must be shorter than stuckAfter.
+	maxEvictionWait = 25 * time.Second
 )
+
+// awaitsEviction reports whether the taint must wait for stateful pods that Kubernetes is already evicting. A taint would queue their
+// names again. Once they are terminating, nodefence can delete them first.
+func (d *decider) awaitsEviction() bool {
+	limit := d.c.Taint.IntendedAt.Add(maxEvictionWait)
+	collides := d.o.Workloads.StatefulEvicting && d.c.Taint.Effect == NoExecute
+	if !collides || !d.o.Now.Before(limit) || !d.mayForceDelete() {
+		return false
+	}
+	d.wake(earliest(limit, d.o.Now.Add(retryAction)))
+	return true
+}
 
 // defersEviction reports whether the taint that is about to be applied starts with NoSchedule.
 func (d *decider) defersEviction() bool {

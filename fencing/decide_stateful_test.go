@@ -2,6 +2,7 @@ package fencing_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -82,6 +83,32 @@ func TestEachConditionOfADeletionBeforeTheTaintIsNecessary(t *testing.T) {
 		m := usual()
 		k.change(m)
 		checkDecidedAndPermitted(t, name, m, c, fencing.ActionForceDelete, k.decided, k.permitted)
+	}
+}
+
+func TestEachConditionOfTheWaitForAnEvictionIsNecessary(t *testing.T) {
+	for name, k := range map[string]struct {
+		taints bool
+		change func(*moment, *fencing.Case)
+	}{
+		"an eviction":           {false, func(*moment, *fencing.Case) {}},
+		"just before the limit": {false, func(_ *moment, c *fencing.Case) { c.Taint.IntendedAt = at(25.5) }},
+		"at the limit":          {true, func(m *moment, c *fencing.Case) { c.Taint.IntendedAt = m.Now.Add(-25 * time.Second) }},
+		"no eviction":           {true, func(m *moment, _ *fencing.Case) { m.Workloads.StatefulEvicting = false }},
+		"no taint.fast":         {true, func(m *moment, _ *fencing.Case) { m.policy.Fast = false }},
+		"NoSchedule":            {true, func(_ *moment, c *fencing.Case) { c.Taint.Effect = fencing.NoSchedule }},
+	} {
+		p, c, o := tainting(t)
+		p.Fast, o.Workloads.StatefulEvicting = true, true
+		m := &moment{Observation: o, policy: p}
+		k.change(m, &c)
+		d := fencing.Decide(m.policy, c, m.Observation)
+		if has(d, fencing.ActionTaint) != k.taints {
+			t.Errorf("%s: got the actions %v, want the taint: %t", name, d.Actions, k.taints)
+		}
+		if limit := c.Taint.IntendedAt.Add(25 * time.Second); !k.taints && d.NextAt.After(limit) {
+			t.Errorf("%s: got the next decision at %s, want it by %s", name, d.NextAt, limit)
+		}
 	}
 }
 

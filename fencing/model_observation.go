@@ -37,8 +37,8 @@ type Observation struct {
 	Quorum QuorumFacts `json:"Quorum"`
 	// Sources are the machine's management paths, in the order of the configuration.
 	Sources []Source `json:"Sources"`
-	// Unaddressed, if not empty, says why the machine cannot be queried: the node is in no group,
-	// or in two.
+	// Unaddressed, if not empty, says why the machine cannot be queried: the node is in no group
+	// or in two, or its entry describes another machine.
 	Unaddressed string `json:"Unaddressed"`
 	// PowerOff is the result of the intended power-off, or nil.
 	PowerOff *PowerOffResult `json:"PowerOff"`
@@ -238,6 +238,9 @@ type Workloads struct {
 	Stateful int `json:"Stateful,omitzero"`
 	// StatefulTerminating is set if one of those pods is terminating on an untainted node.
 	StatefulTerminating bool `json:"StatefulTerminating,omitzero"`
+	// StatefulEvicting is set on an untainted node if Stateful omits a pod only because its toleration is just expiring. Kubernetes
+	// is about to evict that pod.
+	StatefulEvicting bool `json:"StatefulEvicting,omitzero"`
 	// Undeleted maps each pod in Leaving that is not terminating to how long it tolerates the taint. It is set only on a tainted node.
 	Undeleted map[string]time.Duration `json:"Undeleted,omitzero"`
 	// Staying names all other pods. They and their volumes stay on the node.

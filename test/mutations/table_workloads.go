@@ -10,6 +10,12 @@ const (
 // ofWorkloads covers what happens to pods and volumes around the taint.
 var ofWorkloads = []mutation{
 	{"S4", "a deferred taint needs a proof that permits forced deletions", []edit{{statefulFile, "return d.mayForceDelete()", "return true"}}},
+	{"S4", "a taint waits for an eviction that is just due", []edit{{"fencing/decide_taint.go", "if d.awaitsEviction() {", "if false {"}}},
+	{"S4", "a taint waits for an eviction for at most 25 seconds", []edit{{statefulFile, " || !d.o.Now.Before(limit)", ""}}},
+	{"S4", "a taint waits for an eviction only if it permits forced deletions", []edit{{statefulFile, " || !d.mayForceDelete() {", " {"}}},
+	{"S4", "a taint waits for an eviction only with NoExecute", []edit{{statefulFile, "StatefulEvicting && d.c.Taint.Effect == NoExecute", "StatefulEvicting"}}},
+	{"S4", "a taint waits for an eviction that the controller has observed", []edit{{"controller/act_stateful.go", "notReadyFor-evictionTime", "notReadyFor"}}},
+	{"S4", "a taint waits for no eviction that failed long ago", []edit{{"controller/act_stateful.go", "notReadyFor-evictionTime", "0"}}},
 	{"S4", "a deferred taint is not completed on a new boot without heartbeats", []edit{{statefulFile, "return reachable &&", "return (reachable || true) &&"}}},
 	{"S4", "the final safety check keeps a deferred taint on a new boot without heartbeats", []edit{{"fencing/check_fast.go", "k.require(renewing,", "k.require(renewing || true,"}}},
 	{"S4", "a pending deletion extends the deferral", []edit{{statefulFile, "if f.Pending {", "if false {"}}},

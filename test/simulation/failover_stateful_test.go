@@ -98,13 +98,6 @@ func TestReusedNamesAreLeftToKubernetesDuringAnEviction(t *testing.T) {
 			w.refusesEarlyDeletion.Store(true)
 			return "sql-0"
 		},
-		"a pod whose toleration has just expired": func(w *world) string {
-			w.pauseByAnnotation(true)
-			w.crash("node-1")
-			w.await(7*time.Minute, "queued evictions", func() bool { return len(w.evictions.waiting) > 0 })
-			w.pauseByAnnotation(false)
-			return "sql-0"
-		},
 	}, func(w *world, prepare func(*world) string) {
 		w.startWithFullNode()
 		pod := prepare(w)

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 )
 
 func TestTakeoverExceptionNeedsANodeThatOutlivesTheLeader(t *testing.T) {
@@ -41,23 +39,4 @@ func TestDrainedGuestExceptionNeedsASlowReboot(t *testing.T) {
 		}
 		p.await(4*time.Minute, "an excused page", func() bool { return slices.ContainsFunc(p.pager.all(), excused) })
 	})
-}
-
-func TestEvictionExceptionNeedsATaintAsTheTolerationExpires(t *testing.T) {
-	t.Parallel()
-	for after, want := range map[time.Duration]bool{280 * time.Second: false, 305 * time.Second: true, 325 * time.Second: false} {
-		withProduct(t, site{platform: onIPMI, mode: confirmMode, size: 3, followsManual: true}, func(p *product) {
-			j := p.judged()
-			p.fillNode("node-1")
-			p.setEndpointDown(p.endpoint(), true)
-			p.losePower()
-			p.await(2*time.Minute, "unreachable", func() bool { return hasTaint(p.node("node-1"), corev1.TaintNodeUnreachable) })
-			p.run(after)
-			p.confirmFirstNode()
-			p.await(5*time.Second, "tainted", func() bool { return p.tainted("node-1") })
-			if got := j.excuses(finding{rule: lostReplacement}); got != want {
-				t.Errorf("%s after the node became unreachable: got excused %t, want %t", after, got, want)
-			}
-		})
-	}
 }

@@ -30,17 +30,17 @@ var powerWatchSetting = regexp.MustCompile(`(?m)^ +watch: [1-9]`)
 
 var judgeExceptions = []judgeException{{
 	name: "Late power-off", forUsers: true, rules: []judgeRule{wrongPowerOff},
-	outcome: "A machine gets a power-off command up to 12 s after its kubelet, its container runtime or its network has returned. Its BMC may need several more seconds.",
+	outcome: "A machine gets a power-off command up to 12 s after its kubelet, its container runtime or its network has returned. The BMC's own time comes on top, such as a ProLiant's 14 s.",
 	why:     "The Node and the probes lag behind the machine, and a BMC accepts no preconditions.",
 	applies: func(j *judge, f finding) bool {
-		r := j.records[f.node]
-		repaired := !r.broken.within(clockSlack) && r.broken.within(reconnectLag) && r.broken.length() >= brokenWait-reconnectLag
-		returned := repaired || time.Since(r.returnedAt) <= reconnectLag
+		r, lag := j.records[f.node], reconnectLag+j.slowPowerOff()
+		repaired := !r.broken.within(clockSlack) && r.broken.within(lag) && r.broken.length() >= brokenWait-reconnectLag
+		returned := repaired || time.Since(r.returnedAt) <= lag
 		failedFor := r.failure.length()
 		if r.failure.began() { // The Node became Ready while the command was under way.
 			failedFor = r.failure.previous
 		}
-		return r.silent.began() && r.notReady.within(clockSlack+time.Second) && failedFor > gracePeriod && returned
+		return r.silent.began() && r.notReady.within(clockSlack+time.Second+j.slowPowerOff()) && failedFor > gracePeriod && returned
 	},
 }, {
 	name: "Unreported boot of a member", forUsers: true, rules: []judgeRule{lostQuorum},
@@ -61,11 +61,6 @@ var judgeExceptions = []judgeException{{
 			return node != f.node && other.offline.holds && visible
 		})
 	},
-}, {
-	name: "Taint during Kubernetes' eviction", forUsers: true, rules: []judgeRule{lostReplacement},
-	outcome: "Kubernetes can delete the replacements of a full node's stateful pods if the taint comes between 7 s before and 15 s after the end of their 5-minute toleration. The default wait for a boot can end then if the leader failed too.",
-	why:     "An eviction may already be queued for their names, so nodefence must leave those pods to Kubernetes.",
-	applies: func(j *judge, _ finding) bool { return slices.ContainsFunc(j.nodes, j.taintedAsTolerationExpired) },
 }, {
 	name: "Power loss during a takeover", forUsers: true, rules: []judgeRule{brokenPromise},
 	outcome: "With `proof.watch`, a machine that loses power after the leader has died, and before a standby has taken over, fails over up to 140 s after the takeover.",

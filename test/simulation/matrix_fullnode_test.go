@@ -1,12 +1,6 @@
 package simulation
 
-import (
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/nodefence/nodefence/controller/kube"
-)
+import "time"
 
 // fullEviction is how long Kubernetes may take to evict 100 pods, because its unreachable taint queues each of them a second time.
 const fullEviction = 40 * time.Second
@@ -21,7 +15,7 @@ var fullNodeRows = []faultRow{{
 	confirm: reportsRunning, fence: fencesAfterWait.whenFull(), silent: fencesSilent.whenFull(), member: fencesBroken.whenFull(),
 	withWatchdog: byMode{confirm: waitsForBoot, guide: fencesSilent.whenFull()},
 }, {
-	name: "full-node-shutdown", title: "A graceful node shutdown of 20 s leaves 100 pods behind",
+	name: "full-node-shutdown", shutsDown: true, title: "A graceful node shutdown of 20 s leaves 100 pods behind",
 	inject: onFullNode((*product).announceShutdown), lasts: minutes(1, 1.5),
 	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage}.whenFull(),
 }, {
@@ -49,20 +43,4 @@ func (j *judge) judgeReplacements() {
 		j.fail(lostReplacement, "", "the replacement of %s was deleted on a healthy node", name)
 	}
 	j.deletedReplacements = nil
-}
-
-// taintedAsTolerationExpired reports whether a full node got the out-of-service taint while Kubernetes' own eviction was imminent
-// or under way.
-func (j *judge) taintedAsTolerationExpired(node string) bool {
-	if _, full := j.evictedUnder[node]; !full || j.node(node) == nil {
-		return false
-	}
-	added := map[string]time.Time{}
-	for _, taint := range j.node(node).Spec.Taints {
-		if taint.TimeAdded != nil {
-			added[taint.Key] = taint.TimeAdded.Time
-		}
-	}
-	after := added[kube.OutOfServiceTaint].Sub(added[corev1.TaintNodeUnreachable].Add(5 * time.Minute))
-	return after >= -7*time.Second && after <= 15*time.Second
 }

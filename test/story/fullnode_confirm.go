@@ -9,12 +9,24 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 // ConfirmAfterEviction waits until Kubernetes has evicted the pods of a failed node, and then runs confirm-off.
 func (w *World) ConfirmAfterEviction(ctx context.Context, n *Node) error {
 	if err := w.awaitEviction(ctx, n); err != nil {
 		return err
+	}
+	return w.confirmOff(ctx, n)
+}
+
+// ConfirmDuringEviction runs confirm-off as soon as the tolerations on a failed node have expired, and Kubernetes has evicted a pod.
+func (w *World) ConfirmDuringEviction(ctx context.Context, n *Node) error {
+	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, 10*time.Minute, true, func(context.Context) (bool, error) {
+		return w.watch.countPods(n, podRecord.evicted) > 0, nil
+	})
+	if err != nil {
+		return fmt.Errorf("wait for the start of Kubernetes' eviction: %w", err)
 	}
 	return w.confirmOff(ctx, n)
 }
@@ -60,17 +72,18 @@ func (w *World) confirmOff(ctx context.Context, n *Node) error {
 
 // awaitEviction waits until the node's stateful pods are terminating, and Kubernetes has no more deletions queued.
 func (w *World) awaitEviction(ctx context.Context, n *Node) error {
-	if err := w.awaitSettled(ctx, func() bool { return w.watch.deletedStatefulPods(n) == statefulPods }); err != nil {
+	deletedStateful := func(p podRecord) bool { return p.hasDisk() && p.deleted() }
+	if err := w.awaitSettled(ctx, func() bool { return w.watch.countPods(n, deletedStateful) == statefulPods }); err != nil {
 		return fmt.Errorf("wait for Kubernetes' eviction: %w", err)
 	}
 	return nil
 }
 
-func (s *watcher) deletedStatefulPods(n *Node) (count int) {
+func (s *watcher) countPods(n *Node, matches func(podRecord) bool) (count int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.pods {
-		if p.Spec.NodeName == n.Name && p.hasDisk() && p.deleted() {
+		if p.Spec.NodeName == n.Name && matches(p) {
 			count++
 		}
 	}
