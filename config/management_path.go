@@ -113,17 +113,19 @@ func (w *Way) entry(node NodeView) (NodeMachine, string, error) {
 // the entry's uuid, because nothing else would show that the node has moved to other hardware (S3).
 func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, error) {
 	id := fencing.Identity{UUID: node.SystemUUID, Serial: entry.Serial, InstanceID: entry.InstanceID}
-	if entry.UUID != "" {
+	switch {
+	case entry.ReportedUUID != "":
+		if !fencing.SameUUID(entry.UUID, node.SystemUUID) {
+			return id, fmt.Errorf("uuid: is %s, but the Node's system UUID is %q, so the entry may describe its former machine; "+
+				`verify the address and reportedUUID again before you change uuid (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`,
+				entry.UUID, clip(node.SystemUUID))
+		}
+		id.UUID = entry.ReportedUUID
+	case entry.UUID != "":
 		if fencing.UsableUUID(node.SystemUUID) && !fencing.SameUUID(entry.UUID, node.SystemUUID) {
 			return id, fmt.Errorf("uuid: is %s, but the Node's system UUID is %s: one of them belongs to another machine", entry.UUID, node.SystemUUID)
 		}
 		id.UUID = entry.UUID
-	}
-	if entry.ReportedUUID != "" {
-		if !fencing.SameUUID(entry.UUID, node.SystemUUID) {
-			return id, fmt.Errorf("uuid: is %s, but the Node's system UUID is %q, which cannot identify a machine: reportedUUID requires them to be equal", entry.UUID, clip(node.SystemUUID))
-		}
-		id.UUID = entry.ReportedUUID
 	}
 	if namer, ok := w.provider.driver.(providers.Namer); ok {
 		named := namer.InstanceID(node.ProviderID)

@@ -11,6 +11,7 @@ func (k *checker) checkFenceStorage() {
 	k.require(len(r.Fences) > 0 && r.LiftIntendedAt.IsZero() && r.LiftedAt.IsZero(), "S9", "the intent to fence the storage is not stored")
 	k.requireFencedBoot()
 	k.require(k.p.Mode != Observe && len(k.p.StorageFence) > 0, "S19", "the group's settings do not allow fencing storage")
+	k.require(k.o.Unaddressed == "", "S19", "the machine cannot be queried: %s", k.o.Unaddressed)
 	k.require(k.c.State == Suspected || k.c.State == PoweringOffMachine, "S9", "the case is %s", k.c.State)
 	k.requireUnresponsive()
 	k.requireCurrentView()

@@ -64,6 +64,7 @@ func TestCheckStorageFence(t *testing.T) {
 		fencing.ActionFenceStorage: slices.Concat(both, []violation{
 			{"no intent", "S9", "not stored", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Storage.Fences = nil }},
 			{"not enabled", "S19", "settings", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.StorageFence = nil }},
+			{"a stale entry", "S19", "cannot be queried", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Unaddressed = "stale" }},
 			{"a provider responds", "S19", "may still report", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 				o.Sources[0].Reading = &fencing.Reading{Provider: "bmc", AskedAt: o.Now, AnsweredAt: o.Now, Power: fencing.On}
 			}},

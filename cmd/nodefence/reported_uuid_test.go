@@ -21,6 +21,10 @@ groups: [{name: all, selector: {matchLabels: {pool: a}}, provider: bmcs, mode: F
 `, driver, entries, settings)
 }
 
+func withSecondProvider(text string) string {
+	return strings.Replace(text, "providers: [", "providers: [{name: second, driver: ipmi, credentials: {secret: {namespace: nodefence, name: pve}}}, ", 1)
+}
+
 func bothUUIDs[S, R string | lab.UUID](system S, reported R) string {
 	return fmt.Sprintf("uuid: %q, reportedUUID: %q", system, reported)
 }
@@ -84,9 +88,28 @@ func TestEachPathHasItsOwnReportedUUID(t *testing.T) {
 	redfish := r.redfish(m)
 	also := fmt.Sprintf("also: [{provider: second, machine: {nodes: {one: {address: %q, %s}}}}]", r.ipmiReporting(m, guid).Addr(), bothUUIDs(m.UUID(), guid))
 	text := poolConfig("redfish", also, fmt.Sprintf("one: {address: %q, fingerprint: %q}", redfish.Addr(), redfish.Fingerprint()))
-	text = strings.Replace(text, "providers: [", "providers: [{name: second, driver: ipmi, credentials: {secret: {namespace: nodefence, name: pve}}}, ", 1)
-	if got := r.checkOutput(text); strings.Count(got, "Proved On") != 2 {
+	if got := r.checkOutput(withSecondProvider(text)); strings.Count(got, "Proved On") != 2 {
 		t.Errorf("got %s, want both paths proved", got)
+	}
+}
+
+// Correcting only uuid would make the former machine count as proved. An entry without reportedUUID must not be led to that key.
+func TestCheckReportsAStaleEntryOnce(t *testing.T) {
+	r, guid := newRoom(t), ipmibmc.SupermicroGUID(1)
+	former := r.node("one", "pool", "a")
+	r.nodes[0].Status.NodeInfo.SystemUUID = lab.NewUUID().String()
+	address := r.ipmiReporting(former, guid).Addr()
+	check := func(keys string) string {
+		also := fmt.Sprintf("also: [{provider: second, allowUnproved: true, machine: {nodes: {one: %q}}}]", r.ipmiReporting(former, lab.UUID{}).Addr())
+		text := poolConfig("ipmi", also, fmt.Sprintf("one: {address: %q, %s}", address, keys))
+		return r.checkOutput(withSecondProvider(text))
+	}
+	const advice = "verify the address and reportedUUID again"
+	if got := check(bothUUIDs(former.UUID(), guid)); strings.Count(got, advice) != 1 || strings.Contains(got, " ms yes") {
+		t.Errorf("got %s, want %q once, and no usable path", got, advice)
+	}
+	if got := check("uuid: " + former.UUID().String()); !strings.Contains(got, "Unaddressed") || strings.Contains(got, "reportedUUID") {
+		t.Errorf("got %s, want Unaddressed without reportedUUID", got)
 	}
 }
 
@@ -95,7 +118,7 @@ func TestMismatchNamesTheAddressAndThenTheKey(t *testing.T) {
 	m := r.node("one", "pool", "a")
 	r.nodes[0].Status.NodeInfo.SystemUUID = lab.NewMachineID()
 	address := r.ipmiReporting(m, ipmibmc.SupermicroGUID(1)).Addr()
-	want := regexp.MustCompile(`check the address.*reportedUUID.*"Accept a BMC that reports another UUID" in docs/providers/README.md`)
+	want := regexp.MustCompile(`check the address.*reportedUUID.*verify its value on the node.*"Accept a BMC that reports another UUID" in docs/providers/README.md`)
 	networkAdvice := regexp.MustCompile(`jump host|only the cluster can reach`)
 	for source, got := range map[string]string{
 		"init with IPMI":    r.initRefusal("one,ipmi://" + address),

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -41,6 +42,10 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	a := Assignment{Managed: true, Policy: group.Policy(), Warning: group.HostSupplyWarning()}
 	for _, w := range group.Ways() {
 		way := f.way(w, view)
+		// A stale entry keeps its BMC from reporting WrongMachine, which would have blocked the node's other paths too (S3).
+		if way.Unaddressed != "" && hasReportedUUID(w, view) {
+			a.Problem = cmp.Or(a.Problem, way.Unaddressed)
+		}
 		// Two providers may reach one address by different means, such as two fence agents. Each needs its own record.
 		if way.Path != "" && slices.ContainsFunc(a.Ways, func(other Way) bool { return other.Path == way.Path }) {
 			way.Path += " " + way.Provider
@@ -48,6 +53,11 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 		a.Ways = append(a.Ways, way)
 	}
 	return a
+}
+
+func hasReportedUUID(w *config.Way, node config.NodeView) bool {
+	entry, err := w.Entry(node)
+	return err == nil && entry.ReportedUUID != ""
 }
 
 // Illness returns the group's rules for a degraded node. A node in two groups is left unchanged. A

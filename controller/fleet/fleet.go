@@ -30,7 +30,7 @@ type Assignment struct {
 	Managed bool
 	// Policy applies even if Problem is set.
 	Policy fencing.Policy
-	// Problem, if set, says why the machine cannot be queried at all.
+	// Problem, if set, says why the machine cannot be queried at all, even if it has Ways.
 	Problem string
 	// Warning, if set, describes a dangerous combination of management paths.
 	Warning string

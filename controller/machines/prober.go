@@ -239,11 +239,16 @@ func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 		assignment.Policy = LastPolicy(kase)
 		assignment.Problem = "no group in the configuration selects the node any more"
 	}
+	for _, w := range assignment.Ways {
+		if err := fleet.View(n).RejectForeignUUID(w.Expected.UUID, a.Memory.Nodes.Elsewhere); err != nil {
+			assignment.Problem = err.Error()
+		}
+	}
 	for i := range assignment.Ways {
 		x := &assignment.Ways[i].Expected
 		assignment.Ways[i].Shared = a.Neighbours.sharesAddress(n.Name, assignment.Ways[i].Provider)
-		if err := fleet.View(n).RejectForeignUUID(x.UUID, a.Memory.Nodes.Elsewhere); err != nil {
-			assignment.Ways[i].Unaddressed = err.Error()
+		if assignment.Problem != "" {
+			assignment.Ways[i].Unaddressed = assignment.Problem
 			assignment.Ways[i].Driver = nil
 		}
 		x.SharedUUID = a.Memory.Nodes.Shared(n.Status.NodeInfo.SystemUUID)

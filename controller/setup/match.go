@@ -314,7 +314,8 @@ func whyMismatch(m Machine, n Node, seen uuidIndex, pairs []Pair) string {
 		return fmt.Sprintf("UUID %s is shared by several Nodes, so it does not identify a machine; "+
 			"only if you have verified the address, use --unverified and set identity.allowUnproved", n.SystemUUID)
 	case fencing.IdentityMismatch:
-		why += `; check the address, which may be wrong; only if it is right, set reportedUUID (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
+		why += `; check the address, which may be wrong; some BMCs need reportedUUID, but verify its value on the node itself, ` +
+			`or nodefence can power off another machine (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
 	}
 	if m.By == "ipmi" {
 		why += "; VirtualBMC cannot report the UUID, and needs a handwritten configuration with ignoreLoginGUID (docs/providers/ipmi.md)"

@@ -42,7 +42,7 @@ func (k *surveyed) noteGrade(a fleet.Assignment, r fencing.Readiness) {
 	if got == faultless {
 		return
 	}
-	observing := a.Problem == "" && a.Policy.Mode == fencing.Observe
+	observing := len(a.Ways) > 0 && a.Policy.Mode == fencing.Observe // Without a usable group, that mode is only a fallback.
 	muted := observing && got == k.best && !k.open()
 	if k.muted && !muted { // Confirming the problem again gives the other machines time to join its alert.
 		k.alertState = alertState{unavailableSince: k.unavailableSince}

@@ -279,7 +279,7 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 		return status, false
 	}
 	found := findings{result: fencing.Readiness{Reason: fencing.ReasonUnaddressed, Message: a.Problem}}
-	if a.Problem == "" {
+	if a.Problem == "" || len(a.Ways) > 0 { // Each path needs a result, even if it is unusable.
 		var complete bool
 		found, complete = s.readAll(ctx, n, a)
 		if !complete {

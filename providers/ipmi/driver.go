@@ -217,7 +217,8 @@ func (d *driver) identify(ctx context.Context, s *session) error {
 func (s *session) mismatchAdvice(expected fencing.Expectation) string {
 	advice := "check the address, which may be wrong"
 	if expected.Learned.Empty() {
-		advice += `; only if it is right, set reportedUUID (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
+		advice += `; some BMCs need reportedUUID, but verify its value on the node itself, ` +
+			`or nodefence can power off another machine (see "Accept a BMC that reports another UUID" in docs/providers/README.md)`
 	}
 	if s.fromLogin {
 		advice += "; the BMC reports a GUID only at login, and VirtualBMC's is random; only if you have verified the address, set ignoreLoginGUID and identity.allowUnproved"

@@ -17,6 +17,18 @@ var ofIdentity = []mutation{
 	{"S3", "a reportedUUID applies only while the Node has the entry's uuid", []edit{
 		{"config/management_path.go", "if !fencing.SameUUID(entry.UUID, node.SystemUUID) {", "if false {"},
 	}},
+	{"S3", "a stale entry blocks the node's other paths", []edit{
+		{"controller/fleet/configured.go", "&& hasReportedUUID(w, view)", "&& false"},
+	}},
+	{"S3", "a missing entry does not block the node's other paths", []edit{
+		{"controller/fleet/configured.go", " && hasReportedUUID(w, view)", ""},
+	}},
+	{"S3", "a stale entry leaves no path usable", []edit{
+		{"controller/machines/prober.go", `if assignment.Problem != "" {`, "if false {"},
+	}},
+	{"S3", "the final safety check refuses a storage fence with a stale entry", []edit{
+		{"fencing/check_storage.go", `k.require(k.o.Unaddressed == "",`, "k.require(true,"},
+	}},
 	{"S3", "a reportedUUID proves nothing while the system UUID is shared", []edit{
 		{"controller/machines/prober.go", "Shared(n.Status.NodeInfo.SystemUUID)", "Shared(x.UUID)"},
 	}},

@@ -31,12 +31,8 @@ func configWithEntries(entries string) string {
 func withReportedUUIDs(t *testing.T, scenario func(*world, *process)) {
 	t.Helper()
 	withConfig(t, "", func(w *world) {
-		entries := ""
-		for _, n := range w.nodes {
-			w.machine(n).set(func(m *machine) { m.uuid = bmcGUIDOf(n) })
-			entries += fmt.Sprintf("%s: {address: %s, %s},", n, addressOf(n), bothUUIDs(uuidOf(n), bmcGUIDOf(n)))
-		}
-		w.config = configWithEntries(entries)
+		w.config = strings.Replace(surveying("1m"), "mode: Confirm", "mode: Fence", 1)
+		w.useEntries(true)
 		p := w.start()
 		for _, n := range w.nodes {
 			w.await(3*time.Minute, "fenceable", func() bool { return w.fenceable(n) == "True Ready" })

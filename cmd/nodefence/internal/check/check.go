@@ -315,12 +315,15 @@ func checkNodes(ctx context.Context, f checkFlags, configured fleet.Fleet, learn
 			unmanaged = append(unmanaged, n.Name)
 			continue
 		}
-		if a.Problem != "" {
+		if a.Problem != "" && len(a.Ways) == 0 {
 			mu.Lock()
 			results = append(results, Result{Node: n.Name, Group: a.Policy.Group, Mode: a.Policy.Mode.String(), Message: a.Problem})
 			mu.Unlock()
 		}
 		for _, w := range a.Ways {
+			if a.Problem != "" && w.Unaddressed != a.Problem {
+				continue // No path is usable, so report only the one that has the problem.
+			}
 			w = learned.With(n, w)
 			if err := fleet.View(n).RejectForeignUUID(w.Expected.UUID, uuids.Elsewhere); err != nil {
 				w.Unaddressed = err.Error()
