@@ -61,8 +61,8 @@ func (k *checker) kubeletDead() bool {
 	refused := c.Boot.NotBroken == "" && port.NotRefused == "" && k.probedThroughout(port.RefusedSince, port.RefusedAt)
 	announced := n.Cordoned || n.ShuttingDown || c.Boot.Drained || !c.ShutdownAt.IsZero()
 	restarted := !c.RestartedAt.IsZero() || k.resetChanged() || !k.lastStart().IsZero()
-	mayBeBooting := announced || restarted || !k.uninterrupted()
-	if !enabled || !refused || mayBeBooting {
+	hasOtherExplanation := announced || restarted || !k.uninterrupted()
+	if !enabled || !refused || hasOtherExplanation {
 		return false
 	}
 	waited := min(k.o.Lease.Age(k.o.Now), k.aloneFor()) >= time.Minute+k.p.PowerOffAfter
