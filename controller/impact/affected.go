@@ -10,12 +10,13 @@ import (
 // affected is a workload that loses pods.
 type affected struct {
 	*workload
-	// lost includes preempted pods, onLostNodes does not, and stuck counts those that find no other
+	// lostPods includes preempted pods, onLostNodes does not, and stuck counts those that find no other
 	// node.
-	lost, onLostNodes, stuck int
-	unjudged                 int
-	down                     *Recovery
-	reasons                  []Reason
+	lostPods           []*pod
+	onLostNodes, stuck int
+	unjudged           int
+	down               *Recovery
+	reasons            []Reason
 }
 
 type affectedSet map[*workload]*affected
@@ -29,7 +30,7 @@ func (all affectedSet) of(p *pod) *affected {
 
 // addLost counts a pod on a lost node.
 func (a *affected) addLost(sim *simulation, p *pod) {
-	a.lost++
+	a.lostPods = append(a.lostPods, p)
 	a.onLostNodes++
 	if p.immovable != "" {
 		a.addStuck(&Reason{Cause: p.immovable})
@@ -43,7 +44,7 @@ func (a *affected) addLost(sim *simulation, p *pod) {
 
 // addDisplaced counts a pod that is preempted on a surviving node.
 func (a *affected) addDisplaced(p *pod) {
-	a.lost++
+	a.lostPods = append(a.lostPods, p)
 	a.addReason(&Reason{Cause: Displaced, Estimated: true})
 	if p.immovable != "" {
 		a.addStuck(&Reason{Cause: p.immovable})
@@ -81,53 +82,63 @@ func (a *affected) addReason(why *Reason) {
 func (a *affected) result() (Workload, bool) {
 	namespace, name, _ := strings.Cut(a.Name, "/")
 	pods := len(a.pods)
-	w := Workload{Kind: cmp.Or(a.shownKind, a.Kind), Namespace: namespace, Name: name, Pods: pods, Lost: a.lost, Stuck: a.stuck, Unjudged: a.unjudged}
+	lost := len(a.lostPods)
+	w := Workload{Kind: cmp.Or(a.shownKind, a.Kind), Namespace: namespace, Name: name, Pods: pods, Lost: lost, Stuck: a.stuck, Unjudged: a.unjudged}
 	switch {
 	case a.stuck == pods:
 		w.Outcome = Gone
-	case a.lost == pods:
+	case lost == pods:
 		w.Outcome = Interrupted
 	case a.stuck > 0:
 		w.Outcome = Fewer
 	default:
 		w.Outcome = Moves
 	}
-	if a.stuck < a.lost {
+	if a.stuck < lost {
 		w.Down = a.down
 	}
-	few := pods >= 3 && a.lost < pods && 2*(pods-a.lost) <= pods && !generatesPodNames(a.Owner)
+	few := pods >= 3 && lost < pods && 2*(pods-lost) <= pods && !generatesPodNames(a.Owner)
 	if few {
-		a.reasons = append(a.reasons, Reason{Cause: Majority, Pods: a.lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-a.lost, pods)})
+		a.reasons = append(a.reasons, Reason{Cause: Majority, Pods: lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-lost, pods)})
 	}
 	if a.onLostNodes == pods && w.Outcome == Interrupted {
-		a.reasons = append(a.reasons, Reason{Cause: AllTogether, Pods: a.lost})
+		a.reasons = append(a.reasons, Reason{Cause: AllTogether, Pods: lost})
 	}
 	for i := range a.reasons {
 		a.reasons[i].fillText()
 	}
 	w.Reasons = a.reasons
-	return w, a.Kind != "StaticPod" || few || a.lost == pods
+	return w, a.Kind != "StaticPod" || few || lost == pods
 }
 
 // addBrokenBudgets adds a reason for each PodDisruptionBudget that the loss violates.
 func (s *Snapshot) addBrokenBudgets(all affectedSet) {
 	lost := map[*budget]int{}
-	covers := func(h *affected, then func(*budget)) {
-		of := s.pods[h.pods[0]].template
-		for _, b := range s.budgets[of.namespace] {
-			if b.selector.Matches(of.labels) {
-				then(b)
+	covering := map[*affected][]*budget{}
+	for _, h := range all {
+		for _, b := range s.budgets[s.pods[h.pods[0]].template.namespace] {
+			if n := b.countCovered(h.lostPods); n > 0 {
+				lost[b] += n
+				covering[h] = append(covering[h], b)
 			}
 		}
 	}
-	for _, h := range all {
-		covers(h, func(b *budget) { lost[b] += h.lost })
-	}
-	for _, h := range all {
-		covers(h, func(b *budget) {
+	for h, budgets := range covering {
+		for _, b := range budgets {
 			if left := max(0, b.healthy-lost[b]); left < b.desired {
 				h.reasons = append(h.reasons, Reason{Cause: Budget, Pods: lost[b], detail: fmt.Sprintf("%s requires %d healthy pods but would have %d", b.name, b.desired, left)})
 			}
-		})
+		}
 	}
+}
+
+// countCovered returns how many of the pods the budget selects. A workload's pods can have different budgets, as a
+// database's primary and its standbys do.
+func (b *budget) countCovered(pods []*pod) (n int) {
+	for _, p := range pods {
+		if b.selector.Matches(p.template.labels) {
+			n++
+		}
+	}
+	return n
 }
