@@ -55,6 +55,9 @@ func TestNoTokenInFailures(t *testing.T) {
 	for url, want := range map[string]string{
 		"generic://" + host + "/" + token + "?disabletls=yes":                             "status 403",
 		"gotify://" + host + "/A" + token[:14] + "?disabletls=yes":                        "",
+		"gotify://" + host + "/gtfya." + token + "?disabletls=yes":                        "status 403",
+		"gotify://" + host + "/gtfya.%0A" + token + "?disabletls=yes":                     "",
+		"gotify://127.0.0.1:1/gtfya." + token:                                             "cannot connect",
 		"ntfy://:" + token + "@" + host + "/" + token + "?scheme=http":                    "",
 		"generic://127.0.0.1:1/" + token + "?disabletls=yes":                              "cannot connect",
 		"smtp://" + token + ":" + token + "@127.0.0.1:1/?from=a@b.example&to=c@d.example": "cannot connect",

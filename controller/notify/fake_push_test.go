@@ -1,6 +1,7 @@
 package notify_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -54,11 +55,26 @@ func pushover() *serviceSpec {
 	}
 }
 
+// Gotify issues tokens of the first form since version 3.0, and issued the second before (auth/token.go).
+const (
+	gotifyToken      = "gtfya.0123456789abcdefghijklmnopqrstuvwxyzABC-_DE"
+	olderGotifyToken = "AzyoeNS.D4iJLVa"
+)
+
+// gotifyTokenOf returns a request's token. Gotify prefers the query to the header (auth/authentication.go).
+func gotifyTokenOf(r *http.Request) string {
+	return cmp.Or(r.URL.Query().Get("token"), r.Header.Get("X-Gotify-Key"))
+}
+
 // gotify follows api/message.go in gotify/server at d543a8a, which has no rate limit and no size limit.
 func gotify() *serviceSpec {
 	return &serviceSpec{
-		name: "Gotify", channel: selfHosted("gotify://HOST/ID/AzyoeNS.D4iJLVa?disabletls=yes"),
+		name: "Gotify", channel: selfHosted("gotify://HOST/ID/" + gotifyToken + "?disabletls=yes"),
 		handle: func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
+			if token := gotifyTokenOf(r); token != gotifyToken && token != olderGotifyToken {
+				respond(http.StatusUnauthorized, `{"error":"Unauthorized","errorCode":401}`)(w)
+				return nil
+			}
 			var m struct{ Title, Message string }
 			if json.Unmarshal(body, &m) != nil || m.Message == "" || !strings.HasSuffix(r.URL.Path, "/message") {
 				respond(http.StatusBadRequest, `{"error":"Bad Request","errorCode":400}`)(w)

@@ -16,7 +16,7 @@ import (
 )
 
 // pagingSchemes are the Shoutrrr services that ring a phone, or that may forward to one that does.
-var pagingSchemes = append([]string{"pushover", "ntfy", "gotify", "twilio", "generic"}, incidentSchemes...)
+var pagingSchemes = append([]string{"pushover", "ntfy", "gotify", "generic"}, incidentSchemes...)
 
 // incidentSchemes are those that keep incidents, and so receive no Info.
 var incidentSchemes = []string{"pagerduty", "opsgenie", "jsm"}

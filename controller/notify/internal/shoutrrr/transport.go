@@ -23,6 +23,8 @@ import (
 // transport makes the library's requests for one attempt.
 type transport struct {
 	do func(providers.Request) (providers.Answer, error)
+	// authorize, if set, adds the credentials that the library does not have.
+	authorize func(*http.Request)
 	// failure is the error of the last request. The library's errors omit Retry-After, and some omit the status.
 	failure error
 }
@@ -35,7 +37,11 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := t.do(providers.Request{Method: r.Method, URL: r.URL.String(), Header: r.Header, Body: body})
+	sent := r.Clone(r.Context())
+	if t.authorize != nil {
+		t.authorize(sent)
+	}
+	a, err := t.do(providers.Request{Method: sent.Method, URL: sent.URL.String(), Header: sent.Header, Body: body})
 	if t.failure = err; err != nil {
 		return nil, err
 	}
@@ -53,6 +59,7 @@ func (s Sender) connect(ctx context.Context, service types.Service) *transport {
 		c = v.GetHTTPClient()
 	case *gotify.Service:
 		c = v.GetHTTPClient()
+		t.authorize = prepareGotify(v)
 	case *rocketchat.Service:
 		c = v.Client
 	case *pushover.Service:
