@@ -120,7 +120,7 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: "Workloads or volumes have not recovered from a node failure"
-        description: "{{ $value }} are still blocked after 5 minutes, and stay down until you fix the cause. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
+        description: "{{ $value }} are still blocked after 5 minutes, and stay down or degraded until you act. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceworkloadsstuck
     - alert: NodefenceCaseUnusable
       expr: |

@@ -61,11 +61,12 @@ func workloadLanes(all []Outage, end time.Time) []picture.Lane {
 				down++
 			}
 		}
-		lanes = append(lanes, picture.Lane{Title: fmt.Sprintf("and %d more: %d down", len(more), down)})
+		lanes = append(lanes, picture.Lane{Title: fmt.Sprintf("and %d more: %d not recovered", len(more), down)})
 	}
 	return lanes
 }
 
+// workloadLane shows how long a workload lacked pods. Its other replicas may have kept running.
 func workloadLane(o Outage, end time.Time) picture.Lane {
 	lane := picture.Lane{Title: o.Namespace + "/" + o.Name}
 	until := end
@@ -78,7 +79,7 @@ func workloadLane(o Outage, end time.Time) picture.Lane {
 		lane.Marks = []picture.Mark{{At: until, Says: label, Tone: picture.Well}}
 	}
 	if (o.Down || o.RunsSince != nil) && o.DownSince.Before(until) {
-		lane.Spans = []picture.Span{{From: o.DownSince, To: until, Says: "down", Tone: picture.Lost}}
+		lane.Spans = []picture.Span{{From: o.DownSince, To: until, Says: "affected", Tone: picture.Lost}}
 	}
 	return lane
 }

@@ -44,7 +44,7 @@ func summaryOf(fc *v1alpha1.FencingCase, now time.Time) string {
 	return text
 }
 
-// addStuck adds the warning about workloads that have left the case's node, but do not start elsewhere.
+// addStuck adds the warning about workloads that have left the case's node, but do not start again.
 func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
 	kase, err := fc.ToCase()
 	if err != nil {
@@ -59,7 +59,7 @@ func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
 		return
 	}
 	if !o.NeedsOperator {
-		o.NeedsOperator, o.Next, o.NextAt = true, "Fix what keeps the node's workloads from starting elsewhere", time.Time{}
+		o.NeedsOperator, o.Next, o.NextAt = true, "Fix what blocks the node's pods, or repair the machine if a pod needs its local disk", time.Time{}
 	}
 	o.Summary = cmdline.JoinSentences(o.Summary, "Not recovered: "+cmdline.EndSentence(n.Entry.Message))
 }

@@ -122,11 +122,11 @@ func (rec *recorder) detach() string {
 
 const maxNamedPods = 3
 
-// evacuationMessage describes the evacuation, naming the pods with volumes first.
+// evacuationMessage describes the evacuation, naming the pods with volumes first. It does not know whether they can run elsewhere.
 func (rec *recorder) evacuationMessage() string {
 	w := &rec.seen.Observation.Workloads
 	if w.NothingToMove() {
-		return "the node is evacuated, and its workloads can start elsewhere"
+		return "the node is evacuated, and no longer blocks any workload"
 	}
 	var users []string
 	for _, v := range w.Volumes {
@@ -140,11 +140,11 @@ func (rec *recorder) evacuationMessage() string {
 	rest := len(w.Leaving) - len(named)
 	switch {
 	case len(named) == 0:
-		return "the node is evacuated: " + plural.Count(rest, "pod") + " can start elsewhere"
+		return "the node is evacuated: Kubernetes has removed " + plural.Count(rest, "pod")
 	case rest == 0:
-		return "the node is evacuated and its volumes are detached: " + strings.Join(named, ", ") + " can start elsewhere"
+		return "the node is evacuated and its volumes are detached: Kubernetes has removed " + strings.Join(named, ", ")
 	}
-	return fmt.Sprintf("the node is evacuated and its volumes are detached: %s and %s can start elsewhere", strings.Join(named, ", "), plural.Count(rest, "other pod"))
+	return fmt.Sprintf("the node is evacuated and its volumes are detached: Kubernetes has removed %s and %s", strings.Join(named, ", "), plural.Count(rest, "other pod"))
 }
 
 // stamp formats seconds as M:SS.

@@ -54,9 +54,10 @@ func (n Notice) describeStuck(v *View) (sentence string) {
 	if n.Over {
 		return "Nothing is known to block the workloads of the failed node any longer."
 	}
-	v.Impact = "The workloads stay down, or their volumes unusable, until this is resolved."
+	v.Impact = "The workloads stay down or degraded, or their volumes unusable, until this is resolved."
 	v.firstStep = "Fix the error in the message."
-	v.Remedy = v.firstStep + " Use kubectl describe pod and kubectl get volumeattachments for details." +
+	v.Remedy = v.firstStep + " If a pod needs the failed node's local disk, repair that machine so that the node returns." +
+		" Use kubectl describe pod and kubectl get volumeattachments for details." +
 		" Do not break a storage lock unless you know that the old machine is off or has restarted."
 	return "Workloads or volumes of the failed node have not recovered."
 }

@@ -209,6 +209,6 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: "Workloads or volumes have not recovered from a node failure"
-        description: "2 are still blocked after 5 minutes, and stay down until you fix the cause. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
+        description: "2 are still blocked after 5 minutes, and stay down or degraded until you act. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceworkloadsstuck
   - {eval_time: 7m, alertname: NodefenceWorkloadsStuck, exp_alerts: []}
