@@ -32,7 +32,7 @@ If the evidence is inconclusive, it takes no action and reports why.`,
   nodefence status
   nodefence explain node-3
 
-  # Emergency stop: no more taints or power-offs (an armed watchdog is not stopped)
+  # Emergency stop: no more taints or power-offs, but an armed watchdog is not stopped
   nodefence pause --all --for 1h --reason "investigating"`,
 		SilenceUsage:  true,
 		SilenceErrors: true,

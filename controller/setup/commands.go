@@ -35,7 +35,8 @@ func (n Names) Next(p Plan) []string {
 }
 
 // Test returns the commands that follow those of Next. They take one node out of service, and test its failover before and
-// after the change of mode. The steps that are not commands are shell comments.
+// after the change of mode. The steps that are not commands are shell comments. An interactive zsh parses a comment as a command, so they
+// must contain no apostrophe or other shell syntax.
 func (n Names) Test(p Plan) []string {
 	g, node := p.testNode()
 	commands := []string{"kubectl drain " + node + " --ignore-daemonsets --delete-emptydir-data"}
@@ -50,7 +51,7 @@ func (n Names) Test(p Plan) []string {
 	if g.unattended {
 		mode, fault = "Fence", " --fault hang"
 	}
-	commands = append(commands, "# In "+cmdline.Quote(n.File)+", change each group's mode from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
+	commands = append(commands, "# In "+cmdline.Quote(n.File)+", change the mode of each group from Observe to "+mode+".", n.Install(p), drill+fault, "kubectl uncordon "+node)
 	if g.watchdog {
 		commands = append(commands, "# Prepare each machine as in docs/providers/watchdog.md, and then test it. This resets it.", "nodefence watchdog test "+node+" --drain")
 	}

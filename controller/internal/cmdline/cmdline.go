@@ -13,9 +13,10 @@ import (
 // plainWord excludes a word that ends in punctuation, which would be taken for the end of a sentence.
 var plainWord = regexp.MustCompile(`^[\w./:@%+=-]*[\w/-]$`)
 
-// Quote returns s as one word of a POSIX shell.
+// Quote returns s as one word of a POSIX shell or zsh.
 func Quote(s string) string {
-	if plainWord.MatchString(s) {
+	expandsInZsh := strings.HasPrefix(s, "=")
+	if plainWord.MatchString(s) && !expandsInZsh {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

@@ -69,3 +69,12 @@ func TestNoPeriodFollowsACommand(t *testing.T) {
 		}
 	}
 }
+
+// zsh replaces the word =NAME with the path of the program NAME.
+func TestQuoteProtectsALeadingEqualsSign(t *testing.T) {
+	for word, want := range map[string]string{"=lab": "'=lab'", "site=lab": "site=lab"} {
+		if got := Quote(word); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -283,7 +283,7 @@ func leasesFinding(ctx context.Context, cl *cli.Cluster, nodes *corev1.NodeList)
 	}
 	if len(without) > 0 {
 		f.Status, f.Message = installation.Missing, "nodefence never taints a node without a Lease, and these nodes have none: "+cli.JoinNames(without)
-		f.Remedy = "systemctl restart kubelet # on each of these nodes"
+		f.Remedy = "on each of these nodes, run: systemctl restart kubelet"
 	}
 	return f
 }

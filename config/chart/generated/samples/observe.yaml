@@ -5,7 +5,7 @@
 #        kubectl annotate node NODE nodefence.io/bmc-address=10.0.0.11
 #  2. Give nodefence a BMC account. Read-only access is enough for this mode:
 #        kubectl -n nodefence create secret generic bmc \
-#          --from-literal=username=NAME --from-literal=password=PASSWORD
+#          --from-literal=username=NAME --from-literal=password='PASSWORD'
 #  3. Check that nodefence can read the machines:
 #        nodefence check --config observe.yaml
 apiVersion: nodefence.io/v1alpha1
