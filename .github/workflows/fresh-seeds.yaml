@@ -1,8 +1,7 @@
-# Searches for unknown faults with new seeds. It is separate from the workflow nightly, because a failure here does not imply
-# a regression. See docs/development/testing.md.
+# Searches for unknown faults with new seeds. It runs only on request, because it is expected to fail, and a failure does not
+# imply a regression. See docs/development/testing.md.
 name: fresh-seeds
 on:
-  schedule: [{cron: "17 4 * * *"}]
   workflow_dispatch:
 permissions: {}
 jobs:
