@@ -302,7 +302,7 @@ type Survey struct {
 	// Every is how often nodefence checks each machine. 0s disables the check. Default: 15m.
 	Every metav1.Duration `json:"every"`
 	// WarnExpiry is how far in advance nodefence warns that a provider's certificate will expire. 0s disables the
-	// warning, and some drivers give none. Default: 336h.
+	// warning. Some drivers never warn of an expiry. Default: 336h.
 	WarnExpiry metav1.Duration `json:"warnExpiry"`
 }
 

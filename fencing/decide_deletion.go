@@ -3,7 +3,7 @@ package fencing
 import "time"
 
 // A cloud controller manager deletes a NotReady Node as soon as its machine is gone, which is when the proof begins. Kubernetes
-// finds no taint on a deleted Node, so its volumes would wait for 6 minutes. With Policy.Finalizer, a finalizer keeps the Node
+// finds no taint on a deleted Node, so its volumes would detach late. With Policy.Finalizer, a finalizer keeps the Node
 // until they have detached. This file decides on that finalizer, and handles any Node whose deletion is pending.
 
 // pending reports whether the Node has been deleted, and only finalizers keep it.

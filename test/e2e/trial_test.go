@@ -36,7 +36,7 @@ func TestReadmeTrial(t *testing.T) {
 		text, _, _ := strings.Cut(rest, "\n```")
 		return text
 	}
-	commands := strings.Split(block("sh"), "\n")
+	commands := strings.Split(strings.Join(shellBlocks(t, "../../README.md")[trial], "\n"), "\n")
 	if len(commands) != 3 {
 		t.Fatalf("got the commands %q, want three", commands)
 	}
