@@ -80,6 +80,19 @@ func TestEveryExampleParses(t *testing.T) {
 	})
 }
 
+// An interactive zsh has no comments. It passes a trailing one as arguments, and interprets any shell syntax in a caption.
+func TestExampleCommentsAreHarmlessInZsh(t *testing.T) {
+	eachCommand(newRootCommand(), func(c *cobra.Command) {
+		for line := range strings.Lines(c.Example) {
+			command, comment, found := strings.Cut(strings.TrimSpace(line), "#")
+			trailsCommand := found && command != ""
+			if trailsCommand || strings.ContainsAny(comment, "'`;&|<>()!$") {
+				t.Errorf("%s: got %q, want a comment on its own line and without shell syntax", c.CommandPath(), line)
+			}
+		}
+	})
+}
+
 func formatsOf(output *pflag.Flag) []string {
 	return strings.Split(strings.TrimPrefix(output.Usage, "output format: "), ", ")
 }

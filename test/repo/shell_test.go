@@ -75,13 +75,6 @@ func TestCommandsWorkInZshAndWithBSDTools(t *testing.T) {
 	}
 }
 
-// An interactive zsh parses the captions of the help's examples as commands. Shell syntax in one could affect the next line.
-func TestHelpCaptionsContainNoShellSyntax(t *testing.T) {
-	for _, caption := range regexp.MustCompile("(?m)^  # .*['`;&|<>()!$].*").FindAllString(pages(t)["docs/cli.md"], -1) {
-		t.Errorf("got shell syntax in %q", caption)
-	}
-}
-
 // Without bracketed paste, a prompt reads the block's next command as its answer.
 func TestNoCommandFollowsAPrompt(t *testing.T) {
 	continuations := strings.NewReplacer("\\\n", "", "&&\n", "&& ", "|\n", "| ")
