@@ -96,11 +96,11 @@ func TestEachPathHasItsOwnReportedUUID(t *testing.T) {
 // Correcting only uuid would make the former machine count as proved. An entry without reportedUUID must not be led to that key.
 func TestCheckReportsAStaleEntryOnce(t *testing.T) {
 	r, guid := newRoom(t), ipmibmc.SupermicroGUID(1)
-	former := r.node("one", "pool", "a")
-	r.nodes[0].Status.NodeInfo.SystemUUID = lab.NewUUID().String()
+	former, current := r.node("one", "pool", "a"), lab.NewUUID()
+	r.nodes[0].Status.NodeInfo.SystemUUID = current.String()
 	address := r.ipmiReporting(former, guid).Addr()
 	check := func(keys string) string {
-		also := fmt.Sprintf("also: [{provider: second, allowUnproved: true, machine: {nodes: {one: %q}}}]", r.ipmiReporting(former, lab.UUID{}).Addr())
+		also := fmt.Sprintf("also: [{provider: second, machine: {nodes: {one: %q}}}]", r.ipmiReporting(former, current).Addr())
 		text := poolConfig("ipmi", also, fmt.Sprintf("one: {address: %q, %s}", address, keys))
 		return r.checkOutput(withSecondProvider(text))
 	}

@@ -24,7 +24,9 @@ func (p *product) rebootWithin(takes time.Duration) {
 func (p *product) drainLeavingVolume(attached time.Duration) {
 	p.cordon("node-1", true)
 	p.terminate("node-1")
+	p.victim().drains++
 	p.run(5 * time.Second)
+	p.victim().drains--
 	p.changePod("db-node-1", func(pod *corev1.Pod) { pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded} })
 	p.deletePods("node-1")
 	p.scheduleIn(attached, func() { p.deleteAttachments("node-1") })
