@@ -79,7 +79,11 @@ func TestHangOfTheLeadersFullNodeKeepsItsReplacements(t *testing.T) {
 		t.Run(fmt.Sprint("the power-off takes ", seconds*time.Second), func(t *testing.T) {
 			withProduct(t, site{mode: fenceMode, leaderFails: true, followsManual: true, seed: uint64(seed)}, func(p *product) {
 				p.setFirmwareFaults("node-1", redfishbmc.QueuedForceOff(seconds*time.Second))
-				p.checkFault(rowNamed("full-node-hang"))
+				p.judged()
+				rowNamed("full-node-hang").inject(p)
+				p.await(fencesAfterWait.deadline+takeoverTime, "tainted", func() bool { return p.tainted("node-1") })
+				p.await(2*time.Second, "the stateful pods gone", func() bool { return p.statefulPodsOn("node-1") == 0 })
+				p.run(time.Minute)
 			})
 		})
 	}
