@@ -83,7 +83,10 @@ func integration(tests []test) []step {
 	}
 }
 
-// part is a subset of `make nightly` that should take under 30 minutes on two cores, without compilation.
+// sampleTimeout replaces the usual limit of an hour for the largest samples, which can need all of that on two cores.
+const sampleTimeout = "-timeout 3h"
+
+// part is a subset of `make nightly`. Unless it has sampleTimeout, it should take under 30 minutes on two cores, without compilation.
 type part struct {
 	name  string
 	steps []step
@@ -107,8 +110,8 @@ func parts(tests []test) []part {
 		{"long", []step{{packages: only("./..."), tag: nightlyTag, flags: overlap}}},
 		{"simulations", []step{{packages: simulation, tag: integrationTag, skip: exactly("TestSeeds"), flags: "-long"}}},
 		{"seeds", []step{{packages: simulation, run: exactly("TestSeeds"), flags: "-long"}}},
-		{"matrix", []step{{packages: simulation, run: exactly("TestFaultMatrix"), flags: "-matrix-seed 1 -matrix-rounds 5"}}},
-		{"histories", []step{{packages: simulation, run: exactly("TestHistories"), flags: "-history-seed 1 -histories 300"}}},
+		{"matrix", []step{{packages: simulation, run: exactly("TestFaultMatrix"), flags: "-matrix-seed 1 -matrix-rounds 5 " + sampleTimeout}}},
+		{"histories", []step{{packages: simulation, run: exactly("TestHistories"), flags: "-history-seed 1 -histories 300 " + sampleTimeout}}},
 		{"searches", []step{
 			{packages: only("./test/search"), flags: "-states 2000"},
 			{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=2 -rapid.checks=3000"},
@@ -132,8 +135,8 @@ func parts(tests []test) []part {
 // fresh repeats the nightly samples with new seeds and the same judges. It searches for unknown faults, so its failure does not
 // imply a regression, and it runs only when it is named.
 var fresh = part{"fresh", []step{
-	{packages: only("./test/simulation"), run: exactly("TestFaultMatrix"), flags: "-matrix-seed 0 -matrix-rounds 5"},
-	{packages: only("./test/simulation"), run: exactly("TestHistories"), flags: "-history-seed 0 -histories 300"},
+	{packages: only("./test/simulation"), run: exactly("TestFaultMatrix"), flags: "-matrix-seed 0 -matrix-rounds 5 " + sampleTimeout},
+	{packages: only("./test/simulation"), run: exactly("TestHistories"), flags: "-history-seed 0 -histories 300 " + sampleTimeout},
 	{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
 }}
 

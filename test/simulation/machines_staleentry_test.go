@@ -36,7 +36,7 @@ func (w *world) startWithEntriesAndOutlets(ownGUIDs bool) *process {
 	return p
 }
 
-// makeEntryStale gives node-1's entry another machine's uuid.
+// makeEntryStale sets the uuid in node-1's entry to another machine's.
 func (w *world) makeEntryStale() {
 	w.config = strings.Replace(w.config, uuidOf("node-1"), uuidOf("node-9"), 1)
 	for _, p := range w.processes {
