@@ -9,8 +9,9 @@ import (
 // These are the median times in the event logs of ProLiants with iLO 5, 6 and 7 (HewlettPackard/ilo-redfish-emulator 578997c2,
 // mockups/*/Managers/1/LogServices/IEL).
 const (
-	// ProLiantPowerOff and ProLiantPowerOn are the times from a command until the power has changed.
-	ProLiantPowerOff, ProLiantPowerOn = 14 * time.Second, 30 * time.Second
+	// ProLiantPowerOff and proLiantPowerOn are the times from a command until the power has changed.
+	ProLiantPowerOff = 14 * time.Second
+	proLiantPowerOn  = 30 * time.Second
 	// proLiantReset is how long before the loss of power the iLO logs a reset.
 	proLiantReset = 10 * time.Second
 )
@@ -28,7 +29,7 @@ func switchSlowly(c *call, resetType string) bool {
 	m, by := c.sys.machine(), "redfish:"+c.account.Name
 	switch off := m.Power() == lab.Off; {
 	case resetType == "On" && off:
-		c.b.schedule(ProLiantPowerOn, func() { _ = m.PowerOn(by) })
+		c.b.schedule(proLiantPowerOn, func() { _ = m.PowerOn(by) })
 	case resetType == "ForceOff" && !off:
 		c.sys.mu.Lock()
 		if time.Now().After(c.sys.forcedOffAt) { // A repeated command does not delay the first.
