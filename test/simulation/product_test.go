@@ -351,7 +351,7 @@ func (p *product) stopWorkload(node string) {
 // stopPod stops the workload's pod and those that leave with it. Like a kubelet, it reports each as stopped before it deletes it.
 func (p *product) stopPod(node string) {
 	for _, pod := range p.pods(node) {
-		if p.mustLeave(pod) {
+		if p.mustLeave(pod) && pod.Namespace != appsNamespace { // A full node's other pods each wait for their own eviction.
 			p.stopSystemPod(pod.DeepCopy())
 		}
 	}
