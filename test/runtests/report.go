@@ -17,7 +17,7 @@ type event struct {
 	Elapsed                       float64
 }
 
-// report counts tests and prints one line per package. It keeps the skips and the failures for the end.
+// report counts tests and prints one line per package and per failed test. It keeps the skips and the failures' output for the end.
 type report struct {
 	out                     io.Writer
 	passed, failed, skipped int
@@ -69,6 +69,7 @@ func (r *report) endTest(name, result string) {
 		r.passed++
 	case "fail":
 		r.failed++
+		fmt.Fprintf(r.out, "FAIL %s\n", name) // Its package may run for another hour.
 		fmt.Fprintf(&r.failures, "\nFAIL %s\n%s", name, output)
 	case "skip":
 		r.skipped++

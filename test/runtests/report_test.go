@@ -19,8 +19,10 @@ func TestReportPrintsEveryKindOfFailureLast(t *testing.T) {
 {"Action":"skip","Package":"passes","Test":"TestD"}
 {"Action":"pass","Package":"passes","Elapsed":1.5}
 `
-	const want = `FAIL fails 0.0s
+	const want = `FAIL fails TestA
+FAIL fails 0.0s
 FAIL hangs 0.0s
+FAIL hangs TestB
 FAIL leaks 0.0s
 ok   passes 1.5s
 skipped: passes TestD: ipmitool is missing
