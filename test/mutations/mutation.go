@@ -12,6 +12,13 @@ func (m mutation) name() string { return m.rule + " " + m.what }
 // edit replaces old with new in a file, which must contain old exactly once.
 type edit struct{ file, old, new string }
 
+// caseForgets returns an edit after which a case ignores a possible BMC restart if the reading e meets the condition.
+// It affects only Decide. An edit of pathFile also changes what the controller remembers from before the case, which Check trusts.
+func caseForgets(condition string) edit {
+	const record = "w.setRecord(h.after(p, s, e, o.Node, o.Lease))"
+	return edit{streakFile, record, record + "\nif " + condition + " { w.AwayAt = h.AwayAt }"}
+}
+
 const (
 	streakFile        = "fencing/evidence_offproof.go"
 	checkFile         = "fencing/check.go"

@@ -41,10 +41,9 @@ var ofOne = []mutation{
 	{"S1", "all readings since the last decision count", []edit{
 		{"fencing/model_history.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
-	// This also changes what the controller remembers from before the case, which Check trusts.
 	{"S1", "a failed reading counts as a possible BMC restart", []edit{{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"}}},
 	{"S1", "a failed reading requires the long proof window", []edit{
-		{streakFile, "w.setRecord(h.after(p, s, e, o.Node, o.Lease))", "w.setRecord(h.after(p, s, e, o.Node, o.Lease))\nif e.Failed() { w.AwayAt = h.AwayAt }"},
+		caseForgets("e.Failed()"),
 		{"fencing/check_path.go", "if i < 0 ||", "if true ||"},
 	}},
 	{"S1", "a recent BMC restart requires the long proof window", []edit{

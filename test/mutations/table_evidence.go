@@ -54,7 +54,8 @@ var ofEvidence = []mutation{
 	{"S11", "without a reset time, the critical alert waits for a possible boot", []edit{{recoveryFile, " || (!reliable && d.o.Now", " || (false && !reliable && d.o.Now"}}},
 	{"S11", "only the long proof window replaces a manual confirmation", []edit{{"fencing/verdict_manual.go", "max(d.p.Hold, d.p.HoldDomain)", "d.p.Hold"}}},
 	{"S11", "a machine that is on after a manual confirmation eventually raises a critical alert", []edit{{recoveryFile, "if !d.c.unverified() ||", "if true ||"}}},
-	{"S1", "every failure except a rate limit requires the long proof window", []edit{{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case r.Failure.Kind == Unreachable, r.Failure.Kind == TimedOut:"}}},
+	{"S1", "every failure except a rate limit requires the long proof window", []edit{caseForgets("e.Failed() && e.Failure.Kind != Unreachable && e.Failure.Kind != TimedOut")}},
+	{"S1", "every failure except a rate limit counts as a possible BMC restart", []edit{{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case r.Failure.Kind == Unreachable, r.Failure.Kind == TimedOut:"}}},
 	{"S1", "a possible BMC restart counts for all paths to that BMC", []edit{
 		{streakFile, "c.witness(other).noteTrouble(at, begins)", "c.witness(other).noteTrouble(c.witness(other).AwayAt, begins)"},
 		{"controller/machines/prober.go", "h.AwayAt = at", "_ = at"},
