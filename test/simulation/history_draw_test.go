@@ -192,6 +192,7 @@ func (s historyStep) perform(p *product) {
 	if !p.until(5*time.Minute, possible) {
 		return
 	}
+	s.row.prepare(p)
 	s.row.inject(p)
 	p.run(s.lasts)
 	s.row.end(p)

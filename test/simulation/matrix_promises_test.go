@@ -26,12 +26,13 @@ func (j *judge) runFault(row faultRow) {
 	if j.has(lossElsewhere) {
 		want.expectation = want.besideLoss(row.otherLoss, j.mode)
 	}
-	deadline := want.deadline + j.takeoverAfter("node-1")
 	j.observers = append(j.observers, func() { j.checkPromise(want) })
 	checkChat := func() {}
 	if row.drains && j.onlyPlannedWork() {
 		checkChat = j.countChat()
 	}
+	row.prepare(j.product)
+	deadline := want.deadline + j.takeoverAfter("node-1")
 	row.inject(j.product)
 	j.t.Log(time.Now().Format(time.TimeOnly), "the fault is injected")
 	want.faultActive, want.maxSilence = true, deadline

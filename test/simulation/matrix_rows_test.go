@@ -141,7 +141,7 @@ var hangRows = []faultRow{{
 	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{mayInterrupt, waitAlert, mayPage}},
 }, {
 	name: "third-hang", title: "The machine hangs within an hour of two others",
-	inject: func(p *product) { p.hangTwoOthers(); p.hangKernel() }, lasts: minutes(2, 3),
+	earlier: (*product).hangTwoOthers, inject: (*product).hangKernel, lasts: minutes(2, 3),
 	confirm: reportsRunning, fence: fencesAfterWait, member: expectation{powersOff, fencesBroken.deadline, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: interruptsBoot},
 }, {

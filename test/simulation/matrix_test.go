@@ -76,6 +76,8 @@ type faultRow struct {
 	byName    bool
 	// needs, if set, is an imperfection that every run of the row has.
 	needs imperfection
+	// earlier, if set, plays the failures that precede the fault. They can move the leader, and so change the deadline.
+	earlier func(*product)
 	// inject starts the fault. The deadline counts from its return.
 	inject func(*product)
 	// lasts is the range of the time until the repair. It counts from the failover if the row expects one.
@@ -100,6 +102,12 @@ type faultRow struct {
 	drains bool
 	// shutsDown is set if the operating system switches its machine off.
 	shutsDown bool
+}
+
+func (r faultRow) prepare(p *product) {
+	if r.earlier != nil {
+		r.earlier(p)
+	}
 }
 
 func (r faultRow) end(p *product) {
