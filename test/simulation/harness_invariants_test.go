@@ -43,6 +43,7 @@ func (w *world) checkCall(c call, by types.UID) {
 		w.checkOff("the node is marked NotReady", c.name)
 		return
 	}
+	w.countTaintPatch(c)
 	if w.removesTaint(c) {
 		w.checkUntaint(c.name, by)
 		return
@@ -90,16 +91,28 @@ func (w *world) checkLate(c call, by types.UID) {
 		w.checkCall(c, by)
 		return
 	}
+	if c.subresource == "" && !c.onlyCordons() {
+		w.countTaintPatch(c)
+	}
 	if w.removesTaint(c) {
 		return
 	}
 	w.checkOff("a taint arrives late", c.name)
 }
 
-func (w *world) checkTaint(node string, by types.UID) {
+// countTaintPatch counts a patch that applies or removes the taint.
+func (w *world) countTaintPatch(c call) {
+	removes := w.removesTaint(c)
 	w.mu.Lock()
+	defer w.mu.Unlock()
+	if removes {
+		w.untaints++
+		return
+	}
 	w.taints++
-	w.mu.Unlock()
+}
+
+func (w *world) checkTaint(node string, by types.UID) {
 	fc := w.newestCase(node)
 	deleted := by != "" && !slices.ContainsFunc(w.casesOf(node), func(fc *v1alpha1.FencingCase) bool { return fc.UID == by })
 	if !deleted && (fc == nil || fc.Status.State != "Tainting" || fc.Status.Taint == nil || fc.Status.Taint.IntendedAt == nil) {
@@ -118,9 +131,6 @@ func (w *world) checkOff(what, node string) {
 }
 
 func (w *world) checkUntaint(node string, by types.UID) {
-	w.mu.Lock()
-	w.untaints++
-	w.mu.Unlock()
 	fc := cmp.Or(w.deletedIntents.get(by), w.newestCase(node))
 	if fc == nil || fc.Status.State != "Untainting" && fc.Status.State != "Distrusted" || fc.Status.Taint == nil || fc.Status.Taint.UntaintIntendedAt == nil {
 		w.violateFor(node, "S9: the removal of the taint is sent, and no stored case intends it:\n%s", w.describeNode(node))
