@@ -197,6 +197,9 @@ func (w *world) describeNode(node string) string {
 	return b.String()
 }
 
+// taintAnnotations are the annotations that nodefence sets when it applies the taint.
+var taintAnnotations = []string{kube.CaseAnnotation, kube.BootIDAnnotation, kube.SinceAnnotation, deferredMark}
+
 // clean returns an error if the node has nodefence's taint or annotations, or has lost those of others.
 func (w *world) clean(node string) error {
 	n := w.node(node)
@@ -209,7 +212,7 @@ func (w *world) clean(node string) error {
 		return fmt.Errorf("node %s has lost its unrelated taint: %v", node, n.Spec.Taints)
 	case n.Annotations[bmcKey] == "":
 		return fmt.Errorf("node %s has lost its unrelated annotation: %v", node, n.Annotations)
-	case n.Annotations[kube.CaseAnnotation]+n.Annotations[kube.BootIDAnnotation]+n.Annotations[kube.SinceAnnotation]+n.Annotations[deferredMark] != "":
+	case slices.ContainsFunc(taintAnnotations, func(key string) bool { return n.Annotations[key] != "" }):
 		return fmt.Errorf("node %s still has nodefence's annotations: %v", node, n.Annotations)
 	}
 	return nil

@@ -517,7 +517,7 @@ func (c *chaos) removeTaint(node string) {
 
 // removeTaintAnnotations removes the annotations that remain after an operator has removed nodefence's taint.
 func (c *chaos) removeTaintAnnotations(node string) {
-	for _, key := range []string{kube.CaseAnnotation, kube.BootIDAnnotation, kube.SinceAnnotation} {
+	for _, key := range taintAnnotations {
 		c.annotate(node, key, "")
 	}
 }
