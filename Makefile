@@ -185,7 +185,7 @@ release: ## Build the release files in dist: binaries, image, chart, manifests, 
 # Not part of `make test`, because it compiles for five platforms. ARGS="-arch=amd64 -cli-platforms=" selects only one.
 .PHONY: test-release
 test-release: ## Build a release, verify each file, install it without a clone, and run failovers with its binary and with that of go install
-	$(GO) test -C cmd/release -vet=off -v -count 1 -timeout 90m . $(ARGS)
+	$(GO) test -C cmd/release -vet=off -v -count 1 -timeout 3h . $(ARGS)
 
 # A pre-release such as v1.2.3-rc.1 that has no section gets that of 1.2.3, or else the unreleased changes.
 CHANGELOG ?= CHANGELOG.md

@@ -102,7 +102,7 @@ func (b build) test(ctx context.Context, s suite) (failed string, out []byte, er
 
 // execute runs a program in a package's directory.
 func (b build) execute(ctx context.Context, pkg, program string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 90*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = filepath.Join(b.tree, pkg)

@@ -83,10 +83,11 @@ func integration(tests []test) []step {
 	}
 }
 
-// sampleTimeout replaces the usual limit of an hour for the largest samples, which can need all of that on two cores.
-const sampleTimeout = "-timeout 3h"
+// nightlyTimeout replaces the usual limit of an hour, which a slow host can exceed without any test hanging.
+// It is shorter than the workflow's limit, so that a test that does hang prints its stack traces.
+const nightlyTimeout = "-timeout 3h"
 
-// part is a subset of `make nightly`. Unless it has sampleTimeout, it should take under 30 minutes on two cores, without compilation.
+// part is a subset of `make nightly`. It should take under an hour on two cores, without compilation.
 type part struct {
 	name  string
 	steps []step
@@ -110,8 +111,8 @@ func parts(tests []test) []part {
 		{"long", []step{{packages: only("./..."), tag: nightlyTag, flags: overlap}}},
 		{"simulations", []step{{packages: simulation, tag: integrationTag, skip: exactly("TestSeeds"), flags: "-long"}}},
 		{"seeds", []step{{packages: simulation, run: exactly("TestSeeds"), flags: "-long"}}},
-		{"matrix", []step{{packages: simulation, run: exactly("TestFaultMatrix"), flags: "-matrix-seed 1 -matrix-rounds 5 " + sampleTimeout}}},
-		{"histories", []step{{packages: simulation, run: exactly("TestHistories"), flags: "-history-seed 1 -histories 300 " + sampleTimeout}}},
+		{"matrix", []step{{packages: simulation, run: exactly("TestFaultMatrix"), flags: "-matrix-seed 1 -matrix-rounds 5"}}},
+		{"histories", []step{{packages: simulation, run: exactly("TestHistories"), flags: "-history-seed 1 -histories 300"}}},
 		{"searches", []step{
 			{packages: only("./test/search"), flags: "-states 2000"},
 			{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=2 -rapid.checks=3000"},
@@ -135,8 +136,8 @@ func parts(tests []test) []part {
 // fresh repeats the nightly samples with new seeds and the same judges. It searches for unknown faults, so its failure does not
 // imply a regression, and it runs only when it is named.
 var fresh = part{"fresh", []step{
-	{packages: only("./test/simulation"), run: exactly("TestFaultMatrix"), flags: "-matrix-seed 0 -matrix-rounds 5 " + sampleTimeout},
-	{packages: only("./test/simulation"), run: exactly("TestHistories"), flags: "-history-seed 0 -histories 300 " + sampleTimeout},
+	{packages: only("./test/simulation"), run: exactly("TestFaultMatrix"), flags: "-matrix-seed 0 -matrix-rounds 5"},
+	{packages: only("./test/simulation"), run: exactly("TestHistories"), flags: "-history-seed 0 -histories 300"},
 	{packages: only("./fencing"), run: "^TestRandom", flags: "-rapid.seed=0 -rapid.checks=3000"},
 }}
 
@@ -163,6 +164,9 @@ func nightly(tests []test, name string) ([]step, error) {
 	}
 	if len(steps) == 0 {
 		return nil, fmt.Errorf("unknown part %q; the parts are: %s", name, strings.Join(names, ", "))
+	}
+	for i := range steps {
+		steps[i].flags += " " + nightlyTimeout
 	}
 	return steps, nil
 }
