@@ -13,7 +13,7 @@ import (
 type degradedGroup struct {
 	fencing.Illness
 	*fencing.DrainCandidate
-	census      fencing.HealthCounts
+	counts      fencing.HealthCounts
 	nodes       [5]fencing.DrainCandidate
 	othersGroup string
 }
@@ -22,7 +22,7 @@ func newDegradedGroup() *degradedGroup {
 	sign := fencing.Sign{Condition: "KernelDeadlock", Status: "True", For: time.Minute}
 	w := &degradedGroup{
 		Illness: fencing.Illness{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
-		census:  fencing.HealthCounts{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
+		counts:  fencing.HealthCounts{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
 	}
 	for i := range w.nodes {
 		w.nodes[i] = fencing.DrainCandidate{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnwellAt: at(0)}
@@ -58,7 +58,7 @@ func TestTreat(t *testing.T) {
 		{"a detector's Lease", func(w *degradedGroup) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
 		{"unresponsive", func(w *degradedGroup) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
 		{"tainted", func(w *degradedGroup) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
-		{"a storm", func(w *degradedGroup) { w.census.Storm = true }, none, none, yield, "storm"},
+		{"a storm", func(w *degradedGroup) { w.counts.Storm = true }, none, none, yield, "storm"},
 		{"two of five", func(w *degradedGroup) { w.nodes[1].Symptoms = w.Symptoms }, set, evict, yield, "True"},
 		{"three of five", func(w *degradedGroup) { w.nodes[1].Symptoms, w.nodes[2].Node.Cordoned = w.Symptoms, true }, none, none, yield, "maxUnhealthy"},
 		{"the last of its group", func(w *degradedGroup) { w.othersGroup = "other" }, none, none, yield, "no other node"},
@@ -77,11 +77,11 @@ func TestTreat(t *testing.T) {
 			w := newDegradedGroup()
 			w.Cordon = cordon
 			c.change(w)
-			w.census.Count(w.Group, *w.DrainCandidate)
+			w.counts.Count(w.Group, *w.DrainCandidate)
 			for _, p := range w.nodes[1:] {
-				w.census.Count(w.othersGroup, p)
+				w.counts.Count(w.othersGroup, p)
 			}
-			got := w.Treat(*w.DrainCandidate, w.census)
+			got := w.Treat(*w.DrainCandidate, w.counts)
 			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.message) || (got.Reason == "") != (c.message == "")) {
 				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
 			}

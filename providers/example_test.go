@@ -12,12 +12,12 @@ import (
 
 // exampleDriver controls one machine in memory. A real driver calls the vendor's API in query and in Send.
 type exampleDriver struct {
-	front providers.Adapter
-	state atomic.Value
+	adapter providers.Adapter
+	state   atomic.Value
 }
 
 func (d *exampleDriver) query(context.Context) (providers.PowerReport, error) {
-	said := providers.PowerReport{Identity: fencing.Identity{Serial: "9YJ4L62"}, AskedAt: d.front.Now()}
+	said := providers.PowerReport{Identity: fencing.Identity{Serial: "9YJ4L62"}, AskedAt: d.adapter.Now()}
 	switch state := d.state.Load(); state {
 	case "running":
 		said.Power = fencing.On
@@ -26,12 +26,12 @@ func (d *exampleDriver) query(context.Context) (providers.PowerReport, error) {
 	default: // An unrecognised state is never Off.
 		said.Doubt = fmt.Errorf("unknown state %q", state)
 	}
-	said.AnsweredAt = d.front.Now()
+	said.AnsweredAt = d.adapter.Now()
 	return said, nil
 }
 
 func (d *exampleDriver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, d.query)
+	return d.adapter.Read(ctx, m, d.query)
 }
 
 func (d *exampleDriver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -48,7 +48,7 @@ func (d *exampleDriver) command(ctx context.Context, m providers.Machine, op str
 		d.state.Store(state)
 		return nil
 	}
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			said, err := d.query(ctx)
 			return providers.Target{Name: m.Address, Identity: said.Identity, Against: said.Doubt, Done: said.Power == want, Send: send}, err
@@ -58,7 +58,7 @@ func (d *exampleDriver) command(ctx context.Context, m providers.Machine, op str
 
 // A driver powers off only the machine that the caller expects. Package providertest checks the rest of the contract.
 func ExampleDriver() {
-	d := &exampleDriver{front: providers.Adapter{Provider: "lab", Driver: "example", Now: time.Now, Address: func(string) error { return nil }}}
+	d := &exampleDriver{adapter: providers.Adapter{Provider: "lab", Driver: "example", Now: time.Now, Address: func(string) error { return nil }}}
 	d.state.Store("running")
 
 	var driver providers.Driver = d

@@ -28,17 +28,17 @@ const (
 
 // reconcile decides from the caches. It calls the API server only if there is something to do, or
 // the cordon is nodefence's.
-func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.HealthCounts) fencing.DrainDecision {
+func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, counts *fencing.HealthCounts) fencing.DrainDecision {
 	rules := d.Rules(n)
 	d.records[n.Name].unattended = rules.PowerOff
 	p := d.observe(n, rules)
-	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, census.Now)...)
+	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, counts.Now)...)
 	d.Requests.SetPause(&p.Node, n, d.Requests.Pause(n.Name, rules.Group))
-	care := rules.Treat(p, *census)
-	if care.Do == fencing.NoTreatment && p.Cordon != fencing.OurCordon {
-		return care
+	decision := rules.Treat(p, *counts)
+	if decision.Do == fencing.NoTreatment && p.Cordon != fencing.OurCordon {
+		return decision
 	}
-	done, err := d.act(ctx, n, rules, census)
+	done, err := d.act(ctx, n, rules, counts)
 	if err == nil {
 		return done
 	}
@@ -50,7 +50,7 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing
 }
 
 // act decides again from the API server's state, and acts within the leader's lease (S4, S8).
-func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.HealthCounts) (fencing.DrainDecision, error) {
+func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, counts *fencing.HealthCounts) (fencing.DrainDecision, error) {
 	if err := d.Election.MayAct(kube.PatchDeadline); err != nil {
 		return fencing.DrainDecision{}, err
 	}
@@ -61,7 +61,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 		return fencing.DrainDecision{}, fmt.Errorf("read node %s: %w", cached.Name, err)
 	}
 	if n.ResourceVersion != cached.ResourceVersion {
-		return fencing.DrainDecision{}, nil // The cache, and therefore the census, is stale.
+		return fencing.DrainDecision{}, nil // The cache, and therefore the counts, are stale.
 	}
 	pauses, err := d.Requests.LivePauses(ctx)
 	if err != nil {
@@ -74,27 +74,27 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, claims...)
 	d.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, d.Clock.Now(), d.Clock.Ours))
-	care := rules.Treat(p, *census)
-	if care.Do == fencing.NoTreatment {
-		return care, nil
+	decision := rules.Treat(p, *counts)
+	if decision.Do == fencing.NoTreatment {
+		return decision, nil
 	}
 	if err := d.Election.Confirm(ctx); err != nil {
 		return fencing.DrainDecision{}, err
 	}
-	switch care.Do {
+	switch decision.Do {
 	case fencing.EvictPods:
-		return d.evict(ctx, n, care)
+		return d.evict(ctx, n, decision)
 	case fencing.SetCordon: // It counts against the budget even if the patch fails.
 		d.records[n.Name].sentFor = n.ResourceVersion
-		census.Cordons(n.Name)
+		counts.Cordons(n.Name)
 	}
-	return care, d.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, care.Do, d.Clock.Now()))
+	return decision, d.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, decision.Do, d.Clock.Now()))
 }
 
-func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.DrainDecision) (fencing.DrainDecision, error) {
+func (d *Drainer) evict(ctx context.Context, n *corev1.Node, decision fencing.DrainDecision) (fencing.DrainDecision, error) {
 	pods, err := d.Kube.Residents(ctx, n.Name)
 	if err != nil {
-		return care, err
+		return decision, err
 	}
 	_, cordonedAt := kube.CordonOf(n)
 	var evictions errgroup.Group
@@ -109,27 +109,27 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.DrainD
 		}
 	}
 	slices.Sort(left)
-	return care.Left(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
+	return decision.Left(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
 }
 
 // report sends a new or overdue report, and drops the record of a recovered node.
-func (d *Drainer) report(node string, care fencing.DrainDecision) {
+func (d *Drainer) report(node string, decision fencing.DrainDecision) {
 	c := d.records[node]
-	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}
-	if c.unattended && care.Reason == fencing.ReasonIllCordoned {
+	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: decision.Reason, Message: decision.Message}
+	if c.unattended && decision.Reason == fencing.ReasonIllCordoned {
 		e.Severity = fencing.Info
 	}
 	wait := quietFor
 	switch {
-	case care.Reason == "":
+	case decision.Reason == "":
 		return
-	case care.Reason == fencing.ReasonWell:
+	case decision.Reason == fencing.ReasonWell:
 		delete(d.records, node)
 		e.Severity = fencing.Info
 		if c.reported.Reason == "" {
 			return
 		}
-	case care.Reason == c.reported.Reason && care.Message == c.reported.Message:
+	case decision.Reason == c.reported.Reason && decision.Message == c.reported.Message:
 		wait = remindEvery
 	}
 	if e.At.Sub(c.reportedAt[e.Reason]) >= wait {

@@ -108,18 +108,18 @@ func (d *Drainer) checkNodes(ctx context.Context) {
 	if len(tracked) == 0 {
 		return
 	}
-	census := fencing.HealthCounts{Now: d.Clock.Now(), Budget: d.Budget(), Storm: d.Storm()}
+	counts := fencing.HealthCounts{Now: d.Clock.Now(), Budget: d.Budget(), Storm: d.Storm()}
 	for _, n := range all {
 		rules := d.Rules(n)
-		census.Count(rules.Group, d.observe(n, rules))
+		counts.Count(rules.Group, d.observe(n, rules))
 	}
 	slices.SortFunc(tracked, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range tracked {
-		care := d.reconcile(ctx, n, &census)
+		decision := d.reconcile(ctx, n, &counts)
 		if ctx.Err() != nil {
 			return // Do not report the end of the term as a problem of the node.
 		}
-		d.report(n.Name, care)
+		d.report(n.Name, decision)
 	}
 }
 

@@ -36,11 +36,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	opts   options
-	api    *api
-	batch  *providers.Batch[access, string, instance]
-	trials *logins.Trials
+	adapter providers.Adapter
+	opts    options
+	api     *api
+	batch   *providers.Batch[access, string, instance]
+	trials  *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -56,7 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	client := httpClient(cfg, s.Dial)
 	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA, s.Dial), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
 	return &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -114,7 +114,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, instance) {
 	var i instance
-	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
 		i, _, err = d.find(ctx, m, d.batch.Get)
 		return i.observation(), err
 	})
@@ -190,7 +190,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 // command calls send unless the instance is already in one of the states in to.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, to ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			i, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			return providers.Target{

@@ -30,11 +30,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	opts   options
-	api    *api
-	batch  *providers.Batch[scaleSet, string, memberResult]
-	trials *logins.Trials
+	adapter providers.Adapter
+	opts    options
+	api     *api
+	batch   *providers.Batch[scaleSet, string, memberResult]
+	trials  *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		machineBudget: &providers.Budget{PerSecond: machineReadsPerSecond, Burst: machineBurst},
 	}
 	return &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Most: 1000},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -93,7 +93,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, machine) {
 	var v machine
-	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (_ providers.PowerReport, err error) {
 		v, err = d.find(ctx, m)
 		return v.observation(), err
 	})
@@ -166,7 +166,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // command calls send unless the machine is already in one of the states in to. Even a redundant
 // operation makes Azure report "updating" for a while, which reads as Unknown.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, providers.Credentials, location) error, to ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		p, err := d.locate(m)
 		if err != nil {
 			return err

@@ -25,7 +25,7 @@ func (d *driver) compareChassis(ctx context.Context, s *session, a *result, onTi
 		defer cancel()
 	}
 	found := crosscheck.Read(ctx, s.x.get, a.system)
-	a.chassisTook = d.front.Now().Sub(a.done)
+	a.chassisTook = d.adapter.Now().Sub(a.done)
 	if d.ignoresChassis(a.system, found.Own...) {
 		return nil
 	}

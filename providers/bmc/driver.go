@@ -44,7 +44,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front     providers.Adapter
+	adapter   providers.Adapter
 	opts      options
 	tls       providers.TLS
 	dial      hosts.DialFunc
@@ -71,7 +71,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		_, err := o.endpoint(address)
 		return err
 	}
-	return &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
+	return &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
 }
 
 // Close repeats the logouts that have failed. The driver remains usable.
@@ -114,9 +114,9 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 
 // read takes a reading. onTimeout limits the cross-check of a machine that has power.
 func (d *driver) read(ctx context.Context, m providers.Machine, onTimeout time.Duration) (fencing.Reading, fencing.Access) {
-	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
+	r := fencing.Reading{Provider: d.adapter.Provider, Driver: name, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
-		a.asked = d.front.Now()
+		a.asked = d.adapter.Now()
 		err := d.readSystem(ctx, s, m, a)
 		a.trusted = s.x.certificateExpiry()
 		if err != nil {
@@ -124,12 +124,12 @@ func (d *driver) read(ctx context.Context, m providers.Machine, onTimeout time.D
 		}
 		return d.compareChassis(ctx, s, a, onTimeout)
 	})
-	r.AnsweredAt = d.front.Now()
+	r.AnsweredAt = d.adapter.Now()
 	if a.driver != "" {
 		r.Driver = name + "/" + a.driver
 	}
 	if err != nil {
-		r.Failure = d.front.Fail(m, "read power state", err).Failure()
+		r.Failure = d.adapter.Fail(m, "read power state", err).Failure()
 		return r, fencing.Access{ReadTime: a.readTime}
 	}
 	began := r.AskedAt
@@ -185,7 +185,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 		return s.command(ctx, a, c)
 	})
 	if err != nil {
-		return d.front.Fail(m, c.op, err)
+		return d.adapter.Fail(m, c.op, err)
 	}
 	return nil
 }
@@ -286,7 +286,7 @@ func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left in
 
 // newSession creates one bmclib driver. bmclib's client would create and import all nine.
 func newSession(x *proxy, name string, m providers.Machine, d *driver) *session {
-	s := &session{x: x, name: name, creds: m.Credentials, now: d.front.Now}
+	s := &session{x: x, name: name, creds: m.Credentials, now: d.adapter.Now}
 	const host = "bmc.invalid" // the proxy sends every request to the configured address
 	user, password := m.Credentials.Username, m.Credentials.Password
 	switch name {

@@ -26,7 +26,7 @@ func TestOnlyTheLogOutOutlivesTheCall(t *testing.T) {
 	for _, method := range []string{http.MethodPost, http.MethodPatch, http.MethodGet, http.MethodDelete} {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		x := newProxy(ctx, srv.Listener.Addr().String(), cfg, &driver{front: providers.Adapter{Now: time.Now}})
+		x := newProxy(ctx, srv.Listener.Addr().String(), cfg, &driver{adapter: providers.Adapter{Now: time.Now}})
 		_, err := x.forward(httptest.NewRequestWithContext(ctx, method, "/redfish/v1/x", nil), nil)
 		if (err == nil) != (method == http.MethodDelete) {
 			t.Errorf("%s: got %v, want only DELETE to succeed", method, err)

@@ -34,9 +34,9 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	opts   options
-	runner *runner
+	adapter providers.Adapter
+	opts    options
+	runner  *runner
 	// meta caches the agent's metadata.
 	meta atomic.Pointer[metadata]
 }
@@ -52,7 +52,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure {
 		return nil, errors.New("tls: does not apply to fence agents, whose own parameters control certificate verification (ssl_secure, ssl_insecure). Remove it")
 	}
-	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
+	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
 	if _, err := os.Stat(d.path()); err != nil {
 		return d, nil
 	}
@@ -117,7 +117,7 @@ func checkExecutable(path string) error {
 
 // Read runs the agent's status action for each of the machine's plugs.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
+	return d.adapter.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		for i, plug := range plugs(m) {
 			s, err := d.status(ctx, m, plug)
 			if err != nil {
@@ -132,7 +132,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 			}
 			said.Raw += s.raw
 		}
-		said.AnsweredAt = d.front.Now()
+		said.AnsweredAt = d.adapter.Now()
 		return said, nil
 	})
 }
@@ -191,7 +191,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	defer cancel()
 	// An agent reports no identity (S3, S5).
 	if _, why := m.Expected.Match(fencing.Identity{}); !m.AllowUnproved {
-		return d.front.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent cannot prove identity. If you have verified the address, set supply or allowUnproved for this path", why))
+		return d.adapter.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent cannot prove identity. If you have verified the address, set supply or allowUnproved for this path", why))
 	}
 	var err error
 	for _, plug := range plugs(m) {
@@ -209,7 +209,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	if !p.Refused {
 		p.Text += "; the command may still have been executed: only later readings can confirm it"
 	}
-	return d.front.Fail(m, op, p)
+	return d.adapter.Fail(m, op, p)
 }
 
 // runAction runs one action of the agent for one plug.

@@ -29,10 +29,10 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	api    *api
-	batch  *providers.Batch[zone, string, instance]
-	trials *logins.Trials
+	adapter providers.Adapter
+	api     *api
+	batch   *providers.Batch[zone, string, instance]
+	trials  *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -50,7 +50,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	a := newAPI(o, cloudapi.NewJSONClient(cfg, s.Dial), s.Now)
 	return &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
 		batch:  &providers.Batch[zone, string, instance]{Ask: a.find, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -86,7 +86,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, instance) {
 	var i instance
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		p, err := locate(m)
 		if err != nil {
 			return providers.PowerReport{}, err
@@ -142,7 +142,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 // command calls send unless the instance is already in one of the states in to.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, zone, string) error, to ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		p, err := locate(m)
 		if err != nil {
 			return err

@@ -30,11 +30,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	cloud  *cloud
-	robot  *robot
-	batch  *providers.Batch[providers.Credentials, int64, server]
-	trials *logins.Trials
+	adapter providers.Adapter
+	cloud   *cloud
+	robot   *robot
+	batch   *providers.Batch[providers.Credentials, int64, server]
+	trials  *logins.Trials
 }
 
 // New returns the driver for one provider entry. It sends no request.
@@ -49,7 +49,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	c := newCloud(o.CloudURL, cloudapi.NewTransport(cfg, s.Dial), s.Now)
 	return &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
 		batch: &providers.Batch[providers.Credentials, int64, server]{
 			Ask: c.servers, Most: maxBatch,
 		},
@@ -75,7 +75,7 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
 // Read queries the server. Concurrent readings of cloud servers are batched.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	return d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		p, s, err := d.find(ctx, m, d.batch.Get)
 		return s.observation(p), err
 	})
@@ -131,7 +131,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			p, s, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			power, _ := s.power(p)

@@ -59,16 +59,16 @@ var (
 func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	address, err := hostport.WithPort(m.Address, d.opts.Port)
 	if err != nil {
-		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.adapter.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	l, err := dial(ctx, d.dial, address)
 	if err != nil {
-		return nil, d.front.Fail(m, "check for weaknesses", err)
+		return nil, d.adapter.Fail(m, "check for weaknesses", err)
 	}
 	defer l.close()
 	found, err := l.audit(ctx)
 	if err != nil {
-		return found, d.front.Fail(m, "check for weaknesses", err)
+		return found, d.adapter.Fail(m, "check for weaknesses", err)
 	}
 	return found, nil
 }

@@ -34,10 +34,10 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	dial   hosts.DialFunc
-	opts   options
-	logins *logins.Guard
+	adapter providers.Adapter
+	dial    hosts.DialFunc
+	opts    options
+	logins  *logins.Guard
 	// links keeps one session per machine for readings, because BMCs log each login.
 	links providers.SessionCache[linkKey, *link]
 
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure || s.TLS.AllowRSAKeyExchange {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
-	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
+	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
 	d.latencies, d.surveyLogins = map[string]*latency{}, map[linkKey]error{}
 	d.links.For = o.keep()
 	d.links.End = func(ctx context.Context, l *link) { l.disconnect(ctx) }
@@ -88,20 +88,20 @@ func (d *driver) readKept(ctx context.Context, m providers.Machine, observe func
 
 // reading returns the reading that query fills in, or its failure.
 func (d *driver) reading(m providers.Machine, query func(*fencing.Reading) error) fencing.Reading {
-	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
+	r := fencing.Reading{Provider: d.adapter.Provider, Driver: name, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	err := query(&r)
 	if err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read power state", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.adapter.Fail(m, "read power state", err).Failure()
 	}
 	if r.AnsweredAt.IsZero() {
-		r.AnsweredAt = d.front.Now()
+		r.AnsweredAt = d.adapter.Now()
 	}
 	return r
 }
 
 // observe fills in r, from a session that has just read the identity.
 func (d *driver) observe(ctx context.Context, s *session, r *fencing.Reading) error {
-	defer func() { r.AnsweredAt = d.front.Now() }()
+	defer func() { r.AnsweredAt = d.adapter.Now() }()
 	r.Identity.UUID = s.uuid
 	st, raw, err := s.status(ctx)
 	r.Raw = providers.CleanRaw(raw)
@@ -168,7 +168,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 		return s.control(ctx, c)
 	})
 	if err != nil {
-		return d.front.Fail(m, c.op, err)
+		return d.adapter.Fail(m, c.op, err)
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ func ParseName(scheme, address string, prefixes ...string) (Name, error) {
 type Driver struct {
 	name     string
 	prefixes []string
-	front    providers.Adapter
+	adapter  providers.Adapter
 	api      API
 	clients  *Clients
 	trials   *logins.Trials
@@ -98,8 +98,8 @@ func New(name string, s providers.Settings, api API, prefixes ...string) (*Drive
 	}
 	return &Driver{
 		name: name, prefixes: prefixes, api: api, clients: clients,
-		front:  providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
-		trials: logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) { return New(name, s, api, prefixes...) }),
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
+		trials:  logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) { return New(name, s, api, prefixes...) }),
 	}, nil
 }
 
@@ -114,11 +114,11 @@ func (*Driver) ManagedBy() string { return "the management cluster's API server"
 
 // Read reads the machine's objects.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	return d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		var r reading
 		_, found, err := d.find(ctx, m, &r)
 		return providers.PowerReport{
-			Identity: found.Identity, Power: found.Power, Doubt: found.doubt(), Raw: found.Raw, AskedAt: r.askedAt, AnsweredAt: d.front.Now(),
+			Identity: found.Identity, Power: found.Power, Doubt: found.doubt(), Raw: found.Raw, AskedAt: r.askedAt, AnsweredAt: d.adapter.Now(),
 		}, err
 	})
 }
@@ -163,7 +163,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	if err := d.checkProofPermissions(ctx, c, name); err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "check the permissions needed for a proof", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.adapter.Fail(m, "check the permissions needed for a proof", err).Failure()
 		return r, fencing.Access{}
 	}
 	if !powerOff {
@@ -209,7 +209,7 @@ func (d *Driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *Driver) command(ctx context.Context, m providers.Machine, op string, on bool) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			c, found, err := d.find(ctx, m, nil)
 			doubt := found.doubt()

@@ -21,7 +21,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, procedure uint32, to fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		hosts, w, err := d.locate(m)
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func (d *driver) find(s *session, w selector) (domain, error) {
 	if err != nil {
 		return domain{}, err
 	}
-	return s.describe(one, d.front.Now)
+	return s.describe(one, d.adapter.Now)
 }
 
 // onlyPaused contains the reasons for a pause in which the domain's memory ends with its process (S12).

@@ -38,10 +38,10 @@ var About = providers.About{
 }
 
 type driver struct {
-	front  providers.Adapter
-	opts   options
-	dialer dialer
-	batch  *providers.Batch[access, selector, domain]
+	adapter providers.Adapter
+	opts    options
+	dialer  dialer
+	batch   *providers.Batch[access, selector, domain]
 	// writeAccess shares one permission check among concurrent surveys of a host.
 	writeAccess *providers.Batch[access, struct{}, fencing.Access]
 	// sshLogins paces the connections to each SSH server. While readings wait, more of them share a connection.
@@ -57,7 +57,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS, with: s.Dial}, sshLogins: providers.Budget{PerSecond: sshLoginsPerSecond, Burst: sshLoginBurst}}
-	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.adapter = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Most: maxDomains}
 	d.writeAccess = &providers.Batch[access, struct{}, fencing.Access]{Ask: d.queryWriteAccess, Most: 2}
 	return d, nil
@@ -101,7 +101,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, domain) {
 	var one domain
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		hosts, w, err := d.locate(m)
 		if err != nil {
 			return providers.PowerReport{}, err
@@ -163,7 +163,7 @@ func (d *driver) queryHost(ctx context.Context, who access, all []selector) (map
 	for _, w := range all {
 		one, err := find(who.endpoint, listed, w)
 		if err == nil {
-			one, err = s.describe(one, d.front.Now)
+			one, err = s.describe(one, d.adapter.Now)
 		}
 		if err != nil {
 			one.err = explain(ctx, who.endpoint, err, who.creds.Password)

@@ -21,7 +21,7 @@ const stragglerWait = 2 * time.Second
 func (d *driver) search(caller context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
 	ctx, cancel := providers.Bounded(caller)
 	defer cancel()
-	began := d.front.Now()
+	began := d.adapter.Now()
 	ruledOut, last := d.sightings.RuledOut(w, began)
 	// Only its silence tells a dead host from a slow one, so it gets all the time that the rest of the call can spare.
 	deadline, _ := ctx.Deadline()

@@ -53,7 +53,7 @@ func TestSearchWithADeadHost(t *testing.T) {
 		"the host was back in the meantime":   {[]step{healthy, outlives, {record: destroyed}, stops}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := &driver{front: providers.Adapter{Now: time.Now}}
+			d := &driver{adapter: providers.Adapter{Now: time.Now}}
 			hosts := []access{{endpoint: endpoint{host: "kvm-2"}}, {endpoint: endpoint{host: "kvm-1"}}}
 			var err error
 			for _, s := range c.steps {
@@ -87,7 +87,7 @@ func TestSearchWithADeadHost(t *testing.T) {
 func TestSearchWaitsForASlowHost(t *testing.T) {
 	for _, slow := range []time.Duration{2500 * time.Millisecond, 5500 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			d := &driver{front: providers.Adapter{Now: time.Now}}
+			d := &driver{adapter: providers.Adapter{Now: time.Now}}
 			hosts := []access{{endpoint: endpoint{host: "kvm-1"}}, {endpoint: endpoint{host: "kvm-2"}}}
 			for _, step := range []struct {
 				runsOn string

@@ -112,14 +112,14 @@ type client struct {
 }
 
 func (d *driver) newClient(acc access) (*client, error) {
-	if err := d.backoffs.check(acc, d.front.Now()); err != nil {
+	if err := d.backoffs.check(acc, d.adapter.Now()); err != nil {
 		return nil, err
 	}
 	cfg, err := d.tls.Config(providers.Machine{Fingerprint: acc.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.adapter.Now).WithDial(d.dial), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.adapter.Now}, nil
 }
 
 // envelope wraps every response of the API. An empty list has no data.

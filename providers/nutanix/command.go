@@ -28,7 +28,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		acc, w, err := locate(m)
 		if err != nil {
 			return err

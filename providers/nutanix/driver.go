@@ -39,7 +39,7 @@ const (
 
 type driver struct {
 	sightings sightings.Log[string] // by the ID of the machine
-	front     providers.Adapter
+	adapter   providers.Adapter
 	dial      hosts.DialFunc
 	tls       providers.TLS
 	backoffs  backoffs
@@ -59,7 +59,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &struct{}{}); err != nil {
 		return nil, err
 	}
-	d := &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, tls: s.TLS, budgets: newBudgets()}
+	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, tls: s.TLS, budgets: newBudgets()}
 	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Most: maxBatch, Gather: gather}
 	return d, nil
 }
@@ -110,7 +110,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 
 func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fencing.Reading, vmStatus) {
 	var s vmStatus
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		acc, w, err := locate(m)
 		if err != nil {
 			return providers.PowerReport{}, err

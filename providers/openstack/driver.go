@@ -29,7 +29,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front       providers.Adapter
+	adapter     providers.Adapter
 	opts        options
 	api         *api
 	lastHealthy lastHealthy
@@ -49,7 +49,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	a := newAPI(o, cloudapi.NewTransport(cfg, s.Dial), s.TLS.Insecure, s.Now)
 	return &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
 		batch:  &providers.Batch[access, string, server]{Ask: a.servers, Divides: mayAffectSome, Most: maxBatch},
 		trials: logins.NewTrials(s, New),
 	}, nil
@@ -82,7 +82,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, server) {
 	var s server
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		found, acc, err := d.find(ctx, m, d.batch.Get)
 		s = found
 		if err != nil {
@@ -130,7 +130,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	}
 	_, acc, _ := d.locate(m) // the reading has validated m
 	if err := d.api.checkActionsAccess(ctx, acc, s.ID); err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read the server's action history", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.adapter.Fail(m, "read the server's action history", err).Failure()
 		return r, fencing.Access{}
 	}
 	if !powerOff {
@@ -188,7 +188,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // command runs a power command. plan must set Done if the server is in or entering the requested state, because Nova
 // would reject the command.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, plan func(context.Context, access, server) (providers.Target, error)) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			s, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			if err != nil {

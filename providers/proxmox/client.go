@@ -46,8 +46,8 @@ func (d *driver) newClient(who access, retries *providers.Budget, shared *pools)
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.front.Now).WithDial(d.dial) }
-	api := &client{who: who, now: d.front.Now, retries: retries}
+	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.adapter.Now).WithDial(d.dial) }
+	api := &client{who: who, now: d.adapter.Now, retries: retries}
 	if shared == nil {
 		api.http = connect()
 	} else {

@@ -27,10 +27,10 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Adapter
-	dial  hosts.DialFunc
-	tls   providers.TLS
-	index *index
+	adapter providers.Adapter
+	dial    hosts.DialFunc
+	tls     providers.TLS
+	index   *index
 	// clusters shares one cluster lookup among concurrent readings.
 	clusters *providers.Batch[access, struct{}, cluster]
 	pools    pools
@@ -42,7 +42,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{dial: s.Dial, tls: s.TLS, index: newIndex()}
-	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.adapter = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Most: 2}
 	return d, nil
 }
@@ -85,7 +85,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 
 func (d *driver) read(ctx context.Context, m providers.Machine, powerOff bool, shared *pools) (fencing.Reading, fencing.Access) {
 	var a fencing.Access
-	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		who, w, err := locate(m)
 		if err != nil {
 			return said, err
@@ -176,7 +176,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op, verb string, to fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		who, w, err := locate(m)
 		if err != nil {
 			return err

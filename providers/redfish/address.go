@@ -69,7 +69,7 @@ var plainHTTP = providers.Weakness{
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	base, err := parseAddress(m.Address, d.tls.Insecure)
 	if err != nil {
-		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.adapter.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	if strings.HasPrefix(base, "http:") {
 		return []providers.Weakness{plainHTTP}, nil

@@ -98,7 +98,7 @@ func (d *driver) newConn(base string, m providers.Machine) (*conn, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &conn{base: base, http: d.manners.HTTP(base, cfg, d.opts.MaxBodyBytes, d.front.Now).WithDial(d.dial), now: d.front.Now, creds: m.Credentials, basic: d.opts.BasicAuth}, nil
+	return &conn{base: base, http: d.manners.HTTP(base, cfg, d.opts.MaxBodyBytes, d.adapter.Now).WithDial(d.dial), now: d.adapter.Now, creds: m.Credentials, basic: d.opts.BasicAuth}, nil
 }
 
 // authenticated runs do on an open conn. With basic authentication, each call is a login.

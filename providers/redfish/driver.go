@@ -36,7 +36,7 @@ var About = providers.About{
 // driver polls BMCs. It does not subscribe to events, because they prove nothing, each BMC would
 // have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
-	front     providers.Adapter
+	adapter   providers.Adapter
 	dial      hosts.DialFunc
 	opts      options
 	tls       providers.TLS
@@ -76,7 +76,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	d := &driver{
-		front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
+		adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, tls: s.TLS,
 		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},
@@ -98,7 +98,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 func (d *driver) read(ctx context.Context, m providers.Machine, locate func(context.Context, *conn) (system, error),
 	check func(context.Context, *conn, *system, *fencing.Reading) error,
 ) fencing.Reading {
-	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
+	r := fencing.Reading{Provider: d.adapter.Provider, Driver: name, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	var unknown error // an unknown power state fails the reading, but not the session
 	err := d.withSession(ctx, m, func(ctx context.Context, c *conn) error {
 		s, err := locate(ctx, c)
@@ -126,10 +126,10 @@ func (d *driver) read(ctx context.Context, m providers.Machine, locate func(cont
 		err = unknown
 	}
 	if err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read power state", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.adapter.Fail(m, "read power state", err).Failure()
 	}
 	if r.AnsweredAt.IsZero() {
-		r.AnsweredAt = d.front.Now()
+		r.AnsweredAt = d.adapter.Now()
 	}
 	return r
 }

@@ -29,7 +29,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // switchPower verifies the identity and sends the Reset action in one session. The document that
 // proves the identity also supplies the action's target (S3, S5). Nothing cached is used.
 func (d *driver) switchPower(ctx context.Context, m providers.Machine, op string, t redfish.ResetType, done ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		return d.withSessionNow(ctx, m, func(ctx context.Context, c *conn) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 				s, err := d.locate(ctx, c, m, true)

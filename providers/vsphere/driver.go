@@ -31,7 +31,7 @@ var About = providers.About{
 }
 
 type driver struct {
-	front    providers.Adapter
+	adapter  providers.Adapter
 	tls      providers.TLS
 	sessions *sessions
 	batch    *providers.Batch[access, string, vm]
@@ -48,7 +48,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, s.Dial, o.keep(), s.Now)}
-	d.front = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.adapter = providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Most: maxMachines}
 	d.trials = logins.NewTrials(s, func(s providers.Settings) (providers.Driver, error) {
 		trial, err := New(s)
@@ -85,7 +85,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, access, vm) {
 	var who access
 	var v vm
-	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (providers.PowerReport, error) {
 		at, uuid, err := d.locate(m)
 		who = at
 		if err != nil {
@@ -147,7 +147,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(*link, context.Context, types.ManagedObjectReference) error, to ...fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		who, uuid, err := d.locate(m)
 		if err != nil {
 			return err
@@ -176,7 +176,7 @@ func (*driver) CheckAddress(address string) error {
 // Audit reports weak TLS settings. It sends no request.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	if _, err := parseAddress(m.Address); err != nil {
-		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.adapter.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	return d.tls.Weaknesses(m), nil
 }

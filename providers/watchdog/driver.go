@@ -33,8 +33,8 @@ type options struct {
 // Driver reads the agents' Leases. A new Driver restarts every proof.
 type Driver struct {
 	options
-	front providers.Adapter
-	lease LeaseReader
+	adapter providers.Adapter
+	lease   LeaseReader
 
 	mu sync.Mutex
 	// proofs has the proofs that no reading is using. old has those unread since the rotation at
@@ -69,7 +69,7 @@ type LeaseReader func(ctx context.Context, creds providers.Credentials, node str
 
 // NewWithReader returns a driver that reads Leases through the given function, such as that of a simulation.
 func NewWithReader(s providers.Settings, lease LeaseReader) (providers.Driver, error) {
-	d := &Driver{lease: lease, front: providers.Adapter{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
+	d := &Driver{lease: lease, adapter: providers.Adapter{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
 	if err := providers.DecodeOptions(s.Options, &d.options); err != nil {
 		return nil, err
 	}
@@ -96,12 +96,12 @@ var errNoPower = errors.New("a watchdog cannot switch power; add a provider to t
 
 // PowerOff always fails.
 func (d *Driver) PowerOff(_ context.Context, m providers.Machine) error {
-	return d.front.Fail(m, "power off", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
+	return d.adapter.Fail(m, "power off", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
 }
 
 // PowerOn always fails.
 func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
-	return d.front.Fail(m, "power on", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
+	return d.adapter.Fail(m, "power on", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
 }
 
 // Read advances the machine's proof by one observation. A failed reading does not restart the
@@ -109,14 +109,14 @@ func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
-	r := fencing.Reading{Provider: d.front.Provider, Driver: d.front.Driver, Address: d.front.Shown(m), AskedAt: d.front.Now()}
+	r := fencing.Reading{Provider: d.adapter.Provider, Driver: d.adapter.Driver, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	switch err := d.read(ctx, m, &r); {
 	case kubeapi.IsNotFound(err):
 		r.Watchdog.Uncovered = protocol.NoAgent
 	case err != nil:
-		r.Failure = d.front.Fail(m, "read the agent's Lease", err).Failure()
+		r.Failure = d.adapter.Fail(m, "read the agent's Lease", err).Failure()
 	}
-	r.AnsweredAt = d.front.Now()
+	r.AnsweredAt = d.adapter.Now()
 	return r
 }
 
@@ -168,7 +168,7 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	if err := checkName(node); err != nil {
 		return nil, renewed, err
 	}
-	asked := d.front.Now()
+	asked := d.adapter.Now()
 	l, err := d.lease(ctx, creds, node)
 	if err != nil {
 		return nil, renewed, err
@@ -180,7 +180,7 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	if err != nil {
 		return nil, renewed, providers.Problemf(fencing.Malformed, "Lease %s/%s: %v", protocol.Namespace, node, err)
 	}
-	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.front.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
+	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.adapter.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
 // take removes a node's proof for one reading's exclusive use. A concurrent reading starts a new
@@ -197,7 +197,7 @@ func (d *Driver) take(node string) *protocol.Proof {
 func (d *Driver) putBack(node string, proof *protocol.Proof) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if now := d.front.Now(); d.proofs == nil || now.Sub(d.turned) > keptFor {
+	if now := d.adapter.Now(); d.proofs == nil || now.Sub(d.turned) > keptFor {
 		d.proofs, d.old, d.turned = map[string]*protocol.Proof{}, d.proofs, now
 	}
 	d.proofs[node] = proof

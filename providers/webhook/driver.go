@@ -27,9 +27,9 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Adapter
-	opts  options
-	tls   providers.TLS
+	adapter providers.Adapter
+	opts    options
+	tls     providers.TLS
 }
 
 // New returns the driver for a provider. It sends no request.
@@ -41,7 +41,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := s.TLS.Config(providers.Machine{}); err != nil {
 		return nil, err
 	}
-	return &driver{front: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
+	return &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
 }
 
 // ManagedBy names the service that reports on all machines.
@@ -56,7 +56,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 // Survey is Read with the permission that the endpoint reports for the key.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	var access fencing.Access
-	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
+	r := d.adapter.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
 		h, err := d.connect(m)
 		if err != nil {
 			return said, err
@@ -100,7 +100,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // command reads the machine's identity, then sends the command for that identity on the same
 // connection (S5).
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to fencing.PowerState) error {
-	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+	return d.adapter.Command(ctx, m, op, func(ctx context.Context) error {
 		h, err := d.connect(m)
 		if err != nil {
 			return err
@@ -134,7 +134,7 @@ func (d *driver) connect(m providers.Machine) (*providers.HTTP, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "%v", err)
 	}
-	return providers.NewHTTP(cfg, maxBody, d.front.Now), nil
+	return providers.NewHTTP(cfg, maxBody, d.adapter.Now), nil
 }
 
 // send sends one signed request, once, and verifies the response.
@@ -143,7 +143,7 @@ func (d *driver) send(ctx context.Context, h *providers.HTTP, m providers.Machin
 	q.Machine = m.Address
 	q.Node = m.Node
 	nonce := rand.Text()
-	request, err := signRequest(d.opts.URL, q, m.Credentials, nonce, d.front.Now())
+	request, err := signRequest(d.opts.URL, q, m.Credentials, nonce, d.adapter.Now())
 	if err != nil {
 		return responseBody{}, providers.Answer{}, err
 	}
@@ -160,7 +160,7 @@ func (d *driver) send(ctx context.Context, h *providers.HTTP, m providers.Machin
 		return responseBody{}, web, providers.Problemf(fencing.TimedOut, "no complete response within the deadline")
 	}
 	if web.Status != http.StatusOK {
-		return responseBody{}, web, statusProblem(web, m.Credentials, d.front.Now())
+		return responseBody{}, web, statusProblem(web, m.Credentials, d.adapter.Now())
 	}
 	a, err := verifyResponse(web, q, m.Credentials, nonce)
 	return a, web, err
