@@ -26,8 +26,9 @@ func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decisi
 	ctx = withUrgency(ctx, dec)
 	err = errors.Join(c.runActions(ctx, node, seen.assignment, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.pending, dec.Answers))
 	c.memory.Planned.Set(node, !dec.NextAt.IsZero())
-	// A node with orders stays scheduled, because its heartbeats decide their answer. So does a node whose pods
-	// may get stuck.
+	// An idle node is not reconciled again until it changes or its Lease becomes late. That discards any timer of the decision beyond
+	// the Lease's deadline, so a node that can get a case merely because time passes must not count as idle. That is so if its
+	// pods may get stuck. A node with orders stays scheduled too, because its heartbeats decide their answer.
 	mayGetStuck := seen.Node.NotReady() || len(seen.Health.Stopping) > 0
 	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists && len(seen.Orders) == 0 && !mayGetStuck
 	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.assignment.Policy.SuspectAfter)) {

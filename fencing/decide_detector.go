@@ -70,7 +70,8 @@ func JudgeOrders(p Policy, c Case, o Observation) (fenced, declined bool) {
 	return false, declines && !o.Now.Before(at)
 }
 
-// scheduleAnswer schedules a decision for when the result of JudgeOrders changes.
+// scheduleAnswer schedules a decision for when the result of JudgeOrders changes. That function runs outside Decide, so its own
+// comparisons cannot set a timer.
 func (d *decider) scheduleAnswer() {
 	if d.evacuated() {
 		d.wake(d.successAt())
