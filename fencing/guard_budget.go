@@ -67,9 +67,8 @@ func (c Counts) describe(where string) string {
 	return fmt.Sprintf("%d of %d nodes%s are unresponsive (nodefence has powered off %d of them)", c.unhealthy(), c.Nodes, where, c.PoweredOff)
 }
 
-// overBudget returns why the budget does not allow this case to act (S6), or "". It queues a case
-// that must wait.
-func (d *decider) overBudget() (Reason, string) {
+// queueIfOverBudget queues the case if the budget does not allow it to act (S6), and returns why. Otherwise it returns "".
+func (d *decider) queueIfOverBudget() (Reason, string) {
 	if d.c.forced(d.o) {
 		return "", ""
 	}

@@ -33,7 +33,7 @@ type cloud struct {
 	endpoint string
 	now      func() time.Time
 	budget   *providers.Budget
-	// traffic.
+	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 }
 

@@ -41,7 +41,7 @@ type api struct {
 	opts     options
 	insecure bool
 	now      func() time.Time
-	// traffic.
+	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 	// budget only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
 	budget providers.Budget
