@@ -1,0 +1,235 @@
+package controller
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/detectors"
+	"github.com/nodefence/nodefence/controller/election"
+	"github.com/nodefence/nodefence/controller/illness"
+	"github.com/nodefence/nodefence/controller/internal/deferral"
+	"github.com/nodefence/nodefence/controller/internal/finalizer"
+	"github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/controller/internal/podready"
+	"github.com/nodefence/nodefence/controller/internal/prefetch"
+	"github.com/nodefence/nodefence/controller/internal/standby"
+	"github.com/nodefence/nodefence/controller/internal/storage"
+	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/machines"
+	"github.com/nodefence/nodefence/controller/memory"
+	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/controller/queue"
+	"github.com/nodefence/nodefence/controller/requests"
+	"github.com/nodefence/nodefence/controller/survey"
+	"github.com/nodefence/nodefence/controller/workloads"
+)
+
+// New returns a controller. Call Run to start it.
+func New(s Settings) (*Controller, error) {
+	s.setDefaults()
+	c, err := newCore(&s)
+	if err != nil {
+		return nil, err
+	}
+	// Each step uses the parts of those before it.
+	c.addReporter(&s)
+	c.addQueue(&s)
+	c.addMachines(&s)
+	c.addFailover(&s)
+	if err := c.addRequests(&s); err != nil {
+		return nil, err
+	}
+	c.addDrainer(&s)
+	if err := c.addHandlers(); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (s *Settings) setDefaults() {
+	if s.Now == nil {
+		s.Now = time.Now
+	}
+	if s.Renewals == nil {
+		s.Renewals = s.Client.CoordinationV1()
+	}
+	if s.Rejection == nil {
+		s.Rejection = func() string { return "" }
+	}
+}
+
+// newCore returns a controller with only what all of its parts share: the clock, the caches, the memory and the leader election.
+func newCore(s *Settings) (*Controller, error) {
+	publisher := &health.Publisher{CoordinationV1Interface: s.Renewals, Identity: s.Election.Identity}
+	leader, err := election.New(s.Client, publisher, s.Election, s.Now)
+	if err != nil {
+		return nil, err
+	}
+	now := clock.New(s.Now)
+	retryLog := Repeated(s.Log)
+	cluster := kube.NewCluster(s.Client, s.Dynamic, now, s.Log, retryLog)
+	c := &Controller{
+		clock:        now,
+		kube:         cluster,
+		memory:       memory.New(cluster.UID),
+		election:     leader,
+		guard:        term.NewGuard(leader),
+		fleet:        s.Fleet,
+		metrics:      s.Metrics,
+		tracer:       s.Tracer,
+		log:          s.Log,
+		retryLog:     retryLog,
+		caseClient:   kube.NewCaseClient(s.Dynamic),
+		leases:       s.Client.CoordinationV1().Leases(s.Election.Namespace),
+		ownNode:      s.Node,
+		gateMayBeOff: s.TaintGateMayBeOff,
+		storms:       &stormWatch{advised: map[string]bool{}},
+		dumps:        s.Dumps,
+		extraTask:    s.Beside,
+		rejection:    s.Rejection,
+		health:       publisher,
+	}
+	c.caseSource.kube = cluster
+	c.leaseFeed = &leaseFeed{c: c, from: s.Renewals}
+	return c, nil
+}
+
+// addReporter adds the Events, notifications and metrics about cases.
+func (c *Controller) addReporter(s *Settings) {
+	c.reporter = people.New(people.Reporter{
+		Clock:     c.clock,
+		Log:       c.log,
+		Again:     c.retryLog,
+		Events:    c.guard.Events(s.Events),
+		Metrics:   c.metrics,
+		Cases:     c.memory.Cases,
+		Notifier:  s.Notifier,
+		Namespace: s.Election.Namespace,
+		Leases:    c.leases,
+	})
+	c.metrics.Count(c.memory.Cases.All)
+}
+
+// addQueue adds the queue of nodes to reconcile, and its limit on concurrent calls to the API server.
+func (c *Controller) addQueue(s *Settings) {
+	observe := func(own time.Duration) { c.metrics.OwnSeconds.Observe(own.Seconds()) }
+	c.slots = queue.NewSlots(max(1, s.Workers), c.wake)
+	c.latency = queue.NewPacer(c.clock.Now, observe, c.slots.Answered)
+	c.queue = queue.New(c.latency.Due, c.metrics.Queue)
+}
+
+// wake queues a node.
+func (c *Controller) wake(node string) { c.queue.Add(node) }
+
+// addMachines adds the parts that query machines: for cases, on a standby, and in the periodic check.
+func (c *Controller) addMachines(s *Settings) {
+	c.prober = machines.New(machines.Prober{
+		Clock:      c.clock,
+		Kube:       c.kube,
+		Records:    s.Machines,
+		Fleet:      c.fleet,
+		Memory:     c.memory,
+		Metrics:    c.metrics,
+		Tracer:     c.tracer,
+		Log:        c.log,
+		Again:      c.retryLog,
+		Wake:       c.wake,
+		Background: c.background,
+		Sooner:     func(node string, wait time.Duration) { c.survey.Within(node, wait) },
+	}, s.MaxReadings, s.MaxPerNetwork)
+	c.prober.Ports.OwnNode = s.Node
+	c.prober.Ports.Handshake = s.KubeletHandshake
+	c.standby = standby.New(c.prober, c.election.OverdueSince)
+	channels, _ := s.Notifier.(prefetch.Channels)
+	c.prefetch = &prefetch.Prefetcher{Cache: s.Hosts, Channels: channels, Kube: c.kube, Fleet: c.fleet, Log: c.retryLog}
+	c.survey = survey.New(c.prober, c.reporter)
+	c.survey.Paused = c.paused
+}
+
+// addFailover adds the parts that deal with a failed node's storage, pods and workloads, and with the deletion of its Node.
+func (c *Controller) addFailover(s *Settings) {
+	c.storage = &storage.Fencer{
+		Inspector:   &storage.Inspector{Clock: c.clock, Kube: c.kube, Memory: c.memory},
+		Fleet:       c.fleet,
+		Reporter:    c.reporter,
+		Events:      s.OwnerEvents,
+		Log:         c.retryLog,
+		Wake:        c.wake,
+		Background:  c.background,
+		StormSeenAt: func() time.Time { return c.storms.get().SeenFor("") },
+	}
+	c.workloads = workloads.New(&workloads.Inquirer{
+		Clock:      c.clock,
+		Kube:       c.kube,
+		Memory:     c.memory,
+		Again:      c.retryLog,
+		Wake:       c.wake,
+		Background: c.background,
+	})
+	c.pods = &podready.Marker{Clock: c.clock, Kube: c.kube, Reporter: c.reporter, Log: c.retryLog}
+	c.deferrals = deferral.New(&deferral.Deleter{
+		Now:        c.clock.Now,
+		Pods:       c.podsToDelete,
+		Check:      c.checkStatefulDeletion,
+		Mark:       c.pods.Mark,
+		Delete:     c.deleteStatefulPod,
+		Wake:       c.wake,
+		Background: c.background,
+		Log:        c.retryLog,
+	})
+	c.finalizers = finalizer.New(&finalizer.Keeper{
+		Kube:       c.kube,
+		Reporter:   c.reporter,
+		Log:        c.retryLog,
+		Wake:       c.wake,
+		Background: c.background,
+	})
+	c.owners = &people.Owners{Teller: c.reporter, Kube: c.kube, Losses: c.workloads.Losses, Write: s.OwnerEvents}
+}
+
+// addRequests adds the watches of operators' requests and detectors' orders.
+func (c *Controller) addRequests(s *Settings) (err error) {
+	c.requests, err = requests.New(&requests.Cache{
+		Clock:  c.clock,
+		Kube:   c.kube,
+		Fleet:  c.fleet,
+		People: c.reporter,
+		Log:    c.log,
+		Again:  c.retryLog,
+		Wake:   c.enqueue,
+	})
+	if err != nil {
+		return fmt.Errorf("watch the requests: %w", err)
+	}
+	c.detectors, err = detectors.New(&detectors.Tracker{
+		Clock:      c.clock,
+		Dynamic:    s.Dynamic,
+		Namespace:  s.Election.Namespace,
+		Again:      c.retryLog,
+		Wake:       c.wake,
+		Management: s.Management,
+		Node:       c.kube.Node,
+	})
+	if err != nil {
+		return fmt.Errorf("watch detectors: %w", err)
+	}
+	return nil
+}
+
+// addDrainer adds the part that cordons and drains degraded nodes.
+func (c *Controller) addDrainer(s *Settings) {
+	c.drainer = &illness.Drainer{
+		Clock:    c.clock,
+		Kube:     c.kube,
+		Election: c.election,
+		Requests: c.requests,
+		People:   c.reporter,
+		Rules:    s.Illness,
+		Budget:   c.fleet.Budget,
+		Storm:    func() bool { return c.storms.get().On() },
+		Lease:    c.memory.Renewals.Get,
+		Orders:   c.detectors.Orders,
+	}
+}
