@@ -7,6 +7,7 @@ import (
 )
 
 // hypervisorDrivers are the drivers whose machines can migrate between hosts that their owner can switch off.
+// TestDriverTable in controller/setup fails if one is missing.
 var hypervisorDrivers = []string{"kubevirt", "libvirt", "nutanix", "openstack", "proxmox", "vsphere"}
 
 // SupplyWarning returns a warning if the group's supply paths could report a running machine as off, and otherwise "".

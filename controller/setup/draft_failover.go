@@ -10,41 +10,6 @@ import (
 
 // This file writes the settings that speed up failover. None of them weakens a proof.
 
-// powerWatches holds each driver's proof.watch and its cost.
-var powerWatches = map[string]struct{ every, cost string }{
-	"redfish":   {"5s", "two requests to each BMC, in a session that stays open"},
-	"ipmi":      {"5s", "two requests to each BMC, in a session that stays open"},
-	"vsphere":   {"5s", "one request to vCenter for up to 200 machines"},
-	"proxmox":   {"10s", "requests to Proxmox VE"},
-	"nutanix":   {"10s", "three calls to Prism Central for up to 20 machines"},
-	"libvirt":   {"5s", "an SSH login to each host, which the host logs"},
-	"aws":       {"10s", "batched calls to EC2"},
-	"gcp":       {"10s", "batched calls to Compute Engine"},
-	"azure":     {"30s", "calls to Azure, which count against the subscription's rate limit"},
-	"openstack": {"10s", "batched calls to Nova"},
-	"hetzner":   {"30s", "a call to Hetzner, which counts against the project's rate limit"},
-	"kubevirt":  {"10s", "calls to the other cluster's API server for each machine"},
-}
-
-// proofWindows holds each driver's minimum proof.hold and the reason. The drivers' pages cite the
-// sources.
-var proofWindows = map[string]struct{ minimum, why string }{
-	"libvirt":    {"30s", "the platform that set the provider IDs may restart machines"},
-	"redfish":    {"30s", "a machine reads as off during a power cycle"},
-	"ipmi":       {"30s", "a machine reads as off during a power cycle"},
-	"tinkerbell": {"30s", "a machine reads as off during a power cycle"},
-	"vsphere":    {"30s", "a reboot may be a power cycle, and HA may be about to restart the machine"},
-	"proxmox":    {"30s", "a machine reads as stopped during a reboot through the API"},
-	"nutanix":    {"1m", "Prism Central lags behind its clusters"},
-	"aws":        {"30s", "EC2 may still report a started instance as stopped"},
-	"gcp":        {"30s", "Google restarts instances automatically"},
-	"azure":      {"30s", "a machine may read as off while it moves to another host"},
-	"openstack":  {"30s", "tools that restart failed servers stop them first"},
-	"hetzner":    {"30s", "a machine may read as off during a reset"},
-	"kubevirt":   {"1m", "a disconnected host stays Ready for this long"},
-	"metal3":     {"2m", "the Metal3 operator's record may be this old"},
-}
-
 // Unattended enables automatic failover of hung and broken nodes in the groups of physical servers and hypervisor guests.
 // It returns the names of the other groups. In a cloud, a power-off can erase local disks.
 func (p *Plan) Unattended() (omitted []string, err error) {
@@ -53,7 +18,8 @@ func (p *Plan) Unattended() (omitted []string, err error) {
 	}
 	for i := range p.Groups {
 		g := &p.Groups[i]
-		g.unattended = g.guests() || slices.Contains([]string{"redfish", "ipmi", "metal3", "tinkerbell"}, g.Driver)
+		platform := driverTable[g.Driver].platform
+		g.unattended = platform == servers || platform == hypervisor
 		if !g.unattended {
 			omitted = append(omitted, g.Name)
 		}
@@ -66,15 +32,15 @@ func (p *Plan) Unattended() (omitted []string, err error) {
 
 // UseWatchdogs adds the watchdog provider to each group of servers.
 func (p *Plan) UseWatchdogs() error {
-	servers := 0
+	machines := 0
 	for _, g := range p.Groups {
 		if !g.guests() {
-			servers += len(g.Nodes)
+			machines += len(g.Nodes)
 		}
 	}
 	for i := range p.Groups {
 		g := &p.Groups[i]
-		g.watchdog = fencing.WatchdogAdvice(servers, []string{g.Driver}) != ""
+		g.watchdog = fencing.WatchdogAdvice(machines, []string{g.Driver}) != ""
 	}
 	if !p.hasWatchdogs() {
 		return errors.New("watchdogs need at least 3 physical machines with BMCs")
@@ -119,18 +85,19 @@ func (d *draft) failoverSettings(g Group) {
 		d.line(4, "timeout: 25s")
 		d.line(4, "freshness: 30s")
 	}
-	if w, ok := powerWatches[g.Driver]; ok {
+	facts := driverTable[g.Driver]
+	if watch := facts.watch; watch.value != "" {
 		if g.workarounds.basicAuth {
-			w.cost = "two requests to each BMC, which may log each as a login"
+			watch.comment = "two requests to each BMC, which may log each as a login"
 		}
-		d.line(4, "watch: %s # %s", w.every, w.cost)
+		d.line(4, "watch: %s # %s", watch.value, watch.comment)
 	} else {
 		d.line(4, "watch: 0s # the provider returns a stored record, which more frequent polling would not refresh")
 	}
 	if g.plainQEMU() {
 		d.line(4, "hold: 10s # QEMU does not report off during a restart; without plainQEMU, the minimum is 30s")
 	} else {
-		d.line(4, "hold: %s # %s", proofWindows[g.Driver].minimum, proofWindows[g.Driver].why)
+		d.line(4, "hold: %s # %s", facts.hold.value, facts.hold.comment)
 	}
 	if !g.losesNodes() {
 		d.line(2, "taint: {fast: true}")

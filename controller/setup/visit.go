@@ -264,7 +264,7 @@ func (v Visitor) search(ctx context.Context, drivers driverSet, e *Endpoint, nod
 func (v Visitor) queryNodes(ctx context.Context, d providers.Driver, e *Endpoint, nodes []Node) iter.Seq2[Node, fencing.Reading] {
 	return func(yield func(Node, fencing.Reading) bool) {
 		left := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !fencing.UsableUUID(n.SystemUUID) })
-		for limit := 1; len(left) > 0 && ctx.Err() == nil; limit = max(1, concurrentReads[e.Driver]) {
+		for limit := 1; len(left) > 0 && ctx.Err() == nil; limit = max(1, driverTable[e.Driver].concurrentReads) {
 			readings := make([]fencing.Reading, min(limit, len(left)))
 			var wg sync.WaitGroup
 			for i, n := range left[:len(readings)] {
@@ -284,9 +284,6 @@ func (v Visitor) queryNodes(ctx context.Context, d providers.Driver, e *Endpoint
 		}
 	}
 }
-
-// concurrentReads is the batch size of the drivers that keep no session.
-var concurrentReads = map[string]int{"libvirt": 50, "nutanix": 20}
 
 var systemPath = regexp.MustCompile(`^/redfish/v1/\S*[^\s:]`)
 
