@@ -35,7 +35,7 @@ func (e Expectation) Learn(r Reading) (taught Identity) {
 		}
 	}
 	keep(&taught.UUID, r.Identity.UUID, UsableUUID(r.Identity.UUID) && !e.SharedUUID)
-	keep(&taught.Serial, r.Identity.Serial, UsableSerial(r.Identity.Serial))
+	keep(&taught.Serial, r.Identity.Serial, programmedSerial(r.Identity.Serial))
 	keep(&taught.InstanceID, r.Identity.InstanceID, UsableSerial(r.Identity.InstanceID) && !e.SharedInstanceID)
 	return taught
 }

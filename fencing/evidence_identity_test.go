@@ -135,6 +135,48 @@ func TestUsableSerial(t *testing.T) {
 	}
 }
 
+// TestCountingSerialProvesNothing checks that a serial number that only counts digits neither proves a machine nor exposes another
+// one, whether it is reported, configured or was recorded earlier (S3).
+func TestCountingSerialProvesNothing(t *testing.T) {
+	for serial, programmed := range map[string]bool{
+		"01234567890123456789AB": false, "0123456789ABCDEF": false, " 123456789012 ": false,
+		"GJA1N0000A0101": true, "S0123456789X01": true, "012345678A": true, "2102311234567890AB": true,
+	} {
+		sameSerial, otherSerial := fencing.IdentityUnproved, fencing.IdentityProved
+		if programmed {
+			sameSerial, otherSerial = fencing.IdentityProved, fencing.IdentityMismatch
+		}
+		node, machine := fencing.Identity{UUID: ourUUID}, fencing.Identity{UUID: ourUUID, Serial: serial}
+		learned := fencing.Expectation{Identity: node}.Learn(fencing.Reading{Power: fencing.On, Identity: machine})
+		if learned.UUID != ourUUID || (learned.Serial != "") != programmed {
+			t.Errorf("%q: learned %+v, want the UUID, and the serial number: %t", serial, learned, programmed)
+		}
+		for how, e := range map[string]fencing.Expectation{"recorded": {Identity: node, Learned: machine}, "configured": {Identity: machine}} {
+			if match, why := e.Match(fencing.Identity{Serial: serial}); match != sameSerial {
+				t.Errorf("%q, %s, without a UUID: got %s (%s), want %s", serial, how, match, why, sameSerial)
+			}
+			if match, why := e.Match(fencing.Identity{UUID: ourUUID, Serial: "GJA1N0000A0202"}); match != otherSerial {
+				t.Errorf("%q, %s, then another: got %s (%s), want %s", serial, how, match, why, otherSerial)
+			}
+		}
+	}
+}
+
+// Compute Engine's instance IDs are decimal numbers.
+func TestInstanceIDMayCountDigits(t *testing.T) {
+	const id = "1234567890123456789"
+	machine := fencing.Identity{InstanceID: id}
+	for _, expected := range []fencing.Identity{machine, {Serial: id}} {
+		e := fencing.Expectation{Identity: expected}
+		if match, why := e.Match(machine); match != fencing.IdentityProved {
+			t.Errorf("%+v: got %s (%s), want Proved", expected, match, why)
+		}
+		if learned := e.Learn(fencing.Reading{Power: fencing.On, Identity: machine}); learned != machine {
+			t.Errorf("%+v: learned %+v, want the instance ID", expected, learned)
+		}
+	}
+}
+
 // TestUUIDOrders checks that all byte orders of a UUID match and have the same index key, so that shared UUIDs are
 // detected (S3).
 func TestUUIDOrders(t *testing.T) {

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -70,10 +71,12 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 		return false
 	}
 	exact := func(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
-	if got.Serial == "" && exact(e.Serial, got.InstanceID) {
-		got.Serial = got.InstanceID // A cloud instance has no other serial number.
+	usable := programmedSerial
+	if got.InstanceID != "" && exact(e.Serial, got.InstanceID) {
+		got.Serial = cmp.Or(got.Serial, got.InstanceID) // A cloud instance has no other serial number.
+		usable = UsableSerial
 	}
-	ok := compare("serial", e.Serial, got.Serial, exact, UsableSerial)
+	ok := compare("serial", e.Serial, got.Serial, exact, usable)
 	switch {
 	case !e.SharedInstanceID || e.InstanceID != got.InstanceID:
 		ok = compare("instance ID", e.InstanceID, got.InstanceID, func(a, b string) bool { return a == b }, UsableSerial) && ok
@@ -118,6 +121,15 @@ var vendorSerials = map[string]bool{
 func UsableSerial(s string) bool {
 	s = strings.ToLower(strings.TrimSpace(s))
 	return s != "" && !vendorSerials[s] && strings.Trim(s, s[:1]) != ""
+}
+
+// programmedSerial is UsableSerial for the serial number of a board. Until that is programmed, many vendors fill the field by counting
+// digits, to any length and with any suffix. An instance ID that begins like that is real, and a configuration that contains such a
+// serial number stays valid, so UsableSerial does not apply this rule.
+func programmedSerial(s string) bool {
+	s = strings.TrimSpace(s)
+	counts := strings.HasPrefix(s, "0123456789") || strings.HasPrefix(s, "1234567890")
+	return UsableSerial(s) && !counts
 }
 
 // vendorUUIDs are defaults that many boards share, in canonical form.

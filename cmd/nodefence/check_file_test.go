@@ -41,6 +41,38 @@ func TestFileOnlyReportsUnusableAddresses(t *testing.T) {
 	}
 }
 
+// A serial number that counts digits has always been valid, so it does not fail --strict. The listed placeholders never were.
+func TestCheckWarnsAboutPlaceholderSerials(t *testing.T) {
+	const template = `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: bmc, driver: redfish, credentials: {secret: {namespace: a, name: b}}}
+- {name: other, driver: %s, credentials: {secret: {namespace: a, name: b}}}
+groups:
+- name: g
+  selector: {}
+  provider: bmc
+  machine: {nodes: {n1: 127.0.0.1}}
+  also: [{provider: other, machine: {nodes: {n1: {address: %q, serial: %q}}}}]
+`
+	for _, c := range []struct {
+		driver, address, serial string
+		valid, warns            bool
+	}{
+		{"ipmi", "127.0.0.2", "01234567890123456789AB", true, true},
+		{"ipmi", "127.0.0.2", "123456789012", true, true},
+		{"ipmi", "127.0.0.2", "S0123456789X01", true, false},
+		{"ipmi", "127.0.0.2", "0123456789", false, false},
+		{"hetzner", "hcloud://12345678901", "12345678901", true, false},
+	} {
+		file := clitest.File(t, "nodefence.yaml", fmt.Sprintf(template, c.driver, c.address, c.serial))
+		_, errs, err := run(t, "check", file, "--file-only", "--strict")
+		if (err == nil) != c.valid || strings.Contains(errs, "warning: group g: the serial") != c.warns {
+			t.Errorf("%+v: got error %v and:\n%s", c, err, errs)
+		}
+	}
+}
+
 // Two supply paths may be two routes to one outlet, so they neither fail --strict nor raise an alert.
 func TestCheckWarnsAboutSeveralSupplyPaths(t *testing.T) {
 	const template = `apiVersion: nodefence.io/v1alpha1

@@ -61,3 +61,17 @@ func TestAddressesWithOneIdentity(t *testing.T) {
 		}
 	}
 }
+
+func TestPlaceholderSerialPairsNothing(t *testing.T) {
+	for serial, want := range map[string]bool{"01234567890123456789AB": false, "GJA1N0000A0101": true} {
+		nodes := []Node{{NodeView: config.NodeView{Name: "one"}, Serial: serial}}
+		e := &Endpoint{Address: "a", Rows: []inventory.Machine{{Node: "one"}}}
+		if pairs := Match(nodes, []Machine{{Endpoint: e, Identity: fencing.Identity{Serial: serial}}}); (len(pairs) == 1) != want {
+			t.Errorf("%s: got %d pairs, want one: %t", serial, len(pairs), want)
+		}
+		plan, _ := NewUnverifiedPlan(nodes, []*Endpoint{e})
+		if written := plan.Groups[0].Pairs[0].Serial; (written != "") != want {
+			t.Errorf("%s: an unverified plan has the serial number %q, want one: %t", serial, written, want)
+		}
+	}
+}

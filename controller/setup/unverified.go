@@ -27,7 +27,7 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
 		e := listed[n.Name][0]
 		p := Pair{Node: n, Machine: Machine{Endpoint: e, By: cmp.Or(e.Driver, "redfish")}, Proof: "unverified", cluster: asCluster(listed[n.Name])}
 		uniqueUUID := fencing.UsableUUID(n.SystemUUID) && uuids[fencing.UUIDKey(n.SystemUUID)] == 1
-		if serial := serialOf(p.Machine, n); !uniqueUUID && !e.shared() && fencing.UsableSerial(serial) {
+		if serial := serialOf(p.Machine, n); !uniqueUUID && !e.shared() && provesMachine(serial) {
 			p.Serial = serial
 		}
 		pairs = append(pairs, p)
@@ -39,6 +39,13 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
 	}
 	slices.SortFunc(pairs, func(a, b Pair) int { return strings.Compare(a.Node.Name, b.Node.Name) })
 	return newPlan(nodes, dropSharedSerials(pairs), missing, true), strays
+}
+
+// provesMachine reports whether a machine that has this serial number would be proved by it.
+func provesMachine(serial string) bool {
+	id := fencing.Identity{Serial: serial}
+	match, _ := fencing.Expectation{Identity: id}.Match(id)
+	return match == fencing.IdentityProved
 }
 
 // listedAt returns the endpoints of each Node, and the number of Nodes at each endpoint. A Node that no inventory names

@@ -73,7 +73,8 @@ func (a *anonymizer) replace(text, by string) {
 // serial registers a serial number. Vendor defaults are kept, because the reader needs to see them.
 func (a *anonymizer) serial(number string) {
 	number = strings.TrimSpace(number)
-	if fencing.UsableSerial(number) {
+	id := fencing.Identity{Serial: number}
+	if match, _ := (fencing.Expectation{Identity: id}).Match(id); match == fencing.IdentityProved {
 		a.replace(number, fmt.Sprintf("SERIAL%d", len(a.known)))
 	}
 }

@@ -23,6 +23,7 @@ var ofIdentity = []mutation{
 	{"S3", "a missing entry does not block the node's other paths", []edit{
 		{"controller/fleet/configured.go", " && hasReportedUUID(w, view)", ""},
 	}},
+	{"S3", "a serial number that counts digits proves nothing", []edit{{"fencing/model_identity.go", "return UsableSerial(s) && !counts", "return UsableSerial(s) && (!counts || true)"}}},
 	{"S3", "a stale entry leaves no path usable", []edit{
 		{"controller/machines/prober.go", `if assignment.Problem != "" {`, "if false {"},
 	}},

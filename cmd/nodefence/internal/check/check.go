@@ -181,7 +181,9 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	for _, warning := range problems {
 		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
-	cli.WarnAboutSupplies(cfg, func(text string) { cli.PrintWrapped(errs, "warning: %s", text) })
+	warn := func(text string) { cli.PrintWrapped(errs, "warning: %s", text) }
+	cli.WarnAboutSupplies(cfg, warn)
+	cli.WarnAboutSerials(cfg, warn)
 	cli.WarnAboutCredentialFiles(ctx, cfg, errs)
 	if f.fileOnly {
 		cli.WarnAboutCAs(cfg, errs)
