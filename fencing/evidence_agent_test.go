@@ -66,3 +66,24 @@ func TestAgentVetoNeedsTwoRenewals(t *testing.T) {
 		}
 	}
 }
+
+// Decide must not rely on the controller to mark each path of an unaddressed node as unusable.
+func TestUnaddressedNodeReadsOnlyItsWatchdog(t *testing.T) {
+	for _, combine := range []fencing.Combine{fencing.CombineLevels, fencing.CombineAll} {
+		p := policy()
+		p.Combine = combine
+		d := decide(p, fencing.Case{}, 60, func(o *fencing.Observation) {
+			o.Unaddressed = "the entry is stale"
+			o.Sources = append(o.Sources, fencing.Source{Provider: "pdu", Supply: true}, fencing.Source{Provider: "agent", Watchdog: true})
+		})
+		var read []string
+		for _, a := range d.Actions {
+			if a.Kind == fencing.ActionRead || a.Kind == fencing.ActionAskNeighbours {
+				read = append(read, a.Provider)
+			}
+		}
+		if got := strings.Join(read, " "); got != "agent" {
+			t.Errorf("%s: the case reads %q, want only the agent", combine, got)
+		}
+	}
+}

@@ -247,7 +247,8 @@ func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 	for i := range assignment.Ways {
 		x := &assignment.Ways[i].Expected
 		assignment.Ways[i].Shared = a.Neighbours.sharesAddress(n.Name, assignment.Ways[i].Provider)
-		if assignment.Problem != "" {
+		mayVeto := assignment.Ways[i].Watchdog && kase.Open() // The agent proves nothing here, but can refute a confirmation (S11).
+		if assignment.Problem != "" && !mayVeto {
 			assignment.Ways[i].Unaddressed = assignment.Problem
 			assignment.Ways[i].Driver = nil
 		}

@@ -25,8 +25,12 @@ var ofIdentity = []mutation{
 	}},
 	{"S3", "a serial number that counts digits proves nothing", []edit{{"fencing/model_identity.go", "return UsableSerial(s) && !counts", "return UsableSerial(s) && (!counts || true)"}}},
 	{"S3", "a stale entry leaves no path usable", []edit{
-		{"controller/machines/prober.go", `if assignment.Problem != "" {`, "if false {"},
+		{"controller/machines/prober.go", `if assignment.Problem != "" && !mayVeto {`, "if false && !mayVeto {"},
 	}},
+	{"S3", "a case reads only the watchdog of an unaddressed node", []edit{{"fencing/decide.go", `blocked := d.o.Unaddressed != "" && !s.Watchdog`, "blocked := false"}}},
+	{"S11", "a case reads the watchdog of an unaddressed node", []edit{{"fencing/decide.go", `d.o.Unaddressed != "" && !s.Watchdog`, `d.o.Unaddressed != ""`}}},
+	{"S11", "a live agent vetoes a confirmation despite a stale entry", []edit{{"controller/machines/prober.go", ".Watchdog && kase.Open()", ".Watchdog && false"}}},
+	{"S11", "that veto does not wait for the node to become NotReady", []edit{{"fencing/decide.go", "if d.o.Unaddressed != \"\" {\n\t\td.wake(", "if false {\n\t\td.wake("}}},
 	{"S3", "the final safety check refuses a storage fence with a stale entry", []edit{
 		{"fencing/check_storage.go", `k.require(k.o.Unaddressed == "",`, "k.require(true,"},
 	}},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -63,9 +64,12 @@ func TestMovedNodeSparesItsFormerOutlet(t *testing.T) {
 		outlet.set(func(m *machine) { m.feeds = former })
 		w.setSystemUUID(v.node, v.systemUUID)
 		w.expectOtherMachineSpared(outlet)
-		w.createRequest(v1alpha1.FencingRequestSpec{Action: "Fence", NodeName: "node-1", Force: true})
+		request := w.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1", Force: true})
 		if w.until(3*time.Minute, func() bool { return outlet.timesPoweredOff() > 0 }) {
 			w.t.Error("a forced request switched the former machine's outlet off, want it refused")
+		}
+		if w.requestStatus(request).Answer == "" {
+			w.t.Error("the forced request got no answer, so it tested nothing")
 		}
 	})
 }
@@ -105,7 +109,36 @@ func TestStaleEntryBlocksTheWatchdog(t *testing.T) {
 		c.each(c.hosts[:2], (*watchdogHost).losePower)
 		c.run(5 * time.Minute)
 		c.expect(outcome{tainted: nodeNames(2)})
+		if held := c.heldFor("node-1"); held != "Unaddressed" {
+			c.t.Errorf("got the hold %q, want Unaddressed", held)
+		}
+		c.confirmFirstNode() // The agent has stopped too, so it does not veto this.
+		c.await(30*time.Second, "tainted", func() bool { return c.tainted("node-1") })
 	})
+}
+
+// The agent runs on the node itself, so a stale entry casts no doubt on it (S11).
+func TestLiveAgentVetoesAConfirmationDespiteAStaleEntry(t *testing.T) {
+	t.Parallel()
+	for name, after := range map[string]time.Duration{"as soon as the node is NotReady": 0, "after the page": 2 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withWatchdogs(t, baseConfig, func(c *watchdogCluster) {
+				c.useEntries(true)
+				c.makeEntryStale()
+				tick := c.everySecond
+				c.everySecond = func() { tick(); c.hang("node-1") } // Only the kubelet stops.
+				c.taintExcused = func(string) bool { return true }  // The test reports the taint itself.
+				c.await(2*time.Minute, "NotReady", func() bool { return kube.ReadyStatus(c.node("node-1")) == fencing.ReadyUnknown })
+				c.run(after)
+				request := c.confirmFirstNode()
+				c.run(30 * time.Second)
+				if got := c.requestStatus(request); c.tainted("node-1") || !strings.Contains(got.Message, "watchdog agent") {
+					c.t.Errorf("got the answer %s (%s), and the running node's taint is %t; want a refusal because of the agent", got.Answer, got.Message, c.tainted("node-1"))
+				}
+			})
+		})
+	}
 }
 
 func TestStaleEntryBlocksTheStorageFence(t *testing.T) {
