@@ -148,8 +148,11 @@ func (j *judge) awaitFault(o *observation) {
 // otherEvent concludes, and returns true, if the machine rebooted or shut down, or an operator stepped in.
 func (j *judge) otherEvent(o *observation) bool {
 	c := &o.kase
+	// A ProLiant also reports a reset just before a Force Off cuts its power, so only a machine that then reads On has restarted.
+	newest, _ := c.Deciding()
+	cameBack := !c.RestartedAt.IsZero() && newest.Power == fencing.On
 	// A watchdog resets a hung machine, and nodefence continues.
-	restarted := !c.RestartedAt.IsZero() && c.PowerOff.Attempts == 0 && !j.watchdog
+	restarted := cameBack && c.PowerOff.Attempts == 0 && !j.watchdog
 	switch {
 	case o.node.ShuttingDown || !c.ShutdownAt.IsZero():
 		j.conclude(inconclusive, "GracefulShutdown", "the node shut down gracefully, which is not a failure")

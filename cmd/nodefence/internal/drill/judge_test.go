@@ -388,3 +388,29 @@ func TestDrillDoesNotPassIfTheNodeIsDeletedBeforeTheTaint(t *testing.T) {
 		t.Errorf("got %+v, want no pass\n%s", r.conclusion, progress)
 	}
 }
+
+// An iLO is assumed to read Reset, which the driver reports as PoweringOn, for the last 10 s before a Force Off has cut the power.
+// The kubelet stops with that reset, so its Lease can become late before the machine reads Off.
+func TestForceOffThroughResetPassesTheDrill(t *testing.T) {
+	const forceOff = "machine hangs\nbmc says=PoweringOn\nrun 10s\nmachine loses-power\nbmc truthful"
+	for _, mode := range []string{"Observe", "Confirm"} {
+		for phase := range 10 {
+			setUp := fmt.Sprintf("policy mode=%s\n%srun %ds\n", mode, withInit, 20+phase)
+			r, _ := (&exercise{setUp: setUp, fault: powerLoss, does: forceOff}).play(t)
+			if r.Verdict != passed {
+				t.Errorf("%s, %d s after a heartbeat: got %s (%s: %s), want a pass", mode, phase, r.Verdict, r.Cause, r.Message)
+			}
+		}
+	}
+}
+
+// A machine that starts again after its Reset has rebooted.
+func TestRestartThroughResetIsStillNoticed(t *testing.T) {
+	const restart = "machine reset boot=4m\nbmc says=PoweringOn\nrun 25s\nbmc truthful"
+	for _, of := range []fault{powerLoss, hang} {
+		r, progress := (&exercise{setUp: withInit, fault: of, does: restart}).play(t)
+		if r.Verdict != inconclusive || r.Cause != "Rebooted" {
+			t.Errorf("%s: got %s (%s), want inconclusive and Rebooted\n%s", of, r.Verdict, r.Cause, progress)
+		}
+	}
+}
