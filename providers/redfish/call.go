@@ -50,6 +50,7 @@ func (d *driver) using(ctx context.Context, m providers.Machine, use func(contex
 	}
 	s := d.enter(sessionKey{base, m.Node, m.Fingerprint, m.Credentials})
 	defer d.leave(ctx, s)
+	d.takeOver(ctx, s)
 	return use(ctx, s)
 }
 
@@ -80,13 +81,10 @@ func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine,
 			continue
 		}
 		err = d.recordFailure(ctx, c, err)
-		switch {
-		case d.mustRenew(ctx, s, c, err):
+		if d.mustRenew(ctx, s, c, err) {
 			d.discard(ctx, s, c)
-		case c.shared && providers.KindOf(err) != fencing.TimedOut:
-			d.checkIn(s, c, 0) // together, the machines of one endpoint would use up its sessions
-		default:
-			d.checkIn(s, c, d.opts.keep())
+		} else {
+			d.checkIn(s, c, providers.KindOf(err) == fencing.TimedOut)
 		}
 		return err
 	}

@@ -53,8 +53,6 @@ type call struct {
 	broken bool
 	// commandSent is set if the current call may have executed a power command.
 	commandSent bool
-	// shared is set if the endpoint has several machines.
-	shared bool
 	// proved is the cached path, and provedBefore is its value when the call began.
 	proved, provedBefore cachedPath
 }

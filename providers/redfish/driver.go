@@ -54,6 +54,8 @@ type driver struct {
 	sessions map[sessionKey]*session
 	roots    map[string]serviceRoot
 	members  map[string]memberList
+	// users has the node of the latest call.
+	users map[string]endpointUser
 	// leaks has the time of the last login that opened a session without revealing its path.
 	leaks map[string]time.Time
 	// sessionless is set if the last login showed that only basic authentication can work.
@@ -80,7 +82,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},
-		fallbacks: map[string]providers.Credentials{},
+		fallbacks: map[string]providers.Credentials{}, users: map[string]endpointUser{},
 	}
 	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]

@@ -49,7 +49,6 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refre
 		if path, err = systemPath(m.System); err != nil {
 			return system{}, providers.Problemf(fencing.Misconfigured, "system: %v", err)
 		}
-		defer func() { c.shared = len(d.lastMembers(c)) != 1 }()
 	}
 	if path != "" {
 		s, err := c.system(ctx, path)
@@ -129,7 +128,6 @@ func (d *driver) search(ctx context.Context, c *conn, m providers.Machine, justR
 	case len(members) == 0:
 		return system{}, providers.Problemf(fencing.NotFound, "GET %s: no systems are listed; the BMC may still be building its inventory", path)
 	case len(members) > 1:
-		c.shared = true
 		return choose(m, members)
 	case members[0].path == "":
 		return system{}, providers.Problemf(fencing.Malformed, "GET %s: the only member is not a link to a system; set `system` to the path of the ComputerSystem", path)

@@ -38,6 +38,8 @@ type session struct {
 	proved    cachedPath
 	// reused is set if the last call did not have to log in or, with basic authentication, to connect.
 	reused bool
+	// timedOut is set if the last call did.
+	timedOut bool
 }
 
 // Close logs out of all sessions. A session that is in use ends with its last call. The driver remains usable, but each
@@ -132,15 +134,19 @@ func (s *session) closeIdle() {
 	}
 }
 
-// checkIn takes back the conn of a call, and keeps the session for the given time.
-func (d *driver) checkIn(s *session, c *conn, keep time.Duration) {
+// checkIn takes back the conn of a call, and decides for how long to keep the session.
+func (d *driver) checkIn(s *session, c *conn, timedOut bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	s.timedOut = timedOut
 	if !s.current(c) {
 		c.http.Close()
 		return
 	}
-	s.keepUntil, s.reused = time.Now().Add(keep), c.reused
+	s.keepUntil, s.reused = time.Now().Add(d.opts.keep()), c.reused
+	if d.mustYield(s) {
+		s.keepUntil = time.Time{}
+	}
 	if c.proved != c.provedBefore { // otherwise an overlapping call may know better
 		s.proved = c.proved
 	}

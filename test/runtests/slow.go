@@ -44,6 +44,7 @@ const slowSimulations = `
 	TestHeldCasesDelayNoFailover
 	TestHistories
 	TestHungGuestIsFencedWhileAnotherHostIsDown
+	TestIdleBMCGetsFewLogins
 	TestInconclusiveHandshakesGetTheUsualWaits
 	TestInheritedAlertEndsIfItsNodeHasFailed
 	TestIsolatedNodeThatHasFailedOverIsNoOutage
@@ -132,6 +133,7 @@ const otherSlowTests = `
 	TestArbitraryPictures
 	TestEveryDecisionReplays
 	TestExplainDurations
+	TestNoTimerIsLost
 	TestPictureOfEveryScenario
 	TestProblemsStayShort
 	TestSavedFiles

@@ -90,8 +90,14 @@ func (p *product) startRedfish() (entries []inventoryEntry) {
 	p.redfish = map[string]*redfishbmc.BMC{}
 	for i, node := range p.nodes {
 		host := managementHost(i + 1)
+		systems := []redfishbmc.System{{Machine: p.servers[node].Machine}}
+		if p.gpuServers {
+			board := lab.New(lab.Config{Name: node + "-board", UUID: lab.MustUUID(bmcGUIDOf(node)), Running: true})
+			p.stops = append(p.stops, board.Close)
+			systems = append(systems, redfishbmc.System{ID: "HGX_Baseboard_0", Machine: board})
+		}
 		b, err := redfishbmc.Start(redfishbmc.Config{
-			Systems:  []redfishbmc.System{{Machine: p.servers[node].Machine}},
+			Systems:  systems,
 			Accounts: []redfishbmc.Account{{Name: "operator", Password: password, Role: role}},
 			Listener: p.net.Listen(p.addEndpoint(host, 443, 0)), ClockOffset: p.bmcClockOffset(),
 		})

@@ -45,6 +45,8 @@ type site struct {
 	apiServerFails bool
 	// byName lists the BMCs or hypervisors by their DNS names.
 	byName bool
+	// gpuServers makes each Redfish BMC list an accelerator board as a second system, as a DGX does.
+	gpuServers bool
 	// readOnly gives nodefence an account that cannot control the power, as the manual recommends outside Fence mode.
 	readOnly bool
 	// latency replaces the platform's usual time per request.

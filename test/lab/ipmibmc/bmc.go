@@ -80,6 +80,7 @@ type BMC struct {
 
 	mu     sync.Mutex
 	faults Faults
+	logins int
 }
 
 // Start runs a BMC for a machine.

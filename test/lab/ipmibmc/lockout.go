@@ -31,8 +31,18 @@ func (b *BMC) checkLogin(pkt []byte) {
 	case kind == types.PayloadTypeRAKPMessage3:
 		if name, ok := b.userOf(binary.LittleEndian.Uint32(payload[4:])); ok {
 			b.LogIn(name, payload[1] == 0, b.cfg.Lockout)
+			b.mu.Lock()
+			b.logins++
+			b.mu.Unlock()
 		}
 	}
+}
+
+// Logins returns the number of logins so far, including those that failed.
+func (b *BMC) Logins() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.logins
 }
 
 // disableLockedUsers disables the users that are locked, and enables the others.
