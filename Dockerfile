@@ -33,8 +33,10 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     make licenses
 
 FROM docker.io/library/debian:bookworm-slim${DEBIAN_DIGEST:+@$DEBIAN_DIGEST} AS tools
+# Many agents run ssh or telnet, and ssh refuses to run as a user who is not in /etc/passwd.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates fence-agents ipmitool openssh-client snmp \
+ && apt-get install -y --no-install-recommends ca-certificates fence-agents ipmitool openssh-client snmp telnet \
+ && useradd --uid 65532 --no-log-init nodefence \
  && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/bin/nodefence /nodefence
 COPY --from=build /src/bin/nodefence-agent /nodefence-agent

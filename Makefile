@@ -97,12 +97,15 @@ build: ## Build bin/nodefence and bin/nodefence-agent as static, reproducible bi
 	[ "$$($(GO) env GOOS)" != linux ] || \
 	  CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o $(BIN)-agent -ldflags "-s -w -X main.version=$(VERSION)" ./cmd/nodefence-agent
 
+# The Dockerfile's cache mounts and platform arguments need BuildKit, which Docker 20.10 uses only on request.
+IMAGE_ENGINES = Docker 20.10 or later (from version 23, with the package docker-buildx), Podman 4 or later, or Buildah 1.28 or later
 .PHONY: image
 image: ## Build the image with docker, podman or buildah (FLAVOUR=tools adds fence agents)
-	@for engine in docker podman buildah; do \
+	@export DOCKER_BUILDKIT=1; for engine in docker podman buildah; do \
 	  if $$engine version >/dev/null 2>&1; then \
-	    set -x; exec $$engine build --target $(FLAVOUR) --tag $(IMAGE):$(VERSION)$(if $(filter-out slim,$(FLAVOUR)),-$(FLAVOUR)) \
-	      --build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --build-arg COMMIT_DATE=$(COMMIT_DATE) .; \
+	    (set -x; $$engine build --target $(FLAVOUR) --tag $(IMAGE):$(VERSION)$(if $(filter-out slim,$(FLAVOUR)),-$(FLAVOUR)) \
+	      --build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --build-arg COMMIT_DATE=$(COMMIT_DATE) .) && exit; \
+	    echo "make image: $$engine failed; see the error above. If it rejects the Dockerfile or lacks BuildKit, install $(IMAGE_ENGINES)" >&2; exit 1; \
 	  fi; \
 	done; \
 	echo "make image: neither docker (with its daemon running) nor podman nor buildah is available; install or start one of them" >&2; exit 1

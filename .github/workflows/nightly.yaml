@@ -56,3 +56,8 @@ jobs:
         persist-credentials: false
     - run: make image VERSION=nightly FLAVOUR=${{ matrix.flavour }}
     - run: docker run --rm --pull=never --network=none nodefence:${{ matrix.tag }} version
+    # Fence agents run these clients. With -G, ssh looks up its user and prints its settings, but does not connect.
+    - if: matrix.flavour == 'tools'
+      run: |
+        docker run --rm --pull=never --network=none --entrypoint=ssh nodefence:${{ matrix.tag }} -G localhost
+        docker run --rm --pull=never --network=none --entrypoint=test nodefence:${{ matrix.tag }} -x /usr/bin/telnet

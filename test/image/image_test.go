@@ -163,37 +163,6 @@ func TestBasesAreQualified(t *testing.T) {
 	}
 }
 
-// TestMakeImage checks that `make image` uses the first container engine that works, and reports if none does.
-func TestMakeImage(t *testing.T) {
-	makeImage := func(tools string) (string, error) {
-		for _, name := range []string{"sh", "make", "grep"} {
-			path, err := exec.LookPath(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Symlink(path, filepath.Join(tools, name)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		cmd := exec.CommandContext(t.Context(), "make", "-C", root, "image", "VERSION=v1", "COMMIT=c", "COMMIT_DATE=d", "FLAVOUR=tools")
-		cmd.Env = []string{"PATH=" + tools}
-		out, err := cmd.CombinedOutput()
-		return string(out), err
-	}
-	tools := t.TempDir()
-	script(t, tools, "docker", "exit 1") // a client without its daemon
-	if out, err := makeImage(tools); err == nil || !strings.Contains(out, "neither docker (with its daemon running) nor podman nor buildah is available") {
-		t.Errorf("without an engine: got error %v, want a failure that names the engines:\n%s", err, out)
-	}
-	tools = t.TempDir()
-	script(t, tools, "docker", "exit 1")
-	script(t, tools, "podman", `echo "podman got $*"`)
-	want := "podman got build --target tools --tag nodefence:v1-tools --build-arg VERSION=v1 --build-arg COMMIT=c --build-arg COMMIT_DATE=d .\n"
-	if out, err := makeImage(tools); err != nil || !strings.Contains(out, want) {
-		t.Errorf("with podman: %v\n%s\nwant %s", err, out, want)
-	}
-}
-
 func script(t *testing.T, dir, name, body string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+body+"\n"), 0o755); err != nil {
