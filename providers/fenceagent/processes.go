@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -18,26 +19,22 @@ type processTree struct {
 	dead []int
 }
 
-func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
-
 // kill kills the whole tree. A survivor could switch a machine long after the decision has changed.
 func (f *processTree) kill(leader *os.Process) error {
 	f.killMarked()
 	return syscall.Kill(-leader.Pid, syscall.SIGKILL)
 }
 
-// reap kills leftover processes and waits for them. Nothing else reaps them if nodefence is the
-// container's first process.
+// reapWait limits the wait for killed processes to end. The next agent's reap collects any that take longer.
+const reapWait = 250 * time.Millisecond
+
+// reap kills the tree's leftover processes, and collects them together with any that had already ended.
 func (f *processTree) reap() {
 	f.killMarked()
-	for _, pid := range f.dead {
-		for range 20 {
-			if got, err := syscall.Wait4(pid, nil, syscall.WNOHANG, nil); got == pid || err != nil {
-				break
-			}
-			time.Sleep(time.Millisecond)
-		}
+	for end := time.Now().Add(reapWait); slices.ContainsFunc(f.dead, isRunning) && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
 	}
+	children.collectOrphans()
 }
 
 // killMarked kills the marked processes, repeatedly because they may start others. Without /proc,

@@ -69,17 +69,17 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	cmd.Stdin = stdin
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
-	cmd.SysProcAttr = ownGroup()
 	cmd.WaitDelay = outputWait
 	cmd.Cancel = func() error { return f.kill(cmd.Process) }
 	out := outcome{askedAt: r.now()}
-	if err := cmd.Start(); err != nil {
+	wait, err := startAgent(cmd)
+	if err != nil {
 		if ctx.Err() != nil {
 			return out, providers.Refusedf(fencing.TimedOut, "nothing was sent: %v", ctx.Err())
 		}
 		return out, providers.Refusedf(fencing.Misconfigured, "the agent cannot be started: %v", err)
 	}
-	_ = cmd.Wait() // the exit code and contexts are checked below
+	_ = wait() // the exit code and contexts are checked below
 	f.reap()
 	out.code, out.stdout, out.stderr = cmd.ProcessState.ExitCode(), stdout.text.String(), stderr.text.String()
 	switch {
