@@ -45,6 +45,12 @@ var shortHistories = map[string]history{
 		stepAt(0, "late-confirmation", "node-1", 2200, 1),
 		stepAt(300, "nodefence-upgrade", "node-2", 40, 2),
 	}},
+	"a member that is lost during an outage pages 30 minutes after its end": {site{
+		platform: "vsphere", mode: "guide", size: 3, seed: 1798967609003, distribution: "talos-cilium", leaderFails: true, followsManual: true,
+	}, []historyStep{
+		stepAt(0, "incomplete-shutdown", "node-3", 2400, 3758109296063448161),
+		stepAt(9, "incomplete-shutdown", "node-1", 434, 15450783057806145951),
+	}},
 	"a member that returns broken keeps its time": {site{
 		platform: "ipmi", mode: "Fence", size: 6, seed: 1798711769025, distribution: "kubeadm-calico", followsManual: true,
 	}, []historyStep{

@@ -297,7 +297,8 @@ func (j *judge) judgeMachineLeftOff(c *judgedChannel, r *nodeRecord) {
 // drained node.
 func (j *judge) judgeLostProtection(c *judgedChannel, r *nodeRecord) {
 	// nodefence counts from when a leader first sees the member down in its current boot.
-	j.requirePage(c, problemKey{"the lost member ", r.name}, r.lostMember.holds, r.lostMember.holds && c.covers(r.name), 5*time.Minute)
+	lost := r.memberSeenDown.lasts(memberPageAfter)
+	j.requirePage(c, problemKey{"the lost member ", r.name}, lost, lost && c.covers(r.name), 5*time.Minute)
 	repeats := r.plainFailovers >= 3 && r.plainFailover.within(5*time.Minute) && !r.announced.to.After(r.failure.from)
 	j.requirePage(c, problemKey{"the third failover of ", r.name}, repeats, repeats && (c.covers(r.name) || c.hasReason("NodeFlapping")), 2*time.Minute)
 	// The wait for a drained node doubles if its earlier boots were slow.

@@ -100,6 +100,8 @@ type nodeRecord struct {
 
 	// memberDown is a NotReady or tainted control plane node without a pause, and lostMember the part of that beyond 30 minutes.
 	memberDown, lostMember span
+	// memberSeenDown is the part of memberDown from when nodefence can first record it.
+	memberSeenDown span
 	// lastReplica is a pod that stays on a drained node beyond the wait for its reboot, without a pause.
 	lastReplica span
 	// failovers counts the taints of the uncordoned node, and plainFailovers those in a failure without any announcement.
@@ -320,9 +322,15 @@ func (j *judge) recordNode(r *nodeRecord) {
 // drainedWait returns for how long a drained node is expected back.
 func (s site) drainedWait(node string) time.Duration { return max(2*s.bootWait(node), 7*time.Minute) }
 
+// memberPageAfter is for how long a control plane member may be down without a page.
+const memberPageAfter = 30*time.Minute - pageLag
+
 func (j *judge) recordProtection(r *nodeRecord) {
 	r.memberDown.note((r.notReady.holds || r.now.tainted) && !r.paused.holds && slices.Contains(j.controlPlane(), r.name))
-	r.lostMember.note(r.memberDown.lasts(30*time.Minute - pageLag))
+	r.lostMember.note(r.memberDown.lasts(memberPageAfter))
+	// A node that still sends heartbeats gets its case only after a minute.
+	hiddenByOutage := j.apiDown.holds && r.memberDown.from.After(j.apiDown.from.Add(-time.Minute))
+	r.memberSeenDown.note(r.memberDown.holds && !hiddenByOutage)
 	overdue := r.cordoned.holds && r.silent.holds && r.notReady.lasts(j.drainedWait(r.name)-pageLag)
 	r.lastReplica.note(overdue && !r.paused.holds && j.runsPodOf("ReplicaSet", r.name))
 	failedOver := r.now.tainted && !r.before.tainted && !r.cordoned.lasts(clockSlack)
