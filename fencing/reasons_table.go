@@ -156,7 +156,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonRefused: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider rejects the credentials.",
-		why:          "nodefence retries slowly, so that the BMC does not lock the account. It tries changed credentials within a minute.",
+		why:          "nodefence retries slowly, so that the provider does not lock the account. It tries changed credentials within a minute.",
 		first:        "Correct the credentials in the provider's Secret or file.",
 		unresponsive: confirmManually,
 	}},
@@ -168,8 +168,9 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonBusy: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider is busy and cannot report the power state.",
-		why:          "A BMC that is starting, or has no free session, gives no information about its machine.",
-		first:        "If the provider stays busy, restart the BMC or close its open sessions.",
+		why:          "For example, a BMC is starting or has no free session, a hypervisor has locked the guest, or a cloud API is limiting requests.",
+		first:        "Fix the cause that the message names, such as a lock, a running task or a rate limit.",
+		then:         "If a BMC stays busy, restart it or close its open sessions.",
 		unresponsive: confirmManually,
 	}},
 	ReasonNotFound: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
@@ -188,7 +189,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "The provider's response does not follow its protocol.",
 		why:          "nodefence does not trust a response that it cannot parse.",
 		first:        "Check the provider's raw response in the message.",
-		then:         "Update the BMC's firmware, or report the response as a nodefence bug.",
+		then:         "Update the provider's firmware or software, or report the response as a nodefence bug.",
 		unresponsive: confirmManually,
 	}},
 	ReasonMisconfigured: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
@@ -314,7 +315,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonSupplied: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence:     "The machine's outlet is on, but its power state is unknown.",
 		why:          "Only the provider that switches the power supply responds. A machine that has power may be running.",
-		first:        "Restore the connection to the machine's BMC.",
+		first:        "Restore the connection to the machine's BMC or provider.",
 		unresponsive: confirmManually,
 	}},
 	ReasonConfirmedOff: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
@@ -582,7 +583,7 @@ var reasonTable = map[Reason]reasonRow{
 		sentence:     "The provider reported the machine as off while its node was healthy.",
 		why:          "The address leads to another machine, or the provider or its management path is faulty. Its Off readings prove nothing until it reports the machine as on again.",
 		first:        "Check that the configured address leads to this node's machine.",
-		then:         "If it does, restart or update the BMC.",
+		then:         "If it does, restart or update the BMC, or check the hypervisor or cloud for a stale record.",
 		unresponsive: "If the node has become unresponsive, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},
 	ReasonTrustEnds: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
@@ -609,7 +610,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonOutlived: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The kubelet is sending heartbeats, although the machine was reported as off.",
 		why:      "The reading was false, which can happen while a BMC restarts. nodefence had not acted on it.",
-		first:    "If this happens often, update the BMC's firmware.",
+		first:    "If this happens often, check the machine's provider, and update its firmware or software.",
 	}},
 	ReasonNodeNotReady: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "Kubernetes has marked the node NotReady.",
