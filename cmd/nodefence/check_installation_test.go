@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -50,6 +51,38 @@ func TestAdviceFitsTheInstallation(t *testing.T) {
 			if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, want) || strings.Contains(out, c.never) {
 				t.Errorf("%s: got error %v, want findings with %q and without %q:\n%s%s", name, err, want, c.never, errs, out)
 			}
+		}
+	}
+}
+
+// After an upgrade to an image that cannot be pulled, the old leader runs without a standby.
+func TestCheckReportsMissingReplicas(t *testing.T) {
+	file := clitest.File(t, "nodefence.yaml", portableConfig)
+	for name, c := range map[string]struct{ replicas, status, want string }{
+		"a stalled upgrade":  {"2", `"replicas":2,"updatedReplicas":1,"availableReplicas":1,"unavailableReplicas":1`, "weak: 1 of 2"},
+		"no pod has started": {"2", `"replicas":2,"unavailableReplicas":2`, "weak: 0 of 2"},
+		"both are available": {"2", `"replicas":2,"availableReplicas":2`, ""},
+		"one is intended":    {"1", `"replicas":1,"availableReplicas":1`, ""},
+	} {
+		server := clitest.NewAPIServer(t, clitest.Routes{
+			"/apis/apps/v1/deployments": clitest.Text(fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"DeploymentList","items":[{
+				"metadata":{"name":"nodefence","namespace":"fencing"},"spec":{"replicas":%s},"status":{%s}}]}`, c.replicas, c.status)),
+			"POST /apis/authorization.k8s.io/v1/subjectaccessreviews": clitest.Text(`{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview"}`),
+			"POST *": clitest.NotFound,
+		})
+		out, errs, _ := run(t, "check", file, "--cluster", "-o", "json", "--kubeconfig", server.Kubeconfig)
+		var findings []struct{ Status, What, Message string }
+		if err := json.Unmarshal([]byte(out), &findings); err != nil || len(findings) == 0 {
+			t.Fatalf("%s: got error %v, want findings:\n%s%s", name, err, errs, out)
+		}
+		got := ""
+		for _, f := range findings {
+			if counts, _, found := strings.Cut(f.Message, " replicas are available"); found && f.What == "replicas in fencing" {
+				got = f.Status + ": " + counts
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

@@ -39,7 +39,8 @@ func TestNoPasswordIsSentBeforeACertificateIsPinned(t *testing.T) {
 	pin := []string{"pin", "--config", values, "--from-cluster", "--write"}
 
 	r.recordsUntrusted("node-1", "127.0.0.2", bmc.Fingerprint())
-	expect(cli.ExitFindings, "has not checked this address", pin...)
+	expect(cli.ExitFindings, "has not checked this address yet; run nodefence status", pin...)
+	expect(cli.ExitFindings, "if it takes longer, run nodefence status", append(pin, "--wait=1s")...)
 	r.recordsUntrusted("node-1", bmc.Addr(), bmc.Fingerprint())
 	shown := expect(cli.ExitFindings, bmc.Fingerprint(), pin...)
 	expect(cli.ExitFindings, "not accepted", append(pin, "--accept", clitest.File(t, "other.txt", strings.Repeat("ab", 32)))...)

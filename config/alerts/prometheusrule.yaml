@@ -150,7 +150,7 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "nodefence has had no leader for 2 minutes"
-        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its API server access: kubectl -n nodefence logs --ignore-errors --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
     - alert: NodefenceImpaired
       expr: max(max_over_time(nodefence_impaired[1m])) == 1
@@ -201,7 +201,7 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: "nodefence's requests to the API server are failing"
-        description: "{{ $value | humanize }} errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
+        description: "{{ $value | humanize }} errors in 10 minutes can stall fencing. Check the API server, then: kubectl -n nodefence logs --ignore-errors --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing
   - name: nodefence.machines
     rules:

@@ -89,3 +89,28 @@ func TestNoCommandFollowsAPrompt(t *testing.T) {
 		}
 	}
 }
+
+// With a selector, kubectl logs stops at the first pod that is on a dead node or has not started, and so can omit the leader's log.
+func TestLogCommandsReadEveryReachablePod(t *testing.T) {
+	texts := pages(t)
+	for _, name := range []string{"config/alerts/nodefence.rules", "config/chart/templates/NOTES.txt", "config/chart/README.md"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[name] = string(text)
+	}
+	withSelector := regexp.MustCompile("kubectl [^`\n]*\\blogs\\b[^`\n]* (-l|--selector)\\b[^`\n]*")
+	found := 0
+	for name, text := range texts {
+		for _, command := range withSelector.FindAllString(text, -1) {
+			found++
+			if !strings.Contains(command, "--ignore-errors") {
+				t.Errorf("%s: the command lacks --ignore-errors: %s", name, command)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("found no such command, so the pattern is wrong")
+	}
+}

@@ -35,7 +35,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "nodefence has had no leader for 2 minutes"
-        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its API server access: kubectl -n nodefence logs --ignore-errors --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
 
 - name: the leader loses a permission, and gets it back
@@ -139,5 +139,5 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: "nodefence's requests to the API server are failing"
-        description: "60 errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
+        description: "60 errors in 10 minutes can stall fencing. Check the API server, then: kubectl -n nodefence logs --ignore-errors --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing

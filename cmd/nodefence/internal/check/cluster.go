@@ -92,6 +92,7 @@ func clusterFindings(ctx context.Context, f checkFlags, cfg *config.Configuratio
 	findings = append(findings, pagingFindings(ctx, cfg, cl.API)...)
 	findings = append(findings, nodeFindings(ctx, cfg, cl)...)
 	findings = append(findings, leader)
+	findings = append(findings, replicaFindings(installed)...)
 	findings = append(findings, fenceableFindings(ctx, cl.Dynamic)...)
 	findings = append(findings, storageFindings(ctx, cfg, cl.API.CoreV1(), cl.Dynamic)...)
 	return append(findings, failoverToolFindings(ctx, &toolScan{api: cl.API.CoreV1().RESTClient()})...), nil
@@ -187,6 +188,20 @@ func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Clus
 
 func unknownFinding(what string, err error) installation.Finding {
 	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "run the check again as a user who is allowed to read it"}
+}
+
+// replicaFindings reports missing replicas, as after an upgrade to an image that cannot be pulled. The leader keeps working then,
+// so nothing else shows it.
+func replicaFindings(installed cli.Installation) []installation.Finding {
+	if installed.Available >= installed.Replicas {
+		return nil
+	}
+	return []installation.Finding{{
+		Status: installation.Weak, What: "replicas in " + installed.Namespace,
+		Message: fmt.Sprintf("%d of %d replicas are available; without a standby, the leader's own node fails over late or not at all", installed.Available, installed.Replicas),
+		// If a pod cannot be created, only its ReplicaSet has the error.
+		Remedy: "kubectl -n " + installed.Namespace + " describe replicasets,pods -l app.kubernetes.io/name=nodefence",
+	}}
 }
 
 // leaderFinding checks that a controller is the leader.

@@ -33,6 +33,8 @@ type Installation struct {
 	Namespace string
 	// Release is the name of the Helm release, or empty. It is also set if a tool such as Argo CD applied the chart.
 	Release string
+	// Replicas is the number of replicas that the Deployment asks for, and Available the number that it has. Both are 0 without one.
+	Replicas, Available int64
 }
 
 // FindInstallation looks for the Deployment or, because the controller can run outside the cluster, for its role
@@ -43,7 +45,7 @@ func (c *Cluster) FindInstallation(ctx context.Context) (Installation, error) {
 		return Installation{}, err
 	}
 	if len(deployments) == 1 {
-		return Installation{deployments[0].GetNamespace(), releaseOf(deployments[0])}, nil
+		return installedBy(deployments[0]), nil
 	}
 	bindings, err := c.listOurs(ctx, rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings"))
 	if err != nil || len(bindings) == 0 {
@@ -55,10 +57,18 @@ func (c *Cluster) FindInstallation(ctx context.Context) (Installation, error) {
 	}
 	for _, s := range binding.Subjects {
 		if s.Kind == rbacv1.ServiceAccountKind && s.Name == objectName {
-			return Installation{s.Namespace, releaseOf(bindings[0])}, nil
+			return Installation{Namespace: s.Namespace, Release: releaseOf(bindings[0])}, nil
 		}
 	}
 	return Installation{}, nil
+}
+
+func installedBy(deployment unstructured.Unstructured) Installation {
+	found := Installation{Namespace: deployment.GetNamespace(), Release: releaseOf(deployment)}
+	// The API server omits a count of 0.
+	found.Replicas, _, _ = unstructured.NestedInt64(deployment.Object, "spec", "replicas")
+	found.Available, _, _ = unstructured.NestedInt64(deployment.Object, "status", "availableReplicas")
+	return found
 }
 
 func releaseOf(u unstructured.Unstructured) string {

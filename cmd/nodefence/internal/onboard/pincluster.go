@@ -19,7 +19,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const notChecked = "the controller has not checked this address yet; install this configuration, and wait for kubectl get fencingmachines to show the result"
+const notChecked = "the controller has not checked this address yet; run nodefence status to see whether the controller is running, and make sure that this configuration is installed"
 
 // awaitRecorded repeats readRecorded until the controller has checked every machine, or the wait is over.
 func awaitRecorded(ctx context.Context, cl *cli.Cluster, pins []Pin, wait time.Duration, errs io.Writer) ([]Pin, error) {
@@ -32,7 +32,8 @@ func awaitRecorded(ctx context.Context, cl *cli.Cluster, pins []Pin, wait time.D
 			return recorded, err
 		}
 		if first {
-			cli.PrintWrapped(errs, "waiting up to %s for the controller to check every machine, which takes about 2 minutes once its pods run", wait)
+			cli.PrintWrapped(errs, "waiting up to %s for the controller to check every machine, which takes about 2 minutes once its pods run; "+
+				"if it takes longer, run nodefence status in another terminal", wait)
 		}
 		select {
 		case <-ctx.Done():
