@@ -1,7 +1,7 @@
 # The agent of the watchdog driver (docs/providers/watchdog.md). It arms only a watchdog that has passed its test.
 # Requires Kubernetes 1.30 or later.
 #
-# An agent needs the first four objects to disarm. Helm and Argo CD do not wait for pods to exit, so they must keep these objects.
+# An agent needs the first four objects to disarm. Helm, Argo CD and Flux do not wait for pods to exit, so they must keep these objects.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -9,6 +9,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
     pod-security.kubernetes.io/enforce: privileged
@@ -21,6 +22,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 ---
@@ -32,6 +34,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 rules:
@@ -53,6 +56,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}

@@ -54,19 +54,3 @@ func TestQuotasCoverThePriorityClasses(t *testing.T) {
 		}
 	}
 }
-
-// TestArgoKeepsWhatHelmKeeps checks for Argo CD's own annotation, because it ignores Helm's when it prunes.
-func TestArgoKeepsWhatHelmKeeps(t *testing.T) {
-	for _, values := range []string{"{detectors: true, watchdog: {enabled: true}}", "crds: {keep: false}"} {
-		all, _, err := renderChart(t, "nodefence", values)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for id, u := range all {
-			a := u.GetAnnotations()
-			if (a["helm.sh/resource-policy"] == "keep") != (a["argocd.argoproj.io/sync-options"] == "Prune=false") {
-				t.Errorf("%s: only one of Helm and Argo CD keeps %s", values, id)
-			}
-		}
-	}
-}

@@ -18,7 +18,7 @@ Helm never upgrades the contents of crds/.
   {{- if eq $object.kind "CustomResourceDefinition" }}
     {{- $wanted = dig "crds" "enabled" true $values }}
     {{- if not (dig "crds" "keep" true $values) }}
-      {{- $_ := set $object.metadata "annotations" (omit $object.metadata.annotations "helm.sh/resource-policy" "argocd.argoproj.io/sync-options") }}
+      {{- $_ := set $object.metadata "annotations" (omit $object.metadata.annotations "helm.sh/resource-policy" "argocd.argoproj.io/sync-options" "kustomize.toolkit.fluxcd.io/prune") }}
     {{- end }}
   {{- else if has $object.kind (list "PrometheusRule" "ServiceMonitor") }}
     {{- $_ := merge $object.metadata.labels (dig "alertLabels" dict $values) }}

@@ -7,6 +7,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
     nodefence.io/needed-for: detectors
 spec:
   group: nodefence.io
@@ -74,6 +75,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
     nodefence.io/needed-for: detectors
 spec:
   group: nodefence.io

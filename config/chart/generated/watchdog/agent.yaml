@@ -6,6 +6,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
     pod-security.kubernetes.io/enforce: privileged
@@ -18,6 +19,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 ---
@@ -29,6 +31,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 rules:
@@ -48,6 +51,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     app.kubernetes.io/name: nodefence-agent
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}

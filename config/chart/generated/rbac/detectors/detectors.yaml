@@ -6,6 +6,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
     nodefence.io/needed-for: detectors
 spec:
   group: nodefence.io
@@ -72,6 +73,7 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
     nodefence.io/needed-for: detectors
 spec:
   group: nodefence.io
