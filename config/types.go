@@ -314,7 +314,7 @@ type PowerOff struct {
 	// StartWithin is the longest time that a machine needs from a reset to its kubelet's first heartbeat. See
 	// [A machine that may be starting](safety.md#a-machine-that-may-be-starting). Default: 5m.
 	StartWithin metav1.Duration `json:"startWithin"`
-	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port, within the hourly threshold of automatic
+	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port, within the hourly limit of automatic
 	// power-offs. This can interrupt an unannounced reboot. See [A silent host](safety.md#a-silent-host). Default: false.
 	WhenSilent bool `json:"whenSilent"`
 	// WhenBroken powers off a node that sends heartbeats but stays `NotReady`, if it is the only unhealthy node. With `whenSilent`, it
