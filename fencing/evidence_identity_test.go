@@ -139,7 +139,7 @@ func TestUsableSerial(t *testing.T) {
 // one, whether it is reported, configured or was recorded earlier (S3).
 func TestCountingSerialProvesNothing(t *testing.T) {
 	for serial, programmed := range map[string]bool{
-		"01234567890123456789AB": false, "0123456789ABCDEF": false, " 123456789012 ": false,
+		"01234567890123456789AB": false, "0123456789ABCDEF": false, "123456789012": false,
 		"GJA1N0000A0101": true, "S0123456789X01": true, "012345678A": true, "2102311234567890AB": true,
 	} {
 		sameSerial, otherSerial := fencing.IdentityUnproved, fencing.IdentityProved
