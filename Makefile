@@ -40,13 +40,15 @@ help: ## List the targets
 env: ## Print the settings that let go reuse make's build cache: eval "$(make -s env)"
 	@echo "export CGO_ENABLED=0 GOFLAGS=\"$$GOFLAGS\""
 
-# go list compiles without linking. The loop reports progress until the recipe's shell exits.
+# go list compiles without linking. On up to 4 cores, each compiler gets one thread, as in `make test`. Compile in
+# test/internal/programs says why. The loop reports progress until the recipe's shell exits.
+FEW_CORES = $(if $(findstring -p=,$(GIVEN_GOFLAGS)),,$(filter 1 2 3 4,$(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)))
 .PHONY: demo demo-real
 demo: ## Show a failover and three other failures on an embedded cluster (ARGS=-h lists the options)
 	@echo "Building the nodefence demo, which fails simulated machines and shows the failover."
 	@echo "The first build downloads Go modules and takes 3 to 7 minutes on two cores. Later builds take seconds."
 	@(n=0; while sleep 1 && kill -0 $$$$ 2>/dev/null; do n=$$((n + 1)); [ $$((n % 20)) != 0 ] || echo "  still building ($${n}s)"; done) & \
-	  $(GO) list -export ./test/demo >/dev/null
+	  $(if $(FEW_CORES),GOMAXPROCS=1) $(GO) list $(addprefix -p=,$(FEW_CORES)) -export ./test/demo >/dev/null
 	@$(GO) run ./test/demo $(ARGS)
 demo-real: ## Run more scenarios on a real control plane (the first run installs or builds Kubernetes)
 	@echo "Building the demo. The first build takes 3 to 7 minutes on two cores; Kubernetes is installed or built after that."
