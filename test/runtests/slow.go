@@ -3,7 +3,7 @@ package main
 import "strings"
 
 // slowTests need only Go, but each takes about a second of CPU time or more. `make test-integration` runs them in place of
-// `make test`, which must finish within 8 minutes on two cores. A test that test/mutations/results.md names cannot be
+// `make test`, whose time budget is in docs/development/testing.md. A test that test/mutations/results.md names cannot be
 // listed, and a name must be unique in the module.
 var slowTests = strings.Fields(slowSimulations + otherSlowTests)
 
