@@ -46,10 +46,15 @@ var shortHistories = map[string]history{
 		stepAt(300, "nodefence-upgrade", "node-2", 40, 2),
 	}},
 	"a member that is lost during an outage pages 30 minutes after its end": {site{
-		platform: "vsphere", mode: "guide", size: 3, seed: 1798967609003, distribution: "talos-cilium", leaderFails: true, followsManual: true,
+		platform: "vsphere", mode: "guide", size: 3, seed: 1798967609003, distribution: "talos-cilium",
+		leaderFails: true, followsManual: true, imperfections: []imperfection{"channel-secret"},
 	}, []historyStep{
-		stepAt(0, "incomplete-shutdown", "node-3", 2400, 3758109296063448161),
-		stepAt(9, "incomplete-shutdown", "node-1", 434, 15450783057806145951),
+		stepAt(0, "slow-drain", "node-3", 179, 5857699348632872135),
+		stepAt(13, "undetected-shutdown", "node-1", 1169, 591214144450060591),
+		stepAt(1224, "undrained-reboot", "node-2", 36, 9216954954833686304),
+		stepAt(2737, "incomplete-shutdown", "node-3", 13, 3758109296063448161),
+		stepAt(2746, "incomplete-shutdown", "node-1", 434, 15450783057806145951),
+		stepAt(4853, "cordoned-service-restart", "node-3", 150, 5933001328153715233),
 	}},
 	"a member that returns broken keeps its time": {site{
 		platform: "ipmi", mode: "Fence", size: 6, seed: 1798711769025, distribution: "kubeadm-calico", followsManual: true,
