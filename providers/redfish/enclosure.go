@@ -7,7 +7,7 @@ import (
 
 // The machines of an enclosure share one endpoint, and would use up its sessions if each kept one. The number of systems does not show
 // that an endpoint is an enclosure, because a GPU server lists its accelerator board as a second system. So a node keeps its session
-// only while it is the endpoint's sole user. No more than one idle session remains, which ends before another node logs in.
+// only while it is the endpoint's sole user. Except after a timeout, its idle session ends before another node logs in.
 
 // endpointUser describes the latest call to an endpoint.
 type endpointUser struct {

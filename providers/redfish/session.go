@@ -38,7 +38,7 @@ type session struct {
 	proved    cachedPath
 	// reused is set if the last call did not have to log in or, with basic authentication, to connect.
 	reused bool
-	// timedOut is set if the last call did.
+	// timedOut is set if the last call timed out.
 	timedOut bool
 }
 
