@@ -6,7 +6,8 @@ import "time"
 // a decision for when their result changes. The order of a condition's terms cannot lose a timer: if a comparison is skipped, the
 // decision does not depend on it. But compare last where a healthy node is concerned, because each needless timer costs a decision.
 //
-// Evidence and requests expire through direct comparisons, because their expiry only prevents a step. TestNoTimerIsLost checks the result.
+// Evidence and requests expire through direct comparisons, because their expiry only prevents a step. A few other direct comparisons
+// rely on a poll or on the next reading. TestNoTimerIsLost checks the result.
 
 // before reports whether t is still to come.
 func (d *decider) before(t time.Time) bool {

@@ -14,8 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestNoTimerIsLost checks the contract of Decision.NextAt in every decision of every scenario: without new input, no step is due
-// before then.
+// TestNoTimerIsLost checks the contract of Decision.NextAt in every scenario: without new input, no step is due before then.
 func TestNoTimerIsLost(t *testing.T) {
 	files, err := filepath.Glob("../testdata/scenarios/*.txt")
 	if err != nil || len(files) == 0 {
