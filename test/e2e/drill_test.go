@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -83,7 +82,7 @@ func TestDrillsOfOneServer(t *testing.T) {
 	for name, text := range map[string]string{
 		"racks.csv": inventory, "bmc.yaml": "username: admin\npassword: adminpass\n", "pager.url": "generic+" + outside.URL, "heartbeat.url": outside.URL, "disks.yaml": drillDisks,
 	} {
-		must(t, os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600))
+		g.write(t, name, text)
 	}
 	g.runInTerminal(ctx, t, "nodefence init --inventory racks.csv --account bmc=bmc.yaml --unattended --pager pager.url --heartbeat heartbeat.url "+
 		"--helm --image registry.example.com/nodefence:mine --out values.yaml -o json > init.json", "yes\n")

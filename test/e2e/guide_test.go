@@ -160,3 +160,12 @@ func shellBlocks(t *testing.T, page string) map[string][]string {
 	}
 	return blocks
 }
+
+// write creates a file in the directory where the commands run.
+func (g *guide) write(t *testing.T, name, text string) {
+	t.Helper()
+	must(t, os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600))
+}
+
+// unwrapped joins the lines of a command's output.
+func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -8,9 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -102,7 +100,7 @@ func startGuests(t *testing.T, reachable ...string) (context.Context, *guestClus
 	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
 		_, block, _ := strings.Cut(page, "```"+language+"\n")
 		block, _, _ = strings.Cut(block, "```")
-		must(t, os.WriteFile(filepath.Join(g.dir, file), []byte(block), 0o600))
+		g.write(t, file, block)
 	}
 	g.until(ctx, t, "kubectl get nodes", guests[0].Name, guests[1].Name, g.victim.Name)
 	g.run(ctx, t, "kubectl label node "+guests[0].Name+" node-role.kubernetes.io/control-plane=")

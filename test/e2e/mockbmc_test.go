@@ -84,8 +84,8 @@ func TestMetalOperatorBMC(t *testing.T) {
 		nodes[name], err = c.StartNode(ctx, controlplane.NodeOptions{Name: name, SystemUUID: id, BootID: uuid.NewString(), LeaseDuration: 12 * time.Second})
 		must(t, err)
 	}
-	must(t, os.WriteFile(filepath.Join(g.dir, "racks.csv"), []byte(inventory), 0o600))
-	must(t, os.WriteFile(filepath.Join(g.dir, "bmc.yaml"), []byte("username: fencer\npassword: example-secret\n"), 0o600))
+	g.write(t, "racks.csv", inventory)
+	g.write(t, "bmc.yaml", "username: fencer\npassword: example-secret\n")
 	g.until(ctx, t, "kubectl get nodes", "node-1", "node-2", "node-3", "node-4")
 
 	const flags = " --config nodefence.yaml --account bmc=bmc.yaml"

@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -46,7 +44,7 @@ func TestProxmoxGuide(t *testing.T) {
 	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
 		_, block, _ := strings.Cut(page, "```"+language+"\n")
 		block, _, _ = strings.Cut(block, "```")
-		must(t, os.WriteFile(filepath.Join(g.dir, file), []byte(block), 0o600))
+		g.write(t, file, block)
 	}
 	g.until(ctx, t, "kubectl get nodes", "node-1", "node-2", "node-3")
 	g.run(ctx, t, "kubectl label nodes --all node-role.kubernetes.io/control-plane=")
@@ -74,7 +72,7 @@ func TestProxmoxGuide(t *testing.T) {
 	start(vm)
 	g.until(ctx, t, "kubectl get node "+vm.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
 
-	must(t, os.WriteFile(filepath.Join(g.dir, "pve-root-ca.pem"), hosts.CAPEM, 0o600))
+	g.write(t, "pve-root-ca.pem", string(hosts.CAPEM))
 	setting := func(key string) string { return regexp.MustCompile(`(?m)^` + key + `: .*`).FindString(page) }
 	frequentSurvey := strings.Replace(setting("survey"), "{", "{every: 1m, ", 1)
 	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1%s/' values.yaml`, setting("tls"), frequentSurvey))

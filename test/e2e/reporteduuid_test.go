@@ -6,8 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -150,11 +148,6 @@ func newUUIDGuide(t *testing.T, w *story.World, addresses map[string]string) *uu
 	return g
 }
 
-func (g *uuidGuide) write(t *testing.T, name, text string) {
-	t.Helper()
-	must(t, os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600))
-}
-
 func (g *uuidGuide) generate(ctx context.Context, t *testing.T) {
 	t.Helper()
 	generate, listNodes, _ := strings.Cut(g.block(t, uuidSection, generateBlock), "\n")
@@ -200,6 +193,3 @@ func submatch(t *testing.T, pattern, text string) string {
 	}
 	return found[1]
 }
-
-// unwrapped joins the lines of a command's output.
-func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }

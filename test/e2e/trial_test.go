@@ -42,7 +42,6 @@ func TestReadmeTrial(t *testing.T) {
 	}
 	expect := func(out string, wanted ...string) {
 		t.Helper()
-		unwrapped := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 		for _, want := range wanted {
 			if !strings.Contains(unwrapped(out), unwrapped(want)) {
 				t.Errorf("the output lacks %q", want)
@@ -53,7 +52,7 @@ func TestReadmeTrial(t *testing.T) {
 
 	// The errors name the step that was skipped.
 	expect(g.run(ctx, t, "! "+commands[0]+" 2>&1"), "username:", "password:")
-	must(t, os.WriteFile(filepath.Join(g.dir, "bmc.yaml"), []byte(block("yaml")), 0o600))
+	g.write(t, "bmc.yaml", block("yaml"))
 	for _, early := range commands[1:] {
 		expect(g.run(ctx, t, "! "+early+" 2>&1"), "nodefence init")
 	}

@@ -38,8 +38,8 @@ func TestVirtualBMC(t *testing.T) {
 		g := guide{cluster: w.Cluster, shell: shell{dir: t.TempDir(), env: append(os.Environ(),
 			"KUBECONFIG="+w.Cluster.Kubeconfig(), "PATH="+w.Cluster.Binaries().Dir+":"+os.Getenv("PATH"))}}
 		must(t, os.Symlink(filepath.Dir(w.Binary()), filepath.Join(g.dir, "bin")))
-		must(t, os.WriteFile(filepath.Join(g.dir, "nodefence.yaml"), []byte(strings.ReplaceAll(configuration, "192.0.2.1", "127.0.0.1")), 0o600))
-		must(t, os.WriteFile(filepath.Join(g.dir, "account.yaml"), []byte("username: "+pyghmi.Username+"\npassword: "+pyghmi.Password+"\n"), 0o600))
+		g.write(t, "nodefence.yaml", strings.ReplaceAll(configuration, "192.0.2.1", "127.0.0.1"))
+		g.write(t, "account.yaml", "username: "+pyghmi.Username+"\npassword: "+pyghmi.Password+"\n")
 		const flags = " --config nodefence.yaml --account virtualbmc=account.yaml"
 		g.run(ctx, t, "bin/nodefence check"+flags)
 		g.run(ctx, t, "bin/nodefence manifests --all --image example.com/nodefence:test"+flags+" | kubectl apply --server-side --force-conflicts -f -")
