@@ -6,6 +6,7 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false
     controller-gen.kubebuilder.io/version: v0.23.0
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: fencingrequests.nodefence.io
 spec:
   group: nodefence.io
