@@ -1,6 +1,8 @@
 package fencing_test
 
 import (
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -66,5 +68,29 @@ func TestRestartedCaseForgetsTheEarlierFailure(t *testing.T) {
 				t.Errorf("want %q without %q, got:\n%s", c.want, c.unwanted, got)
 			}
 		})
+	}
+}
+
+// TestAdvisedBootWaitSparesADrainedReboot checks that each powerOff.startWithin that the manual advises keeps the promise of the
+// maintenance table: a drained guest may take 4 minutes to reboot. kured does not wait for volumes, so one is still attached.
+func TestAdvisedBootWaitSparesADrainedReboot(t *testing.T) {
+	page, err := os.ReadFile("../docs/manual/2-safety.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	advised := regexp.MustCompile("startWithin: (\\w+)`").FindAllStringSubmatch(string(page), -1)
+	if len(advised) == 0 {
+		t.Fatal("the manual advises no value for powerOff.startWithin")
+	}
+	for _, match := range advised {
+		wait := match[1]
+		steps := "policy mode=Fence start-within=" + wait + "\nnode cordoned=true\nworkloads stopped\nmachine reset boot=230s\nrun 5m\n"
+		transcript, err := scenario.New().Exec(steps)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(transcript, "→ PowerOff") {
+			t.Errorf("with the advised startWithin %s, a drained guest is powered off during a reboot of 230 s:\n%s", wait, transcript)
+		}
 	}
 }

@@ -20,8 +20,8 @@ rules:
   resources: [namespaces]
   resourceNames: [medik8s-leases]
   verbs: [get]
-# To read the Lease with which Medik8s claims a node, immediately before acting. This is cluster-wide because a
-# Role cannot be created in a namespace that does not exist yet.
+# To read the watchdog agents' Leases and, immediately before acting, the Lease with which Medik8s claims a node.
+# This is cluster-wide because a Role cannot be created in a namespace that does not exist yet.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get]
