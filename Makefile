@@ -165,7 +165,8 @@ LICENSES ?= bin/licenses
 license-texts:
 	@$(GO_LICENSES) check ./cmd/nodefence --disallowed_types=forbidden,restricted,unknown
 	@$(GO_LICENSES) save ./cmd/nodefence --save_path=$(LICENSES) --force
-	@cp "$$($(GO) env GOROOT)/LICENSE" $(LICENSES)/go.LICENSE
+	@# Debian and Homebrew move Go's licence out of GOROOT. golang.org/x/sys has the same text.
+	@cat "$$($(GO) list -f '{{.Module.Dir}}' golang.org/x/sys/cpu)/LICENSE" > $(LICENSES)/go.LICENSE
 licenses: license-texts ## List the licences of all linked dependencies, and copy their texts to bin/licenses
 	@$(GO_LICENSES) report ./cmd/nodefence | awk -F, '{ print $$3 "\t" $$1 }' | sort
 

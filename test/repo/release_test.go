@@ -61,3 +61,23 @@ func TestReleaseNotes(t *testing.T) {
 		}
 	}
 }
+
+// Debian's Go has no LICENSE in or near GOROOT. make release needs the target license-texts.
+func TestLicenceTextsNeedNoFileInGOROOT(t *testing.T) {
+	dir := t.TempDir()
+	goroot, texts := filepath.Join(dir, "lib", "go-1.26"), filepath.Join(dir, "licenses")
+	if err := os.MkdirAll(goroot, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	// This go has another GOROOT, and only pretends to run go-licenses.
+	script := "#!/bin/sh\ncase \"$1 $2\" in\n'env GOROOT') echo '" + goroot + "';;\nrun*) mkdir -p '" + texts + "';;\n*) exec go \"$@\";;\nesac\n"
+	if err := os.WriteFile(filepath.Join(dir, "go"), []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.CommandContext(t.Context(), "make", "license-texts", "GO="+filepath.Join(dir, "go"), "LICENSES="+texts).CombinedOutput(); err != nil {
+		t.Fatalf("make license-texts: %v\n%s", err, out)
+	}
+	if text, err := os.ReadFile(filepath.Join(texts, "go.LICENSE")); err != nil || !strings.Contains(string(text), "The Go Authors") {
+		t.Errorf("go.LICENSE is not Go's licence: %q, %v", text, err)
+	}
+}
