@@ -32,7 +32,7 @@ files: {}
 # retire: false
 
 global:
-  # Labels for all objects.
+  # Labels for all objects and pods. They change no selector.
   commonLabels: {}
 crds:
   enabled: true

@@ -35,6 +35,25 @@ func dropChartLabels(helm, kustomize objects) {
 	}
 }
 
+// A policy that requires a label on every pod would otherwise reject the hook, and with it the release.
+func TestEveryPodHasTheCommonLabels(t *testing.T) {
+	const name = "app.kubernetes.io/name"
+	all := rendered(t, `{configCheck: true, watchdog: {enabled: true}, podLabels: {tier: pod}, global: {commonLabels: {team: a, tier: common, cost: "42", app.kubernetes.io/name: other}}}`)
+	controller := find[appsv1.Deployment](t, all).Spec.Template.Labels
+	if controller["team"] != "a" || controller["tier"] != "pod" || controller[name] != "nodefence" {
+		t.Errorf("the controller's pods: got the labels %v, want team=a, the tier of podLabels and their own name", controller)
+	}
+	agent := find[appsv1.DaemonSet](t, all).Spec
+	for own, got := range map[string]map[string]string{"nodefence-check": find[batchv1.Job](t, all).Spec.Template.Labels, "nodefence-agent": agent.Template.Labels} {
+		if want := map[string]string{name: own, "team": "a", "tier": "common", "cost": "42"}; !maps.Equal(got, want) {
+			t.Errorf("the pods of %s: got the labels %v, want %v", own, got, want)
+		}
+	}
+	if got, want := agent.Selector.MatchLabels, (map[string]string{name: "nodefence-agent"}); !maps.Equal(got, want) {
+		t.Errorf("got the agent's selector %v, want %v", got, want)
+	}
+}
+
 func TestLabelsAndSelectors(t *testing.T) {
 	all := rendered(t, "{alerts: true, alertLabels: {release: prometheus}, detectors: true, configCheck: true, watchdog: {enabled: true}, global: {commonLabels: {team: a, app.kubernetes.io/name: other}}}")
 	for id, u := range all {
@@ -54,9 +73,6 @@ func TestLabelsAndSelectors(t *testing.T) {
 		if !maps.Equal(got, want) {
 			t.Errorf("got the selector %v, want %v", got, want)
 		}
-	}
-	if got := find[batchv1.Job](t, all).Spec.Template.Labels["app.kubernetes.io/name"]; got == "nodefence" {
-		t.Errorf("the hook's pod: got the name %s, want one that the selectors do not match", got)
 	}
 }
 

@@ -21,7 +21,12 @@ app.kubernetes.io/name: nodefence
   "app.kubernetes.io/version" (include "nodefence.labelValue" .Chart.AppVersion)
   "app.kubernetes.io/managed-by" .Release.Service
   "helm.sh/chart" (include "nodefence.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version)) }}
-{{- merge $own (dig "global" "commonLabels" dict .Values.AsMap) | toYaml }}
+{{- include "nodefence.withCommonLabels" (list . $own) }}
+{{- end }}
+
+{{- /* Prints labels with global.commonLabels added, which never replace one of them. Takes (list $ LABELS). */}}
+{{- define "nodefence.withCommonLabels" -}}
+{{- merge dict (last .) (dig "global" "commonLabels" dict (first .).Values.AsMap) | toYaml }}
 {{- end }}
 
 {{- define "nodefence.labelValue" -}}

@@ -20,7 +20,7 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: nodefence-check
+        {{- include "nodefence.withCommonLabels" (list . (dict "app.kubernetes.io/name" "nodefence-check")) | nindent 8 }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

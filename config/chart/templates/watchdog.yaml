@@ -7,9 +7,12 @@ objects have their own namespace, regardless of the release namespace.
 {{- range splitList "\n---\n" $text }}
 {{- $object := fromYaml . }}
 {{- if eq $object.kind "DaemonSet" }}
+{{- /* Without the chart's own labels, whose versions would restart every agent for each new chart. */}}
+{{- $metadata := $object.spec.template.metadata }}
+{{- $_ := set $metadata "labels" (include "nodefence.withCommonLabels" (list $ $metadata.labels) | fromYaml) }}
 {{- $pod := $object.spec.template.spec }}
 {{- $agent := first $pod.containers }}
-{{- $_ := set $agent "image" (include "nodefence.image" $) }}
+{{- $_ = set $agent "image" (include "nodefence.image" $) }}
 {{- with get $.Values.image "pullPolicy" }}
 {{- $_ = set $agent "imagePullPolicy" . }}
 {{- end }}
