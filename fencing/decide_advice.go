@@ -3,6 +3,7 @@ package fencing
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Remedy returns what an operator can do about a reason in this case. For the reason of its hold, that omits the commands
@@ -46,6 +47,10 @@ func (d *decider) advice() string {
 	case h.Reason == ReasonContradiction && d.c.Taint == (TaintRecord{}) && !d.o.Node.Taint.Present:
 		w.first = "The node was never tainted, so check its workloads only if something else has moved them."
 		w.then = thenRestoreTrust
+	case h.Reason == ReasonActionStuck && d.c.State == Tainting && webhookIsDown(d.o.ActionError):
+		// Without a taint, Kubernetes never evicts these pods, and may even schedule their replacements on this node.
+		w.first = "If the webhook ran on this node, delete its pods there, without --force, until one runs elsewhere."
+		w.then = "Otherwise, repair the webhook."
 	case h.Reason == ReasonWorkloadsStuck && len(d.undeleted(renewEvery)) > 0:
 		w.first = "Repair the admission webhook or policy that refuses the deletion of the pods."
 		w.then = "Run kubectl delete pod with --dry-run=server to see its error. If there is none, check kube-controller-manager."
@@ -61,6 +66,13 @@ func (d *decider) advice() string {
 		return ""
 	}
 	return w.remedy(d.c.Node)
+}
+
+// webhookIsDown reports whether an error says that the API server could not call an admission webhook. Only its text shows that.
+// A denial may quote such an error, but comes from a webhook or policy that is working.
+func webhookIsDown(actionError string) bool {
+	before, _, found := strings.Cut(actionError, "failed calling webhook")
+	return found && !strings.Contains(before, "denied")
 }
 
 // mayBootUnseen reports whether a machine that is on may well be booting, although no reading shows that. Either it counted as off

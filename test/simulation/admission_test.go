@@ -110,6 +110,57 @@ func (w *world) failNodeWrites(err error) *atomic.Int64 {
 	return &dryRuns
 }
 
+// Kubernetes cannot evict a webhook for Nodes from a dead node, so the failover waits until someone deletes its pod.
+func TestStuckTaintAdvisesMovingOnlyAWebhookThatIsDown(t *testing.T) {
+	t.Parallel()
+	type failure struct {
+		err     error
+		advised bool
+	}
+	forEach(t, map[string]failure{
+		"the webhook is down":           {errNodeWebhookDown, true},
+		"a denial":                      {errTaintsDenied, false},
+		"a denial that quotes an error": {apierrors.NewBadRequest(`admission webhook "taints.example.com" denied the request: ` + errNodeWebhookDown.Error()), false},
+		"another internal error":        {apierrors.NewInternalError(errors.New("etcdserver: request timed out")), false},
+	}, func(w *world, f failure) {
+		w.discardCalls = true
+		w.useDefaults("Confirm", "")
+		w.startSettled()
+		w.failNodeWrites(f.err)
+		w.crash("node-1")
+		w.await(3*time.Minute, "held", func() bool { return w.heldFor("node-1") == "ActionStuck" })
+		w.run(10 * time.Second)
+		if got := strings.Contains(w.receiver.allBodies(), "To do: "+moveTheWebhook); got != f.advised {
+			w.t.Errorf("the page says to delete the webhook's pods: got %t, want %t\n%s", got, f.advised, w.receiver.allBodies())
+		}
+		w.intercept(nil)
+		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// A node that has returned runs its pods again, so deleting them would not help.
+func TestStuckUntaintDoesNotAdviseMovingTheWebhook(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.discardCalls = true
+		w.useDefaults("Confirm", "")
+		w.startSettled()
+		w.crash("node-1")
+		w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.run(time.Minute)
+		w.failNodeWrites(errNodeWebhookDown)
+		w.boot("node-1")
+		w.await(5*time.Minute, "held", func() bool { return w.heldFor("node-1") == "ActionStuck" })
+		if got := w.newestCase("node-1").Status.Hold.Remedy; got != fencing.ReasonActionStuck.Remedy("node-1") {
+			w.t.Errorf("got the remedy %q, want the general one", got)
+		}
+	})
+}
+
+const moveTheWebhook = "If the webhook ran on this node, delete its pods there, without --force"
+
+var errNodeWebhookDown = apierrors.NewInternalError(errors.New(`failed calling webhook "nodes.example.com": failed to call webhook: no endpoints available for service "engine"`))
+
 func TestDeniedTaintIsOneLastingWarning(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
