@@ -59,7 +59,7 @@ func (f *configFlags) load(ctx context.Context, errs io.Writer) (*config.Configu
 	if err != nil {
 		return nil, nil, err
 	}
-	cfg, err := cli.LoadConfig(f.config, errs)
+	cfg, err := cli.AwaitInput(ctx, func() (*config.Configuration, error) { return cli.LoadConfig(f.config, errs) })
 	return cfg, given, err
 }
 
@@ -113,15 +113,16 @@ resources, the controller's permissions, admission policies, Secrets and Leases.
 that is missing, it prints the command or Helm value that fixes it. It warns if nobody would be
 paged: if there is no paging channel or dead man's switch outside the cluster. It also warns about
 nodes that no group selects, and about other tools that fail over without proof that a machine
-is off, such as Longhorn or Stork (see docs/storage.md).
+is off, such as Longhorn or Stork (see docs/storage.md). It warns about admission webhooks that
+would block the failover of their only node, and repeats the problems that the leader reports.
 
 With --capture, it evaluates a file from nodefence capture as if it were the machine, and
 contacts nothing. If the file has an expected result and the result differs, the status is 2.
 
 Exit status: 0 if every managed node could be fenced now and every channel has its secrets (with
 --cluster: if nothing is missing); 2 if a node could not be fenced, something is missing or
-could not be determined, or the configuration is not valid; 1 if the check itself failed.
-Warnings, and findings that --cluster marks as weak, do not affect the status.`,
+could not be determined, or the configuration is not valid; 1 if the check itself failed or was
+interrupted. Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 		Example: `  # Validate the file and query every machine
   nodefence check nodefence.yaml
 
@@ -163,6 +164,7 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 	cli.AddOutputFlag(cmd, &f.output, cli.TableFormats)
 	fl.IntVar(&f.parallel, "parallel", 16, "number of machines to query concurrently")
 	cmd.MarkFlagsMutuallyExclusive("file-only", "cluster", "capture")
+	cli.StopOnInterrupt(cmd)
 	return cmd
 }
 

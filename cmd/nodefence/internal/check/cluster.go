@@ -83,16 +83,21 @@ func clusterFindings(ctx context.Context, f checkFlags, cfg *config.Configuratio
 			found[i].Remedy = "run the check again as a user who can list Deployments and ClusterRoleBindings, because the fix depends on how nodefence is installed"
 		}
 	}
-	leader := leaderFinding(ctx, cl, f.configFlags, time.Now())
+	leader, leaderProblems := leaderFindings(ctx, cl, f.configFlags, time.Now())
 	if installed.Release != "" && leader.Status == installation.Weak {
 		leader.Remedy = "kubectl -n " + f.namespace + " describe pods -l app.kubernetes.io/name=nodefence"
 	}
 	findings = append(findings, found...)
 	findings = append(findings, secretFindings(ctx, cfg, cl)...)
 	findings = append(findings, pagingFindings(ctx, cfg, cl.API)...)
-	findings = append(findings, nodeFindings(ctx, cfg, cl)...)
+	aboutNodes, nodeCount := nodeFindings(ctx, cfg, cl)
+	findings = append(findings, aboutNodes...)
 	findings = append(findings, leader)
+	findings = append(findings, leaderProblems...)
 	findings = append(findings, replicaFindings(installed)...)
+	if nodeCount != 1 { // The only node has nowhere to fail over to.
+		findings = append(findings, webhookFindings(ctx, cl.API.CoreV1().RESTClient())...)
+	}
 	findings = append(findings, fenceableFindings(ctx, cl.Dynamic)...)
 	findings = append(findings, storageFindings(ctx, cfg, cl.API.CoreV1(), cl.Dynamic)...)
 	return append(findings, failoverToolFindings(ctx, &toolScan{api: cl.API.CoreV1().RESTClient()})...), nil
@@ -190,6 +195,11 @@ func unknownFinding(what string, err error) installation.Finding {
 	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "run the check again as a user who is allowed to read it"}
 }
 
+// uncheckedFinding reports that an optional check was not possible. It is Weak, so that it does not affect the exit status.
+func uncheckedFinding(what string, err error) installation.Finding {
+	return installation.Finding{Status: installation.Weak, What: what, Message: "not checked: " + providers.CleanRaw(err.Error())}
+}
+
 // replicaFindings reports missing replicas, as after an upgrade to an image that cannot be pulled. The leader keeps working then,
 // so nothing else shows it.
 func replicaFindings(installed cli.Installation) []installation.Finding {
@@ -204,14 +214,15 @@ func replicaFindings(installed cli.Installation) []installation.Finding {
 	}}
 }
 
-// leaderFinding checks that a controller is the leader.
-func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now time.Time) installation.Finding {
+// leaderFindings checks that a controller is the leader, and repeats the problems that it reports about itself. These are only
+// warnings, because the exit status is about the installation.
+func leaderFindings(ctx context.Context, cl *cli.Cluster, flags configFlags, now time.Time) (f installation.Finding, problems []installation.Finding) {
 	name := election.DefaultSettings().Name
 	namespace := flags.namespace
-	f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", name, namespace)}
+	f = installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", name, namespace)}
 	lease, err := cl.API.CoordinationV1().Leases(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil && !apierrors.IsNotFound(err) {
-		return unknownFinding(f.What, err)
+		return unknownFinding(f.What, err), nil
 	}
 	var spec coordinationv1.LeaseSpec
 	if err == nil {
@@ -220,27 +231,30 @@ func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now 
 	leader := cli.LeaderOf(spec, now)
 	f.Message = leader.Message
 	if leader.State == cli.ControllerRunning {
-		return f
+		for _, p := range kube.LeaderProblems(lease) {
+			problems = append(problems, installation.Finding{Status: installation.Weak, What: "the leader's health", Message: p.Reason + ": " + p.Message, Remedy: p.Remedy})
+		}
+		return f, problems
 	}
 	f.Status = installation.Weak
 	f.Remedy = "nodefence controller --config " + inspect.ShellQuote(flags.config)
 	if namespace != installation.DefaultNamespace {
 		f.Remedy += " --namespace " + namespace // Otherwise there could be two leaders.
 	}
-	return f
+	return f, nil
 }
 
 const nodeLeases = "Leases of the nodes in " + corev1.NamespaceNodeLease
 
-// nodeFindings checks that every node has a Lease and a group.
-func nodeFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster) []installation.Finding {
+// nodeFindings checks that every node has a Lease and a group. It also returns the number of nodes, or 0 if that is unknown.
+func nodeFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster) (_ []installation.Finding, count int) {
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
 	defer cancel()
 	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return []installation.Finding{unknownFinding(nodeLeases, err)}
+		return []installation.Finding{unknownFinding(nodeLeases, err)}, 0
 	}
-	return append([]installation.Finding{leasesFinding(ctx, cl, nodes)}, groupFindings(cfg, nodes)...)
+	return append([]installation.Finding{leasesFinding(ctx, cl, nodes)}, groupFindings(cfg, nodes)...), len(nodes.Items)
 }
 
 // groupFindings names the nodes that no group selects, or more than one. These are only warnings, because the exit status is about

@@ -75,7 +75,7 @@ func failoverToolFindings(ctx context.Context, s *toolScan) (findings []installa
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
 	defer cancel()
 	if err := s.discover(ctx); err != nil {
-		return []installation.Finding{{Status: installation.Weak, What: "other failover tools", Message: "not checked: " + providers.CleanRaw(err.Error())}}
+		return []installation.Finding{uncheckedFinding("other failover tools", err)}
 	}
 	for _, tool := range failoverTools {
 		setting, err := tool.enabled(ctx, s, tool.group)

@@ -65,6 +65,7 @@ hang; 2 if the case would be held (blocked); 1 if the node could not be rehearse
 	f.AddFlags(cmd, slices.Concat(cli.TableFormats, []string{"scenario"})...)
 	f.addConfigFlags(cmd)
 	cmd.Flags().DurationVar(&f.grace, "grace-period", 0, "kube-controller-manager's --node-monitor-grace-period (default: detected from the cluster, if possible)")
+	cli.StopOnInterrupt(cmd)
 	return cmd
 }
 
@@ -144,7 +145,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 
 // warnings returns the reasons why a real failure would not go as rehearsed.
 func (f *rehearseFlags) warnings(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) (all []string) {
-	if leader := leaderFinding(ctx, cl, f.configFlags, time.Now()); leader.Status == installation.Weak {
+	if leader, _ := leaderFindings(ctx, cl, f.configFlags, time.Now()); leader.Status == installation.Weak {
 		next := "Run nodefence check --cluster to see what is missing."
 		if installed, err := cl.FindInstallation(ctx); err == nil && installed.Namespace == "" {
 			next = "To install nodefence, follow the manual (docs/manual/3-install.md)."

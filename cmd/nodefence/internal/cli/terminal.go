@@ -33,7 +33,10 @@ const (
 
 // Terminal returns the file descriptor of w, and reports whether w is a terminal.
 func Terminal(w io.Writer) (int, bool) {
-	if wrapped, ok := w.(clusterWriter); ok {
+	switch wrapped := w.(type) {
+	case clusterWriter:
+		return Terminal(wrapped.Writer)
+	case interruptibleWriter:
 		return Terminal(wrapped.Writer)
 	}
 	f, ok := w.(*os.File)

@@ -264,7 +264,7 @@ func askToAccept(ctx context.Context, shown []shownCertificate, ipmiOnly int, in
 	}()
 	select {
 	case <-ctx.Done():
-		return nil, errors.New("interrupted; no password was sent")
+		return nil, errNoPasswordSent
 	case line := <-typed:
 		if !strings.EqualFold(strings.TrimSpace(line), "yes") {
 			return nil, errNotAccepted

@@ -33,7 +33,7 @@ func isCompared(p *config.Provider) bool {
 // compare reports the changes since a configuration was written, using its accounts, settings and
 // pinned certificates.
 func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
-	cfg, err := config.LoadOnWorkstation(i.config, i.registry)
+	cfg, err := cli.AwaitInput(ctx, func() (*config.Configuration, error) { return config.LoadOnWorkstation(i.config, i.registry) })
 	if err == nil {
 		cfg, err = i.cl.InCluster(ctx, cfg, i.namespace, i.errs)
 	}
@@ -66,7 +66,7 @@ func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
 	}
 	machines := i.visit(ctx)
 	if ctx.Err() != nil {
-		return errors.New("interrupted; nothing was compared")
+		return fmt.Errorf("%w; nothing was compared", cli.ErrInterrupted)
 	}
 	changes := setup.Compare(known, goneFrom(cfg, i.cluster.nodes), i.cluster.nodes, i.endpoints, machines)
 	return i.reportChanges(append(i.changedHosts(pinned), changes...))

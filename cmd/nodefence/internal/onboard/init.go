@@ -144,8 +144,15 @@ With --file-only: 0 if every entry was used; 2 if some were skipped.`,
 	fl.DurationVar(&f.timeout, "timeout", 20*time.Second, "how long to wait for each machine to respond")
 	fl.DurationVar(&f.pause, "pause", time.Second, "delay between two logins with the same account")
 	cmd.MarkFlagsMutuallyExclusive("config", "out")
+	cli.StopOnInterrupt(cmd)
 	return cmd
 }
+
+// These errors say what an interrupted command has not done.
+var (
+	errNoPasswordSent = fmt.Errorf("%w; no password was sent", cli.ErrInterrupted)
+	errNothingWritten = fmt.Errorf("%w; nothing was written", cli.ErrInterrupted)
+)
 
 // initRun is one run of init.
 type initRun struct {
@@ -211,7 +218,7 @@ func (i *initRun) run(ctx context.Context) error {
 	if err := i.checkURLs(ctx); err != nil {
 		return err
 	}
-	rows, reports, err := i.readInventories() // a bad file fails before anything is contacted
+	rows, reports, err := i.readInventories(ctx) // a bad file fails before anything is contacted
 	if err != nil {
 		return err
 	}
@@ -248,19 +255,17 @@ func (i *initRun) run(ctx context.Context) error {
 		return fmt.Errorf("no machine was contacted, because %w", err)
 	}
 	if i.unverified {
-		return i.finish(setup.NewUnverifiedPlan(i.cluster.nodes, i.endpoints))
+		plan, strays := setup.NewUnverifiedPlan(i.cluster.nodes, i.endpoints)
+		return i.finish(ctx, plan, strays)
 	}
 	if err := i.acceptCertificates(ctx, nil); err != nil {
 		return err
 	}
 	machines := i.visit(ctx)
-	if ctx.Err() != nil {
-		return errors.New("interrupted; nothing was written")
-	}
 	pairs := setup.Match(i.cluster.nodes, machines)
 	missing := setup.Missing(i.cluster.nodes, i.endpoints, machines, pairs)
 	plan := setup.NewPlan(i.cluster.nodes, pairs, missing)
-	return i.finish(plan, i.strays(machines, pairs))
+	return i.finish(ctx, plan, i.strays(machines, pairs))
 }
 
 // gather sets the endpoints for rows and for the machines that the cluster lists. It returns the
@@ -364,7 +369,7 @@ func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error 
 	shown := certificatesOf(ctx, i.registry, i.endpoints, timeout)
 	stop()
 	if ctx.Err() != nil {
-		return errors.New("interrupted; no password was sent")
+		return errNoPasswordSent
 	}
 	i.shown = map[*setup.Endpoint]string{}
 	i.handshakeFailed = map[*setup.Endpoint]bool{}
@@ -377,7 +382,7 @@ func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error 
 	approved := accepted{}
 	approved.add(known)
 	if i.accept != "" {
-		given, err := readAccepted(i.accept, i.in)
+		given, err := cli.AwaitInput(ctx, func() (accepted, error) { return readAccepted(i.accept, i.in) })
 		if err != nil {
 			return fmt.Errorf("--accept: %w", err)
 		}

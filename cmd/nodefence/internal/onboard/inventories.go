@@ -2,6 +2,7 @@ package onboard
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,11 +36,11 @@ type listedMachine struct {
 }
 
 // readInventories returns the machines of the inventories and ranges, and a report for each inventory.
-func (i *initRun) readInventories() (rows []inventory.Machine, reports []inventoryReport, err error) {
+func (i *initRun) readInventories(ctx context.Context) (rows []inventory.Machine, reports []inventoryReport, err error) {
 	// A parsed export is several times the size of its file. By default, the heap would grow to twice that.
 	defer debug.SetGCPercent(debug.SetGCPercent(30))
 	for _, path := range i.inventories {
-		body, err := cli.ReadBytes(path, i.in, inventory.MaxSize)
+		body, err := cli.AwaitInput(ctx, func() ([]byte, error) { return cli.ReadBytes(path, i.in, inventory.MaxSize) })
 		if err != nil {
 			return nil, nil, fmt.Errorf("--inventory: %w", err)
 		}

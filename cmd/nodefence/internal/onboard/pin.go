@@ -69,6 +69,7 @@ Exit status: 0 if every endpoint presented a certificate; 2 if one did not, or w
 	f.Access.AddClusterFlags(fl)
 	cli.AddOutputFlag(cmd, &f.output, cli.TextFormats)
 	fl.DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for each endpoint")
+	cli.StopOnInterrupt(cmd)
 	return cmd
 }
 
@@ -100,7 +101,7 @@ func runPin(ctx context.Context, f pinFlags, addresses []string, in io.Reader, o
 		fetchAll(ctx, f.timeout, pins)
 		return f.show(pins, out, errs)
 	}
-	cfg, err := config.LoadOnWorkstation(f.config, all.Registry())
+	cfg, err := cli.AwaitInput(ctx, func() (*config.Configuration, error) { return config.LoadOnWorkstation(f.config, all.Registry()) })
 	if err != nil {
 		return fmt.Errorf("configuration %s: %w", f.config, err)
 	}

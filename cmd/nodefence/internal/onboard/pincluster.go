@@ -2,7 +2,6 @@ package onboard
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -37,7 +36,7 @@ func awaitRecorded(ctx context.Context, cl *cli.Cluster, pins []Pin, wait time.D
 		}
 		select {
 		case <-ctx.Done():
-			return nil, errors.New("interrupted; nothing was written")
+			return nil, errNothingWritten
 		case <-time.After(min(interval, time.Until(end))):
 		}
 	}

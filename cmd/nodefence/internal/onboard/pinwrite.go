@@ -69,6 +69,9 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 		cli.PrintWrapped(errs, "%s was not changed: %v. Add these fingerprints yourself:", f.config, err)
 		return cmp.Or[error](printEntries(out, toAdd), cli.ExitStatus(cli.ExitFindings))
 	}
+	if ctx.Err() != nil { // Some certificates may be missing.
+		return errNothingWritten
+	}
 	if err := rewrite(f.config, cfg, text); err != nil {
 		return fmt.Errorf("%s was not changed: %w", f.config, err)
 	}
@@ -79,7 +82,7 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 // acceptance reads --accept, or prompts in a terminal. Otherwise it prints the input for --accept and ends the command.
 func (f pinFlags) acceptance(ctx context.Context, pins []Pin, in io.Reader, out, errs io.Writer) (accepted, error) {
 	if f.accept != "" {
-		return readAccepted(f.accept, in)
+		return cli.AwaitInput(ctx, func() (accepted, error) { return readAccepted(f.accept, in) })
 	}
 	var shown []shownCertificate
 	for _, same := range groupBy(pins, func(p Pin) [2]string { return [2]string{p.Entry.Address, p.Entry.Fingerprint} }) {

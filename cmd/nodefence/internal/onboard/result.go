@@ -136,7 +136,10 @@ func (r InitResult) page() inspect.Page {
 }
 
 // finish writes the configuration and prints the next steps.
-func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
+func (i *initRun) finish(ctx context.Context, plan setup.Plan, strays []setup.Left) error {
+	if ctx.Err() != nil { // The plan may lack machines.
+		return errNothingWritten
+	}
 	r := resultOf(plan, strays)
 	if len(plan.Groups) > 0 {
 		if err := i.addSettings(&plan); err != nil {
