@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -56,7 +57,7 @@ type access struct {
 	creds             providers.Credentials
 }
 
-// header returns the authentication header of each request.
+// header returns the authentication header for the API key or the password.
 func (a access) header() (name, prefix, secret string) {
 	if strings.EqualFold(a.creds.Username, keyHeader) {
 		return keyHeader, "", a.creds.Password
@@ -98,13 +99,16 @@ func (r *backoffs) check(acc access, now time.Time) error {
 	return p
 }
 
-// client makes the requests of one reading or command.
+// client makes the requests of one reading or command, one at a time.
 type client struct {
 	http     *providers.HTTP
 	acc      access
 	backoffs *backoffs
+	sessions *sessions
 	budgets  *budgets
 	now      func() time.Time
+	// cookieValues are those of the session cookies that the client has sent or received.
+	cookieValues []string
 	// askedAt is when the first successful request of a lookup was sent.
 	askedAt time.Time
 	// trustedUntil is that of the last response.
@@ -119,7 +123,7 @@ func (d *driver) newClient(acc access) (*client, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.adapter.Now).WithDial(d.dial), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.adapter.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.adapter.Now).WithDial(d.dial), acc: acc, backoffs: &d.backoffs, sessions: &d.sessions, budgets: d.budgets, now: d.adapter.Now}, nil
 }
 
 // envelope wraps every response of the API. An empty list has no data.
@@ -146,15 +150,16 @@ func get[T any](ctx context.Context, t *client, op, path string) (e envelope[T],
 
 // call makes one request. op names it in messages.
 func call[T any](ctx context.Context, t *client, op, method, path string, more map[string]string) (envelope[T], error) {
-	name, prefix, secret := t.acc.header()
 	header := http.Header{"Accept": {"application/json"}, "Content-Type": {"application/json"}}
-	header.Set(name, prefix+secret)
 	for k, v := range more {
 		header.Set(k, v)
 	}
 	var body envelope[T]
-	a, err := t.http.Do(ctx, providers.Request{Method: method, URL: "https://" + t.acc.host + path, Header: header})
+	a, err := t.authenticated(ctx, providers.Request{Method: method, URL: "https://" + t.acc.host + path, Header: header})
+	var paused *providers.Problem
 	switch {
+	case errors.As(err, &paused):
+		return body, paused
 	case err != nil && ctx.Err() != nil:
 		return body, ctx.Err()
 	case err != nil:
@@ -177,12 +182,6 @@ func call[T any](ctx context.Context, t *client, op, method, path string, more m
 		t.askedAt = a.AskedAt
 	}
 	return body, nil
-}
-
-// clean removes secrets from an endpoint's message.
-func (t *client) clean(text string) string {
-	_, _, secret := t.acc.header()
-	return providers.WithoutSecrets(text, secret, t.acc.creds.Password)
 }
 
 // list returns the items that match any filter, or all items if there is none. An incomplete list

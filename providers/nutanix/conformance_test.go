@@ -68,7 +68,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	return &providertest.Endpoint{
 		Driver: d, Machine: providers.Machine{Address: s.Addr(), System: "nutanix://" + spec.UUID},
 		Identity: fencing.Identity{UUID: spec.UUID, InstanceID: spec.UUID},
-		LogIns:   s.Calls, Commands: s.Commands,
+		LogIns:   s.Logins, Commands: s.Commands,
 		Set: func(p fencing.PowerState) { s.With(func(r *prismapi.Records) { r.VMs[0].State = vendorStates[p] }) },
 		Get: func() (is fencing.PowerState) {
 			s.With(func(r *prismapi.Records) {
@@ -101,7 +101,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.CountsSessions:  "each request is authenticated separately",
+		providertest.CountsSessions:  "the API has no logout, so a session ends only by expiring",
 		providertest.PoweringOff:     "a guest that is shutting down is reported as ON",
 		providertest.NoIdentity:      "every virtual machine has a UUID",
 		providertest.TellsPermission: "Prism Central does not report an account's permissions",

@@ -43,6 +43,7 @@ type driver struct {
 	dial      hosts.DialFunc
 	tls       providers.TLS
 	backoffs  backoffs
+	sessions  sessions
 	budgets   *budgets
 	batch     *providers.Batch[batchGroup, selector, vmStatus]
 }

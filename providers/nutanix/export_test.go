@@ -12,3 +12,11 @@ func Gather(d providers.Driver, wait time.Duration) { d.(*driver).batch.Gather =
 
 // Unpaced turns off the pacing of requests, for tests that make many readings of an API without limits.
 func Unpaced(d providers.Driver) { d.(*driver).budgets = &budgets{} }
+
+// Sessions returns how many sessions the driver remembers.
+func Sessions(d providers.Driver) int {
+	all := &d.(*driver).sessions
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return len(all.of)
+}

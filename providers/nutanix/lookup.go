@@ -102,11 +102,15 @@ func (t *client) identify(ctx context.Context, v vm, expected fencing.Expectatio
 	e, err := t.vm(ctx, vmsPathWithAttributes, v.ID)
 	if err == nil {
 		v.Attributes = e.Data.Attributes
-	} else if p := providers.ProblemOf(err); p.Throttled || !p.Refused { // an older Prism Central rejects the version
+	} else if p := providers.ProblemOf(err); !rejectsVersion(p) {
 		return fencing.Identity{}, err
 	}
 	return v.identity(expected), nil
 }
+
+// rejectsVersion reports whether an older Prism Central may have rejected the API version. A rate limit, a rejected login and
+// the pause after it say nothing about that.
+func rejectsVersion(p *providers.Problem) bool { return p.Refused && !p.Throttled && p.RetryAfter == 0 }
 
 func (t *client) vms(ctx context.Context, all []selector) ([]vm, error) {
 	var filters []string

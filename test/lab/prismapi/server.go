@@ -3,7 +3,7 @@
 //
 // It follows Nutanix's OpenAPI descriptions vmm 4.0 and clustermgmt 4.0.2, and for tasks and custom attributes
 // github.com/nutanix/ntnx-api-golang-clients (prism 4.0.1, vmm 4.2.1). Server.EnforceLimits turns on the rate limits of
-// the smallest Prism Central (x-rate-limit, xsmall).
+// the smallest Prism Central (x-rate-limit, xsmall). Sessions follow the introduction of Nutanix's API reference.
 package prismapi
 
 import (
@@ -62,13 +62,14 @@ func Healthy(id string) Cluster {
 // Server is the API on loopback.
 type Server struct {
 	quota.Limits
-	http     *httptest.Server
-	accounts []Account
+	http *httptest.Server
 
-	mu              sync.Mutex
-	records         Records
-	calls, commands int
-	intercept       func(http.ResponseWriter, *http.Request) bool
+	mu                      sync.Mutex
+	accounts                []Account
+	sessions                map[string]session // by the value of the session cookie
+	records                 Records
+	calls, commands, logins int
+	intercept               func(http.ResponseWriter, *http.Request) bool
 }
 
 // Start starts a Prism Central.
@@ -78,7 +79,7 @@ func Start(records Records, accounts ...Account) *Server {
 
 // StartOn is like Start, but serves on l.
 func StartOn(l net.Listener, records Records, accounts ...Account) *Server {
-	s := &Server{accounts: accounts, records: records}
+	s := &Server{accounts: slices.Clone(accounts), sessions: map[string]session{}, records: records}
 	s.http = endpoint.NewServer(l, s.admit(s.routes()))
 	s.http.StartTLS()
 	return s
@@ -130,20 +131,23 @@ func (s *Server) admit(next http.Handler) http.HandlerFunc {
 		if r.Method == http.MethodPost {
 			s.commands++
 		}
+		_, _, login := r.BasicAuth()
+		if login {
+			s.logins++
+		}
 		intercept := s.intercept
 		s.mu.Unlock()
 		if intercept != nil && intercept(w, r) {
 			return
 		}
-		name, password, basic := r.BasicAuth()
-		if !basic {
-			password = r.Header.Get("X-ntnx-api-key")
+		account, known := s.authenticate(r)
+		if known && login && w.Header().Get("Set-Cookie") == "" { // An interceptor may have set its own cookies.
+			s.beginSession(w, account)
 		}
-		at := slices.IndexFunc(s.accounts, func(a Account) bool { return a.Name == name && a.Password == password })
 		switch {
-		case at < 0:
+		case !known:
 			w.WriteHeader(http.StatusUnauthorized)
-		case s.accounts[at].ReadOnly && r.Method != http.MethodGet:
+		case account.ReadOnly && r.Method != http.MethodGet:
 			Refuse(w, http.StatusForbidden, "access is denied")
 		default:
 			s.With(func(*Records) { next.ServeHTTP(w, r) })
