@@ -27,10 +27,13 @@ const (
 	codeAuthUnavailable  = 94
 )
 
-// Two of the codes as Problem.Code.
+// The error codes that writeAccess tells apart, as Problem.Code.
 const (
+	noSupport       = "3"
+	invalidArgument = "8"
+	invalidXML      = "27"
 	operationDenied = "29"
-	accessDenied    = "88"
+	unparsableXML   = "35"
 )
 
 var codes = map[uint32]struct {

@@ -25,7 +25,7 @@ const (
 	procDomainDestroy  = 12
 	procAuthList       = 66
 	procAuthPolkit     = 70
-	procXMLFromNative  = 135
+	procXMLToNative    = 136
 	procIsPersistent   = 151
 	procHasManagedSave = 183
 	procGetState       = 212

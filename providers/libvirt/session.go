@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -130,17 +131,22 @@ func (s *session) callBool(procedure uint32, args body) (bool, error) {
 	return yes == 1, nil
 }
 
-// writeAccess tests for write access with a harmless call: converting a configuration from a
-// nonexistent format. The daemon rejects a read-only connection before it checks the format.
-// Per-domain rules (access_drivers) cannot be queried, and leave the result unknown.
+// writeAccess tests for write access with a harmless call: converting an empty configuration to a nonexistent format. The
+// daemon first rejects a read-only connection, then a call that its hypervisor lacks, then what its access rules deny, and
+// only then the arguments. So only a complaint about the arguments shows that no rule is in the way. Rules cannot be
+// queried, and leave the result unknown.
 func (s *session) writeAccess() fencing.Access {
-	_, err := s.call(procXMLFromNative, body(nil).text("nodefence-asks").text("").uint(0))
+	_, err := s.call(procXMLToNative, body(nil).text("nodefence-asks").text("").uint(0))
 	var p *providers.Problem
-	switch {
-	case !errors.As(err, &p), !p.Refused, p.Code == accessDenied:
+	if !errors.As(err, &p) {
 		return fencing.Access{}
+	}
+	hasNoRules := strings.HasPrefix(s.at.uri, "test://") // libvirt's own test driver lacks the call, and consults no rules
+	switch {
 	case p.Code == operationDenied:
 		return fencing.Access{PowerOff: fencing.Denied, Account: providers.CleanRaw(p.Text)}
+	case p.Code == invalidArgument, p.Code == invalidXML, p.Code == unparsableXML, p.Code == noSupport && hasNoRules:
+		return fencing.Access{PowerOff: fencing.Permitted, Account: "the connection is read-write"}
 	}
-	return fencing.Access{PowerOff: fencing.Permitted, Account: "the connection is read-write"}
+	return fencing.Access{}
 }

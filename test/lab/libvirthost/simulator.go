@@ -24,6 +24,7 @@ const (
 	procSuspend        = 34
 	procAuthList       = 66
 	procXMLFromNative  = 135
+	procXMLToNative    = 136
 	procIsPersistent   = 151
 	procHasManagedSave = 183
 	procListAllDomains = 273
@@ -32,13 +33,19 @@ const (
 // Simulate returns a daemon that runs in this process, for hosts without libvirtd. It has no TLS listener, and only
 // persistent domains, which support Create, Destroy, Suspend and Resume. The driver's conformance suite runs against
 // both this and the real daemon.
-func Simulate(ctx context.Context) (*Daemon, error) {
+func Simulate(ctx context.Context) (*Daemon, error) { return simulate(ctx, &simulator{}) }
+
+// SimulateAccessRules is like Simulate, with access rules that deny stopping a domain, and writing to the connection.
+func SimulateAccessRules(ctx context.Context) (*Daemon, error) {
+	return simulate(ctx, &simulator{accessRules: true})
+}
+
+func simulate(ctx context.Context, s *simulator) (*Daemon, error) {
 	dir, err := os.MkdirTemp("", "lv-")
 	if err != nil {
 		return nil, err
 	}
 	d := &Daemon{Dir: dir, uri: URI}
-	s := &simulator{}
 	for path, readOnly := range map[string]bool{d.Socket(): false, d.ReadOnlySocket(): true} {
 		listener, err := new(net.ListenConfig).Listen(ctx, "unix", path)
 		if err != nil {
@@ -56,6 +63,8 @@ func Simulate(ctx context.Context) (*Daemon, error) {
 }
 
 type simulator struct {
+	accessRules bool
+
 	mu      sync.Mutex
 	domains []*domain
 }
@@ -97,17 +106,24 @@ func serve(conn net.Conn, respond func(call []byte) []byte) {
 func (s *simulator) respond(call []byte, readOnly bool) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	writes := []uint32{ProcDomainCreate, ProcDomainDestroy, procDefineXML, procResume, procSuspend, procXMLFromNative}
+	writes := []uint32{ProcDomainCreate, ProcDomainDestroy, procDefineXML, procResume, procSuspend, procXMLFromNative, procXMLToNative}
 	if readOnly && slices.Contains(writes, procedure(call)) {
 		return Refusal(call, uint32(client.ErrOperationDenied), "operation forbidden: read only access prevents this call")
+	}
+	// libvirt rejects a call that the hypervisor's driver lacks before it consults any rule. QEMU's driver lacks this one.
+	if procedure(call) == procXMLFromNative {
+		return unsupported(call)
+	}
+	if s.accessRules && (procedure(call) == ProcDomainDestroy || procedure(call) == procXMLToNative) {
+		return Refusal(call, uint32(client.ErrAccessDenied), "access denied: 'QEMU' denied access")
 	}
 	switch procedure(call) {
 	case procAuthList:
 		return WithBody(call, 1, 0) // one method: none
 	case ProcOpen, procClose:
 		return WithBody(call)
-	case procXMLFromNative:
-		return unsupported(call)
+	case procXMLToNative:
+		return Refusal(call, uint32(client.ErrInvalidArg), "invalid argument: unsupported config type "+firstString(call))
 	case procDefineXML:
 		return s.define(call)
 	case procListAllDomains:
