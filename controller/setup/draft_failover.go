@@ -86,14 +86,10 @@ func (d *draft) failoverSettings(g Group) {
 		d.line(4, "freshness: 30s")
 	}
 	facts := driverTable[g.Driver]
-	if watch := facts.watch; watch.value != "" {
-		if g.workarounds.basicAuth {
-			watch.comment = "two requests to each BMC, which may log each as a login"
-		}
-		d.line(4, "watch: %s # %s", watch.value, watch.comment)
-	} else {
-		d.line(4, "watch: 0s # the provider returns a stored record, which more frequent polling would not refresh")
+	if g.workarounds.basicAuth {
+		facts.watch.comment = "one request for each running machine, which its BMC may log as a login"
 	}
+	d.line(4, "watch: %s # %s", facts.watch.value, facts.watch.comment)
 	if g.plainQEMU() {
 		d.line(4, "hold: 10s # QEMU does not report off during a restart; without plainQEMU, the minimum is 30s")
 	} else {

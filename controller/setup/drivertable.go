@@ -20,7 +20,7 @@ type setting struct{ value, comment string }
 // driverFacts is what nodefence knows about a driver without creating one.
 type driverFacts struct {
 	platform platform
-	// watch is proof.watch and its cost. It is empty if the driver returns a stored record.
+	// watch is proof.watch and the cost of one round, or the reason why the watch is off.
 	watch setting
 	// hold is the minimum proof.hold and the reason. The drivers' pages cite the sources.
 	hold setting
@@ -34,7 +34,7 @@ type driverFacts struct {
 var driverTable = map[string]driverFacts{
 	"redfish": {
 		platform: servers,
-		watch:    setting{"5s", "two requests to each BMC, in a session that stays open"},
+		watch:    setting{"5s", "one request for each running machine, in a session that stays open"},
 		hold:     setting{"30s", "a machine reads as off during a power cycle"},
 	},
 	"ipmi": {
@@ -44,10 +44,12 @@ var driverTable = map[string]driverFacts{
 	},
 	"metal3": {
 		platform: servers,
+		watch:    setting{"0s", "the provider returns a stored record, which more frequent polling would not refresh"},
 		hold:     setting{"2m", "the Metal3 operator's record may be this old"},
 	},
 	"tinkerbell": {
 		platform: servers,
+		watch:    setting{"0s", "each reading would make Rufio log in to the BMC"},
 		hold:     setting{"30s", "a machine reads as off during a power cycle"},
 	},
 	"libvirt": {
@@ -58,18 +60,18 @@ var driverTable = map[string]driverFacts{
 	},
 	"nutanix": {
 		platform:        hypervisor,
-		watch:           setting{"10s", "three calls to Prism Central for up to 20 machines"},
+		watch:           setting{"10s", "three calls to Prism Central for up to 20 machines; with a password, also a login every 10 minutes"},
 		hold:            setting{"1m", "Prism Central lags behind its clusters"},
 		concurrentReads: 20,
 	},
 	"proxmox": {
 		platform: hypervisor,
-		watch:    setting{"10s", "requests to Proxmox VE"},
+		watch:    setting{"10s", "two requests for each machine and two for the cluster, to every Proxmox VE host that is listed"},
 		hold:     setting{"30s", "a machine reads as stopped during a reboot through the API"},
 	},
 	"vsphere": {
 		platform: hypervisor,
-		watch:    setting{"5s", "one request to vCenter for up to 200 machines"},
+		watch:    setting{"5s", "two requests to vCenter for each machine, and one more for up to 200 machines"},
 		hold:     setting{"30s", "a reboot may be a power cycle, and HA may be about to restart the machine"},
 	},
 	"kubevirt": {
