@@ -35,6 +35,8 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	if a.text("fails", &b.failure.Kind) {
 		b.failure.Message = "simulated failure"
 	}
+	a.boolean("host-lost", &b.failure.HostLost)
+	a.boolean("restart-expected", &b.failure.RestartExpected)
 	a.duration("latency", &b.latency)
 	a.duration("retry-after", &b.failure.RetryAfter)
 	if v, ok := a.take("says"); ok {

@@ -95,12 +95,15 @@ func (c cluster) checkQuorum() error {
 }
 
 // recoveredStates are the HA states from which HA restarts the machine of a failed host. None of them proves that it is off.
-var recoveredStates = []string{"started", "request_start", "request_start_balance", "migrate", "relocate", "fence", "recovery"}
+var recoveredStates = []string{"started", "request_start", "request_start_balance", "migrate", "relocate", "fence"}
 
 // checkOnline returns an error if the machine's host is offline.
 func (c cluster) checkOnline(v vm) error {
 	if c.online[v.Node] {
 		return nil
+	}
+	if v.HA == "recovery" { // HA leaves this state before it publishes its status, unless it has found no host.
+		return providers.LostHostf(fencing.Failed, "the host %s is offline, and HA has found no host for virtual machine %d: check its affinity rules and `ha-manager status`", v.Node, v.ID)
 	}
 	p := providers.LostHostf(fencing.Unreachable, "the host %s is offline, but its machines may still be running; ", v.Node)
 	if p.RestartExpected = slices.Contains(recoveredStates, v.HA); p.RestartExpected {

@@ -80,11 +80,23 @@ func TestReadingFollowsAMigration(t *testing.T) {
 }
 
 func TestOfflineHostSaysWhetherHARestarts(t *testing.T) {
-	for ha, restarts := range map[string]bool{"started": true, "fence": true, "recovery": true, "": false, "stopped": false, "error": false, "freeze": false} {
+	for ha, restarts := range map[string]bool{"started": true, "fence": true, "recovery": false, "": false, "stopped": false, "error": false, "freeze": false} {
 		s, d, m := startCluster(t, pveapi.VM{Status: "running", HA: ha})
 		s.Offline("pve-2", true)
 		if f := d.Read(t.Context(), m).Failure; !f.HostLost || f.RestartExpected != restarts {
 			t.Errorf("HA state %q: got %+v, want a lost host and RestartExpected %t", ha, f, restarts)
 		}
 	}
+}
+
+func TestHAFindsNoHostUnderAStrictRule(t *testing.T) {
+	s, d, m := startCluster(t, pveapi.VM{Status: "running", HA: "started", KeepApart: "nodes"})
+	s.Put(pveapi.VM{ID: 101, Name: "worker-2", Node: "pve-1", Status: "running", HA: "started", KeepApart: "nodes"})
+	s.Put(pveapi.VM{ID: 102, Name: "worker-3", Node: "pve-3", Status: "running", HA: "started", KeepApart: "nodes"})
+	s.Offline("pve-2", true)
+	s.Recover("pve-2")
+	want(t, "every host is taken", d.Read(t.Context(), m), fencing.Unknown, fencing.Failed, "HA has found no host for virtual machine 100")
+	s.Delete(102)
+	s.Recover("pve-2")
+	want(t, "a host has become free", d.Read(t.Context(), m), fencing.PoweringOn, 0, "on pve-3")
 }

@@ -46,6 +46,8 @@ func startProxmox(w *world) platform {
 			case !c.ha:
 			case c.target != nil:
 				vm.HA = "migrate"
+			case c.owner.dead && c.known == fencing.On: // HA has found no host until it takes the machine over.
+				vm.HA = "recovery"
 			case c.known == fencing.On || c.restarting:
 				vm.HA = "started"
 			default:

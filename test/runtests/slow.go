@@ -62,6 +62,8 @@ const slowSimulations = `
 	TestGeneratedConfigKeepsTheQuorumThroughTimedReboots
 	TestGeneratedConfigLeavesNoRebootingGuestOff
 	TestGeneratedConfigPagesNobodyAboutAFilteredPortInConfirmMode
+	TestGuestWithASpareHostPagesNobody
+	TestGuestWithoutASpareHostPagesAtOnce
 	TestHangOfTheLeadersFullNodeKeepsItsReplacements
 	TestHeldCases
 	TestHeldCasesDelayNoFailover
@@ -74,6 +76,7 @@ const slowSimulations = `
 	TestIncidentFollowsAProblemThatReturns
 	TestInconclusiveHandshakesGetTheUsualWaits
 	TestInheritedAlertEndsIfItsNodeHasFailed
+	TestInitStatesWhatTheWatchCostsAHypervisor
 	TestIsolatedNodeThatHasFailedOverIsNoOutage
 	TestJobsAndDaemonSetsWaitForTheirEviction
 	TestJudgeDetectsWrongActions

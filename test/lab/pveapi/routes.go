@@ -9,6 +9,9 @@ import (
 
 type object map[string]any
 
+// nodes are the members of the cluster.
+var nodes = []string{"pve-1", "pve-2", "pve-3"}
+
 // route returns the response's data, or an error status and message. The caller holds mu.
 func (s *Server) route(t Token, r *http.Request, path string) (data any, status int, message string) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
@@ -87,7 +90,6 @@ func (s *Server) handleVM(t Token, method string, v VM, what string) (data any, 
 }
 
 func (s *Server) members() []object {
-	nodes := []string{"pve-1", "pve-2", "pve-3"}
 	if s.standalone {
 		return []object{{"type": "node", "id": "node/pve-1", "name": "pve-1", "nodeid": 0, "online": 1, "local": 1}}
 	}

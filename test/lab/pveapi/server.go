@@ -7,7 +7,7 @@
 //   - qemu-server 9.2.6 at e6352be6: PVE/API2/Qemu.pm, PVE/QemuServer.pm;
 //   - pve-http-server 6.0.5 at 5c9e4ea: PVE/APIServer/AnyEvent.pm;
 //   - pve-manager 9.2.11 at 14a22df3: PVE/Service/pveproxy.pm, PVE/API2/Tasks.pm;
-//   - pve-ha-manager 5.2.0 at b71218f: PVE/HA/CRM.pm, PVE/HA/LRM.pm;
+//   - pve-ha-manager 5.2.0 at b71218f: PVE/HA/CRM.pm, PVE/HA/LRM.pm, PVE/HA/Manager.pm;
 //   - pve-access-control 9.1.1 at 5ccd07d: PVE/RPCEnvironment.pm.
 //
 // Proxmox VE has no rate limit: requests wait for a worker, and excess
@@ -60,8 +60,10 @@ type VM struct {
 	Task string
 	// Frozen is set if the QEMU process does not respond.
 	Frozen bool
-	// HA is the requested HA state, or empty if HA does not manage the VM.
+	// HA is the HA manager's state for the VM, or empty if HA does not manage it.
 	HA string
+	// KeepApart names the VM's negative resource affinity rule, if any. HA never puts two VMs of one rule on the same node.
+	KeepApart string
 	// Template and Container mark guests that are not fencing targets.
 	Template, Container bool
 }
