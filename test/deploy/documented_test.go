@@ -23,8 +23,8 @@ func TestDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocks := yamlBlock.FindAllStringSubmatch(string(page), -1)
-	if len(blocks) != 3 {
-		t.Fatalf("got %d YAML blocks, want 3", len(blocks))
+	if len(blocks) != 4 {
+		t.Fatalf("got %d YAML blocks, want 4", len(blocks))
 	}
 
 	dir := t.TempDir()
