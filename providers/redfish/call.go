@@ -8,7 +8,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/internal/priority"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
@@ -17,25 +16,26 @@ type sessionFunc func(context.Context, *conn) error
 
 // withSession runs a reading in the machine's session, when it is the reading's turn.
 func (d *driver) withSession(ctx context.Context, m providers.Machine, do sessionFunc) error {
-	return d.using(ctx, m, func(ctx context.Context, s *session) error {
-		progress, done, err := s.turns.take(ctx)
+	return d.using(ctx, m, func(ctx context.Context, n *nodeState) error {
+		progress, done, err := n.turns.take(ctx)
 		if err != nil {
 			return err
 		}
 		defer done()
-		d.awaitLogin(ctx, s)
-		return d.inSession(ctx, s, m, progress, do)
+		return d.inSession(ctx, n, m, progress, readingPatience, do)
 	})
 }
 
-// withSessionNow is like withSession, but waits for no other call, so that a command immediately
+// withSessionNow is like withSession, but waits for no reading, so that a command immediately
 // follows the final safety check (S4, S5).
 func (d *driver) withSessionNow(ctx context.Context, m providers.Machine, do sessionFunc) error {
-	return d.using(ctx, m, func(ctx context.Context, s *session) error { return d.inSession(ctx, s, m, nil, do) })
+	return d.using(ctx, m, func(ctx context.Context, n *nodeState) error {
+		return d.inSession(ctx, n, m, nil, commandPatience, do)
+	})
 }
 
-// using validates m, and calls use with a deadline and the machine's session, which may not be open.
-func (d *driver) using(ctx context.Context, m providers.Machine, use func(context.Context, *session) error) error {
+// using validates m, and calls use with a deadline and the node's state. Its session may not be open.
+func (d *driver) using(ctx context.Context, m providers.Machine, use func(context.Context, *nodeState) error) error {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
 	if ctx.Err() != nil {
@@ -48,26 +48,27 @@ func (d *driver) using(ctx context.Context, m providers.Machine, use func(contex
 	if m.Credentials.Username == "" || m.Credentials.Password == "" {
 		return providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
 	}
-	s := d.enter(sessionKey{base, m.Node, m.Fingerprint, m.Credentials})
+	s := d.enter(sessionKey{base, m.Fingerprint, m.Credentials})
 	defer d.leave(ctx, s)
-	d.takeOver(ctx, s)
-	return use(ctx, s)
+	n := d.enterNode(s, m.Node)
+	defer d.leaveNode(n)
+	return use(ctx, n)
 }
 
-// inSession runs do in s. It logs in if the session is not open or has expired, but at most once,
-// because BMCs lock accounts.
-func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine, progress func(time.Duration), do sessionFunc) error {
-	if ctx.Err() != nil {
-		return providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier request to the same endpoint used up the deadline")
-	}
-	for first := true; ; first = false {
-		c, err := d.checkOut(s, m)
+// inSession runs do in the node's session, and logs in if that is not open. It replaces an expired session only once, and never one
+// that it has just opened, because BMCs lock accounts. It also starts again if another call ends the session in the meantime.
+func (d *driver) inSession(ctx context.Context, n *nodeState, m providers.Machine, progress func(time.Duration), wait patience, do sessionFunc) error {
+	for renewed := false; ctx.Err() == nil; {
+		c, err := d.checkOut(n, m)
 		if err != nil {
 			return err
 		}
-		c.progress, c.reused = progress, c.token != "" || c.responses > 0
+		c.progress = progress
 		if !c.basic && !c.reused {
-			err = d.open(ctx, s, c)
+			err = d.open(ctx, n, c, wait)
+		}
+		if errors.Is(err, errOpenedByAnother) {
+			continue
 		}
 		if needsBasicAuth(err) {
 			c.basic, err = true, nil
@@ -75,19 +76,29 @@ func (d *driver) inSession(ctx context.Context, s *session, m providers.Machine,
 		if err == nil {
 			err = d.authenticated(ctx, c, do)
 		}
-		if first && c.reused && c.sessionExpired(ctx, err) {
-			d.suspectRestart(c.base)
-			d.discard(ctx, s, c)
+		keep := d.neighboursNeedSession(n, c, err)
+		mayRenew := c.reused && !renewed && !keep
+		switch {
+		case d.endedByAnother(n.session, c):
+			d.discard(ctx, n.session, c)
+			// err may be nil, because do skips a cross-check that gets an error response.
+			if c.repeatable(ctx) && (c.gotErrorResponse || c.sessionExpired(err)) {
+				continue
+			}
+		case mayRenew && c.repeatable(ctx) && c.sessionExpired(err):
+			renewed = true
+			d.discard(ctx, n.session, c)
 			continue
 		}
-		err = d.recordFailure(ctx, c, err)
-		if d.mustRenew(ctx, s, c, err) {
-			d.discard(ctx, s, c)
+		err = d.recordResult(ctx, n, c, err)
+		if !keep && d.mustRenew(ctx, n.session, c, err) {
+			d.discard(ctx, n.session, c)
 		} else {
-			d.checkIn(s, c, providers.KindOf(err) == fencing.TimedOut)
+			d.checkIn(n, c)
 		}
 		return err
 	}
+	return providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier request to the same endpoint used up the deadline")
 }
 
 // newConn returns a conn that has sent nothing yet.
@@ -112,14 +123,17 @@ func (d *driver) guarded(ctx context.Context, c *conn, logIn sessionFunc) error 
 	return d.logins.Do(c.base, c.creds, func() error { return logIn(ctx, c) })
 }
 
-// recordFailure notes that the BMC may have restarted, and returns err without secrets. The service
+// recordResult remembers how a call ended, and returns err without secrets. After a failure, the BMC may have restarted. The service
 // root stays cached after a timeout, so that the next call to a slow BMC gets further.
-func (d *driver) recordFailure(ctx context.Context, c *conn, err error) error {
+func (d *driver) recordResult(ctx context.Context, n *nodeState, c *conn, err error) error {
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return c.withoutSecrets(err) // the BMC is not at fault
+	}
+	d.mu.Lock()
+	n.failure = providers.KindOf(err)
+	d.mu.Unlock()
 	if err == nil {
 		return nil
-	}
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return c.withoutSecrets(err) // the BMC is not at fault
 	}
 	d.suspectRestart(c.base)
 	switch {
@@ -127,7 +141,7 @@ func (d *driver) recordFailure(ctx context.Context, c *conn, err error) error {
 		d.mu.Lock()
 		delete(d.roots, c.base)
 		d.mu.Unlock()
-	case c.responses < 2: // two responses show that keep-alive works
+	case c.used && c.responses < 2: // two responses show that keep-alive works
 		d.manners.Silent(c.base, c.http)
 	}
 	return c.withoutSecrets(err)
@@ -145,50 +159,4 @@ func (c *conn) withoutSecrets(err error) *providers.Problem {
 	}
 	p.Text = c.redact(p.Text)
 	return p
-}
-
-// sessionExpired reports whether err means that the BMC has dropped the session or the connection,
-// so that the call can be repeated. That is never so if a command may have been executed.
-func (c *conn) sessionExpired(ctx context.Context, err error) bool {
-	if err == nil || c.commandSent || ctx.Err() != nil {
-		return false
-	}
-	switch providers.KindOf(err) {
-	case fencing.Unauthorized:
-		return !c.basic // otherwise the password itself was rejected
-	case fencing.Failed:
-		return c.broken
-	}
-	return false
-}
-
-// renewalPause is the least time between two sessions that end because of an error response. watchRenewalPause
-// applies to the power watch, which may meet the same error for days.
-const (
-	renewalPause      = time.Minute
-	watchRenewalPause = 15 * time.Minute
-)
-
-// mustRenew reports whether to end the session after a call that returned err. Most error responses have nothing to do with
-// the session. But a BMC may report a stale session as any error, or apply a new role only at login, so the driver
-// occasionally tries a new one.
-func (d *driver) mustRenew(ctx context.Context, s *session, c *conn, err error) bool {
-	switch providers.KindOf(err) {
-	case fencing.NoFailure, fencing.Busy, fencing.Ambiguous, fencing.WrongMachine, fencing.TimedOut, fencing.Unreachable, fencing.Untrusted:
-		return false // a new session would not help
-	case fencing.Unauthorized:
-		return true
-	}
-	pause := renewalPause
-	if priority.Of(ctx) == priority.Watch {
-		pause = watchRenewalPause
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !s.current(c) || time.Since(s.renewedAt) < pause {
-		return false
-	}
-	s.renewedAt = time.Now()
-	s.keepUntil = s.renewedAt.Add(d.opts.keep()) // so that the next call finds renewedAt
-	return true
 }

@@ -49,6 +49,10 @@ type call struct {
 	slowest  time.Duration
 	// loginTook is the response time of the call's login, or 0.
 	loginTook time.Duration
+	// used is set once the call has tried to send a request or to log in, instead of only waiting for another call's login.
+	used bool
+	// gotErrorResponse is set after a response with an error status.
+	gotErrorResponse bool
 	// broken is set after a request without a complete response.
 	broken bool
 	// commandSent is set if the current call may have executed a power command.
@@ -72,6 +76,7 @@ func (c *conn) send(ctx context.Context, method, path string, body []byte, heade
 	case c.basic:
 		h.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(c.creds.Username+":"+c.creds.Password)))
 	}
+	c.used = true
 	a, err := c.http.Do(ctx, providers.Request{Method: method, URL: c.base + path, Header: h, Body: body})
 	if err != nil {
 		c.broken = true
@@ -83,6 +88,7 @@ func (c *conn) send(ctx context.Context, method, path string, body []byte, heade
 	}
 	took := a.AnsweredAt.Sub(a.AskedAt)
 	c.responses++
+	c.gotErrorResponse = c.gotErrorResponse || a.Status >= http.StatusBadRequest
 	c.slowest = max(c.slowest, took)
 	if c.progress != nil {
 		c.progress(took)

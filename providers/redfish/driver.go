@@ -50,12 +50,10 @@ type driver struct {
 	// mu guards the following fields. The maps are keyed by the endpoint's base URL unless noted.
 	mu     sync.Mutex
 	closed bool
-	// sessions has one session per machine, because a login costs two requests and a log entry.
+	// sessions has one session per endpoint, account and pinned certificate, because a login costs two requests and a log entry.
 	sessions map[sessionKey]*session
 	roots    map[string]serviceRoot
 	members  map[string]memberList
-	// users has the node of the latest call.
-	users map[string]endpointUser
 	// leaks has the time of the last login that opened a session without revealing its path.
 	leaks map[string]time.Time
 	// sessionless is set if the last login showed that only basic authentication can work.
@@ -82,7 +80,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		logins: logins.ForBMCs(s.Now), sessions: map[sessionKey]*session{},
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
 		members: map[string]memberList{}, checks: map[string]map[string]*checkState{}, sessionless: map[string]bool{},
-		fallbacks: map[string]providers.Credentials{}, users: map[string]endpointUser{},
+		fallbacks: map[string]providers.Credentials{},
 	}
 	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]
@@ -103,6 +101,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine, locate func(cont
 	r := fencing.Reading{Provider: d.adapter.Provider, Driver: name, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	var unknown error // an unknown power state fails the reading, but not the session
 	err := d.withSession(ctx, m, func(ctx context.Context, c *conn) error {
+		unknown = nil // the call may be repeated
 		s, err := locate(ctx, c)
 		if err != nil {
 			return err
@@ -119,12 +118,11 @@ func (d *driver) read(ctx context.Context, m providers.Machine, locate func(cont
 			unknown = providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.Path, c.redact(s.PowerError))
 			return nil
 		}
-		if err = check(ctx, c, &s, &r); err != nil {
-			r.AnsweredAt = time.Time{} // the reading lasted until the failure
-		}
-		return err
+		return check(ctx, c, &s, &r)
 	})
-	if err == nil {
+	if err != nil {
+		r.AnsweredAt = time.Time{} // the reading lasted until the failure
+	} else {
 		err = unknown
 	}
 	if err != nil {

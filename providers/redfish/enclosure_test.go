@@ -3,6 +3,9 @@ package redfish_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,6 +14,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/priority"
+	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/redfish"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/memnet"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -79,6 +84,48 @@ func (e *multiSystemBMC) expectSessions(maxLogins, open int) {
 	}
 }
 
+// readWithin takes a reading for a case.
+func (e *multiSystemBMC) readWithin(timeout time.Duration, m providers.Machine) fencing.Reading {
+	ctx, cancel := context.WithTimeout(e.t.Context(), timeout)
+	defer cancel()
+	return e.driver.Read(ctx, m)
+}
+
+// expectPower takes a reading with the default proof.timeout. It may be called concurrently.
+func (e *multiSystemBMC) expectPower(m providers.Machine, want fencing.PowerState) fencing.Reading {
+	e.t.Helper()
+	r := e.readWithin(fencing.DefaultPolicy().ReadTimeout, m)
+	if r.Power != want {
+		e.t.Errorf("%s: got %v (%s), want %v", m.Node, r.Power, r.Failure.Message, want)
+	}
+	return r
+}
+
+func (e *multiSystemBMC) expectAllOn(machines []providers.Machine) {
+	together(machines, func(m providers.Machine) { e.expectPower(m, fencing.On) })
+}
+
+// together calls do for all machines concurrently, and waits for the calls.
+func together(machines []providers.Machine, do func(providers.Machine)) {
+	var calls sync.WaitGroup
+	for _, m := range machines {
+		calls.Go(func() { do(m) })
+	}
+	calls.Wait()
+}
+
+// configureSystems sets each target's system, as init does for an enclosure.
+func (e *multiSystemBMC) configureSystems() {
+	for i, id := range enclosure {
+		e.targets[i].System = systems + id
+	}
+}
+
+// requestsTo counts the requests with the given method and end of the path.
+func (e *multiSystemBMC) requestsTo(method, suffix string) int {
+	return labend.Count(e.BMC, func(r rf.Request) bool { return r.Method == method && strings.HasSuffix(r.Path, suffix) })
+}
+
 const systems = "/redfish/v1/Systems/"
 
 var (
@@ -117,21 +164,34 @@ func TestRenamedGPUServerKeepsOneSession(t *testing.T) {
 		e.watchFor(time.Minute, m)
 		m.Node = "renamed"
 		e.watchFor(time.Minute, m)
-		e.expectSessions(3, 1)
+		e.expectSessions(1, 1)
 	})
 }
 
-func TestBothNamesOfAnOrdinaryServerKeepTheirSessions(t *testing.T) {
+func TestBothNamesOfAnOrdinaryServerKeepOneSession(t *testing.T) {
 	withSystems(t, 8, []string{"1"}, func(e *multiSystemBMC) {
 		renamed := e.targets[0]
 		renamed.Node = "renamed"
 		e.watchFor(time.Minute, e.targets[0], renamed)
-		e.expectSessions(2, 2)
+		e.expectSessions(1, 1)
 	})
 }
 
-// A single session is enough for machines that take turns, whatever came before.
-func TestEnclosureSharesItsSessions(t *testing.T) {
+func TestFormerNamesAreForgotten(t *testing.T) {
+	withSystems(t, 1, enclosure, func(e *multiSystemBMC) {
+		for i := range 50 {
+			e.targets[0].Node = fmt.Sprint("name-", i)
+			e.watchFor(10*time.Second, e.targets[:2]...)
+		}
+		if got := redfish.RememberedNodes(e.driver); got > 5 {
+			e.t.Errorf("got %d nodes, want at most the 5 names that were used within keepSession", got)
+		}
+		e.expectSessions(1, 1)
+	})
+}
+
+// A single session and a single login are enough, whatever came before.
+func TestEnclosureSharesOneSession(t *testing.T) {
 	for name, before := range map[string]func(*multiSystemBMC){
 		"nothing":                    func(*multiSystemBMC) {},
 		"one machine was read alone": func(e *multiSystemBMC) { e.watchFor(time.Minute, e.targets[2]) },
@@ -139,34 +199,136 @@ func TestEnclosureSharesItsSessions(t *testing.T) {
 			e.watchFor(time.Minute, e.targets[0])
 			e.targets[0].Node = "renamed"
 		},
-		"the systems are configured": func(e *multiSystemBMC) {
-			for i, id := range enclosure {
-				e.targets[i].System = systems + id
-			}
-		},
+		"the systems are configured": (*multiSystemBMC).configureSystems,
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSystems(t, 1, enclosure, func(e *multiSystemBMC) {
 				before(e)
 				e.watchFor(30*time.Second, e.targets...)
-				e.expectSessions(25, 0)
+				e.expectSessions(1, 1)
+				if err := e.driver.(io.Closer).Close(); err != nil {
+					e.t.Error(err)
+				}
+				e.expectSessions(1, 0)
 			})
 		})
 	}
 }
 
-func TestMachinesThatStartTogetherKeepNoSession(t *testing.T) {
-	withSystems(t, len(enclosure), enclosure, func(e *multiSystemBMC) {
-		var readings sync.WaitGroup
-		for _, m := range e.targets {
-			readings.Go(func() {
-				if r := e.driver.Read(e.t.Context(), m); r.Failed() {
-					e.t.Errorf("%s: %s", m.Node, r.Failure.Message)
+func TestMachinesThatStartTogetherShareALogin(t *testing.T) {
+	for name, call := range map[string]func(*multiSystemBMC, providers.Machine){
+		"readings": func(e *multiSystemBMC, m providers.Machine) { e.expectPower(m, fencing.On) },
+		"commands": func(e *multiSystemBMC, m providers.Machine) {
+			if err := e.driver.PowerOff(e.t.Context(), m); err != nil {
+				e.t.Error(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSystems(t, 1, enclosure, func(e *multiSystemBMC) {
+				e.Set(rf.Slow(200 * time.Millisecond))
+				together(e.targets, func(m providers.Machine) { call(e, m) })
+				e.expectSessions(1, 1)
+				time.Sleep(time.Minute)
+				e.expectSessions(1, 0)
+			})
+		})
+	}
+}
+
+// A node's own account, password and pinned certificate must be tested, although its neighbour has a session.
+func TestOtherSettingsShareNoSession(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit func(*providers.Machine)
+		want fencing.FailureKind
+	}{
+		"account":     {func(m *providers.Machine) { m.Credentials.Username = "another" }, fencing.Unauthorized},
+		"password":    {func(m *providers.Machine) { m.Credentials.Password = "another-password" }, fencing.Unauthorized},
+		"certificate": {func(m *providers.Machine) { m.Fingerprint = strings.Repeat("ab", 32) }, fencing.Untrusted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSystems(t, 8, enclosure, func(e *multiSystemBMC) {
+				e.expectPower(e.targets[0], fencing.On)
+				m := e.targets[1]
+				c.edit(&m)
+				r, err := e.expectPower(m, fencing.Unknown), e.driver.PowerOff(e.t.Context(), m)
+				if r.Failure.Kind != c.want || providers.KindOf(err) != c.want {
+					e.t.Errorf("got %v and the command's error %v, want %v for both", r.Failure.Kind, err, c.want)
+				}
+				e.expectAllOn([]providers.Machine{e.targets[0], e.targets[1]})
+				e.expectSessions(1, 1)
+			})
+		})
+	}
+}
+
+// The nodes of an enclosure together stay within the limits on rejected logins for one machine.
+func TestChangedPasswordOfAnEnclosure(t *testing.T) {
+	withSystems(t, 8, enclosure, func(e *multiSystemBMC) {
+		e.Set(rf.Slow(200 * time.Millisecond))
+		e.expectAllOn(e.targets)
+		e.SetPassword("fencer", "new-password")
+		e.ForgetSessions()
+		for range 8 {
+			together(e.targets, func(m providers.Machine) {
+				if r := e.expectPower(m, fencing.Unknown); r.Failure.Kind != fencing.Unauthorized {
+					e.t.Errorf("%s: got %v (%s), want Unauthorized", m.Node, r.Failure.Kind, r.Failure.Message)
 				}
 			})
+			time.Sleep(5 * time.Second)
 		}
-		readings.Wait()
-		time.Sleep(time.Second)
-		e.expectSessions(len(enclosure), 0)
+		if got := e.requestsTo(http.MethodPost, "/Sessions") - 1; got != 2 {
+			e.t.Errorf("got %d rejected logins within a minute, want 2", got)
+		}
+		for i := range e.targets {
+			e.targets[i].Credentials.Password = "new-password"
+		}
+		e.expectAllOn(e.targets)
+		e.expectSessions(2, 1)
+	})
+}
+
+func TestNeighboursLoginFailsNoReading(t *testing.T) {
+	for name, c := range map[string]struct {
+		quirk rf.Quirk
+		// timeout is that of the reading that begins the login.
+		timeout  time.Duration
+		sessions int
+	}{
+		"it is slow":                {rf.Slow(5 * time.Second).At(rf.AreaSessions), 8 * time.Second, 2},
+		"it is lost":                {rf.HangForever.At(rf.AreaSessions).Times(1), 8 * time.Second, 1},
+		"it outlasts its reading":   {rf.Slow(2 * time.Second).At(rf.AreaSessions), time.Second, 1},
+		"its reading ends too soon": {rf.Slow(2 * time.Second).At(rf.AreaRoot), time.Second, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSystems(t, 8, enclosure, func(e *multiSystemBMC) {
+				e.Set(c.quirk)
+				go e.readWithin(c.timeout, e.targets[0])
+				synctest.Wait()
+				e.expectAllOn(e.targets[1:])
+				time.Sleep(20 * time.Second)
+				e.expectSessions(c.sessions, 1)
+			})
+		})
+	}
+}
+
+func TestPeriodicChecksShareTheirTrialLogin(t *testing.T) {
+	withSystems(t, 2, enclosure, func(e *multiSystemBMC) {
+		e.Set(rf.Slow(200 * time.Millisecond))
+		e.expectAllOn(e.targets)
+		together(e.targets, func(m providers.Machine) {
+			if r, a := providers.Survey(e.t.Context(), e.driver, m, false); r.Failed() || a.Foreseen != "" {
+				e.t.Errorf("%s: got the failure %q and the warning %q, want neither", m.Node, r.Failure.Message, a.Foreseen)
+			}
+		})
+		e.expectSessions(2, 1)
+		e.SetPassword("fencer", "new-password")
+		together(e.targets, func(m providers.Machine) {
+			if r, _ := providers.Survey(e.t.Context(), e.driver, m, false); r.Failure.Kind != fencing.Unauthorized {
+				e.t.Errorf("%s: got %v after the password was changed, want Unauthorized", m.Node, r.Failure.Kind)
+			}
+		})
+		e.expectAllOn(e.targets)
 	})
 }

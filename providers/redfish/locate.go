@@ -121,6 +121,7 @@ func (d *driver) search(ctx context.Context, c *conn, m providers.Machine, justR
 		s, err := c.system(ctx, members[0].path)
 		return identify(m, s, nil), err
 	}
+	markDispensable(m, members)
 	members, err = d.readMembers(ctx, c, members, nil)
 	switch {
 	case err != nil:

@@ -13,7 +13,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/internal/logouts"
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
@@ -143,120 +142,6 @@ func (d *driver) LacksSessions(address string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return err == nil && d.sessionless[base]
-}
-
-// login is a login in the background.
-type login struct {
-	// deadline is that of the call that began it.
-	deadline time.Time
-	// done is closed once conn and err are final.
-	done chan struct{}
-	conn conn
-	err  error
-}
-
-func newLogin(ctx context.Context, c *conn) *login {
-	deadline, _ := ctx.Deadline()
-	return &login{deadline: deadline, done: make(chan struct{}), conn: *c}
-}
-
-// run logs in, unless maxUnclosed earlier sessions are still open, and waits for the result until ctx ends. Whenever the
-// login ends, it calls finish, which must keep or close the session.
-func (l *login) run(ctx context.Context, d *driver, maxUnclosed int, finish func()) error {
-	go func() {
-		defer close(l.done)
-		if l.err = d.logouts.Admit(ctx, l.conn.base, maxUnclosed); l.err == nil {
-			l.err = d.guarded(ctx, &l.conn, d.logIn)
-		}
-		finish()
-	}()
-	select {
-	case <-l.done:
-		return l.err
-	case <-ctx.Done():
-		return providers.Problemf(fencing.TimedOut, "login: no complete response within the deadline")
-	}
-}
-
-// open opens s over c. A session that opens after ctx has ended is kept long enough for the caller's retry.
-func (d *driver) open(ctx context.Context, s *session, c *conn) error {
-	l := newLogin(ctx, c)
-	keep := min(time.Until(l.deadline), d.opts.keep())
-	d.mu.Lock()
-	s.pending = l
-	if s.opened == nil && keep > 0 {
-		s.keepUntil = l.deadline.Add(loginGrace) // so that the next call finds the login
-	}
-	d.mu.Unlock()
-	err := l.run(ctx, d, logouts.MaxUnclosed, func() {
-		current := d.enter(s.key) // s may have ended
-		defer d.leave(ctx, current)
-		d.mu.Lock()
-		adopted := l.err == nil && current.opened == nil
-		if adopted {
-			current.opened, current.keepUntil = &l.conn, time.Now().Add(keep)
-		}
-		d.mu.Unlock()
-		if !adopted {
-			d.logOut(ctx, &l.conn)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	*c = l.conn
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	s.authorize(c) // another login may have finished first
-	return nil
-}
-
-// awaitLogin waits for another call's login. If that call has given up, the login may be lost, so awaitLogin leaves half of
-// the time for a new one.
-func (d *driver) awaitLogin(ctx context.Context, s *session) {
-	d.mu.Lock()
-	l, open := s.pending, s.opened != nil
-	d.mu.Unlock()
-	if l == nil || open {
-		return
-	}
-	end, _ := ctx.Deadline()
-	select {
-	case <-l.done:
-	case <-time.After(max(time.Until(l.deadline), time.Until(end)/2)):
-	case <-ctx.Done():
-	}
-}
-
-// CheckLogin opens a second connection and session, and closes them again.
-func (d *driver) CheckLogin(ctx context.Context, m providers.Machine) error {
-	return d.using(ctx, m, func(ctx context.Context, s *session) error {
-		d.mu.Lock()
-		reused := s.reused
-		d.mu.Unlock()
-		if !reused {
-			return nil
-		}
-		c, err := d.newConn(s.key.base, m)
-		if err != nil {
-			return err
-		}
-		if !c.basic {
-			l := newLogin(ctx, c)
-			err = l.run(ctx, d, 1, func() { d.logOut(ctx, &l.conn) })
-		}
-		if c.basic || needsBasicAuth(err) { // each reading tests the password, so only the connection is in doubt
-			defer c.http.Close()
-			_, err = c.get(ctx, common.DefaultServiceRoot)
-		}
-		if err != nil {
-			return c.withoutSecrets(err)
-		}
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		s.reconnect = true // the old connection would keep reporting the expiry of a certificate that was renewed
-		return nil
-	})
 }
 
 // createSession logs in. gofish also reports success without a token or a session path.

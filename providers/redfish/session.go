@@ -8,16 +8,17 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// sessionKey identifies the calls that share a session.
+// sessionKey identifies the calls that share a session. It has everything that a login depends on, so that no node gets past its
+// own pinned certificate or wrong password through a neighbour's session. The other TLS settings are the same for the whole driver.
 type sessionKey struct {
-	base, node, fingerprint string
-	creds                   providers.Credentials
+	base, fingerprint string
+	creds             providers.Credentials
 }
 
-// session is what the calls for one machine share. Each call has its own conn, so that a timeout ends only a connection.
+// session is what the nodes of one sessionKey share: a token, and the logins that obtain it. The token changes when the BMC loses
+// or the driver renews the session. Each call has its own conn, so that a timeout ends only a connection.
 type session struct {
-	key   sessionKey
-	turns *turns
+	key sessionKey
 
 	// driver.mu guards the following fields.
 
@@ -30,16 +31,12 @@ type session struct {
 	renewedAt time.Time
 	// opened is the conn that logged in, or nil. It is never modified.
 	opened *conn
-	// pending is the latest login, which may have ended.
-	pending *login
-	// idle is the connection that the last call left, or nil. If reconnect is set, the next call replaces it.
-	idle      *conn
-	reconnect bool
-	proved    cachedPath
-	// reused is set if the last call did not have to log in or, with basic authentication, to connect.
-	reused bool
-	// timedOut is set if the last call timed out.
-	timedOut bool
+	// pending is the latest login, and trial is the periodic check's. Each is nil unless it is in progress.
+	pending, trial *login
+	// loggedOut, if not nil, is closed once the next login need not wait for the logout of a discarded token.
+	loggedOut chan struct{}
+	// nodes has the nodes that have used the session within keepSession, by name.
+	nodes map[string]*nodeState
 }
 
 // Close logs out of all sessions. A session that is in use ends with its last call. The driver remains usable, but each
@@ -64,7 +61,7 @@ func (d *driver) enter(key sessionKey) *session {
 	defer d.mu.Unlock()
 	s := d.sessions[key]
 	if s == nil {
-		s = &session{key: key, turns: newTurns()}
+		s = &session{key: key, nodes: map[string]*nodeState{}}
 		d.sessions[key] = s
 	}
 	s.users++
@@ -86,33 +83,23 @@ func (d *driver) leave(ctx context.Context, s *session) {
 		s.expiry = time.AfterFunc(left, func() { d.leave(context.Background(), d.enter(s.key)) })
 	}
 	d.mu.Unlock()
-	switch {
-	case !ends:
-	case s.idle != nil:
-		d.logOut(ctx, s.idle)
-	case s.opened != nil:
-		d.logOut(ctx, s.opened)
+	if ends {
+		d.end(ctx, s)
 	}
 }
 
-// checkOut returns a conn for one call. It has no token if the session is not open.
-func (d *driver) checkOut(s *session, m providers.Machine) (*conn, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if s.reconnect {
-		s.closeIdle()
-	}
-	c := s.idle
-	s.idle, s.reconnect = nil, false
-	if c == nil {
-		var err error
-		if c, err = d.newConn(s.key.base, m); err != nil {
-			return nil, err
+// end logs out of s, which no call can reach any more, and closes its connections. The logout uses an idle one if possible.
+func (d *driver) end(ctx context.Context, s *session) {
+	c := s.opened
+	for _, n := range s.nodes {
+		if c == s.opened && n.idle != nil && !n.idle.basic {
+			c, n.idle = n.idle, nil
 		}
+		n.closeIdle()
 	}
-	c.call = call{proved: s.proved, provedBefore: s.proved}
-	s.authorize(c)
-	return c, nil
+	if c != nil {
+		d.logOut(ctx, c)
+	}
 }
 
 // authorize gives c the session's token, if there is one.
@@ -127,45 +114,28 @@ func (s *session) current(c *conn) bool {
 	return c.basic || s.opened != nil && s.opened.token == c.token
 }
 
-func (s *session) closeIdle() {
-	if s.idle != nil {
-		s.idle.http.Close()
-		s.idle = nil
-	}
-}
-
-// checkIn takes back the conn of a call, and decides for how long to keep the session.
-func (d *driver) checkIn(s *session, c *conn, timedOut bool) {
+// endedByAnother reports whether another call has discarded the token that c uses.
+func (d *driver) endedByAnother(s *session, c *conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s.timedOut = timedOut
-	if !s.current(c) {
-		c.http.Close()
-		return
-	}
-	s.keepUntil, s.reused = time.Now().Add(d.opts.keep()), c.reused
-	if d.mustYield(s) {
-		s.keepUntil = time.Time{}
-	}
-	if c.proved != c.provedBefore { // otherwise an overlapping call may know better
-		s.proved = c.proved
-	}
-	if c.broken || s.idle != nil {
-		c.http.Close()
-		return
-	}
-	s.idle = c
+	return c.token != "" && !s.current(c)
 }
 
-// discard logs out of c's session, unless another call has already done so. The next call logs in again.
+// discard logs out of c's session, unless another call has already done so. The next call logs in again. The BMC may have
+// restarted, so each node locates its system and reads the uptime again.
 func (d *driver) discard(ctx context.Context, s *session, c *conn) {
 	d.mu.Lock()
 	current := s.current(c)
 	if current {
-		s.closeIdle()
-		s.opened, s.proved = nil, cachedPath{}
+		s.opened, s.loggedOut = nil, make(chan struct{})
+		defer close(s.loggedOut)
+		for _, n := range s.nodes {
+			n.closeIdle()
+			n.proved = cachedPath{}
+		}
 	}
 	d.mu.Unlock()
+	d.suspectRestart(c.base) // A call that ends later finds its token discarded, and does this again.
 	if current {
 		d.logOut(ctx, c)
 	} else {

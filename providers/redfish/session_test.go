@@ -290,8 +290,7 @@ func TestCommandDoesNotWaitForAReading(t *testing.T) {
 	})
 }
 
-// TestManyMachinesBehindOneAddress checks that machines behind one BMC are read concurrently, and keep no sessions
-// that the others might need.
+// TestManyMachinesBehindOneAddress checks that machines behind one BMC are read concurrently in one session.
 func TestManyMachinesBehindOneAddress(t *testing.T) {
 	const machines = 8
 	ids := make([]fencing.Identity, machines)
@@ -314,7 +313,10 @@ func TestManyMachinesBehindOneAddress(t *testing.T) {
 	if s.MostAtOnce() < 2 {
 		t.Error("the readings were serialized, want them to be concurrent")
 	}
-	s.noSessions()
+	if s.logIns() != 1 {
+		t.Errorf("got %d logins, want 1", s.logIns())
+	}
+	s.close()
 }
 
 // TestOneRequestForEachConnection covers BMCs that never respond to a second request on a connection. Only the

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// siblingTimeout limits the time for reading the siblings of a configured system, so that they
+// siblingTimeout limits the time for reading the siblings of a configured system, or a known stranger, so that they
 // cannot make the reading stale. A slow BMC gets longer, because slowness must not hide a shared identity.
 const siblingTimeout = 2 * time.Second
 
@@ -29,6 +29,8 @@ type member struct {
 	// err and triedAt describe the latest attempt.
 	err     error
 	triedAt time.Time
+	// dispensable is set if the current search can succeed without reading it.
+	dispensable bool
 }
 
 // memberList is the latest view of an endpoint's systems. A stored list is never modified.
@@ -49,6 +51,15 @@ func (e member) isStranger(m providers.Machine) bool {
 	}
 	match, _ := m.Expected.Match(e.last.IdentityFor(m.Expected))
 	return match == fencing.IdentityMismatch
+}
+
+// markDispensable marks the strangers, so that one that hangs cannot fail the search for m. It marks none unless m was last seen among
+// the members, because m may have taken a stranger's place.
+func markDispensable(m providers.Machine, members []member) {
+	seen := slices.ContainsFunc(members, func(e member) bool { return e.last != nil && proves(m, identify(m, *e.last, nil)) })
+	for i, e := range members {
+		members[i].dispensable = seen && e.isStranger(m)
+	}
 }
 
 // identify returns s with the identity to report for m, which omits what a sibling shares (S3). It
@@ -129,8 +140,7 @@ func (d *driver) siblings(ctx context.Context, c *conn, s system, refresh bool) 
 	if !refresh {
 		return list.members
 	}
-	end, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(max(siblingTimeout, 3*c.slowest), time.Until(end)/2))
+	ctx, cancel := c.siblingContext(ctx)
 	defer cancel()
 	paths, err := c.members(ctx, redfishapi.Root+"Systems")
 	if err != nil && known {
@@ -174,9 +184,7 @@ func (d *driver) readMembers(ctx context.Context, c *conn, members []member, cur
 		case current != nil && redfishapi.SamePath(e.path, current.Path):
 			e.last = current
 		case e.path != "" && fatal == nil:
-			memberCtx, cancel := paths.Context(ctx, e.path)
-			a, err := c.get(memberCtx, e.path)
-			cancel()
+			a, err := c.getMember(ctx, paths, e)
 			// A member that was a system stays one, or a bad response would hide a shared identity.
 			if e.last == nil && paths.IsOtherResource(e.path, a.Body) && (err == nil || ctx.Err() == nil) {
 				continue
@@ -195,6 +203,23 @@ func (d *driver) readMembers(ctx context.Context, c *conn, members []member, cur
 	}
 	d.storeMembers(c, systems)
 	return systems, fatal
+}
+
+// getMember reads e, which is one of paths.
+func (c *conn) getMember(ctx context.Context, paths redfishdoc.Members, e member) (providers.Answer, error) {
+	ctx, cancel := paths.Context(ctx, e.path)
+	defer cancel()
+	if e.dispensable {
+		ctx, cancel = c.siblingContext(ctx)
+		defer cancel()
+	}
+	return c.get(ctx, e.path)
+}
+
+// siblingContext applies siblingTimeout, and leaves at least half of the time to the rest of the call.
+func (c *conn) siblingContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	end, _ := ctx.Deadline()
+	return context.WithTimeout(ctx, min(max(siblingTimeout, 3*c.slowest), time.Until(end)/2))
 }
 
 func (d *driver) lastMembers(c *conn) []member {

@@ -72,6 +72,7 @@ const slowSimulations = `
 	TestHungBMCsDoNotBlockThePeriodicCheck
 	TestHungGuestIsFencedWhileAnotherHostIsDown
 	TestIdleBMCGetsFewLogins
+	TestIdleEnclosureGetsFewLogins
 	TestImpairedLeaderStepsAside
 	TestIncidentFollowsAProblemThatReturns
 	TestInconclusiveHandshakesGetTheUsualWaits
@@ -228,6 +229,7 @@ const otherSlowTests = `
 	TestArbitraryPictures
 	TestEveryDecisionReplays
 	TestExplainDurations
+	TestFaultySystemSparesItsNeighbours
 	TestNoTimerIsLost
 	TestPictureOfEveryScenario
 	TestProblemsStayShort

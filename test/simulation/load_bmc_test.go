@@ -3,6 +3,8 @@ package simulation
 import (
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 // A healthy machine costs its BMC little more than one request per reading, and a power loss is still tainted promptly.
@@ -43,4 +45,40 @@ func TestIdleBMCGetsFewLogins(t *testing.T) {
 			})
 		})
 	}
+}
+
+// moveIntoEnclosure puts all nodes behind one BMC, and applies the configuration that init writes for it.
+func (p *product) moveIntoEnclosure() *redfishbmc.BMC {
+	var systems []redfishbmc.System
+	for _, node := range p.nodes {
+		systems = append(systems, redfishbmc.System{Machine: p.servers[node].Machine})
+	}
+	host := managementHost(200)
+	b, err := redfishbmc.Start(redfishbmc.Config{
+		Systems: systems, Accounts: []redfishbmc.Account{{Name: "operator", Password: password, Role: redfishbmc.Operator}},
+		Listener: p.net.Listen(host + ":443"),
+	})
+	p.must(err)
+	p.stops = append(p.stops, func() { p.must(b.Close()) })
+	b.Set(redfishbmc.Slow(200 * time.Millisecond))
+	p.reconfigure(p.config, p.configure([]inventoryEntry{{host, b.Fingerprint()}}))
+	p.run(2 * time.Minute)
+	return b
+}
+
+// A node in an enclosure costs no more logins than a server does, and a session that is lost during its proof does not delay its failover.
+func TestIdleEnclosureGetsFewLogins(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{size: 4}, func(p *product) {
+		b := p.moveIntoEnclosure()
+		before := b.SessionsOpened()
+		p.run(15 * time.Minute)
+		if got := b.SessionsOpened() - before; got < 1 || got > len(p.nodes)+1 {
+			t.Errorf("got %d logins in 15 minutes, want at most one for the periodic check of each of %d nodes", got, len(p.nodes))
+		}
+		for at := 5 * time.Second; at < 40*time.Second; at += 7 * time.Second {
+			time.AfterFunc(at, b.ForgetSessions)
+		}
+		p.timeFailover("node-1", 40*time.Second)
+	})
 }

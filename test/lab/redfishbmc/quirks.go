@@ -47,6 +47,13 @@ func (q Quirk) When(applies func() bool) Quirk {
 	return q
 }
 
+// OfSystem returns the same quirk, limited to the requests for one system and its actions.
+func (q Quirk) OfSystem(id string) Quirk {
+	answer := q.answer
+	q.answer = func(c *call) bool { return c.sys != nil && c.sys.ID == id && answer(c) }
+	return q
+}
+
 // Times returns the same quirk, limited to n requests.
 func (q Quirk) Times(n int64) Quirk {
 	answer := q.answer
