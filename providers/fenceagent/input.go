@@ -58,6 +58,10 @@ func (d *driver) input(meta *metadata, m providers.Machine, plug, action string)
 	for _, key := range slices.Sorted(maps.Keys(d.opts.Parameters)) {
 		add(meta.find(key), string(d.opts.Parameters[key]))
 	}
+	// By default, fence_apc asks for SSH protocol 1 and Blowfish, and OpenSSH exits on either. Other agents need their defaults.
+	if p := meta.find("ssh_options"); p != nil && slices.Contains(strings.Fields(p.Content.Default), "-1") {
+		add(p, "-2")
+	}
 	// The caller enforces the timeout, as under Pacemaker.
 	add(meta.find("disable_timeout"), "1")
 	// Send a command only once.
