@@ -20,6 +20,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
 const name = "fenceagent"
@@ -36,7 +37,7 @@ var About = providers.About{
 type driver struct {
 	adapter providers.Adapter
 	opts    options
-	runner  *runner
+	queue   queue
 	// meta caches the agent's metadata.
 	meta atomic.Pointer[metadata]
 }
@@ -52,7 +53,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure {
 		return nil, errors.New("tls: does not apply to fence agents, whose own parameters control certificate verification (ssl_secure, ssl_insecure). Remove it")
 	}
-	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
+	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o}
 	if _, err := os.Stat(d.path()); err != nil {
 		return d, nil
 	}
@@ -70,6 +71,9 @@ func (d *driver) path() string { return filepath.Join(d.opts.Directory, d.opts.A
 // AmbientCredentials marks credentials as optional, because some agents need none.
 func (*driver) AmbientCredentials() string { return "none, for agents that need none" }
 
+// EachReading implements providers.Costly.
+func (*driver) EachReading() string { return "runs the agent for each plug" }
+
 // loadMetadata returns the agent's metadata, after checking the options against it.
 func (d *driver) loadMetadata(ctx context.Context) (*metadata, error) {
 	if m := d.meta.Load(); m != nil {
@@ -81,7 +85,7 @@ func (d *driver) loadMetadata(ctx context.Context) (*metadata, error) {
 	if err := checkExecutable(d.path()); err != nil {
 		return nil, err
 	}
-	out, err := d.runner.run(ctx, d.path(), []byte("action=metadata\n"))
+	out, err := d.run(ctx, []byte("action=metadata\n"))
 	if err != nil {
 		return nil, err
 	}
@@ -118,23 +122,31 @@ func checkExecutable(path string) error {
 // Read runs the agent's status action for each of the machine's plugs.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.adapter.Read(ctx, m, func(ctx context.Context) (said providers.PowerReport, err error) {
-		for i, plug := range plugs(m) {
-			s, err := d.status(ctx, m, plug)
-			if err != nil {
-				return said, err
-			}
-			// One live plug keeps the machine running. The reading dates from the first query.
-			if i == 0 {
-				said.AskedAt = s.askedAt
-			}
-			if i == 0 || s.power == fencing.On {
-				said.Power = s.power
-			}
-			said.Raw += s.raw
-		}
-		said.AnsweredAt = d.adapter.Now()
-		return said, nil
+		err = d.queue.do(ctx, m.Node, func(ctx context.Context) (err error) {
+			said, err = d.readPlugs(ctx, m)
+			return err
+		})
+		return said, err
 	})
+}
+
+func (d *driver) readPlugs(ctx context.Context, m providers.Machine) (said providers.PowerReport, _ error) {
+	for i, plug := range plugs(m) {
+		s, err := d.status(ctx, m, plug)
+		if err != nil {
+			return said, err
+		}
+		// One live plug keeps the machine running. The reading dates from the first query.
+		if i == 0 {
+			said.AskedAt = s.askedAt
+		}
+		if i == 0 || s.power == fencing.On {
+			said.Power = s.power
+		}
+		said.Raw += s.raw
+	}
+	said.AnsweredAt = d.adapter.Now()
+	return said, nil
 }
 
 // state is the reported state of one plug.
@@ -193,15 +205,8 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	if _, why := m.Expected.Match(fencing.Identity{}); !m.AllowUnproved {
 		return d.adapter.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent cannot prove identity. If you have verified the address, set supply or allowUnproved for this path", why))
 	}
-	var err error
-	for _, plug := range plugs(m) {
-		// Continue after a failure, so that the next attempt has fewer plugs left to switch.
-		out, failed := d.runAction(ctx, m, plug, action)
-		if failed == nil && out.code != 0 {
-			failed = explain(out, m.Credentials)
-		}
-		err = cmp.Or(err, failed)
-	}
+	ctx = priority.With(ctx, priority.Case) // The queue must never stop a command.
+	err := d.queue.do(ctx, m.Node, func(ctx context.Context) error { return d.switchPlugs(ctx, m, action) })
 	if err == nil {
 		return nil
 	}
@@ -210,6 +215,18 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 		p.Text += "; the command may still have been executed: only later readings can confirm it"
 	}
 	return d.adapter.Fail(m, op, p)
+}
+
+// switchPlugs runs an action for each plug. It continues after a failure, so that the next attempt has fewer plugs left to switch.
+func (d *driver) switchPlugs(ctx context.Context, m providers.Machine, action string) (err error) {
+	for _, plug := range plugs(m) {
+		out, failed := d.runAction(ctx, m, plug, action)
+		if failed == nil && out.code != 0 {
+			failed = explain(out, m.Credentials)
+		}
+		err = cmp.Or(err, failed)
+	}
+	return err
 }
 
 // runAction runs one action of the agent for one plug.
@@ -222,7 +239,7 @@ func (d *driver) runAction(ctx context.Context, m providers.Machine, plug, actio
 	if err != nil {
 		return outcome{}, err
 	}
-	return d.runner.run(ctx, d.path(), input)
+	return d.run(ctx, input)
 }
 
 // Audit reports parameters that disable certificate verification.

@@ -14,24 +14,12 @@ import (
 )
 
 const (
-	// maxAgents limits the concurrent agents per provider. Each is an interpreter of 20 to 30 MB.
-	maxAgents = 8
 	// maxKeptOutput bytes of output are parsed, and an agent that exceeds maxOutput is killed.
 	// Metadata has about 12 KB.
 	maxKeptOutput, maxOutput = 64 << 10, 1 << 20
 	// outputWait limits the wait for child processes that keep the agent's output open.
 	outputWait = 100 * time.Millisecond
 )
-
-// runner starts agents.
-type runner struct {
-	now  func() time.Time
-	free chan struct{}
-}
-
-func newRunner(now func() time.Time) *runner {
-	return &runner{now: now, free: make(chan struct{}, maxAgents)}
-}
 
 // outcome is the result of an agent that exited.
 type outcome struct {
@@ -42,15 +30,9 @@ type outcome struct {
 
 var errTooMuchOutput = errors.New("the agent produced too much output")
 
-// run runs an agent with the given input. It returns after the agent and all its child processes
+// run runs the agent with the given input. It returns after the agent and all its child processes
 // have ended.
-func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, error) {
-	select {
-	case r.free <- struct{}{}:
-		defer func() { <-r.free }()
-	case <-ctx.Done():
-		return outcome{}, providers.Refusedf(fencing.TimedOut, "%d agents are already running, and none finished before the deadline", maxAgents)
-	}
+func (d *driver) run(ctx context.Context, input []byte) (outcome, error) {
 	stdin, err := inputPipe(input)
 	if err != nil {
 		return outcome{}, providers.Refusedf(fencing.Failed, "cannot create a pipe for the agent: %v", err)
@@ -62,7 +44,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	stdout := &limitedBuffer{full: flood}
 	stderr := &limitedBuffer{full: flood}
 	f := &processTree{mark: "NODEFENCE_AGENT_RUN=" + rand.Text()}
-	cmd := exec.CommandContext(inner, path)
+	cmd := exec.CommandContext(inner, d.path())
 	cmd.Dir = "/"
 	// The agent does not inherit nodefence's environment.
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/", "PYTHONWARNINGS=ignore", "PYTHONDONTWRITEBYTECODE=1", f.mark}
@@ -71,7 +53,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	cmd.Stderr = stderr
 	cmd.WaitDelay = outputWait
 	cmd.Cancel = func() error { return f.kill(cmd.Process) }
-	out := outcome{askedAt: r.now()}
+	out := outcome{askedAt: d.adapter.Now()}
 	wait, err := startAgent(cmd)
 	if err != nil {
 		if ctx.Err() != nil {
