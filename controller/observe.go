@@ -6,6 +6,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/powerwatch"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/fencing"
@@ -94,8 +95,8 @@ func (c *Controller) observeCached(ctx context.Context, node string, kase fencin
 	}
 	c.prober.Neighbours.Show(&o)
 	c.memory.Mailbox.Peek(node, &o)
-	if a.Policy.WatchEvery == 0 {
-		for i := range o.Sources {
+	for i := range o.Sources {
+		if !powerwatch.Covers(a.Policy, o.Sources[i]) {
 			o.Sources[i].Watched = fencing.Watched{} // A case does not inherit the periodic check's back-off.
 		}
 	}

@@ -29,6 +29,9 @@ type Source struct {
 	Watchdog bool `json:"Watchdog"`
 	// ReadOnly is set if the provider must never switch the machine.
 	ReadOnly bool `json:"ReadOnly"`
+	// Unwatched is set if the power watch leaves this path out, because its readings are costly. Policy.WatchEvery then counts
+	// as zero for it, except that a takeover's gap in the watch is still trouble (S1).
+	Unwatched bool `json:"Unwatched,omitempty"`
 	// DeniedAt is when the provider last reported that it would reject a power-off, or zero. DeniedWhy is Access.Account of
 	// that report, if it is known.
 	DeniedAt  time.Time `json:"DeniedAt,omitzero"`

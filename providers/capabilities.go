@@ -42,6 +42,12 @@ type MinProofWindow interface {
 	LeastHold() time.Duration
 }
 
+// Costly is a driver whose every reading starts a process or logs in. The power watch reads it only as a group's primary path.
+type Costly interface {
+	// EachReading says what a reading costs, as the predicate of a sentence: "logs in to the BMC".
+	EachReading() string
+}
+
 // Keyed is a driver whose credentials are one document, such as a kubeconfig. Machine.Credentials
 // then has the document as Password and its key as Username.
 type Keyed interface {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config"
@@ -102,6 +103,50 @@ groups:
 		}
 		if got := (fleet.Configured{Store: config.NewStore(cfg)}).Assign(&corev1.Node{}).Warning; got != "" {
 			t.Errorf("%s: got the alert %q, want none", second, got)
+		}
+	}
+}
+
+// The power watch leaves out a costly additional path. A costly primary path gets a warning, which does not fail --strict.
+func TestCostlyPathIsUnwatchedOrWarnedAbout(t *testing.T) {
+	const template = `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: a, driver: %[1]s, credentials: {secret: {namespace: a, name: b}}}
+- {name: b, driver: %[1]s, credentials: {secret: {namespace: a, name: b}}}
+groups:
+- name: g
+  selector: {}
+  provider: a
+  identity: {allowUnproved: true}
+  machine: {nodes: {n1: %[2]s1}}
+  also: [{provider: b, machine: {nodes: {n1: %[2]s2}}, supply: true}]
+  proof: {watch: %[3]s}
+`
+	for _, c := range []struct {
+		driver, address string
+		costly          bool
+	}{
+		{"fenceagent, options: {agent: fence_apc_snmp}", "127.0.0.", true},
+		{"bmc, options: {drivers: [gofish]}", "127.0.0.", true},
+		{"tinkerbell", "tinkerbell://servers/n", true},
+		{"redfish", "127.0.0.", false},
+		{"ipmi", "127.0.0.", false},
+	} {
+		for watch, frequent := range map[string]bool{"5s": true, "1m": false, "0s": false} {
+			file := clitest.File(t, "nodefence.yaml", fmt.Sprintf(template, c.driver, c.address, watch))
+			_, errs, err := run(t, "check", file, "--file-only", "--strict")
+			if want := c.costly && frequent; err != nil || strings.Contains(errs, "with proof.watch") != want {
+				t.Errorf("%s, watch %s: got error %v, want none, and a warning: %t\n%s", c.driver, watch, err, want, errs)
+			}
+			cfg, err := config.Load(file, all.Registry())
+			if err != nil {
+				t.Fatal(err)
+			}
+			paths := fleet.Configured{Store: config.NewStore(cfg)}.Assign(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}).Ways
+			if paths[0].Unwatched || paths[1].Unwatched != c.costly {
+				t.Errorf("%s: got Unwatched %t and %t, want false and %t", c.driver, paths[0].Unwatched, paths[1].Unwatched, c.costly)
+			}
 		}
 	}
 }

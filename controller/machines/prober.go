@@ -18,6 +18,7 @@ import (
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/kubelet"
 	"github.com/nodefence/nodefence/controller/internal/overlap"
+	"github.com/nodefence/nodefence/controller/internal/powerwatch"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/controller/metrics"
@@ -210,7 +211,7 @@ func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenc
 		h.Heard = h.After(p, s, r, facts, lease)
 		h.Starts = starts.After(p, r, facts, lease)
 		recheck = !h.OffSince.IsZero() || before.IsZero() && !h.AwayAt.IsZero()
-		recheck = recheck || p.WatchEvery == 0 && !h.Retry.Since.IsZero()
+		recheck = recheck || !powerwatch.Covers(p, s) && !h.Retry.Since.IsZero()
 		// The next leader needs a new baseline or mark, and only a periodic check stores them.
 		changed := !starts.Unsteady && !h.Starts.ChangedAt.Equal(starts.ChangedAt)
 		recheck = recheck || changed || starts.BootID != "" && h.Starts.BootID != starts.BootID

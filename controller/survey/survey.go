@@ -20,6 +20,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/internal/powerwatch"
 	"github.com/nodefence/nodefence/controller/internal/storage"
 	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/controller/kube"
@@ -64,6 +65,8 @@ type Survey struct {
 	// accounts has the sources of credentials that are in use. Only Run's goroutine uses their fields.
 	accounts map[string]*account
 	seed     maphash.Seed
+	// gate enforces maxConcurrent.
+	gate *machines.Gate
 }
 
 // surveyed is one node's schedule and last result.
@@ -116,13 +119,12 @@ type finding struct {
 func New(c *machines.Prober, p *people.Reporter) *Survey {
 	return &Survey{prober: c, reporter: p, storage: &storage.Inspector{Clock: c.Clock, Kube: c.Kube, Memory: c.Memory},
 		nodes: map[string]*surveyed{}, problems: map[subject.Problem]*providerAlert{}, coverage: map[string]*coverageAlert{},
-		providers: map[string][]string{}, accounts: map[string]*account{}, seed: maphash.MakeSeed()}
+		providers: map[string][]string{}, accounts: map[string]*account{}, seed: maphash.MakeSeed(), gate: machines.NewGate(maxConcurrent, maxConcurrent)}
 }
 
 // Run checks machines until ctx ends, then waits for the checks in flight.
 func (s *Survey) Run(ctx context.Context) {
 	defer s.prober.Metrics.Survey.Reset()
-	gate := machines.NewGate(maxConcurrent, maxConcurrent)
 	var running sync.WaitGroup
 	defer running.Wait()
 	tick := time.NewTicker(surveyTick)
@@ -133,8 +135,8 @@ func (s *Survey) Run(ctx context.Context) {
 		s.pollAccounts(ctx)
 		for _, node := range due {
 			leave := func() {}
-			if s.prober.Fleet.Assign(node).Policy.WatchEvery == 0 { // Otherwise the check adds no reading.
-				leave = gate.Enter(ctx, "") // In a large fleet, this blocks most of the time.
+			if s.prober.Fleet.Assign(node).Policy.WatchEvery == 0 { // Otherwise only readUnwatched adds a reading.
+				leave = s.gate.Enter(ctx, "") // In a large fleet, this blocks most of the time.
 			}
 			running.Go(func() {
 				status, store := s.check(ctx, node)
@@ -361,9 +363,11 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 func (s *Survey) readPath(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) (f finding, complete bool) {
 	node := n.Name
 	kase, _ := s.prober.Memory.Cases.Get(node)
-	switch polled := p.WatchEvery > 0 || kase.Live; {
+	switch polled := powerwatch.Covers(p, w.Source) || kase.Live; {
 	case polled && !w.Watchdog:
 		f.reading, f.access, complete = s.prober.Inspect(ctx, n, w)
+	case w.Unwatched && p.WatchEvery > 0:
+		f, complete = s.readUnwatched(ctx, n, p, w)
 	case s.prober.Memory.Mailbox.BeginReading(node, w.Provider):
 		f, complete = s.readOne(ctx, n, p, w)
 	}

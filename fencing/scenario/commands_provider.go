@@ -22,6 +22,7 @@ func (w *World) cmdAlso(a *args) {
 	}
 	a.boolean("supply", &b.supply)
 	a.boolean("read-only", &b.readOnly)
+	a.boolean("unwatched", &b.unwatched)
 	a.boolean("allow-unproved", &b.allowUnproved)
 	a.boolean("ignored", &b.ignores)
 	if !a.string("unaddressed", &b.unaddressed) {

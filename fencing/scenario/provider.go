@@ -39,6 +39,8 @@ type bmc struct {
 	supply, off                       bool
 	allowUnproved, readOnly, watchdog bool
 	unaddressed                       string
+	// unwatched is set if the power watch leaves the path out.
+	unwatched bool
 	// host identifies a BMC that several providers share.
 	host string
 	// record and starts are what the controller knows of the path.

@@ -52,7 +52,7 @@ func (w *World) standbyReads() {
 	absence := w.standby.absence
 	lasts := func(w *World) bool { return w.standby.absence == absence }
 	late := w.lease.LateAfter(w.policy.SuspectAfter)
-	if w.policy.WatchEvery > 0 {
+	if slices.ContainsFunc(w.providers, func(b *bmc) bool { return w.watches(b) && !b.watchdog }) {
 		late = w.lease.LateAfter(0) * 3 / 4
 	}
 	if wait := w.lease.RenewedAt.Add(late).Sub(w.now); wait > 0 {

@@ -74,6 +74,9 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS, dial: s.Dial, logins: logins.ForBMCs(s.Now)}, nil
 }
 
+// EachReading implements providers.Costly.
+func (*driver) EachReading() string { return "logs in to the BMC" }
+
 // Close repeats the logouts that have failed. The driver remains usable.
 func (d *driver) Close() error {
 	d.logouts.Flush()

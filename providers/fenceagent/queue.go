@@ -153,7 +153,7 @@ func (q *queue) leave(c *call) {
 	}
 }
 
-// dispatch gives the free slots to the calls that are first in line, and makes room for the cases that get none.
+// dispatch assigns the free slots to the calls that are first in line, and makes room for the cases that get none.
 func (q *queue) dispatch() {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *call) bool { return !c.skippedAt.IsZero() && time.Since(c.skippedAt) > keepPlaceFor })
 	for level := priority.Case; level >= priority.Watch; level-- {

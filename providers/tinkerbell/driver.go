@@ -57,6 +57,9 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return driver{d}, nil
 }
 
+// EachReading implements providers.Costly.
+func (driver) EachReading() string { return "has Rufio log in to the BMC" }
+
 // InstanceID returns the NAMESPACE/HARDWARE of a provider ID.
 func (driver) InstanceID(providerID string) string {
 	id, ours := strings.CutPrefix(providerID, name+"://")

@@ -9,6 +9,8 @@ var ofTakeoverAndOutage = []mutation{
 	{"S1", "a standby's failed reading requires the long proof window", []edit{{decideFile, "d.noteStandbyTrouble()", ""}}},
 	{"S1", "a standby's failed reading also affects a later case", []edit{{"controller/internal/standby/handover.go", "s.recordTrouble(node, to)", ""}}},
 	{"S1", "a takeover's gap in the power watch is trouble", []edit{{"controller/internal/standby/handover.go", "s.addMissedReadings()", ""}}},
+	{"S1", "a takeover's gap is trouble on an unwatched path too", []edit{{"controller/internal/standby/handover.go", "w.Usable() && !w.Watchdog", "w.Usable() && !w.Watchdog && !w.Unwatched"}}},
+	{"S1", "the power watch starts no proof on an unwatched path", []edit{{"fencing/decide_powerwatch.go", "if s.Unwatched {", "if false {"}}},
 	{"S1", "a standby keeps reading a machine that is on", []edit{{"controller/internal/standby/standby.go", "responded = !r.Failed()", "responded = r.SaysOff()"}}},
 	{"S4", "a standby's readings must be later than the last heartbeat", []edit{{standbyFile, " || !d.o.Lease.SeenAt.Before(r.AskedAt)", ""}}},
 	{"S9", "a decision with an action is stored immediately", []edit{{"controller/memory/cases_deferred.go", "slices.ContainsFunc(dec.Actions, acts)", "slices.ContainsFunc(dec.Actions[:0], acts)"}}},

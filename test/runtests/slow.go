@@ -134,6 +134,7 @@ const slowSimulations = `
 	TestPauseEndsThePageAboutABrokenMember
 	TestPauseWithholdsAlertsAboutAMachine
 	TestPausedNodePagesOnlyWhileWorkloadsAreDown
+	TestPeriodicCheckFindsAnOutletsFalseOff
 	TestPlatformThatFailsToRestartIsReported
 	TestPodsDeletedBeforeTheTaintAreFollowed
 	TestPodsThatADrainLeavesDoNotSpoilIt
@@ -149,6 +150,7 @@ const slowSimulations = `
 	TestPoweredOffMachineCountsForHours
 	TestProblemOfAProviderIsOneMessage
 	TestProtectedNodeStillFailsOver
+	TestPulledPlugFailsOverBehindASlowPDU
 	TestQuickBootOfAFlappingNodeEndsTheWarningAboutSlowOnes
 	TestQuickPlatformRestartPagesNobody
 	TestQuorumAtRiskRingsAfterALateConfirmation

@@ -17,6 +17,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/overlap"
+	"github.com/nodefence/nodefence/controller/internal/powerwatch"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -140,7 +141,7 @@ func (s *Standby) unresponsive() (missed, late []string) {
 		case !facts.UnknownSince.IsZero() && now.Sub(facts.UnknownSince) >= fencing.ForgottenAfter && s.prober.Kube.Empty(n.Name):
 		case unknown || lease.Late(now, a.Policy.SuspectAfter):
 			missed, late = append(missed, n.Name), append(late, n.Name)
-		case a.Policy.WatchEvery > 0:
+		case powerwatch.ReadsAny(a):
 			missed = append(missed, n.Name)
 		}
 	}

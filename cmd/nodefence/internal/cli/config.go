@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"time"
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/all"
 )
 
@@ -75,6 +77,20 @@ func WarnAboutSupplies(cfg *config.Configuration, warn func(string)) {
 	for i := range cfg.Groups {
 		if warning := cfg.Groups[i].SupplyWarning(); warning != "" {
 			warn("group " + cfg.Groups[i].Name + ": " + warning)
+		}
+	}
+}
+
+// WarnAboutWatches calls warn for each group whose power watch reads a costly primary path more often than once a minute.
+func WarnAboutWatches(cfg *config.Configuration, warn func(string)) {
+	for i := range cfg.Groups {
+		g := &cfg.Groups[i]
+		every := g.Policy().WatchEvery
+		driver, costly := g.Ways()[0].Provider().Driver().(providers.Costly)
+		if costly && every > 0 && every < time.Minute {
+			warn(fmt.Sprintf("group %s: with proof.watch: %s, provider %s %s, up to %d times an hour for each healthy node. If that is too much load, "+
+				"set proof.watch: 0s; a proof then starts only when the node's Lease is late, and a restart of the device can go unnoticed",
+				g.Name, every, g.ProviderName, driver.EachReading(), int(time.Hour/every)))
 		}
 	}
 }

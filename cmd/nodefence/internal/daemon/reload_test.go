@@ -106,3 +106,19 @@ func replace(t *testing.T, path, text string) {
 		t.Fatal(err)
 	}
 }
+
+func TestCostlyWatchIsLogged(t *testing.T) {
+	cfg, err := config.Parse([]byte(`apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers: [{name: pdu, driver: fenceagent, options: {agent: fence_apc_snmp}}]
+groups: [{name: g, selector: {}, provider: pdu, identity: {allowUnproved: true}, machine: {nodes: {n1: 127.0.0.1}}, proof: {watch: 5s}}]
+`), all.Registry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	core, warnings := observer.New(zap.WarnLevel)
+	logWarnings(cfg, zap.New(core))
+	if warnings.FilterMessageSnippet("pdu runs the agent for each plug, up to 720 times an hour").Len() != 1 {
+		t.Errorf("got the log %v, want one warning about the power watch", warnings.All())
+	}
+}
