@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -126,11 +128,23 @@ func TestInterruptedInitWritesNoFile(t *testing.T) {
 
 func TestInterruptedPinChangesNoFile(t *testing.T) {
 	i, r := newInterruption(t), newRoom(t)
-	bmc := r.redfish(r.node("a"))
+	r.node("a")
 	r.node("b")
-	text := strings.Replace(portableConfig, "a: 127.0.0.1", fmt.Sprintf("a: %q, b: %q", bmc.Addr(), i.atBMC()), 1)
+	// The interruption comes when pin has the first certificate, and is still waiting for the second.
+	first := httptest.NewUnstartedServer(http.NotFoundHandler())
+	first.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateClosed {
+			i.cancel()
+		}
+	}
+	first.StartTLS()
+	defer first.Close()
+	second := httptest.NewUnstartedServer(nil)
+	defer second.Close()
+	accepted := clitest.File(t, "accepted.txt", fmt.Sprintf("%x", sha256.Sum256(first.Certificate().Raw)))
+	text := strings.NewReplacer("a: 127.0.0.1", fmt.Sprintf("a: %q, b: %q", first.Listener.Addr(), second.Listener.Addr()), ", tls: {caFile: /etc/nodefence/absent.pem}", "").Replace(portableConfig)
 	file := clitest.File(t, "nodefence.yaml", text)
-	i.run("pin", "--config", file, "--write", "--accept", clitest.File(t, "accepted.txt", bmc.Fingerprint()), "--kubeconfig", r.kubeconfig)
+	i.run("pin", "--config", file, "--write", "--accept", accepted, "--kubeconfig", r.kubeconfig)
 	if got := textOfFile(t, file); got != text {
 		t.Errorf("got a changed configuration, want none:\n%s", got)
 	}
