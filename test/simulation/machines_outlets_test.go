@@ -65,10 +65,13 @@ func (d pduDriver) Read(ctx context.Context, m providers.Machine) fencing.Readin
 	}
 	time.AfterFunc(200*time.Millisecond, func() { d.pdu.starting.Add(-1) })
 	d.pdu.serve(ctx)
+	askedAt := time.Now().Add(-d.pdu.latency)
 	if _, err := os.Stat(filepath.Join(d.pdu.dir, m.System)); err == nil {
 		d.pdu.serve(ctx) // With an SNMP agent, an Off also needs the list of outlets.
 	}
-	return d.Driver.Read(ctx, m)
+	r := d.Driver.Read(ctx, m)
+	r.AskedAt = r.AskedAt.Add(-time.Since(askedAt)) // A reading dates from the start of its first run.
+	return r
 }
 
 // serve takes the time of one run.
