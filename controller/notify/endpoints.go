@@ -23,8 +23,8 @@ var serviceHosts = map[string][]string{
 	"wecom":      {"qyapi.weixin.qq.com"},
 }
 
-// Endpoints returns a URL or host for each server that the channels connect to. It also works on a standby, and omits a channel
-// whose URL cannot be read. The result may contain secrets.
+// Endpoints returns a URL or host for each server that the channels and the heartbeat connect to. It also works on a standby, and
+// omits a URL that cannot be read. The result may contain secrets.
 func (n *Notifier) Endpoints(ctx context.Context) (endpoints []string) {
 	for _, ch := range n.s.Channels() {
 		if ch.Kind != config.Shoutrrr {
@@ -35,6 +35,12 @@ func (n *Notifier) Endpoints(ctx context.Context) (endpoints []string) {
 		if err == nil {
 			endpoints = append(endpoints, serviceEndpoints(c.Password)...)
 		}
+	}
+	if n.s.Heartbeat == nil {
+		return endpoints
+	}
+	if u, err := n.s.Heartbeat().Endpoint(ctx, n.s.Secrets); err == nil && u != nil {
+		endpoints = append(endpoints, u.String())
 	}
 	return endpoints
 }

@@ -1,5 +1,6 @@
-// Package prefetch looks up the host names of providers and notification channels in advance, so that package hosts knows them
-// when DNS fails. A standby connects to none of them before a failure, and a leader may not have sent a notification for weeks.
+// Package prefetch looks up the host names of providers, notification channels and the dead man's switch in advance, so that
+// package hosts knows them when DNS fails. A standby connects to few of them before a failure, and a leader may not have sent a
+// notification for weeks.
 package prefetch
 
 import (
