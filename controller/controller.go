@@ -108,6 +108,7 @@ type Controller struct {
 	pods     *podready.Marker
 	election *election.Election
 	standby  *standby.Standby
+	answerer *standby.Answerer
 	prefetch *prefetch.Prefetcher
 	guard    *term.Guard
 	fleet    fleet.Fleet

@@ -28,9 +28,9 @@
 //  9. kube/taint.go sends the patch, which fails if the Node has changed since.
 //
 // A machine that is still running may first be powered off, by act_power.go. A new leader continues
-// the open cases in resume.go, with any readings that it took in internal/standby. selfcheck.go
-// reports a leader that cannot work. The connection to a working API server is kept by
-// cmd/nodefence/internal/daemon/apiconn.
+// the open cases in resume.go, with any readings that it took in internal/standby. That package also
+// lets the standbys check the leader's own machine. selfcheck.go reports a leader that cannot work.
+// The connection to a working API server is kept by cmd/nodefence/internal/daemon/apiconn.
 //
 // This package is part of nodefence's implementation, and is not meant for other programs.
 package controller

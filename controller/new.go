@@ -142,6 +142,7 @@ func (c *Controller) addMachines(s *Settings) {
 	c.prober.Ports.OwnNode = s.Node
 	c.prober.Ports.Handshake = s.KubeletHandshake
 	c.standby = standby.New(c.prober, c.election.OverdueSince)
+	c.answerer = &standby.Answerer{Prober: c.prober, Leases: c.leases, Node: s.Node}
 	channels, _ := s.Notifier.(prefetch.Channels)
 	c.prefetch = &prefetch.Prefetcher{Cache: s.Hosts, Channels: channels, Kube: c.kube, Fleet: c.fleet, Log: c.retryLog}
 	c.survey = survey.New(c.prober, c.reporter)

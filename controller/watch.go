@@ -31,10 +31,10 @@ func (c *Controller) addHandlers() error {
 	return nil
 }
 
-// runWatches keeps the caches, and the readings of a standby, up to date until ctx ends. ended waits for that.
+// runWatches keeps the caches up to date, and does the work of a standby, until ctx ends. ended waits for that.
 func (c *Controller) runWatches(ctx context.Context) (ended func()) {
 	var running sync.WaitGroup
-	for _, run := range []func(context.Context){c.kube.Run, c.leaseFeed.run, c.leaseFeed.detectBlindness, c.requests.RunWithContext, c.election.Watch, c.standby.Run, c.prefetch.Run} {
+	for _, run := range []func(context.Context){c.kube.Run, c.leaseFeed.run, c.leaseFeed.detectBlindness, c.requests.RunWithContext, c.election.Watch, c.standby.Run, c.answerer.Run, c.prefetch.Run} {
 		running.Go(func() { run(ctx) })
 	}
 	return running.Wait

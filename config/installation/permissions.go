@@ -16,6 +16,9 @@ import (
 
 const rbacGroup = rbacv1.GroupName
 
+// standbyLease is the Lease through which the standbys check the leader's machine. No failover needs it.
+const standbyLease = "nodefence-standby"
+
 // need is the permissions that one account requires on one resource.
 type need struct {
 	Account               string
@@ -183,6 +186,9 @@ func (c Cluster) permissions(ctx context.Context, needs []need) []Finding {
 		}
 		if len(denied) > 0 {
 			f.Status, f.Message, f.Remedy = Missing, fmt.Sprintf("%s may not %s", account, strings.Join(denied, ", ")), n.remedy(account)
+		}
+		if len(denied) > 0 && n.Resource == "leases" && n.Name == standbyLease {
+			f.Status, f.Message = Weak, f.Message+", so no standby checks the machine of the leader's node"
 		}
 		findings = append(findings, f)
 	}

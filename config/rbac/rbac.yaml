@@ -93,10 +93,10 @@ rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch, create]
-# To renew the leader Lease and to update the storm record.
+# To renew the leader Lease, to update the storm record, and for the standbys' check of the leader's machine.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
-  resourceNames: [nodefence, nodefence-storm]
+  resourceNames: [nodefence, nodefence-storm, nodefence-standby]
   verbs: [update]
 # To log in to the machines' BMCs. List each Secret that the configuration references.
 - apiGroups: [""]

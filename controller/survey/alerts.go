@@ -155,6 +155,9 @@ func (s *Survey) record(n *corev1.Node, a fleet.Assignment, found findings) (_ l
 	if k.failures == 1 {
 		s.recheckUnpaged(now)
 	}
+	if unavailable(before.last) && !unavailable(result.Reason) {
+		s.recheckOwnNode()
+	}
 	var problem subject.Problem
 	// A paused machine joins a problem, so that the end of the pause raises one alert. It leaves one only if it is repaired.
 	if !k.muted {

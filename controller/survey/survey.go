@@ -21,8 +21,10 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/powerwatch"
+	"github.com/nodefence/nodefence/controller/internal/standby"
 	"github.com/nodefence/nodefence/controller/internal/storage"
 	"github.com/nodefence/nodefence/controller/internal/subject"
+	"github.com/nodefence/nodefence/controller/internal/untrusted"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -51,6 +53,7 @@ type Survey struct {
 	prober   *machines.Prober
 	reporter *people.Reporter
 	storage  *storage.Inspector
+	standbys *standby.Asker
 	mu       sync.Mutex
 	nodes    map[string]*surveyed
 	// providers has the providers of each node whose periodic check is enabled.
@@ -109,6 +112,8 @@ type finding struct {
 	reading fencing.Reading
 	access  fencing.Access
 	result  fencing.Readiness
+	// unread is set if result comes from a failed reading. Like result and untrusted, it may be a standby's.
+	unread bool
 	// record is the path's record after this reading.
 	record memory.PathState
 	// untrusted is the certificate that was rejected, or nil.
@@ -117,9 +122,13 @@ type finding struct {
 
 // New returns a Survey. Call Run to start it.
 func New(c *machines.Prober, p *people.Reporter) *Survey {
-	return &Survey{prober: c, reporter: p, storage: &storage.Inspector{Clock: c.Clock, Kube: c.Kube, Memory: c.Memory},
-		nodes: map[string]*surveyed{}, problems: map[subject.Problem]*providerAlert{}, coverage: map[string]*coverageAlert{},
-		providers: map[string][]string{}, accounts: map[string]*account{}, seed: maphash.MakeSeed(), gate: machines.NewGate(maxConcurrent, maxConcurrent)}
+	return &Survey{
+		prober: c, reporter: p, gate: machines.NewGate(maxConcurrent, maxConcurrent), seed: maphash.MakeSeed(),
+		storage:  &storage.Inspector{Clock: c.Clock, Kube: c.Kube, Memory: c.Memory},
+		standbys: &standby.Asker{Prober: c, Leases: p.Leases, Namespace: p.Namespace},
+		nodes:    map[string]*surveyed{}, problems: map[subject.Problem]*providerAlert{}, coverage: map[string]*coverageAlert{},
+		providers: map[string][]string{}, accounts: map[string]*account{},
+	}
 }
 
 // Run checks machines until ctx ends, then waits for the checks in flight.
@@ -284,6 +293,9 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 	if a.Problem == "" || len(a.Ways) > 0 { // Each path needs a result, even if it is unusable.
 		var complete bool
 		found, complete = s.readAll(ctx, n, a)
+		if complete && n.Name == s.ownNode() {
+			complete = s.askStandbys(ctx, n, a, &found)
+		}
 		if !complete {
 			s.postpone(n.Name, surveyTick)
 			return status, false
@@ -346,12 +358,13 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 				return f, false
 			}
 			s.checkLogin(ctx, a.Policy, w, &found)
-			found.untrusted = untrustedCertificate(ctx, a.Policy, w, found.reading)
+			found.untrusted = untrusted.Certificate(ctx, a.Policy, w, found.reading)
 		}
 		if ctx.Err() != nil {
 			return f, false
 		}
 		found.result = fencing.JudgeNodeReadiness(a.Policy, w.Source, found.reading, found.access, kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node))
+		found.unread = found.reading.Failed()
 		f.byProvider[w.Provider] = found
 		f.uncovered = f.uncovered || found.result.Reason == fencing.ReasonNotCovered
 	}
@@ -371,9 +384,15 @@ func (s *Survey) readPath(ctx context.Context, n *corev1.Node, p fencing.Policy,
 	case s.prober.Memory.Mailbox.BeginReading(node, w.Provider):
 		f, complete = s.readOne(ctx, n, p, w)
 	}
-	f.record = s.prober.Memory.Statements.Of(node, w.Source)
-	f.record.Wrong = !f.record.WrongSince(kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node)).IsZero()
+	f.record = s.pathRecord(n, w)
 	return f, complete
+}
+
+// pathRecord returns the path's current record, in the form in which it is stored.
+func (s *Survey) pathRecord(n *corev1.Node, w fleet.Way) memory.PathState {
+	record := s.prober.Memory.Statements.Of(n.Name, w.Source)
+	record.Wrong = !record.WrongSince(kube.NodeFacts(n), s.prober.Memory.Renewals.Get(n.Name)).IsZero()
+	return record
 }
 
 // readOne reads a path that has no power watch. complete is false if a rate limit had no spare capacity.

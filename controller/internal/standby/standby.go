@@ -1,8 +1,3 @@
-// Package standby reads the machine of an unresponsive node while the leader is overdue, so that a replica that takes over
-// need not start the proof from nothing (S1).
-//
-// It only collects readings. It writes nothing, sends no command and reports to nobody, and it leaves the leader's memory
-// untouched until HandOver. Package fencing decides whether the readings count.
 package standby
 
 import (
@@ -13,14 +8,12 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/internal/overlap"
 	"github.com/nodefence/nodefence/controller/internal/powerwatch"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
-	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -32,7 +25,9 @@ const (
 	maxReadings = 40
 )
 
-// Standby collects readings until its replica becomes the leader.
+// Standby reads the machine of an unresponsive node while the leader is overdue, so that a replica that takes over need not start
+// the proof from nothing (S1). It writes nothing, and leaves the leader's memory untouched until HandOver. Package fencing decides
+// whether the readings count.
 type Standby struct {
 	prober       *machines.Prober
 	overdueSince func() time.Time
@@ -152,7 +147,7 @@ func (s *Standby) unresponsive() (missed, late []string) {
 // failure that can still be excused, so that it cannot lock an account or prolong a rate limit.
 func (s *Standby) follow(ctx context.Context, node string, to *series) {
 	defer s.change(func() { to.incomplete = true })
-	known, err := s.recorded(ctx, node)
+	known, err := loadRecords(ctx, s.prober, node)
 	if err != nil {
 		return
 	}
@@ -175,29 +170,15 @@ func (s *Standby) follow(ctx context.Context, node string, to *series) {
 	}
 }
 
-// recorded returns what leaders have recorded about the node's machine. A driver may need it to find the machine.
-func (s *Standby) recorded(ctx context.Context, node string) (*memory.Machines, error) {
-	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
-	defer cancel()
-	known := memory.NewMachines()
-	switch fm, err := kube.NewMachineClient(s.prober.Records).Get(ctx, node); {
-	case err == nil:
-		known.Add(fm)
-	case !apierrors.IsNotFound(err):
-		return nil, err
-	}
-	return known, nil
-}
-
 // readAll takes one reading by each path that a leader would use. It returns the interval until the next, or zero unless all
 // responded.
-func (s *Standby) readAll(ctx context.Context, node string, known *memory.Machines, to *series) time.Duration {
+func (s *Standby) readAll(ctx context.Context, node string, known records, to *series) time.Duration {
 	n, there := s.prober.Kube.Node(node)
 	if !there {
 		return 0
 	}
 	a := s.prober.Assign(n, fencing.Case{})
-	ways := slices.DeleteFunc(a.Ways, func(w fleet.Way) bool { return !w.Usable() || w.Watchdog })
+	ways := readablePaths(a)
 	if len(ways) == 0 {
 		return 0
 	}
@@ -207,9 +188,7 @@ func (s *Standby) readAll(ctx context.Context, node string, known *memory.Machin
 	responded := make([]bool, len(ways))
 	var all sync.WaitGroup
 	for i, w := range ways {
-		stored := known.StoredAs(node, w.Source)
-		w.Expected.Learned, w.Strangers = known.Learned(node, string(n.UID), stored), known.Strangers(node, string(n.UID), stored, w.Address)
-		all.Go(func() { responded[i] = s.readWithRetries(ctx, a.Policy, w, to) })
+		all.Go(func() { responded[i] = s.readWithRetries(ctx, a.Policy, known.complete(n, w), to) })
 	}
 	all.Wait()
 	if slices.Contains(responded, false) {

@@ -78,7 +78,7 @@ rules:
   verbs: [get, list, watch, create]
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
-  resourceNames: [nodefence, nodefence-storm]
+  resourceNames: [nodefence, nodefence-storm, nodefence-standby]
   verbs: [update]
 - apiGroups: [""]
   resources: [secrets]

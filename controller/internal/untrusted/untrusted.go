@@ -1,4 +1,5 @@
-package survey
+// Package untrusted describes a TLS certificate that nodefence has rejected, so that an operator can pin it.
+package untrusted
 
 import (
 	"context"
@@ -12,9 +13,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// untrustedCertificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
+// Certificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
 // It sends nothing after the handshake, and no decision depends on the result.
-func untrustedCertificate(ctx context.Context, p fencing.Policy, w fleet.Way, r fencing.Reading) *v1alpha1.MachineCertificate {
+func Certificate(ctx context.Context, p fencing.Policy, w fleet.Way, r fencing.Reading) *v1alpha1.MachineCertificate {
 	driver, ok := w.Driver.(providers.Certified)
 	if !ok || r.Failure.Kind != fencing.Untrusted {
 		return nil

@@ -1,0 +1,125 @@
+package standby
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+const (
+	// leaseName is the Lease, in nodefence's namespace, whose annotation holds the latest question.
+	leaseName, annotation = "nodefence-standby", "nodefence.io/check"
+	// answerMargin is the time that a standby has in addition to proof.timeout, to fetch a rejected certificate and to write its answer.
+	answerMargin = 5 * time.Second
+	// maxMessage bounds the bytes of a result's message. maxName is the FencingMachine's limit for the names in a certificate.
+	maxMessage, maxName = 2048, 256
+)
+
+// question asks the standbys to check the machine of the leader's node.
+type question struct {
+	// ID distinguishes the questions.
+	ID   string `json:"id"`
+	Node string `json:"node"`
+	// Paths has the management paths to check, by provider.
+	Paths map[string]askedPath `json:"paths"`
+	// Answers has an entry for the node of each standby that has claimed the question.
+	Answers map[string]answer `json:"answers,omitempty"`
+}
+
+// askedPath is one management path in a question.
+type askedPath struct {
+	// Settings is the leader's result of settingsOf.
+	Settings string `json:"settings"`
+	// Reached is set if the leader reaches the machine by this path.
+	Reached bool `json:"reached,omitzero"`
+}
+
+// answer has one standby's results, by provider. It is empty while that standby is reading the machine.
+type answer map[string]Result
+
+// Result is the outcome of checking one management path. It has no reading, identity or permission, so nothing in it can
+// influence a case.
+type Result struct {
+	// Reason, Message and Warning are those of a fencing.Readiness.
+	Reason  fencing.Reason `json:"reason,omitzero"`
+	Message string         `json:"message,omitzero"`
+	Warning bool           `json:"warning,omitzero"`
+	// Unread is set if the reading failed.
+	Unread bool `json:"unread,omitzero"`
+	// Untrusted is the certificate that was rejected, or nil.
+	Untrusted *v1alpha1.MachineCertificate `json:"untrusted,omitzero"`
+}
+
+// NewResult returns the result with the given parts.
+func NewResult(r fencing.Readiness, unread bool, untrusted *v1alpha1.MachineCertificate) Result {
+	return Result{Reason: r.Reason, Message: r.Message, Warning: r.Warning, Unread: unread, Untrusted: untrusted}
+}
+
+// Readiness returns whether the path could prove a failure.
+func (r Result) Readiness() fencing.Readiness {
+	return fencing.Readiness{Reason: r.Reason, Message: r.Message, Warning: r.Warning}
+}
+
+func (r Result) unreachable() bool { return r.Reason == fencing.ReasonUnreachable }
+
+// valid reports whether a FencingMachine can store the result. If the API server rejected that write, the leader's own
+// findings would be lost with it.
+func (r Result) valid() bool {
+	if r.Reason == "" {
+		return r == Result{}
+	}
+	if !slices.Contains(fencing.Reasons(), r.Reason) || len(r.Message) > maxMessage {
+		return false
+	}
+	return r.Untrusted == nil || validCertificate(r.Untrusted)
+}
+
+func validCertificate(c *v1alpha1.MachineCertificate) bool {
+	digest, err := providers.ParseFingerprint(c.Fingerprint)
+	plainFingerprint := err == nil && len(c.Fingerprint) == 2*len(digest)
+	return plainFingerprint && utf8.RuneCountInString(c.Subject) <= maxName && utf8.RuneCountInString(c.Issuer) <= maxName
+}
+
+// settingsOf identifies the settings on which a path's result depends, because each replica loads a changed configuration in its
+// own time. It covers where the credentials are stored, but not their values, which could be guessed from a hash (S13).
+func settingsOf(p fencing.Policy, w fleet.Way) string {
+	var settings, credentials string
+	if w.Revision != nil {
+		settings, credentials = w.Revision()
+	}
+	return fmt.Sprintf("%s %s %t %t %s %s", p.Mode, p.ReadTimeout, w.ReadOnly, w.AllowUnproved, settings, credentials)
+}
+
+// questionOn returns the question on the Lease. An unreadable question is empty.
+func questionOn(l *coordinationv1.Lease) (q question) {
+	if json.Unmarshal([]byte(l.Annotations[annotation]), &q) != nil {
+		return question{}
+	}
+	return q
+}
+
+// putOn writes the question and its answers to the Lease.
+func (q question) putOn(l *coordinationv1.Lease) {
+	text, _ := json.Marshal(q) // It has only plain fields.
+	metav1.SetMetaDataAnnotation(&l.ObjectMeta, annotation, string(text))
+}
+
+// pending reports whether a standby has claimed the question, and not answered it yet.
+func (q question) pending() bool {
+	for _, a := range q.Answers {
+		if len(a) == 0 {
+			return true
+		}
+	}
+	return false
+}
