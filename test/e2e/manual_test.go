@@ -72,8 +72,10 @@ func TestManual(t *testing.T) {
 type newcomer struct {
 	guide
 	// inPod runs commands in the network of the controller's pod, which reaches the BMCs and the kubelets.
-	inPod   *guide
-	servers []rackServer
+	inPod *guide
+	// podReaches lists the addresses in that network.
+	podReaches []string
+	servers    []rackServer
 	// node is the server that the pages call node-3.
 	node rackServer
 	// pages and chat have the notifications, and pings counts the requests to the dead man's switch.
@@ -162,7 +164,7 @@ func (n *newcomer) startServers(ctx context.Context, t *testing.T, public []stri
 		n.servers = append(n.servers, rackServer{m, bmc})
 		reachable = append(reachable, bmc.Addr())
 	}
-	n.inPod.network = isolatedNetwork(t, reachable...)
+	n.inPod.network, n.podReaches = isolatedNetwork(t, reachable...), reachable
 	n.inPod.run(ctx, t, "ip route add unreachable 198.51.100.0/24")
 	for _, s := range n.servers {
 		must(t, s.PowerOn("the test"))

@@ -49,7 +49,7 @@
 //	product_init_test.go           the configuration from nodefence init, and the real drivers
 //	product_guide_test.go          the configurations from docs/unattended-failover.md
 //	product_platforms_test.go      BMCs, hypervisors and EC2 on an in-memory network
-//	product_firmware_test.go       lost links, false Off readings and other habits of real BMCs
+//	product_firmware_test.go       shared ports, false Off readings and other habits of real BMCs
 //	product_replicas_test.go       the Deployment, and each replica's connections
 //	product_imperfections_test.go  wrong clocks, a forgotten Node, watchdogs and other standing conditions
 //	product_pods_test.go           the system pods of real installations

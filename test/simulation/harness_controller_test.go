@@ -48,8 +48,11 @@ func (c call) String() string {
 
 // election reports whether the call is about the leader's lease.
 func (c call) election() bool {
-	return c.resource == "leases" && c.namespace == electionNamespace && c.name != kube.StormLease
+	return c.resource == "leases" && c.namespace == electionNamespace && c.name != kube.StormLease && c.name != standbyLease
 }
+
+// standbyLease is the Lease through which the standbys check the leader's machine.
+const standbyLease = "nodefence-standby"
 
 // writes reports whether the call changes something.
 func (c call) writes() bool {

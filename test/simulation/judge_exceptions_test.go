@@ -89,6 +89,15 @@ var judgeExceptions = []judgeException{{
 		})
 	},
 }, {
+	name: "Renamed leader behind a shared port", forUsers: true, rules: []judgeRule{falsePage, stalePage, noRecovery},
+	outcome: "If the first leader's machine restarts under another name without a drain, deleting its old Node can raise `PossibleSplitBrain`. The page about the old Node then stays open too.",
+	why:     "That leader could not reach its own BMC, so nodefence has recorded no serial number, and two Nodes now have the same UUID.",
+	applies: func(j *judge, f finding) bool {
+		node := f.page.Labels["node"]
+		aboutOldNode := slices.Contains([]string{"PossibleSplitBrain", "MachineRenamed"}, f.page.Labels["reason"])
+		return j.has(hiddenFromHost) && aboutOldNode && node == j.replicaPods[0].node && j.servers[node].renamed
+	},
+}, {
 	name: "Slow reboot of a drained guest", forUsers: true, rules: []judgeRule{brokenPromise},
 	outcome: "`DetachedUnproved` pages if a drained control plane guest with an attached volume needs more than 7 minutes to reboot.",
 	why:     "Its short `startWithin` ends the wait, and hypervisors do not report the reboot.",

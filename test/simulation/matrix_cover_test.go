@@ -52,9 +52,10 @@ func (r faultRow) cells() (all []matrixRun) {
 }
 
 var (
-	// costlyImperfections occur once in a row, and never together. The others are in about half of the runs that admit them.
+	// costlyImperfections occur once in a row, and never together. hiddenFromHost also occurs once, because it changes only
+	// what concerns the leader's node. The others are in about half of the runs that admit them.
 	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
-	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart, proLiant)
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart, proLiant, hiddenFromHost)
 )
 
 // admits reports whether the imperfection can be added to the run.
@@ -74,7 +75,7 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
-	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
+	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort, hiddenFromHost:
 		return r.onBareMetal()
 	case storageFencing:
 		return !r.has(fallbackWatchdog)
@@ -112,7 +113,7 @@ func crossImperfections(random *rand.Rand, runs, cells []matrixRun, sample bool)
 		paired := slices.ContainsFunc(runs, func(r matrixRun) bool { return r.has(i) })
 		for _, n := range random.Perm(len(runs)) {
 			r, wanted := runs[n], !paired || random.IntN(2) == 0
-			if slices.Contains(costlyImperfections, i) {
+			if slices.Contains(costlyImperfections, i) || i == hiddenFromHost {
 				wanted = !paired && (!sample || r.cost() == 0 && random.IntN(3) == 0)
 			}
 			if wanted && r.admits(i) && !r.changedBy(i) {

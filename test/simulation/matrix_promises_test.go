@@ -194,7 +194,7 @@ func (j *judge) scheduleOtherLoss(after, deadline time.Duration) (done func() bo
 		j.t.Log(time.Now().Format(time.TimeOnly), node, "loses power")
 		// The operation may change the leader too.
 		if leader := j.leaderNode(); leader == "" || leader == node || !j.servers[leader].running() || j.servers[leader].kubeletStopped {
-			deadline += takeoverTime
+			deadline += max(takeoverTime, j.takeoverAfter(node))
 		}
 		failedOver := j.expectFailover(node, deadline)
 		j.must(j.servers[node].ForceOff(byTest))

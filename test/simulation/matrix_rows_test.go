@@ -95,6 +95,8 @@ var powerRows = []faultRow{{
 	name: "part-of-rack", title: "Two of a rack's three machines lose power", size: 6,
 	inject: losingRack(3), lasts: minutes(0.5, 2),
 	confirm: expectation{failsOver, usualFailover + 15*time.Second, noPage},
+	// The leader runs on the rack's third machine, which therefore cannot verify the path.
+	withHiddenBMCs: func(site) expectation { return expectation{failsOver, longFailover, noPage} },
 }, {
 	name: "rack", title: "A whole rack loses power, and its BMCs respond", size: 6,
 	inject: losingRack(2), lasts: minutes(0.5, 2),
@@ -114,6 +116,15 @@ var powerRows = []faultRow{{
 	confirm: expectation{failsOver, longFailover, noPage},
 }}
 
+// leaderNeedsFullWait applies if the leader outlives its kubelet behind a shared port. Its failed readings could hide a restart, so
+// whenBroken does not shorten the wait for a boot.
+func leaderNeedsFullWait(s site) expectation {
+	if s.leaderFails && s.mode == guideMode {
+		return fencesAfterWait
+	}
+	return expectation{}
+}
+
 var hangRows = []faultRow{{
 	name: "hang", title: "The machine hangs",
 	inject: (*product).hangKernel, lasts: minutes(2, 3),
@@ -122,11 +133,11 @@ var hangRows = []faultRow{{
 }, {
 	name: "kubelet-stops", title: "Only the kubelet stops",
 	inject: (*product).stopKubelet, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken,
+	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken, withHiddenBMCs: leaderNeedsFullWait,
 }, {
 	name: "dead-kubelet", title: "The kubelet stays down until the machine restarts",
 	inject: (*product).stopKubeletUntilRestart, lasts: minutes(2, 3),
-	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken,
+	confirm: reportsRunning, fence: fencesAfterWait, guide: fencesBroken, withHiddenBMCs: leaderNeedsFullWait,
 }, {
 	name: "slow-boot-after-hang", title: "The machine hangs, and its next boot takes up to 10 minutes longer",
 	inject: func(p *product) { p.hangKernel(); p.victim().bootsUntil = time.Now().Add(time.Hour) }, lasts: minutes(6, 10),

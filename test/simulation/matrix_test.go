@@ -96,6 +96,8 @@ type faultRow struct {
 	member expectation
 	// withWatchdog and withStorageFencing, if set, replace those on a site that has the fallback.
 	withWatchdog, withStorageFencing byMode
+	// withHiddenBMCs, if set, may replace all of those on a site with hiddenFromHost. It returns zero to keep them.
+	withHiddenBMCs func(site) expectation
 	// otherLoss is what a routine operation expects if node-2 loses power meanwhile. It is zero for a fault.
 	otherLoss expectation
 	// drains is set for work on a drained node, of which the chat must hear almost nothing.
@@ -119,6 +121,9 @@ func (r faultRow) end(p *product) {
 
 func (r faultRow) expects(s site) expectation {
 	want := byMode{r.confirm, r.fence, r.silent, r.guide, r.member}.in(s)
+	if s.has(hiddenFromHost) && r.withHiddenBMCs != nil {
+		want = cmp.Or(r.withHiddenBMCs(s), want)
+	}
 	switch {
 	case s.has(fallbackWatchdog):
 		return cmp.Or(r.withWatchdog.in(s), want)
@@ -193,7 +198,10 @@ func (p *product) interruptAPI(how apiState, lasts time.Duration) {
 
 // takeoverAfter returns the delay that a failure of the node causes by stopping the leader.
 func (p *product) takeoverAfter(node string) time.Duration {
-	if p.leaderNode() == node {
+	switch {
+	case p.leadsBehindSharedPort(node): // Nobody was watching that BMC, so it needs the long proof window.
+		return takeoverTime + longFailover - usualFailover
+	case p.leaderNode() == node:
 		return takeoverTime
 	}
 	return 0

@@ -12,7 +12,9 @@ import (
 
 // These imperfections are habits of real BMCs.
 const (
-	// sharedPort is a BMC on the host's network port. It loses its link for up to maxLinkLoss whenever the power changes.
+	// hiddenFromHost is a BMC on the host's network port. It responds to every host but its own.
+	hiddenFromHost imperfection = "hidden-from-host"
+	// sharedPort is such a BMC that also loses its link for up to maxLinkLoss whenever the power changes.
 	sharedPort imperfection = "shared-port"
 	// falseOffAfterRestart is a BMC that reads Off after its own restart, for longer than proof.hold but less than proof.holdDomain.
 	falseOffAfterRestart imperfection = "false-off"
@@ -48,6 +50,19 @@ func (b bmcState) hidesPower() bool {
 // reportsResets reports whether the platform shows a warm reboot immediately.
 func (s site) reportsResets() bool {
 	return s.platform.driver() == onRedfish && !s.has(noResetTime) && !s.has(lateResetTime)
+}
+
+// leadsBehindSharedPort reports whether the leader runs on the node, and cannot reach that node's BMC.
+func (p *product) leadsBehindSharedPort(node string) bool {
+	return p.has(hiddenFromHost) && p.leaderNode() == node
+}
+
+// unwatchedFor returns how much later nodefence may notice a change of the node's BMC, because only the periodic check reads it.
+func (p *product) unwatchedFor(node string) time.Duration {
+	if p.leadsBehindSharedPort(node) {
+		return 15 * time.Minute
+	}
+	return 0
 }
 
 // slowPowerOff returns the time that the site's imperfections add between a power-off command and the loss of power.

@@ -37,8 +37,14 @@ const (
 )
 
 func (s site) has(i imperfection) bool {
-	byGuide := s.mode == guideMode && s.onBareMetal() && !s.followsManual
-	return slices.Contains(s.imperfections, i) || i == fallbackWatchdog && (s.has(fastWatchdog) || byGuide)
+	switch {
+	case slices.Contains(s.imperfections, i):
+		return true
+	case i == fallbackWatchdog:
+		byGuide := s.mode == guideMode && s.onBareMetal() && !s.followsManual
+		return byGuide || s.has(fastWatchdog)
+	}
+	return i == hiddenFromHost && s.has(sharedPort)
 }
 
 func (s site) onBareMetal() bool { return slices.Contains(bareMetal, s.platform) }
@@ -144,7 +150,7 @@ func (p *product) settleImperfections() {
 	if p.has(deadBMC) {
 		p.withDeadBMC = p.nodes[p.size-1]
 		p.setEndpointDown(p.size, true)
-		p.await(20*time.Minute, "an alert about the dead BMC", func() bool { return slices.ContainsFunc(p.alertmanager.all(), p.aboutDeadBMC) })
+		p.await(20*time.Minute+p.unwatchedFor(p.withDeadBMC), "an alert about the dead BMC", func() bool { return slices.ContainsFunc(p.alertmanager.all(), p.aboutDeadBMC) })
 	}
 }
 

@@ -219,6 +219,9 @@ func (p *product) attach(started *process) {
 	if r.node == p.replicaPods[0].node && p.has(skewedReplica) {
 		started.setSkew(p.replicaSkew())
 	}
+	if p.has(hiddenFromHost) {
+		p.net.SetBlocked(started.name, managementHost(numberOf(r.node)), true)
+	}
 	p.stepConnection(r)
 }
 

@@ -30,6 +30,7 @@ type Network struct {
 	datagrams map[address]*socket
 	streams   map[*socket]bool
 	down      map[string]bool
+	blocked   map[[2]string]bool
 	delay     map[string]time.Duration
 	lastPort  int
 }
@@ -38,7 +39,7 @@ type Network struct {
 func New() *Network {
 	return &Network{
 		listeners: map[address]*listener{}, datagrams: map[address]*socket{}, streams: map[*socket]bool{},
-		down: map[string]bool{}, delay: map[string]time.Duration{},
+		down: map[string]bool{}, blocked: map[[2]string]bool{}, delay: map[string]time.Duration{},
 	}
 }
 
@@ -58,6 +59,13 @@ func (n *Network) SetDown(host string, down bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.down[host] = down
+}
+
+// SetBlocked is like SetDown, but affects only the packets between two hosts.
+func (n *Network) SetBlocked(a, b string, blocked bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.blocked[[2]string{a, b}], n.blocked[[2]string{b, a}] = blocked, blocked
 }
 
 // SetDelay delays every packet to a host, which adds d to each round trip.
@@ -174,7 +182,9 @@ func (n *Network) connect(host, network string, remote address) (*socket, error)
 	return s, nil
 }
 
-func (n *Network) separated(a, b address) bool { return n.down[a.host] || n.down[b.host] }
+func (n *Network) separated(a, b address) bool {
+	return n.down[a.host] || n.down[b.host] || n.blocked[[2]string{a.host, b.host}]
+}
 
 type listener struct {
 	network *Network
