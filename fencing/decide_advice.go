@@ -50,7 +50,7 @@ func (d *decider) advice() string {
 	case h.Reason == ReasonActionStuck && d.c.State == Tainting && webhookIsDown(d.o.ActionError):
 		// Without a taint, Kubernetes never evicts these pods, and may even schedule their replacements on this node.
 		w.first = "If the webhook ran on this node, delete its pods there, without --force, until one runs elsewhere."
-		w.then = "Otherwise, repair the webhook."
+		w.then = "Otherwise, repair the admission webhooks for Nodes."
 	case h.Reason == ReasonWorkloadsStuck && len(d.undeleted(renewEvery)) > 0:
 		w.first = "Repair the admission webhook or policy that refuses the deletion of the pods."
 		w.then = "Run kubectl delete pod with --dry-run=server to see its error. If there is none, check kube-controller-manager."
