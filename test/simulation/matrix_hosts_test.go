@@ -28,6 +28,11 @@ var hostRows = []faultRow{{
 	name: "platform-restart", title: "A hypervisor host dies, and HA restarts its guests", platforms: hypervisorPlatforms,
 	inject: func(p *product) { p.killHost(withHA); p.scheduleHARestart() }, lasts: minutes(5.5, 6.5), repair: (*product).repairHost,
 	confirm: expectation{waits, 6 * time.Minute, noPage},
+}, {
+	name: "no-spare-host", title: "A Proxmox host dies, and HA finds no host for its guest, counted from the state `recovery`", platforms: []platform{onProxmox}, size: 3,
+	inject: (*product).killHostWithoutASpare, lasts: minutes(2, 4), repair: func(p *product) { p.setAffinityRule(""); p.repairHost() },
+	confirm:            expectation{alertsYou, 30 * time.Second, mayPage},
+	withStorageFencing: byMode{confirm: provedByStorage},
 }}
 
 const withHA, withoutHA = true, false
@@ -87,6 +92,16 @@ func (p *product) killHost(ha bool) {
 	for _, node := range p.firstHostGuests() {
 		p.must(p.servers[node].ForceOff(byTest))
 	}
+}
+
+// killHostWithoutASpare returns when Proxmox HA has fenced the host, and an affinity rule keeps its guest off the other hosts.
+func (p *product) killHostWithoutASpare() {
+	p.setAffinityRule("nodes")
+	p.killHost(withHA)
+	p.victim().awaitsHA = true
+	p.run(2 * time.Minute)
+	p.proxmox.Recover(p.hostName(1))
+	p.victim().awaitsHA = false
 }
 
 func (p *product) isolateHost() {
