@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic/fake"
+	clienttesting "k8s.io/client-go/testing"
 )
 
 // TestFirstMissing checks that the cluster's object may have more fields than the manifest, but must not lack any.
@@ -163,6 +164,20 @@ func TestOptionalObjects(t *testing.T) {
 		}
 		if !maps.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// TestOnlyTheStandbysLeaseIsOptional checks the Role of an earlier version, and one that lacks a permission for the leader's Lease.
+func TestOnlyTheStandbysLeaseIsOptional(t *testing.T) {
+	client := fake.NewSimpleDynamicClient(runtime.NewScheme())
+	client.PrependReactor("create", "subjectaccessreviews", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"allowed": false}}}, nil
+	})
+	for name, want := range map[string]Status{"nodefence-standby": Weak, "nodefence": Missing, "nodefence-storm": Missing} {
+		lease := need{Account: "controller", Group: "coordination.k8s.io", Resource: "leases", Name: name, Verbs: []string{"update"}, role: "apply the Role", bound: true}
+		if got := (Cluster{Client: client}).permissions(t.Context(), []need{lease}); len(got) != 1 || got[0].Status != want || got[0].Remedy != lease.role {
+			t.Errorf("%s: got %+v, want one finding that is %s and has a remedy", name, got, want)
 		}
 	}
 }

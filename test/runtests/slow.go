@@ -16,7 +16,9 @@ const slowSimulations = `
 	TestBMCsRestartOutsideAFailedDomain
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
 	TestBlockedCaseReservesNoBudget
+	TestBothReplicasTogetherLockNoAccount
 	TestBriefAPIOutagesRaiseNothingCritical
+	TestBriefFalseOffBehindASharedPortPagesNobody
 	TestBriefShortagesBesideAStuckPodPageNobody
 	TestBrokenMemberStaysOnBesideAnUnhealthyEtcd
 	TestBrokenNodeIsOneIncidentUntilItIsRepaired
@@ -31,6 +33,7 @@ const slowSimulations = `
 	TestContradictedBMCIsNotTrusted
 	TestControlPlaneGuestMayBootSlowlyAfterABlackout
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
+	TestDeadBMCOfTheLeadersNodeIsReported
 	TestDeferralIsBounded
 	TestDeletingTheNodeOfARenamedMachine
 	TestDeletionsOfTenFullNodesDelayNoTaint
@@ -122,6 +125,7 @@ const slowSimulations = `
 	TestOverdueUntaintOutlastsItsCase
 	TestOwnersOfAPodRemovedWithoutProof
 	TestPageDoesNotDependOnTheLeadersClock
+	TestPageEndsWithTheOutageOfAllBMCs
 	TestPageLeadsWithTheHourlyLimit
 	TestPageStaysOpenUntilTheTaint
 	TestPagesOfAFlappingNodeEndWithTheirProblems
@@ -181,6 +185,7 @@ const slowSimulations = `
 	TestSameSeedSameTimeline
 	TestScaleDownIsNoStorm
 	TestSharedHoldReachesThePagerOnceItIsAlone
+	TestSharedPortsRaiseNoAlert
 	TestShortHistories
 	TestSilentHostThatWaitsForTheBudgetPagesOnlyIfThatLasts
 	TestSlowBMCWithAFalseOffCausesNoTaint
@@ -188,7 +193,9 @@ const slowSimulations = `
 	TestSlowStartIsNoSecondFailure
 	TestSpreadingFalseOffPreventsTheTaint
 	TestStandbyProofStartsAgain
+	TestStandbyReadsOncePerQuestion
 	TestStandbyTaintsInTime
+	TestStandbyWithoutARouteIsReportedUntilItsRepair
 	TestStartAfterAConfirmationNeedsTheLongProof
 	TestStatefulPodsLeaveAFullNodeFirst
 	TestStatefulSetNodesGoFirst
@@ -224,6 +231,7 @@ const slowSimulations = `
 	TestWatchdogResetsOnlyForAFailover
 	TestWatchdogThatCoversNothingPagesOnlyWithoutABMC
 	TestWorkloadWithAVolumeIsFollowedBeyondTheLimit
+	TestWrongAnswerTaintsNoRunningMachine
 	TestWrongMachineResponds
 `
 

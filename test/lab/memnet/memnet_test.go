@@ -26,6 +26,8 @@ func TestDelivery(t *testing.T) {
 		"delayed datagram":       {"udp", func(n *Network) { n.SetDelay("bmc", time.Second) }, time.Second, nil},
 		"retransmitted stream":   {"tcp", outage, 3 * time.Second, nil},
 		"lost datagram":          {"udp", outage, time.Minute, os.ErrDeadlineExceeded},
+		"blocked route":          {"udp", func(n *Network) { n.SetBlocked("bmc", "client", true) }, time.Minute, os.ErrDeadlineExceeded},
+		"another blocked route":  {"udp", func(n *Network) { n.SetBlocked("bmc", "other", true) }, 0, nil},
 		"dropped connection":     {"tcp", func(n *Network) { n.DropConnections("bmc") }, time.Minute, os.ErrDeadlineExceeded},
 		"the other end restarts": {"tcp", func(n *Network) { n.CloseConnections("client") }, 0, io.EOF},
 	} {
