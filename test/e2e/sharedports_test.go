@@ -5,13 +5,16 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/peers"
+	"github.com/nodefence/nodefence/test/story"
 )
 
 // TestSharedPorts follows the manual with two controllers, of which each cannot reach the BMC of its own node. It then cuts the
@@ -24,57 +27,137 @@ func TestSharedPorts(t *testing.T) {
 	n.install(ctx, t)
 	flags := n.podFlags(ctx, t)
 	leader, standby := n.servers[0], n.servers[1]
-	killLeader := n.startReplica(ctx, t, leader, flags)
-	n.until(ctx, t, "kubectl -n nodefence get lease nodefence -o go-template='{{if .spec.holderIdentity}}elected{{end}}'", "elected")
-	n.startReplica(ctx, t, standby, flags)
+	start := func(on rackServer) replica { return n.startReplica(ctx, t, on, "bin/nodefence", flags, on.bmc.Addr()) }
+	first := start(leader)
+	n.awaitLeader(ctx, t, first)
+	start(standby)
 
 	n.pin(ctx, t)
 	n.step(ctx, t, verifying, 0)
-	const check = "nodefence check --config cluster/values.yaml --cluster"
-	if out := unwrapped(n.run(ctx, t, check)); strings.Contains(out, "could not fence") || strings.Contains(out, "may not") {
+	if out := unwrapped(n.run(ctx, t, checkCluster)); strings.Contains(out, "could not fence") || strings.Contains(out, "may not") {
 		t.Error("check --cluster reports a machine or a permission, want neither")
 	}
-	n.checkOldRole(ctx, t, check)
 
-	n.step(ctx, t, "Enable failover", 0)
-	n.mount(ctx, t)
-	n.until(ctx, t, `kubectl get fencingmachines -o jsonpath='{range .items[*]}{.status.mode}={.status.conditions[0].reason} {end}'`, "Fence=Ready Fence=Ready Fence=Ready")
+	n.enableFailover(ctx, t)
 	if got := n.pages.String() + n.chat.String(); got != "" {
 		t.Errorf("the installation sent a notification: %s", got)
 	}
 
-	killLeader()
-	must(t, leader.ForceOff("the test"))
-	taints := func() string {
-		out, _ := n.command(ctx, "kubectl get node "+leader.Name()+" -o jsonpath='{.spec.taints[*].key}'").Output() // The caller retries.
-		return string(out)
+	first.end(syscall.SIGKILL)
+	n.awaitFailover(ctx, t, leader)
+}
+
+// beforeStandbyCheck is the last released commit whose standbys do not check the leader's machine.
+const beforeStandbyCheck = "13d5d158514bc3ab43ff689a979f2ce5c6042a4c"
+
+// TestUpgradeWithAStandby replaces the replicas of that version one by one, at first with its Role, and then rolls back.
+func TestUpgradeWithAStandby(t *testing.T) {
+	t.Parallel()
+	peers.Require(t, "ip")
+	if !story.HasEarlier(t.Context()) {
+		peers.Unavailable(t, "needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
-	waitFor(t, 10*time.Minute, "the taint of the leader's node", func() bool { return strings.Contains(taints(), "out-of-service") })
+	earlier, err := story.BuildCommit(t.Context(), beforeStandbyCheck, writer{t})
+	must(t, err)
+	root, err := controlplane.Root()
+	must(t, err)
+	ctx, c := bareCluster(t, 30*time.Minute, controlplane.Options{})
+	n := newNewcomer(ctx, t, c)
+	n.run(ctx, t, "mv config current && git -C "+root+" archive "+beforeStandbyCheck+" config | tar -x")
+	n.install(ctx, t)
+	flags := n.podFlags(ctx, t)
+	leader := n.startReplica(ctx, t, n.servers[0], earlier, flags, "")
+	n.awaitLeader(ctx, t, leader)
+	standby := n.startReplica(ctx, t, n.servers[1], earlier, flags, "")
+	// replaceLeader leaves the standby as the leader, and starts the binary as its standby.
+	replaceLeader := func(binary string) {
+		leader.end(syscall.SIGTERM)
+		n.awaitLeader(ctx, t, standby)
+		leader, standby = standby, n.startReplica(ctx, t, leader.on, binary, flags, "")
+	}
+	// recheck makes the leader check every machine again.
+	recheck := func() {
+		n.run(ctx, t, "kubectl delete fencingmachines --all")
+		n.until(ctx, t, machineModes, allInFenceMode)
+	}
+	n.pin(ctx, t)
+	n.enableFailover(ctx, t)
+
+	replaceLeader("bin/nodefence")
+	replaceLeader("bin/nodefence")
+	recheck()
+	if out := unwrapped(n.run(ctx, t, checkCluster)); !strings.Contains(out, "weak permission for leases.coordination.k8s.io nodefence-standby") {
+		t.Error("with the earlier Role, check --cluster does not report the new permission as weak")
+	}
+	n.run(ctx, t, "helm upgrade nodefence current/chart -n nodefence -f cluster/values.yaml")
+	recheck()
+	n.until(ctx, t, "kubectl -n nodefence get lease nodefence-standby -o yaml", `"answers":{"`+standby.on.Name()+`":{"`)
+
+	n.run(ctx, t, "helm rollback nodefence -n nodefence")
+	replaceLeader(earlier)
+	recheck()
+	replaceLeader(earlier)
+	recheck()
+	if got := n.pages.String(); got != "" {
+		t.Errorf("the upgrade or the rollback paged on-call: %s", got)
+	}
+	n.awaitFailover(ctx, t, n.servers[2])
 }
 
-// startReplica runs a controller on a server, in a network that reaches every BMC but that server's. kill ends it as a power loss would.
-func (n *newcomer) startReplica(ctx context.Context, t *testing.T, on rackServer, flags string) (kill func()) {
+const (
+	checkCluster = "nodefence check --config cluster/values.yaml --cluster"
+	// machineModes prints allInFenceMode once every machine is fenceable in that mode.
+	machineModes   = `kubectl get fencingmachines -o jsonpath='{range .items[*]}{.status.mode}={.status.conditions[0].reason} {end}'`
+	allInFenceMode = "Fence=Ready Fence=Ready Fence=Ready"
+)
+
+// replica is a controller process on one of the servers.
+type replica struct {
+	on  rackServer
+	cmd *exec.Cmd
+	log *sharedBuffer
+}
+
+// end sends a signal, and waits for the process to exit.
+func (r replica) end(signal syscall.Signal) {
+	_ = r.cmd.Process.Signal(signal) // It may have exited already.
+	_ = r.cmd.Wait()
+}
+
+// startReplica runs a controller in a network of its own, which reaches the same addresses as a pod, except the hidden one.
+func (n *newcomer) startReplica(ctx context.Context, t *testing.T, on rackServer, binary, flags, hidden string) replica {
 	t.Helper()
-	reachable := slices.DeleteFunc(slices.Clone(n.podReaches), func(address string) bool { return address == on.bmc.Addr() })
-	pod := &guide{shell: shell{dir: n.dir, env: n.env, network: isolatedNetwork(t, reachable...)}}
-	pod.run(ctx, t, "ip route add local 198.51.100.0/24 dev lo") // The kubelets' addresses.
-	cmd, out := pod.command(ctx, fmt.Sprintf("exec bin/nodefence controller --listen= --node %s %s", on.Name(), flags)), &sharedBuffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	must(t, cmd.Start())
-	kill = func() { _ = cmd.Process.Kill() } // It may have exited already.
+	reachable := slices.DeleteFunc(slices.Clone(n.podReaches), func(address string) bool { return address == hidden })
+	pod := shell{dir: n.dir, env: n.env, network: isolatedNetwork(t, reachable...)}
+	pod.run(ctx, t, "ip route add local 198.51.100.0/24 dev lo") // These are the kubelets' addresses.
+	r := replica{on: on, cmd: pod.command(ctx, fmt.Sprintf("exec %s controller --listen= --node %s %s", binary, on.Name(), flags)), log: &sharedBuffer{}}
+	r.cmd.Stdout, r.cmd.Stderr = r.log, r.log
+	must(t, r.cmd.Start())
 	t.Cleanup(func() {
-		kill()
-		_ = cmd.Wait()
-		t.Logf("the controller on %s:\n%s", on.Name(), out)
+		r.end(syscall.SIGKILL)
+		t.Logf("%s on %s:\n%s", binary, on.Name(), r.log)
 	})
-	return kill
+	return r
 }
 
-// checkOldRole removes the permission for the standbys' Lease, which check must report without failing, and then restores it.
-func (n *newcomer) checkOldRole(ctx context.Context, t *testing.T, check string) {
+func (n *newcomer) awaitLeader(ctx context.Context, t *testing.T, r replica) {
 	t.Helper()
-	const edit = "kubectl -n nodefence get role nodefence -o yaml | sed '%s' | kubectl replace --field-manager helm -f -"
-	n.run(ctx, t, fmt.Sprintf(edit, "s/- nodefence-standby$/- removed/"))
-	n.until(ctx, t, check+" -o json | tr -d ' \\n' && "+check+" >/dev/null && echo passed", `"status":"weak","what":"permissionforleases.coordination.k8s.ionodefence-standby`, "passed")
-	n.run(ctx, t, fmt.Sprintf(edit, "s/- removed$/- nodefence-standby/"))
+	n.until(ctx, t, "kubectl -n nodefence get lease nodefence -o jsonpath='{.spec.holderIdentity};'", fmt.Sprintf("-%d;", r.cmd.Process.Pid))
+}
+
+func (n *newcomer) enableFailover(ctx context.Context, t *testing.T) {
+	t.Helper()
+	n.step(ctx, t, "Enable failover", 0)
+	n.mount(ctx, t)
+	n.until(ctx, t, machineModes, allInFenceMode)
+}
+
+// awaitFailover cuts a server's power, and waits for the taint.
+func (n *newcomer) awaitFailover(ctx context.Context, t *testing.T, s rackServer) {
+	t.Helper()
+	must(t, s.ForceOff("the test"))
+	waitFor(t, 10*time.Minute, "the taint of "+s.Name(), func() bool {
+		taints, _ := n.command(ctx, "kubectl get node "+s.Name()+" -o jsonpath='{.spec.taints[*].key}'").Output() // An error is retried.
+		return strings.Contains(string(taints), "out-of-service")
+	})
 }

@@ -23,6 +23,11 @@ func HasEarlier(ctx context.Context) bool {
 
 // BuildEarlier builds nodefence at earlierCommit, and caches the binary.
 func BuildEarlier(ctx context.Context, progress io.Writer) (string, error) {
+	return BuildCommit(ctx, earlierCommit, progress)
+}
+
+// BuildCommit is BuildEarlier for any commit.
+func BuildCommit(ctx context.Context, commit string, progress io.Writer) (string, error) {
 	root, err := controlplane.Root()
 	if err != nil {
 		return "", err
@@ -32,7 +37,7 @@ func BuildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(cache, "earlier")
-	binary := filepath.Join(dir, fmt.Sprintf("nodefence-%.12s-%s-%s", earlierCommit, runtime.Version(), runtime.GOARCH))
+	binary := filepath.Join(dir, fmt.Sprintf("nodefence-%.12s-%s-%s", commit, runtime.Version(), runtime.GOARCH))
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
@@ -44,15 +49,15 @@ func BuildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(work)
-	fmt.Fprintf(progress, "Building nodefence at commit %.7s into %s (takes a few minutes; the result is cached) ...\n", earlierCommit, dir)
+	fmt.Fprintf(progress, "Building nodefence at commit %.7s into %s (takes a few minutes; the result is cached) ...\n", commit, dir)
 	archive := filepath.Join(work, "source.tar")
 	for _, args := range [][]string{
-		{"git", "-C", root, "archive", "--output", archive, earlierCommit},
+		{"git", "-C", root, "archive", "--output", archive, commit},
 		{"tar", "-x", "-C", work, "-f", archive},
 		{"go", "build", "-C", work, "-buildvcs=false", "-ldflags=-s -w", "-o", "nodefence", "./cmd/nodefence"},
 	} {
 		if err := build(ctx, work, args...); err != nil {
-			return "", fmt.Errorf("build nodefence at commit %s (if this is a shallow clone, run git fetch --unshallow first): %w", earlierCommit, err)
+			return "", fmt.Errorf("build nodefence at commit %s (if this is a shallow clone, run git fetch --unshallow first): %w", commit, err)
 		}
 	}
 	// The rename is atomic, so concurrent builds never see a partial binary.
