@@ -43,6 +43,7 @@ func TestSharedPorts(t *testing.T) {
 		t.Errorf("the installation sent a notification: %s", got)
 	}
 
+	n.startWorkload(ctx, t, leader)
 	first.end(syscall.SIGKILL)
 	n.awaitFailover(ctx, t, leader)
 }
@@ -101,6 +102,7 @@ func TestUpgradeWithAStandby(t *testing.T) {
 	if got := n.pages.String(); got != "" {
 		t.Errorf("the upgrade or the rollback paged on-call: %s", got)
 	}
+	n.startWorkload(ctx, t, n.servers[2])
 	n.awaitFailover(ctx, t, n.servers[2])
 }
 
@@ -152,12 +154,39 @@ func (n *newcomer) enableFailover(ctx context.Context, t *testing.T) {
 	n.until(ctx, t, machineModes, allInFenceMode)
 }
 
-// awaitFailover cuts a server's power, and waits for the taint.
+// workloadNode prints the node on which the pod of startWorkload is running.
+const workloadNode = "kubectl get pod db-0 -o jsonpath='{.status.phase} on {.spec.nodeName};'"
+
+// startWorkload runs the pod of a StatefulSet on a server.
+func (n *newcomer) startWorkload(ctx context.Context, t *testing.T, on rackServer) {
+	t.Helper()
+	n.write(t, "db.yaml", `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers: [{name: db, image: db}]
+`)
+	var others []string
+	for _, s := range n.servers {
+		if s != on {
+			others = append(others, s.Name())
+		}
+	}
+	n.run(ctx, t, "kubectl cordon "+strings.Join(others, " ")+" && kubectl apply -f db.yaml")
+	n.until(ctx, t, workloadNode, "Running on "+on.Name()+";")
+	n.run(ctx, t, "kubectl uncordon "+strings.Join(others, " "))
+}
+
+// awaitFailover cuts the power of the workload's server, and waits until the workload runs on another.
 func (n *newcomer) awaitFailover(ctx context.Context, t *testing.T, s rackServer) {
 	t.Helper()
 	must(t, s.ForceOff("the test"))
-	waitFor(t, 10*time.Minute, "the taint of "+s.Name(), func() bool {
-		taints, _ := n.command(ctx, "kubectl get node "+s.Name()+" -o jsonpath='{.spec.taints[*].key}'").Output() // An error is retried.
-		return strings.Contains(string(taints), "out-of-service")
+	waitFor(t, 10*time.Minute, "the failover of "+s.Name(), func() bool {
+		pod, _ := n.command(ctx, workloadNode).Output() // The pod is missing for a moment.
+		return strings.HasPrefix(string(pod), "Running on ") && !strings.HasSuffix(string(pod), " "+s.Name()+";")
 	})
 }
