@@ -233,6 +233,13 @@ func (s nodeState) forgotten() bool {
 	return s.longGone && s.empty && !s.forced && !s.poweredOff && !s.tainted
 }
 
+// Forgotten reports whether the Node is a leftover, which no count includes.
+func (h *NodeHealth) Forgotten(name string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.nodes[name].forgotten()
+}
+
 // OutOfUse reports whether the node is drained or forgotten, so that its health says nothing about the other nodes.
 func (h *NodeHealth) OutOfUse(name string) bool {
 	h.mu.Lock()

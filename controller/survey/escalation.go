@@ -104,8 +104,12 @@ func (s *Survey) urgent(node string, k *surveyed, r fencing.Readiness, now time.
 			if provider != "" && !slices.Contains(providers, provider) {
 				continue
 			}
+			peer := s.nodes[name]
+			if peer == nil && s.prober.Memory.Nodes.Forgotten(name) {
+				continue
+			}
 			all++
-			if peer := s.nodes[name]; peer != nil && !peer.inMaintenance && affected(peer) {
+			if peer != nil && !peer.inMaintenance && affected(peer) {
 				lost++
 			}
 		}

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -123,6 +124,25 @@ func TestMoreThanHalfOfTheMachinesPage(t *testing.T) {
 		w.failAllReadings(fencing.NoFailure)
 		w.await(20*time.Minute, "resolved", func() bool { return !w.warnsOfAMachine() })
 	})
+}
+
+func TestForgottenNodeDoesNotPreventAMajority(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{3, 5} {
+		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, site{followsManual: true, platform: onIPMI, size: size, imperfections: []imperfection{forgottenNode}}, func(p *product) {
+				for bmc := 1; bmc <= size/2; bmc++ {
+					p.setEndpointDown(bmc, true)
+				}
+				if p.until(2*machineDeadline, p.hasPaged) {
+					t.Fatal("got a page about a minority of the machines, want none")
+				}
+				p.setEndpointDown(size/2+1, true)
+				p.await(machineDeadline, "a page", p.hasPaged)
+			})
+		})
+	}
 }
 
 func TestRepairedMachineCountsTowardsNoMajority(t *testing.T) {
