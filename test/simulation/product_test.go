@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -347,6 +348,7 @@ func (p *product) stepWorkload(node string) {
 // stopWorkload ends a node's pod as a working kubelet does, and detaches its volume.
 func (p *product) stopWorkload(node string) {
 	p.stopPod(node)
+	synctest.Wait() // Kubernetes detaches a volume only after its unmount, so the watches deliver the pods first.
 	p.deleteAttachments(node)
 }
 
