@@ -94,8 +94,10 @@ var judgeExceptions = []judgeException{{
 	why:     "That leader could not reach its own BMC, so nodefence has recorded no serial number, and two Nodes now have the same UUID.",
 	applies: func(j *judge, f finding) bool {
 		node := f.page.Labels["node"]
-		aboutOldNode := slices.Contains([]string{"PossibleSplitBrain", "MachineRenamed"}, f.page.Labels["reason"])
-		return j.has(hiddenFromHost) && aboutOldNode && node == j.replicaPods[0].node && j.servers[node].renamed
+		if f.rule == falsePage && f.page.Labels["reason"] != "PossibleSplitBrain" {
+			return false
+		}
+		return j.has(hiddenFromHost) && node == j.replicaPods[0].node && j.servers[node].renamed
 	},
 }, {
 	name: "Slow reboot of a drained guest", forUsers: true, rules: []judgeRule{brokenPromise},

@@ -186,6 +186,29 @@ func TestBriefFalseOffBehindASharedPortPagesNobody(t *testing.T) {
 	})
 }
 
+// Nobody has read the earlier reset time of the leader's machine, so a BMC whose clock is behind hides a reset. The node must then be
+// treated as well as one whose BMC reports no resets.
+func TestLeadersResetBehindASharedPort(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		row    string
+		clocks []imperfection
+	}{
+		"right clock":    {"reported-restart", nil},
+		"seconds behind": {"unreported-restart", []imperfection{slowBMCClocks}},
+		"hours behind":   {"unreported-restart", []imperfection{wrongBMCClocks}},
+	} {
+		for _, mode := range []fencingMode{fenceMode, guideMode} {
+			t.Run(fmt.Sprint(name, "/", mode), func(t *testing.T) {
+				t.Parallel()
+				on := sharedPortSite(onRedfish, c.clocks...)
+				on.mode, on.leaderFails = mode, true
+				withProduct(t, on, func(p *product) { p.checkFault(rowNamed(c.row)) })
+			})
+		}
+	}
+}
+
 // The node that ran both the leader and DNS loses power. The next leader has never called the dead man's switch.
 func TestNewLeaderReachesTheDeadMansSwitchWithoutDNS(t *testing.T) {
 	t.Parallel()

@@ -75,7 +75,10 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
-	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort, hiddenFromHost:
+	case hiddenFromHost: // TestLeadersResetBehindASharedPort covers the runs that this leaves out.
+		hidesReset := r.leaderFails && (r.has(slowBMCClocks) || r.has(wrongBMCClocks))
+		return r.onBareMetal() && !(hidesReset && r.row.needsReportedReset)
+	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
 		return r.onBareMetal()
 	case storageFencing:
 		return !r.has(fallbackWatchdog)

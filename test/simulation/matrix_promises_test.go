@@ -196,6 +196,11 @@ func (j *judge) scheduleOtherLoss(after, deadline time.Duration) (done func() bo
 		if leader := j.leaderNode(); leader == "" || leader == node || !j.servers[leader].running() || j.servers[leader].kubeletStopped {
 			deadline += max(takeoverTime, j.takeoverAfter(node))
 		}
+		// If the standby's kubelet is down, its return evicts the new leader. The next one starts the long proof window again.
+		standbyWillLeave := slices.ContainsFunc(j.runningReplicas(), func(r *replicaPod) bool { return j.servers[r.node].kubeletStopped })
+		if j.leadsBehindSharedPort(node) && standbyWillLeave {
+			deadline += longFailover - usualFailover
+		}
 		failedOver := j.expectFailover(node, deadline)
 		j.must(j.servers[node].ForceOff(byTest))
 		j.repeat(5*time.Second, func() bool {

@@ -156,7 +156,7 @@ var hangRows = []faultRow{{
 	confirm: reportsRunning, fence: fencesAfterWait, member: expectation{powersOff, fencesBroken.deadline, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: interruptsBoot},
 }, {
-	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: withRedfish,
+	name: "reported-restart", title: "The kernel panics and restarts, and Redfish reports the reset", platforms: withRedfish, needsReportedReset: true,
 	inject: func(p *product) {
 		p.resetMachine()
 		p.victim().bootsUntil = time.Now().Add(p.between(0, 9*time.Minute))
@@ -322,7 +322,7 @@ var maintenanceRows = []faultRow{{
 	inject: (*product).failWithStuckCleanup, repair: (*product).returnWithStuckCleanup, clears: oneOffFor + clearTime,
 	confirm: expectation{mayWarn, 10 * time.Minute, mayPage},
 }, {
-	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6,
+	name: "renamed", title: "An undrained machine restarts under another name, and Redfish reports the reset", platforms: withRedfish, size: 6, needsReportedReset: true,
 	inject: (*product).rebootWithNewName, lasts: minutes(12, 13), repair: (*product).acceptNewName,
 	confirm: expectation{alertsYou, waitAlert, mayPage},
 }, {
@@ -523,7 +523,7 @@ func losingRack(size int) func(*product) {
 
 // dieAgain fails node-1 over, and cuts its power again just after it has become Ready.
 func (p *product) dieAgain() {
-	p.timeFailover(p.target(), usualFailover+takeoverTime)
+	p.timeFailover(p.target(), usualFailover+max(takeoverTime, p.takeoverAfter(p.target())))
 	p.run(20 * time.Second)
 	p.repair(p.target())
 	p.await(5*time.Minute, "Ready", func() bool {
