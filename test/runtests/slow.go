@@ -61,6 +61,7 @@ const slowSimulations = `
 	TestForeignTaintsOnReadyNodesAreOnePage
 	TestForgottenMemberStillCountsForTheQuorum
 	TestForgottenNodeDoesNotDisableFenceMode
+	TestForgottenNodeDoesNotPreventAMajority
 	TestGeneratedConfigFailsOverAHungGuestWithin90Seconds
 	TestGeneratedConfigKeepsTheQuorumThroughTimedReboots
 	TestGeneratedConfigLeavesNoRebootingGuestOff
@@ -90,6 +91,7 @@ const slowSimulations = `
 	TestLateConfirmationCostsNoReplacement
 	TestLateConfirmationLeavesNoPageOpen
 	TestLeaderChangeAfterPowerLossesIsNoStorm
+	TestLeadersResetBehindASharedPort
 	TestLostAPIServerWithoutEtcdPagesNobody
 	TestLostWorkerReachesOnlyTheChat
 	TestMachineThatAlwaysBootsSlowlyIsReported

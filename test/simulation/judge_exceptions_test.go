@@ -276,6 +276,15 @@ var judgeExceptions = []judgeException{{
 		return f.page.aboutMachine() && inCase.within(machineDeadline)
 	},
 }, {
+	name: "Leader's BMC behind a shared port", rules: []judgeRule{noRecovery},
+	outcome: "The `info` alert `MachineNotFenceable` about the leader's node can begin and end one periodic check later than for other nodes.",
+	why:     "The leader's power watch cannot read that BMC.",
+	applies: func(j *judge, f finding) bool {
+		node := f.page.Labels["node"]
+		aboutLeader := f.page.aboutMachine() && node != "" && j.leadsBehindSharedPort(node)
+		return aboutLeader && !f.page.pages() && j.records[node].hidden.within(machineDeadline)
+	},
+}, {
 	name: "Quick boot after a power loss or an outage", rules: []judgeRule{falsePage, stalePage, noRecovery},
 	outcome: "`SettingMissing` reports two slow boots although the machine has also booted quickly after it was off, or while several nodes were down.",
 	why:     "nodefence may have missed the start of that boot, so it does not shorten the learned time.",

@@ -40,7 +40,7 @@ func (j *judge) judgeMachineWarning(c *judgedChannel, r *nodeRecord) {
 	if problem.overdue += time.Second; r.failure.holds || j.noLeader.holds {
 		problem.overdue = 0
 	}
-	if problem.overdue > machineDeadline {
-		j.fail(missingPage, r.name, "the machine of %s was unreadable for %s without an alert", r.name, machineDeadline)
+	if deadline := machineDeadline + j.unwatchedFor(r.name); problem.overdue > deadline {
+		j.fail(missingPage, r.name, "the machine of %s was unreadable for %s without an alert", r.name, deadline)
 	}
 }
