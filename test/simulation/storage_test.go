@@ -445,3 +445,27 @@ func TestFencedNodeReturnsAndLosesPower(t *testing.T) {
 		}
 	})
 }
+
+// Behind a shared port, the leader's readings of its own machine fail. It hands over when its node becomes NotReady, and its successor's
+// first reading can take longer than the inspection of the volumes.
+func TestNewLeaderReadsTheMachineBeforeItFencesStorage(t *testing.T) {
+	t.Parallel()
+	for _, on := range bareMetal {
+		t.Run(string(on), func(t *testing.T) {
+			t.Parallel()
+			s := sharedPortSite(on, storageFencing)
+			s.mode, s.leaderFails = confirmMode, true
+			withProduct(t, s, func(p *product) {
+				p.stopKubelet()
+				if p.until(3*time.Minute, func() bool { return p.storageFenced("node-1") }) {
+					t.Error("got a storage fence, want none while the new leader reaches the BMC")
+				}
+				if leader := p.leaderNode(); leader == "" || leader == "node-1" {
+					t.Fatalf("got the leader on %q, want it on another node", leader)
+				}
+				p.setEndpointDown(1, true)
+				p.await(2*time.Minute, "a storage fence once the BMC has failed", func() bool { return p.storageFenced("node-1") })
+			})
+		})
+	}
+}
