@@ -86,7 +86,8 @@ func TestHelmUpgrade(t *testing.T) {
 		d.run(ctx, t, "git -C "+filepath.Dir(d.docs)+" archive --prefix=earlier/ 9a4d9be config | tar -x")
 		d.run(ctx, t, "helm install fence earlier/config/chart -n fencing --create-namespace --set-file config=nodefence.yaml")
 		d.run(ctx, t, "kubectl -n fencing create secret generic bmc --from-literal=username=a --from-literal=password=b")
-		want := d.run(ctx, t, snapshot)
+		// The upgrade adds only the permission for the standbys' Lease.
+		want := strings.Replace(d.run(ctx, t, snapshot), `"nodefence-storm"`, `"nodefence-storm","nodefence-standby"`, 1)
 		for _, values := range []string{"--reuse-values", "-f earlier/config/chart/values.yaml --set-file config=nodefence.yaml"} {
 			d.run(ctx, t, upgrade+values)
 			// Helm merges the chart's default selector into the earlier values' empty one. The image runs only on Linux anyway.
