@@ -92,3 +92,44 @@ groups:
 		}
 	}
 }
+
+// The pods may be behind a proxy or a NetworkPolicy that the workstation is not, so no result outside a pod is final.
+func TestNotifyTestSuggestsThePodOnlyOutsideOne(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/refuses" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	defer server.Close()
+	config := clitest.File(t, "config.yaml", strings.ReplaceAll(`apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers: [{name: bmcs, driver: redfish, credentials: {file: /none}}]
+groups: [{name: workers, selector: {}, provider: bmcs, machine: {annotation: example.com/bmc}}]
+notifications: [{name: accepts, kind: Webhook, url: 'URL/accepts'}, {name: refuses, kind: Webhook, url: 'URL/refuses'}]
+`, "URL", server.URL))
+	for _, tt := range []struct {
+		args    string
+		status  int
+		command string
+	}{
+		{"accepts", 0, "kubectl -n nodefence exec deployment/nodefence -- /nodefence notify test accepts\n"},
+		{"refuses -n fencing", cli.ExitFindings, "kubectl -n fencing exec deployment/nodefence -- /nodefence notify test refuses\n"},
+		{"", cli.ExitFindings, "kubectl -n nodefence exec deployment/nodefence -- /nodefence notify test\n"},
+	} {
+		notifyTest := func(serviceHost string) (out, errs string) {
+			t.Setenv("KUBERNETES_SERVICE_HOST", serviceHost)
+			out, errs, err := run(t, append([]string{"notify", "test", "--config", config}, strings.Fields(tt.args)...)...)
+			if got := clitest.ExitStatus(err); got != tt.status {
+				t.Errorf("%q with the service host %q: got status %d, want %d", tt.args, serviceHost, got, tt.status)
+			}
+			return out, errs
+		}
+		outside, hint := notifyTest("")
+		if !strings.Contains(hint, "network may differ") || !strings.HasSuffix(hint, tt.command) {
+			t.Errorf("%q: got %q on standard error, want a note about the network and the command %q", tt.args, hint, tt.command)
+		}
+		if inside, errs := notifyTest("127.0.0.1"); inside != outside || errs != "" {
+			t.Errorf("%q: got the output %q and the errors %q in a pod, want only the output %q", tt.args, inside, errs, outside)
+		}
+	}
+}

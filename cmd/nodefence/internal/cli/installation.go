@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -117,3 +118,6 @@ func (c *Cluster) listOurs(ctx context.Context, resource schema.GroupVersionReso
 func InPod(namespace, command string) string {
 	return "kubectl -n " + namespace + " exec deployment/nodefence -- /nodefence " + command
 }
+
+// RunsInPod reports whether this process runs in a pod. The kubelet sets the variable in every container.
+func RunsInPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -33,7 +32,7 @@ func newCluster(a *cli.Access) (*cli.Cluster, error) {
 // takes long (S14). If it exited instead, the kubelet's restart back-off would keep the replica down for up to 5 minutes after
 // an outage.
 func awaitServer(ctx context.Context, cl *cli.Cluster, notifier *notify.Notifier, replica string, log *zap.Logger) error {
-	if os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
+	if !cli.RunsInPod() {
 		if err := cli.LogIn(ctx, cl.Config); err != nil {
 			return err
 		}
