@@ -7,6 +7,7 @@
 //     reasons, because a stored case may use only those. The others are in reasons-later.txt.
 //   - A directory named after a commit has the configurations and stored objects that this baseline added.
 //   - Only the oldest and the newest baseline keep their CRDs. The newest are compatible with all earlier ones.
+//   - links.txt also has the links that have been added since the newest baseline.
 //   - added.txt lists the Go names that have been exported on purpose since the newest baseline.
 //
 // A failing test here is a compatibility break. Only the correction of a wrong result removes a line, or adds a scenario to
