@@ -18,7 +18,7 @@ type Illness struct {
 	// false.
 	Drain bool `json:"drain"`
 	// PowerOff applies `powerOff.whenBroken` to a `Ready` node that nodefence has cordoned, if its kubelet fails to stop a stateful
-	// pod. It requires that setting and `drain`. See [A broken node that stays Ready](safety.md#a-broken-node-that-stays-ready).
+	// pod. It requires that setting and `drain`. See [A broken node that stays Ready](unattended-failover.md#a-broken-node-that-stays-ready).
 	// Default: false.
 	PowerOff bool `json:"powerOff"`
 	// MaxNodes is the maximum number of nodes that nodefence keeps cordoned in the whole cluster. At least 1.

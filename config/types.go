@@ -312,14 +312,14 @@ type PowerOff struct {
 	// machine time to restart by itself. Default: 1m.
 	After metav1.Duration `json:"after"`
 	// StartWithin is the longest time that a machine needs from a reset to its kubelet's first heartbeat. See
-	// [A machine that may be starting](safety.md#a-machine-that-may-be-starting). Default: 5m.
+	// [A machine that may be starting](unattended-failover.md#a-machine-that-may-be-starting). Default: 5m.
 	StartWithin metav1.Duration `json:"startWithin"`
 	// WhenSilent skips `after` and `startWithin` if the host no longer answers on its kubelet's port, within the hourly limit of automatic
-	// power-offs. This can interrupt an unannounced reboot. See [A silent host](safety.md#a-silent-host). Default: false.
+	// power-offs. This can interrupt an unannounced reboot. See [A silent host](unattended-failover.md#a-silent-host). Default: false.
 	WhenSilent bool `json:"whenSilent"`
 	// WhenBroken powers off a node that sends heartbeats but stays `NotReady`, if it is the only unhealthy node. With `whenSilent`, it
 	// also covers a dead kubelet. It applies once an hour in the cluster. The node's pods
-	// get no graceful stop. See [A broken node](safety.md#a-broken-node). Default: false.
+	// get no graceful stop. See [A broken node](unattended-failover.md#a-broken-node). Default: false.
 	WhenBroken bool `json:"whenBroken"`
 	// DumpWait is the maximum additional wait while the machine reports that it is writing a [crash
 	// dump](#crash-dumps). Default: 10m.
