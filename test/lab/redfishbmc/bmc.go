@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nodefence/nodefence/test/lab"
@@ -55,6 +56,8 @@ type BMC struct {
 	ctx      context.Context // canceled by Close, which ends every request
 	cancel   context.CancelFunc
 	pending  sync.WaitGroup
+
+	handshakes atomic.Int64
 
 	mu          sync.Mutex // guards the following fields
 	quirks      []Quirk
@@ -131,6 +134,7 @@ func Start(cfg Config) (*BMC, error) {
 	b.server = &http.Server{
 		Handler:           http.HandlerFunc(b.serve),
 		BaseContext:       func(net.Listener) context.Context { return b.ctx },
+		ConnContext:       trackConnection,
 		ReadHeaderTimeout: 10 * time.Second,
 		ErrorLog:          log.New(io.Discard, "", 0), // some tests abort handshakes on purpose
 		// Serve only HTTP/1.1, as BMCs do. This also allows cutting a connection.
@@ -139,7 +143,7 @@ func Start(cfg Config) (*BMC, error) {
 	go func() {
 		defer close(b.served)
 		_ = b.server.Serve(tls.NewListener(b.listener, &tls.Config{
-			GetCertificate: b.certs.get, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
+			GetCertificate: b.certs.get, GetConfigForClient: b.beginHandshake, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
 			CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256}, // A post-quantum key exchange costs more CPU time.
 		}))
 	}()

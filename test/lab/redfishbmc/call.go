@@ -23,14 +23,16 @@ const (
 
 // Request is an entry in the service's request log.
 type Request struct {
-	At        time.Time
-	Method    string
-	Path      string
-	Session   string // the session's ID; empty for basic authentication
-	User      string
-	ResetType string // of a Reset action
-	IfMatch   string // the header
-	Status    int    // 0 if pending or cut
+	At         time.Time
+	Method     string
+	Path       string
+	Session    string // the session's ID; empty for basic authentication
+	User       string
+	ResetType  string // of a Reset action
+	IfMatch    string // the header
+	Connection string // the header
+	Reused     bool   // its connection has had an earlier request
+	Status     int    // 0 if pending or cut
 }
 
 // Requests returns all requests, oldest first.
@@ -83,7 +85,10 @@ func (b *BMC) note(c *call) {
 func (b *BMC) serve(w http.ResponseWriter, r *http.Request) {
 	c := &call{b: b, w: w, r: r, path: strings.TrimSuffix(r.URL.Path, "/")}
 	c.area, c.sys = b.locate(c.path)
-	c.log = &Request{At: time.Now(), Method: r.Method, Path: r.URL.Path, IfMatch: r.Header.Get("If-Match")}
+	c.log = &Request{
+		At: time.Now(), Method: r.Method, Path: r.URL.Path, IfMatch: r.Header.Get("If-Match"),
+		Connection: strings.Join(r.Header.Values("Connection"), ", "), Reused: useConnection(r.Context()),
+	}
 	b.mu.Lock()
 	b.requests = append(b.requests, c.log)
 	b.inFlight++

@@ -1,6 +1,9 @@
 package redfishbmc
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Area is a part of the service; areas may be joined with |.
 type Area uint
@@ -35,6 +38,8 @@ type Quirk struct {
 	reset func(*call, string) bool
 	// reapplies makes a BMC restart power on machines that are off.
 	reapplies bool
+	// handshakeDelay is added to each TLS handshake.
+	handshakeDelay time.Duration
 }
 
 // At returns the same quirk for another area.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,8 @@ var (
 	CutHalfway = Quirk{Name: "CutHalfway", area: AreaSystem, answer: cutHalfway}
 	// CutAtOnce closes the connection without a response.
 	CutAtOnce = Quirk{Name: "CutAtOnce", area: Everything, answer: func(c *call) bool { c.cut(); return true }}
+	// LoginAnswerLost evaluates a login, and closes the connection without a response.
+	LoginAnswerLost = Quirk{Name: "LoginAnswerLost", area: AreaSessions, answer: loseLoginAnswer}
 	// Megabyte prepends a megabyte of spaces to a valid response.
 	Megabyte = Quirk{Name: "Megabyte", area: AreaSystem, body: func(_ *call, b []byte) []byte {
 		return append(blanks(1<<20), b...)
@@ -121,6 +124,16 @@ func SessionRedirect(status int, base string) Quirk {
 	return q
 }
 
+// PostNeedsTrailingSlash redirects a POST to the same path with a trailing slash.
+var PostNeedsTrailingSlash = Quirk{Name: "PostNeedsTrailingSlash", area: Everything, answer: func(c *call) bool {
+	if c.r.Method != http.MethodPost || c.r.URL.Path != c.path {
+		return false
+	}
+	c.w.Header().Set("Location", c.path+"/")
+	c.write(http.StatusPermanentRedirect, nil)
+	return true
+}}
+
 // Slow delays every response, like a busy BMC.
 func Slow(d time.Duration) Quirk {
 	return Quirk{Name: "Slow", area: Everything, answer: func(c *call) bool {
@@ -179,6 +192,20 @@ func blanks(n int) []byte {
 		b[i] = ' '
 	}
 	return b
+}
+
+func loseLoginAnswer(c *call) bool {
+	if c.r.Method != http.MethodPost {
+		return false
+	}
+	unheard := *c
+	unheard.w = httptest.NewRecorder()
+	if unheard.authenticate() {
+		unheard.route()
+	}
+	c.status(0)
+	c.cut()
+	return true
 }
 
 // cutHalfway sends less than its Content-Length.

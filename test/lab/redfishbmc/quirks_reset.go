@@ -23,6 +23,14 @@ var (
 		c.preconditionFailed()
 		return true
 	}}
+	// PreconditionRequired returns 428 for a command without If-Match.
+	PreconditionRequired = Quirk{Name: "PreconditionRequired", area: AreaAction, answer: func(c *call) bool {
+		if c.r.Header.Get("If-Match") != "" {
+			return false
+		}
+		c.fail(http.StatusPreconditionRequired, "Base.1.8.PreconditionRequired", "A precondition header or annotation is required to complete the operation.")
+		return true
+	}}
 	// WithoutForceOff omits ForceOff from the allowed values.
 	WithoutForceOff = onSystem("WithoutForceOff", func(c *call, doc map[string]any) {
 		doc["Actions"] = map[string]any{"#ComputerSystem.Reset": map[string]any{
