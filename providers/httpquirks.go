@@ -2,7 +2,6 @@ package providers
 
 import (
 	"crypto/tls"
-	"net/http"
 	"regexp"
 	"sync"
 	"time"
@@ -25,7 +24,7 @@ func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now f
 	h := NewHTTP(cfg, maxBody, now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h.transport.DisableKeepAlives = now().Before(m.noKeepAliveUntil[endpoint])
+	h.pool.shared().DisableKeepAlives = now().Before(m.noKeepAliveUntil[endpoint])
 	return h
 }
 
@@ -50,16 +49,3 @@ var http2SettingsFrame = regexp.MustCompile(`malformed HTTP response "\\x00\\x00
 
 // requiresHTTP2 reports whether the endpoint responded to HTTP/1.1 with an HTTP/2 frame.
 func requiresHTTP2(err error) bool { return http2SettingsFrame.MatchString(err.Error()) }
-
-// useHTTP2 switches to HTTP/2. It returns false if the client has already switched.
-func (h *HTTP) useHTTP2() bool {
-	if h.transport.Protocols != nil {
-		return false
-	}
-	h.transport.CloseIdleConnections()
-	h.transport = h.transport.Clone()
-	h.transport.Protocols = new(http.Protocols)
-	h.transport.Protocols.SetHTTP2(true)
-	h.client.Transport = h.transport
-	return true
-}

@@ -58,10 +58,10 @@ func (x *proxy) get(ctx context.Context, path string) (providers.Answer, error) 
 	x.mu.Lock()
 	r := providers.Request{Method: http.MethodGet, URL: x.base + path, Header: x.getHeader}
 	x.mu.Unlock()
-	a, err := x.http.Do(ctx, r)
+	a, err := x.send(ctx, r)
 	if to, _, _ := redfishapi.Redirect(x.base, a.Status, a.Header.Get("Location")); to != "" {
 		r.URL = x.base + to
-		a, err = x.http.Do(ctx, r)
+		a, err = x.send(ctx, r)
 	}
 	if err != nil {
 		kind, reason := providers.ExplainHTTP(err)

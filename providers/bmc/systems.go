@@ -38,7 +38,7 @@ func (x *proxy) onlySystem(ctx context.Context, header http.Header, body []byte)
 			continue
 		}
 		memberCtx, cancel := page.Members.Context(ctx, path)
-		a, _ := x.http.Do(memberCtx, providers.Request{Method: http.MethodGet, URL: x.base + path, Header: header}) // without a body, the path decides
+		a, _ := x.send(memberCtx, providers.Request{Method: http.MethodGet, URL: x.base + path, Header: header}) // without a body, the path decides
 		cancel()
 		if page.Members.IsOtherResource(path, redfishapi.Readable(a.Body)) {
 			continue

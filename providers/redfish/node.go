@@ -81,7 +81,7 @@ func (d *driver) checkOut(n *nodeState, m providers.Machine) (*conn, error) {
 		}
 	}
 	n.session.authorize(c)
-	c.call = call{proved: n.proved, provedBefore: n.proved, reused: c.token != "" || c.responses > 0}
+	c.call = call{proved: n.proved, provedBefore: n.proved, reused: c.token != "" || c.history.Responded}
 	return c, nil
 }
 

@@ -24,11 +24,14 @@ import (
 
 const host = "127.0.0.1"
 
-var bmcDrivers = map[string]struct {
+// bmcDriver is a driver with its options. keeps is set if it keeps a session between readings.
+type bmcDriver struct {
 	factory providers.Factory
 	options string
 	keeps   bool
-}{
+}
+
+var bmcDrivers = map[string]bmcDriver{
 	"redfish":             {redfish.New, `{}`, true},
 	"redfish logging out": {redfish.New, `{"keepSession": "0s"}`, false},
 	"bmc":                 {bmc.New, `{"drivers": ["gofish"]}`, false},
@@ -59,29 +62,34 @@ func forEachBMCDriver(t *testing.T, onlyKeeping bool, test func(*rig)) {
 		if onlyKeeping && !kind.keeps {
 			continue
 		}
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := &rig{T: t, network: memnet.New(), policy: fencing.DefaultPolicy(),
-					machine: lab.New(lab.Config{Name: "node-1", UUID: lab.NewUUID(), Serial: "5A41GS3", Running: true})}
-				t.Cleanup(func() { r.machine.Close(); r.network.Close(); time.Sleep(time.Minute) })
-				r.target = providers.Machine{Address: host, Credentials: providers.Credentials{Username: "operator", Password: "operatorpass"},
-					Expected: fencing.Expectation{Identity: fencing.Identity{UUID: r.machine.UUID().String(), Serial: "5A41GS3"}}}
-				if name == "ipmi" {
-					r.startIPMI()
-				} else {
-					r.startRedfish()
-				}
-				r.newDriver = func() providers.Driver {
-					d, err := kind.factory(providers.Settings{Options: []byte(kind.options), Now: time.Now, Dial: r.network.Dial})
-					closer, _ := d.(io.Closer)
-					r.closeLater(closer, err)
-					return d
-				}
-				r.driver = r.newDriver()
-				test(r)
-			})
-		})
+		withBMCDriver(t, name, kind, test)
 	}
+}
+
+// withBMCDriver runs test as a subtest with a new rig.
+func withBMCDriver(t *testing.T, name string, kind bmcDriver, test func(*rig)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			r := &rig{T: t, network: memnet.New(), policy: fencing.DefaultPolicy(),
+				machine: lab.New(lab.Config{Name: "node-1", UUID: lab.NewUUID(), Serial: "5A41GS3", Running: true})}
+			t.Cleanup(func() { r.machine.Close(); r.network.Close(); time.Sleep(time.Minute) })
+			r.target = providers.Machine{Address: host, Credentials: providers.Credentials{Username: "operator", Password: "operatorpass"},
+				Expected: fencing.Expectation{Identity: fencing.Identity{UUID: r.machine.UUID().String(), Serial: "5A41GS3"}}}
+			if name == "ipmi" {
+				r.startIPMI()
+			} else {
+				r.startRedfish()
+			}
+			r.newDriver = func() providers.Driver {
+				d, err := kind.factory(providers.Settings{Options: []byte(kind.options), Now: time.Now, Dial: r.network.Dial})
+				closer, _ := d.(io.Closer)
+				r.closeLater(closer, err)
+				return d
+			}
+			r.driver = r.newDriver()
+			test(r)
+		})
+	})
 }
 
 func (r *rig) closeLater(c io.Closer, err error) {
