@@ -84,7 +84,7 @@ type StoppingPod struct {
 
 // PortFacts summarises this leader's probes of the kubelet's port since the node's last heartbeat.
 type PortFacts struct {
-	// VerifiedBootID is the boot in which the periodic check completed a TLS handshake at the probed address, or empty.
+	// VerifiedBootID is the boot in which the periodic check got a TLS response at the probed address, or empty.
 	VerifiedBootID string `json:"VerifiedBootID,omitzero"`
 	// NotSilent describes the first probe that was not silent, or is empty.
 	NotSilent string `json:"NotSilent,omitzero"`

@@ -109,7 +109,7 @@ func (p *Ports) Probe(ctx context.Context, kase *fencing.Case, maxGap time.Durat
 		}
 		*last = now
 	}
-	result := address.String() + " completes a TLS handshake"
+	result := address.String() + " answers in TLS"
 	if err != nil {
 		result = err.Error()
 	}
@@ -183,7 +183,7 @@ func (p *Ports) Checked(n *corev1.Node) *v1alpha1.MachineKubelet {
 // bootID returns the node's boot ID, cut to the length that a FencingMachine can store.
 func bootID(n *corev1.Node) string { return fencing.Truncate(n.Status.NodeInfo.BootID, 128) }
 
-// verified returns the node's address, and whether it has completed a handshake in the current boot.
+// verified returns the node's address, and whether it has answered in TLS in the current boot.
 func (p *Ports) verified(n *corev1.Node, nodes []*corev1.Node) (netip.AddrPort, bool) {
 	k := p.Checked(n)
 	if k == nil {
