@@ -37,6 +37,7 @@ func (c *Controller) runWatches(ctx context.Context) (ended func()) {
 	for _, run := range []func(context.Context){c.kube.Run, c.leaseFeed.run, c.leaseFeed.detectBlindness, c.requests.RunWithContext, c.election.Watch, c.standby.Run, c.answerer.Run, c.prefetch.Run} {
 		running.Go(func() { run(ctx) })
 	}
+	running.Go(func() { c.kube.WatchAbandoned(ctx, c.podChanged) })
 	return running.Wait
 }
 

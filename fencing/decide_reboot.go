@@ -3,7 +3,7 @@ package fencing
 import "slices"
 
 // forgetUnused stops tracking the volumes that a drain has left behind or a restart has unmounted, because no pod is writing
-// to them. watchDetach reports those that may still be mounted. It also drops the pods that have become leftovers.
+// to them. watchDetach reports those that may still be mounted. It also drops the pods and volumes that have become leftovers.
 func (d *decider) forgetUnused() {
 	x, w := &d.c.Exposure, &d.o.Workloads
 	forget := func(volume string) {

@@ -166,7 +166,7 @@ type VolumeUser struct {
 // (S16).
 type Detach struct {
 	// At is the earliest such time, and Volume the volume concerned. Both are zero if no detach is
-	// expected.
+	// expected. After a drain, only Volume may be set.
 	At     time.Time `json:"At"`
 	Volume string    `json:"Volume"`
 	// Message explains the time, or what Kubernetes is waiting for.

@@ -18,8 +18,13 @@ type Clock struct {
 // New returns a clock that starts now. Like time.Now, read must include a monotonic reading.
 func New(read func() time.Time) Clock { return Clock{read: read, begin: read()} }
 
-// Now returns the current time.
-func (c Clock) Now() time.Time { return c.At(c.read()) }
+// Now returns the current time. The zero Clock returns the system time.
+func (c Clock) Now() time.Time {
+	if c.read == nil {
+		return time.Now()
+	}
+	return c.At(c.read())
+}
 
 // Ours converts a wall time from a user or another controller to this clock. The two differ if the
 // system time was corrected after the clock started.

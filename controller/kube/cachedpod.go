@@ -34,6 +34,7 @@ type cachedPod struct {
 	// inlineDisk is set if the pod names a Fibre Channel or iSCSI volume without a claim. sharedVolume is hasSharedVolume.
 	inlineDisk, sharedVolume bool
 	hasFinalizers            bool
+	wasReady                 bool
 }
 
 // toleration is a corev1.Toleration that compares by value. seconds applies if bounded is set.
@@ -55,7 +56,7 @@ func newCachedPod(p *corev1.Pod) *cachedPod {
 		namespace: p.Namespace, name: p.Name, version: p.ResourceVersion, node: p.Spec.NodeName, uid: p.UID,
 		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds, hasFinalizers: len(p.Finalizers) > 0,
 		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
-		ready: podReady(p), running: anyRuns(p), kueue: kueueMayDelete(p), inlineDisk: hasInlineDisk(p), sharedVolume: hasSharedVolume(p),
+		ready: podReady(p), wasReady: wasReady(p), running: anyRuns(p), kueue: kueueMayDelete(p), inlineDisk: hasInlineDisk(p), sharedVolume: hasSharedVolume(p),
 	}
 	if ownedBy(p, "ReplicaSet", "ReplicationController") {
 		c.replicaOf = unique.Make(ownerOf(p))
@@ -126,6 +127,8 @@ func (c *cachedPod) pod() *corev1.Pod {
 	}
 	if c.ready {
 		p.Status.Conditions = readyMark
+	} else if c.wasReady {
+		p.Status.Conditions = wasReadyMark
 	}
 	if c.running {
 		p.Status.ContainerStatuses = runningMark
@@ -133,10 +136,11 @@ func (c *cachedPod) pod() *corev1.Pod {
 	return p
 }
 
-// These values are shared by all pods that have finalizers, are Ready or are running.
+// These values are shared by all pods that have finalizers, are or were Ready, or are running.
 var (
 	finalizerMark = []string{"unnamed"}
 	readyMark     = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	wasReadyMark  = []corev1.PodCondition{{Type: corev1.ContainersReady, Status: corev1.ConditionTrue}}
 	runningMark   = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 )
 

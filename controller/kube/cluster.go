@@ -32,6 +32,7 @@ type Cluster struct {
 	Nodes, Pods, Attachments cache.SharedIndexInformer
 	claims                   *claimWatch
 	deletions                deletions
+	volumeClaims             claimReadings
 	Budgets                  *BudgetList
 	// Watches records which caches are not being updated.
 	Watches health.Watches
@@ -41,7 +42,7 @@ type Cluster struct {
 func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
 	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, Budgets: newBudgetList()}
 	k.Nodes = NewInformer(client, sourceOf(k, "Nodes", client.CoreV1().Nodes(), trimNode), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
-	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims})
+	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims, replacedIndex: podReplaced})
 	k.Attachments = NewInformer(client, sourceOf(k, "VolumeAttachments", client.StorageV1().VolumeAttachments(), trimAttachment), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})
 	k.claims = &claimWatch{SharedIndexInformer: NewInformer(client, client.CoordinationV1().Leases(ClaimNamespace), &coordinationv1.Lease{}, nil)}
 	return k

@@ -89,7 +89,7 @@ func CordonPatch(n *corev1.Node, do fencing.DrainAction, now time.Time) []PatchO
 // cache keeps no owners.
 func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, error) {
 	pods, err := k.listPods(ctx, node, "0")
-	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return idle(&p) }), err
+	return slices.DeleteFunc(withoutAbandoned(pods, k.clock.Now()), func(p corev1.Pod) bool { return idle(&p) }), err
 }
 
 // Evict requests the eviction of this exact pod, with its own grace period. A refusal by a

@@ -27,8 +27,9 @@ func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inqu
 	}
 	owners := map[fencing.Owner]int{}
 	covering := map[string]*fencing.BudgetRecord{}
-	for i := range list.Items {
-		pod := &list.Items[i]
+	pods := withoutAbandoned(list.Items, k.clock.Now())
+	for i := range pods {
+		pod := &pods[i]
 		if stays(pod, fencing.NoExecute) {
 			continue
 		}
@@ -43,14 +44,14 @@ func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inqu
 			covering[b.Key()].Pods++
 		}
 	}
-	for o, pods := range owners {
-		o.Pods = pods
+	for o, count := range owners {
+		o.Pods = count
 		found.Owners = append(found.Owners, o)
 	}
 	for _, b := range covering {
 		found.Budgets = append(found.Budgets, *b)
 	}
-	return found, lostWorkloads(list.Items)
+	return found, lostWorkloads(pods)
 }
 
 // ownerOf returns a pod's workload. A Deployment is derived from its ReplicaSet's name, which ends

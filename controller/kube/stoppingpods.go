@@ -141,7 +141,7 @@ func stoppingPods(all map[types.UID]deletion, upSince time.Time) (pods []fencing
 // HasOverduePod reports whether any movable pod on the node is overdue, by this replica's clock or by the API server's.
 func (k *Cluster) HasOverduePod(node string, now time.Time) bool {
 	for _, d := range k.deletions.on(node) {
-		if max(now.Sub(d.graceEnd(time.Time{})), now.Sub(d.deleted.Time)) >= overdueAfter {
+		if max(now.Sub(d.graceEnd(time.Time{})), now.Sub(d.deleted.Time)) >= overdueAfter && !abandoned(d.pod(), now) {
 			return true
 		}
 	}

@@ -100,6 +100,9 @@ func (col *collector) addVolumes(ctx context.Context, o *fencing.Observation) er
 	names := make([]string, 0, len(attachments))
 	for _, va := range attachments {
 		name := kube.VolumeName(va)
+		if slices.Contains(o.Workloads.Leftovers, "volume "+name) {
+			continue
+		}
 		names = append(names, name)
 		bound[name], err = col.kube.ClaimOf(ctx, name)
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {

@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ const (
 	reportWithin = time.Minute
 	// completeEvery is how often a closed case is written for its workloads.
 	completeEvery = time.Minute
+	// orphansDeadline bounds the reads of a deleted Node's volumes.
+	orphansDeadline = 2 * time.Second
 )
 
 // Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
@@ -78,14 +81,33 @@ func (b *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans
 	}
 }
 
-// orphans returns the attachments that remain after a case closed because its Node was deleted.
+// refreshOrphans updates the orphans of each closed case. It holds no lock while it reads their volumes.
+func (a *Inquirer) refreshOrphans() {
+	closed := map[*outage]fencing.Case{}
+	a.outages.mu.Lock()
+	for _, o := range a.outages.cases {
+		if o.closed != nil {
+			closed[o] = o.kase
+		}
+	}
+	a.outages.mu.Unlock()
+	for o, kase := range closed {
+		orphans := a.orphans(kase)
+		a.outages.mu.Lock()
+		o.orphans = orphans
+		a.outages.mu.Unlock()
+	}
+}
+
+// orphans returns the awaited attachments that remain after a case closed because its Node was deleted.
 func (a *Inquirer) orphans(kase fencing.Case) (all []fencing.Outage) {
 	last := len(kase.Timeline) - 1
 	if last < 0 || kase.Timeline[last].Reason != fencing.ReasonClosedNodeDeleted || a.Kube.Exists(kase.Node) {
 		return nil
 	}
-	attachments, _ := a.Kube.AttachmentsOn(kase.Node) // It fails only without the index.
-	for _, va := range attachments {
+	ctx, cancel := context.WithTimeout(context.Background(), orphansDeadline)
+	defer cancel()
+	for _, va := range a.Kube.AwaitedAttachments(ctx, kase.Node, cmp.Or(kase.NotReadySince, kase.OpenedAt)) {
 		why := "its volume " + kube.VolumeName(va) + " to detach from the deleted node"
 		if e := va.Status.DetachError; e != nil {
 			why += ": " + quote(e.Message)

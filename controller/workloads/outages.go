@@ -152,11 +152,7 @@ func (a *Inquirer) refresh(now time.Time) {
 		for i, w := range o.workloads {
 			o.set(i, withTwice(w, o.kase, unresponsive, false, now))
 		}
-		if o.closed == nil {
-			continue
-		}
-		o.orphans = a.orphans(o.kase)
-		if o.finished(now) {
+		if o.closed != nil && o.finished(now) {
 			delete(a.outages.cases, name)
 		}
 	}
@@ -274,6 +270,7 @@ func (a *Inquirer) Follow(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		a.refreshOrphans()
 		now := a.Clock.Now()
 		a.refresh(now)
 		if a.anyMoves(now) {
