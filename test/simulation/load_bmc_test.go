@@ -22,6 +22,20 @@ func TestPowerWatchCostsFewRedfishRequests(t *testing.T) {
 	})
 }
 
+// An idle BMC gets one TLS handshake for each periodic check's login, and one for the connection that then replaces the readings' own.
+func TestIdleBMCGetsFewHandshakes(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{}, func(p *product) {
+		bmc := p.redfish["node-1"]
+		p.run(time.Minute)
+		before := bmc.Handshakes()
+		p.run(30 * time.Minute)
+		if got := bmc.Handshakes() - before; got < 1 || got > 6 {
+			t.Errorf("got %d handshakes in 30 minutes, want 1 to 6", got)
+		}
+	})
+}
+
 // A BMC records each login in a log that soon wraps. With the settings from init, only the periodic check logs in, four times an hour.
 func TestIdleBMCGetsFewLogins(t *testing.T) {
 	t.Parallel()

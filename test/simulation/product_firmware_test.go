@@ -24,6 +24,8 @@ const (
 	lateResetTime imperfection = "late-reset-time"
 	// proLiant is HPE's BMC, which switches the power slowly, and reads Reset just before the machine is off.
 	proLiant imperfection = "proliant"
+	// dropsReuse is a Redfish BMC that closes a connection when its second request arrives.
+	dropsReuse imperfection = "drops-reuse"
 )
 
 // A Dell's operating system starts at least afterSelfTest after the end of its self-test.
@@ -76,6 +78,9 @@ func (s site) slowPowerOff() time.Duration {
 // setFirmwareFaults gives a node's Redfish BMC the site's usual behaviour, and the given faults.
 func (p *product) setFirmwareFaults(node string, faults ...redfishbmc.Quirk) {
 	quirks := slices.Concat([]redfishbmc.Quirk{redfishbmc.Slow(cmp.Or(p.latency, 200*time.Millisecond))}, faults)
+	if p.has(dropsReuse) {
+		quirks = slices.Insert(quirks, 0, redfishbmc.DropsReusedConnections) // The BMC spends no time on that request.
+	}
 	if p.servers[node].bmc.buttonIgnored {
 		quirks = append(quirks, redfishbmc.ButtonIgnored)
 	}
