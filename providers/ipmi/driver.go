@@ -42,8 +42,9 @@ type driver struct {
 	links providers.SessionCache[linkKey, *link]
 
 	mu sync.Mutex
-	// latencies has an entry for each address.
-	latencies map[string]*latency
+	// latencies and suiteOrders have an entry for each address.
+	latencies   map[string]*latency
+	suiteOrders map[string]*suiteOrder
 	// surveyLogins has the result of Survey's own login, until CheckLogin takes it.
 	surveyLogins map[linkKey]error
 }
@@ -58,7 +59,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
 	d := &driver{adapter: providers.Adapter{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, dial: s.Dial, opts: o, logins: logins.ForBMCs(s.Now)}
-	d.latencies, d.surveyLogins = map[string]*latency{}, map[linkKey]error{}
+	d.latencies, d.suiteOrders, d.surveyLogins = map[string]*latency{}, map[string]*suiteOrder{}, map[linkKey]error{}
 	d.links.For = o.keep()
 	d.links.End = func(ctx context.Context, l *link) { l.disconnect(ctx) }
 	return d, nil

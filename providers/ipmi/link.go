@@ -194,7 +194,7 @@ func (d *driver) logInOnce(ctx context.Context, key linkKey, level string, rakp4
 	}
 	l.latency, l.rakp4Wait = d.latencyOf(key.address), rakp4Wait
 	err = d.logins.Do(key.address, key.creds, func() (err error) {
-		s, err = openSession(ctx, l, key.creds, levels[level], d.opts.CipherSuites)
+		s, err = openSession(ctx, l, key.creds, levels[level], d.suiteOrderOf(key.address))
 		return err
 	})
 	if err != nil {
