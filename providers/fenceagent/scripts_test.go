@@ -124,6 +124,31 @@ func TestNoProcessIsLeaked(t *testing.T) {
 	}
 }
 
+// A child without the agent's environment and session cannot be found and killed, so it keeps the output open.
+func TestUntraceableChildDoesNotBlockTheCall(t *testing.T) {
+	const child = `mkfifo "$dir/fifo"; env -i setsid sh -c 'exec 3<> "$0/fifo"; echo $$ > "$0/pids"; read -r end <&3' "$dir" &
+until [ -s "$dir/pids" ]; do sleep 0.01; done; `
+	for body, kind := range map[string]fencing.FailureKind{"echo Status: OFF; exit 2": fencing.NoFailure, "wait": fencing.TimedOut} {
+		d := script(t, child+body)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if kind == fencing.TimedOut {
+			go cancelOnceWritten(ctx, cancel, filepath.Join(dirs[d], "pids"))
+		}
+		if r := d.Read(ctx, testMachine()); r.Failure.Kind != kind {
+			t.Errorf("%s: got %v, failure %v (%s); want failure %q", body, r.Power, r.Failure.Kind, r.Failure.Message, kind)
+		}
+		fifo, err := os.OpenFile(filepath.Join(dirs[d], "fifo"), os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		if err != nil {
+			t.Fatalf("%s: got %v, want a child that is still waiting", body, err)
+		}
+		if _, err := fifo.WriteString("end\n"); err != nil {
+			t.Error(err)
+		}
+		_ = fifo.Close()
+	}
+}
+
 // cancelOnceWritten calls cancel as soon as the file has content.
 func cancelOnceWritten(ctx context.Context, cancel func(), file string) {
 	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
