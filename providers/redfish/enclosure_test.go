@@ -25,6 +25,7 @@ import (
 type multiSystemBMC struct {
 	*rf.BMC
 	t        *testing.T
+	network  *memnet.Network
 	driver   providers.Driver
 	machines []*lab.Machine
 	targets  []providers.Machine
@@ -33,7 +34,8 @@ type multiSystemBMC struct {
 func withSystems(t *testing.T, maxSessions int, ids []string, test func(*multiSystemBMC)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)))
-		network, e := memnet.New(), &multiSystemBMC{t: t}
+		network := memnet.New()
+		e := &multiSystemBMC{t: t, network: network}
 		var listed []rf.System
 		for i, id := range ids {
 			identity := fencing.Identity{UUID: fmt.Sprintf("4c4c4544-0035-3410-8050-c6c04f31470%d", i), Serial: fmt.Sprintf("SN%d", i)}
