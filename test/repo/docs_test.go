@@ -17,7 +17,7 @@ import (
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "test/README.md"} {
 		names, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -138,7 +138,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 	for name := range all {
 		dir := filepath.Dir(name)
 		redirect := name == "docs/operations.md" || name == "docs/install.md" // They keep released links working.
-		if dir == "." || dir == "docs/providers" || name == "docs/README.md" || redirect {
+		if dir == "." || dir == "test" || dir == "docs/providers" || name == "docs/README.md" || redirect {
 			continue
 		}
 		if !strings.Contains(all["docs/README.md"], "]("+strings.TrimPrefix(name, "docs/")+")") {
