@@ -110,7 +110,7 @@ func TestAnsweringPortDoesNotRuleOutAnOutage(t *testing.T) {
 			p.isolateBetween(worker, 19*time.Second, 2*time.Minute)
 			p.isolateBetween(lastMember, 12*time.Second, 2*time.Minute)
 		},
-		"the silent node runs no API server": func(p *product) {
+		"the isolated node runs no API server": func(p *product) {
 			p.stallKubelets(47*time.Second, worker)
 			p.isolateBetween("node-5", 0, 100*time.Second)
 		},
