@@ -25,6 +25,8 @@ type channelRecord struct {
 	Lately []string `json:"lately,omitempty"`
 	// Open maps each case with an open alert to its node.
 	Open map[string]string `json:"open,omitempty"`
+	// Queued has those of them with a page that is not delivered yet.
+	Queued map[string]bool `json:"queued,omitempty"`
 	// Paged has the cases whose page the channel has delivered. Only nodefence drill reads it.
 	Paged map[string]bool `json:"paged,omitempty"`
 	// Critical describes each critical alert of those cases, by the alert's name.
@@ -274,7 +276,41 @@ func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
 	}
 }
 
-// replay queues a critical notice, and keeps the case's own notices from repeating it.
+// mayHaveMissed reports whether the previous leader may not have delivered a case's warnings: the channel was failing, a page was
+// still queued, or the record is older than the case's first page. This leader then sends those that are open (S14).
+func (w *worker) mayHaveMissed(kase string) bool {
+	_, recorded := w.previous.Open[kase]
+	return w.previous.Fails != nil || w.previous.Queued[kase] || !recorded
+}
+
+// replayWarnings queues the open warnings in a case's timeline if the channel may have missed them. The hold has its own notice.
+func (w *worker) replayWarnings(kase fencing.Case, now time.Time) {
+	if !kase.Open() || !w.mayHaveMissed(kase.Name) {
+		return
+	}
+	for _, n := range message.Told(kase) {
+		n.Resumed = true
+		expired := now.Sub(n.Entry.At) >= maxAge
+		if stillWarns(&kase, n.Entry, now) && !expired && w.ch.Wants(n) && !w.sentBefore(&n) {
+			w.replay(w.view(n), now)
+		}
+	}
+}
+
+// stillWarns reports whether a timeline entry is a warning whose cause continues. It omits holds and final warnings.
+func stillWarns(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
+	switch {
+	case e.Severity != fencing.Warning:
+		return false
+	case isForecast(e):
+		return forecastEnd(kase, e).IsZero()
+	case e.Reason == fencing.ReasonStorageIntended:
+		return kase.Storage.Stands()
+	}
+	return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero()
+}
+
+// replay queues a notice, and keeps the case's own notices from repeating it.
 func (w *worker) replay(v keyedView, now time.Time) {
 	w.push(v, false, now)
 	w.previous.Lately = append(w.previous.Lately, deliveryID(v.Case, fencing.Reason(v.Reason), v.At))
@@ -317,19 +353,23 @@ func (q *queue) recordDelivery(it *item) {
 	}
 }
 
-// record returns what a new leader must not repeat, and the critical notices that it must deliver.
+// record returns what a new leader must not repeat, and the pages that it must deliver.
 func (q *queue) record(now time.Time) channelRecord {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
 	s := channelRecord{Open: map[string]string{}, Critical: map[string]criticalRecord{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
-	s.Unpaged = maps.Clone(q.unpaged)
+	s.Unpaged, s.Queued = maps.Clone(q.unpaged), map[string]bool{}
 	for _, d := range q.delivered {
 		s.Lately = append(s.Lately, d.id)
 	}
 	for _, it := range q.items {
-		if v := it.view; isCritical(v) && v.Case != "" {
+		switch v := it.view; {
+		case v.Case == "":
+		case isCritical(v):
 			s.Critical[it.alert] = criticalRecord{Case: v.Case, Node: v.Node, Reason: fencing.Reason(v.Reason), Undelivered: true, At: v.At, Message: v.Message}
+		case pageKey(v) != "" && !v.Again:
+			s.Queued[v.Case] = true
 		}
 	}
 	return s

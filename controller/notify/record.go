@@ -41,7 +41,7 @@ func pack(all map[string]channelRecord) []byte {
 			s.Ill, s.Critical = firstKeys(s.Ill, limit), firstKeys(s.Critical, limit)
 			s.MachineAlerts = firstKeys(s.MachineAlerts, limit)
 			s.Unpaged = firstKeys(s.Unpaged, limit)
-			s.Paged = firstKeys(s.Paged, limit)
+			s.Paged, s.Queued = firstKeys(s.Paged, limit), firstKeys(s.Queued, limit)
 			all[name] = s
 		}
 		var out bytes.Buffer
