@@ -72,6 +72,9 @@ func TestCheckStorageFence(t *testing.T) {
 				o.Sources[0].Host = "192.0.2.1"
 				o.Sources[0].Reading = &fencing.Reading{Provider: "bmc", AskedAt: o.Now, AnsweredAt: o.Now, Failure: fencing.Failure{Kind: fencing.Unauthorized}}
 			}},
+			{"only the previous leader's readings", "S19", "this leader has not tried", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+				o.LeaderSince = o.Now.Add(time.Microsecond)
+			}},
 			{"a Lease that was only just seen", "S4", "renewed", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.SeenAt = o.Now }},
 			{"an entry of the driver's", "S19", "CSI driver", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) { c.Storage.DetachedAt = o.Now }},
 			{"too many unresponsive", "S6", "3 of 5", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.NotReady = 3 }},
