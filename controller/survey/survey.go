@@ -293,9 +293,6 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 	if a.Problem == "" || len(a.Ways) > 0 { // Each path needs a result, even if it is unusable.
 		var complete bool
 		found, complete = s.readAll(ctx, n, a)
-		if complete && n.Name == s.ownNode() {
-			complete = s.askStandbys(ctx, n, a, &found)
-		}
 		if !complete {
 			s.postpone(n.Name, surveyTick)
 			return status, false
@@ -346,7 +343,8 @@ func (s *Survey) staleClaim(n *corev1.Node, p fencing.Policy) fencing.Readiness 
 }
 
 // readAll reads every management path and keeps the worst result, because any of them may be
-// needed. complete is false if another reading is in flight, a reading was skipped, or the term has ended.
+// needed. For the leader's node, it asks the standbys too. complete is false if another reading is in flight, a reading was
+// skipped, or the term has ended.
 func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment) (f findings, complete bool) {
 	f.byProvider = map[string]finding{}
 	node := n.Name
@@ -369,6 +367,10 @@ func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment
 		f.uncovered = f.uncovered || found.result.Reason == fencing.ReasonNotCovered
 	}
 	f.result = f.worst(a)
+	if node == s.ownNode() {
+		complete = s.askStandbys(ctx, n, a, &f)
+		return f, complete
+	}
 	return f, true
 }
 

@@ -96,7 +96,7 @@ func (a *Asker) load(ctx context.Context) (question, error) {
 }
 
 // combine returns a path's result. If the leader reaches the machine, a standby's result counts only if that standby does not.
-// Otherwise the worst of the standbys' results counts, because any of them may become the leader.
+// Otherwise the worst of the standbys' results counts, because any of them may become the leader, and only then is Power set.
 func combine(w fleet.Way, own Result, answers map[string]answer) Result {
 	if !own.unreachable() {
 		r, from := worst(answers, w.Provider, Result.unreachable)
@@ -104,9 +104,11 @@ func combine(w fleet.Way, own Result, answers map[string]answer) Result {
 			return own
 		}
 		r.Message = fmt.Sprintf("the leader reaches this machine, but the standby on %s, which would have to fence it, does not: %s", from, r.Message)
+		r.Power = Power{}
 		return r
 	}
 	r, from := worst(answers, w.Provider, func(Result) bool { return true })
+	r.Power = powerOf(answers, w.Provider)
 	switch {
 	case from == "" && w.Host != "":
 		own.Message += "; the leader runs on this node, and no standby has checked its machine; a host often cannot reach a BMC that shares its network port"
@@ -117,6 +119,15 @@ func combine(w fleet.Way, own Result, answers map[string]answer) Result {
 		r.Message += fmt.Sprintf("; the standby on %s checked this machine, because the leader runs on it", from)
 	}
 	return r
+}
+
+// powerOf combines what the standbys have read, because the one with the worst result may have read nothing. One Off outweighs any On.
+func powerOf(answers map[string]answer, provider string) Power {
+	if _, from := worst(answers, provider, Result.readOff); from != "" {
+		return Power{Off: true}
+	}
+	r, _ := worst(answers, provider, Result.readOn)
+	return r.Power
 }
 
 // worst returns the most serious of the valid results that count, and the node of its standby. from is empty if there is none.

@@ -9,8 +9,9 @@
 //
 //  1. The leader's [Asker] writes a question, which replaces the previous one and its answers.
 //  2. Each standby claims the question, reads the machine once, and writes its answer.
-//  3. The leader waits for the standbys that have claimed the question, and uses their answers for this check only.
+//  3. The leader waits for the standbys that have claimed the question, and then uses their answers.
 //
-// A standby has no schedule and never retries, so the leader's limits on logins also bound the standby's. An answer changes only
-// the condition Fenceable and the certificate that `nodefence pin` offers. No case uses it.
+// A standby has no schedule and never retries, so the leader's limits on logins also bound the standby's. An answer changes the
+// condition Fenceable and the certificate that `nodefence pin` offers. For a path that the leader cannot read, it also sets or ends the
+// contradiction, and gives the reset time. It is never part of a proof, and changes no identity, trouble or proof window.
 package standby
