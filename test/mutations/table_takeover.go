@@ -1,6 +1,12 @@
 package main
 
-const standbyFile, askFile = "fencing/evidence_standby.go", "controller/internal/standby/ask.go"
+const (
+	standbyFile  = "fencing/evidence_standby.go"
+	askFile      = "controller/internal/standby/ask.go"
+	questionFile = "controller/internal/standby/question.go"
+	ownNodeFile  = "controller/survey/ownnode.go"
+	handoverFile = "controller/notify/handover.go"
+)
 
 // ofTakeoverAndOutage covers the optimizations for leader changes and large outages.
 var ofTakeoverAndOutage = []mutation{
@@ -22,4 +28,16 @@ var ofTakeoverAndOutage = []mutation{
 	{"S14", "the standbys are not asked to try a rejected password", []edit{{askFile, "return !own[w.Provider].Readiness().Ready() && !own[w.Provider].unreachable()", "return false"}}},
 	{"S14", "a standby answers only with the leader's settings", []edit{{"controller/internal/standby/answer.go", "asked.Settings != settingsOf(assigned.Policy, w) || ", ""}}},
 	{"S8", "an invalid answer of a standby is ignored", []edit{{askFile, " || !r.valid()", ""}}},
+	{"S8", "an answer offers a certificate only with the reason Untrusted", []edit{{questionFile, "r.Reason == fencing.ReasonUntrusted && ", ""}}},
+	{"S11", "a standby's Off contradicts a path that the leader cannot read", []edit{{ownNodeFile, "case read.Off && !h.Wrong:", "case false:"}}},
+	{"S11", "only a standby's On ends a contradiction", []edit{{ownNodeFile, "case read.On:", "case !read.Off:"}}},
+	{"S11", "a standby's On must be of the right machine", []edit{{questionFile, "r.On && !r.Unread && !unidentified", "r.On && (!r.Unread || unidentified)"}}},
+	{"S5", "the leader records the reset time that a standby has read", []edit{{"controller/internal/standby/answer.go", ", LastReset: reading.Hints.LastReset", ""}}},
+	{"S14", "a contradicted path is not fenceable", []edit{{ownNodeFile, "found.result = stillContradicted(w)", ""}}},
+	{"S4", "the leader refuses a confirmation that its own machine is off", []edit{{"fencing/decide_request.go", "case d.o.Node.Host:", "case false:"}}},
+	{"S5", "only the leader's own machine cannot restart unseen", []edit{{"fencing/decide_bootwait.go", "!d.o.Node.Host //", "d.c.Verdict.Kind != Unverifiable //"}}},
+	{"S14", "a new leader's own readings must fail before it reports an unreachable machine", []edit{{stepsFile, " || d.mayReachAsNewLeader(e)", ""}}},
+	{"S14", "a new leader sends the pages of a channel that was failing", []edit{{handoverFile, "w.previous.Fails != nil || w.previous.Queued[kase] || ", ""}}},
+	{"S14", "a new leader sends a page that was still queued", []edit{{handoverFile, " || w.previous.Queued[kase]", ""}}},
+	{"S14", "a new leader sends a page that its predecessor has not recorded", []edit{{handoverFile, " || !recorded", " || !recorded && false"}}},
 }

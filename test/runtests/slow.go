@@ -12,12 +12,14 @@ const slowSimulations = `
 	TestAlertAboutAMachineEndsWhenItsNodeStaysAway
 	TestAlertAdviceWorks
 	TestAnotherMachineDoesNotLiftTheFence
+	TestAnswerOffersOnlyAnUntrustedCertificate
 	TestAttemptsFollowARenamedProvider
 	TestBMCsRestartOutsideAFailedDomain
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
 	TestBlockedCaseReservesNoBudget
 	TestBothReplicasTogetherLockNoAccount
 	TestBriefAPIOutagesRaiseNothingCritical
+	TestBriefFailureUnderANewLeaderCausesNoFenceOrPage
 	TestBriefFalseOffBehindASharedPortPagesNobody
 	TestBriefShortagesBesideAStuckPodPageNobody
 	TestBrokenMemberStaysOnBesideAnUnhealthyEtcd
@@ -48,9 +50,12 @@ const slowSimulations = `
 	TestEvacuatedMachineThatDoesNotBootPagesNobody
 	TestFailedMachineRanTheAPIServer
 	TestFailedManagementNetworkIsOneAlertBesideADeadBMC
+	TestFalseOffBehindASharedPortEndsWithTheNextCheck
 	TestFalseOffOfABrokenNodeLeadsToNoTaint
 	TestFaultMatrix
 	TestFaultMatrixSlowBMCs
+	TestFenceDespiteHeartbeatsWorksOnTheLeadersNode
+	TestFenceOfTheOnlyReplicasNodeEnds
 	TestFirmwareUpdateOfABMCIsNotReported
 	TestFlakyBMCReachesOnlyTheChat
 	TestFlappingNodeRaisesOneLastingWarning
@@ -104,6 +109,8 @@ const slowSimulations = `
 	TestMemberThatStaysDownPages
 	TestMissingWatchdogCoverageIsOneInfoMessage
 	TestMoreThanHalfOfTheMachinesPage
+	TestNewLeaderReadsTheMachineBeforeItFencesStorage
+	TestNewLeaderRepeatsNoDeliveredPage
 	TestNextLeaderDistrustsAContradictedBMC
 	TestNodeDeletedFromAnIsolatedHostRaisesTheAlarm
 	TestNodeDeletedRightAfterItsMachineDoesNotPage
@@ -178,6 +185,7 @@ const slowSimulations = `
 	TestRepairOfADrainedFlappingNodePagesNobodyAgain
 	TestRepeatedControllerCrashes
 	TestRepeatedHangsReachOnCall
+	TestReportedFalseOffBehindASharedPortTaintsNoRunningMachine
 	TestResetIsSeenByAnyClock
 	TestResetStateDelaysNoFailover
 	TestRestartsAreLeftAlone
@@ -189,6 +197,7 @@ const slowSimulations = `
 	TestSharedHoldReachesThePagerOnceItIsAlone
 	TestSharedPortsRaiseNoAlert
 	TestShortHistories
+	TestShortTermsCannotPreventThePage
 	TestSilentHostThatWaitsForTheBudgetPagesOnlyIfThatLasts
 	TestSlowBMCWithAFalseOffCausesNoTaint
 	TestSlowBootsAreReportedBeforeAFailure

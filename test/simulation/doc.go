@@ -51,6 +51,7 @@
 //	product_platforms_test.go      BMCs, hypervisors and EC2 on an in-memory network
 //	product_firmware_test.go       shared ports, false Off readings and other habits of real BMCs
 //	product_replicas_test.go       the Deployment, and each replica's connections
+//	product_routes_test.go         routes that only one replica loses
 //	product_imperfections_test.go  wrong clocks, a forgotten Node, watchdogs and other standing conditions
 //	product_pods_test.go           the system pods of real installations
 //	product_addons_test.go         a policy webhook, and replicas that are tied to their nodes

@@ -157,6 +157,14 @@ type kubelet struct {
 	postsFrom time.Time
 	renewed   time.Time
 	boots     int
+	// downAt is when it last was stopped or NotReady.
+	downAt time.Time
+}
+
+// syncsPods reports whether the kubelet has been working for long enough to stop a pod. After an outage, it first reports its
+// node's status, and then lists its pods and stops their containers.
+func (k *kubelet) syncsPods() bool {
+	return k.running && !k.notReady && time.Since(k.downAt) > 2*time.Second
 }
 
 // TestMain removes client-go's error handlers. They rate-limit errors with a global timestamp, so they would sleep for
@@ -387,7 +395,12 @@ func (w *world) stepCluster() {
 			w.changeNode(name, func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
 		}
 		w.evict(name)
-		w.stopEvicted(name)
+		if !k.running || k.notReady {
+			k.downAt = now
+		}
+		if k.syncsPods() {
+			w.stopEvicted(name)
+		}
 	}
 	w.stepFullNodes()
 }

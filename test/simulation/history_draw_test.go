@@ -38,6 +38,7 @@ const (
 		"service-restart cordoned-service-restart bmc-update long-bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
 	sharedEvents = "switch switch-storm switch-quorum api-restart api-outage etcd-full brief-management-outage management-outage dead-host isolated-host " +
 		"cluster-certificates password etcd-defragmentation etcd-alarm migration vcenter-update nodefence-upgrade nodefence-upgrade"
+	routeFaults = "leader-loses-bmcs leader-loses-bmcs leader-loses-some-bmcs leader-loses-pager leader-loses-pager standby-loses-bmcs standby-loses-pager"
 )
 
 // historyDrawer draws a history from its seed.
@@ -62,6 +63,7 @@ func drawHistory(seed uint64) history {
 		length := episode(at)
 		at += d.between(length*3/4, length+10*time.Minute)
 	}
+	d.drawLostRoutes(seed)
 	slices.SortStableFunc(d.steps, func(a, b historyStep) int { return cmp.Compare(a.at, b.at) })
 	for i := range d.steps {
 		d.steps[i].number = i + 1
@@ -116,7 +118,7 @@ func (d *historyDrawer) anyRow(lists ...string) faultRow {
 }
 
 func rowNamed(name string) faultRow {
-	rows := matrixRows()
+	rows := slices.Concat(matrixRows(), routeRows)
 	return rows[slices.IndexFunc(rows, func(r faultRow) bool { return r.name == name })]
 }
 
@@ -182,6 +184,23 @@ func (d *historyDrawer) drawRecurrence(at time.Duration) (length time.Duration) 
 	return length
 }
 
+// drawLostRoutes lets one replica lose its routes at about the time of some of the nodes' faults, in half of the histories. The
+// leader usually changes meanwhile.
+func (d *historyDrawer) drawLostRoutes(seed uint64) {
+	if seed%2 == 0 {
+		return
+	}
+	for _, s := range slices.Clone(d.steps) {
+		if !slices.Contains(strings.Fields(nodeFaults), s.row.name) || d.random.IntN(2) == 0 {
+			continue
+		}
+		d.add(d.anyRow(routeFaults), s.node, max(0, s.at+d.between(0, 3*time.Minute)-2*time.Minute))
+		if d.random.IntN(4) > 0 {
+			d.add(rowNamed("handover"), s.node, s.at+d.between(20*time.Second, 6*time.Minute))
+		}
+	}
+}
+
 // perform injects the step's fault or starts its work, and repairs or completes it later. A fault needs a running machine. Work waits
 // for a node that is in service.
 func (s historyStep) perform(p *product) {
@@ -189,7 +208,8 @@ func (s historyStep) perform(p *product) {
 	if !slices.Contains(strings.Fields(nodeFaults+" "+sharedEvents), s.row.name) {
 		possible = func() bool { return p.schedulable(s.node) && p.workloadOf(s.node) != nil }
 	}
-	if !p.until(5*time.Minute, possible) {
+	hitsReplica := slices.ContainsFunc(routeRows, func(r faultRow) bool { return r.name == s.row.name })
+	if !hitsReplica && !p.until(5*time.Minute, possible) {
 		return
 	}
 	s.row.prepare(p)
@@ -205,7 +225,7 @@ func TestHistoriesUseEachListedRow(t *testing.T) {
 			used[s.row.name] = true
 		}
 	}
-	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents}, " ")) {
+	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents, routeFaults, "handover"}, " ")) {
 		if !used[name] {
 			t.Errorf("got no step with the row %s in 1,000 histories, want one", name)
 		}

@@ -4,6 +4,11 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a new leader sends the page that its predecessor could not": {site{platform: "ipmi", mode: "Confirm", size: 3, seed: 1, followsManual: true}, []historyStep{
+		stepAt(0, "leader-loses-pager", "node-1", 900, 1),
+		stepAt(10, "hang", "node-1", 900, 2),
+		stepAt(280, "handover", "node-1", 0, 3),
+	}},
 	"a new leader may repeat a warning into its open incident": {site{
 		platform: "ipmi", mode: "guide", size: 3, seed: 1798802465027, distribution: "talos-cilium", followsManual: true,
 	}, []historyStep{

@@ -82,7 +82,7 @@ var warningConditions = []pageCondition{
 	{reasons: "NoLeader", text: "no leader is working", problem: func(j *judge, _ *nodeRecord) span { return j.noLeader }},
 	{reasons: "TaintDenied", text: "the cluster denies taints", problem: func(j *judge, _ *nodeRecord) span { return j.taintsDenied }},
 	// A failing channel is retried every 3 minutes.
-	{reasons: "NotificationsFail", text: "a channel is down", problem: func(j *judge, _ *nodeRecord) span { return j.channels[0].blocked }, lingers: 3 * time.Minute},
+	{reasons: "NotificationsFail", text: "a channel is down", problem: (*judge).channelBlocked, lingers: 3 * time.Minute},
 }
 
 var criticalConditions = []pageCondition{
@@ -162,6 +162,13 @@ func (j *judge) awaitsPowerOff(r *nodeRecord) span {
 		return r.stranded.or(r.idleVolume)
 	}
 	return r.stranded
+}
+
+func (j *judge) channelBlocked(*nodeRecord) (newest span) {
+	for _, c := range j.channels {
+		newest = newest.or(c.blocked)
+	}
+	return newest
 }
 
 func (j *judge) otherUnavailable(r *nodeRecord) (newest span) {

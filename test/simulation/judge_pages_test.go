@@ -37,7 +37,7 @@ type judgedChannel struct {
 	// judged counts the alerts whose beginning has been judged, and open has the pages that are firing.
 	judged int
 	open   []receivedAlert
-	// outage is the time in which the channel was down. blocked adds the time in which a leader was cut off from it.
+	// outage is the time in which the channel was down, or the leader had no route to it. blocked adds the time in which a leader was cut off from it.
 	outage, blocked span
 	// muted is the time in which no replica could be expected to deliver a page. delayed adds the time without a leader.
 	muted, delayed span
@@ -83,8 +83,12 @@ func (c *judgedChannel) covers(node string) bool {
 }
 
 func (j *judge) judgePages(c *judgedChannel) {
-	c.outage.note(c.log.down)
-	c.blocked.note(c.log.down || slices.ContainsFunc(j.replicaPods, func(r *replicaPod) bool { return r.process != nil && j.servers[r.node].isolated }))
+	down := c.log.down || c.log == j.pager && j.lostRoutes[route{j.lastLeader, pagingHost}] > 0
+	if c.outage.holds && !down && j.leaderSince.After(c.outage.to) { // A new leader has no back-off.
+		c.retriedBy = time.Now().Add(pageLag)
+	}
+	c.outage.note(down)
+	c.blocked.note(down || slices.ContainsFunc(j.replicaPods, func(r *replicaPod) bool { return r.process != nil && j.servers[r.node].isolated }))
 	if c.outage.holds {
 		failing := c.outage.length()
 		if c.muted.holds { // The back-off of an earlier outage may continue.
@@ -394,7 +398,7 @@ func (j *judge) judgeHeartbeat() {
 			}
 		}
 	}
-	undeliverable := !j.withPager && j.channels[0].muted.within(clearTime)
+	undeliverable := !slices.ContainsFunc(j.channels, func(c *judgedChannel) bool { return !c.muted.within(clearTime) })
 	if time.Since(j.beatAt) > pagesAfter && !j.noLeader.within(clearTime) && !undeliverable {
 		j.fail(wrongHeartbeat, "", "got no heartbeat for %s, although a leader was working", pagesAfter)
 	}

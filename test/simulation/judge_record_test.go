@@ -345,7 +345,7 @@ func (j *judge) recordProtection(r *nodeRecord) {
 // hides reports whether a fault keeps nodefence from reading the node's machine.
 func (p *product) hides(node string) bool {
 	onLostHost := p.hostLost && numberOf(node)%3 == 1
-	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost
+	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost || p.lacksRouteTo(node)
 	s := p.servers[node]
 	return unreachable || s.vanished || s.unaddressed || s.bmc.hidesPower()
 }

@@ -34,6 +34,13 @@ func sharedPortSite(on platform, more ...imperfection) site {
 	return site{followsManual: true, platform: on, imperfections: append(more, hiddenFromHost)}
 }
 
+// failingLeaderSite is a site with shared ports whose leader starts on node-1.
+func failingLeaderSite(on platform, mode fencingMode, more ...imperfection) site {
+	s := sharedPortSite(on, more...)
+	s.mode, s.leaderFails = mode, true
+	return s
+}
+
 // openMachineAlerts returns the firing alerts about healthy machines.
 func (p *product) openMachineAlerts() []receivedAlert {
 	return slices.DeleteFunc(p.alertmanager.all(), func(a receivedAlert) bool { return !a.firing() || !a.aboutMachine() })
@@ -46,8 +53,10 @@ func (w *world) awaitFenceable(limit time.Duration, node, want string) {
 
 // setRoutesBlocked separates the replica on a node from every BMC, or reconnects it.
 func (p *product) setRoutesBlocked(node string, blocked bool) {
-	for _, host := range p.managementHosts {
-		p.net.SetBlocked(p.replicaOn(node).process.name, host, blocked)
+	if blocked {
+		p.loseRoutes(node, p.managementHosts...)
+	} else {
+		p.restoreRoutes()
 	}
 }
 
@@ -65,8 +74,7 @@ func TestSharedPortsRaiseNoAlert(t *testing.T) {
 					}
 				})
 				p.run(20 * time.Minute)
-				p.replicaOn("node-3").process.cancel()
-				p.await(time.Minute, "a handover", func() bool { return p.leaderNode() == "node-2" })
+				p.changeLeader()
 				p.run(20 * time.Minute)
 				if got := p.alertmanager.all(); len(got) > 0 {
 					t.Errorf("got the alerts %v, want none", got)
@@ -186,24 +194,14 @@ func TestBriefFalseOffBehindASharedPortPagesNobody(t *testing.T) {
 	})
 }
 
-// Nobody has read the earlier reset time of the leader's machine, so a BMC whose clock is behind hides a reset. The node must then be
-// treated as well as one whose BMC reports no resets.
+// Only a standby has read the earlier reset time of the leader's machine. Without that, a BMC whose clock is behind would hide the reset.
 func TestLeadersResetBehindASharedPort(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		row    string
-		clocks []imperfection
-	}{
-		"right clock":    {"reported-restart", nil},
-		"seconds behind": {"unreported-restart", []imperfection{slowBMCClocks}},
-		"hours behind":   {"unreported-restart", []imperfection{wrongBMCClocks}},
-	} {
+	for name, clocks := range map[string][]imperfection{"right clock": nil, "seconds behind": {slowBMCClocks}, "hours behind": {wrongBMCClocks}} {
 		for _, mode := range []fencingMode{fenceMode, guideMode} {
 			t.Run(fmt.Sprint(name, "/", mode), func(t *testing.T) {
 				t.Parallel()
-				on := sharedPortSite(onRedfish, c.clocks...)
-				on.mode, on.leaderFails = mode, true
-				withProduct(t, on, func(p *product) { p.checkFault(rowNamed(c.row)) })
+				withProduct(t, failingLeaderSite(onRedfish, mode, clocks...), func(p *product) { p.checkFault(rowNamed("reported-restart")) })
 			})
 		}
 	}

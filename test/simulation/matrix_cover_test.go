@@ -75,10 +75,7 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
-	case hiddenFromHost: // TestLeadersResetBehindASharedPort covers the runs that this leaves out.
-		hidesReset := r.leaderFails && (r.has(slowBMCClocks) || r.has(wrongBMCClocks))
-		return r.onBareMetal() && !(hidesReset && r.row.needsReportedReset)
-	case deadBMC, fallbackWatchdog, fastWatchdog, sharedPort:
+	case deadBMC, fallbackWatchdog, fastWatchdog, hiddenFromHost, sharedPort:
 		return r.onBareMetal()
 	case storageFencing:
 		return !r.has(fallbackWatchdog)

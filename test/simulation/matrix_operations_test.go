@@ -227,8 +227,7 @@ func (p *product) drainVictim(detaches bool) {
 	p.victim().drains++
 	p.run(p.between(time.Second, 10*time.Second))
 	// Another actor's fault can delay the drain, or fail the pod over.
-	stopsPods := func() bool { return p.kubelets[node].running && !p.kubelets[node].notReady }
-	p.until(time.Hour, func() bool { return stopsPods() || p.workloadOf(node) == nil })
+	p.until(time.Hour, func() bool { return p.kubelets[node].syncsPods() || p.workloadOf(node) == nil })
 	if p.workloadOf(node) != nil {
 		p.stopPod(node)
 	}

@@ -88,8 +88,6 @@ type faultRow struct {
 	clears time.Duration
 	// restartsBMCs delays the final power loss until the usual proof window applies again. The row bmc-restart covers the time before.
 	restartsBMCs bool
-	// needsReportedReset is set if only the reset time shows that node-1 is booting.
-	needsReportedReset bool
 	// nextFailover replaces usualFailover for the final power loss.
 	nextFailover time.Duration
 	// Each of these defaults to the one before it. silent applies wherever whenSilent does, as for init's guest workers.

@@ -22,6 +22,8 @@ type actor struct {
 	yield func(struct{}) bool
 	// pauseRequest is the name of the actor's last pause.
 	pauseRequest string
+	// cutRoutes lists the routes that the actor has cut.
+	cutRoutes []route
 }
 
 // hit returns the node that takes the place of the named one for this actor.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -110,6 +111,7 @@ func (p *product) stepReplicas() {
 	default:
 		p.intercept(nil)
 	}
+	p.lastLeader = cmp.Or(p.leaderNode(), p.lastLeader)
 	moves := p.apiServerFails && p.size == 3 && !p.servers["node-1"].online()
 	p.apiServerFails = p.apiServerFails && !moves
 	for _, r := range p.replicaPods {
@@ -219,9 +221,7 @@ func (p *product) attach(started *process) {
 	if r.node == p.replicaPods[0].node && p.has(skewedReplica) {
 		started.setSkew(p.replicaSkew())
 	}
-	if p.has(hiddenFromHost) {
-		p.net.SetBlocked(started.name, managementHost(numberOf(r.node)), true)
-	}
+	p.applyRoutes(r)
 	p.stepConnection(r)
 }
 

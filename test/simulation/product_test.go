@@ -100,6 +100,10 @@ type installation struct {
 	unmanaged map[string]bool
 	// cutOffBy lists the actors that keep each management endpoint down, by its number.
 	cutOffBy map[int][]*actor
+	// lostRoutes counts the faults that keep the replica on a node from a host.
+	lostRoutes map[route]int
+	// lastLeader is the node of the current or latest leader.
+	lastLeader string
 	// wrongPassword is set while the Secret and the platform disagree, and hostLost while the first hypervisor host is disconnected.
 	wrongPassword, hostLost bool
 	// deniesTaints is set while an admission policy rejects nodefence's changes to Nodes.

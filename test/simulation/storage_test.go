@@ -453,9 +453,7 @@ func TestNewLeaderReadsTheMachineBeforeItFencesStorage(t *testing.T) {
 	for _, on := range bareMetal {
 		t.Run(string(on), func(t *testing.T) {
 			t.Parallel()
-			s := sharedPortSite(on, storageFencing)
-			s.mode, s.leaderFails = confirmMode, true
-			withProduct(t, s, func(p *product) {
+			withProduct(t, failingLeaderSite(on, confirmMode, storageFencing), func(p *product) {
 				p.stopKubelet()
 				if p.until(3*time.Minute, func() bool { return p.storageFenced("node-1") }) {
 					t.Error("got a storage fence, want none while the new leader reaches the BMC")
