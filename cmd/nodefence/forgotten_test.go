@@ -35,19 +35,33 @@ func TestStatusAndCheckListForgottenNodes(t *testing.T) {
 		node("recent", corev1.ConditionUnknown, time.Minute),
 		node("tainted", corev1.ConditionUnknown, day, corev1.Taint{Key: corev1.TaintNodeOutOfService, Effect: corev1.TaintEffectNoExecute}),
 		node("with-pod", corev1.ConditionUnknown, day),
+		node("with-recent-replica", corev1.ConditionUnknown, day),
+		node("with-replaced-replica", corev1.ConditionUnknown, day),
 		node("without-case", corev1.ConditionUnknown, day),
 	))
-	api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", held("empty", "NothingToMove"), held("with-pod", "Unreachable")))
+	api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase",
+		held("empty", "NothingToMove"), held("with-pod", "Unreachable"), held("with-recent-replica", "Unreachable"), held("with-replaced-replica", "NothingToMove")))
+	replica := func(overdue time.Duration) metav1.ObjectMeta {
+		return metav1.ObjectMeta{
+			Namespace: "default", Name: "web-bcdfg", DeletionTimestamp: new(metav1.NewTime(time.Now().Add(-overdue))),
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}},
+		}
+	}
+	pods := map[string]metav1.ObjectMeta{
+		"spec.nodeName=with-pod":              {Namespace: "default", Name: "db-0"},
+		"spec.nodeName=with-recent-replica":   replica(day - time.Hour),
+		"spec.nodeName=with-replaced-replica": replica(day + time.Hour),
+	}
 	api.Set("/api/v1/pods", clitest.Computed(func(r *http.Request) clitest.Response {
-		if r.URL.Query().Get("fieldSelector") == "spec.nodeName=with-pod" {
-			return clitest.List("v1", "Pod", corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db-0"}})
+		if pod, found := pods[r.URL.Query().Get("fieldSelector")]; found {
+			return clitest.List("v1", "Pod", corev1.Pod{ObjectMeta: pod})
 		}
 		return clitest.EmptyList("v1", "Pod")
 	}))
 	for _, args := range [][]string{{"status"}, {"check", "--config", configWith(t, "good")}} {
 		out, errs, err := run(t, append(args, "--kubeconfig", api.Kubeconfig)...)
 		text := strings.Join(strings.Fields(out+errs), " ")
-		if want := "permanently off, run: kubectl delete node empty without-case"; !strings.Contains(text, want) {
+		if want := "permanently off, run: kubectl delete node empty with-replaced-replica without-case"; !strings.Contains(text, want) {
 			t.Errorf("%s: got error %v, want %q in\n%s%s", args[0], err, want, out, errs)
 		}
 	}

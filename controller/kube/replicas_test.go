@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -69,5 +70,46 @@ func BenchmarkReplicas(b *testing.B) {
 		if found := k.Replicas(lost); found[0].Left {
 			b.Fatal("a pod was not found")
 		}
+	}
+}
+
+// memberOfDB returns a pod of the StatefulSet db, as Kubernetes shows it after its node has failed.
+func memberOfDB(name, node string, worked bool) *corev1.Pod {
+	p := realisticPod("StatefulSet", "nothing", corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}})
+	p.Name, p.Spec.NodeName, p.OwnerReferences[0].Name = name, node, "db"
+	if worked {
+		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.ContainersReady, Status: corev1.ConditionTrue}}
+	}
+	return p
+}
+
+func TestOnlyPodsThatWorkedMustBeReplaced(t *testing.T) {
+	for _, k := range []struct {
+		worked  [3]bool
+		want    []string
+		unready bool
+	}{
+		{[3]bool{true, true, true}, []string{"db-0", "db-1", "db-2"}, false},
+		{[3]bool{false, true, false}, []string{"db-1"}, false},
+		{[3]bool{true, false, true}, []string{"db-0", "db-2"}, false},
+		{[3]bool{}, []string{"db-0", "db-1", "db-2"}, true},
+	} {
+		var pods []corev1.Pod
+		for i, worked := range k.worked {
+			pods = append(pods, *memberOfDB(fmt.Sprint("db-", i), "node-1", worked))
+		}
+		got := lostWorkloads(pods)
+		if len(got) != 1 || !slices.Equal(got[0].Pods.First, k.want) || got[0].Claims != len(k.want) || got[0].Unready != k.unready {
+			t.Errorf("%v: got %+v, want the pods %q with their claims, and unready %t", k.worked, got, k.want, k.unready)
+		}
+	}
+}
+
+// Two nodes fail together. The workload need not regain the broken pod of the other node either.
+func TestBrokenPodOfAnotherFailedNodeIsNotAwaited(t *testing.T) {
+	k := clusterWithPods(t, time.Now(), memberOfDB("db-1", "node-2", true), memberOfDB("db-2", "node-2", false))
+	lost := Lost{Node: "node-1", Outage: fencing.Outage{Kind: "Cluster", Namespace: "system", Pods: fencing.NamesOf([]string{"db-0"})}}
+	if got := k.Replicas([]Lost{lost})[0].Others; got != 1 {
+		t.Errorf("got %d pods elsewhere, want 1", got)
 	}
 }
