@@ -177,7 +177,7 @@ func (w *world) pods(node string) []*corev1.Pod {
 	items, _ := w.api.list(podsResource, "", node)
 	pods := make([]*corev1.Pod, 0, len(items))
 	for _, o := range items {
-		if pod, ok := o.(*corev1.Pod); ok {
+		if pod, ok := o.(*corev1.Pod); ok && !unmoved(pod) {
 			pods = append(pods, pod)
 		}
 	}
@@ -242,7 +242,9 @@ func (w *world) attachments(node string) []string {
 	items, _ := w.api.list(attachmentsResource, "", node)
 	var names []string
 	for _, o := range items {
-		names = append(names, o.GetName())
+		if !unmoved(o) {
+			names = append(names, o.GetName())
+		}
 	}
 	return names
 }

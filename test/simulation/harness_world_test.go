@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
@@ -392,7 +393,10 @@ func (w *world) stepCluster() {
 			w.renewLease(name, now)
 			w.postNodeStatus(name, k)
 		case !k.running && !w.nodeControllerDown && now.Sub(k.renewed) >= gracePeriod && ready(n) != corev1.ConditionUnknown:
-			w.changeNode(name, func(n *corev1.Node) { setReady(n, corev1.ConditionUnknown) })
+			w.changeNode(name, func(n *corev1.Node) {
+				setReady(n, corev1.ConditionUnknown)
+				n.Status.Conditions[0].LastHeartbeatTime = metav1.NewTime(k.renewed)
+			})
 		}
 		w.evict(name)
 		if !k.running || k.notReady {

@@ -102,6 +102,9 @@ func (d *historyDrawer) drawSite(seed uint64) {
 			d.imperfections = append(d.imperfections, i)
 		}
 	}
+	if seed%3 == 0 { // A further draw would change the steps of every history.
+		d.imperfections = append(d.imperfections, withLeftovers)
+	}
 }
 
 func (d *historyDrawer) anyNode() string { return fmt.Sprint("node-", 1+d.random.IntN(d.size)) }

@@ -55,7 +55,7 @@ var (
 	// costlyImperfections occur once in a row, and never together. hiddenFromHost also occurs once, because it changes only
 	// what concerns the leader's node. The others are in about half of the runs that admit them.
 	costlyImperfections = []imperfection{lossElsewhere, deadBMC, fallbackWatchdog, storageFencing}
-	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart, proLiant, hiddenFromHost, dropsReuse)
+	allImperfections    = append(slices.Clone(costlyImperfections), slowBMCClocks, wrongBMCClocks, skewedReplica, forgottenNode, channelSecret, restartDuringPage, noResetTime, lateResetTime, falseOffAfterRestart, proLiant, hiddenFromHost, dropsReuse, withLeftovers)
 )
 
 // admits reports whether the imperfection can be added to the run.

@@ -23,6 +23,8 @@ const (
 	skewedReplica imperfection = "skewed-replica"
 	// forgottenNode is the empty Node of a machine that was scrapped a day ago.
 	forgottenNode imperfection = "forgotten-node"
+	// withLeftovers is years of neglect: stuck attachments, rollouts and terminating pods that no failover needs to restore.
+	withLeftovers imperfection = "leftovers"
 	// channelSecret keeps the channel's credentials in a Secret, which only the API server can provide.
 	channelSecret imperfection = "channel-secret"
 	// deadBMC is the BMC of the last node, which is healthy. On-call has been paged about it.
@@ -76,6 +78,9 @@ func (p *product) addImperfections() {
 	p.installAddOns()
 	if p.has(forgottenNode) {
 		p.addForgottenNode()
+	}
+	if p.has(withLeftovers) {
+		p.addLeftovers()
 	}
 	if p.has(channelSecret) {
 		p.create(secretsResource, &corev1.Secret{
