@@ -108,7 +108,7 @@ type MachineKubelet struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	BootID string `json:"bootID,omitempty"`
-	// Address at which the kubelet completed a TLS handshake. Absent if the check failed.
+	// Address at which the kubelet answered a TLS handshake. Absent if the check failed.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Address string `json:"address,omitempty"`

@@ -38,8 +38,27 @@ func (l *webhookLog) of(path string) []string {
 	return slices.Clone(l.reasons[path])
 }
 
-// TestUnattendedFailoverPagesNobody runs the settings of "Unattended failover" with the recommended pager, and a chat channel
-// that shows what was reported instead.
+func (l *webhookLog) awaitRecovery(ctx context.Context) {
+	for !slices.Contains(l.of("/chat"), "NodeRecovered") && ctx.Err() == nil {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// startUnattendedGuests writes the settings of "Unattended failover" with the recommended pager, and a chat channel that shows
+// what was reported instead.
+func startUnattendedGuests(t *testing.T) (context.Context, *guestCluster, *webhookLog) {
+	t.Helper()
+	received := &webhookLog{reasons: map[string][]string{}}
+	hooks := httptest.NewServer(received)
+	t.Cleanup(hooks.Close)
+	ctx, g := startGuests(t, hooks.Listener.Addr().String())
+	g.runInTerminal(ctx, t, strings.Replace(g.block(t, "2. Generate the values", 0), " --helm", " --unattended --helm", 1), "yes\n")
+	channels := fmt.Sprintf(`notifications: [{name: chat, kind: Webhook, url: "%[1]s/chat"}, `+
+		`{name: oncall, kind: Webhook, url: "%[1]s/pager", severity: Warning, notices: [Held, Step, Closed, Storm, Channel]}]`, hooks.URL)
+	g.run(ctx, t, `sed -i '/^config:/a\  `+channels+`' values.yaml`)
+	return ctx, g, received
+}
+
 func TestUnattendedFailoverPagesNobody(t *testing.T) {
 	t.Parallel()
 	hang := func(ctx context.Context, t *testing.T, g *guestCluster) { g.hang(ctx, t) }
@@ -55,21 +74,12 @@ func TestUnattendedFailoverPagesNobody(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			received := &webhookLog{reasons: map[string][]string{}}
-			hooks := httptest.NewServer(received)
-			t.Cleanup(hooks.Close)
-			ctx, g := startGuests(t, hooks.Listener.Addr().String())
-			g.runInTerminal(ctx, t, strings.Replace(g.block(t, "2. Generate the values", 0), " --helm", " --unattended --helm", 1), "yes\n")
-			channels := fmt.Sprintf(`notifications: [{name: chat, kind: Webhook, url: "%[1]s/chat"}, `+
-				`{name: oncall, kind: Webhook, url: "%[1]s/pager", severity: Warning, notices: [Held, Step, Closed, Storm, Channel]}]`, hooks.URL)
-			g.run(ctx, t, `sed -i '/^config:/a\  `+channels+`' values.yaml`)
+			ctx, g, received := startUnattendedGuests(t)
 			defer g.deployInFenceMode(ctx, t)()
 
 			k.fail(ctx, t, g)
 			g.followFailover(ctx, t, k.bootTime, k.shortcut)
-			for !slices.Contains(received.of("/chat"), "NodeRecovered") && ctx.Err() == nil {
-				time.Sleep(100 * time.Millisecond)
-			}
+			received.awaitRecovery(ctx)
 			if chat, pages := received.of("/chat"), received.of("/pager"); len(pages) > 0 || !slices.Contains(chat, k.reported) {
 				t.Errorf("got the pages %q and the chat messages %q, want no page and a message for %s", pages, chat, k.reported)
 			}
