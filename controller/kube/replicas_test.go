@@ -113,3 +113,41 @@ func TestBrokenPodOfAnotherFailedNodeIsNotAwaited(t *testing.T) {
 		t.Errorf("got %d pods elsewhere, want 1", got)
 	}
 }
+
+// The Deployment has lost a replica with node-1. Every node but "healthy" has failed, and its newest template has never worked.
+func TestReplicaAndItsReplacementCountOnce(t *testing.T) {
+	pod := func(name, node string, works, terminating bool) *corev1.Pod {
+		p := realisticPod("ReplicaSet", "nothing")
+		p.Name, p.Spec.NodeName = "web-"+name, node
+		if works {
+			p.Status.Conditions = readyMark
+		}
+		if terminating {
+			p.DeletionTimestamp = new(metav1.Now())
+		}
+		return p
+	}
+	evicted, broken := pod("7d9c5-bbbbb", "node-1", true, true), pod("5c8d7-bbbbb", "healthy", false, false)
+	peer := pod("7d9c5-ccccc", "healthy", true, false)
+	for name, k := range map[string]struct {
+		pods      []*corev1.Pod
+		elsewhere int
+	}{
+		"not evicted":           {[]*corev1.Pod{pod("7d9c5-bbbbb", "node-1", true, false), broken, peer}, 1},
+		"the replacement runs":  {[]*corev1.Pod{evicted, broken, peer, pod("7d9c5-ddddd", "healthy", true, false)}, 1},
+		"the replacement waits": {[]*corev1.Pod{evicted, broken, peer, pod("7d9c5-ddddd", "healthy", false, false)}, 1},
+		"no other pod":          {[]*corev1.Pod{evicted}, 0},
+		"an earlier failure":    {[]*corev1.Pod{pod("7d9c5-bbbbb", "node-1", true, false), broken, peer, pod("7d9c5-ddddd", "node-2", true, true)}, 1},
+	} {
+		cluster := clusterWithPods(t, time.Now(), k.pods...)
+		healthy := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "healthy"}}
+		healthy.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+		if err := cluster.Nodes.GetStore().Add(healthy); err != nil {
+			t.Fatal(err)
+		}
+		lost := Lost{Node: "node-1", Outage: fencing.Outage{Kind: deployment, Namespace: "system", Pods: fencing.NamesOf([]string{evicted.Name})}}
+		if got := cluster.Replicas([]Lost{lost})[0].Others; got != k.elsewhere {
+			t.Errorf("%s: got %d other replicas, want %d", name, got, k.elsewhere)
+		}
+	}
+}
