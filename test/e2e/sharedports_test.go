@@ -48,33 +48,56 @@ func TestSharedPorts(t *testing.T) {
 	n.awaitFailover(ctx, t, leader)
 }
 
-// beforeStandbyCheck is the last released commit whose standbys do not check the leader's machine.
-const beforeStandbyCheck = "13d5d158514bc3ab43ff689a979f2ce5c6042a4c"
+const (
+	// beforeStandbyCheck is the last released commit whose standbys do not check the leader's machine.
+	beforeStandbyCheck = "13d5d158514bc3ab43ff689a979f2ce5c6042a4c"
+	// beforePowerInAnswers is the last one whose standbys do not say whether that machine is on.
+	beforePowerInAnswers = "774399a9b60dec1b30a5da18886665c283756b11"
+)
 
-// TestUpgradeWithAStandby replaces the replicas of that version one by one, at first with its Role, and then rolls back.
 func TestUpgradeWithAStandby(t *testing.T) {
 	t.Parallel()
+	for name, commit := range map[string]string{"dedicated ports": beforeStandbyCheck, "shared ports": beforePowerInAnswers} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			upgradeWithAStandby(t, commit)
+		})
+	}
+}
+
+// upgradeWithAStandby replaces the replicas of a version one by one, at first with its Role, and then rolls back. The BMCs are on
+// shared ports if that version supports them.
+func upgradeWithAStandby(t *testing.T, commit string) {
+	t.Helper()
+	standbysCheck := commit != beforeStandbyCheck
 	peers.Require(t, "ip")
 	if !story.HasEarlier(t.Context()) {
 		peers.Unavailable(t, "needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
-	earlier, err := story.BuildCommit(t.Context(), beforeStandbyCheck, writer{t})
+	earlier, err := story.BuildCommit(t.Context(), commit, writer{t})
 	must(t, err)
 	root, err := controlplane.Root()
 	must(t, err)
 	ctx, c := bareCluster(t, 30*time.Minute, controlplane.Options{})
 	n := newNewcomer(ctx, t, c)
-	n.run(ctx, t, "mv config current && git -C "+root+" archive "+beforeStandbyCheck+" config | tar -x")
+	n.run(ctx, t, "mv config current && git -C "+root+" archive "+commit+" config | tar -x")
 	n.install(ctx, t)
 	flags := n.podFlags(ctx, t)
-	leader := n.startReplica(ctx, t, n.servers[0], earlier, flags, "")
+	start := func(on rackServer, binary string) replica {
+		hidden := ""
+		if standbysCheck {
+			hidden = on.bmc.Addr()
+		}
+		return n.startReplica(ctx, t, on, binary, flags, hidden)
+	}
+	leader := start(n.servers[0], earlier)
 	n.awaitLeader(ctx, t, leader)
-	standby := n.startReplica(ctx, t, n.servers[1], earlier, flags, "")
+	standby := start(n.servers[1], earlier)
 	// replaceLeader leaves the standby as the leader, and starts the binary as its standby.
 	replaceLeader := func(binary string) {
 		leader.end(syscall.SIGTERM)
 		n.awaitLeader(ctx, t, standby)
-		leader, standby = standby, n.startReplica(ctx, t, leader.on, binary, flags, "")
+		leader, standby = standby, start(leader.on, binary)
 	}
 	// recheck makes the leader check every machine again.
 	recheck := func() {
@@ -84,11 +107,13 @@ func TestUpgradeWithAStandby(t *testing.T) {
 	n.pin(ctx, t)
 	n.enableFailover(ctx, t)
 
-	replaceLeader("bin/nodefence")
-	replaceLeader("bin/nodefence")
-	recheck()
-	if out := unwrapped(n.run(ctx, t, checkCluster)); !strings.Contains(out, "weak permission for leases.coordination.k8s.io nodefence-standby") {
-		t.Error("with the earlier Role, check --cluster does not report the new permission as weak")
+	for range 2 {
+		replaceLeader("bin/nodefence")
+		recheck()
+	}
+	weak := strings.Contains(unwrapped(n.run(ctx, t, checkCluster)), "weak permission for leases.coordination.k8s.io nodefence-standby")
+	if weak == standbysCheck {
+		t.Errorf("with the earlier Role, got a weak permission for the standbys' Lease: %t, want %t", weak, !standbysCheck)
 	}
 	n.run(ctx, t, "helm upgrade nodefence current/chart -n nodefence -f cluster/values.yaml")
 	recheck()
