@@ -13,6 +13,7 @@ const slowSimulations = `
 	TestAlertAdviceWorks
 	TestAnotherMachineDoesNotLiftTheFence
 	TestAnswerOffersOnlyAnUntrustedCertificate
+	TestAnsweringPortDoesNotRuleOutAnOutage
 	TestAttemptsFollowARenamedProvider
 	TestBMCsRestartOutsideAFailedDomain
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
@@ -80,6 +81,8 @@ const slowSimulations = `
 	TestHistoriesUseEachListedRow
 	TestHungBMCsDoNotBlockThePeriodicCheck
 	TestHungGuestIsFencedWhileAnotherHostIsDown
+	TestHungMemberBesideStalledWorkers
+	TestIdleBMCGetsFewHandshakes
 	TestIdleBMCGetsFewLogins
 	TestIdleEnclosureGetsFewLogins
 	TestImpairedLeaderStepsAside
@@ -257,5 +260,6 @@ const otherSlowTests = `
 	TestSavedFiles
 	TestScenarioFiles
 	TestSearch
+	TestSharedSessionUnderRandomCalls
 	TestStoredReasons
 `

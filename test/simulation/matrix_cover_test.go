@@ -71,6 +71,8 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
 	case noResetTime, lateResetTime: // The row must not rely on a reported reset.
 		return r.platform == onRedfish && r.reportsResets() && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
+	case dropsReuse:
+		return r.platform.driver() == onRedfish
 	case proLiant:
 		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:

@@ -221,8 +221,11 @@ func (p *product) shutDown() {
 
 // transcript returns the alerts and the cases so far.
 func (p *product) transcript() string {
-	text := "\n" + p.alertmanager.String()
-	if p.withPager {
+	text := "\n"
+	if p.alertmanager != nil { // The channels start after init, which may have failed.
+		text += p.alertmanager.String()
+	}
+	if p.pager != nil {
 		text += "on the pager:\n" + p.pager.String()
 	}
 	return text + p.describe()
