@@ -15,6 +15,7 @@ const slowSimulations = `
 	TestAnswerOffersOnlyAnUntrustedCertificate
 	TestAnsweringPortDoesNotRuleOutAnOutage
 	TestAttemptsFollowARenamedProvider
+	TestAwaitedVolumeKeepsTheMachineOff
 	TestBMCsRestartOutsideAFailedDomain
 	TestBackupDoesNotPowerOffGuestAfterGuestUnreported
 	TestBlockedCaseReservesNoBudget
@@ -38,6 +39,7 @@ const slowSimulations = `
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
 	TestDeadBMCOfTheLeadersNodeIsReported
 	TestDeferralIsBounded
+	TestDeletingTheClaimOfAStuckVolumeEndsTheWait
 	TestDeletingTheNodeOfARenamedMachine
 	TestDeletionsOfTenFullNodesDelayNoTaint
 	TestDetachPageEndsOnceTheMachineIsProvedOff
@@ -49,6 +51,7 @@ const slowSimulations = `
 	TestEndAtEveryCall
 	TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff
 	TestEvacuatedMachineThatDoesNotBootPagesNobody
+	TestFailedAttachmentsCostFewReads
 	TestFailedMachineRanTheAPIServer
 	TestFailedManagementNetworkIsOneAlertBesideADeadBMC
 	TestFalseOffBehindASharedPortEndsWithTheNextCheck
@@ -100,6 +103,9 @@ const slowSimulations = `
 	TestLateConfirmationLeavesNoPageOpen
 	TestLeaderChangeAfterPowerLossesIsNoStorm
 	TestLeadersResetBehindASharedPort
+	TestLeftoverVolumeDelaysNoRecovery
+	TestLeftoverVolumeIsNoReasonToForecastADetach
+	TestLeftoverVolumeOfADeletedNodePagesNobody
 	TestLostAPIServerWithoutEtcdPagesNobody
 	TestLostWorkerReachesOnlyTheChat
 	TestMachineThatAlwaysBootsSlowlyIsReported
@@ -164,6 +170,7 @@ const slowSimulations = `
 	TestPowerWatchStaysBatched
 	TestPowerWatchUsesOnlySpareCapacity
 	TestPoweredOffMachineCountsForHours
+	TestPreparedRepairWithALeftoverPagesNobody
 	TestProblemOfAProviderIsOneMessage
 	TestProtectedNodeStillFailsOver
 	TestPulledPlugFailsOverBehindASlowPDU
@@ -218,6 +225,7 @@ const slowSimulations = `
 	TestStorageFenceSurvivesAnEndAtEveryWrite
 	TestStrainedDeletionsAreFinished
 	TestStuckPodsDoNotStopThePeriodicCheck
+	TestStuckRolloutPagesOnlyIfItsWorkingPodIsLost
 	TestStuckStopIsRepeatedAndReported
 	TestStuckThroughASecondFailure
 	TestStuckVirtualMachine
@@ -236,6 +244,7 @@ const slowSimulations = `
 	TestUnfenceableMachinePagesAfterADay
 	TestUnreachableBMCLeadsToTheWatchdog
 	TestUnsteadyBMCDoesNotEndTheAlertOfATaint
+	TestUnstoppedReplicaWithAClaimSpoilsADrain
 	TestUnverifiablePowerOffsAreRateLimited
 	TestUpgradeNodeAfterNode
 	TestWaitingReplicaIsFollowed

@@ -122,7 +122,8 @@ func (p *product) stepSystemPods(node string) {
 		ready: ready(n) == corev1.ConditionTrue, tainted: p.outOfService(node), cordoned: n.Spec.Unschedulable, hasWorkload: p.workloadOf(node) != nil,
 		expired: time.Since(s.readyAt) > 5*time.Minute && !p.nodeControllerDown,
 	}
-	state.working = k.running && (!k.notReady || !state.hasWorkload && s.Power() == lab.PoweringOff)
+	shuttingDown := k.running && k.notReady && !state.hasWorkload && s.Power() == lab.PoweringOff
+	state.working = k.syncsPods() || shuttingDown
 	if state == s.podsFollow {
 		return
 	}
