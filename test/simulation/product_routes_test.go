@@ -80,16 +80,15 @@ func (p *product) applyRoutes(r *replicaPod) {
 	}
 }
 
-// lacksRouteTo reports whether a replica that must read the node's machine has lost its route. That is the leader, and for the
-// leader's own node any standby too.
+// lacksRouteTo reports whether a replica that must read the node's machine has lost its route. That is the leader. For the
+// leader's own node, it is each standby if there are any.
 func (p *product) lacksRouteTo(node string) bool {
 	if len(p.lostRoutes) == 0 {
 		return false
 	}
 	endpoint := p.managementHosts[(numberOf(node)-1)%len(p.managementHosts)]
-	lacksRoute := func(r *replicaPod) bool { return p.lostRoutes[route{r.node, endpoint}] > 0 }
-	if node == p.lastLeader && slices.ContainsFunc(p.runningReplicas(), lacksRoute) {
-		return true
+	if node == p.lastLeader && p.standbyNode() != "" {
+		return slices.ContainsFunc(p.runningReplicas(), func(r *replicaPod) bool { return r.node != node && p.lostRoutes[route{r.node, endpoint}] > 0 })
 	}
 	return p.lostRoutes[route{p.lastLeader, endpoint}] > 0
 }
