@@ -102,6 +102,7 @@ const slowSimulations = `
 	TestLateConfirmationCostsNoReplacement
 	TestLateConfirmationLeavesNoPageOpen
 	TestLeaderChangeAfterPowerLossesIsNoStorm
+	TestLeadersDeadKubeletBehindASharedPortNeedsNoPage
 	TestLeadersResetBehindASharedPort
 	TestLeftoverVolumeDelaysNoRecovery
 	TestLeftoverVolumeIsNoReasonToForecastADetach

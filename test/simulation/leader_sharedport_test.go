@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -95,15 +96,26 @@ func TestLeadersHangAfterABMCRestartFailsOverPromptly(t *testing.T) {
 	})
 }
 
-// The leader runs on the machine until its node is NotReady, so that machine cannot have restarted unseen.
+// The leader runs on the machine until its node is NotReady, so that machine cannot have restarted unseen. With a watchdog, the
+// leader's last reading may be of either path, depending on when the kubelet stops.
 func TestLeadersDeadKubeletBehindASharedPortNeedsNoPage(t *testing.T) {
 	t.Parallel()
-	withProduct(t, failingLeaderSite(onIPMI, guideMode), func(p *product) {
-		p.stopKubeletUntilRestart()
-		if !p.until(fencesBroken.deadline, func() bool { return p.tainted("node-1") }) || len(p.casePages("node-1")) > 0 {
-			t.Errorf("got the taint %t and the pages %v after %s, want a failover without a page", p.tainted("node-1"), p.casePages("node-1"), fencesBroken.deadline)
+	for _, with := range [][]imperfection{nil, {fallbackWatchdog}} {
+		for phase := range 10 {
+			t.Run(fmt.Sprint(with, phase), func(t *testing.T) {
+				t.Parallel()
+				s := failingLeaderSite(onIPMI, guideMode, with...)
+				s.seed = uint64(phase + 1)
+				withProduct(t, s, func(p *product) {
+					p.run(time.Duration(phase) * time.Second)
+					p.stopKubeletUntilRestart()
+					if !p.until(fencesBroken.deadline, func() bool { return p.tainted("node-1") }) || len(p.casePages("node-1")) > 0 {
+						t.Errorf("got the taint %t and the pages %v after %s, want a failover without a page", p.tainted("node-1"), p.casePages("node-1"), fencesBroken.deadline)
+					}
+				})
+			})
 		}
-	})
+	}
 }
 
 // The failed readings of any other machine may hide a restart.
