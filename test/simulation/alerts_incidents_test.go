@@ -122,6 +122,7 @@ func (p *product) failWithStuckCleanup() {
 func (p *product) returnWithStuckCleanup() {
 	p.repair(p.target())
 	p.await(15*time.Minute, "the taint removed", func() bool { return !p.outOfService(p.target()) })
+	p.run(time.Second) // The taint may have gone just after the judge's step. It must see that the pods were still kept then.
 	p.keepPods = false
 }
 
