@@ -1,6 +1,0 @@
-package requests
-
-// Book is the former name of Cache.
-//
-// Deprecated: use Cache.
-type Book = Cache
