@@ -175,6 +175,9 @@ type Reading struct {
 	// True if HA protects the machine, and its cluster has lost a host.
 	// +optional
 	HostFailover bool `json:"hostFailover,omitempty"`
+	// The disks that a power-off would erase. nodefence does not power off such a machine.
+	// +optional
+	LocalDisks string `json:"localDisks,omitempty"`
 	// What the watchdog driver read. If this is set, power is Unknown.
 	// +optional
 	Watchdog *Watchdog `json:"watchdog,omitempty"`

@@ -80,6 +80,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	a.string("address", &b.address)
 	a.string("host", &b.host)
 	a.text("restore", &b.restore)
+	a.string("local-disks", &b.localDisks)
 	id := w.machine.identity
 	if b.identity != nil {
 		id = *b.identity
