@@ -36,7 +36,7 @@ func validateTLS(ctx context.Context, c *Configuration, t TLS, path string, p *p
 		p.add(path, `must have at most one of "ca", "caSecret", "caFile", "fingerprint" (or "requireFingerprint"), "insecureSkipVerify", but has %d`, n)
 	}
 	validateFingerprints(t.Fingerprint, t.NextFingerprint, path, p)
-	out := providers.TLS{Fingerprint: joinFingerprints(t.Fingerprint, t.NextFingerprint), Insecure: t.InsecureSkipVerify, AllowRSAKeyExchange: t.AllowRSAKeyExchange}
+	out := providers.TLS{Fingerprint: t.Fingerprint, NextFingerprint: t.NextFingerprint, Insecure: t.InsecureSkipVerify, AllowRSAKeyExchange: t.AllowRSAKeyExchange}
 	var ca loadedCA
 	switch {
 	case t.RequireFingerprint:
@@ -84,14 +84,6 @@ func validateFingerprints(current, next, path string, p *problems) {
 	if current == "" && next != "" {
 		p.add(join(path, "nextFingerprint"), "is set without fingerprint; rename it to fingerprint")
 	}
-}
-
-// joinFingerprints returns the value of providers.Machine.Fingerprint.
-func joinFingerprints(current, next string) string {
-	if next == "" {
-		return current
-	}
-	return current + "," + next
 }
 
 // caSource is a file, or a key of a Secret.

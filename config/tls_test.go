@@ -32,7 +32,7 @@ func handshake(t *testing.T, c *Configuration, server *httptest.Server) string {
 	t.Helper()
 	m, err := c.Groups[0].Ways()[0].Machine(NodeView{Name: "a"})
 	noError(t, err)
-	client, err := c.Providers[0].Driver().(stubDriver).settings.TLS.Config(m)
+	client, err := c.Providers[0].Driver().(stubDriver).settings.TLS.Config(m.Pins())
 	noError(t, err)
 	conn, err := tls.Dial("tcp", server.Listener.Addr().String(), client)
 	if err != nil {

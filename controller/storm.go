@@ -147,7 +147,7 @@ func (c *Controller) checkStorm(ctx context.Context) {
 		n := message.OfStorm(e)
 		n.Remedy = storm.Remedy
 		n.Again = !c.storms.advise(seen.Confirmable) && n.Remedy != ""
-		c.reporter.StormNotice(n)
+		c.reporter.Storm(n)
 	}
 }
 

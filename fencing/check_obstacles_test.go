@@ -142,7 +142,7 @@ var situations = map[string]situation{
 		m.policy.PowerOffAfter, m.Health.BrokenPowerOffs = 0, nil
 	}, obstacles{
 		"Ready in an older boot": func(m *moment) { m.Health.ReadyBootID = "boot-0" },
-		"only a removed pod":     func(m *moment) { m.Workloads.Attachments, m.Health.Removed = nil, []string{"pod db-0"} },
+		"only a removed pod":     func(m *moment) { m.Workloads.Attachments, m.Health.Removed = nil, []fencing.Ref{"pod db-0"} },
 	}},
 	"detector's request": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)

@@ -49,7 +49,7 @@ func TestCheckStorageFence(t *testing.T) {
 			o.Lease.RenewedAt, o.Lease.SeenAt = o.Now, o.Now
 		}},
 		{"a possible split brain", "S18", "db-0", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Exposure.Released = []string{"pod db-0"}
+			c.Exposure.Released = []fencing.Ref{"pod db-0"}
 		}},
 		{"Ready", "S4", "Ready condition", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue }},
 		{"paused", "S5", "paused", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Paused = "by otto" }},

@@ -13,8 +13,8 @@ func TestIgnoringAVolumeIsNoDetach(t *testing.T) {
 		w        Workloads
 		detached bool
 	}{
-		{"attached", Workloads{Attachments: []string{"a", "b"}, Leftovers: []string{"pod upgrade"}}, false},
-		{"ignored", Workloads{Attachments: []string{"a"}, Leftovers: []string{"volume b"}}, false},
+		{"attached", Workloads{Attachments: []string{"a", "b"}, Leftovers: []Ref{"pod upgrade"}}, false},
+		{"ignored", Workloads{Attachments: []string{"a"}, Leftovers: []Ref{"volume b"}}, false},
 		{"detached", Workloads{Attachments: []string{"a"}}, true},
 	} {
 		d.o.Workloads = step.w

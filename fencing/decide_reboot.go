@@ -7,12 +7,12 @@ import "slices"
 func (d *decider) forgetUnused() {
 	x, w := &d.c.Exposure, &d.o.Workloads
 	forget := func(volume string) {
-		if i := slices.Index(x.Running, "volume "+volume); i >= 0 {
+		if i := slices.Index(x.Running, VolumeRef(volume)); i >= 0 {
 			x.Running = slices.Concat(x.Running[:i], x.Running[i+1:])
 		}
 	}
 	if len(w.Leftovers) > 0 {
-		x.Running = slices.DeleteFunc(slices.Clone(x.Running), func(entry string) bool { return slices.Contains(w.Leftovers, entry) })
+		x.Running = slices.DeleteFunc(slices.Clone(x.Running), func(entry Ref) bool { return slices.Contains(w.Leftovers, entry) })
 	}
 	if d.drained() {
 		for _, volume := range w.Attachments {
@@ -30,7 +30,7 @@ func (d *decider) forgetUnused() {
 // restarted since. Without the restart, the file system may still be mounted (S16).
 func (d *decider) unmounted(v Volume) bool {
 	x := &d.c.Exposure
-	removed := func(name string) bool { return !slices.Contains(d.o.Workloads.Exclusive, name) }
+	removed := func(entry Ref) bool { return !slices.Contains(d.o.Workloads.Exclusive, entry) }
 	return x.Restarted && v.unused() && !x.splitBrain() && !slices.ContainsFunc(x.Running, removed)
 }
 

@@ -42,7 +42,7 @@ func TestOffDuringANewBootRefutesNoProof(t *testing.T) {
 
 func TestAlarmOutlastsAnotherMachinesBoot(t *testing.T) {
 	o := unresponsive(60)
-	o.Workloads.Exclusive = []string{"pod db-0"}
+	o.Workloads.Exclusive = []fencing.Ref{"pod db-0"}
 	c := feed(policy(), fencing.Decide(policy(), fencing.Case{}, o).Case, reading(61, fencing.On), reading(66, fencing.On))
 	for uuid, want := range map[string]fencing.Reason{ourUUID: "", strings.ToUpper(ourUUID): "", otherUUID: fencing.ReasonSplitBrain, "": fencing.ReasonSplitBrain} {
 		o = ready(unresponsive(90))

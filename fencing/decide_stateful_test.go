@@ -145,7 +145,7 @@ func TestDeletionBeforeTheTaintKeepsTheCauseOfASplitBrain(t *testing.T) {
 	c.Taint.EarlyDeletionAt = o.Now
 	o.Node.Paused = "maintenance"
 	c = feed(p, fencing.Decide(p, c, o).Case, reading(55, fencing.On))
-	c.Exposure.Released, c.Exposure.ReleasedAt, c.Exposure.Cause = []string{"pod shop/db-0"}, at(40), "someone else deleted it"
+	c.Exposure.Released, c.Exposure.ReleasedAt, c.Exposure.Cause = []fencing.Ref{"pod shop/db-0"}, at(40), "someone else deleted it"
 	if got := feed(p, c, reading(60, fencing.On)).Exposure; got.Cause != c.Exposure.Cause || !got.ReleasedAt.Equal(at(40)) {
 		t.Errorf("got %+v, want the cause and time of %+v", got, c.Exposure)
 	}

@@ -62,12 +62,14 @@ type Machine struct {
 	System string
 	// Fingerprint, when set, pins the endpoint's certificate: the SHA-256 of its
 	// DER form, 64 hexadecimal digits, colons allowed. It overrides the
-	// provider's TLS settings for this machine. Several fingerprints are separated by commas.
+	// provider's TLS settings for this machine.
 	Fingerprint string
+	// NextFingerprint pins a second certificate, for a renewal. It requires Fingerprint.
+	NextFingerprint string
 	// Expected is the identity that the machine must have.
 	Expected fencing.Expectation
 	// Strangers is fencing.Access.Strangers from when the Node was last healthy.
-	Strangers string
+	Strangers []string
 	// AllowUnproved is set if the group's policy accepts an unproved identity (S3). A mismatch is
 	// never accepted.
 	AllowUnproved bool

@@ -29,7 +29,7 @@ func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {
 
 func do(t *testing.T, r providers.Request, maxBody int64, timeout time.Duration) (providers.Answer, error) {
 	t.Helper()
-	h := providers.NewHTTP(nil, maxBody, time.Now)
+	h := providers.NewHTTP(nil, maxBody, time.Now, nil)
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
@@ -188,7 +188,7 @@ func TestRetryOnDroppedConnection(t *testing.T) {
 		}
 		answered.Store(new(time.Now()))
 	})
-	h := providers.NewHTTP(nil, 0, time.Now)
+	h := providers.NewHTTP(nil, 0, time.Now, nil)
 	defer h.Close()
 	for range 2 {
 		a, err := h.Do(t.Context(), providers.Request{Method: http.MethodGet, URL: srv.URL})
@@ -221,7 +221,7 @@ func TestDeadlines(t *testing.T) {
 			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, message)
 		}
 	}
-	h := providers.NewHTTP(nil, 0, time.Now)
+	h := providers.NewHTTP(nil, 0, time.Now, nil)
 	defer h.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -27,7 +27,7 @@ func withSlowHandshakes(t *testing.T, test func(h *providers.HTTP, send func(reu
 		}
 		t.Cleanup(func() { _ = b.Close(); m.Close(); network.Close(); time.Sleep(time.Minute) })
 		b.Set(redfishbmc.SlowHandshake(3*time.Second), redfishbmc.Slow(time.Second))
-		h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now).WithDial(network.Dial)
+		h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now, network.Dial)
 		test(h, func(p reuse.Policy) redfishbmc.Request {
 			if _, err := h.Do(reuse.With(t.Context(), p), providers.Request{Method: http.MethodGet, URL: b.URL() + "/redfish/v1/"}); err != nil {
 				t.Error(err)
@@ -99,7 +99,7 @@ func TestFreshRequestOverHTTP2(t *testing.T) {
 	srv.EnableHTTP2 = true
 	srv.StartTLS()
 	t.Cleanup(srv.Close)
-	h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now)
+	h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now, nil)
 	defer h.Close()
 	post := func(p reuse.Policy, path string) (providers.Answer, error) {
 		return h.Do(reuse.With(t.Context(), p), providers.Request{Method: http.MethodPost, URL: srv.URL + path, Body: []byte("{}")})

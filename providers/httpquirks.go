@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"sync"
 	"time"
+
+	"github.com/nodefence/nodefence/providers/hosts"
 )
 
 // HTTPQuirks remembers which endpoints need workarounds for nonstandard HTTP behaviour. The zero value
@@ -20,8 +22,8 @@ type HTTPQuirks struct {
 const noKeepAliveFor = time.Hour
 
 // HTTP is like NewHTTP, but applies the endpoint's workarounds.
-func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
-	h := NewHTTP(cfg, maxBody, now)
+func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time, dial hosts.DialFunc) *HTTP {
+	h := NewHTTP(cfg, maxBody, now, dial)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h.pool.shared().DisableKeepAlives = now().Before(m.noKeepAliveUntil[endpoint])

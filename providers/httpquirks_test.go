@@ -102,7 +102,7 @@ func TestOnlyHTTP2(t *testing.T) {
 		srv.EnableHTTP2 = true
 		srv.StartTLS()
 		t.Cleanup(srv.Close)
-		h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now)
+		h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now, nil)
 		defer h.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -139,7 +139,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 		defer network.Close()
 		var quirks providers.HTTPQuirks
 		countResponses := func(url string) (answered int) {
-			h := quirks.HTTP(url, nil, 0, time.Now).WithDial(network.Dial)
+			h := quirks.HTTP(url, nil, 0, time.Now, network.Dial)
 			defer h.Close()
 			for range 3 {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -195,7 +195,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 func TestRSAKeyExchange(t *testing.T) {
 	url, requests := serveTLS(t, &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}, Certificates: []tls.Certificate{rsaCertificate(t)}})
 	for _, allowed := range []bool{false, true} {
-		cfg, err := providers.TLS{Insecure: true, AllowRSAKeyExchange: allowed}.Config(providers.Machine{})
+		cfg, err := providers.TLS{Insecure: true, AllowRSAKeyExchange: allowed}.Config(providers.Pins{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +232,7 @@ func TestNegativeSerial(t *testing.T) {
 		"its own CA":  {providers.TLS{CA: ca}, fencing.Untrusted},
 		"not trusted": {providers.TLS{}, fencing.Untrusted},
 	} {
-		cfg, err := c.tls.Config(providers.Machine{})
+		cfg, err := c.tls.Config(providers.Pins{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,11 +17,11 @@ import (
 
 func explainRequest(t *testing.T, settings providers.TLS, address string) string {
 	t.Helper()
-	cfg, err := settings.Config(providers.Machine{})
+	cfg, err := settings.Config(providers.Pins{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = providers.NewHTTP(cfg, 0, time.Now).Do(t.Context(), providers.Request{Method: http.MethodGet, URL: "https://" + address})
+	_, err = providers.NewHTTP(cfg, 0, time.Now, nil).Do(t.Context(), providers.Request{Method: http.MethodGet, URL: "https://" + address})
 	if err == nil {
 		t.Fatal("the request succeeded, want a failed handshake")
 	}

@@ -2,6 +2,7 @@ package providers
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -17,8 +18,8 @@ import (
 type TLS struct {
 	// CA is a PEM bundle that is used instead of the system's roots.
 	CA []byte
-	// Fingerprint pins the certificate instead (see Machine.Fingerprint).
-	Fingerprint string
+	// Fingerprint and NextFingerprint pin the certificate instead, like those of a Machine.
+	Fingerprint, NextFingerprint string
 	// RejectUnpinned, if set, rejects every certificate that is not pinned. It is the cause or the remedy to report.
 	RejectUnpinned string
 	// Insecure disables verification. Only explicit configuration may set it.
@@ -47,21 +48,31 @@ func suitesWithRSA() []uint16 {
 // ErrFingerprint is the cause when the presented certificate is not the pinned one.
 var ErrFingerprint = errors.New("the certificate does not match the pinned fingerprint")
 
-// Config returns the client configuration for one machine, with TLS 1.2 or newer. The machine's pin
-// overrides the provider's settings.
-func (t TLS) Config(m Machine) (*tls.Config, error) {
+// Pins holds the fingerprints of the certificates that an endpoint may present. The zero value pins none.
+type Pins struct{ Current, Next string }
+
+// Pins returns the machine's own pins.
+func (m Machine) Pins() Pins { return Pins{m.Fingerprint, m.NextFingerprint} }
+
+// Pins returns the pins that apply to a machine: its own, or else the provider's.
+func (t TLS) Pins(own Pins) Pins { return cmp.Or(own, Pins{t.Fingerprint, t.NextFingerprint}) }
+
+// List returns the fingerprints that are set.
+func (p Pins) List() []string {
+	return slices.DeleteFunc([]string{p.Current, p.Next}, func(pin string) bool { return pin == "" })
+}
+
+// Config returns the client configuration for one machine, with TLS 1.2 or newer. The machine's own pins
+// override the provider's settings.
+func (t TLS) Config(own Pins) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.AllowRSAKeyExchange {
 		cfg.CipherSuites = suitesWithRSA()
 	}
-	pin := t.Fingerprint
-	if m.Fingerprint != "" {
-		pin = m.Fingerprint
-	}
-	switch {
-	case pin != "":
+	switch pins := t.Pins(own).List(); {
+	case len(pins) > 0:
 		var want [][]byte
-		for text := range strings.SplitSeq(pin, ",") {
+		for _, text := range pins {
 			sum, err := ParseFingerprint(text)
 			if err != nil {
 				return nil, err

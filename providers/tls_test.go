@@ -71,7 +71,7 @@ func serveTLS(t *testing.T, cfg *tls.Config) (url string, requests func() int) {
 
 func get(t *testing.T, cfg *tls.Config, url string) error {
 	t.Helper()
-	h := providers.NewHTTP(cfg, 0, time.Now)
+	h := providers.NewHTTP(cfg, 0, time.Now, nil)
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -108,7 +108,7 @@ func TestTrust(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			url, requests := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{c.cert}})
-			cfg, err := c.tls.Config(providers.Machine{Fingerprint: c.machine})
+			cfg, err := c.tls.Config(providers.Pins{Current: c.machine})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -143,7 +143,7 @@ func TestPinSurvivesResumption(t *testing.T) {
 		{"same pin", pin, true, nil},
 		{"another pin", otherPin, true, providers.ErrFingerprint},
 	} {
-		cfg, err := providers.TLS{Fingerprint: step.pin}.Config(providers.Machine{})
+		cfg, err := providers.TLS{Fingerprint: step.pin}.Config(providers.Pins{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -170,7 +170,7 @@ func TestOldTLSIsRefused(t *testing.T) {
 	good, goodPEM, _ := certificate(t, nil)
 	url, requests := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{good}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
 	for _, s := range []providers.TLS{{CA: goodPEM}, {Insecure: true}} {
-		cfg, err := s.Config(providers.Machine{})
+		cfg, err := s.Config(providers.Pins{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -183,11 +183,11 @@ func TestOldTLSIsRefused(t *testing.T) {
 
 func TestInvalidTLSSettings(t *testing.T) {
 	for _, s := range []providers.TLS{{CA: []byte("no PEM")}, {Fingerprint: "00"}, {Fingerprint: strings.Repeat("zz", 32)}} {
-		if _, err := s.Config(providers.Machine{}); err == nil {
+		if _, err := s.Config(providers.Pins{}); err == nil {
 			t.Errorf("Config accepted %+v", s)
 		}
 	}
-	if _, err := (providers.TLS{}).Config(providers.Machine{Fingerprint: "x"}); err == nil {
+	if _, err := (providers.TLS{}).Config(providers.Pins{Current: "x"}); err == nil {
 		t.Error("Config accepted a machine with an invalid fingerprint")
 	}
 }

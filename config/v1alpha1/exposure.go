@@ -40,14 +40,21 @@ func fromExposure(x fencing.Exposure) *Exposure {
 	if reflect.ValueOf(x).IsZero() {
 		return nil
 	}
-	return &Exposure{LeaseRenewedAt: micro(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: micro(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects,
-		Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
+	return &Exposure{LeaseRenewedAt: micro(x.LeaseRenewedAt), Running: convertStrings[string](x.Running), Released: convertStrings[string](x.Released),
+		ReleasedAt: micro(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects, Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
 }
 
 func (x *Exposure) toExposure() fencing.Exposure {
 	if x == nil {
 		return fencing.Exposure{}
 	}
-	return fencing.Exposure{LeaseRenewedAt: timeOf(x.LeaseRenewedAt), Running: x.Running, Released: x.Released, ReleasedAt: timeOf(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects,
-		Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
+	return fencing.Exposure{LeaseRenewedAt: timeOf(x.LeaseRenewedAt), Running: convertStrings[fencing.Ref](x.Running), Released: convertStrings[fencing.Ref](x.Released),
+		ReleasedAt: timeOf(x.ReleasedAt), Cause: x.Cause, Suspects: x.Suspects, Restarted: x.Restarted, ForceDeleted: x.ForceDeleted}
+}
+
+func convertStrings[To, From ~string](from []From) (to []To) {
+	for _, s := range from {
+		to = append(to, To(s))
+	}
+	return to
 }

@@ -35,7 +35,7 @@ func TestDefer(t *testing.T) {
 		"an answer":             func(_ *Cases, d *fencing.Decision) { d.Answers = make([]fencing.Answer, 1) },
 		"a hold":                func(_ *Cases, d *fencing.Decision) { d.Case.Hold.Reason = fencing.ReasonPaused },
 		"a warning":             func(_ *Cases, d *fencing.Decision) { d.Entries[0].Severity = fencing.Warning },
-		"a released pod":        func(_ *Cases, d *fencing.Decision) { d.Case.Exposure.Released = []string{"pod a/b"} },
+		"a released pod":        func(_ *Cases, d *fencing.Decision) { d.Case.Exposure.Released = []fencing.Ref{"pod a/b"} },
 		"a broken proof":        func(_ *Cases, d *fencing.Decision) { d.Case.Witnesses = nil },
 		"a small outage":        func(b *Cases, _ *fencing.Decision) { b.Put(fencing.Case{Node: "1"}, stored) },
 		"an unconfirmed write":  func(b *Cases, d *fencing.Decision) { b.NotStored("0", *d, true, now) },

@@ -121,7 +121,7 @@ func (w *worker) newSender(address string) (sender.Sender, error) {
 	case u.Scheme == "matrix":
 		return matrix.New(u)
 	case u.Scheme == "smtp":
-		trust, err := w.ch.Trust().Config(providers.Machine{})
+		trust, err := w.ch.Trust().Config(providers.Pins{})
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +180,7 @@ func (w *worker) post(ctx context.Context, to string, header http.Header, body [
 
 // request makes one request with the channel's TLS settings. Its errors omit the response, which may quote the headers (S13).
 func (w *worker) request(ctx context.Context, method, to string, header http.Header, body []byte) (providers.Answer, error) {
-	cfg, err := w.ch.Trust().Config(providers.Machine{})
+	cfg, err := w.ch.Trust().Config(providers.Pins{})
 	if err != nil {
 		return providers.Answer{}, err
 	}

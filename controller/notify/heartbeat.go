@@ -100,7 +100,7 @@ func (s *Settings) requestHeartbeat(ctx context.Context, h config.Heartbeat) (re
 		header.Set("Authorization", sender.BasicAuth(u.User.Username(), password))
 	}
 	u.User = nil
-	trust, err := providers.TLS{}.Config(providers.Machine{})
+	trust, err := providers.TLS{}.Config(providers.Pins{})
 	if err != nil {
 		return "", err
 	}

@@ -100,7 +100,7 @@ func (col *collector) addVolumes(ctx context.Context, o *fencing.Observation) er
 	names := make([]string, 0, len(attachments))
 	for _, va := range attachments {
 		name := kube.VolumeName(va)
-		if slices.Contains(o.Workloads.Leftovers, "volume "+name) {
+		if slices.Contains(o.Workloads.Leftovers, fencing.VolumeRef(name)) {
 			continue
 		}
 		names = append(names, name)

@@ -120,8 +120,7 @@ func (k Configured) trustsThroughProvider() bool {
 	if k.Endpoint == nil || !k.Endpoint.shared() || k.Endpoint.Providers[k.Driver] == nil {
 		return false
 	}
-	pin, _, _ := strings.Cut(k.Endpoint.Providers[k.Driver].Trust().Fingerprint, ",")
-	return k.Entry.Fingerprint == pin
+	return k.Entry.Fingerprint == k.Endpoint.Providers[k.Driver].Trust().Fingerprint
 }
 
 // entryAmong is like Entry, but omits a fingerprint that would override the provider's pin or CA for the same endpoint.

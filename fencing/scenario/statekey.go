@@ -63,6 +63,12 @@ func (k *keyMaker) words(ws ...string) {
 	}
 }
 
+func (k *keyMaker) refs(rs []fencing.Ref) {
+	for _, r := range rs {
+		k.words(string(r))
+	}
+}
+
 func (k *keyMaker) booleans(ts ...bool) {
 	for _, t := range ts {
 		if t {
@@ -183,9 +189,9 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 }
 
 func (k *keyMaker) ofExposure(x *fencing.Exposure, w *World) {
-	k.words(x.Running...)
+	k.refs(x.Running)
 	k.booleans(x.LeaseRenewedAt.Equal(w.lease.RenewedAt), x.Restarted, x.ForceDeleted)
-	k.words(x.Released...)
+	k.refs(x.Released)
 	k.times(x.ReleasedAt)
 }
 

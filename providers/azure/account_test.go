@@ -3,6 +3,7 @@ package azure_test
 import (
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -368,7 +369,7 @@ func TestSurvey(t *testing.T) {
 		}
 		return c.Name == "Permissions"
 	})
-	if r, a := d.Survey(t.Context(), m, true); r.Failed() || a != (fencing.Access{}) {
+	if r, a := d.Survey(t.Context(), m, true); r.Failed() || !reflect.ValueOf(a).IsZero() {
 		t.Errorf("unreadable permissions: got %+v (%s), want unknown access and no failure", a, r.Failure.Message)
 	}
 	s.Put(azureapi.Machine{Name: "one", UUID: uuid, Codes: azureapi.Settled("running"), Hibernates: true})

@@ -98,11 +98,11 @@ func TestHTTPWithoutDNS(t *testing.T) {
 		"neither":             {url: secure.URL, trust: providers.TLS{Insecure: true}, want: fencing.Unreachable},
 		"no TLS":              {url: plain.URL, want: fencing.Unreachable},
 	} {
-		cfg, err := c.trust.Config(providers.Machine{})
+		cfg, err := c.trust.Config(providers.Pins{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		client := providers.NewHTTP(cfg, 0, time.Now)
+		client := providers.NewHTTP(cfg, 0, time.Now, nil)
 		_, err = client.Do(hosts.ForCall(t.Context(), c.provesIdentity), providers.Request{Method: http.MethodGet, URL: strings.Replace(c.url, "127.0.0.1", "bmc.test", 1)})
 		client.Close()
 		got, text := fencing.NoFailure, ""

@@ -78,7 +78,7 @@ func TestParseName(t *testing.T) {
 		"metal/host-1/worker":          {}, "host-1": {}, "": {}, "/": {}, "metal/": {}, "metal/..": {}, "metal/a%2fb": {}, "metal/a?b": {},
 		"Metal/host": {}, "metal3://metal/host/a/b": {}, "aws:///eu-west-1a/i-1": {}, "https://metal/host": {}, "metal/" + strings.Repeat("a", 300): {},
 	} {
-		got, err := ParseName("metal3", address)
+		got, err := ParseName("metal3", address, nil)
 		if got != want || (err == nil) != (want != Name{}) {
 			t.Errorf("%q: got %+v, %v; want %+v", address, got, err, want)
 		}
@@ -121,7 +121,7 @@ func TestExplain(t *testing.T) {
 // configures TLS.
 func TestTLSSettingsAreRejected(t *testing.T) {
 	for _, s := range []providers.TLS{{Insecure: true}, {Fingerprint: "00"}, {CA: []byte("x")}} {
-		if _, err := New("metal3", providers.Settings{TLS: s, Now: time.Now}, nil); err == nil || !strings.Contains(err.Error(), "tls: ") {
+		if _, err := New("metal3", providers.Settings{TLS: s, Now: time.Now}, nil, nil); err == nil || !strings.Contains(err.Error(), "tls: ") {
 			t.Errorf("%+v: got %v, want an error about tls", s, err)
 		}
 	}

@@ -95,5 +95,5 @@ func locate(m providers.Machine) (access, selector, error) {
 	case m.Credentials.Username == "", m.Credentials.Password == "":
 		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; for an API key, the username is %s", keyHeader)
 	}
-	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
+	return access{host: host, creds: m.Credentials, pins: m.Pins()}, w, nil
 }

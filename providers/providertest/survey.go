@@ -2,6 +2,7 @@ package providertest
 
 import (
 	"context"
+	"reflect"
 	"testing"
 	"time"
 
@@ -84,7 +85,7 @@ func testSurveyFaults(t *testing.T, h Harness) {
 		right := s.m.Credentials
 		before := s.end.LogIns()
 		s.m.Credentials.Password = canary("wrong")
-		if r, a := s.survey(t, true); r.Failure.Kind != fencing.Unauthorized || a != (fencing.Access{}) {
+		if r, a := s.survey(t, true); r.Failure.Kind != fencing.Unauthorized || !reflect.ValueOf(a).IsZero() {
 			t.Errorf("with a wrong password: got failure %v, %+v; want Unauthorized and an empty Access", r.Failure.Kind, a)
 		}
 		if got := s.end.LogIns() - before; got != 1 {
@@ -96,7 +97,7 @@ func testSurveyFaults(t *testing.T, h Harness) {
 		s.end.Play(Hangs)
 		s.timeout = s.h.Impatient
 		s.allowOpenSessions = true
-		if r, a := s.survey(t, true); r.Failure.Kind != fencing.TimedOut || a != (fencing.Access{}) {
+		if r, a := s.survey(t, true); r.Failure.Kind != fencing.TimedOut || !reflect.ValueOf(a).IsZero() {
 			t.Errorf("hanging endpoint: got failure %v, %+v; want TimedOut and an empty Access", r.Failure.Kind, a)
 		}
 		s.end.Play(Healthy)

@@ -20,9 +20,9 @@ const maxBody = 16 << 20
 
 // access identifies an API endpoint and the credentials for it.
 type access struct {
-	host        string
-	creds       providers.Credentials
-	fingerprint string
+	host  string
+	creds providers.Credentials
+	pins  providers.Pins
 }
 
 // transport is a connection or a pool of them.
@@ -42,11 +42,11 @@ type client struct {
 
 // newClient returns a client that uses the shared connections, or its own if shared is nil.
 func (d *driver) newClient(who access, retries *providers.Budget, shared *pools) (*client, error) {
-	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
+	cfg, err := d.tls.Config(who.pins)
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.adapter.Now).WithDial(d.dial) }
+	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.adapter.Now, d.dial) }
 	api := &client{who: who, now: d.adapter.Now, retries: retries}
 	if shared == nil {
 		api.http = connect()

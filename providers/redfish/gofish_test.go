@@ -38,7 +38,7 @@ func TestGofishClientKeepsCredentialsOnTheEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := &conn{base: bmc.URL, http: providers.NewHTTP(nil, 0, time.Now), now: time.Now, token: "t"}
+	ours := &conn{base: bmc.URL, http: providers.NewHTTP(nil, 0, time.Now, nil), now: time.Now, token: "t"}
 	defer ours.http.Close()
 	for _, link := range []string{"/redfish/v1/Moved", "@" + other.Listener.Addr().String() + "/redfish/v1/Role"} {
 		if _, err := redfish.GetRole(theirs, link); err != nil || leaks.Swap(0) != 1 {
@@ -57,7 +57,7 @@ func TestGofishClientKeepsCredentialsOnTheEndpoint(t *testing.T) {
 func TestGofishGetsOnlyObjects(t *testing.T) {
 	for _, body := range []string{"null", "", "[]", "7", "<html>", `{"Id":"1"`, `{"Id":"1","Id":"2"}`} {
 		bmc := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }))
-		c := &conn{base: bmc.URL, http: providers.NewHTTP(nil, 0, time.Now), now: time.Now}
+		c := &conn{base: bmc.URL, http: providers.NewHTTP(nil, 0, time.Now, nil), now: time.Now}
 		if role, err := redfish.GetRole(c.gofish(t.Context()), "/redfish/v1/Role"); err == nil {
 			t.Errorf("%q was decoded as %+v, want an error", body, role)
 		}

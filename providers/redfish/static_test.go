@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -113,7 +114,7 @@ func TestKnownSystemBecomesUnreadable(t *testing.T) {
 	h.pages["/redfish/v1/Systems"] = fmt.Sprintf(`{"Members":[{"@odata.id":%q},{"@odata.id":%q}]}`, ours, board)
 	h.pages[board] = document(board, "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", "On")
 	r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false)
-	if wantPower(t, r, fencing.On); a.Strangers != board {
+	if wantPower(t, r, fencing.On); !slices.Equal(a.Strangers, []string{board}) {
 		t.Errorf("got Strangers %q, want %q", a.Strangers, board)
 	}
 	h.pages[ours] = document(ours, uuid, "Off")
@@ -129,11 +130,11 @@ func TestKnownSystemBecomesUnreadable(t *testing.T) {
 	// A new controller receives the other systems from its predecessor, and keeps reporting them.
 	h.Target.Strangers = a.Strangers
 	for range 2 {
-		if r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); r.Power != fencing.Off || a.Strangers != board {
+		if r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); r.Power != fencing.Off || !slices.Equal(a.Strangers, []string{board}) {
 			t.Errorf("known system: got %v (%s), Strangers %q; want Off, %q", r.Power, r.Failure.Message, a.Strangers, board)
 		}
 	}
-	h.Target.Strangers = "/redfish/v1/Systems/Board_1"
+	h.Target.Strangers = []string{"/redfish/v1/Systems/Board_1"}
 	h.Driver = newStaticDriver(t, "0s", time.Now)
 	if r := h.Read(); r.Failure.Kind != fencing.Ambiguous {
 		t.Errorf("a different system was known: got %v (%s), want Ambiguous", r.Power, r.Failure.Message)

@@ -37,7 +37,7 @@ type link struct {
 
 // dial prepares a link. It sends nothing.
 func dial(who access, t providers.TLS, with hosts.DialFunc, now func() time.Time) (*link, error) {
-	cfg, err := t.Config(providers.Machine{Fingerprint: who.fingerprint})
+	cfg, err := t.Config(who.pins)
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}

@@ -92,7 +92,7 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 	if m.Credentials.Username == "" || m.Credentials.Password == "" {
 		return access{}, "", providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
 	}
-	who := access{host: host, fingerprint: m.Fingerprint, creds: m.Credentials}
+	who := access{host: host, pins: m.Pins(), creds: m.Credentials}
 	if m.System != "" {
 		uuid := strings.ToLower(strings.TrimPrefix(m.System, scheme))
 		if !uuidForm.MatchString(uuid) {

@@ -29,6 +29,6 @@ var ofLeftovers = []mutation{
 	{"S14", "each working pod needs a working replacement", []edit{{"controller/kube/replicas.go", "if o.Unready || wasReady(pod) {", "if o.Unready || wasReady(pod) && names == nil {"}}},
 	{"S16", "ignoring a volume is no forced detach", []edit{{detachFile, "!w.ignores(t.Volume) && ", ""}}},
 	{"S16", "ignoring a drained node's volume is no forced detach", []edit{{drainedFile, " && !w.ignores(t.Volume)", ""}}},
-	{"S19", "ignoring a volume is no detach that ceph-csi fences", []edit{{emptyFile, `strings.HasPrefix(entry, "volume ")`, `strings.HasPrefix(entry, "none ")`}}},
+	{"S19", "ignoring a volume is no detach that ceph-csi fences", []edit{{emptyFile, `entry.IsVolume()`, `entry.IsVolume() && false`}}},
 	{"S5", "only a TLS alert replaces a kubelet's handshake", []edit{{"controller/internal/kubelet/handshake.go", "err != nil && !alerted(err)", "err != nil && !alerted(err) && ctx.Err() != nil"}}},
 }

@@ -173,7 +173,7 @@ func (p *process) connectChannel(cfg *tls.Config) notify.Connection {
 	if p.w.product == nil {
 		return connection{p}
 	}
-	return providers.NewHTTP(cfg, 0, p.now).WithDial(p.w.product.dialer(p).Dialer(true))
+	return providers.NewHTTP(cfg, 0, p.now, p.w.product.dialer(p).Dialer(true))
 }
 
 const teamChannel = "- {name: team, kind: Alertmanager, url: 'http://team.example.com', namespaces: [default]}\n"

@@ -225,12 +225,14 @@ func TestNextLeaderKnowsUnrelatedSystems(t *testing.T) {
 	t.Parallel()
 	withKnownMachines(t, "Confirm", func(w *world, p *process) {
 		m := w.machine("node-1")
-		m.set(func(m *machine) { m.access.Strangers = "/redfish/v1/Systems/a /redfish/v1/Systems/b" })
+		m.set(func(m *machine) { m.access.Strangers = []string{"/redfish/v1/Systems/a", "/redfish/v1/Systems/b"} })
 		w.await(20*time.Minute, "stored", func() bool { return len(w.fencingMachine("node-1").Status.Provider("bmcs").Strangers) == 2 })
 		if err := p.stop(); err != nil {
 			t.Fatal(err)
 		}
-		m.set(func(m *machine) { m.raw = func(pm providers.Machine) string { return "strangers: " + pm.Strangers } })
+		m.set(func(m *machine) {
+			m.raw = func(pm providers.Machine) string { return "strangers: " + strings.Join(pm.Strangers, " ") }
+		})
 		w.start()
 		w.crash("node-1")
 		w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })

@@ -135,10 +135,10 @@ func (h *Health) Forget(node string) {
 }
 
 // PodRemoved keeps the name of a running pod that was deleted, if the kubelet may be unable to stop it.
-func (h *Health) PodRemoved(node, entry string) {
+func (h *Health) PodRemoved(node string, pod fencing.Ref) {
 	h.changeUnfenced(node, func(s *nodeHealth) {
 		if !s.BrokenSince.IsZero() && len(s.Removed) < maxRemoved {
-			s.Removed = append(slices.Clip(s.Removed), entry)
+			s.Removed = append(slices.Clip(s.Removed), pod)
 		}
 	})
 }

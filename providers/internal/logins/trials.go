@@ -36,8 +36,9 @@ type Trials struct {
 }
 
 type trialKey struct {
-	endpoint, fingerprint string
-	creds                 providers.Credentials
+	endpoint string
+	pins     providers.Pins
+	creds    providers.Credentials
 }
 
 type trial struct {
@@ -61,7 +62,7 @@ func NewTrials(s providers.Settings, factory providers.Factory) *Trials {
 
 // Check returns the result of a recent trial with m's credentials, or runs one. endpoint distinguishes the driver's servers.
 func (t *Trials) Check(ctx context.Context, endpoint string, m providers.Machine) error {
-	now, key := t.settings.Now(), trialKey{endpoint, m.Fingerprint, m.Credentials}
+	now, key := t.settings.Now(), trialKey{endpoint, m.Pins(), m.Credentials}
 	if now.Sub(t.began) < resultValidFor {
 		return nil // the driver's own login is recent
 	}

@@ -1,7 +1,6 @@
 package onboard
 
 import (
-	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -119,8 +118,11 @@ func (p *Pin) presents(chain []certificate) {
 
 // pinnedFingerprints returns the fingerprints that the configuration accepts for a machine.
 func pinnedFingerprints(w *config.Way, m providers.Machine) []string {
-	joined := cmp.Or(m.Fingerprint, w.Provider().Trust().Fingerprint)
-	return strings.Fields(strings.ReplaceAll(normalised(joined), ",", " "))
+	pins := w.Provider().Trust().Pins(m.Pins()).List()
+	for i, pin := range pins {
+		pins[i] = normalised(pin)
+	}
+	return pins
 }
 
 // describe sanitises the certificate's text, which the endpoint controls.
