@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// AddressDoubts returns a warning for each address that cannot work. These are not errors, because
-// earlier versions accepted such files and the other machines remain usable.
+// AddressDoubts returns a warning for each address that cannot work. These are not errors, because the other machines
+// remain usable.
 func (c *Configuration) AddressDoubts() (all []Problem) {
 	for i := range c.Groups {
 		for _, w := range c.Groups[i].managementPaths {

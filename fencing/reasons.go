@@ -128,6 +128,12 @@ func (r Reason) Text() (Text, bool) {
 	return Text{Sentence: w.sentence, Explanation: sentences("", w.why, w.impact), Remedy: r.Remedy("")}, ok
 }
 
+// Known reports whether this version defines the reason. A later version may have stored others before a rollback.
+func (r Reason) Known() bool {
+	_, known := reasonTable[r]
+	return known
+}
+
 // Impact returns what is at risk. It is empty if nothing is, or if that depends on the state of the node.
 func (r Reason) Impact() string { return reasonTable[r].impact }
 

@@ -18,9 +18,6 @@ func (r *release) chart(context.Context, string) error {
 		return err
 	}
 	c.Metadata.Version, c.Metadata.AppVersion = strings.TrimPrefix(r.version, "v"), r.version
-	if c.Metadata.Annotations == nil { // The lab also packs the charts of earlier commits.
-		c.Metadata.Annotations = map[string]string{}
-	}
 	c.Metadata.Annotations["nodefence.io/image-published"] = strconv.FormatBool(r.published())
 	c.ModTime, c.SchemaModTime = r.at, r.at
 	for _, files := range [][]*common.File{c.Raw, c.Templates, c.Files} {

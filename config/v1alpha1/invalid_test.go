@@ -24,8 +24,6 @@ func TestInvalidEnumValues(t *testing.T) {
 	}{
 		{"status.state", "allowed"},
 		{"status.verdict.kind", ""},
-		{"status.verdict.reason", "allowed"},
-		{"status.hold.reason", ""},
 		{"status.powerOff.failure.kind", ""},
 		{"status.witnesses[0].readings[0].power", ""},
 		{"status.witnesses[0].readings[0].identity", ""},
@@ -33,7 +31,6 @@ func TestInvalidEnumValues(t *testing.T) {
 		{"status.witnesses[0].readings[0].failure.kind", ""},
 		{"status.requests[0].action", "allowed"},
 		{"status.timeline[0].severity", ""},
-		{"status.timeline[0].reason", "allowed"},
 	} {
 		for _, word := range []string{"Bogus", "off", "OFF", " Off", "Off\x00", "2", ""} {
 			o := fullObject(t, 7)
@@ -52,6 +49,21 @@ func TestInvalidEnumValues(t *testing.T) {
 				t.Errorf("%s is %q: got a case with the error, want the zero Case", x.path, word)
 			}
 		}
+	}
+}
+
+func TestUnknownReasonsAreKept(t *testing.T) {
+	o := fullObject(t, 7)
+	for _, path := range []string{"status.hold.reason", "status.timeline[0].reason"} {
+		put(t, o, path, "TooHot")
+	}
+	got, err := decode(t, o)
+	if err != nil || got.Hold.Reason != "TooHot" || got.Timeline[0].Reason != "TooHot" {
+		t.Fatalf("got the hold %+v and the error %v, want TooHot in the hold and the timeline", got.Hold, err)
+	}
+	put(t, o, "status.hold.reason", "")
+	if _, err := decode(t, o); err == nil || !strings.Contains(err.Error(), "status.hold.reason: is empty") {
+		t.Errorf("a hold without a reason: got the error %v, want one with the path", err)
 	}
 }
 

@@ -56,7 +56,7 @@ func taintProof(s *v1alpha1.FencingCaseStatus) proofText {
 	return describeProof(s, kind, provider)
 }
 
-// proof returns the label of the outage's proof. Servers of earlier versions omit Proof.
+// proof returns the label of the outage's proof. Without a recorded proof, that is the label of a power reading.
 func (o Outage) proof() string {
 	for _, text := range proofTexts {
 		if text.value == o.Proof {

@@ -4,7 +4,7 @@
 // Every connection starts with a lookup. If that fails or is slow, the host's last known addresses are used, but only if the
 // caller would notice that they now belong to someone else (S3). A name that no longer exists is forgotten.
 //
-// This package is part of nodefence's implementation, and is not meant for other programs.
+// A driver that does not use providers.HTTP connects with Dial.
 package hosts
 
 import (

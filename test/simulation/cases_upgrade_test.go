@@ -3,11 +3,13 @@ package simulation
 import (
 	"encoding/json"
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -83,5 +85,55 @@ func TestCRDWithoutTheDeletionFieldsStallsNoFailover(t *testing.T) {
 			w.t.Errorf("got the entries %q, want one whose field the CRD has dropped", got)
 		}
 		w.expectNoCriticalAlert()
+	})
+}
+
+// storeUnknownReasons edits node-1's case as a later version could have left it before a rollback.
+func (w *world) storeUnknownReasons(state, verdict string) {
+	now := metav1.NowMicro().UTC().Format(metav1.RFC3339Micro)
+	w.editCase(w.newestCase("node-1").Name, func(o map[string]any) {
+		status, _ := o["status"].(map[string]any)
+		timeline, _ := status["timeline"].([]any)
+		status["state"], status["provedOffAt"] = state, now
+		status["verdict"] = map[string]any{"kind": verdict, "reason": "TooCold", "since": now}
+		status["hold"] = map[string]any{"reason": "TooHot", "message": "it is too hot", "since": now, "alertedAt": now}
+		status["timeline"] = append(timeline, map[string]any{"at": now, "severity": "Warning", "reason": "TooHot", "message": "held: it is too hot"})
+		if state == "Tainting" {
+			status["taint"] = map[string]any{"intendedAt": now}
+		}
+	})
+}
+
+func TestCaseWithUnknownReasonsContinuesOnFreshEvidence(t *testing.T) {
+	t.Parallel()
+	type stored struct{ state, verdict, wantHold string }
+	forEach(t, map[string]stored{
+		"a proof":                {"Suspected", "Off", "Unreachable"},
+		"a proof and its intent": {"Tainting", "Off", "Unreachable"},
+		"a running machine":      {"Suspected", "Running", "Unreachable"},
+		"a contradiction":        {"Distrusted", "Contradicted", "Contradiction"},
+	}, func(w *world, s stored) {
+		w.useDefaults("Fence", initSettings)
+		leader := w.startSettled()
+		w.hang("node-1")
+		w.setReachable("node-1", false)
+		w.run(time.Minute)
+		leader.kill()
+		w.storeUnknownReasons(s.state, s.verdict)
+		p := w.start()
+		w.await(3*time.Minute, "a hold that this version knows", func() bool { return w.heldFor("node-1") == s.wantHold })
+		w.run(5 * time.Minute)
+		if w.tainted("node-1") || p.metric("nodefence_unusable_cases") != 0 || w.newestCase("node-1").Status.ProvedOffAt != nil {
+			w.t.Fatalf("got a taint, a proof or an unusable case, want none:\n%s", w.describe())
+		}
+		w.expectNotPoweredOff("node-1")
+		if s.state != "Distrusted" {
+			w.crash("node-1")
+			w.setReachable("node-1", true)
+			w.await(5*time.Minute, "the taint", func() bool { return w.tainted("node-1") })
+		}
+		if !slices.ContainsFunc(w.newestCase("node-1").Status.Timeline, func(e v1alpha1.TimelineEntry) bool { return e.Reason == "TooHot" }) {
+			w.t.Error("the timeline has lost the unknown reason")
+		}
 	})
 }

@@ -603,8 +603,6 @@ var invalidCaseEdits = map[string]func(map[string]any){
 	"verdict": func(o map[string]any) {
 		_ = unstructured.SetNestedField(o, "Probably off", "status", "verdict", "kind")
 	},
-	// A newer version could have written this before a rollback.
-	"reason": func(o map[string]any) { _ = unstructured.SetNestedField(o, "TooHot", "status", "verdict", "reason") },
 }
 
 func (w *world) changeAttachment(node string, change func(*storagev1.VolumeAttachment)) {

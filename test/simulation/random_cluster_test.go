@@ -408,7 +408,7 @@ func (c *chaos) followFence(f *unstructured.Unstructured) {
 	h.ceph.liftedOnFalseProof = false
 	v, n := c.openCase(h.node), c.node(h.node)
 	switch {
-	case !c.faultsEnded, !h.k.running, n == nil, v == nil, v.exactHold != "StorageFenced" && v.state != "Distrusted":
+	case !c.faultsEnded, !h.k.running, n == nil, v == nil, v.hold != "StorageFenced" && v.state != "Distrusted":
 	case about["nodefence.io/boot-id"] == bootID(h.node, h.k.boots):
 		c.logEvent(h.node, "is restarted by an operator, because its storage is fenced")
 		c.powerOn(h)

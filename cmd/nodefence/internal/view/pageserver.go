@@ -145,7 +145,7 @@ func explainStatus(response *http.Response) string {
 	case http.StatusForbidden:
 		return "you are not allowed to list pods in that namespace"
 	case http.StatusNotFound:
-		return "page not found; the controller runs without --page, or is an older version"
+		return "page not found; the controller runs without --page"
 	case http.StatusBadGateway, http.StatusServiceUnavailable:
 		return "nodefence cannot reach the API server right now; try again"
 	}
