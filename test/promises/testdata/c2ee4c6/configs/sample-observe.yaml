@@ -28,3 +28,4 @@ groups:
   mode: Observe
   machine:
     annotation: nodefence.io/bmc-address
+    allowedHosts: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"]
