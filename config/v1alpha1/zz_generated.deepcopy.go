@@ -809,6 +809,11 @@ func (in *MachineProvider) DeepCopyInto(out *MachineProvider) {
 		*out = make([]string, len(*in))
 		copy(*out, *in)
 	}
+	if in.RanOn != nil {
+		in, out := &in.RanOn, &out.RanOn
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Restarts != nil {
 		in, out := &in.Restarts, &out.Restarts
 		*out = new(MachineRestarts)

@@ -32,7 +32,7 @@ const (
 	Measured Basis = "Measured"
 	// Policy uses the durations of the group's policy.
 	Policy Basis = "Policy"
-	// Documented uses the figure in docs/performance.md for the default settings.
+	// Documented uses the default settings, with the machine's own proof window if that is known.
 	Documented Basis = "Documented"
 	// Kubernetes means that the pod's tolerations determine when Kubernetes evicts it.
 	Kubernetes Basis = "Kubernetes"

@@ -113,6 +113,10 @@ func TestRecoveries(t *testing.T) {
 	if want := (impact.Recovery{Seconds: 70, Basis: impact.Documented}); got["new"] != want {
 		t.Errorf("got %+v, want %+v", got["new"], want)
 	}
+	c.Machines[1].Status.ProofWindowSeconds = 120
+	if got, want := c.Recoveries()["new"], (impact.Recovery{Seconds: 155, Basis: impact.Documented}); got != want {
+		t.Errorf("with the long proof window: got %+v, want %+v", got, want)
+	}
 	// A case without a taint has no measurement, but its journal contains the policy.
 	for _, fc := range night.Cluster(t).Cases {
 		if len(fc.Status.ZippedJournal) > 0 {

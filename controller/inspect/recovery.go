@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,23 +24,29 @@ func (c Cluster) Recoveries() map[string]impact.Recovery {
 	for _, n := range c.Nodes {
 		paused[n.Name] = n.Paused != ""
 	}
-	groups := map[string]impact.Recovery{}
+	type alike struct {
+		group  string
+		window time.Duration
+	}
+	estimates := map[alike]impact.Recovery{}
 	nodes := map[string]impact.Recovery{}
 	for _, m := range c.Machines {
 		s := &m.Status
 		if paused[m.Name] || s.Mode == "" || s.Mode == fencing.Observe.String() || fenceable(m).Status == metav1.ConditionFalse {
 			continue
 		}
-		if _, known := groups[s.Group]; !known {
-			groups[s.Group] = c.recovery(s.Group)
+		key := alike{s.Group, time.Duration(s.ProofWindowSeconds) * time.Second}
+		if _, known := estimates[key]; !known {
+			estimates[key] = c.recovery(key.group, key.window)
 		}
-		nodes[m.Name] = groups[s.Group]
+		nodes[m.Name] = estimates[key]
 	}
 	return nodes
 }
 
-// recovery estimates a group's downtime from its cases, or else its policy, or else the defaults.
-func (c Cluster) recovery(group string) impact.Recovery {
+// recovery estimates a group's downtime from its cases, or else its policy, or else the defaults. window is the
+// proof window that the periodic check has found, or 0.
+func (c Cluster) recovery(group string, window time.Duration) impact.Recovery {
 	var took []time.Duration
 	var newest *v1alpha1.FencingCase
 	for _, fc := range c.Cases {
@@ -60,10 +67,10 @@ func (c Cluster) recovery(group string) impact.Recovery {
 	}
 	if newest != nil {
 		if decisions, err := journal.Read(newest.Status.ZippedJournal); err == nil && len(decisions) > 0 {
-			return impact.Recovery{Seconds: int(expectedDowntime(decisions[len(decisions)-1].Policy).Seconds()), Basis: impact.Policy}
+			return impact.Recovery{Seconds: int(expectedDowntime(decisions[len(decisions)-1].Policy, window).Seconds()), Basis: impact.Policy}
 		}
 	}
-	return impact.Recovery{Seconds: int(expectedDowntime(fencing.DefaultPolicy()).Seconds()), Basis: impact.Documented}
+	return impact.Recovery{Seconds: int(expectedDowntime(fencing.DefaultPolicy(), window).Seconds()), Basis: impact.Documented}
 }
 
 // downtime returns a case's median workload downtime, or nil if it is unknown. Older cases record
@@ -92,8 +99,8 @@ func median(all []time.Duration) time.Duration {
 // expectedDowntime returns how long failover takes under a policy.
 //
 //nolint:gocritic // by value, as Decide
-func expectedDowntime(p fencing.Policy) time.Duration {
-	tainted := max(lateAfter, p.SuspectAfter) + p.Hold
+func expectedDowntime(p fencing.Policy, window time.Duration) time.Duration {
+	tainted := max(lateAfter, p.SuspectAfter) + cmp.Or(window, p.Hold)
 	if !p.Fast {
 		tainted = max(tainted, timing.NotReady)
 	}

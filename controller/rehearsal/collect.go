@@ -66,6 +66,8 @@ type Way struct {
 	fencing.Source
 	Readings []fencing.Reading
 	Access   fencing.Access
+	// driver is nil if the path has no address.
+	driver providers.Driver
 }
 
 // collector holds the state of one call of Look.
@@ -230,7 +232,7 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 	col.seen.Ways = make([]Way, len(a.Ways))
 	var probes sync.WaitGroup
 	for i, w := range a.Ways {
-		col.seen.Ways[i].Source = w.Source
+		col.seen.Ways[i] = Way{Source: w.Source, driver: w.Driver}
 		if w.Usable() {
 			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, w, &col.seen.Ways[i]) })
 		}

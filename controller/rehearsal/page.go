@@ -55,7 +55,7 @@ func (r *Rehearsal) summary() []string {
 	power := &r.Stories[0]
 	hang := &r.Stories[1]
 	if !power.Released {
-		return append(text, "After a power loss, the node's workloads would not fail over, and nodefence would notify you. "+power.Held.Sentence)
+		return append(text, "After a power loss, the node's workloads would not fail over, and nodefence would raise an alert. "+power.Held.Sentence)
 	}
 	free := fmt.Sprintf("The node's workloads could start elsewhere at most %s (min:s) after a power loss", stamp(power.ReleasedAfter))
 	switch {

@@ -78,7 +78,7 @@ func (rec *recorder) observe(f scenario.Facts) (over bool) {
 		rec.add("Tainted", "nodefence taints the node, and Kubernetes starts to fail over its workloads")
 	}
 	if old.Case.Hold.Reason != c.Hold.Reason && c.Held() {
-		rec.add("Held", "the case is held (blocked), and nodefence notifies you: %s", sentence(c.Hold.Reason))
+		rec.add("Held", "the case is held (blocked), and nodefence raises an alert: %s", sentence(c.Hold.Reason))
 	}
 	if old.Case.Taint.EvacuatedAt.IsZero() && !c.Taint.EvacuatedAt.IsZero() {
 		rec.add("Released", "%s", rec.evacuationMessage())

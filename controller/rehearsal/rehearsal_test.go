@@ -85,6 +85,42 @@ func TestStoryNamesWhatOpensTheCase(t *testing.T) {
 	}
 }
 
+func TestLongWindowIsPredictedAndNamed(t *testing.T) {
+	for name, c := range map[string]struct {
+		watch, uptime time.Duration
+		long          bool
+	}{"a watch": {watch: 5 * time.Second}, "an uptime": {uptime: time.Hour}, "neither": {long: true}} {
+		bmc := managementPath("bmcs", fencing.On)
+		bmc.BMC = true
+		for i := range bmc.Readings {
+			bmc.Readings[i].Hints.Awake = c.uptime
+		}
+		r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.WatchEvery, p.Fast = c.watch, true }), bmc))
+		if err != nil {
+			t.Fatal(err)
+		}
+		named := len(r.Warnings) == 1 && strings.Contains(r.Warnings[0], "provider bmcs would not notice a restart")
+		if after := r.Stories[0].ReleasedAfter; (after > 120) != c.long || named != c.long {
+			t.Errorf("with %s: got a failover after %d s and the warnings %q, want the long window: %t", name, after, r.Warnings, c.long)
+		}
+	}
+}
+
+func TestLocalDisksHoldAHang(t *testing.T) {
+	instance := managementPath("cloud", fencing.On)
+	instance.Access.PowerOff = fencing.Denied
+	for i := range instance.Readings {
+		instance.Readings[i].Hints.LocalDisks = "its instance store"
+	}
+	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), instance))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if held := r.Stories[1].Held; !r.Stories[0].Released || held == nil || held.Reason != "LocalDisks" {
+		t.Errorf("got the hold %+v after a hang, want LocalDisks, and a failover after a power loss", held)
+	}
+}
+
 func TestEmptyNodeShowsNoPlaceholder(t *testing.T) {
 	for _, beforeDetach := range []time.Duration{0, 2 * time.Minute} {
 		seen := observedNode(policyWith(func(p *fencing.Policy) { p.AlertBeforeDetach = beforeDetach }), managementPath("bmcs", fencing.On))

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/config"
@@ -14,15 +13,6 @@ type Node struct {
 	Serial string
 	// Namespace holds the Cluster API objects that manage the machine.
 	Namespace string
-	// KubeletVersion is status.nodeInfo.kubeletVersion, which names some distributions.
-	KubeletVersion string
-}
-
-// restartsSlowly reports whether the node runs k3s or RKE2, whose service can take minutes to start the kubelet again.
-func (n Node) restartsSlowly() bool {
-	return slices.ContainsFunc([]string{"k3s", "rke2"}, func(name string) bool {
-		return strings.HasPrefix(n.ProviderID, name+"://") || strings.Contains(n.KubeletVersion, "+"+name)
-	})
 }
 
 // providerKind describes how to reach machines whose provider ID has a given scheme.

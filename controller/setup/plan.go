@@ -15,6 +15,8 @@ type Plan struct {
 
 	// probesPorts is set if the cluster is large enough for powerOff.whenSilent.
 	probesPorts bool
+	// roles divides the groups of guests for the unattended settings.
+	roles []role
 }
 
 // Group holds the Nodes that share a driver, its settings and an account.
@@ -84,7 +86,7 @@ func newPlan(nodes []Node, pairs []Pair, missing []Left, unverified bool) Plan {
 	}
 	chooseSelectors(p.Groups, others)
 	p.name()
-	p.splitByRole(nodes)
+	p.probesPorts, p.roles = len(nodes)-len(p.Machineless) >= minProbedNodes, rolesOf(nodes)
 	return p
 }
 

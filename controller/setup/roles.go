@@ -8,7 +8,7 @@ import (
 )
 
 // Hypervisors do not report a guest's own reboot, so powerOff.whenSilent can interrupt a slow one. That must not cost the
-// quorum, so only workers get the setting, and the control plane's guests need separate groups.
+// quorum, so --unattended gives only workers the setting, and the control plane's guests need separate groups.
 
 // minProbedNodes is the cluster size that the probes of powerOff.whenSilent need: the failed node, the leader's, and a reference.
 const minProbedNodes = 3
@@ -63,16 +63,14 @@ func (r role) suffix() string {
 }
 
 // splitByRole replaces each group of guests with one group for each role.
-func (p *Plan) splitByRole(nodes []Node) {
-	p.probesPorts = len(nodes)-len(p.Machineless) >= minProbedNodes
-	roles := rolesOf(nodes)
-	if !p.probesPorts || roles == nil {
+func (p *Plan) splitByRole() {
+	if p.roles == nil {
 		return
 	}
 	var groups []Group
 	for _, g := range p.Groups {
 		if g.guests() {
-			groups = append(groups, g.split(roles)...)
+			groups = append(groups, g.split(p.roles)...)
 		} else {
 			groups = append(groups, g)
 		}

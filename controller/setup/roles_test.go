@@ -2,6 +2,7 @@ package setup_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -71,14 +72,22 @@ func draftOf(p setup.Plan) string {
 	return p.Draft(setup.Names{Namespace: "nodefence", File: "nodefence.yaml"})
 }
 
-// skipsWaits reports whether the node's group has whenSilent. The node must have one group, which sets recover to match.
+func unattendedDraftOf(t *testing.T, p setup.Plan) string {
+	t.Helper()
+	if _, err := p.Unattended(); err != nil {
+		t.Fatal(err)
+	}
+	return draftOf(p)
+}
+
+// skipsWaits reports whether the node's group has whenSilent. The node must have one group, which then sets recover too.
 func skipsWaits(t *testing.T, cfg *config.Configuration, n setup.Node) bool {
 	t.Helper()
 	g, err := cfg.Group(n.NodeView)
 	if err != nil || g == nil {
 		t.Fatalf("%s with the labels %v: got no group and the error %v, want one group", n.Name, n.Labels, err)
 	}
-	if off := g.PowerOff; off.WhenSilent != (off.Recover == fencing.PowerOnAgain) || g.Mode != fencing.Observe {
+	if off := g.PowerOff; off.WhenSilent && off.Recover != fencing.PowerOnAgain || g.Mode != fencing.Observe {
 		t.Errorf("%s: got %+v in mode %s, want whenSilent only with PowerOn, in mode Observe", g.Name, off, g.Mode)
 	}
 	return g.PowerOff.WhenSilent
@@ -105,13 +114,11 @@ func TestOnlyWorkerGuestsSkipTheWaits(t *testing.T) {
 					nodes = append(nodes, node(i, labels[i]...))
 					views = append(views, nodes[i].NodeView)
 				}
-				text := draftOf(plan(nodes[:len(c.now)]))
+				text := unattendedDraftOf(t, plan(nodes[:len(c.now)]))
 				cfg := parseDraft(t, text)
-				// The user may enable the setting for the control plane too.
-				enabled := parseDraft(t, strings.ReplaceAll(text, "# powerOff: {", "powerOff: {"))
 				for i, n := range nodes {
-					if got, want := skipsWaits(t, cfg, n), labels[i] == nil; got != want || !skipsWaits(t, enabled, n) {
-						t.Errorf("a node with the labels %v: got whenSilent %t, want %t, and true without the comment marks\n%s", labels[i], got, want, text)
+					if got, want := skipsWaits(t, cfg, n), labels[i] == nil; got != want {
+						t.Errorf("a node with the labels %v: got whenSilent %t, want %t\n%s", labels[i], got, want, text)
 					}
 				}
 				for _, n := range views[:len(c.now)] {
@@ -131,24 +138,16 @@ func TestOnlyWorkerGuestsSkipTheWaits(t *testing.T) {
 	}
 }
 
-func TestWaitsAreKeptWithoutKnownWorkerGuests(t *testing.T) {
-	labelled := []setup.Node{node(0, controlPlane), node(1), node(2)}
-	for name, c := range map[string]struct {
-		driver  string
-		nodes   []setup.Node
-		offered bool
-	}{
-		"unknown roles":    {"vsphere", []setup.Node{node(0), node(1), node(2, "node-role.kubernetes.io/worker")}, true},
-		"two nodes":        {"vsphere", labelled[:2], false},
-		"physical servers": {"redfish", labelled, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			text := draftOf(guestsAt(c.driver, len(c.nodes))(c.nodes))
-			cfg := parseDraft(t, text)
-			if len(cfg.Groups) != 1 || skipsWaits(t, cfg, c.nodes[1]) || strings.Contains(text, "# powerOff: {whenSilent") != c.offered {
-				t.Errorf("want one group without whenSilent, and the setting as a comment: %t; got\n%s", c.offered, text)
-			}
-		})
+func TestPlainDraftKeepsTheWaitsAndOneGroup(t *testing.T) {
+	nodes := []setup.Node{node(0, controlPlane), node(1), node(2)}
+	plans := maps.Clone(guestPlans)
+	plans["servers"] = guestsAt("redfish", len(nodes))
+	for form, plan := range plans {
+		text := draftOf(plan(nodes))
+		cfg := parseDraft(t, text)
+		if len(cfg.Groups) != 1 || skipsWaits(t, cfg, nodes[1]) {
+			t.Errorf("%s: want one group without whenSilent; got\n%s", form, text)
+		}
 	}
 }
 
@@ -165,14 +164,14 @@ func TestRolesNarrowTheSelectorOfAMixedCluster(t *testing.T) {
 				}
 				nodes, pairs = append(nodes, n), append(pairs, setup.Pair{Node: n, Machine: m})
 			}
-			cfg := parseDraft(t, draftOf(setup.NewPlan(nodes, pairs, nil)))
-			for i, n := range nodes {
-				if got := skipsWaits(t, cfg, n); got != (i >= 2) {
-					t.Errorf("%s: got whenSilent %t, want it only for guests", n.Name, got)
+			cfg := parseDraft(t, unattendedDraftOf(t, setup.NewPlan(nodes, pairs, nil)))
+			for _, n := range nodes {
+				if !skipsWaits(t, cfg, n) {
+					t.Errorf("%s: got no whenSilent, want it for servers and worker guests", n.Name)
 				}
 			}
-			if name != "by name" && (skipsWaits(t, cfg, node(6, pools[0])) || skipsWaits(t, cfg, node(7, pools[1], controlPlane))) {
-				t.Error("got whenSilent for a later server or control plane guest, want the usual waits")
+			if name != "by name" && skipsWaits(t, cfg, node(7, pools[1], controlPlane)) {
+				t.Error("got whenSilent for a later control plane guest, want the usual waits")
 			}
 		})
 	}

@@ -414,3 +414,14 @@ func TestRestartThroughResetIsStillNoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestForecastUsesTheMachinesProofWindow(t *testing.T) {
+	p := fencing.DefaultPolicy()
+	p.Fast = true
+	s := healthySituation(&p)
+	usual := s.forecast(powerLoss).deadline
+	s.machine.ProofWindowSeconds = int64(p.HoldDomain.Seconds())
+	if got, want := s.forecast(powerLoss).deadline, usual+p.HoldDomain-p.Hold; got != want {
+		t.Errorf("got the deadline %s, want %s", got, want)
+	}
+}

@@ -51,7 +51,6 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 	s := &clusterInventory{cl: c, byConsumer: map[string]string{}, addresses: cli.AddressesOf(nodes.Items)}
 	for i := range nodes.Items {
 		n := setup.Node{NodeView: fleet.View(&nodes.Items[i]), Namespace: nodes.Items[i].Annotations["cluster.x-k8s.io/cluster-namespace"]}
-		n.KubeletVersion = nodes.Items[i].Status.NodeInfo.KubeletVersion
 		s.nodes = append(s.nodes, n)
 		if m, ok := inventory.OfNode(n.Name, n.Annotations, n.Labels); ok {
 			s.rows = append(s.rows, m)
