@@ -125,8 +125,12 @@ func (r *room) parsed(text string) *config.Configuration {
 		r.t.Errorf("check: got error %v, want no error or warning\n%s", err, errs)
 	}
 	for i := range c.Groups {
-		if g := &c.Groups[i]; g.Proof.Hold.Duration != g.Policy().Hold || g.Policy().Hold < 30*time.Second && g.Name != "libvirt" {
-			r.t.Errorf("group %s: got proof.hold %s and an effective %s, want them equal and, except for libvirt, at least 30s", g.Name, g.Proof.Hold.Duration, g.Policy().Hold)
+		g, least := &c.Groups[i], 30*time.Second
+		if g.Ways()[0].Source().BMC {
+			least = 45 * time.Second
+		}
+		if g.Policy().Hold < least && g.Name != "libvirt" {
+			r.t.Errorf("group %s: got the proof window %s, want at least %s", g.Name, g.Policy().Hold, least)
 		}
 		if mode := c.Groups[i].Mode.String(); mode != "Observe" {
 			r.t.Errorf("group %s has mode %s, want Observe", c.Groups[i].Name, mode)

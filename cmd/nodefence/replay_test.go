@@ -33,7 +33,7 @@ func TestReplaySaves(t *testing.T) {
 	if _, _, err := run(t, "replay", path, "--save", saved); clitest.ExitStatus(err) != cli.ExitFailure {
 		t.Errorf("got error %v, want a refusal to overwrite the file", err)
 	}
-	cfg := clitest.File(t, "nodefence.yaml", observing)
+	cfg := clitest.File(t, "nodefence.yaml", strings.Replace(observing, "mode:", "proof: {hold: 30s}, mode:", 1))
 	out, _, err := run(t, "replay", path, "--config", cfg, "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "held for ObserveOnly") {
 		t.Errorf("got error %v, want findings with a hold for ObserveOnly\n%s", err, out)

@@ -99,7 +99,7 @@ func TestGroupOfALaterNode(t *testing.T) {
 		"Fargate":       {[]setup.Node{instance, node(1, fargate)}, "", map[string]string{"a=b": "aws", fargate: ""}},
 		"virtual nodes": {[]setup.Node{node(0), node(1), node(2, virtual)}, "ipmi redfish", map[string]string{"a=b": "redfish", virtual: ""}},
 		"hybrid":        {[]setup.Node{node(0), node(1), instance}, "redfish redfish", map[string]string{"a=b": "aws"}},
-		"guests":        {[]setup.Node{node(0, controlPlane), node(1), node(2)}, "redfish vsphere vsphere", map[string]string{"a=b": "vsphere-workers", controlPlane: "vsphere-control-plane"}},
+		"guests":        {[]setup.Node{node(0, controlPlane), node(1), node(2)}, "redfish vsphere vsphere", map[string]string{"a=b": "vsphere", controlPlane: "vsphere"}},
 	} {
 		var machines []setup.Machine
 		for i, driver := range strings.Fields(c.drivers) {
