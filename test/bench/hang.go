@@ -13,7 +13,7 @@ import (
 
 var hangSettings = []setting{
 	{name: "default settings in Fence mode", kind: story.IPMI, hangs: true},
-	{name: "taint.fast, proof.watch 5 s, powerOff.startWithin 2 min", kind: story.IPMI, hangs: true, timing: func(t *story.Timing) {
+	{name: "taint.fast, powerOff.startWithin 2 min", kind: story.IPMI, hangs: true, timing: func(t *story.Timing) {
 		fromInit(t)
 		t.StartWithin = 2 * time.Minute
 	}},

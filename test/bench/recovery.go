@@ -41,10 +41,7 @@ func (s setting) timers() story.Timing {
 }
 
 // fromInit applies the settings that nodefence init writes for BMCs.
-func fromInit(t *story.Timing) {
-	t.Fast = true
-	t.Watch = initWatch
-}
+func fromInit(t *story.Timing) { t.Fast = true }
 
 func settings() []setting {
 	fast := func(t *story.Timing) {
@@ -58,13 +55,10 @@ func settings() []setting {
 	}
 	return []setting{
 		{name: "baseline: a script with ipmitool and kubectl", kind: story.IPMI, byScript: true},
-		{name: "default settings", kind: story.IPMI, target: 75 * time.Second},
-		{name: "settings from nodefence init, Redfish", kind: story.Redfish, target: 50 * time.Second, timing: fromInit},
-		{name: "settings from nodefence init, the leader dies too", kind: story.Redfish, leaderDies: true, target: 45 * time.Second, timing: fromInit},
-		{name: "settings from nodefence init, QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: func(t *story.Timing) {
-			fast(t)
-			t.Watch = 5 * time.Second
-		}},
+		{name: "default settings", kind: story.IPMI, target: 80 * time.Second},
+		{name: "settings from nodefence init, Redfish", kind: story.Redfish, target: 60 * time.Second, timing: fromInit},
+		{name: "settings from nodefence init, the leader dies too", kind: story.Redfish, leaderDies: true, target: 60 * time.Second, timing: fromInit},
+		{name: "settings from nodefence init, QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: fast},
 		{name: "node grace period 20 s, proof.hold 10 s", kind: story.IPMI, timing: func(t *story.Timing) {
 			t.GracePeriod = 20 * time.Second
 			t.Hold = 10 * time.Second

@@ -32,7 +32,6 @@ func (c *cluster) configure(ctx context.Context) {
 		replace("mode: Observe", "mode: Confirm")
 	}
 	if c.has(defaults) {
-		replace("watch: 5s", "watch: 0s")
 		replace("fast: true", "fast: false")
 	}
 	writeFile("config.yaml", text+"\nnotifications:\n- {name: lab, kind: Webhook, url: 'http://"+receiverName+"'}\n")

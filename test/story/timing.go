@@ -52,15 +52,15 @@ func Shortened() Timing {
 	}
 }
 
-// Defaults returns Kubernetes' and nodefence's own defaults.
+// Defaults returns Kubernetes' own defaults, and nodefence's for Redfish and IPMI.
 func Defaults() Timing {
 	return Timing{
 		GracePeriod: 50 * time.Second, MonitorPeriod: 5 * time.Second, Lease: 40 * time.Second, CycleOff: 15 * time.Second, Boot: 75 * time.Second,
-		SuspectAfter: 0, Hold: 30 * time.Second, HoldAfterPowerOff: 10 * time.Second, HoldDomain: 2 * time.Minute, Freshness: 10 * time.Second,
+		SuspectAfter: 0, Hold: 45 * time.Second, HoldAfterPowerOff: 10 * time.Second, HoldDomain: 2 * time.Minute, Freshness: 10 * time.Second,
 		Interval: 5 * time.Second, ReadTimeout: 8 * time.Second,
 		HoldAfter: 15 * time.Second, PowerOffAfter: 60 * time.Second, PowerOffTimeout: 15 * time.Second, PowerOffRetry: 30 * time.Second,
-		StartWithin: 5 * time.Minute,
-		StableFor:   30 * time.Second, MaxWait: 5 * time.Minute,
+		StartWithin: 5 * time.Minute, Watch: 5 * time.Second,
+		StableFor: 30 * time.Second, MaxWait: 5 * time.Minute,
 		LeaderLease: 30 * time.Second, LeaderRenew: 20 * time.Second, LeaderRetry: 3 * time.Second,
 	}
 }
