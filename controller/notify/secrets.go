@@ -25,12 +25,16 @@ const (
 // secretCopies reads Secrets, and falls back on the last copy while the API server is failing. Otherwise nodefence could not
 // report that failure (S14). The copy of a Secret that is deleted or forbidden is dropped.
 //
-// A 401 drops the copy too. It usually means that this replica's pod was evicted and another replica has taken over. The pod has
-// then lost its right to the Secret, and could never resolve a page that it sent with the copy.
+// A lasting 401 drops the copy too. It usually means that this replica's pod was evicted and another replica has taken over. The
+// pod has then lost its right to the Secret, and could never resolve a page that it sent with the copy. A brief 401 only fails
+// the read, because an API server without etcd rejects valid tokens just before it exits.
 type secretCopies struct {
 	from config.SecretGetter
+	now  func() time.Time
 	mu   sync.Mutex
 	last map[types.NamespacedName]map[string][]byte
+	// rejectedSince is when the current series of 401s began, or zero.
+	rejectedSince time.Time
 }
 
 // Secret implements config.SecretGetter.
@@ -48,9 +52,11 @@ func (s *secretCopies) Secret(ctx context.Context, namespace, name string) (map[
 	data, err := s.from.Secret(ctx, namespace, name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	rejectedFor := s.noteRejection(err)
 	switch {
 	case err == nil:
 		s.last[key] = data
+	case apierrors.IsUnauthorized(err) && rejectedFor <= leaderCheckEvery:
 	case apihealth.Denied(err) || apierrors.IsNotFound(err):
 		delete(s.last, key)
 	case known:
@@ -59,12 +65,24 @@ func (s *secretCopies) Secret(ctx context.Context, namespace, name string) (map[
 	return data, err
 }
 
+// noteRejection records the result of a read, and returns for how long every read has got a 401. The caller holds mu.
+func (s *secretCopies) noteRejection(err error) time.Duration {
+	if !apierrors.IsUnauthorized(err) {
+		s.rejectedSince = time.Time{}
+		return 0
+	}
+	if s.rejectedSince.IsZero() {
+		s.rejectedSince = s.now()
+	}
+	return s.now().Sub(s.rejectedSince)
+}
+
 // withCopies returns from with that fallback, or nil if from is nil.
-func withCopies(from config.SecretGetter) config.SecretGetter {
+func withCopies(from config.SecretGetter, now func() time.Time) config.SecretGetter {
 	if from == nil {
 		return nil
 	}
-	return &secretCopies{from: from, last: map[types.NamespacedName]map[string][]byte{}}
+	return &secretCopies{from: from, now: now, last: map[types.NamespacedName]map[string][]byte{}}
 }
 
 // readSecrets returns the channel's secrets, and updates w.chat and w.pager.

@@ -163,6 +163,7 @@ func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
 	events := &recorder{w: p.w}
 	return recordingNotifier{r: p.w.receiver, Notifier: notify.New(notify.Settings{
 		Channels: func() []config.Channel { return p.config.Load().Notifications }, Secrets: kube.SecretReader{Client: api},
+		Groups:    func() []config.Group { return p.config.Load().Groups },
 		Heartbeat: func() config.Heartbeat { return p.config.Load().Heartbeat },
 		Metrics:   m, Log: log, Now: p.now, Connect: p.connectChannel,
 		Trouble: func(_ bool, text string) { events.Event(nil, "Warning", "NotificationsFail", text) },

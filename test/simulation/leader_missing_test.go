@@ -213,3 +213,70 @@ func TestMissingRoleWarnsOnChannelsWithoutASecret(t *testing.T) {
 		p.expectNoLeaderAlerts(1, 0)
 	})
 }
+
+// failAPIWithRejections fails every request from now on. For 5 s from each of the given times, the error is a 401.
+func (w *world) failAPIWithRejections(rejectsAfter ...time.Duration) {
+	began := time.Now()
+	w.intercept(func(c call) error {
+		rejects := func(from time.Duration) bool {
+			return time.Since(began) >= from && time.Since(began) < from+5*time.Second
+		}
+		switch {
+		case c.resource == "machine":
+			return nil
+		case slices.ContainsFunc(rejectsAfter, rejects):
+			return errTokenRejected
+		}
+		return errors.New("connection refused")
+	})
+}
+
+// An API server that was restarted without etcd gives up after a minute, and responds to the requests in progress with 401.
+// The webhook needs the replica's copy of its Secret.
+func TestBriefRejectionInAnOutageDoesNotDelayNoLeader(t *testing.T) {
+	t.Parallel()
+	for at := 25 * time.Second; at <= 115*time.Second; at += 5 * time.Second {
+		t.Run(at.String(), func(t *testing.T) {
+			withShippedSettings(t, "Confirm", func(w *world) {
+				w.startSettled()
+				w.failAPIWithRejections(at, at+70*time.Second)
+				w.await(135*time.Second, "warned on both channels that there is no leader", func() bool {
+					return w.warnsOfNoLeader() && strings.Contains(w.receiver.allBodies(), `"kind":"Controller"`)
+				})
+			})
+		})
+	}
+}
+
+// cutOffFromAPI leaves the requests of a node's kubelet and replica without a response, until the replica has been evicted and has
+// paged. Its token is rejected afterwards.
+func (p *product) cutOffFromAPI(node string, lasts time.Duration) {
+	p.t.Helper()
+	replica, until := p.replicaOn(node), time.Now().Add(lasts)
+	p.observers = append(p.observers, func() {
+		if time.Now().Before(until) {
+			replica.tokenValidUntil = until
+			replica.process.failServer(serverFault{main: true, leases: true}, 2*time.Second)
+		}
+	})
+	p.disconnectKubelets(node)
+	p.run(lasts)
+	if got := p.pager.withReason("NoLeader"); len(got) != 1 || got[0].resolved {
+		p.t.Fatalf("got %s on the pager, want one open NoLeader", got)
+	}
+}
+
+func TestLeaderResolvesTheWarningOfAnEvictedStandby(t *testing.T) {
+	ends := map[string]func(*product){
+		"the node is repaired":       func(p *product) { p.repair("node-2") },
+		"the machine is powered off": func(p *product) { p.must(p.servers["node-2"].ForceOff(byTest)) },
+	}
+	eachOf(t, site{platform: onIPMI, size: 5, followsManual: true, onlyConfirm: true}, ends, func(p *product, end func(*product)) {
+		p.cutOffFromAPI("node-2", 6*time.Minute)
+		end(p)
+		p.run(5 * time.Minute)
+		if got := p.pager.withReason("NoLeader"); len(got) != 1 || !got[0].resolved {
+			p.t.Errorf("got %s on the pager, want one resolved NoLeader", got)
+		}
+	})
+}

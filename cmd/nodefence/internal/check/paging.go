@@ -31,6 +31,20 @@ func pagingFindings(ctx context.Context, cfg *config.Configuration, api kube.API
 	return []installation.Finding{pagerFinding(cfg.Groups, routes), switchFinding(ctx, cfg.Heartbeat, secrets, inside), lostProtectionFinding(cfg.Groups, routes)}
 }
 
+// warnIfUnpaged calls warn if no channel would page for a group that fences. Without secrets, a channel that has its URL in a
+// Secret counts as a pager.
+func warnIfUnpaged(ctx context.Context, cfg *config.Configuration, secrets config.SecretGetter, warn func(string)) {
+	var pagers []*config.Channel
+	for i := range cfg.Notifications {
+		if ch := &cfg.Notifications[i]; notify.CanPage(ctx, ch, secrets) {
+			pagers = append(pagers, ch)
+		}
+	}
+	if groups := notify.UnpagedGroups(cfg.Groups, pagers); len(groups) > 0 {
+		warn(notify.UnpagedWarning(groups))
+	}
+}
+
 // route is a channel, and what is known of its destination. A channel whose URL cannot be read gets the benefit of the
 // doubt, because the finding about its Secret reports that.
 type route struct {
@@ -57,14 +71,6 @@ func routeOf(ctx context.Context, ch *config.Channel, secrets config.SecretGette
 	return r
 }
 
-// reportsHolds reports whether the channel accepts the warnings about a group's dead BMCs and hung machines.
-func (r route) reportsHolds(group string) bool {
-	wants := func(reason fencing.Reason) bool {
-		return r.Wants(message.Notice{Kind: message.Held, Group: group, Entry: fencing.Entry{Severity: fencing.Warning, Reason: reason}})
-	}
-	return wants(fencing.ReasonUnreachable) && wants(fencing.ReasonPoweredOn)
-}
-
 // reach is how well the warnings about a group reach on-call, from worst to best.
 type reach int
 
@@ -81,7 +87,7 @@ func reachOf(group string, routes []route) (reach, []string) {
 	var names []string
 	var pager, outside, pagerOutside bool
 	for _, r := range routes {
-		if r.reportsHolds(group) {
+		if notify.ReportsHolds(r.Channel, group) {
 			names = append(names, r.Name)
 			pager = pager || !r.chat
 			outside = outside || !r.inside
