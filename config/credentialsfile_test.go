@@ -58,6 +58,19 @@ func TestPasswordsAsTyped(t *testing.T) {
 		"null":              "!put it in quotes",
 		"~":                 "!put it in quotes",
 		"s3\u00a0cret":      "s3\u00a0cret",
+		"‘s3cret’":          "!curly quote",
+		"“s3cret”":          "!curly quote",
+		"„s3cret“":          "!curly quote",
+		"«s3cret»":          "!curly quote",
+		"‘s3cret'":          "!curly quote",
+		"'s3cret’":          "!curly quote",
+		"‘s3: cret’":        "!curly quote",
+		"‘s3 # cret’":       "!curly quote",
+		"s3cret\u00a0":      "!invisible character",
+		"'s3cret'\u00a0":    "!invisible character",
+		"\u200bs3cret":      "!invisible character",
+		"'‘s3cret’'":        "‘s3cret’",
+		"s3’cret":           "s3’cret",
 		"größe":             "größe",
 		"correct horse  ab": "correct horse  ab",
 	} {
@@ -79,6 +92,17 @@ func TestPasswordsAsTyped(t *testing.T) {
 			if err != nil || got != (providers.Credentials{Username: "root", Password: want, Doubt: doubt}) {
 				t.Errorf("%q: got %q, %v; want %q", typed, got.Password, err, want)
 			}
+		}
+	}
+}
+
+func TestAccountCopiedFromAPageNamesTheCause(t *testing.T) {
+	for text, want := range map[string]string{
+		"username:\u00a0root\npassword: 's3cret'\n":          "non-ASCII space",
+		"```yaml\nusername: root\npassword: 's3cret'\n```\n": "Markdown",
+	} {
+		if _, err := parseCredentials([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "cret") {
+			t.Errorf("%q: got error %v, want one with %q and without the password", text, err, want)
 		}
 	}
 }

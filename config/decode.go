@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/xhit/go-str2duration/v2"
 	"go.yaml.in/yaml/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -97,9 +97,17 @@ func (d decoder) mapping(n *yaml.Node, path string, out reflect.Value) {
 	}
 }
 
+// maxMappings bounds a list of mappings, such as groups, whose items take much more memory than their text. It allows
+// one for each of 10,000 nodes.
+const maxMappings = 10_000
+
 func (d decoder) list(n *yaml.Node, path string, out reflect.Value) {
 	if n.Kind != yaml.SequenceNode {
 		d.add(path, "must be a list (each item begins with `- `), but is %s", describe(n))
+		return
+	}
+	if out.Type().Elem().Kind() == reflect.Struct && len(n.Content) > maxMappings {
+		d.add(path, "has %d items, but the limit is %d", len(n.Content), maxMappings)
 		return
 	}
 	list := reflect.MakeSlice(out.Type(), len(n.Content), len(n.Content))
@@ -145,12 +153,12 @@ func (d decoder) scalar(n *yaml.Node, path string, out reflect.Value) {
 }
 
 func (d decoder) duration(n *yaml.Node, path string, out reflect.Value) {
-	const want = "a duration with a unit, such as 30s or 5m"
+	const want = "a duration with a unit, such as 30s, 5m or 7d"
 	if n.Kind != yaml.ScalarNode {
 		d.add(path, "must be %s, but is %s", want, describe(n))
 		return
 	}
-	v, err := time.ParseDuration(n.Value)
+	v, err := str2duration.ParseDuration(n.Value)
 	// ParseDuration accepts a bare 0, but we require a unit.
 	if err != nil || n.ShortTag() != "!!str" {
 		d.add(path, "is %q, but must be %s", clip(n.Value), want)

@@ -50,10 +50,8 @@ func diagnoseSyntax(data []byte, line int) (cause string, at int) {
 	for at = min(line, len(lines)); at >= max(1, line-1); at-- {
 		text := lines[at-1]
 		switch {
-		case strings.HasPrefix(strings.TrimSpace(text), "```"):
-			return "; remove the ```, which is Markdown copied from a page", at
-		case strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }):
-			return "; this line has a non-ASCII space, probably copied from a web page, so retype it", at
+		case pasteHint(text) != "":
+			return pasteHint(text), at
 		case strings.Contains(text, "\t"):
 			return "; this line has a tab, so replace it with spaces", at
 		case bareTemplate.MatchString(text):
@@ -65,6 +63,17 @@ func diagnoseSyntax(data []byte, line int) (cause string, at int) {
 		}
 	}
 	return "", line
+}
+
+// pasteHint returns a hint if a line shows that it was copied from a web page.
+func pasteHint(line string) string {
+	switch {
+	case strings.HasPrefix(strings.TrimSpace(line), "```"):
+		return "; remove the ```, which is Markdown copied from a page"
+	case strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }):
+		return "; this line has a non-ASCII space, probably copied from a web page, so retype it"
+	}
+	return ""
 }
 
 // missingSpaceHint returns a hint if n is one of the fields, written without a space after the

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -30,5 +31,22 @@ func TestDeepNesting(t *testing.T) {
 				t.Errorf("parsing %d bytes allocated %d, want at most 300 MiB", len(file), took)
 			}
 		})
+	}
+}
+
+func TestLongListsAreRefusedAsAWhole(t *testing.T) {
+	const head = "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\n"
+	items := func(item string, n int) string { return "[" + strings.Repeat(item+",", n) + "]" }
+	for _, c := range []struct{ text, want string }{
+		{"groups: " + items("a", maxMappings+1), "groups: has 10001 items, but the limit is 10000"},
+		{"providers: " + items("{}", maxMappings+1), "providers: has 10001 items"},
+		{"notifications: " + items("{}", maxMappings+1), "notifications: has 10001 items"},
+		{"groups: [{also: " + items("{}", maxMappings+1) + "}]", "groups[0].also: has 10001 items"},
+		{"notifications: [{namespaces: " + items("A", maxValues) + "}]", "more than 500000 values"},
+	} {
+		var invalid *Error
+		if _, err := Parse([]byte(head+c.text), stubRegistry()); !errors.As(err, &invalid) || !strings.Contains(err.Error(), c.want) || len(invalid.Problems) > 20 {
+			t.Errorf("%.30s: got error %.300v, want few problems, including %q", c.text, err, c.want)
+		}
 	}
 }

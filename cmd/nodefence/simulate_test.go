@@ -34,6 +34,11 @@ func TestSimulate(t *testing.T) {
 			t.Errorf("%s: got error %v, want a failure that names the file", name, err)
 		}
 	}
+	for _, text := range []string{"", "# only a comment\n"} {
+		if _, _, err := run(t, "simulate", "--verify", clitest.File(t, "empty.txt", text)); clitest.ExitStatus(err) != cli.ExitFailure {
+			t.Errorf("--verify of %q: got error %v, want a failure", text, err)
+		}
+	}
 	if _, _, err := run(t, "simulate", filepath.Join(t.TempDir(), "missing")); clitest.ExitStatus(err) != cli.ExitFailure {
 		t.Errorf("missing file: got error %v, want status 1", err)
 	}

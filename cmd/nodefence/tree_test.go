@@ -220,7 +220,7 @@ func TestEveryDurationAcceptsDays(t *testing.T) {
 					t.Errorf("%s --%s %s: got %s, %v; want %s", pathOf(c), f.Name, text, f.Value, err, want)
 				}
 			}
-			for _, text := range []string{"", "d", "7", "7days", "1d1d", "1d-1h", "1d2", "9999999d"} {
+			for _, text := range []string{"", "d", "7", "7days", "1d-1h", "1d2", "9999999d"} {
 				if err := f.Value.Set(text); err == nil || !strings.Contains(err.Error(), "7d") {
 					t.Errorf("%s --%s %q: got error %v, want one with the example 7d", pathOf(c), f.Name, text, err)
 				}

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/yaml"
+	sigsyaml "sigs.k8s.io/yaml"
 )
 
 // NeededFor is the annotation that marks an optional object. Its value is the configuration field,
@@ -32,11 +33,17 @@ const DefaultNamespace = "nodefence"
 // In rewrites a manifest for another namespace, by the same rules as the Helm chart.
 func In(text []byte, namespace string) []byte {
 	return []byte(strings.NewReplacer(
-		"namespace: "+DefaultNamespace, "namespace: "+namespace,
+		"namespace: "+DefaultNamespace, "namespace: "+YAMLName(namespace),
 		"kubectl -n "+DefaultNamespace+" ", "kubectl -n "+namespace+" ",
 		"system:serviceaccount:"+DefaultNamespace+":", "system:serviceaccount:"+namespace+":",
-		"kind: Namespace\nmetadata:\n  name: "+DefaultNamespace, "kind: Namespace\nmetadata:\n  name: "+namespace,
+		"kind: Namespace\nmetadata:\n  name: "+DefaultNamespace, "kind: Namespace\nmetadata:\n  name: "+YAMLName(namespace),
 	).Replace(string(text)))
+}
+
+// YAMLName returns the name of a Kubernetes object as a YAML string. A name such as 2024 or no needs quotes.
+func YAMLName(name string) string {
+	text, _ := sigsyaml.Marshal(name) // A string always encodes.
+	return strings.TrimSpace(string(text))
 }
 
 // manifest is one object of one file.

@@ -46,6 +46,9 @@ func (r *fileReader) readText(text string) error {
 	if len(rows) > maxEntries {
 		return errTooManyEntries
 	}
+	if at := slices.IndexFunc(rows, func(r row) bool { return len(r.cells) > xlsx.MaxColumns && !r.isComment() }); at >= 0 {
+		return fmt.Errorf("has more than %d columns on line %d; delete the columns that init does not need", xlsx.MaxColumns, rows[at].number)
+	}
 	if r.format = l.name; l.name == "" || !r.readTables(rows, r.place, l.gap == nil) {
 		r.format = plainList
 		r.readPlain(rows, r.place)
@@ -101,7 +104,7 @@ func (l layout) split(text string, limit int) []row {
 			text = rest
 			continue
 		case l.gap != nil:
-			next.aligned, next.cells = line, l.gap.Split(strings.TrimFunc(line, isBlank), xlsx.MaxColumns)
+			next.aligned, next.cells = line, l.gap.Split(strings.TrimFunc(line, isBlank), xlsx.MaxColumns+1)
 		default:
 			next.cells, rest = splitRecord(text, l.separator)
 		}
@@ -149,6 +152,7 @@ func (l layout) cutAtStrayQuote(r *row) (swallowed []row) {
 
 // splitRecord returns the cells of the first CSV record, and the text after it. A quote that does not enclose a whole cell
 // is ordinary text. encoding/csv would either reject the file or, with LazyQuotes, read the following rows into the cell.
+// Beyond the last column, it returns only the first cell that has a value.
 func splitRecord(text string, separator byte) (cells []string, rest string) {
 	ends := string(separator) + "\n"
 	for {
@@ -160,8 +164,8 @@ func splitRecord(text string, separator byte) (cells []string, rest string) {
 			}
 			cell, after = text[:end], text[end:]
 		}
-		if len(cells) < xlsx.MaxColumns {
-			cells = append(cells, strings.TrimFunc(cell, isBlank))
+		if cell = strings.TrimFunc(cell, isBlank); len(cells) < xlsx.MaxColumns || len(cells) == xlsx.MaxColumns && cell != "" {
+			cells = append(cells, cell)
 		}
 		if after == "" || after[0] == '\n' {
 			return cells, strings.TrimPrefix(after, "\n")

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/nodefence/nodefence/providers/textfile"
 )
 
 // This file recognises values by their form.
@@ -20,7 +22,8 @@ var (
 	// roundedNumber is a large number as spreadsheets show it, without its last digits.
 	roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-	placeholders   = []string{"", "n/a", "n.a.", "na", "none", "null", "nil", "tbd", "todo", "?", "x", "unknown", "#n/a", "#ref!", "#value!", "#name?", "dhcp", "auto", "pending"}
+	placeholders = []string{"", "n/a", "n.a.", "na", "none", "null", "nil", "tbd", "todo", "?", "x", "unknown", "#n/a", "#ref!", "#value!", "#name?", "dhcp", "auto", "pending",
+		textfile.Lost} // a dash or a no-break space in another encoding
 	answers        = map[string]bool{"yes": true, "y": true, "true": true, "enabled": true, "on": true, "no": false, "n": false, "false": false, "disabled": false, "off": false}
 	privateDomains = []string{"lan", "local", "localdomain", "internal", "lab", "home", "corp", "test", "example", "intern", "private", "mgmt", "oob"}
 	publicDomains  = []string{"com", "net", "org", "edu", "gov", "mil", "int", "info", "biz", "cloud", "dev", "arpa"}

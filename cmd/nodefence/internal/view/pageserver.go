@@ -18,6 +18,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/page"
+	"github.com/nodefence/nodefence/providers/textfile"
 )
 
 const (
@@ -54,7 +55,15 @@ func (s pageServer) client(a *cli.Access, at *url.URL, local bool) (*http.Client
 	// A pod's self-signed certificate cannot be verified. On loopback, kubectl has secured the
 	// connection.
 	insecure := local && s.caFile == ""
-	transport, err := rest.TransportFor(&rest.Config{Host: at.Host, TLSClientConfig: rest.TLSClientConfig{CAFile: s.caFile, Insecure: insecure}})
+	trust := rest.TLSClientConfig{Insecure: insecure}
+	if s.caFile != "" {
+		ca, err := textfile.Read(s.caFile, textfile.MaxPEM)
+		if err != nil {
+			return nil, fmt.Errorf("--server-ca: %w", err)
+		}
+		trust.CAData = ca
+	}
+	transport, err := rest.TransportFor(&rest.Config{Host: at.Host, TLSClientConfig: trust})
 	if err == nil && at.Scheme == "https" {
 		transport, err = withToken(a, transport)
 	}

@@ -118,6 +118,9 @@ func (s *sheetReader) cell(d *xml.Decoder, kind string) error {
 	if link != nil {
 		value = cmp.Or(value, link[1]) // only a spreadsheet program stores a formula's result
 	}
+	if s.column >= MaxColumns && strings.TrimSpace(value) != "" {
+		return errTooWide
+	}
 	if value == "" || s.column >= MaxColumns {
 		return nil
 	}

@@ -17,19 +17,25 @@ import (
 )
 
 const (
-	// MaxColumns is the number of columns that are read.
+	// MaxColumns is the number of columns that may have values.
 	MaxColumns = 200
 	// maxBytes bounds each uncompressed part, and maxTotalBytes all parts that are read.
 	maxBytes      = 64 << 20
 	maxTotalBytes = 2 * maxBytes
 	// maxCells bounds the cells of a workbook, including the empty ones to the left of a value.
 	maxCells = 4_000_000
+	// maxDepth bounds the nesting of XML elements, each of which the decoder keeps. Excel needs about 10 levels.
+	maxDepth = 100
+	// maxTokenBytes bounds a tag or a text, because attributes take ten times their size. A cell has at most 32,767 characters.
+	maxTokenBytes = 1 << 20
 )
 
 var (
 	errMissing  = errors.New("is a damaged workbook, or not an Excel workbook; save it as .xlsx or CSV")
 	errDamaged  = errors.New("is a damaged workbook; open it and save it again")
 	errTooLarge = fmt.Errorf("is a workbook with more than %d cells, or more than %d bytes in one part or %d in all; save the sheet with the machines as CSV", maxCells, maxBytes, maxTotalBytes)
+	errTooWide  = fmt.Errorf("has a sheet with more than %d columns; hide that sheet, or delete the columns that init does not need", MaxColumns)
+	errBadXML   = fmt.Errorf("is a damaged workbook, whose XML is nested deeper than %d levels or has a tag of more than %d bytes; open it and save it again", maxDepth, maxTokenBytes)
 )
 
 // Sheet is a worksheet. A hidden sheet has no rows.
@@ -127,7 +133,7 @@ func (w *workbook) scan(name string, visit func(*xml.Decoder, xml.StartElement) 
 		return errDamaged
 	}
 	defer r.Close()
-	for d := xml.NewDecoder(r); ; {
+	for d := xml.NewTokenDecoder(newTokenLimiter(r)); ; {
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -135,13 +141,45 @@ func (w *workbook) scan(name string, visit func(*xml.Decoder, xml.StartElement) 
 		if e, ok := token.(xml.StartElement); ok {
 			err = visit(d, e)
 		}
-		if errors.Is(err, errTooLarge) {
-			return errTooLarge
+		for _, limit := range []error{errTooLarge, errTooWide, errBadXML} {
+			if errors.Is(err, limit) {
+				return limit
+			}
 		}
 		if err != nil { // its text can quote a cell
 			return errDamaged
 		}
 	}
+}
+
+// tokenLimiter is an xml.TokenReader that enforces maxDepth and maxTokenBytes.
+type tokenLimiter struct {
+	input *io.LimitedReader
+	from  *xml.Decoder
+	depth int
+}
+
+func newTokenLimiter(r io.Reader) *tokenLimiter {
+	input := &io.LimitedReader{R: r}
+	return &tokenLimiter{input: input, from: xml.NewDecoder(input)}
+}
+
+// Token returns the next raw token. The decoder that calls it matches the tags.
+func (l *tokenLimiter) Token() (xml.Token, error) {
+	l.input.N = maxTokenBytes
+	token, err := l.from.RawToken()
+	if l.input.N == 0 {
+		return nil, errBadXML
+	}
+	switch token.(type) {
+	case xml.StartElement:
+		if l.depth++; l.depth > maxDepth {
+			return nil, errBadXML
+		}
+	case xml.EndElement:
+		l.depth--
+	}
+	return token, err
 }
 
 // relationships returns the targets that a part refers to, by ID.

@@ -41,11 +41,17 @@ func TestRead(t *testing.T) {
 		twoRows + `<mergeCell ref="B1:C1048576"/><hyperlink ref="B1" r:id="L"/>`:                   "[{1 [1 2] map[1:https://a]} {2 [3 2] map[1:https://a]}]",
 		twoRows + `<mergeCell ref="A2:B2"/><mergeCell ref="?"/><hyperlink ref="A1" location="x"/>`: "[{1 [1 2] map[]} {2 [3] map[]}]",
 		`<row r="7"><c r="B7" t="str"><f>HYPERLINK("https://b","open")</f><v>open</v></c></row>`:   "[{7 [ open] map[1:https://b]}]",
-		`<row><c t="inlineStr"><is><t>a_x005F_x0041_</t></is></c><c r="XFD1"><v>1</v></c></row>`:   "[{1 [a_x0041_] map[]}]",
-		`<row><c t="s"><v>9</v></c></row>`:                                                         "damaged",
-		twoRows + `<row><c><v>&canary;`:                                                            "damaged",
-		twoRows + `<canary>`:                                                                       "damaged",
-		strings.Repeat(`<row><c r="GR1"><v>1</v></c></row>`, 20_001):                               "more than 4000000 cells",
+		`<row><c t="inlineStr"><is><t>a_x005F_x0041_</t></is></c><c r="XFD1" s="1"/></row>`:        "[{1 [a_x0041_] map[]}]",
+		`<row><c r="GS1"><v>1</v></c></row>`:                                                       "more than 200 columns",
+		strings.Repeat("<a>", 99) + strings.Repeat("</a>", 99) + twoRows:                           "[{1 [1 2]",
+		strings.Repeat("<a>", 100):                                   "deeper than 100 levels",
+		"<row><c>" + strings.Repeat("<a>", 100):                      "deeper than 100 levels",
+		"<a " + strings.Repeat(`b="" `, 300_000) + "/>":              "more than 1048576 bytes",
+		"<row><c><rPh>" + strings.Repeat("<a>", 100):                 "deeper than 100 levels",
+		`<row><c t="s"><v>9</v></c></row>`:                           "damaged",
+		twoRows + `<row><c><v>&canary;`:                              "damaged",
+		twoRows + `<canary>`:                                         "damaged",
+		strings.Repeat(`<row><c r="GR1"><v>1</v></c></row>`, 20_001): "more than 4000000 cells",
 	} {
 		sheets, err := xlsx.Read(workbook(t, sheet))
 		got := fmt.Sprint(err)
