@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"encoding/json"
 	"io/fs"
 	"os"
@@ -47,6 +48,22 @@ func noError(t *testing.T, err error) {
 	}
 }
 
+// alignKeys pads compact JSON with spaces, so that each key begins at a multiple of 3 bytes. Helm compresses the base64 of
+// a chart's files, in which repeated text looks the same only at such distances.
+func alignKeys(t *testing.T, compact []byte) string {
+	t.Helper()
+	var lines bytes.Buffer
+	noError(t, json.Indent(&lines, compact, "", ""))
+	var out []byte
+	for line := range strings.SplitSeq(lines.String(), "\n") {
+		for strings.HasPrefix(line, `"`) && len(out)%3 != 0 {
+			out = append(out, ' ')
+		}
+		out = append(out, line...)
+	}
+	return string(out)
+}
+
 // generatedFiles returns the content of each generated file, by its path.
 func generatedFiles(t *testing.T) map[string]string {
 	t.Helper()
@@ -57,7 +74,7 @@ func generatedFiles(t *testing.T) map[string]string {
 	}
 	files := map[string]string{"chart/generated/samples/observe.yaml": read("samples/observe.yaml")}
 	// Helm stores the chart in the same Secret as the configuration, so the chart's files omit comments, the
-	// indentation of the CRDs and the descriptions in the schema.
+	// indentation of the CRDs, and the parts of the schema that their reader ignores.
 	comment := regexp.MustCompile(`(?m)^ *#.*\n`)
 	for _, pattern := range []string{"crd/*.yaml", "rbac/*.yaml", "rbac/*/*.yaml", "alerts/*.yaml", "watchdog/*.yaml"} {
 		names, err := fs.Glob(os.DirFS("."), pattern)
@@ -67,9 +84,9 @@ func generatedFiles(t *testing.T) map[string]string {
 			if strings.HasPrefix(name, "crd/") {
 				compact, err := yaml.YAMLToJSON([]byte(text))
 				noError(t, err)
-				text = string(compact) + "\n"
+				text = alignKeys(t, compact) + "\n"
 			}
-			files["chart/generated/"+name] = "# Generated from config/" + name + ". Do not edit.\n" + text
+			files["chart/generated/"+name] = "# Generated. Do not edit.\n" + text
 		}
 	}
 	delete(files, "chart/generated/rbac/namespace.yaml") // helm install --create-namespace creates it.
@@ -92,8 +109,14 @@ func generatedFiles(t *testing.T) map[string]string {
 			field.Description = ""
 		}
 	}
-	files["chart/values.schema.json"] = values + marker + types.members(t) + "  }\n}\n"
 	files["chart/generated/types.json"] = "{\n" + types.members(t) + "}\n" // Templates cannot read values.schema.json.
+	for _, s := range types {
+		s.Exclusive, s.Order = nil, nil
+		for _, field := range s.Properties {
+			field.Range, field.Default = nil, ""
+		}
+	}
+	files["chart/values.schema.json"] = values + marker + types.members(t) + "  }\n}\n"
 	for name, text := range files {
 		if strings.HasSuffix(name, ".json") && !json.Valid([]byte(text)) {
 			t.Fatalf("%s would not be valid JSON", name)

@@ -14,9 +14,8 @@ func TestFinalizerIsEnabledWhereThePlatformDeletesNodes(t *testing.T) {
 	} {
 		plan := setup.NewPlan([]setup.Node{{NodeView: config.NodeView{Name: "node-1", ProviderID: providerID}}}, nil, nil)
 		names := setup.Names{Namespace: "nodefence", File: "nodefence.yaml", Release: "nodefence"}
-		enabled, permitted := strings.Contains(plan.Draft(names), "finalizer: true"), strings.Contains(names.Install(plan), "--set finalizer=true")
-		if enabled != want || permitted != want {
-			t.Errorf("%s: got the setting %t and its permission %t, want both %t", providerID, enabled, permitted, want)
+		if got := strings.Contains(plan.Draft(names), "finalizer: true"); got != want {
+			t.Errorf("%s: got the setting %t, want %t", providerID, got, want)
 		}
 	}
 }

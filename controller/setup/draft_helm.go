@@ -2,13 +2,13 @@ package setup
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/controller/internal/cmdline"
 )
 
-// helmInstall returns the Helm command that installs the plan. It keeps the other values of an existing release.
+// helmInstall returns the Helm command that installs the plan. It keeps the values that were set for an existing release.
+// It drops the defaults of that release's chart, which could override the permissions that the chart derives from the file.
 func (n Names) helmInstall(p Plan) string {
 	command := "helm upgrade --install " + cmdline.Quote(cmp.Or(n.Release, "nodefence")) + " config/chart --namespace " + n.Namespace
 	switch {
@@ -17,19 +17,9 @@ func (n Names) helmInstall(p Plan) string {
 	case n.Values:
 		return command + " --reset-then-reuse-values --values " + cmdline.Quote(n.File)
 	}
-	command += " --reuse-values --set-file config=" + cmdline.Quote(n.File) + " --set fast=true"
-	if slices.ContainsFunc(p.paths(), Group.losesNodes) {
-		command += " --set finalizer=true"
-	}
+	command += " --reset-then-reuse-values --set-file config=" + cmdline.Quote(n.File)
 	if p.hasWatchdogs() {
 		command += " --set watchdog.enabled=true"
-	}
-	secrets := p.Secrets()
-	for _, u := range n.urls() {
-		secrets = append(secrets, u.secret)
-	}
-	if len(secrets) > 0 {
-		command += " --set 'secrets={" + strings.Join(secrets, ",") + "}'"
 	}
 	return command
 }

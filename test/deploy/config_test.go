@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"sigs.k8s.io/yaml"
@@ -25,6 +27,11 @@ groups:
   provider: bmcs
   machine: {nodes: {a: 127.0.0.1}}
 `
+
+const withPager = minimal + "notifications: [{name: oncall, kind: Shoutrrr, severity: Warning, credentials: {secret: {name: pager}}}]\n"
+
+// compressedConfig begins like the output of gzip | base64. The chart does not read any further.
+const compressedConfig = "H4sIAAAAAAAAAwMAAAAAAAAAAAA="
 
 func asMapping(text string) string {
 	return "config:" + strings.ReplaceAll("\n"+text, "\n", "\n  ") + "\n"
@@ -60,7 +67,7 @@ func granted(t *testing.T, all objects) (names []string) {
 	return names
 }
 
-func TestPermissionsAreDerivedFromAMapping(t *testing.T) {
+func TestPermissionsAreDerivedFromTheConfiguration(t *testing.T) {
 	full := strings.Replace(minimal, "groups:", "- {name: own, driver: redfish, credentials: {secret: {namespace: metal}}, tls: {caSecret: {name: ca}}}\ngroups:", 1) + `
   also: [{provider: own, machine: {nodes: {a: {address: 127.0.0.2, secretName: bmc-a}}}}]
   taint: {fast: true, finalizer: true}
@@ -71,15 +78,62 @@ impact: {every: 1h}
 notifications: [{name: chat, kind: Shoutrrr, credentials: {secret: {namespace: fencing, name: chat}}}]
 heartbeat: {credentials: {secret: {name: switch}}}
 `
-	for name, c := range map[string]struct{ values, want string }{
-		"mapping":        {asMapping(full), "illness.drain taint.fast taint.finalizer impact.every untaint.deleteNodeAfter proof.storageFence fencing:ca,chat,idrac,switch metal:bmc-a"},
-		"explicit":       {asMapping(full) + "fast: false\nfinalizer: false\ndrain: false\nstorage: false\nimpact: false\nsecrets: [mine]", "untaint.deleteNodeAfter fencing:mine"},
-		"string":         {asString(full), "fencing:bmc"},
-		"zero durations": {asMapping(minimal + "  untaint: {deleteNodeAfter: 0h0m}\nimpact: {every: 0s}"), "fencing:idrac"},
-		"no Secret":      {asMapping(strings.Replace(minimal, "secret: {name: idrac}", "file: /a", 1)), ""},
+	const all = "illness.drain taint.fast taint.finalizer impact.every untaint.deleteNodeAfter proof.storageFence fencing:ca,chat,idrac,switch metal:bmc-a"
+	for name, c := range map[string]struct{ text, values, want string }{
+		"everything":          {full, "", all},
+		"explicit":            {full, "fast: false\nfinalizer: false\ndrain: false\nstorage: false\nimpact: false\nsecrets: [mine]", "untaint.deleteNodeAfter fencing:mine"},
+		"a pager":             {withPager, "", "fencing:idrac,pager"},
+		"zero durations":      {minimal + "  untaint: {deleteNodeAfter: 0h0m}\nimpact: {every: 0d}", "", "fencing:idrac"},
+		"durations with days": {minimal + "  untaint: {deleteNodeAfter: 1d}\nimpact: {every: 0.5d}\nrecords: {keepFor: 26w}", "", "impact.every untaint.deleteNodeAfter fencing:idrac"},
+		"a numeric name":      {strings.Replace(minimal, "idrac", `"1001"`, 1), "", "fencing:1001"},
+		"no Secret":           {strings.Replace(minimal, "secret: {name: idrac}", "file: /a", 1), "", ""},
 	} {
-		if got := strings.Join(granted(t, rendered(t, c.values)), " "); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		for form, values := range map[string]string{"mapping": asMapping(c.text), "string": asString(c.text), "string from Windows": asString("\ufeff" + strings.ReplaceAll(c.text, "\n", "\r\n"))} {
+			if got := strings.Join(granted(t, rendered(t, values+c.values)), " "); got != c.want {
+				t.Errorf("%s, as a %s: got %q, want %q", name, form, got, c.want)
+			}
+		}
+	}
+	if got := strings.Join(granted(t, rendered(t, asString(compressedConfig))), " "); got != "fencing:bmc" {
+		t.Errorf("compressed: got %q, want only the Secret bmc", got)
+	}
+}
+
+// --set-file passes the bytes of a file, which a values file could not hold.
+func TestEncodingOfAConfigurationFile(t *testing.T) {
+	for text, want := range map[string]string{"# f\xfcr die Server\n" + withPager: "- pager", "\xff\xfea\x00:\x00": "save it as UTF-8"} {
+		chart, _ := loadChart(t, "")
+		files, err := renderFiles(t, chart, "fencing", map[string]any{"config": text})
+		if !strings.Contains(fmt.Sprint(files, err), want) {
+			t.Errorf("%q: got error %v, want %q in the result", text, err, want)
+		}
+	}
+}
+
+func TestNotesWarnOfWithheldPermissions(t *testing.T) {
+	fast := asString(minimal + "  taint: {fast: true}\n")
+	for values, want := range map[string]string{
+		asString(withPager):                      "",
+		asString(withPager) + "secrets: [idrac]": "needs the Secret fencing/pager",
+		fast:                                     "",
+		fast + "fast: false":                     "needs the permissions of the value fast",
+		asString(compressedConfig) + "retire: true": "cannot derive its permissions",
+	} {
+		_, notes, err := renderChart(t, "fencing", values+"\nimage: {repository: example.com/mine}")
+		if err != nil || !strings.Contains(notes, want) || want == "" && strings.Contains(notes, "WARNING") || !strings.Contains(notes, "nodefence check FILE --cluster") {
+			t.Errorf("%s: got error %v, want the command that verifies the installation and the warning %q in:\n%s", values, err, want, notes)
+		}
+	}
+}
+
+func TestNamespaceStaysAString(t *testing.T) {
+	for _, namespace := range []string{"2024", "no", "1e3"} {
+		all, _, err := renderChart(t, namespace, "{configCheck: true, alerts: true, fast: true, medik8s: true, detectors: true}")
+		if err != nil {
+			t.Fatalf("%s: %v", namespace, err)
+		}
+		if got := find[appsv1.Deployment](t, all).Namespace; got != namespace { // find decodes every object strictly.
+			t.Errorf("got the namespace %q, want %q", got, namespace)
 		}
 	}
 }
@@ -94,6 +148,9 @@ func TestInvalidConfigurationFailsTheRelease(t *testing.T) {
 		minimal + "  mdoe: Fence":                                          "mdoe",
 		minimal + "  proof: {hold: 30}":                                    "hold",
 		minimal + "  proof: {hold: 500ms}":                                 "hold must be 1s to 1h",
+		minimal + "  proof: {hold: 1d}":                                    "hold must be 1s to 1h",
+		minimal + "  proof: {hold: -5s}":                                   "hold must be 1s to 1h",
+		edited("idrac", "no"):                                              "name",
 		minimal + "  proof: {readings: 1}":                                 "readings",
 		minimal + "  proof: {interval: 10s}":                               "less than freshness",
 		minimal + "  taint: fast":                                          "taint",

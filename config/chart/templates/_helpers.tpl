@@ -6,7 +6,7 @@ replaces this chart's defaults with those of the installed version.
 {{- /* Returns a file of generated/, adapted to the namespace of this release. Takes (list $ PATH). */}}
 {{- define "nodefence.file" -}}
 {{- $here := (first .).Release.Namespace }}
-{{- (first .).Files.Get (last .) | required (printf "the chart has no %s" (last .)) | replace "\r\n" "\n" | replace "namespace: nodefence" (printf "namespace: %s" $here) | replace "kubectl -n nodefence " (printf "kubectl -n %s " $here) | replace "system:serviceaccount:nodefence:" (printf "system:serviceaccount:%s:" $here) }}
+{{- (first .).Files.Get (last .) | required (printf "the chart has no %s" (last .)) | replace "\r\n" "\n" | replace "namespace: nodefence" (printf "namespace: %s" (toYaml $here)) | replace "kubectl -n nodefence " (printf "kubectl -n %s " $here) | replace "system:serviceaccount:nodefence:" (printf "system:serviceaccount:%s:" $here) }}
 {{- end }}
 
 {{- /* A Deployment's selector is immutable, so these labels must never change. */}}
@@ -53,8 +53,13 @@ app.kubernetes.io/name: nodefence
 {{- mergeOverwrite $default (get .Values "containerSecurityContext" | default dict) | toYaml }}
 {{- end }}
 
-{{- /* Returns a Go duration in seconds. */}}
+{{- /* Returns a duration in seconds. dateModify knows every unit except days and weeks. */}}
 {{- define "nodefence.seconds" -}}
 {{- $start := toDate "2006" "2000" }}
-{{- ((dateModify (toString .) $start).Sub $start).Seconds }}
+{{- $seconds := 0.0 }}
+{{- range regexFindAll "[0-9.]+[^0-9.]+" (toString .) -1 }}
+  {{- $hours := get (dict "d" 24 "w" 168) (regexFind "[^0-9.]+" .) | default 1 }}
+  {{- $seconds = ((dateModify (regexReplaceAll "[dw]" . "h") $start).Sub $start).Seconds | mulf $hours | addf $seconds }}
+{{- end }}
+{{- ternary -1 1 (hasPrefix "-" (toString .)) | mulf $seconds }}
 {{- end }}

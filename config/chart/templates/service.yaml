@@ -2,7 +2,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: nodefence
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "nodefence.labels" . | nindent 4 }}
   {{- with get .Values "serviceAnnotations" }}

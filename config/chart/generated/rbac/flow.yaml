@@ -1,4 +1,4 @@
-# Generated from config/rbac/flow.yaml. Do not edit.
+# Generated. Do not edit.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:

@@ -1,4 +1,4 @@
-# Generated from config/rbac/limits.yaml. Do not edit.
+# Generated. Do not edit.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

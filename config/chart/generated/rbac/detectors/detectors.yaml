@@ -1,4 +1,4 @@
-# Generated from config/rbac/detectors/detectors.yaml. Do not edit.
+# Generated. Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,4 +1,4 @@
-# Generated from config/rbac/storage/storage.yaml. Do not edit.
+# Generated. Do not edit.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
