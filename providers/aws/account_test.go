@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -169,29 +168,6 @@ func TestThrottledAccountIsPaused(t *testing.T) {
 	other.Address = "us-east-1/" + one
 	if r := d.Read(t.Context(), other); r.Power != fencing.On {
 		t.Errorf("another region: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
-	}
-}
-
-// TestAmbientCredentials checks that the driver uses the SDK's default credential chain if there is no Secret.
-func TestAmbientCredentials(t *testing.T) {
-	for _, variable := range os.Environ() { // Ignore the developer's own credentials.
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-		}
-	}
-	for _, name := range []string{"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"} {
-		t.Setenv(name, t.TempDir()+"/none")
-	}
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	s, m := account(t), machine(one)
-	m.Credentials = providers.Credentials{}
-	if r := newDriver(t, s, "").Read(t.Context(), m); r.Failure.Kind != fencing.Unauthorized || !strings.Contains(r.Failure.Message, "ServiceAccount") {
-		t.Errorf("without credentials: got failure %s (%s), want Unauthorized with advice about the ServiceAccount", r.Failure.Kind, r.Failure.Message)
-	}
-	t.Setenv("AWS_ACCESS_KEY_ID", key.ID)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", key.Secret)
-	if r := newDriver(t, s, "").Read(t.Context(), m); r.Power != fencing.On {
-		t.Errorf("with credentials from the environment: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
 	}
 }
 

@@ -89,6 +89,30 @@ func explainNetwork(op string, err error, secret string) *providers.Problem {
 	return providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, secret)).CausedBy(err)
 }
 
+// explainLogin converts an error of the SDK's credential chain. The chain falls back to the instance profile if the pod has no role,
+// so a metadata service that does not respond is no outage.
+func explainLogin(err error, instanceProfile bool) *providers.Problem {
+	kind, _ := providers.ExplainHTTP(err)
+	unreachable := kind == fencing.Unreachable || kind == fencing.TimedOut
+	switch {
+	case unreachable && !instanceProfile:
+		return providers.Problemf(fencing.Busy, "STS or the Pod Identity agent does not respond; if this lasts, check that the pod can reach it: %v", err)
+	case kind == fencing.Failed && temporary(err):
+		return providers.Problemf(fencing.Busy, "AWS cannot issue credentials at the moment: %v", err)
+	case kind == fencing.Failed:
+		kind = fencing.Unauthorized
+	}
+	return providers.Problemf(kind, "no AWS credentials found: assign a role to the pod's ServiceAccount, or configure a Secret for the provider: %v", err)
+}
+
+// temporary reports whether a source of credentials has failed or is throttling, as opposed to rejecting the login.
+func temporary(err error) bool {
+	return retry.IsErrorRetryables(append([]retry.IsErrorRetryable{
+		retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusTooManyRequests: {}}},
+		retry.RetryableErrorCode{Codes: map[string]struct{}{"IDPCommunicationError": {}}}, // STS cannot reach the cluster's OIDC provider.
+	}, retry.DefaultRetryables...)).IsErrorRetryable(err).Bool()
+}
+
 // mayAffectSome reports whether err may concern only some instances of a call.
 func mayAffectSome(err error) bool {
 	var p *providers.Problem

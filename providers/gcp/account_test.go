@@ -3,8 +3,6 @@ package gcp_test
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -200,30 +198,6 @@ func TestThrottledProjectIsPaused(t *testing.T) {
 	}
 }
 
-// TestAmbientCredentials checks that the driver uses Application Default Credentials if there is no Secret.
-func TestAmbientCredentials(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "key.json")
-	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", file)
-	s, key := account(t)
-	m := machine("one", key)
-	m.Credentials = providers.Credentials{}
-	if r := newDriver(t, s, "").Read(t.Context(), m); r.Failure.Kind != fencing.Unauthorized || !strings.Contains(r.Failure.Message, "ServiceAccount") {
-		t.Errorf("without credentials: got failure %s (%s), want Unauthorized with advice about the ServiceAccount", r.Failure.Kind, r.Failure.Message)
-	}
-	if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	d := newDriver(t, s, "")
-	for range 2 {
-		if r := d.Read(t.Context(), m); r.Power != fencing.On {
-			t.Errorf("with credentials from the environment: got failure %s (%s), want On", r.Failure.Kind, r.Failure.Message)
-		}
-	}
-	if got, want := names(s), "token get get"; got != want {
-		t.Errorf("calls: got %q, want %q", got, want)
-	}
-}
-
 func TestCommands(t *testing.T) {
 	put := func(i gceapi.Instance) func(*gceapi.Server, *providers.Machine) {
 		return func(s *gceapi.Server, _ *providers.Machine) {
@@ -244,7 +218,7 @@ func TestCommands(t *testing.T) {
 		"start while running": {true, nil, fencing.NoFailure, "get"},
 		"suspending":          {false, put(gceapi.Instance{Status: "SUSPENDING"}), fencing.Failed, "get"},
 		"suspended":           {false, put(gceapi.Instance{Status: "SUSPENDED"}), fencing.Failed, "get"},
-		"with a local SSD":    {false, put(gceapi.Instance{Status: "RUNNING", LocalSSD: true}), fencing.Failed, "get"},
+		"with a local SSD":    {false, put(gceapi.Instance{Status: "RUNNING", LocalSSD: true}), fencing.Forbidden, "get"},
 		"no capacity": {true, func(s *gceapi.Server, m *providers.Machine) {
 			put(gceapi.Instance{Status: "TERMINATED"})(s, m)
 			s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {

@@ -35,6 +35,8 @@ type Key struct {
 	ID, Secret string
 	// ReadOnly keys may only describe instances.
 	ReadOnly bool
+	// NoTypes keys may not describe instance types.
+	NoTypes bool
 }
 
 // Call is one parsed request.

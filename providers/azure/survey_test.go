@@ -1,0 +1,55 @@
+package azure_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
+	"github.com/nodefence/nodefence/test/lab/azureapi"
+)
+
+func TestPowerOffKeepsLocalNVMeDisks(t *testing.T) {
+	check := func(size, options string, kept bool) {
+		for _, scaleSet := range []string{"", set} {
+			t.Run(size+options+" "+scaleSet, func(t *testing.T) {
+				s, m := account(t), azureapi.Machine{Set: scaleSet, Name: "7", UUID: uuid, Size: "Standard_" + size, Codes: azureapi.Settled("running")}
+				s.Put(m)
+				d := newDriver(t, s, options)
+				drivertest.CheckLocalDisks(t, d, machineOf(m), kept, func() bool { return strings.Contains(names(s), "PowerOff") })
+				m.Codes = azureapi.Settled("stopped")
+				s.Put(m)
+				if r, err := d.Read(t.Context(), machineOf(m)), d.PowerOff(t.Context(), machineOf(m)); !r.SaysOff() || err != nil {
+					t.Errorf("once it has stopped: got %s (%s) and the error %v for a power-off, want Off and none", r.Power, r.Failure.Message, err)
+				}
+			})
+		}
+	}
+	for size := range strings.FieldsSeq(`L8s_v3 l8aos_v4 D4ds_v6 E8-2ads_v6 D4pds_v7 DC4ads_v6 FX4mds_v2 HB120-16rs_v3 HX176rs
+		NC24ads_A100_v4 ND96isr_H100_v5`) {
+		check(size, "", true)
+	}
+	for size := range strings.FieldsSeq("D4s_v6 D4ds_v5 DS2_v2 B2ms E8-2as_v7 FX4ms_v2 M128ms") {
+		check(size, "", false)
+	}
+	check("L8s_v3", `, "discardLocalDisks": true`, false)
+}
+
+// A failed update leaves its provisioning state on a machine that keeps running. Its stop would then prove nothing.
+func TestSurveyReportsAFailedOperation(t *testing.T) {
+	for state, obstructed := range map[string]bool{"failed/NetworkingInternalOperationError": true, "failed": true, "updating": false, "succeeded": false} {
+		for _, powerOff := range []bool{false, true} {
+			s, m := account(t), azureapi.Machine{Name: "two", UUID: uuid, Codes: []string{"ProvisioningState/" + state, "PowerState/running"}}
+			s.Put(m)
+			d := newDriver(t, s, "")
+			r, a := providers.Inspect(t.Context(), d, machineOf(m), powerOff)
+			if found := fencing.JudgeReadiness(fencing.DefaultPolicy(), fencing.Source{Expected: machineOf(m).Expected}, r, a); found.Obstructed != obstructed {
+				t.Errorf("%s: got %+v, want an obstacle: %t", state, found, obstructed)
+			}
+			if err := d.PowerOff(t.Context(), machineOf(m)); err != nil {
+				t.Errorf("%s: got the error %v, want a power-off", state, err)
+			}
+		}
+	}
+}
