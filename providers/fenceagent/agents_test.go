@@ -10,7 +10,7 @@ func TestAgentClassification(t *testing.T) {
 	for agent, want := range map[string]string{
 		"fence_aws_vpc_net": "cannot prove", "fence_ovh": "cannot prove",
 		"fence_virt": "acceptLooseOff", "fence_xvm": "acceptLooseOff", "fence_pve": "acceptLooseOff", "fence_nutanix_ahv": "acceptLooseOff",
-		"fence_ovm": "acceptLooseOff", "fence_aws": "acceptLooseOff", "fence_azure_arm": "acceptLooseOff",
+		"fence_ovm": "acceptLooseOff", "fence_aws": "acceptLooseOff", "fence_azure_arm": "acceptLooseOff", "fence_ironic": "acceptLooseOff",
 		"fence_redfish": "", "fence_scsi": "cannot prove", "fence_of_my_own": "",
 	} {
 		_, err := parseOptions([]byte(`{"agent": "` + agent + `"}`))

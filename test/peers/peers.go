@@ -24,6 +24,7 @@ var packages = map[string]string{
 	"ip":                      "iproute2",
 	"chromium":                "chromium",
 	"dbus-daemon":             "dbus",
+	"fence_apc":               "fence-agents",
 	"fence_apc_snmp":          "fence-agents",
 	"fence_xenapi":            "fence-agents",
 	"fence_ipmilan":           "fence-agents",
@@ -42,6 +43,8 @@ var packages = map[string]string{
 	"redfishtool":             "redfishtool",
 	"snmpd":                   "snmpd",
 	"snmpget":                 "snmp",
+	"ssh":                     "openssh-client",
+	"telnet":                  "telnet",
 	"virsh":                   "libvirt-clients",
 }
 
