@@ -68,8 +68,8 @@ type Machine struct {
 	NextFingerprint string
 	// Expected is the identity that the machine must have.
 	Expected fencing.Expectation
-	// Strangers is fencing.Access.Strangers from when the Node was last healthy.
-	Strangers []string
+	// Strangers and RanOn are those of fencing.Access from when the Node was last healthy.
+	Strangers, RanOn []string
 	// AllowUnproved is set if the group's policy accepts an unproved identity (S3). A mismatch is
 	// never accepted.
 	AllowUnproved bool

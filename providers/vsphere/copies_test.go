@@ -2,6 +2,7 @@ package vsphere_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,46 +11,93 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/vcenter"
 )
 
 // Each state has a letter for the original and two copies: running, stopped, or - if the search omits the machine. The Node is
-// healthy in every state but the last.
-func TestCopyThatWasStoppedWhileTheNodeRanProvesNothing(t *testing.T) {
-	for states, wantPower := range map[string]fencing.PowerState{
-		"rs- -s-":         fencing.Unknown,
-		"rs- s--":         fencing.Off,
-		"rrs --s":         fencing.Unknown, // Another copy is being tested.
-		"rss rrs -s-":     fencing.Unknown, // This one is.
-		"rs- r-- -s-":     fencing.Unknown, // The search has omitted the copy for a while.
-		"rs- -s- -s-":     fencing.Unknown, // The kubelet outlives the datastore.
-		"rs- ss- s--":     fencing.Off,     // The check finds a machine that has just failed.
-		"rs- -r- -s-":     fencing.Off,     // The Node has moved to the copy.
-		"rs- sr- -s-":     fencing.Off,
-		"rs- sr- s--":     fencing.Unknown,
-		"rs- sr- rs- s--": fencing.Off,
+// healthy and checked in every state but the last.
+func TestOnlyTheMachineThatRanTheNodeCounts(t *testing.T) {
+	for states, counts := range map[string]bool{
+		"rs- s--":         true,
+		"rs- -s-":         false,
+		"r-- -s-":         false, // A backup is restored during the failure.
+		"r-- -r-":         false, // Someone is recovering the node with it.
+		"rrs --s":         false, // Another copy is being tested.
+		"rss rrs -s-":     false, // This one is.
+		"rss rrs s--":     true,
+		"rr- s--":         false, // The first check cannot tell them apart.
+		"rr- --s":         false,
+		"rr- rs- s--":     true,
+		"r-- -rr s--":     false, // The Node runs on one of the copies.
+		"rs- r-- -s-":     false, // The search has omitted the copy for a while.
+		"rs- -s- -s-":     false, // The kubelet outlives the datastore.
+		"rs- ss- s--":     true,  // The check finds a machine that has just failed.
+		"r-- -r- -s-":     true,  // A site recovery has moved the Node to a copy.
+		"r-- -r- -r-":     true,
+		"rs- sr- -s-":     true,
+		"rs- sr- s--":     false,
+		"rs- sr- rs- s--": true,
 	} {
 		t.Run(states, func(t *testing.T) {
 			s, machines := startVCenter(t, uuid, uuid)
 			m := node(s, uuid)
-			var r fencing.Reading
-			for state := range strings.FieldsSeq(states) {
-				for i, machine := range machines {
-					setPower(t, machine, state[i] == 'r')
-					s.Change(machine, func(vm *mo.VirtualMachine) { vm.Config.Uuid = map[bool]string{true: uuid}[state[i] != '-'] })
-				}
-				var a fencing.Access
-				r, a = providers.Inspect(t.Context(), driverFor(t, s, "0s"), m, false)
-				m.Strangers = a.Strangers
+			all := strings.Fields(states)
+			for _, state := range all[:len(all)-1] {
+				setCopies(t, s, machines, state)
+				_, a := providers.Inspect(t.Context(), driverFor(t, s, "0s"), m, false)
+				m.Strangers, m.RanOn = a.Strangers, a.RanOn
 			}
-			if wantPower == fencing.Off {
-				want(t, "the Node's machine", r, fencing.Off, fencing.NoFailure, "")
-				return
-			}
-			want(t, "the copy", r, fencing.Unknown, fencing.Ambiguous, "is a copy")
-			if err := driverFor(t, s, "0s").PowerOn(t.Context(), m); err == nil || s.Count("PowerOnVM_Task") > 0 {
-				t.Errorf("got %v for a power-on, want the copy left off", err)
-			}
+			setCopies(t, s, machines, all[len(all)-1])
+			expectCounts(t, s, m, counts)
 		})
+	}
+}
+
+// An earlier version stored the copies that it had seen, instead of the Node's machine.
+func TestStoredStrangersStillApply(t *testing.T) {
+	s, machines := startVCenter(t, uuid, uuid)
+	m := node(s, uuid)
+	check := func(state string) fencing.Access {
+		setCopies(t, s, machines, state)
+		_, a := providers.Inspect(t.Context(), driverFor(t, s, "0s"), m, false)
+		return a
+	}
+	original, restored := check("r--").RanOn, check("-r-").RanOn
+	m.Strangers = restored
+	if a := check("rr-"); !slices.Equal(a.RanOn, original) || !slices.Equal(a.Strangers, restored) {
+		t.Errorf("beside a running copy: got %+v, want %q as the Node's machine, and the list kept", a, original)
+	}
+	if a := check("-r-"); !slices.Equal(a.RanOn, restored) || len(a.Strangers) > 0 {
+		t.Errorf("after a site recovery: got %+v, want %q as the Node's machine, and no stranger", a, restored)
+	}
+	setCopies(t, s, machines, "-s-")
+	expectCounts(t, s, m, false)
+	setCopies(t, s, machines, "s--")
+	expectCounts(t, s, m, true)
+}
+
+func setCopies(t *testing.T, s *vcenter.Server, machines []*lab.Machine, state string) {
+	for i, machine := range machines {
+		setPower(t, machine, state[i] == 'r')
+		s.Change(machine, func(vm *mo.VirtualMachine) { vm.Config.Uuid = map[bool]string{true: uuid}[state[i] != '-'] })
+	}
+}
+
+// expectCounts checks whether the only match gets a command and, if it is stopped, reads Off.
+func expectCounts(t *testing.T, s *vcenter.Server, m providers.Machine, counts bool) {
+	t.Helper()
+	d := driverFor(t, s, "0s")
+	command, task := d.PowerOn, "PowerOnVM_Task"
+	switch r := d.Read(t.Context(), m); {
+	case r.Power == fencing.On:
+		command, task = d.PowerOff, "PowerOffVM_Task"
+	case counts:
+		want(t, "the Node's machine", r, fencing.Off, fencing.NoFailure, "")
+	default:
+		want(t, "the copy", r, fencing.Unknown, fencing.Ambiguous, "is a copy")
+	}
+	if err := command(t.Context(), m); (err == nil) != counts || (s.Count(task) > 0) != counts {
+		t.Errorf("got the error %v and %d calls of %s, want a command: %t", err, s.Count(task), task, counts)
 	}
 }
 

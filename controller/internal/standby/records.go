@@ -40,6 +40,6 @@ func loadRecords(ctx context.Context, p *machines.Prober, node string) (records,
 func (r records) complete(n *corev1.Node, w fleet.Way) fleet.Way {
 	stored := r.Machines.StoredAs(n.Name, w.Source)
 	w.Expected.Learned = r.Machines.Learned(n.Name, string(n.UID), stored)
-	w.Strangers = r.Machines.Strangers(n.Name, string(n.UID), stored, w.Address)
+	w.Strangers, w.RanOn = r.Machines.AtAddress(n.Name, string(n.UID), stored, w.Address)
 	return w
 }
