@@ -35,8 +35,8 @@ type apcPDU struct {
 	gotPassword atomic.Bool
 }
 
-// startPDU serves each connection to a port on loopback with serve.
-func startPDU(t *testing.T, serve func(*apcPDU, net.Conn)) *apcPDU {
+// startAPC serves each connection to a port on loopback with serve.
+func startAPC(t *testing.T, serve func(*apcPDU, net.Conn)) *apcPDU {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func (p *apcPDU) expect(t *testing.T, d providers.Driver, trusted bool) {
 }
 
 func TestAgentSendsThePasswordOnlyToAKnownHostKey(t *testing.T) {
-	p := startPDU(t, (*apcPDU).serveSSH)
+	p := startAPC(t, (*apcPDU).serveSSH)
 	entry := func(key ssh.Signer) string {
 		return knownhosts.Line([]string{p.machine.Address}, key.PublicKey()) + "\n"
 	}
@@ -175,7 +175,7 @@ func TestAgentSendsThePasswordOnlyToAKnownHostKey(t *testing.T) {
 func TestAgentUsesTelnetOnlyOnRequest(t *testing.T) {
 	peers.Require(t, "ssh")
 	peers.Require(t, "telnet")
-	p := startPDU(t, (*apcPDU).serveTelnet)
+	p := startAPC(t, (*apcPDU).serveTelnet)
 	p.expect(t, clusterLabs(t, "fence_apc", ""), false)
 	p.expect(t, clusterLabs(t, "fence_apc", `, "parameters": {"ssh": false}`), true)
 }

@@ -20,6 +20,7 @@ func TestSurveyReportsAServerThatNovaWillNotStop(t *testing.T) {
 		{openstackapi.Server{VM: "resized"}, fencing.ReasonBusy, fencing.ReasonBusy, "resize confirm"},
 		{openstackapi.Server{VM: "resized", Task: "image_snapshot"}, fencing.ReasonBusy, fencing.ReasonBusy, "resize confirm"},
 		{openstackapi.Server{VM: "active", Task: "migrating"}, fencing.ReasonBusy, fencing.ReasonBusy, "migrating"},
+		{openstackapi.Server{VM: "error"}, fencing.ReasonProviderFailed, fencing.ReasonProviderFailed, "state ERROR"}, // A stop would change only its power_state.
 		{openstackapi.Server{VM: "resized", Locked: true}, fencing.ReasonBusy, fencing.ReasonForbidden, "openstack server"},
 	} {
 		cloud := project(t)
@@ -30,7 +31,7 @@ func TestSurveyReportsAServerThatNovaWillNotStop(t *testing.T) {
 			p.Mode = mode
 			r, a := providers.Inspect(t.Context(), newDriver(t, cloud, ""), m, mode == fencing.Fence)
 			got := fencing.JudgeReadiness(p, fencing.Source{Expected: m.Expected}, r, a)
-			if got.Reason != want || got.Obstructed != (want == fencing.ReasonBusy) || !strings.Contains(got.Message, c.says) {
+			if got.Reason != want || got.Obstructed != (want != "" && want != fencing.ReasonForbidden) || !strings.Contains(got.Message, c.says) {
 				t.Errorf("%+v in mode %s: got %+v, want the reason %q with %q", c.server, mode, got, want, c.says)
 			}
 		}

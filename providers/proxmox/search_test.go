@@ -1,6 +1,7 @@
 package proxmox_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -64,6 +65,33 @@ func TestVMIDWithARunningCopy(t *testing.T) {
 	want(t, "only the name is the same", d.Read(t.Context(), m), fencing.Off, 0, "VM 100")
 	s.Put(pveapi.VM{ID: 200, Name: "worker-1", Node: "pve-1", UUID: nodeUUID, Status: "running"})
 	want(t, "a restored backup", d.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "copy 200")
+}
+
+// The cluster's list gives QEMU's run state as the status. A copy in any of those states can resume, unless only a backup has started it.
+func TestOnlyAStoppedCopyIsHarmless(t *testing.T) {
+	for _, x := range []struct {
+		status, qmp, lock string
+		blocks            bool
+	}{
+		{"running", "paused", "", true}, {"running", "io-error", "", true}, {"running", "suspended", "", true},
+		{"running", "prelaunch", "", true}, {"running", "running", "backup", true}, {"running", "paused", "backup", true},
+		{"running", "prelaunch", "backup", false}, {"stopped", "", "backup", false},
+	} {
+		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
+			s, d, m := startCluster(t, pveapi.VM{Status: "running"})
+			m.System = "100"
+			s.Put(pveapi.VM{ID: 200, Name: "worker-1", Node: "pve-1", UUID: nodeUUID, Status: x.status, QMP: x.qmp, Lock: x.lock})
+			if _, a := providers.Inspect(t.Context(), d, m, false); (a.Obstacle.Kind == fencing.Ambiguous) != x.blocks {
+				t.Errorf("got the obstacle %+v, want one: %t", a.Obstacle, x.blocks)
+			}
+			original := s.Get(100)
+			original.Status = "stopped"
+			s.Put(original)
+			if r := d.Read(t.Context(), m); r.SaysOff() == x.blocks {
+				t.Errorf("got %s (%s) for the stopped original, want Off: %t", r.Power, r.Failure.Message, !x.blocks)
+			}
+		})
+	}
 }
 
 func TestReadingFollowsAMigration(t *testing.T) {

@@ -7,7 +7,7 @@
 //     limitations.
 //   - A stopped machine reads Off once all hosts respond, unless it is saved, is transient, or may have moved to an unlisted host.
 //   - A dead host does not block a machine that the driver saw on another host throughout.
-//   - A machine that stops after a clean periodic check reads Off, unless a slow and a lost host together use up the timeout.
+//   - A machine that stops after a clean periodic check reads Off.
 //   - On libvirt, a power-on starts the machine only where it last ran.
 //
 // A failure prints its events. To repeat it, run go test ./test/hypervisors -run TestSeeds/libvirt-15 -seeds 16.
