@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/test/lab/pveapi"
 )
 

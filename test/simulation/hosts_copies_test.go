@@ -76,6 +76,55 @@ func TestNewLeaderTakesNoCopyForAnInaccessibleGuest(t *testing.T) {
 	})
 }
 
+// No check has seen the copy, because the failure itself prompts an administrator to restore it.
+func TestBackupThatIsRestoredDuringTheFailureProvesNothing(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onVSphere}, func(p *product) {
+		p.loseDatastore()
+		p.run(10 * time.Minute)
+		p.changeLeader()
+		p.vcenter.Change(p.spareGuest, func(vm *mo.VirtualMachine) { vm.Config.Uuid = uuidOf(p.target()) })
+		if p.until(8*time.Minute, func() bool { return p.tainted("node-1") }) {
+			p.t.Error("got a taint, while the node's machine is running")
+		}
+	})
+}
+
+// The Node runs on a restored backup, and the configuration still names the stopped original. The copy's storage fills up, so QEMU
+// pauses it. It can resume with its memory.
+func TestPausedProxmoxCopyBlocksTheProof(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onProxmox, followsManual: true}, func(p *product) {
+		p.victim().vanished = true // The server is now the copy, so it no longer decides the original's state.
+		restored := p.proxmox.Get(vmID("node-1"))
+		restored.ID += 800
+		p.proxmox.Put(restored)
+		p.changeProxmoxGuest("node-1", func(v *pveapi.VM) { v.Status, v.Uptime = "stopped", 0 })
+		p.await(20*time.Minute, "the copy reported", func() bool { return p.fenceable("node-1") == "False SeveralMachines" })
+		restored.QMP = "io-error"
+		p.proxmox.Put(restored)
+		p.stopKubelet()
+		if p.until(4*time.Minute, func() bool { return p.tainted("node-1") }) {
+			p.t.Error("got a taint, although the node's machine is only paused")
+		}
+	})
+}
+
+// A backup job for all guests includes a stopped copy, and starts a paused process for it.
+func TestBackupOfAStoppedCopyRaisesNoAlert(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onProxmox}, func(p *product) {
+		v := p.proxmox.Get(vmID("node-1"))
+		v.ID, v.Lock, v.Task, v.Status, v.QMP = v.ID+800, "backup", "vzdump", "running", "prelaunch"
+		p.proxmox.Put(v)
+		p.run(35 * time.Minute)
+		if got := p.alertmanager.all(); len(got) > 0 {
+			p.t.Errorf("got %s, want no alert", got)
+		}
+		p.timeFailover("node-1", longFailover)
+	})
+}
+
 func TestRemovingTheCopyCompletesAFailover(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{platform: onVSphere}, func(p *product) {

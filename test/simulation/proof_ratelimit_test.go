@@ -57,12 +57,20 @@ func TestPowerWatchWithinTheLimitStartsTheProof(t *testing.T) {
 	limitedFleet{start: limitedAzure, nodes: 4, watch: "5s", within: 38 * time.Second}.failOver(t)
 }
 
+// Other clients have used up the limit for listing the scale set. Each machine's own limit is untouched.
+func TestThrottledScaleSetListDelaysNoFailover(t *testing.T) {
+	t.Parallel()
+	limitedFleet{start: scaleSetWithoutLists, nodes: 30, failing: 10, watch: "30s", within: time.Minute}.failOver(t)
+}
+
 // limitedFleet is a cluster whose machines a real driver reads through a rate-limited API.
 type limitedFleet struct {
 	start func(*testing.T) limitedAPI
 	nodes int
-	watch string
-	// idle is the time before node-1 loses power, and within the time until it must be tainted.
+	// failing is how many of them lose power. The default is 1.
+	failing int
+	watch   string
+	// idle is the time before they lose power, and within the time until they must be tainted.
 	idle, within time.Duration
 }
 
@@ -107,8 +115,11 @@ func (f limitedFleet) failOver(t *testing.T) {
 			}
 		}
 		l := w.followLosses()
-		api.put("node-1", api.stopped)
-		l.cutPower(0, "node-1")
+		failing := w.nodes[:max(1, f.failing)]
+		for _, node := range failing {
+			api.put(node, api.stopped)
+		}
+		l.cutPower(0, failing...)
 		l.check(f.within)
 	})
 }
@@ -166,6 +177,29 @@ func limitedAzure(t *testing.T) limitedAPI {
 		options: fmt.Sprintf(`"endpoint": %q, "authority": %[1]q, "tenant": %q, "callsPerSecond": 1`, s.URL(), azureapi.Tenant),
 		put: func(node, state string) string {
 			m := azureapi.Machine{Name: node, UUID: uuidOf(node), Codes: azureapi.Settled(state)}
+			s.Put(m)
+			return "azure://" + m.ID()
+		},
+	}
+}
+
+// scaleSetWithoutLists puts all nodes in one uniform scale set, as in an AKS node pool, and throttles every list.
+func scaleSetWithoutLists(t *testing.T) limitedAPI {
+	s := azureapi.Start(azureapi.Client{ID: "operator", Secret: password})
+	t.Cleanup(s.Close)
+	s.Intercept(func(w http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
+		withoutKeepAlive(w, r, c)
+		if c.Name == "List" {
+			w.Header().Set("Retry-After", "60")
+			azureapi.WriteError(w, http.StatusTooManyRequests, "OperationNotAllowed", "Too many requests have been received.")
+		}
+		return c.Name == "List"
+	})
+	return limitedAPI{
+		enforceLimits: s.EnforceLimits, factory: azure.New, ca: s.CAPEM(), running: "running", stopped: "stopped",
+		options: fmt.Sprintf(`"endpoint": %q, "authority": %[1]q, "tenant": %q`, s.URL(), azureapi.Tenant),
+		put: func(node, state string) string {
+			m := azureapi.Machine{Set: "pool", Name: fmt.Sprint(numberOf(node)), UUID: uuidOf(node), Codes: azureapi.Settled(state)}
 			s.Put(m)
 			return "azure://" + m.ID()
 		},
