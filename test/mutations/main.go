@@ -127,6 +127,10 @@ var suites = []suite{
 	{"watchdog tests", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
 	{"driver tests", []string{"./providers/hosts", "./providers/internal/crosscheck", "./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-test.short"}},
 	{"lost host tests", []string{"./providers/proxmox", "./providers/libvirt", "./providers/kubevirt", "./providers/kubeapi", "./providers/openstack", "-test.run", "StatisticsExpire|RunningCopy|DeadHost|Harvester|DownCell|AnEvacuation"}},
+	{"safe default tests", []string{
+		"./config", "./providers/aws", "./providers/azure", "./providers/fenceagent", "./providers/proxmox", "./providers/vsphere",
+		"-test.run", "SupplyPath|NeedsAllowedHosts|FixedText|InstanceStore|LookedUp|FailedOperation|Encrypts|StoppedCopy|RanTheNode|StoredStrangers",
+	}},
 	{"Redfish cross-check tests", []string{"./providers/redfish", "-test.run", "CrossCheck"}},
 	{"IPMI session tests", []string{"./providers/ipmi", "-test.run", "KeptSession|LostSession"}},
 	{"configuration tests", []string{"./config", "-test.run", "TestRefused$"}},
