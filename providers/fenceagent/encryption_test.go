@@ -79,6 +79,8 @@ func nextLine(r *bufio.Reader) string {
 		switch b, err := r.ReadByte(); {
 		case err != nil:
 			return ""
+		case b == 0xff: // Telnet negotiates an option.
+			_, _ = r.Discard(2)
 		case b >= ' ':
 			line = append(line, b)
 		case len(line) > 0:

@@ -13,7 +13,7 @@ import (
 func CheckLocalDisks(t *testing.T, d providers.Driver, m providers.Machine, kept bool, stopped func() bool) {
 	t.Helper()
 	p := fencing.DefaultPolicy()
-	p.Mode = fencing.Fence
+	p.Mode, p.AllowUnproved = fencing.Fence, m.AllowUnproved
 	r, a := providers.Inspect(t.Context(), d, m, true)
 	found := fencing.JudgeReadiness(p, fencing.Source{Expected: m.Expected}, r, a)
 	if r.Power != fencing.On || (found.Reason == fencing.Reason("LocalDisks")) != kept || (a.PowerOff == fencing.Denied) != kept {
