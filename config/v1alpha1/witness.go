@@ -42,6 +42,9 @@ type Witness struct {
 	// Time since which the provider has been running continuously, as far as the current leader knows.
 	// +optional
 	AwakeSince *metav1.MicroTime `json:"awakeSince,omitempty"`
+	// Renewal time of the node's Lease when the BMC last reported Off under a power watch that would have shown its restart.
+	// +optional
+	WatchedRenewal *metav1.MicroTime `json:"watchedRenewal,omitempty"`
 	// Time since which the current leader has seen the chassis report On while the machine is certainly off.
 	// +optional
 	ChassisOnSince *metav1.MicroTime `json:"chassisOnSince,omitempty"`

@@ -128,8 +128,8 @@ var suites = []suite{
 	{"driver tests", []string{"./providers/hosts", "./providers/internal/crosscheck", "./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-test.short"}},
 	{"lost host tests", []string{"./providers/proxmox", "./providers/libvirt", "./providers/kubevirt", "./providers/kubeapi", "./providers/openstack", "-test.run", "StatisticsExpire|RunningCopy|DeadHost|Harvester|DownCell|AnEvacuation"}},
 	{"safe default tests", []string{
-		"./config", "./providers/aws", "./providers/azure", "./providers/fenceagent", "./providers/proxmox", "./providers/vsphere",
-		"-test.run", "SupplyPath|NeedsAllowedHosts|FixedText|InstanceStore|LookedUp|FailedOperation|Encrypts|StoppedCopy|RanTheNode|StoredStrangers",
+		"./config", "./providers/aws", "./providers/azure", "./providers/fenceagent", "./providers/internal/cloudapi", "./providers/proxmox", "./providers/vsphere",
+		"-test.run", "SupplyPath|NeedsAllowedHosts|FixedText|InstanceStore|LookedUp|FailedOperation|Encrypts|StoppedCopy|RanTheNode|StoredStrangers|HadFirst",
 	}},
 	{"Redfish cross-check tests", []string{"./providers/redfish", "-test.run", "CrossCheck"}},
 	{"IPMI session tests", []string{"./providers/ipmi", "-test.run", "KeptSession|LostSession"}},
