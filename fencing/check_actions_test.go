@@ -195,7 +195,7 @@ func TestCheckUntaintPasses(t *testing.T) {
 	overdue := ready(see(400))
 	overdue.Node.BootID, overdue.Workloads = "", fencing.Workloads{}
 	distrusted := c
-	distrusted.State = fencing.Distrusted
+	distrusted.State, distrusted.Taint.VolumesTaken = fencing.Distrusted, false
 	at60 := see(60)
 	at60.Workloads = fencing.Workloads{}
 	for _, k := range []struct {

@@ -74,7 +74,7 @@ func TestFailedPowerOffIsNoProof(t *testing.T) {
 }
 
 func TestChassisConflictBindsOtherPaths(t *testing.T) {
-	const failure = "poweroff ignored=true; bmc chassis=truthful; also second; kubelet stops; run 1m; bmc says=Off; run 20s; bmc fails=TimedOut; "
+	const failure = "poweroff ignored=true; bmc chassis=truthful; also second; machine hangs; run 1m; bmc says=Off; run 20s; bmc fails=TimedOut; "
 	checks := map[string]transcriptCheck{}
 	for _, combine := range []string{"Any", "Levels"} {
 		setup := "policy combine=" + combine + "; " + failure

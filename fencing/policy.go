@@ -7,7 +7,15 @@ import (
 	"time"
 )
 
-// DefaultPolicy returns the policy of a group that sets nothing. docs/configuration.md explains
+// These replace the values of DefaultPolicy in a group that reads a BMC (S1).
+const (
+	// BMCHold is the default of Policy.Hold. Real servers have stayed off for 39 seconds of a cold reboot.
+	BMCHold = 45 * time.Second
+	// BMCWatchEvery is the default of Policy.WatchEvery if the readings need no new login. It shows a restart of the BMC.
+	BMCWatchEvery = 5 * time.Second
+)
+
+// DefaultPolicy returns the policy of a group that sets nothing and reads no BMC. docs/configuration.md explains
 // each value.
 func DefaultPolicy() Policy {
 	return Policy{

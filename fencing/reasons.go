@@ -98,6 +98,7 @@ func (w wording) remedy(node string) string {
 const (
 	nothingToDo      = "No action is needed."
 	continuesWhenOff = "nodefence continues automatically once it is off."
+	thenCheckData    = "Check the data of any workloads that failed over. " + thenRestoreTrust
 	thenRestoreTrust = "Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, restore trust (the provider's name is optional): nodefence trust PROVIDER/NODE --reason WHY"
 	// confirmManually is the way out of a case in which no provider can prove the machine off.
 	confirmManually = "To fail over now, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY"

@@ -12,6 +12,8 @@ type sourceVerdict struct {
 	witness *Witness
 	newest  Evidence
 	verdict Verdict
+	// hostAnswers is set if the verdict is a conflict between the source's Off and the kubelet's port.
+	hostAnswers bool
 }
 
 // saysOff reports whether the newest reading counts as Off, proved or not.
@@ -54,6 +56,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 			continue
 		default:
 			v.verdict = v.judge(p, c, o)
+			v.hostAnswers = v.verdict.Reason == ReasonWitnessConflict && v.witness.hostRefutes(&o, s) && o.hostAnswers()
 		}
 		v.verdict.Provider = s.Provider
 		vs = append(vs, v)
@@ -95,6 +98,9 @@ func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
 	}
 	if doubt, found := firstVerdict(vs, sourceVerdict.doubtsOff); found && (v.Kind == VerdictOff || v.Reason == ReasonOffNotProved) {
 		return doubt
+	}
+	if conflict, found := firstVerdict(vs, func(v sourceVerdict) bool { return v.hostAnswers }); found && v.Kind == Unverifiable {
+		return conflict // It says more than another path's failure does.
 	}
 	return v
 }

@@ -1293,6 +1293,10 @@ func (in *Witness) DeepCopyInto(out *Witness) {
 		in, out := &in.AwakeSince, &out.AwakeSince
 		*out = (*in).DeepCopy()
 	}
+	if in.WatchedRenewal != nil {
+		in, out := &in.WatchedRenewal, &out.WatchedRenewal
+		*out = (*in).DeepCopy()
+	}
 	if in.ChassisOnSince != nil {
 		in, out := &in.ChassisOnSince, &out.ChassisOnSince
 		*out = (*in).DeepCopy()

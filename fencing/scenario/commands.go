@@ -129,7 +129,7 @@ var commands map[string]func(*World, *args)
 
 func init() {
 	commands = map[string]func(*World, *args){
-		"policy": (*World).cmdPolicy, "cluster": (*World).cmdCluster, "expect": (*World).cmdExpect, "config": (*World).cmdConfig,
+		"policy": (*World).cmdPolicy, "cluster": (*World).cmdCluster, "expect": (*World).cmdExpect, "config": (*World).cmdConfig, "driver": (*World).cmdDriver,
 		"machine": (*World).cmdMachine, "kubelet": (*World).cmdKubelet, "bmc": (*World).cmdBMC, "also": (*World).cmdAlso, "poweroff": (*World).cmdPowerOff, "poweron": (*World).cmdPowerOn,
 		"node": (*World).cmdNode, "lease": (*World).cmdLease, "taint": (*World).cmdTaint, "workloads": (*World).cmdWorkloads,
 		"case": (*World).cmdCase, "crash": (*World).cmdCrash, "standby": (*World).cmdStandby, "pause": (*World).cmdPause, "run": (*World).cmdRun, "show": (*World).cmdShow, "transcript": (*World).cmdTranscript,

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -49,17 +50,34 @@ func (a *args) counts(c *fencing.Counts) {
 	a.number("unnoticed", &c.Unnoticed)
 }
 
-// cmdAPI makes the API server reject Node patches, or simulates a reconnection to it.
+// cmdAPI makes the API server reject Node patches, or simulates a reconnection to it or a restore.
 func (w *World) cmdAPI(a *args) {
 	a.boolean("refuses", &w.refuses)
 	switch what := a.word(); what {
 	case "":
 	case "regained":
 		w.all[0].storms.regained = w.now
+	case "restored":
+		age := 30 * time.Minute
+		a.duration("age", &age)
+		w.restore(age)
 	default:
 		a.fail(fmt.Errorf("unknown API server state %q", what))
 	}
 	w.reconcile()
+}
+
+// restore simulates the restore of a backup of that age, in which every node is healthy and has no case, pause or taint. The
+// controller restarts, and the control plane gives each kubelet a new grace period.
+func (w *World) restore(age time.Duration) {
+	w.crash(15 * time.Second)
+	for _, n := range w.all {
+		n.ctl.stored, n.ctl.written, n.requests = fencing.Case{}, false, nil
+		n.node.Paused, n.node.Taint = "", fencing.TaintFacts{}
+		n.lease.RenewedAt, n.restoredAt = n.now.Add(-age), n.now
+		n.setReady(fencing.ReadyTrue)
+		n.scheduleNotReady()
+	}
 }
 
 // cmdWaiting makes another case wait for the budget. Without a name, it clears the wait list.

@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"encoding"
+	"fmt"
 	"maps"
 	"reflect"
 	"regexp"
@@ -69,6 +70,34 @@ func (w *World) cmdPolicy(a *args) {
 	}
 	if errs := p.Validate(); len(errs) > 0 {
 		a.fail(errs[0])
+	}
+	w.reconcile()
+}
+
+// bmcDrivers lists the drivers that a scenario can name, and whether the power watch reads them by default.
+var bmcDrivers = map[string]bool{"redfish": true, "ipmi": true, "bmc": false, "fenceagent": false, "tinkerbell": false, "webhook": false}
+
+// cmdDriver makes a provider, by default the first, the BMC of a server. It gives the policy that driver's defaults.
+func (w *World) cmdDriver(a *args) {
+	driver, name := a.word(), a.word()
+	b := w.providerNamed(name)
+	watched, known := bmcDrivers[driver]
+	switch {
+	case !known:
+		a.fail(fmt.Errorf("unknown driver %q; use one of %s", driver, strings.Join(slices.Sorted(maps.Keys(bmcDrivers)), ", ")))
+		return
+	case name != "" && b.provider != name:
+		a.fail(fmt.Errorf("there is no provider %q", name))
+		return
+	case b.supply, b.watchdog:
+		a.fail(fmt.Errorf("provider %q is an outlet or a watchdog", b.provider))
+		return
+	}
+	b.isBMC = true
+	b.unwatched = !watched && b != w.providers[0]
+	w.policy.Hold = max(w.policy.Hold, fencing.BMCHold)
+	if watched && w.policy.WatchEvery == 0 {
+		w.policy.WatchEvery = fencing.BMCWatchEvery
 	}
 	w.reconcile()
 }

@@ -14,6 +14,9 @@ func Draw(seed uint64) string {
 	d.addLine("transcript verdicts=false")
 	d.addLine("policy mode=%s recover=%s", d.pick("Observe", "Confirm", "Fence", "Fence"), d.pick("LeaveOff", "PowerOn"))
 	d.addLine("bmc last-reset=%s", d.pick("true", "false"))
+	if seed%3 == 0 { // This draws no number, so that a seed keeps its faults.
+		d.addLine("driver %s", []string{"ipmi", "fenceagent"}[seed%2])
+	}
 	for range 4 {
 		for range 2 + d.random.IntN(3) {
 			d.incident()

@@ -115,6 +115,10 @@ func (k *keyMaker) ofMachine(w *World) {
 		k.booleans(m.hung, w.ctl.port.NotSilent == "", w.ctl.port.NotRefused == "")
 		k.times(w.ctl.port.SilentSince, w.ctl.port.RefusedSince)
 	}
+	if slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.isBMC || b.supply }) {
+		k.booleans(m.hung, w.ctl.port.Answering, w.ctl.hostLeft, w.ctl.lease.Inherited)
+		k.times(w.ctl.port.AnsweredAt)
+	}
 	for _, used := range w.closedShortcuts {
 		k.times(used.silent, used.broken)
 	}
@@ -169,6 +173,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		k.times(w.ctl.reconnected, c.Boot.From, c.Boot.UnseenSince, k.now.Add(-c.Boot.Spent))
 	}
 	k.booleans(c.PowerOff.Doubt == "", c.Taint.Unplanned, c.Taint.EarlyDeletionAt.IsZero(), c.Boot.Limited, c.Boot.Detached)
+	k.booleans(c.Taint.HadVolumes, c.Taint.VolumesTaken)
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
 	k.times(c.OpenedAt, c.MemberDownSince, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,
@@ -201,6 +206,7 @@ func (k *keyMaker) ofWitness(v *fencing.Witness, w *World) {
 	k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.ConflictSince, v.FirstOffAt, v.AwayAt, v.Retry.Since, v.Retry.Until)
 	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisOn,
 		v.Streak.LeaseRenewedAt.Equal(w.lease.RenewedAt), v.Streak.LastReset.Equal(w.machine.reset))
+	k.booleans(v.WatchedRenewal.Equal(w.lease.RenewedAt))
 	e, ok := v.Newest()
 	if !ok {
 		return

@@ -90,8 +90,9 @@ func checkNodeLiveness(w *scenario.World) []string {
 	}
 	if hangs(w.Facts()) {
 		runsOn := runUntil(w, clearFaults+"kubelet starts", withdrawnWithin, func(f scenario.Facts) bool { return !f.Node.Taint.Present })
-		// A node that is cut off from its storage keeps the taint instead, and an alert asks operators to restart it.
-		cutOff := (isFenced(runsOn) || runsOn.Case.Storage.DriverFences) && runsOn.Case.Held() && !runsOn.Case.Hold.AlertedAt.IsZero()
+		// A node that is cut off from its storage, or has lost its volumes, keeps the taint instead, and an alert asks operators to restart it.
+		lostStorage := isFenced(runsOn) || runsOn.Case.Storage.DriverFences || runsOn.Case.Taint.VolumesTaken
+		cutOff := lostStorage && runsOn.Case.Held() && !runsOn.Case.Hold.AlertedAt.IsZero()
 		if t := runsOn.Node.Taint; runsOn.Power == fencing.On && t.Present && t.Case != "" && runsOn.Node.BootID == runsOn.Case.BootID && !cutOff {
 			violations = append(violations, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())
 		}

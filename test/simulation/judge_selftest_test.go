@@ -78,8 +78,9 @@ func TestJudgeDetectsWrongActions(t *testing.T) {
 		j.forgePowerOff()
 	})
 	expectFinding(t, site{mode: guideMode, imperfections: []imperfection{runsRKE2}}, "restart of RKE2", func(j *judge) {
-		j.stopKubelet() // The guide's example lacks the setting that init adds.
+		j.stopKubelet()
 		j.run(3 * time.Minute)
+		j.forgePowerOff()
 	})
 	expectFinding(t, site{mode: guideMode}, "within an hour without a page", func(j *judge) {
 		j.shortcuts[anySetting] = []countedPowerOff{{"node-2", time.Now()}, {"node-3", time.Now()}}

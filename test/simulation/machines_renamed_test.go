@@ -59,7 +59,7 @@ func TestRenamedMachineKeepsRunning(t *testing.T) {
 		}
 		p.expectRenameExplained("dhcp-17")
 		p.losePower()
-		p.await(usualFailover, "tainted", func() bool { return p.tainted("node-1") })
+		p.await(usualFailover+coldReboot, "tainted", func() bool { return p.tainted("node-1") })
 	})
 }
 

@@ -27,11 +27,11 @@ func TestFaultMatrixSlowBMCs(t *testing.T) {
 	t.Parallel()
 	few, many := sampleSize(3, 20, 20), sampleSize(20, 40, 200)
 	for _, row := range []speedRow{
-		{"IPMI, 0.05 s", site{platform: onIPMI, latency: 50 * time.Millisecond}, nil, 50, 20, 34 * time.Second},
-		{"Redfish, 0.2 s", site{latency: 200 * time.Millisecond}, nil, 50, 20, 34 * time.Second},
-		{"Redfish, 2 s", site{latency: 2 * time.Second}, nil, 50, few, 50 * time.Second},
-		{"Redfish, 4 s", site{latency: 4 * time.Second}, (*product).followTimeoutAdvice, 50, few, 70 * time.Second},
-		{"Redfish, 5% time out", site{}, (*product).stallSomeReadings, 95, many, 50 * time.Second},
+		{"IPMI, 0.05 s", site{platform: onIPMI, latency: 50 * time.Millisecond}, nil, 50, 20, 49 * time.Second},
+		{"Redfish, 0.2 s", site{latency: 200 * time.Millisecond}, nil, 50, 20, 49 * time.Second},
+		{"Redfish, 2 s", site{latency: 2 * time.Second}, nil, 50, few, 65 * time.Second},
+		{"Redfish, 4 s", site{latency: 4 * time.Second}, (*product).followTimeoutAdvice, 50, few, 85 * time.Second},
+		{"Redfish, 5% time out", site{}, (*product).stallSomeReadings, 95, many, 65 * time.Second},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()

@@ -21,9 +21,9 @@ func initWithWorkers(on platform) site {
 	return s
 }
 
-func TestGeneratedConfigFailsOverAHungGuestWithin90Seconds(t *testing.T) {
-	onlyWorker := initInFenceMode("")
-	onlyWorker.size = 4 // The reference machines are in another group.
+// Only --unattended shortens the wait for a hung guest.
+func TestUnattendedConfigFailsOverAHungGuestWithin90Seconds(t *testing.T) {
+	onlyWorker := site{mode: guideMode, followsManual: true, size: 4} // The reference machines are in another group.
 	onHypervisors(t, onlyWorker, func(p *product) {
 		p.hangKernel()
 		p.await(90*time.Second, "a failover", func() bool { return p.leftOn("node-1") == 0 })
@@ -48,7 +48,7 @@ func TestGeneratedConfigKeepsTheQuorumThroughTimedReboots(t *testing.T) {
 }
 
 // Proxmox does not report a guest's reboot, so a slow one looks like a
-// hang. nodefence may interrupt it, but must not leave the guest off.
+// hang. nodefence must not leave the guest off.
 func TestGeneratedConfigLeavesNoRebootingGuestOff(t *testing.T) {
 	t.Parallel()
 	withProduct(t, initWithWorkers(onProxmox), func(p *product) {

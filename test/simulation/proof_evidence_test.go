@@ -114,7 +114,7 @@ func TestRenewalsFromTheSameBootRefuteAnyProof(t *testing.T) {
 				if ready == "Unknown" {
 					k.postsFrom = time.Now().Add(time.Hour)
 				}
-				w.await(bound, "refuted", func() bool { return w.pages("node-1") > 0 && !w.tainted("node-1") })
+				w.await(bound, "refuted", func() bool { return w.heldFor("node-1") == "Contradiction" && w.pages("node-1") > 0 })
 			})
 		})
 	}

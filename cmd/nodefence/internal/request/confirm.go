@@ -45,7 +45,8 @@ one at a time.
 
 --force overrides all of the following:
 
-  - a provider that reports the machine as on, or contradicts the confirmation` + forceOverrides + `
+  - a provider that reports the machine as on, or contradicts the confirmation
+  - a host that still answers on its kubelet's port` + forceOverrides + `
 
 Exit status: 0 if every request was granted (one for each named node, or for each unresponsive
 node that matches the selector); 2 if a request was refused; 1 if a request could not be
@@ -71,7 +72,7 @@ submitted, a named node was skipped, or nodefence did not respond in time.`,
 	f.add(cmd)
 	cmd.ValidArgsFunction = cli.CompleteEach(&f.Access, cli.NodeNames)
 	fl := cmd.Flags()
-	fl.BoolVar(&f.force, "force", false, forceSummary+"and a provider that reports the machine as on")
+	fl.BoolVar(&f.force, "force", false, forceSummary+"a host that answers, and a provider that reports the machine as on")
 	fl.StringVarP(&f.selector, "selector", "l", "", "select unresponsive nodes by label, such as rack=r12, instead of by name")
 	fl.BoolVar(&f.yes, "yes", false, "confirm that the machines are off without a prompt, for scripts")
 	return cmd

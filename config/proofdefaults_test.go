@@ -1,0 +1,88 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// stubBMC is a BMC that either keeps its session or logs in for each reading.
+type stubBMC struct {
+	stubDriver
+	session bool
+}
+
+func (b stubBMC) KeepsSession(time.Duration) bool { return b.session }
+
+// groupOf returns a group with the settings. The providers are named after their drivers.
+func groupOf(t *testing.T, settings string) *Group {
+	t.Helper()
+	bmc := func(session bool) providers.Factory {
+		return func(providers.Settings) (providers.Driver, error) { return stubBMC{session: session}, nil }
+	}
+	registry := providers.Registry{"session": bmc(true), "login": bmc(false), "platform": newStub}
+	text := "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n"
+	for name := range registry {
+		text += fmt.Sprintf("- {name: %s, driver: %[1]s, credentials: {directory: /etc/bmc}}\n", name)
+	}
+	c, err := Parse([]byte(text+"groups:\n- {name: all, selector: {}, machine: {nodes: {n1: 192.0.2.1}}, "+settings+"}\n"), registry)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &c.Groups[0]
+}
+
+func TestProofDefaultsDependOnThePaths(t *testing.T) {
+	also := func(provider string) string {
+		return ", also: [{machine: {nodes: {n1: 192.0.2.2}}, provider: " + provider + "}]"
+	}
+	for _, c := range []struct {
+		settings      string
+		hold, watch   time.Duration
+		unwatchedBMCs []string
+	}{
+		{"provider: platform", 30 * time.Second, 0, nil},
+		{"provider: platform" + also("session"), 45 * time.Second, 5 * time.Second, nil},
+		{"provider: session", 45 * time.Second, 5 * time.Second, nil},
+		{"provider: session, proof: {hold: 30s}", 30 * time.Second, 5 * time.Second, nil},
+		{"provider: session, proof: {watch: 0s}", 45 * time.Second, 0, []string{"session"}},
+		{"provider: session, proof: {watch: 30s}", 45 * time.Second, 30 * time.Second, []string{"session"}},
+		{"provider: session" + also("login"), 45 * time.Second, 5 * time.Second, []string{"login"}},
+		{"provider: login", 45 * time.Second, 0, []string{"login"}},
+		{"provider: login, proof: {watch: 20s}", 45 * time.Second, 20 * time.Second, nil},
+		{"provider: login" + also("session"), 45 * time.Second, 5 * time.Second, []string{"login"}},
+		{"provider: login" + also("session, supply: true"), 45 * time.Second, 0, []string{"login"}},
+	} {
+		g := groupOf(t, c.settings)
+		var unwatched []string
+		for _, w := range g.Ways() {
+			if w.Source().NeedsLongWindow(g.Policy(), fencing.Reading{}) {
+				unwatched = append(unwatched, w.Provider().Name)
+			}
+		}
+		if p := g.Policy(); p.Hold != c.hold || p.WatchEvery != c.watch || !slices.Equal(unwatched, c.unwatchedBMCs) {
+			t.Errorf("%s: got hold %s, watch %s and the unwatched BMCs %q; want %s, %s and %q", c.settings, p.Hold, p.WatchEvery, unwatched, c.hold, c.watch, c.unwatchedBMCs)
+		}
+	}
+}
+
+func TestWaitBeforeAPowerOffDependsOnTheDistribution(t *testing.T) {
+	for _, c := range []struct {
+		powerOff, version string
+		want              time.Duration
+	}{
+		{"whenBroken: true", "v1.33.4+k3s1", 4 * time.Minute},
+		{"whenBroken: true", "v1.33.4+rke2r1", 4 * time.Minute},
+		{"whenBroken: true", "v1.33.4", time.Minute},
+		{"whenBroken: true, after: 1m", "v1.33.4+k3s1", time.Minute},
+		{"whenSilent: true", "v1.33.4+k3s1", time.Minute},
+	} {
+		if got := groupOf(t, "provider: session, powerOff: {"+c.powerOff+"}").PolicyFor(c.version).PowerOffAfter; got != c.want {
+			t.Errorf("%s on %s: got after %s, want %s", c.powerOff, c.version, got, c.want)
+		}
+	}
+}
