@@ -44,6 +44,10 @@ var firmwareRows = []faultRow{{
 	inject: (*product).failPowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,
 	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage},
 }, {
+	name: "lost-chassis", title: "The machine hangs, its chassis disappears, and a power-off then fails while the system reads Off", platforms: onlyOpenBMC,
+	inject: (*product).loseChassisBeforePowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,
+	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage},
+}, {
 	name: "bmc-services", title: "The services of a BMC fail one by one, each for up to 1 minute", platforms: onlyOpenBMC,
 	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
 	confirm: pagesNobody,
@@ -72,6 +76,19 @@ func (p *product) failPowerOff() {
 			leader.process.cancel()
 		}
 		return false
+	})
+}
+
+// loseChassisBeforePowerOff hangs a machine that ignores its power button. The BMC's inventory service stops during the wait for a boot.
+func (p *product) loseChassisBeforePowerOff() {
+	node, bmc := p.target(), &p.victim().bmc
+	bmc.buttonIgnored = true
+	p.setFirmwareFaults(node)
+	p.hangKernel()
+	p.scheduleIn(3*time.Minute, func() {
+		if bmc.buttonIgnored {
+			p.setFirmwareFaults(node, inventoryDown...)
+		}
 	})
 }
 

@@ -31,6 +31,7 @@ func TestBootThatLostItsVolumesKeepsTheTaint(t *testing.T) {
 		p.run(2 * time.Minute)
 		reconnectWithBMC(p)
 		p.await(2*time.Minute, "the contradiction pages", func() bool { return p.pagedAbout("node-1", "Contradiction") })
+		p.run(pageLag)
 		p.expectPageSays("To do: Restart the node's machine")
 		if p.until(12*time.Minute, func() bool { return !p.tainted("node-1") }) {
 			p.t.Fatal("got no taint on a boot whose volumes were detached by force, want the taint until the node has rebooted")
