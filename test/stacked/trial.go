@@ -29,7 +29,7 @@ const (
 	oneDNS                           // one of two DNS replicas
 	bothDNS                          // both
 
-	defaults      // nodefence has neither taint.fast nor proof.watch
+	defaults      // nodefence has no taint.fast
 	tunedAttacher // the CSI attachers notice a dead API server within 5 seconds
 	powerBack     // node-1 returns after the failover
 
