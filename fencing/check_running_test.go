@@ -154,3 +154,20 @@ func TestShutdownThatReadsOffEarlyPagesNobody(t *testing.T) {
 		"undetected": {"kubelet stops; bmc says=Off; run 40s; machine loses-power; run 1m", "node    tainted", "WRONG; Warning"},
 	})
 }
+
+func TestUnseenFailureNamesTheCommandThatWorks(t *testing.T) {
+	for setup, want := range map[string]string{
+		"policy mode=Fence": "nodefence fence n1 --reason WHY",
+		"policy storage-fence=rbd; bmc fails=Unreachable": "nodefence confirm-off n1 --reason WHY",
+	} {
+		var remedy string
+		watchScenario(t, setup+"; kubelet stops; api restored; run 4m", func(_ journal.Input, d fencing.Decision) {
+			if d.Case.Hold.Reason == fencing.ReasonFailureUnseen {
+				remedy = d.Case.Remedy(fencing.ReasonFailureUnseen)
+			}
+		})
+		if !strings.HasSuffix(remedy, want) || strings.Count(remedy, "--reason") != 1 {
+			t.Errorf("%s: got the remedy %q, want it to end with its only command, %q", setup, remedy, want)
+		}
+	}
+}

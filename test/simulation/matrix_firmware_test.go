@@ -46,7 +46,7 @@ var firmwareRows = []faultRow{{
 }, {
 	name: "lost-chassis", title: "The machine hangs, its chassis disappears, and a power-off then fails while the system reads Off", platforms: onlyOpenBMC,
 	inject: (*product).loseChassisBeforePowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,
-	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage},
+	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage}, withWatchdog: byMode{confirm: waitsForBoot},
 }, {
 	name: "bmc-services", title: "The services of a BMC fail one by one, each for up to 1 minute", platforms: onlyOpenBMC,
 	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
