@@ -27,7 +27,7 @@ func (d *decider) holdForLocalDisks() bool {
 	if why == "" {
 		return false
 	}
-	d.holdAfter(d.holdAliveAfter(), "LocalDisks", why)
+	d.holdAfter(d.holdAliveAfter(), ReasonLocalDisks, why)
 	return true
 }
 

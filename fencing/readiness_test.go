@@ -40,6 +40,8 @@ func TestJudgeReadiness(t *testing.T) {
 		{"off and another machine", func(s *setting) { s.r.Power, s.r.Identity.UUID = fencing.Off, otherUUID }, fencing.ReasonWrongMachine},
 		{"may not power off, and need not", func(s *setting) { s.a.PowerOff = fencing.Denied }, ""},
 		{"may not power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Denied }, fencing.ReasonForbidden},
+		{"local disks, in mode Confirm", func(s *setting) { s.r.Hints.LocalDisks = "an SSD" }, ""},
+		{"local disks", func(s *setting) { s.p.Mode, s.a.PowerOff, s.r.Hints.LocalDisks = fencing.Fence, fencing.Denied, "an SSD" }, fencing.ReasonLocalDisks},
 		{"may power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Permitted }, ""},
 		{"unknown power-off permission", func(s *setting) { s.p.Mode = fencing.Fence }, ""},
 		{"a read-only provider", func(s *setting) { s.p.Mode, s.a.PowerOff, s.readOnly = fencing.Fence, fencing.Denied, true }, ""},

@@ -163,7 +163,7 @@ func TestMachineWithLocalDisksFailsOverOnlyOnceItHasStopped(t *testing.T) {
 		change(size, azureapi.Settled("running")...)
 		w.await(20*time.Minute, "reported", func() bool { return w.fenceable("node-1") == "False LocalDisks" })
 		w.hang("node-1")
-		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.Reason("LocalDisks")) })
+		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonLocalDisks) })
 		cloud.expectUntouched(w, 15*time.Minute)
 		if attempt := w.newestCase("node-1").Status.PowerOff; attempt != nil {
 			w.t.Errorf("got the attempt %+v, want none", attempt)

@@ -16,7 +16,7 @@ func CheckLocalDisks(t *testing.T, d providers.Driver, m providers.Machine, kept
 	p.Mode, p.AllowUnproved = fencing.Fence, m.AllowUnproved
 	r, a := providers.Inspect(t.Context(), d, m, true)
 	found := fencing.JudgeReadiness(p, fencing.Source{Expected: m.Expected}, r, a)
-	if r.Power != fencing.On || (found.Reason == fencing.Reason("LocalDisks")) != kept || (a.PowerOff == fencing.Denied) != kept {
+	if r.Power != fencing.On || (found.Reason == fencing.ReasonLocalDisks) != kept || (a.PowerOff == fencing.Denied) != kept {
 		t.Errorf("the check: got %s, %+v and the permission %q; want On, and LocalDisks with a denial: %t", r.Power, found, a.PowerOff, kept)
 	}
 	if disks := d.Read(t.Context(), m).Hints.LocalDisks; (disks != "") != kept {
