@@ -32,7 +32,8 @@ func lostShop() *v1alpha1.FencingCase {
 		TypeMeta: metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}, ObjectMeta: metav1.ObjectMeta{Name: "node-1-c9808f3396", ResourceVersion: "1"},
 		Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1", NodeUID: "uid"},
 		Status: v1alpha1.FencingCaseStatus{
-			State: "Tainted", OpenedAt: at(15 * time.Second), Taint: &v1alpha1.Taint{Provider: "bmc", IntendedAt: at(50 * time.Second), AppliedAt: at(51 * time.Second), EvacuatedAt: at(60 * time.Second)},
+			State: "Tainted", OpenedAt: at(15 * time.Second), ProvedOffAt: at(50 * time.Second),
+			Taint: &v1alpha1.Taint{Provider: "bmc", IntendedAt: at(50 * time.Second), AppliedAt: at(51 * time.Second), EvacuatedAt: at(60 * time.Second)},
 			Workloads: []v1alpha1.WorkloadOutage{
 				{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: one, DownSince: at(0), ReleasedAt: at(52 * time.Second), RunsSince: at(80 * time.Second), RunsOn: &v1alpha1.Names{Total: 1, Names: []string{"node-2"}}},
 				{Kind: "Deployment", Namespace: "shop", Name: "web", Pods: one, DownSince: at(0), ReleasedAt: at(52 * time.Second), WaitsFor: "0/2 nodes are available: 2 Insufficient memory"},

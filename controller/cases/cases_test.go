@@ -95,7 +95,7 @@ func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
 // and then reported as unreadable.
 func TestBrokenColumnsMakeNoOutline(t *testing.T) {
 	for _, column := range []string{"Opened-At", "Closed-At", "Tainted-At", "Evacuated-At", "Fault-At", "Power-Offs", "Last"} {
-		if fc, ok := (Row{Columns: map[string]string{column: "yesterday"}}).outline(); ok {
+		if fc, ok := (Row{Columns: map[string]string{column: "yesterday"}}).Outline(); ok {
 			t.Errorf("invalid column %s: got the outline %+v, want none", column, fc.Status)
 		}
 	}

@@ -212,7 +212,7 @@ func TestClosedCaseShowsOutcome(t *testing.T) {
 // TestExplainAfterTheTaint checks that a removed taint is not reported as a fence, and that the taint's rules are not
 // evaluated for decisions that could not have applied it.
 func TestExplainAfterTheTaint(t *testing.T) {
-	fc := night.Play(t, "node-1", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m")
+	fc := night.Play(t, "node-1", "workloads stuck\nkubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m")
 	c := inspect.Cluster{Now: night.Now, Cases: []*v1alpha1.FencingCase{fc}}
 	if e, err := c.Explain("node-1"); err != nil || !strings.HasPrefix(e.Answer[0], "The node is not fenced") {
 		t.Errorf("got %q and error %v, want the node described as not fenced", e.Answer, err)

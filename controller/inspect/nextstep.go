@@ -16,33 +16,30 @@ type NextStep struct {
 	By time.Time
 }
 
+// Text returns the step with its time, which has a date unless it is on the day of now.
+func (n NextStep) Text(now time.Time) string {
+	switch {
+	case n.By.IsZero():
+		return n.What
+	case n.By.After(now):
+		return n.What + ", by about " + Clock(n.By, now) + " UTC"
+	}
+	return n.What + ", expected at " + Clock(n.By, now) + " UTC"
+}
+
 // ComingOf returns a stored case's next step.
 func ComingOf(fc *v1alpha1.FencingCase) NextStep {
 	relevant := *fc
-	relevant.Status.Timeline, relevant.Status.Witnesses = nil, nil
+	relevant.Status.Timeline, relevant.Status.Witnesses, relevant.Status.Hold = nil, nil, HoldOf(fc)
 	c, err := relevant.ToCase()
 	if err == nil {
 		return NextStep(message.NextStepOf(&c))
 	}
 	// A later version may have stored values that this one does not know.
-	if h := fc.Status.Hold; h != nil {
+	if h := relevant.Status.Hold; h != nil {
 		return NextStep(message.NextStepOf(&fencing.Case{Node: fc.Spec.NodeName, Hold: fencing.Hold{Reason: fencing.Reason(h.Why()), Remedy: h.Remedy}}))
 	}
 	return NextStep{What: "unknown, because this version of nodefence cannot read the case"}
-}
-
-// AttentionOf returns the reason for which an open case needs an operator, or "".
-func AttentionOf(fc *v1alpha1.FencingCase) fencing.Reason {
-	switch s := &fc.Status; {
-	case closed(fc):
-	case s.State == fencing.Distrusted.String():
-		return fencing.ReasonContradiction
-	case s.Hold != nil && message.NeedsOperator(fencing.Reason(s.Hold.Why())):
-		return fencing.Reason(s.Hold.Why())
-	case s.Detach != nil && s.Detach.At != nil && s.Detach.AlertedAt != nil:
-		return fencing.ReasonDetachAhead
-	}
-	return ""
 }
 
 // BrokenAdvice explains why a node whose kubelet reports NotReady has no case.

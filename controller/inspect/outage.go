@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/order"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -26,6 +27,8 @@ type Outage struct {
 	Case      string   `json:"case"`
 	// Replicas counts the workload's pods on all nodes when this one failed.
 	Replicas int `json:"replicas,omitempty"`
+	// Volumes counts the volumes that its pods on the node claimed.
+	Volumes int `json:"volumes,omitempty"`
 	// Degraded is set if the workload is down only in part, because it has pods on other nodes.
 	Degraded bool `json:"degraded,omitempty"`
 	// Down is set until the pods run again.
@@ -50,7 +53,8 @@ const followedFor = 10 * time.Minute
 
 // Step is a part of a workload's downtime.
 type Step struct {
-	// What is the event that ends the step: noticed, proved, released, detached or started.
+	// What is the event that ends the step: noticed, waited, proved, tainted, released, detached or started. The steps waited
+	// and tainted appear only if the case had to wait before or after its proof.
 	What string    `json:"what"`
 	At   time.Time `json:"at"`
 	// Took is the formatted duration.
@@ -71,8 +75,8 @@ func (o Outage) Lasted(now time.Time) string {
 	return ""
 }
 
-// OutagesOf returns the outage of each workload in a case. Cases from earlier versions list only
-// the first workloads, without their recovery.
+// OutagesOf returns the outage of each workload in a case, stateful ones first. Cases from earlier versions list only the
+// first workloads, without their recovery.
 func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 	s := &fc.Status
 	recorded := s.Workloads
@@ -88,7 +92,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 		o := Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Pods: append([]string{}, w.Pods.Names...), PodsTotal: int(w.Pods.Total), Node: fc.Spec.NodeName, Case: fc.Name,
 			Down: wanted && (!closed(fc) || blocked) && (!legacy || w.ReleasedAt == nil), DownSince: timeOf(since), Steps: steps(s, w, since),
-			Replicas: int(w.Pods.Total + w.RanElsewhere),
+			Replicas: int(w.Pods.Total + w.RanElsewhere), Volumes: int(w.Claims),
 		}
 		switch {
 		case w.RunsSince != nil:
@@ -108,7 +112,20 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 		}
 		all = append(all, o)
 	}
+	slices.SortStableFunc(all, statefulFirst)
 	return all
+}
+
+// keepsIdentity reports whether the workload is a StatefulSet or a virtual machine, which waits for its old pod to be deleted.
+func (o Outage) keepsIdentity() bool {
+	kind, _, _ := strings.Cut(o.Kind, ".")
+	return kind == "StatefulSet" || strings.HasPrefix(kind, "VirtualMachine")
+}
+
+func (o Outage) stateful() bool { return o.keepsIdentity() || o.Volumes > 0 }
+
+func statefulFirst(a, b Outage) int {
+	return cmp.Or(order.TrueFirst(a.keepsIdentity(), b.keepsIdentity()), order.TrueFirst(a.stateful(), b.stateful()))
 }
 
 // legacyWorkloads derives the workloads from Disruption. Earlier versions stopped tracking them at
@@ -129,34 +146,50 @@ func legacyWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
 	return found
 }
 
+const (
+	// firstReadingWithin is how long the first reading of a case may take before that counts as a wait.
+	firstReadingWithin = 10 * time.Second
+	// taintWithin is how long after its proof a taint may be decided before that counts as a wait.
+	taintWithin = time.Second
+)
+
 // steps divides the downtime. It omits events after the workload recovered.
 func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *metav1.MicroTime) []Step {
 	all := []Step{}
-	last := timeOf(since)
-	add := func(what string, at *metav1.MicroTime) {
-		if at == nil || w.RunsSince != nil && at.After(w.RunsSince.Time) {
+	start := timeOf(since)
+	last := start
+	// Whole seconds since the start make the steps add up to the downtime.
+	whole := func(t time.Time) time.Time { return start.Add(t.Sub(start).Truncate(time.Second)) }
+	add := func(what string, end time.Time) {
+		if end.IsZero() || w.RunsSince != nil && end.After(w.RunsSince.Time) {
 			return
 		}
-		end := timeOf(at)
 		if end.Before(last) {
 			end = last
 		}
-		all = append(all, Step{What: what, At: end, Took: age(end, last)})
+		all = append(all, Step{What: what, At: end, Took: age(whole(end), whole(last))})
 		last = end
 	}
-	add("noticed", s.OpenedAt)
+	add("noticed", timeOf(s.OpenedAt))
 	if s.Taint != nil {
-		add("proved", s.Taint.IntendedAt)
+		if began := proofBegan(s); began.Sub(last) > firstReadingWithin {
+			add("waited", began)
+		}
+		proved, intended := provedAt(s), timeOf(s.Taint.IntendedAt)
+		add("proved", proved)
+		if intended.Sub(proved) > taintWithin {
+			add("tainted", intended)
+		}
 	}
 	released := w.ReleasedAt
 	if s.Taint != nil && s.Taint.EvacuatedAt.Before(released) {
 		released = s.Taint.EvacuatedAt // workloads are polled less often, so the evacuation is more exact
 	}
-	add("released", released)
+	add("released", timeOf(released))
 	if s.Taint != nil {
-		add("detached", s.Taint.EvacuatedAt)
+		add("detached", timeOf(s.Taint.EvacuatedAt))
 	}
-	add("started", w.RunsSince)
+	add("started", timeOf(w.RunsSince))
 	return all
 }
 
@@ -188,12 +221,14 @@ func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 type Outages struct {
 	Namespace string    `json:"namespace"`
 	AsOf      time.Time `json:"asOf"`
-	// Down lists the current outages, longest first.
+	// Down lists the current outages: those of stateful workloads first, then the longest first.
 	Down []Outage `json:"down"`
 	// Over lists the finished outages, newest first.
 	Over []Outage `json:"over"`
 	// Unread counts further cases that affect the namespace but exceeded the read limit.
 	Unread int `json:"unread,omitempty"`
+	// filtered is set if Only may have removed outages.
+	filtered bool
 }
 
 // OutagesIn returns the outages of one namespace and no other.
@@ -211,12 +246,21 @@ func OutagesIn(namespace string, now time.Time, all []Outage) Outages {
 		o.WaitsFor = ""
 		in.Over = append(in.Over, o)
 	}
-	longestFirst(in.Down)
+	sortDown(in.Down)
 	MarkDegraded(in.Down)
 	slices.SortStableFunc(in.Over, func(a, b Outage) int {
 		return cmp.Or(b.DownSince.Compare(a.DownSince), cmp.Compare(a.Workload(), b.Workload()))
 	})
 	return in
+}
+
+// Unknown returns a notice if no case names the namespace, or else "". nodefence may not list namespaces, so it cannot tell a
+// mistyped name from a namespace that has had no outage.
+func (o Outages) Unknown() string {
+	if len(o.Down)+len(o.Over)+o.Unread > 0 || o.filtered {
+		return ""
+	}
+	return "No case names the namespace " + o.Namespace + ". Check its spelling. A case lists its workloads once its node is NotReady."
 }
 
 // MarkDegraded sets Degraded in the current outages of all cases. One case does not suffice, because a workload's other pods may
@@ -239,16 +283,25 @@ func (o Outage) downAt(now time.Time) bool {
 	return o.Down || !o.closedAt.IsZero() && now.Sub(o.closedAt) < followedFor
 }
 
-func longestFirst(all []Outage) {
+func sortDown(all []Outage) {
 	slices.SortStableFunc(all, func(a, b Outage) int {
-		return cmp.Or(a.DownSince.Compare(b.DownSince), cmp.Compare(a.Workload(), b.Workload()))
+		return cmp.Or(statefulFirst(a, b), a.DownSince.Compare(b.DownSince), cmp.Compare(a.Workload(), b.Workload()))
 	})
 }
 
-// DownOf returns a case's workloads that are down, longest first.
+// WorkloadsOf is OutagesOf as of now: a workload that is still followed after its case has closed counts as down.
+func WorkloadsOf(fc *v1alpha1.FencingCase, now time.Time) []Outage {
+	all := OutagesOf(fc)
+	for i := range all {
+		all[i].Down = all[i].downAt(now)
+	}
+	return all
+}
+
+// DownOf returns a case's workloads that are down, stateful ones first.
 func DownOf(fc *v1alpha1.FencingCase, now time.Time) []Outage {
-	down := slices.DeleteFunc(OutagesOf(fc), func(o Outage) bool { return !o.downAt(now) })
-	longestFirst(down)
+	down := slices.DeleteFunc(WorkloadsOf(fc, now), func(o Outage) bool { return !o.Down })
+	sortDown(down)
 	return down
 }
 
@@ -272,6 +325,7 @@ func (o Outages) Only(f OutageFilter) Outages {
 		return name != "" && w.Name != name || kind != "" && !isKind(w.Kind, kind) || f.Node != "" && w.Node != f.Node || f.Case != "" && w.Case != f.Case ||
 			!w.Down && cmp.Or(w.RunsSince, &w.DownSince).Before(f.Since)
 	}
+	o.filtered = o.filtered || len(o.Down)+len(o.Over) > 0
 	o.Down = slices.DeleteFunc(slices.Clone(o.Down), unwanted)
 	o.Over = slices.DeleteFunc(slices.Clone(o.Over), unwanted)
 	return o

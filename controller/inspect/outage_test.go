@@ -27,7 +27,7 @@ func taintedCase() *v1alpha1.FencingCase {
 	return &v1alpha1.FencingCase{
 		ObjectMeta: metav1.ObjectMeta{Name: "node-1-0edef49e62"}, Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1"},
 		Status: v1alpha1.FencingCaseStatus{
-			State: "Tainted", OpenedAt: after(15), Taint: &v1alpha1.Taint{IntendedAt: after(50), AppliedAt: after(51), EvacuatedAt: after(60)},
+			State: "Tainted", OpenedAt: after(15), ProvedOffAt: after(50), Taint: &v1alpha1.Taint{IntendedAt: after(50), AppliedAt: after(51), EvacuatedAt: after(60)},
 			Workloads: []v1alpha1.WorkloadOutage{
 				{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: names("db-0"), DownSince: after(0), ReleasedAt: after(52), RunsSince: after(80), RunsOn: &elsewhere},
 				{Kind: "Deployment", Namespace: "shop", Name: "web", Pods: names("web-1", "web-2"), DownSince: after(0), ReleasedAt: after(52), RunsSince: after(30), RunsOn: &elsewhere},

@@ -2,7 +2,9 @@ package inspect
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
@@ -54,6 +56,45 @@ func taintProof(s *v1alpha1.FencingCaseStatus) proofText {
 	}
 	kind, provider := c.TaintProof()
 	return describeProof(s, kind, provider)
+}
+
+// verdictEntry matches the timeline message of a new verdict, "KIND (REASON): DETAIL".
+var verdictEntry = regexp.MustCompile(`^(\w+) \((\w+)\): `)
+
+// provedAt returns when the proof on which the case's taint rests was complete. That can be long before the taint, for example
+// during a pause. It returns zero if the case no longer has that time.
+func provedAt(s *v1alpha1.FencingCaseStatus) (at time.Time) {
+	if s.Taint == nil || s.Taint.IntendedAt == nil {
+		return time.Time{}
+	}
+	intended := timeOf(s.Taint.IntendedAt)
+	if at := timeOf(s.ProvedOffAt); !at.IsZero() && !at.After(intended) {
+		return at
+	}
+	for _, e := range s.Timeline { // ProvedOffAt is cleared when the machine returns.
+		found := verdictEntry.FindStringSubmatch(e.Message)
+		if e.Why() != string(fencing.ReasonVerdict) || found == nil || e.At.After(intended) {
+			continue
+		}
+		proves := found[1] == fencing.VerdictOff.String() || found[2] == string(fencing.ReasonStorageFenced)
+		switch {
+		case proves && at.IsZero():
+			at = e.At.UTC()
+		case !proves && found[1] != fencing.Unverifiable.String(): // A failed reading refutes no proof.
+			at = time.Time{}
+		}
+	}
+	return at
+}
+
+// proofBegan returns the time of the first Off reading or the manual confirmation that led to the case's taint, or zero.
+func proofBegan(s *v1alpha1.FencingCaseStatus) time.Time {
+	value := taintProof(s).value
+	measured := value == proofTexts[fencing.ProofMachineOff].value || value == proofTexts[fencing.ProofManual].value
+	if began := timeOf(s.Taint.OffSince); measured && !began.After(provedAt(s)) { // A later proof replaces OffSince.
+		return began
+	}
+	return time.Time{}
 }
 
 // proof returns the label of the outage's proof. Without a recorded proof, that is the label of a power reading.

@@ -12,7 +12,7 @@ func TestExpectedDowntimeFollowsTheTaintEffect(t *testing.T) {
 	for effect, want := range map[fencing.TaintEffect]time.Duration{fencing.NoExecute: 70 * time.Second, fencing.NoSchedule: 370 * time.Second} {
 		p := fencing.DefaultPolicy()
 		p.TaintEffect = effect
-		if got := expectedDowntime(p); got != want {
+		if got := expectedDowntime(p, 0); got != want {
 			t.Errorf("%s: %s, want %s", effect, got, want)
 		}
 	}

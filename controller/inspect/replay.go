@@ -44,7 +44,7 @@ func ReplayPage(all []Replayed) Page {
 	p := Part{Head: []string{"#", "time", "recorded", "replayed"}}
 	differ := 0
 	for _, r := range all {
-		row := Row{Cells: []string{fmt.Sprint(r.Number), timeOfDay(r.At), r.Was, "unchanged"}}
+		row := Row{Cells: []string{fmt.Sprint(r.Number), Clock(r.At, all[0].At), r.Was, "unchanged"}}
 		if !r.Same {
 			differ++
 			row.Cells[3] = r.now()

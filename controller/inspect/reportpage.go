@@ -7,12 +7,21 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/cmdline"
 )
 
 // Page formats the report.
 func (r Report) Page() Page {
 	head := Part{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
-		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome), "All times are UTC."}}
+		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
+	if h := r.Hold; h != nil {
+		head.Text = append(head.Text, fmt.Sprintf("It has been held (blocked) since %s with reason %s: %s", r.clock(timeOf(h.Since)), h.Why(), cmdline.EndSentence(h.Message)))
+	}
+	origin := "the start of the failure"
+	if r.FailedAt.Equal(r.OpenedAt) {
+		origin = "the opening of the case"
+	}
+	head.Text = append(head.Text, fmt.Sprintf("All times are UTC. The outcome and the milestones count from %s, at %s.", origin, r.clock(r.FailedAt)))
 	if r.Summary {
 		head.Text = append(head.Text, "This case is old, so only a summary is stored.")
 	}
@@ -20,7 +29,7 @@ func (r Report) Page() Page {
 		head.Text = append(head.Text, r.Problem)
 	}
 	page := Page{head, r.phasesPart(), r.timelinePart()}
-	for _, part := range []Part{r.workloadsPart(), r.evidencePart(), r.actionsPart(), disruptionPart(r.Disruption)} {
+	for _, part := range []Part{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
 		if len(part.Rows)+len(part.Text) > 0 {
 			page = append(page, part)
 		}
@@ -31,7 +40,7 @@ func (r Report) Page() Page {
 func (r Report) phasesPart() Part {
 	p := Part{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
-		p.Rows = append(p.Rows, Row{Cells: []string{h.After, timeOfDay(h.At), h.What}})
+		p.Rows = append(p.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
 	}
 	return p
 }
@@ -39,7 +48,7 @@ func (r Report) phasesPart() Part {
 func (r Report) timelinePart() Part {
 	p := Part{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
-		row := Row{Cells: []string{timeOfDay(e.At.Time), e.Why(), e.Message}}
+		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
 		if e.Severity != "Info" {
 			row.Tone = Alarming
 		}
@@ -49,12 +58,12 @@ func (r Report) timelinePart() Part {
 }
 
 func (r Report) workloadsPart() Part {
-	p := Part{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "time per step"}}
+	p := Part{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
 	for _, w := range r.Workloads {
-		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), timeOfDay(w.DownSince), "-", w.Went()}}
+		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
 		case w.RunsSince != nil:
-			row.Cells[3] = timeOfDay(*w.RunsSince)
+			row.Cells[3], row.Cells[4] = r.clock(*w.RunsSince), w.Lasted(*w.RunsSince)
 		case w.Down:
 			row.Tone = Alarming
 			row.Cells[3] = "waiting for " + w.WaitsFor
@@ -75,7 +84,7 @@ func (r Report) evidencePart() Part {
 			answer = e.Failure.Kind + ": " + e.Failure.Message
 		}
 		said := []string{e.Provider, e.Said(), e.Identity, answer}
-		at := timeOfDay(e.AskedAt.Time)
+		at := r.clock(e.AskedAt.Time)
 		if last := len(p.Rows) - 1; last >= 0 && slices.Equal(p.Rows[last].Cells[3:], said) {
 			times++
 			p.Rows[last].Cells[1], p.Rows[last].Cells[2] = at, fmt.Sprint(times)
@@ -90,17 +99,20 @@ func (r Report) evidencePart() Part {
 func (r Report) actionsPart() Part {
 	p := Part{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Deeds {
-		p.Rows = append(p.Rows, Row{Cells: []string{timeOfDay(d.At), d.By, d.What, d.Why}})
+		p.Rows = append(p.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
 	}
 	return p
 }
 
-func disruptionPart(d *v1alpha1.Disruption) Part {
-	p := Part{Title: "Disruption"}
+func (r Report) disruptionPart() Part {
+	p, d := Part{Title: "Disruption"}, r.Disruption
 	if d == nil {
 		return p
 	}
 	p.Text = []string{fmt.Sprintf("Pods to evict: %d. Pods that tolerate the taint: %d. Volumes to detach: %d.", total(d.Pods), total(d.Staying), total(d.Volumes))}
+	if r.ClosedAt != nil && r.TaintedAt.IsZero() {
+		p.Text = []string{fmt.Sprintf("Pods on the node: %d. Volumes: %d.", total(d.Pods)+total(d.Staying), total(d.Volumes))}
+	}
 	if d.Problem != "" {
 		p.Text = append(p.Text, d.Problem)
 	}
@@ -123,7 +135,7 @@ func (r Report) policyParts() Page {
 	var page Page
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		p := Part{Title: "Configuration in effect from " + timeOfDay(in.From), Head: []string{"field", "value"}}
+		p := Part{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
 		names := slices.Sorted(maps.Keys(in.Policy))
 		for name := range before {
 			if _, still := in.Policy[name]; !still {
@@ -148,9 +160,5 @@ func total(n *v1alpha1.Names) int32 {
 	return n.Total
 }
 
-func timeOfDay(t time.Time) string {
-	if t.IsZero() {
-		return "-"
-	}
-	return t.UTC().Format("15:04:05")
-}
+// clock formats a time, with its date if that differs from the one in the report's title.
+func (r Report) clock(t time.Time) string { return Clock(t, r.OpenedAt) }

@@ -67,7 +67,7 @@ type OpenCase struct {
 	Reason  string    `json:"reason"`
 	Held    string    `json:"held,omitempty"`
 	Since   time.Time `json:"since"`
-	// Next is nodefence's next step or the operator's.
+	// Next is nodefence's next step, or the operator's with its command.
 	Next string `json:"next"`
 	// NextAt estimates when that step will be done.
 	NextAt time.Time `json:"nextAt,omitzero"`
@@ -75,6 +75,9 @@ type OpenCase struct {
 	NeedsOperator bool `json:"needsOperator,omitempty"`
 	// Summary describes the workloads, the machine and the cause, if the case needs an operator.
 	Summary string `json:"summary,omitempty"`
+	// brief is Next for a table, without a command and its conditions. remedy has those.
+	brief  string
+	remedy Remedy
 }
 
 // NotFenceable is a node that could not be fenced.
@@ -173,13 +176,16 @@ func (g *Group) count(n Node, m *v1alpha1.FencingMachine) {
 func openCase(fc *v1alpha1.FencingCase, now time.Time) OpenCase {
 	next := ComingOf(fc)
 	o := OpenCase{Name: fc.Name, Node: fc.Spec.NodeName, Group: fc.Status.Group, State: fc.Status.State, Since: timeOf(fc.Status.OpenedAt),
-		Next: next.What, NextAt: next.By, NeedsOperator: AttentionOf(fc) != "", Summary: summaryOf(fc, now)}
+		Next: next.What, brief: next.What, NextAt: next.By, NeedsOperator: AttentionOf(fc) != "", Summary: summaryOf(fc, now)}
+	if r := RemedyFor(fc, now); r.Command != "" {
+		o.Next, o.remedy = r.Before+" "+r.Command, r
+	}
 	o.addStuck(fc, now)
 	if v := fc.Status.Verdict; v != nil {
 		o.Verdict = v.Kind
 		o.Reason = v.Reason
 	}
-	if h := fc.Status.Hold; h != nil {
+	if h := HoldOf(fc); h != nil {
 		o.Held = h.Why()
 	}
 	return o
@@ -234,14 +240,14 @@ func (s Status) cases(now time.Time) Part {
 		if c.NeedsOperator {
 			tone = Alarming
 		}
-		next := message.NextStep{What: c.Next, By: c.NextAt}
+		next := NextStep{What: cmp.Or(c.brief, c.Next), By: c.NextAt}
 		p.Rows = append(p.Rows, Row{Tone: tone, Cells: []string{c.Node, c.State, c.Verdict, dash(c.Held), age(now, c.Since), next.Text(now)}})
 	}
 	if len(p.Rows) == 0 {
 		p.Text = []string{s.noCase()}
 	}
 	if len(s.Broken) > 0 {
-		p.Text = append(p.Text, "NotReady, but sending heartbeats: "+firstNames(s.Broken)+". "+BrokenAdvice)
+		p.Text = append(p.Text, "NotReady, but sending heartbeats: "+firstNames(s.Broken, minNames)+". "+BrokenAdvice)
 	}
 	return p
 }

@@ -11,11 +11,16 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// PowerOf returns what the case knows about its machine's power, in a few words.
+// PowerOf returns what the case knows about its machine's power, in a few words. It returns "" if the hold already says that.
 func PowerOf(fc *v1alpha1.FencingCase) string {
 	var v fencing.Verdict
 	if stored := fc.Status.Verdict; stored != nil && v.Kind.UnmarshalText([]byte(stored.Kind)) == nil {
 		v.Reason = fencing.Reason(stored.Why())
+	}
+	why := AttentionOf(fc)
+	known := v.Power() != fencing.Verdict{}.Power()
+	if known && (why == v.Reason || why == fencing.ReasonPowerOffWaits) {
+		return ""
 	}
 	return v.Power()
 }
@@ -24,8 +29,8 @@ func PowerOf(fc *v1alpha1.FencingCase) string {
 func summaryOf(fc *v1alpha1.FencingCase, now time.Time) string {
 	s := &fc.Status
 	var facts []string
-	if s.Hold != nil {
-		facts = append(facts, s.Hold.Message)
+	if h := HoldOf(fc); h != nil {
+		facts = append(facts, h.Message)
 	}
 	if s.Detach != nil && s.Detach.At != nil {
 		facts = append(facts, s.Detach.Message)
@@ -33,13 +38,20 @@ func summaryOf(fc *v1alpha1.FencingCase, now time.Time) string {
 	if len(facts) == 0 || AttentionOf(fc) == "" {
 		return ""
 	}
+	text := "Cause: " + cmdline.EndSentence(strings.Join(facts, "; "))
+	if power := PowerOf(fc); power != "" {
+		text = "Machine: " + power + ". " + text
+	}
 	var names []string
+	stateful := 0
 	for _, o := range DownOf(fc, now) {
 		names = append(names, o.Namespace+" "+o.Workload())
+		if o.stateful() {
+			stateful++
+		}
 	}
-	text := fmt.Sprintf("Machine: %s. Cause: %s", PowerOf(fc), cmdline.EndSentence(strings.Join(facts, "; ")))
 	if len(names) > 0 {
-		text = "Affected: " + firstNames(names) + ". " + text
+		text = "Affected: " + firstNames(names, min(max(stateful, minNames), maxStatefulNames)) + ". " + text
 	}
 	return text
 }
@@ -60,13 +72,16 @@ func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
 	}
 	if !o.NeedsOperator {
 		o.NeedsOperator, o.Next, o.NextAt = true, "Fix what blocks the node's pods, or repair the machine if a pod needs its local disk", time.Time{}
+		o.brief = o.Next
 	}
 	o.Summary = cmdline.JoinSentences(o.Summary, "Not recovered: "+cmdline.EndSentence(n.Entry.Message))
 }
 
-// firstNames lists a few names, and counts the rest.
-func firstNames(names []string) string {
-	const limit = 3
+// A list has minNames names, or more if that is needed to name the stateful workloads.
+const minNames, maxStatefulNames = 3, 10
+
+// firstNames lists the first names, and counts the rest.
+func firstNames(names []string, limit int) string {
 	if more := len(names) - limit; more > 0 {
 		return fmt.Sprintf("%s, %d more", strings.Join(names[:limit], ", "), more)
 	}
@@ -76,14 +91,22 @@ func firstNames(names []string) string {
 // blocked returns the section that explains the cases that need an operator, if there are any.
 func (s Status) blocked() Page {
 	const maxCases = 10
-	p := Part{Title: "Details"}
+	var page Page
 	for _, c := range s.OpenCases {
-		if c.Summary != "" && len(p.Text) < maxCases {
-			p.Text = append(p.Text, c.Node+": "+cmdline.JoinSentences(c.Summary, "More: nodefence explain "+c.Node))
+		if c.Summary == "" || len(page) == maxCases {
+			continue
 		}
+		p := Part{Text: []string{c.Node + ": " + cmdline.JoinSentences(c.Summary, "More: nodefence explain "+c.Node)}}
+		if r := c.remedy; r.Command != "" {
+			p.Text = append(p.Text, "Next step: "+r.Before, r.Command)
+			if r.After != "" {
+				p.Text = append(p.Text, r.After)
+			}
+		}
+		page = append(page, p)
 	}
-	if len(p.Text) == 0 {
-		return nil
+	if len(page) > 0 {
+		page[0].Title = "Details"
 	}
-	return Page{p}
+	return page
 }

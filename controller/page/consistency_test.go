@@ -105,6 +105,73 @@ func TestOnlyHoldsThatPageNeedAttention(t *testing.T) {
 	}
 }
 
+// A case keeps its page open until the taint. Its hold must not make a view ask for a power-off that has happened.
+func TestNoViewAsksForAPowerOffDuringTheProof(t *testing.T) {
+	const hang = "kubelet stops\nrun 3m\n"
+	for name, script := range map[string]string{
+		"the command is in progress": "policy mode=Fence\n" + hang + "run until=PoweringOff",
+		"after the wait":             "policy mode=Fence\n" + hang + "run until=PoweringOff\nrun 8s",
+		"after a request":            hang + "ask PowerOff\nrun 8s",
+		"a broken node":              "policy mode=Fence power-off-when-broken=true\nkubelet starts ready=False\nrun 100s\nrun until=PoweringOff\nrun 8s",
+		"an operator's own":          hang + "machine loses-power\nrun 32s",
+		"a BMC that has returned":    "bmc fails=Unreachable\nmachine loses-power\nrun 3m\nbmc ok\nrun 32s",
+	} {
+		fc := night.Play(t, "node-1", script)
+		if fc.Status.Taint != nil || fc.Status.Hold == nil && name != "a broken node" {
+			t.Fatalf("%s: got the taint %v and the hold %v, want only a hold", name, fc.Status.Taint, fc.Status.Hold)
+		}
+		views := viewsOfCase(t, fc)
+		delete(views, "notification") // It is the page, which stays open.
+		for view, got := range views {
+			got, _, _ = strings.Cut(got, "Timeline (newest first)")
+			for _, stale := range []string{"attention", "To do:", "What to do:", "power it off", "is waiting before", "(blocked)", "no longer blocked", "nodefence fence", "confirm-off"} {
+				if strings.Contains(got, stale) {
+					t.Errorf("%s, %s: got %q in:\n%s", name, view, stale, got)
+				}
+			}
+			if !strings.Contains(got, "will taint the node once that is proved") {
+				t.Errorf("%s, %s: want the proof as the next step, got:\n%s", name, view, got)
+			}
+		}
+	}
+}
+
+func TestPowerOffThatDoesNotHelpStillNeedsAttention(t *testing.T) {
+	const sent = "policy mode=Fence\nkubelet stops\n"
+	for name, script := range map[string]string{
+		"it is ignored":         sent + "poweroff ignored=true\nrun 9m",
+		"the BMC is lost":       sent + "run 3m\nrun until=PoweringOff\nrun 2s\nbmc fails=Unreachable\nrun 1m",
+		"the node is paused":    sent + "run 3m\nrun until=PoweringOff\nrun 2s\nnode paused=by_me\nrun 5s",
+		"paused during a proof": "node paused=by_me\nmachine loses-power\nrun 2m",
+	} {
+		views := viewsOfCase(t, night.Play(t, "node-1", script))
+		for view, marker := range map[string]string{"status": "Details:", "overview": "Needs attention", "case": "What to do:"} {
+			if !strings.Contains(views[view], marker) {
+				t.Errorf("%s, %s: want %q, got:\n%s", name, view, marker, views[view])
+			}
+		}
+	}
+}
+
+// Wherever a view gives a command, it gives the whole remedy with its safety conditions first, and only once.
+func TestEveryViewGivesTheCommandWithItsConditions(t *testing.T) {
+	for script, want := range map[string][]string{
+		"kubelet stops\nrun 3m":                              {"Repair the machine or power it off", "To power it off and fail over, run:", "nodefence fence node-1 --reason WHY"},
+		"policy mode=Fence\nkubelet stops\nrun 4m":           {"wait for the power-off", "Only if the machine is not booting", "nodefence fence node-1 --reason WHY"},
+		"bmc fails=Unreachable\nmachine loses-power\nrun 3m": {"Check that the BMC", "Only if it is off, run:", "nodefence confirm-off node-1 --reason WHY"},
+	} {
+		fc := night.Play(t, "node-1", script)
+		views := viewsOfCase(t, fc)
+		views["JSON"] = inspect.Cluster{Cases: []*v1alpha1.FencingCase{fc}}.Status().OpenCases[0].Next
+		for _, view := range []string{"status", "JSON", "overview", "case"} {
+			inOrder(t, views[view], want...)
+			if n := strings.Count(views[view], want[0]); n > 1 && view != "status" { // The table of status has the first step too.
+				t.Errorf("%s: got %q %d times in:\n%s", view, want[0], n, views[view])
+			}
+		}
+	}
+}
+
 func TestBrokenNodeIsNoSignOfAMissingLeader(t *testing.T) {
 	for want, n := range map[string]Node{
 		"1 node is NotReady, but sending heartbeats": {Name: "node-1", Ready: fencing.ReadyFalse},
@@ -146,7 +213,7 @@ func TestWorkloadWithOtherPodsIsDegraded(t *testing.T) {
 		s := newSite(t, api)
 		for path, summary := range map[string]string{Root: "1 workload is ", Namespaces + "shop": "shop: 1 workload "} {
 			_, got := s.get(t, path)
-			if !strings.Contains(got, summary+tt.want) || strings.Contains(got, sentence(tt.not)) {
+			if !strings.Contains(got, summary+tt.want) || strings.Contains(got, inspect.Capitalize(tt.not)) {
 				t.Errorf("%s, %s: want the workload %s, got:\n%s", name, path, tt.want, got)
 			}
 		}

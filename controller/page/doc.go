@@ -1,7 +1,7 @@
 // Package page renders nodefence's read-only web pages: the nodes by failure domain, the cases with
 // their evidence, and the outages in each namespace. Package web controls access to them.
 //
-// A page needs no script, external resource or mouse. Its data comes from the API server
+// A page needs no script, external resource or mouse; refresh.js only makes a refresh less disruptive. Its data comes from the API server
 // (source.go), so that all replicas agree, and is joined with the replica's cached Nodes
 // (fleet.go).
 //

@@ -36,6 +36,7 @@ type apiServer struct {
 	machines  map[string]string // why each machine is not fenceable; empty if it is
 	watchdogs map[string]string
 	groups    map[string]string // each machine's group, which is named after its drivers
+	name      string            // of the cluster
 	misbehave http.HandlerFunc
 	requests  atomic.Int32
 	outages   []message.Outage
@@ -53,13 +54,16 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	switch {
 	case path == "fencingcases" && r.Header.Get("Accept") == cases.AsTable:
-		t := newTable("Node", "State", "Held", "Namespaces", "Opened-At", "Version")
+		t := newTable("Node", "State", "Held", "Namespaces", "Opened-At", "Version", "Last")
 		for _, c := range a.cases {
-			held := ""
+			held, last := "", ""
+			if n := len(c.Status.Timeline); n > 0 {
+				last = c.Status.Timeline[n-1].Why()
+			}
 			if c.Status.Hold != nil {
 				held = c.Status.Hold.Reason
 			}
-			t.add(c.ObjectMeta, c.Spec.NodeName, c.Status.State, held, c.Status.Namespaces, c.CreationTimestamp, cmp.Or(c.ResourceVersion, "1"))
+			t.add(c.ObjectMeta, c.Spec.NodeName, c.Status.State, held, c.Status.Namespaces, c.CreationTimestamp, cmp.Or(c.ResourceVersion, "1"), last)
 		}
 		writeJSON(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:
@@ -156,7 +160,7 @@ func newSiteAt(t *testing.T, cluster *rest.Config, api *apiServer, nodes []Node)
 	outages := func(context.Context) ([]message.Outage, error) { return api.outages, nil }
 	fragile := func(context.Context) (impact.Fragile, error) { return api.fragile, nil }
 	h, err := New(Options{Nodes: func() []Node { return nodes }, Outages: outages, Problems: func(context.Context) ([]message.View, error) { return api.problems, nil },
-		Fragile: fragile, Drivers: strings.Fields, Cluster: cluster, Log: zap.New(core)})
+		Name: func() string { return api.name }, Fragile: fragile, Drivers: strings.Fields, Cluster: cluster, Log: zap.New(core)})
 	if err != nil {
 		t.Fatal(err)
 	}

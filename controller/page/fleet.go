@@ -10,7 +10,6 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/internal/cmdline"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // Node is a Node from the controller's cache.
@@ -209,12 +208,12 @@ func describeCase(c cases.Row, l *snapshot) string {
 	text := c.Columns["State"] + ". "
 	next, known := l.coming[c.Name]
 	if !known {
-		return strings.TrimSpace(text + cmp.Or(held.Sentence, sentence(c.Columns["Why"])))
+		return strings.TrimSpace(text + cmp.Or(held.Sentence, inspect.Capitalize(c.Columns["Why"])))
 	}
-	if held.Sentence != "" && rowNeedsOperator(c) {
+	if fc := l.full[c.Name]; fc != nil && inspect.HoldOf(fc) != nil && held.Sentence != "" && rowNeedsOperator(c) {
 		text += held.Sentence + " "
 	}
-	return text + "Next: " + cmdline.EndSentence(message.NextStep(next).Text(l.at))
+	return text + "Next: " + cmdline.EndSentence(next.Text(l.at))
 }
 
 type groupAdvice struct{ Group, Text string }

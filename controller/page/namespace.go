@@ -29,17 +29,31 @@ func NamespaceOf(path string) string {
 type namespacePage struct {
 	inspect.Outages
 	pictures
+	// InFleet is set for viewers of the whole cluster, who may follow links to cases.
+	InFleet bool
 }
 
-// namespace fills in the page of one namespace.
-func (p *pages) namespace(r *http.Request, f *frame) error {
-	if f.Namespace == "" {
+// namespaceForOwners fills in the page of one namespace for users who may list its pods.
+func (p *pages) namespaceForOwners(r *http.Request, f *frame) error {
+	return p.namespace(r, f, f.Namespace)
+}
+
+// namespaceInFleet fills in the same page below Root, because a viewer of the cases may not be allowed to list pods.
+func (p *pages) namespaceInFleet(r *http.Request, f *frame) error {
+	return p.namespace(r, f, NamespaceOf(strings.TrimPrefix(r.URL.Path, Root)))
+}
+
+func (p *pages) namespace(r *http.Request, f *frame, name string) error {
+	if name == "" {
 		return errNoPage
 	}
-	o, err := p.source.namespace(r.Context(), f.Namespace)
+	o, err := p.source.namespace(r.Context(), name)
 	f.At = o.AsOf
-	f.Page = namespacePage{o, draw(inspect.Outages{Namespace: o.Namespace, AsOf: o.AsOf, Down: o.Down}.Picture())}
-	f.Title = f.Namespace + ": " + countAffected(o.Down).title()
+	f.Page = namespacePage{o, draw(inspect.Outages{Namespace: o.Namespace, AsOf: o.AsOf, Down: o.Down}.Picture()), f.Namespace == ""}
+	f.Title = name + ": " + countAffected(o.Down).title()
+	if o.Unknown() != "" {
+		f.Title = "No case names " + name
+	}
 	return err
 }
 

@@ -59,8 +59,8 @@ func TestNamespace(t *testing.T) {
 	if status, _ := s.get(t, "/namespaces/shop/style.css"); status != http.StatusOK {
 		t.Errorf("style sheet: got status %d, want 200", status)
 	}
-	if _, body := s.get(t, "/namespaces/quiet"); !strings.Contains(body, "No workload in quiet is down") {
-		t.Errorf("want no workload shown as down, got:\n%s", body)
+	if _, body := s.get(t, "/namespaces/quiet"); !strings.Contains(body, "No case names the namespace quiet. Check its spelling.") || strings.Contains(body, "down") {
+		t.Errorf("want a doubt about the name instead of an all-clear, got:\n%s", body)
 	}
 }
 

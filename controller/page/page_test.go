@@ -114,7 +114,7 @@ func TestCase(t *testing.T) {
 	c.Status.Verdict.Message = `<script>alert("from a BMC")</script>`
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
 	status, body := s.get(t, "/fleet/cases/"+c.Name)
-	if status != http.StatusOK || strings.Contains(body, "<script") {
+	if status != http.StatusOK || strings.Contains(body, "<script>") {
 		t.Errorf("got status %d, want 200 and the BMC's message escaped: %s", status, body)
 	}
 	contains(t, body, "Case of node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)

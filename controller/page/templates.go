@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/internal/cmdline"
 )
 
@@ -15,9 +16,9 @@ var files embed.FS
 // templates has each page's template, including the frame.
 var templates = func() map[string]*template.Template {
 	pages := map[string]*template.Template{}
-	for _, name := range []string{"fleet", "nodes", "case", "namespace", "problem"} {
+	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
-			"counted": countedInTemplate, "is": isOrAre, "label": Condition.label, "unnamed": unnamed, "readings": readings, "machine": machineTime, "clock": clock, "sentence": sentence, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
+			"counted": countedInTemplate, "is": isOrAre, "label": Condition.label, "unnamed": unnamed, "readings": readings, "machine": machineTime, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
 			"endSentence": cmdline.EndSentence,
 		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/"+name+".html"))
 	}
@@ -27,11 +28,5 @@ var templates = func() map[string]*template.Template {
 // machineTime formats a time for a datetime attribute.
 func machineTime(t any) string { return moment(t).UTC().Format(time.RFC3339) }
 
-// clock formats a time for display. It uses UTC, as cases and logs do.
-func clock(t any) string {
-	at := moment(t).UTC()
-	if time.Since(at) > 20*time.Hour {
-		return at.Format("2 Jan 15:04:05")
-	}
-	return at.Format("15:04:05")
-}
+// clock formats a time for display, with its date unless that is today. It uses UTC, as cases and logs do.
+func clock(t any) string { return inspect.Clock(moment(t), time.Now()) }

@@ -16,6 +16,8 @@ import (
 const (
 	// maxDown limits the workloads listed per node.
 	maxDown = 12
+	// maxLead limits those that precede a remedy.
+	maxLead = 1
 	// maxStranded limits triage.Stranded.
 	maxStranded = 50
 )
@@ -40,11 +42,17 @@ type triage struct {
 type attentionGroup struct {
 	fencing.Text
 	// Remedy applies to all nodes. A command that names a node is in its caseSummary.
-	Remedy   remedy
+	Remedy inspect.Remedy
+	// Lead has the node and the first workload of a group with one node. Everything else follows the remedy, so that its command is on
+	// a phone's first screen.
+	Lead     caseSummary
 	Nodes    []caseSummary
 	severity fencing.Severity
 	reason   string
 }
+
+// Key identifies the group across refreshes.
+func (n attentionGroup) Key() string { return n.reason }
 
 // Critical reports whether the reason is critical.
 func (n attentionGroup) Critical() bool { return n.severity == fencing.Critical }
@@ -71,7 +79,7 @@ type deferredGroup struct {
 type caseSummary struct {
 	Case, Node string
 	Since      time.Time
-	// Power is what the machine reads. Ready is set if the node is Ready again.
+	// Power is what the machine reads, unless Facts says that. Ready is set if the node is Ready again.
 	Power string
 	Ready bool
 	// Facts is the message of the hold or verdict.
@@ -113,6 +121,13 @@ func newTriage(l *snapshot) triage {
 			t.add(fc, l, slices.DeleteFunc(slices.Clone(all), func(o inspect.Outage) bool { return o.Case != fc.Name }))
 		}
 	}
+	for i := range t.Needs {
+		if g := &t.Needs[i]; len(g.Nodes) == 1 {
+			only := &g.Nodes[0]
+			n := min(maxLead, len(only.Down))
+			g.Lead, only.Down = caseSummary{Case: only.Case, Node: only.Node, Since: only.Since, At: only.At, Down: only.Down[:n]}, only.Down[n:]
+		}
+	}
 	slices.SortStableFunc(t.Needs, func(a, b attentionGroup) int {
 		return cmp.Or(cmp.Compare(b.severity, a.severity), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.reason, b.reason))
 	})
@@ -137,7 +152,7 @@ func (t *triage) add(fc *v1alpha1.FencingCase, l *snapshot, down []inspect.Outag
 		tr.Starting = closed || evacuated
 		t.Works = append(t.Works, tr)
 	case closed:
-	case tr.Next.By.IsZero() && (s.Hold != nil || evacuated && s.State == fencing.Tainted.String()):
+	case tr.Next.By.IsZero() && (inspect.HoldOf(fc) != nil || evacuated && s.State == fencing.Tainted.String()):
 		t.addDeferred(tr.Next.What, tr)
 	default:
 		t.Works = append(t.Works, tr)
@@ -146,19 +161,17 @@ func (t *triage) add(fc *v1alpha1.FencingCase, l *snapshot, down []inspect.Outag
 
 // addAttention adds a case to the group for its reason.
 func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSummary) {
-	switch s := &fc.Status; {
+	switch s, hold := &fc.Status, inspect.HoldOf(fc); {
 	case why == string(fencing.ReasonDetachAhead) && s.Detach != nil:
 		tr.Facts = s.Detach.Message
-	case s.Hold != nil:
-		tr.Facts = s.Hold.Message
+	case hold != nil:
+		tr.Facts = hold.Message
 	case s.Verdict != nil:
 		tr.Facts = s.Verdict.Message
 	}
 	tr.Power, tr.Ready = inspect.PowerOf(fc), fc.Status.ReadySince != nil
-	r := remedyFor(fc, why)
-	if v := fc.Status.Verdict; why == string(fencing.ReasonStorm) && v != nil && (v.Kind == fencing.Running.String() || v.Kind == fencing.Rebooting.String()) {
-		r = remedy{Before: fencing.ReasonStorm.Mend(tr.Node)} // nodefence would refuse confirm-off.
-	}
+	r := inspect.RemedyFor(fc, tr.At)
+	tr.Next = besides(r, tr.Next)
 	if strings.Contains(r.Command, tr.Node) {
 		tr.Command = r.Command
 		r.Command = ""

@@ -91,12 +91,12 @@ func TestEvacuatedWorkloads(t *testing.T) {
 		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.NextStep{fc.Name: inspect.ComingOf(fc)}}
 		l.cases = []cases.Row{{Name: fc.Name, Columns: map[string]string{"State": fc.Status.State}}}
 		p := pages{nodes: func() []Node { return nil }}
-		title, page, err := p.fleet(nil, l)
-		if err != nil {
+		var f frame
+		if err := p.overview(nil, l, &f); err != nil {
 			t.Fatal(err)
 		}
 		var body strings.Builder
-		if err := templates["fleet"].ExecuteTemplate(&body, "frame", frame{Title: title, Page: page}); err != nil {
+		if err := templates["fleet"].ExecuteTemplate(&body, "frame", f); err != nil {
 			t.Fatal(err)
 		}
 		t.Run(name, func(t *testing.T) { inOrder(t, body.String(), tt.want...) })
@@ -150,7 +150,7 @@ func TestCasePicture(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
 	_, body := s.get(t, "/fleet/cases/"+c.Name)
 	inOrder(t, body, "<h1>Case of node-1</h1>", "What to do", "<figure", `<svg `, `role="img"`, "no response", "</figure>", "Timeline (newest first)")
-	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script") || !strings.Contains(body, "&lt;script&gt;&#34; reports") {
+	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script>") || !strings.Contains(body, "&lt;script&gt;&#34; reports") {
 		t.Errorf("want one picture per width, with the provider's name escaped; got:\n%s", body)
 	}
 }
@@ -183,7 +183,7 @@ func TestOneCommand(t *testing.T) {
 		`|kubectl (uncordon node-3|taint node node-3 node\.kubernetes\.io/out-of-service(-|=nodeshutdown:NoExecute)|annotate node node-3 nodefence\.io/paused-until-))$`)
 	with := 0
 	for _, why := range fencing.Reasons() {
-		r := remedyOf(string(why), "node-3", "")
+		r := inspect.RemedyOf(why, "node-3", "")
 		if r.Command == "" {
 			continue
 		}
@@ -195,7 +195,7 @@ func TestOneCommand(t *testing.T) {
 	if with < 20 {
 		t.Errorf("only %d reasons have a command", with)
 	}
-	if r := remedyOf("Napping", "node-3", "Wake it: nodefence wake node-3"); r.Command != "" || r.Before == "" {
+	if r := inspect.RemedyOf("Napping", "node-3", "Wake it: nodefence wake node-3"); r.Command != "" || r.Before == "" {
 		t.Errorf("unknown reason: got %+v, want the stored remedy as text and no command", r)
 	}
 }

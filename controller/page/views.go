@@ -1,10 +1,8 @@
 package page
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +14,6 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/internal/coverage"
 	"github.com/nodefence/nodefence/controller/internal/plural"
-	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -53,6 +50,8 @@ type fleetPage struct {
 	Advice []groupAdvice
 	// Past lists the latest closed cases.
 	Past []inspect.ClosedCase
+	// Cases counts the retained cases.
+	Cases int
 }
 
 // links lists cases by name only.
@@ -165,114 +164,6 @@ type nodesPage struct {
 	Total      int
 	// More counts the matches that are not listed.
 	More int
-}
-
-type timelineEntry struct {
-	At                        time.Time
-	Severity, Sentence, Words string
-}
-
-// verdictMessage matches the timeline message of a new verdict, "KIND (REASON): DETAIL".
-var verdictMessage = regexp.MustCompile(`^\w+ \((\w+)\): (.*)$`)
-
-// timeline returns a case's entries, newest first.
-func timeline(fc *v1alpha1.FencingCase) []timelineEntry {
-	entries := make([]timelineEntry, 0, len(fc.Status.Timeline))
-	for _, e := range slices.Backward(fc.Status.Timeline) {
-		why := fencing.Reason(e.Why())
-		words := strings.TrimPrefix(e.Message, fencing.HeldPrefix)
-		if found := verdictMessage.FindStringSubmatch(e.Message); why == fencing.ReasonVerdict && found != nil {
-			why = fencing.Reason(found[1])
-			words = found[2]
-		}
-		text, _ := why.Text()
-		if strings.EqualFold(strings.TrimSuffix(text.Sentence, "."), words) {
-			words = "" // the message only repeats the sentence
-		}
-		d := timelineEntry{At: e.At.Time, Severity: e.Severity, Sentence: cmp.Or(text.Sentence, string(why)), Words: words}
-		if last := len(entries) - 1; last < 0 || entries[last] != d { // a verdict and its hold may have the same text
-			entries = append(entries, d)
-		}
-	}
-	return entries
-}
-
-// caseView is the data of case.html.
-type caseView struct {
-	*v1alpha1.FencingCase
-	Timeline []timelineEntry
-	Verdict  fencing.Text
-	// Problem describes why the case needs an operator, or else why it is held. Remedy is set only in the former case.
-	Problem fencing.Text
-	Remedy  remedy
-	// Next is the next step of an open case, unless Remedy says the same.
-	Next inspect.NextStep
-	// At is when the case was read.
-	At time.Time
-	// Outcome describes how a closed case ended. The page shows it instead of the last verdict.
-	Outcome string
-	pictures
-}
-
-func newCaseView(fc *v1alpha1.FencingCase, now time.Time) caseView {
-	v := caseView{FencingCase: fc, Timeline: timeline(fc), At: now, pictures: draw(inspect.Picture(fc, now))}
-	if fc.Status.State == fencing.Closed.String() {
-		v.Outcome = inspect.Cluster{Cases: []*v1alpha1.FencingCase{fc}}.History(inspect.Filter{})[0].Outcome
-		return v
-	}
-	if fc.Status.Verdict != nil {
-		v.Verdict, _ = fencing.Reason(fc.Status.Verdict.Why()).Text()
-	}
-	why := inspect.AttentionOf(fc)
-	if next := inspect.ComingOf(fc); why == "" || !next.By.IsZero() {
-		v.Next = next
-	}
-	if why != "" {
-		v.Problem, _ = why.Text()
-		v.Remedy = remedyFor(fc, string(why))
-	} else if h := fc.Status.Hold; h != nil {
-		v.Problem, _ = fencing.Reason(h.Why()).Text()
-	}
-	return v
-}
-
-// Doubt returns the verdict's message, unless the hold has the same reason.
-func (c caseView) Doubt() string {
-	v := c.Status.Verdict
-	h := c.Status.Hold
-	if v == nil || h != nil && h.Why() == v.Reason {
-		return ""
-	}
-	return v.Message
-}
-
-// readingRun is a series of consecutive equal readings.
-type readingRun struct {
-	v1alpha1.Reading
-	// First is the time of the first of the Times readings.
-	First time.Time
-	Times int
-}
-
-// readings returns a provider's runs, newest first.
-func readings(w v1alpha1.Witness) []readingRun {
-	var all []readingRun
-	for _, r := range slices.Backward(w.Readings) {
-		if last := len(all) - 1; last >= 0 && sameResult(&all[last].Reading, &r) {
-			all[last].First = r.AskedAt.Time
-			all[last].Times++
-			continue
-		}
-		all = append(all, readingRun{Reading: r, First: r.AskedAt.Time, Times: 1})
-	}
-	return all
-}
-
-func sameResult(a, b *v1alpha1.Reading) bool {
-	if (a.Failure == nil) != (b.Failure == nil) || a.Failure != nil && (a.Failure.Kind != b.Failure.Kind || a.Failure.Message != b.Failure.Message) {
-		return false
-	}
-	return a.Power == b.Power && a.Identity == b.Identity && a.IdentityReason == b.IdentityReason && a.Address == b.Address && a.Conflict == b.Conflict && a.Raw == b.Raw
 }
 
 // countedInTemplate is plural.Count for a template, whose numbers have several integer types.

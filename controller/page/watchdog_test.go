@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -26,7 +27,7 @@ func TestOverviewAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
 
 func TestAdviceFollowsTheCommand(t *testing.T) {
 	advice := fencing.WatchdogAdvice(3, []string{"redfish"})
-	got := remedyOf("Unreachable", "node-3", fencing.ReasonUnreachable.Remedy("node-3")+"\n"+advice)
+	got := inspect.RemedyOf("Unreachable", "node-3", fencing.ReasonUnreachable.Remedy("node-3")+"\n"+advice)
 	if got.Command != "nodefence confirm-off node-3 --reason WHY" || got.After != advice {
 		t.Errorf("got %+v, want only confirm-off as the command, and the advice after it", got)
 	}

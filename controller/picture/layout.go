@@ -16,6 +16,8 @@ type canvas struct {
 	sign, gap float64
 	// edge is the padding of a label inside a bar.
 	edge float64
+	// seconds is set if every tick shows its seconds. Otherwise, whole minutes omit them to save space.
+	seconds bool
 }
 
 // bar is a positioned Span.
@@ -169,7 +171,10 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	wanted = append(wanted, a.roundTicks(int(c.width/(c.textWidth("00:00:00")+c.gap)))...)
 	var all []tick
 	for _, t := range wanted {
-		label := clock(t, first)
+		label := clock(t, first, c.seconds)
+		if t.Equal(first) && date(first) != date(last) {
+			label = date(first) + " " + label
+		}
 		if t.Equal(now) {
 			label = "now, " + label
 		}
@@ -185,12 +190,16 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	return all
 }
 
-// clock formats a time briefly, with the date if it differs from that of first.
-func clock(t, first time.Time) string {
-	t = t.UTC()
-	label := strings.TrimSuffix(t.Format("15:04:05"), ":00")
-	if t.Format(time.DateOnly) != first.UTC().Format(time.DateOnly) {
-		return t.Format("2 Jan ") + label
+// clock formats a time, with the date if it differs from that of first. Unless seconds is set, a whole minute omits them.
+func clock(t, first time.Time, seconds bool) string {
+	label := t.UTC().Format(time.TimeOnly)
+	if !seconds {
+		label = strings.TrimSuffix(label, ":00")
+	}
+	if date(t) != date(first) || t.UTC().Year() != first.UTC().Year() {
+		return date(t) + " " + label
 	}
 	return label
 }
+
+func date(t time.Time) string { return t.UTC().Format("2 Jan") }

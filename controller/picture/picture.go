@@ -69,7 +69,7 @@ func (p Picture) Empty() bool { return len(p.moments()) < 2 }
 // Says describes the picture in one sentence per lane.
 func (p Picture) Says() []string {
 	moments := p.moments()
-	second := func(t time.Time) string { return clock(t, moments[0]) }
+	second := func(t time.Time) string { return clock(t, moments[0], false) }
 	var all []string
 	for _, l := range p.Lanes {
 		var parts []string

@@ -69,7 +69,7 @@ func (p Picture) svg(width, around int) string {
 		}
 		left += laneGap
 	}
-	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
+	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14, seconds: true}
 	d := p.layOut(c)
 	room := left - laneGap
 	if lead > 0 {

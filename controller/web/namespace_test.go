@@ -81,3 +81,15 @@ func TestPermitIsForOneNamespace(t *testing.T) {
 		}
 	}
 }
+
+// TestRefuseWritesEachDenial checks that a denied request goes to Options.Refuse, and never to the pages.
+func TestRefuseWritesEachDenial(t *testing.T) {
+	s := serve(t, Options{Address: ":0", Refuse: func(w http.ResponseWriter, _ *http.Request, status int, why string) {
+		http.Error(w, "refused: "+why, status)
+	}})
+	for token, want := range map[string]int{readerToken: http.StatusOK, ownerToken: http.StatusForbidden, unknownToken: http.StatusUnauthorized} {
+		if status, body := s.request(t, http.MethodGet, "/metrics", token, nil); status != want || strings.HasPrefix(body, "refused: ") != (want != http.StatusOK) {
+			t.Errorf("%q: got status %d and %q, want %d", token, status, body, want)
+		}
+	}
+}

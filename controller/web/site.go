@@ -37,6 +37,8 @@ type Options struct {
 	Local []string
 	// Namespace sets Gate.Namespace.
 	Namespace func(path string) string
+	// Refuse sets Gate.Refuse.
+	Refuse func(w http.ResponseWriter, r *http.Request, status int, why string)
 	// Cluster is the API server that authorizes requests.
 	Cluster *rest.Config
 	Log     *zap.Logger
@@ -51,7 +53,7 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	gate := &Gate{Pages: o.Pages, Namespace: o.Namespace, Reviewer: reviewer, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
+	gate := &Gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: reviewer, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
 	address, err := net.ResolveTCPAddr("tcp", o.Address)
 	if err != nil {
 		return nil, err

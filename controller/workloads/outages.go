@@ -23,7 +23,7 @@ const (
 	// idleScanEvery applies after activeFor without progress, because an outage may last for days.
 	idleScanEvery = 30 * time.Second
 	activeFor     = 10 * time.Minute
-	// writeEvery is how often an open case is written only for its workloads.
+	// writeEvery is how often an open case is written only for its workloads, unless an outage has ended.
 	writeEvery = 10 * time.Second
 )
 
@@ -68,8 +68,8 @@ func newOutage(kase, node string, workloads []fencing.Outage, total int) *outage
 // set replaces a workload, and reports whether that changed it.
 func (o *outage) set(i int, w fencing.Outage) bool {
 	changed := !reflect.DeepEqual(o.workloads[i], w)
-	if changed && o.closed != nil && !w.EndedAt().IsZero() {
-		o.due = time.Time{}
+	if changed && !w.EndedAt().IsZero() {
+		o.due = time.Time{} // The views show the workload as down until this is stored.
 	}
 	o.workloads[i], o.dirty = w, o.dirty || changed
 	return changed

@@ -47,7 +47,14 @@ type browser struct{ ctx context.Context }
 
 func open(ctx context.Context, t *testing.T, chromium string, s screen) browser {
 	t.Helper()
-	ctx, end := chromedp.NewExecAllocator(ctx, chromedp.ExecPath(chromium), chromedp.Headless, chromedp.NoSandbox)
+	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(chromium), chromedp.Headless, chromedp.NoFirstRun}
+	for _, name := range []string{"disable-gpu", "disable-quic", "disable-background-networking", "disable-component-update", "disable-sync"} {
+		options = append(options, chromedp.Flag(name, true))
+	}
+	if os.Geteuid() == 0 { // Chromium's sandbox does not start as root.
+		options = append(options, chromedp.NoSandbox)
+	}
+	ctx, end := chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(end)
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(closeTab)
@@ -133,6 +140,14 @@ func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 	must(t, json.Unmarshal([]byte(found), &picture))
 	if len(picture.Wrong) > 0 || hasDiagram != (picture.Shown == 1) || !hasDiagram && picture.Shown > 0 {
 		t.Errorf("got %d diagrams with layout problems %q, want no problems and a single diagram: %t", picture.Shown, picture.Wrong, hasDiagram)
+	}
+}
+
+// checkCommandIsOnFirstScreen checks that the page's first command needs no scrolling.
+func (b browser) checkCommandIsOnFirstScreen(t *testing.T) {
+	t.Helper()
+	if below := evaluate[float64](t, b, `document.querySelector(".command").getBoundingClientRect().bottom + scrollY - innerHeight`); below > 0 {
+		t.Errorf("the command ends %.0f px below the first screen", below)
 	}
 }
 

@@ -60,9 +60,12 @@ func TestPages(t *testing.T) {
 			}{
 				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "Node health"}, false},
 				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
-				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "Timeline (newest first)"}, true},
+				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "statefulset/db", "Timeline (newest first)"}, true},
 				{"nodes", "/nodes?condition=in+a+case", []string{"2 nodes found", "node-1", "node-2"}, false},
 				{"namespace", "/../namespaces/default", []string{"default: 1 workload down", "statefulset/queue", "node-2", "Down since"}, true},
+				{"cases", "/cases", []string{"2 cases", held.Name, moved.Name}, false},
+				{"node", "/nodes/node-2", []string{"Cases of node-2", held.Name}, false},
+				{"no-namespace", "/namespaces/defualt", []string{"Check its spelling"}, false},
 				{"no-page", "/cases/none", []string{"Page not found"}, false},
 			} {
 				t.Run(p.name, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -63,16 +64,29 @@ func IsStructured(output string) bool { return output == "json" || output == "ya
 // WriteData writes data in a structured format.
 func WriteData(out io.Writer, output string, data any) error {
 	if output == "yaml" {
-		text, err := yaml.Marshal(data)
-		if err == nil {
-			_, err = out.Write(text)
-		}
-		return err
+		return writeYAML(out, data)
 	}
 	enc := json.NewEncoder(out)
 	enc.SetIndent("", "  ")
 	enc.SetEscapeHTML(false) // remedies contain && and are meant to be copied
 	return enc.Encode(data)
+}
+
+// rawInJSON matches the characters that JSON may contain unescaped, but YAML may not.
+var rawInJSON = regexp.MustCompile(`[\x{7f}-\x{9f}\x{fffe}\x{ffff}]`)
+
+// writeYAML writes data as YAML. It replaces yaml.Marshal, which fails on a text with a character in rawInJSON.
+func writeYAML(out io.Writer, data any) error {
+	text, err := json.Marshal(data)
+	if err != nil {
+		return err
+	}
+	escape := func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, []rune(string(c))[0]) }
+	if text, err = yaml.JSONToYAML(rawInJSON.ReplaceAllFunc(text, escape)); err != nil {
+		return err
+	}
+	_, err = out.Write(text)
+	return err
 }
 
 // Show writes data if the output format is structured, and page otherwise.

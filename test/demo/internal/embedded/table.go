@@ -2,11 +2,13 @@ package embedded
 
 import (
 	"fmt"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/client-go/util/jsonpath"
 	"sigs.k8s.io/yaml"
 
@@ -15,11 +17,19 @@ import (
 )
 
 // column is a printer column of a CustomResourceDefinition.
-type column struct{ Name, JSONPath string }
+type column struct{ Name, Type, JSONPath string }
+
+// format returns the cell for a value.
+func (c column) format(value string) string {
+	if at, err := time.Parse(time.RFC3339, value); c.Type == "date" && err == nil {
+		return duration.HumanDuration(time.Since(at))
+	}
+	return value
+}
 
 // newTable returns custom resources as the table that the web pages read. As in
-// apiextensions-apiserver v0.37, a cell is the first match of its column's path. Unlike there, every
-// cell is a string, so dates are not converted to ages.
+// apiextensions-apiserver v0.37, a cell is the first match of its column's path, and a date becomes an age. Unlike
+// there, every cell is a string.
 func newTable(r schema.GroupVersionResource, all []apistore.Object) (*metav1.Table, error) {
 	columns, err := columnsOf(r)
 	if err != nil {
@@ -35,7 +45,7 @@ func newTable(r schema.GroupVersionResource, all []apistore.Object) (*metav1.Tab
 		for i, o := range all {
 			var cell any
 			if found, err := path.FindResults(o.(*unstructured.Unstructured).Object); err == nil && len(found) > 0 && len(found[0]) > 0 {
-				cell = fmt.Sprint(found[0][0].Interface())
+				cell = c.format(fmt.Sprint(found[0][0].Interface()))
 			}
 			t.Rows[i].Cells = append(t.Rows[i].Cells, cell)
 		}
@@ -60,7 +70,7 @@ func columnsOf(r schema.GroupVersionResource) ([]column, error) {
 	if err := yaml.Unmarshal(manifest, &crd); err != nil {
 		return nil, fmt.Errorf("the CRD of %s: %w", r.Resource, err)
 	}
-	columns := []column{{"Name", ".metadata.name"}}
+	columns := []column{{Name: "Name", JSONPath: ".metadata.name"}}
 	for _, v := range crd.Spec.Versions {
 		if v.Name == r.Version {
 			columns = append(columns, v.AdditionalPrinterColumns...)

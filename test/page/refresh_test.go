@@ -1,0 +1,147 @@
+package page
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/test/peers"
+)
+
+// smallPhone is what a phone's browser leaves of its screen.
+var smallPhone = screen{name: "phone", width: 390, height: 720, touch: true}
+
+func openPhone(t *testing.T) browser {
+	t.Helper()
+	return open(t.Context(), t, peers.Require(t, "chromium"), smallPhone)
+}
+
+// until waits, without navigating, until an expression is true. An error is retried, because the page may be loading.
+func (b browser) until(t *testing.T, expression string) {
+	t.Helper()
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		if done, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](expression)); err == nil && done {
+			return
+		}
+	}
+	t.Fatalf("never true: %s\n%s", expression, evaluate[string](t, b, `document.body.innerText`))
+}
+
+func shows(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
+
+// checkEqualsReload checks that the refreshes have produced the elements, links and commands of a freshly loaded page.
+func (b browser) checkEqualsReload(t *testing.T) {
+	t.Helper()
+	const outline = `[...document.querySelectorAll("body *:not(svg *)")].map(e => e.localName + " " + e.className + " " + (e.getAttribute("href") || "") + (e.matches(".command, h1, h3") ? e.textContent : "")).join("\n")`
+	got := evaluate[string](t, b, outline)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(evaluate[string](t, b, `location.href`))))
+	if want := evaluate[string](t, b, outline); got != want {
+		t.Errorf("got this page after a refresh:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestRefreshKeepsFocusAndSelection(t *testing.T) {
+	const command, link = "nodefence confirm-off node-2 --reason WHY", `a[href^="/fleet/cases/node-2"]`
+	first, second, third := heldCase(t, "node-1", pulledPlug), heldCase(t, "node-2", pulledPlug), heldCase(t, "node-3", hang)
+	s, b := newFakeSite(t, second), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	evaluate[bool](t, b, `document.querySelector('`+link+`').focus(); getSelection().selectAllChildren(document.querySelector(".command")); true`)
+	for _, step := range []struct {
+		title string
+		cases []*v1alpha1.FencingCase
+	}{
+		{"2 nodes need", []*v1alpha1.FencingCase{third, second}},        // Another card appears.
+		{"3 nodes need", []*v1alpha1.FencingCase{first, second, third}}, // The card gains a command, and may move.
+	} {
+		s.set(step.cases...)
+		b.until(t, shows(step.title))
+		if got := evaluate[string](t, b, `getSelection().toString().trim()`); got != command {
+			t.Errorf("%s: got the selection %q, want %q", step.title, got, command)
+		}
+		if !evaluate[bool](t, b, `document.activeElement.matches('`+link+`')`) {
+			t.Errorf("%s: the link has lost the focus", step.title)
+		}
+	}
+	s.set(first)
+	b.until(t, shows("1 node needs"))
+	if got := evaluate[string](t, b, `getSelection().toString().trim()`); got != "" {
+		t.Errorf("got the selection %q after its node recovered, want none", got)
+	}
+	b.checkEqualsReload(t)
+}
+
+func TestRefreshKeepsTheLineBeingRead(t *testing.T) {
+	const line = `document.querySelector(".timeline li:nth-last-child(3)")`
+	fc := heldCase(t, "node-1", hang)
+	s, b := newFakeSite(t, fc), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet/cases/"+fc.Name)))
+	before := evaluate[float64](t, b, line+`.scrollIntoView({block: "center"}); `+line+`.getBoundingClientRect().top`)
+	for i := range 15 {
+		entry := fc.Status.Timeline[len(fc.Status.Timeline)-1]
+		entry.At.Time, entry.Message = entry.At.Add(time.Second), fmt.Sprint("new entry ", i)
+		fc.Status.Timeline = append(fc.Status.Timeline, entry)
+	}
+	s.set(fc)
+	b.until(t, shows("new entry 14"))
+	if after := evaluate[float64](t, b, line+`.getBoundingClientRect().top`); after < before-2 || after > before+2 {
+		t.Errorf("the line has moved from %.0f px to %.0f px", before, after)
+	}
+	b.checkEqualsReload(t)
+}
+
+func TestFailedRefreshIsShown(t *testing.T) {
+	s, b := newFakeSite(t), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	s.down.Store(true)
+	b.until(t, shows("This page is out of date"))
+	s.down.Store(false)
+	b.until(t, "!"+shows("This page is out of date"))
+}
+
+func TestStoppedRefreshStaysStopped(t *testing.T) {
+	s, b := newFakeSite(t, heldCase(t, "node-1", hang)), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	for _, step := range []struct{ link, shows string }{
+		{"#toggle", "Start auto-refresh"}, {`a[href*="/fleet/cases/node-1"]`, "Case of node-1"}, {`a[href*="/fleet/namespaces/shop"]`, "Affected now"},
+	} {
+		evaluate[bool](t, b, `document.querySelector('`+step.link+`').click(); true`)
+		b.until(t, shows(step.shows)+` && document.readyState === "complete"`)
+		if evaluate[bool](t, b, `document.body.hasAttribute("data-live")`) {
+			t.Errorf("the page refreshes again after %s", step.link)
+		}
+	}
+}
+
+func TestPagesRefreshWithoutScripts(t *testing.T) {
+	s, b := newFakeSite(t), openPhone(t)
+	_, err := chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
+	must(t, err)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	s.set(heldCase(t, "node-1", hang))
+	b.until(t, shows("nodefence fence node-1"))
+}
+
+func TestCommandIsOnAPhonesFirstScreen(t *testing.T) {
+	b := openPhone(t)
+	for name, scenario := range map[string]string{"hang": hang, "hang in mode Fence": hangInFence, "pulled plug": pulledPlug} {
+		for _, nodes := range [][]string{{"node-1"}, {"worker-01.prod.example.com"}, {"node-1", "node-2", "node-3"}} {
+			var cases []*v1alpha1.FencingCase
+			for _, node := range nodes {
+				cases = append(cases, heldCase(t, node, scenario))
+			}
+			s := newFakeSite(t, cases...)
+			for view, path := range map[string]string{"overview": "/fleet", "case": "/fleet/cases/" + cases[0].Name} {
+				t.Run(strings.Join(append([]string{name, view}, nodes...), ", "), func(t *testing.T) {
+					b.visit(t, s.URL+path)
+					b.checkCommandIsOnFirstScreen(t)
+					b.checkWidth(t)
+				})
+			}
+		}
+	}
+}
