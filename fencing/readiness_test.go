@@ -41,7 +41,9 @@ func TestJudgeReadiness(t *testing.T) {
 		{"may not power off, and need not", func(s *setting) { s.a.PowerOff = fencing.Denied }, ""},
 		{"may not power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Denied }, fencing.ReasonForbidden},
 		{"local disks, in mode Confirm", func(s *setting) { s.r.Hints.LocalDisks = "an SSD" }, ""},
-		{"local disks", func(s *setting) { s.p.Mode, s.a.PowerOff, s.r.Hints.LocalDisks = fencing.Fence, fencing.Denied, "an SSD" }, fencing.ReasonLocalDisks},
+		{"local disks", func(s *setting) {
+			s.p.Mode, s.a.PowerOff, s.r.Hints.LocalDisks = fencing.Fence, fencing.Denied, "an SSD"
+		}, fencing.ReasonLocalDisks},
 		{"may power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Permitted }, ""},
 		{"unknown power-off permission", func(s *setting) { s.p.Mode = fencing.Fence }, ""},
 		{"a read-only provider", func(s *setting) { s.p.Mode, s.a.PowerOff, s.readOnly = fencing.Fence, fencing.Denied, true }, ""},
