@@ -2,6 +2,7 @@ package story
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,10 +12,10 @@ import (
 )
 
 // FalseReadings makes a BMC consistently report its hung machine as off. nodefence cannot detect this, so it taints the
-// node. When heartbeats resume, it must remove the taint and distrust the BMC until an operator intervenes, even across
-// a controller restart.
+// node. When heartbeats resume, it must keep the taint until the machine has restarted, and distrust the BMC until an
+// operator intervenes, even across a controller restart.
 func FalseReadings(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("False readings from the BMC of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC reports a hung machine as off. When heartbeats resume, nodefence removes the taint and stops trusting the BMC.")
+	w.Timeline.Title("False readings from the BMC of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC reports a hung machine as off. When heartbeats resume, nodefence stops trusting the BMC, and asks for a restart.")
 	bmc, ok := n.BMC.(*ipmiBMC)
 	if !ok {
 		return failf("the scenario needs an in-process IPMI BMC on %s", n.Name)
@@ -47,7 +48,7 @@ func FalseReadings(ctx context.Context, w *World, n *Node, app string) error {
 }
 
 // provokeDistrust makes a BMC report a hung machine as off, then resumes the machine so that the case becomes
-// Distrusted.
+// Distrusted. The old boot has lost its volume, so the taint must stay until the operator restarts the machine.
 func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app string) (distrusted *v1alpha1.FencingCase, since time.Time, err error) {
 	if err := w.place(ctx, app, n); err != nil {
 		return nil, since, err
@@ -55,7 +56,7 @@ func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app 
 	w.setFalseReadings(n, true)
 	bmc.SetFaults(ipmibmc.Faults{ReadsOff: true})
 	since = w.fail(n, "%s hangs, and its BMC wrongly reports it as off", n.Machine.Hang)
-	if _, err := w.WaitCase(ctx, n, since, "tainted", inState("Tainted")); err != nil {
+	if _, err := w.WaitCase(ctx, n, since, "evacuated", evacuated); err != nil {
 		return nil, since, err
 	}
 	w.Timeline.Add("machine", "%s recovers from the hang", n.Name)
@@ -66,10 +67,17 @@ func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app 
 	if err != nil {
 		return nil, since, err
 	}
-	if err := w.waitUntainted(ctx, n); err != nil {
+	if err := errors.Join(w.awaitWarning(ctx, n, "Contradiction"), w.WaitReady(ctx, n), pause(ctx, w.Timing.StableFor)); err != nil {
 		return nil, since, err
 	}
-	return distrusted, since, w.awaitWarning(ctx, n, "Contradiction")
+	if node, err := w.node(ctx, n.Name); err != nil || !outOfService(node) {
+		return nil, since, failf("node %s lost its taint while its old boot had stale mounts (error: %v)", n.Name, err)
+	}
+	w.Timeline.Add("operator", "restarts %s", n.Name)
+	if err := n.Machine.Reset("the story"); err != nil {
+		return nil, since, err
+	}
+	return distrusted, since, errors.Join(w.waitUntainted(ctx, n), w.WaitReady(ctx, n))
 }
 
 // trustAgain fixes the BMC and deletes the case, as an operator would, then checks that fencing works again.
