@@ -97,7 +97,7 @@ func TestNamespaceAmongManyCases(t *testing.T) {
 		}
 		s := newVirtualSite(t, api)
 		for range 3 {
-			if status, body := s.get(t, "/namespaces/team-7"); status != http.StatusOK || strings.Count(body, `<th scope="row">`) != 10 {
+			if status, body := s.get(t, "/namespaces/team-7"); status != http.StatusOK || strings.Count(body, `<th scope="row"`) != 10 {
 				t.Fatalf("got status %d, want 200 and 10 rows: %s", status, body)
 			}
 		}

@@ -104,7 +104,9 @@
 
   // "Stop auto-refresh" also applies to the pages that the reader opens next.
   if (new URLSearchParams(location.search).has("still")) {
-    for (const link of document.querySelectorAll('a[href^="/"]:not(#toggle)')) link.search += (link.search ? "&" : "") + "still=1";
+    for (const link of document.querySelectorAll('a[href^="/"]:not(#toggle)')) {
+      link.setAttribute("href", link.getAttribute("href") + (link.search ? "&" : "?") + "still=1");
+    }
     for (const form of document.forms) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "still", value: "1" }));
   }
 })();

@@ -107,7 +107,7 @@ func TestStoppedRefreshStaysStopped(t *testing.T) {
 	s, b := newFakeSite(t, heldCase(t, "node-1", hang)), openPhone(t)
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
 	for _, step := range []struct{ link, shows string }{
-		{"#toggle", "Start auto-refresh"}, {`a[href*="/fleet/cases/node-1"]`, "Case of node-1"}, {`a[href*="/fleet/namespaces/shop"]`, "Affected now"},
+		{"#toggle", "Start auto-refresh"}, {`a[href^="/fleet/cases/node-1"]`, "Case of node-1"}, {`a[href^="/fleet/namespaces/shop"]`, "Affected now"},
 	} {
 		evaluate[bool](t, b, `document.querySelector('`+step.link+`').click(); true`)
 		b.until(t, shows(step.shows)+` && document.readyState === "complete"`)
@@ -117,13 +117,17 @@ func TestStoppedRefreshStaysStopped(t *testing.T) {
 	}
 }
 
-func TestPagesRefreshWithoutScripts(t *testing.T) {
+func TestRefreshWorksWithoutScripts(t *testing.T) {
 	s, b := newFakeSite(t), openPhone(t)
 	_, err := chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	must(t, err)
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
 	s.set(heldCase(t, "node-1", hang))
 	b.until(t, shows("nodefence fence node-1"))
+}
+
+func TestKeyboardReachesACase(t *testing.T) {
+	openPhone(t).checkKeyboard(t, newFakeSite(t, heldCase(t, "node-1", hang)).URL+"/fleet")
 }
 
 func TestCommandIsOnAPhonesFirstScreen(t *testing.T) {
