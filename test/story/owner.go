@@ -59,7 +59,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.expectRefusal(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
 		return err
 	}
-	if err := o.expectOutput(ctx, "None.", "status"); err != nil {
+	if err := o.expectOutput(ctx, "No case names the namespace", "status"); err != nil {
 		return err
 	}
 	w.fail(n, "%s loses power", n.Machine.PowerLoss)
