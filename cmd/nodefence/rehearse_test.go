@@ -260,12 +260,12 @@ func TestRehearseTextAndScenario(t *testing.T) {
 	if strings.Contains(scenario, "PowerState=") {
 		t.Errorf("the scenario contains raw responses from the running machine:\n%s", scenario)
 	}
-	// The standby's proof is complete before Kubernetes marks the node NotReady, so losing the leader costs no time.
-	const want = "1:15 (min:s) after a power loss"
 	for leader, lost := range map[string]bool{"nodefence-1-17": true, "nodefence-2-17": false} {
 		h.api.Set("/apis/coordination.k8s.io/v1/namespaces/nodefence/leases/nodefence", clitest.Computed(func(*http.Request) clitest.Response {
 			return clitest.JSON(&coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &leader, RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(30))}})
 		}))
+		// The standby's proof begins when the leader is overdue, so it ends a few seconds after the node is NotReady.
+		want := map[bool]string{false: "1:15 (min:s) after a power loss", true: "at most 1:2"}[lost]
 		out, _, err := h.rehearse(t, "node-1")
 		if err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller is the leader") || strings.Contains(out, "another nodefence replica") != lost {
 			t.Errorf("leader %s: got error %v, want %q and a takeover: %t\n%s", leader, err, want, lost, out)

@@ -101,8 +101,8 @@ func TestNothingBecomesOff(t *testing.T) {
 		junk = []any{"", "off"}
 	}
 	tried := 0
-	o := onObject(t, 1)
-	visit(onObject(t, 1), func(at func(o map[string]any) (parent any, key any)) {
+	o := onObject(t, 2)
+	visit(onObject(t, 2), func(at func(o map[string]any) (parent any, key any)) {
 		parent, key := at(o)
 		defer change(parent, key, step(parent, key))
 		for _, value := range append(junk, absent{}) {

@@ -24,7 +24,7 @@ var modules = []string{
 	"github.com/nodefence/nodefence", "github.com/olekukonko/errors", "github.com/olekukonko/ll", "github.com/olekukonko/tablewriter",
 	"github.com/pmezard/go-difflib", "github.com/prometheus/client_golang", "github.com/prometheus/client_model",
 	"github.com/prometheus/common", "github.com/prometheus/procfs", "github.com/rivo/uniseg", "github.com/rogpeppe/go-internal",
-	"github.com/spf13/pflag", "github.com/stmcginnis/gofish", "github.com/x448/float16", "go.opentelemetry.io/auto/sdk",
+	"github.com/spf13/pflag", "github.com/stmcginnis/gofish", "github.com/x448/float16", "github.com/xhit/go-str2duration/v2", "go.opentelemetry.io/auto/sdk",
 	"go.opentelemetry.io/otel", "go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/otel/sdk", "go.opentelemetry.io/otel/trace",
 	"go.uber.org/multierr", "go.uber.org/zap", "go.yaml.in/yaml/v2", "go.yaml.in/yaml/v3", "golang.org/x/net", "golang.org/x/oauth2",
 	"golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/text", "golang.org/x/time",

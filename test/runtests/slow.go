@@ -71,7 +71,6 @@ const slowSimulations = `
 	TestForgottenMemberStillCountsForTheQuorum
 	TestForgottenNodeDoesNotDisableFenceMode
 	TestForgottenNodeDoesNotPreventAMajority
-	TestGeneratedConfigFailsOverAHungGuestWithin90Seconds
 	TestGeneratedConfigKeepsTheQuorumThroughTimedReboots
 	TestGeneratedConfigLeavesNoRebootingGuestOff
 	TestGeneratedConfigPagesNobodyAboutAFilteredPortInConfirmMode
@@ -241,6 +240,7 @@ const slowSimulations = `
 	TestThrashingNodeIsFencedOrReported
 	TestToleratingPodIsOneSteadyHold
 	TestTwoOfFiveMembersAreOnePage
+	TestUnattendedConfigFailsOverAHungGuestWithin90Seconds
 	TestUnattendedGuestsKeepTheQuorumThroughTimedReboots
 	TestUnfenceableMachinePagesAfterADay
 	TestUnreachableBMCLeadsToTheWatchdog
@@ -267,9 +267,7 @@ const otherSlowTests = `
 	TestNoTimerIsLost
 	TestPictureOfEveryScenario
 	TestProblemsStayShort
-	TestSavedFiles
 	TestScenarioFiles
 	TestSearch
 	TestSharedSessionUnderRandomCalls
-	TestStoredReasons
 `

@@ -51,7 +51,7 @@ func (i *initRun) addSettings(plan *setup.Plan) error {
 		i.printf("note: in Fence mode, --unattended can interrupt an unannounced reboot, even on a Redfish BMC if it reports no resets, " +
 			"and that can cost the etcd quorum; drain each node before you reboot it, and enable the kubelet's graceful node shutdown")
 		if len(omitted) > 0 {
-			i.printf("note: --unattended does not apply to these groups, because a power-off in a cloud can erase local disks: %s", cli.JoinNames(omitted))
+			i.printf("note: --unattended does not apply to these groups, because a cloud can replace a stopped instance: %s", cli.JoinNames(omitted))
 		}
 	}
 	if i.watchdog {
