@@ -40,12 +40,11 @@ func beforeAction(t *testing.T, commands string, action fencing.ActionKind) (p f
 
 func TestCheckProofOfAServer(t *testing.T) {
 	p, c, o := beforeAction(t, "driver ipmi; run 20s; machine loses-power; run 2m", fencing.ActionTaint)
-	c.Witnesses[0].WatchedRenewal = time.Time{} // It would rule out a restart by itself.
 	const restart, answered = "may have restarted unseen", "since the host answered"
 	for _, v := range []violation{
 		{"no watch", "S1", restart, func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.WatchEvery = 0 }},
 		{"an Off before the last heartbeat", "S1", restart, func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Lease.Inherited, c.Witnesses[0].WatchedRenewal = true, o.Lease.RenewedAt.Add(-10*time.Second)
+			o.Lease.Inherited, o.LeaderSince, c.Witnesses[0].WatchedRenewal = true, o.Now, o.Lease.RenewedAt.Add(-10*time.Second)
 		}},
 		{"a slow watch", "S1", restart, func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.WatchEvery = 21 * time.Second }},
 		{"an unwatched path", "S1", restart, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Unwatched = true }},
