@@ -28,7 +28,7 @@ func trimNode(o any) (any, error) {
 		n.Status = corev1.NodeStatus{
 			DaemonEndpoints: n.Status.DaemonEndpoints,
 			Addresses:       n.Status.Addresses,
-			NodeInfo:        corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID},
+			NodeInfo:        corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID, KubeletVersion: n.Status.NodeInfo.KubeletVersion},
 			Conditions:      trimConditions(n.Status.Conditions),
 			VolumesAttached: n.Status.VolumesAttached, VolumesInUse: n.Status.VolumesInUse,
 		}

@@ -47,6 +47,9 @@ func TestUpgradeOfK3sOrRKE2IsNoDeadKubelet(t *testing.T) {
 					p.run(150 * time.Second)
 					p.victim().kubeletStopped = false
 				})
+				if c := p.newestCase("node-1"); c.Status.PowerOff != nil { // The final safety check alone would also save the boot.
+					p.t.Errorf("got an attempt to power off, want none\n%s", p.describe())
+				}
 			})
 		})
 	}
