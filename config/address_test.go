@@ -13,16 +13,16 @@ func TestSameAddress(t *testing.T) {
 		{"aws:///eu-west-1a/i-0abc", "aws:///eu-west-1a/i-0abc/"},
 	} {
 		for _, s := range same {
-			if SameAddress(s) != SameAddress(same[0]) {
-				t.Errorf("%q normalises to %q and %q to %q, want them equal", s, SameAddress(s), same[0], SameAddress(same[0]))
+			if CanonicalAddress(s) != CanonicalAddress(same[0]) {
+				t.Errorf("%q normalises to %q and %q to %q, want them equal", s, CanonicalAddress(s), same[0], CanonicalAddress(same[0]))
 			}
 		}
 	}
 	others := map[string]string{}
 	for _, s := range []string{"", "10.0.0.5", "10.0.0.6", "10.0.0.5:8443", "bmc-1", "bmc-10", "enclosure/redfish/v1/Systems/1", "enclosure/redfish/v1/Systems/2", "aws:///eu-west-1a/i-0abc", "aws:///eu-west-1a/i-0abd"} {
-		if before, is := others[SameAddress(s)]; is {
+		if before, is := others[CanonicalAddress(s)]; is {
 			t.Errorf("%q and %q normalise to the same address, want them distinct", before, s)
 		}
-		others[SameAddress(s)] = s
+		others[CanonicalAddress(s)] = s
 	}
 }

@@ -35,7 +35,7 @@ func findAddressWarnings(c *Configuration, p *problems) {
 	}
 }
 
-func (w *Way) findAddressWarnings(warn func(path string, err error)) {
+func (w *ManagementPath) findAddressWarnings(warn func(path string, err error)) {
 	a := w.addressing
 	fixed, _, varies := strings.Cut(a.Template, "{{")
 	scheme, _, isURL := strings.Cut(fixed, "://")
@@ -55,7 +55,7 @@ func (w *Way) findAddressWarnings(warn func(path string, err error)) {
 		m := a.Nodes[name]
 		at := key(w.path+".machine.nodes", name)
 		warn(join(at, "address"), w.checkUsable(m.Address))
-		machine := [2]string{SameAddress(m.Address), m.System}
+		machine := [2]string{CanonicalAddress(m.Address), m.System}
 		if owners[machine] != "" && (m.System != "" || a.System == "") {
 			warn(at, fmt.Errorf("has the same address as %s, written differently; two nodes cannot share a machine", owners[machine]))
 		}
@@ -64,7 +64,7 @@ func (w *Way) findAddressWarnings(warn func(path string, err error)) {
 }
 
 // checkUsable returns an error if the path's driver cannot use the address.
-func (w *Way) checkUsable(address string) error {
+func (w *ManagementPath) checkUsable(address string) error {
 	if err := checkAddress(address, w.address.allowed); err != nil {
 		return err
 	}

@@ -208,7 +208,7 @@ func (ch *Channel) Began(n message.Notice) bool {
 	case message.Machine, message.Channel, message.Illness:
 		return ch.wantsGroup(n.Group) && ch.wantsKind(n.Kind) && ch.Severity <= fencing.Warning
 	}
-	return ch.wantsGroup(n.Group) && slices.ContainsFunc(message.Told(n.Case), ch.wantsEntry)
+	return ch.wantsGroup(n.Group) && slices.ContainsFunc(message.PossiblySent(n.Case), ch.wantsEntry)
 }
 
 // isStuck reports whether n is the operators' warning about stuck workloads, or its end.

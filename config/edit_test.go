@@ -60,7 +60,7 @@ groups:
 		c, err := LoadOnWorkstation(tempFile(t, wrap(version("$1"))), stubRegistry())
 		noError(t, err)
 		var pins []Pin
-		for _, w := range c.Groups[0].Ways() {
+		for _, w := range c.Groups[0].ManagementPaths() {
 			for _, node := range []string{"a", "b", "c", "d.example.com"} {
 				pins = append(pins, Pin{w, node, fingerprint})
 			}
@@ -88,7 +88,7 @@ groups:
       b: {address: 127.0.0.2, fingerprint: ` + old + "}\n"
 	for ending, written := range map[string]string{"\r": "\n", "\r\r": "\n\n", "\r\r\n": "\n\r\n", "\n\r": "\n\n", "\r\n": "\r\n"} {
 		c := mustParse(t, "# site"+ending+text)
-		got, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", accepted}})
+		got, err := c.WithPins([]Pin{{c.Groups[0].ManagementPaths()[0], "a", accepted}})
 		if want := "# site" + written + strings.Replace(text, old, `"`+accepted+`"`, 1); err != nil || string(got) != want {
 			t.Errorf("%q: got error %v and\n%q\nwant\n%q", ending, err, got, want)
 		}
@@ -97,7 +97,7 @@ groups:
 
 func TestPinsNeedAnEntry(t *testing.T) {
 	c := mustParse(t, good)
-	_, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", strings.Repeat("ab", 32)}})
+	_, err := c.WithPins([]Pin{{c.Groups[0].ManagementPaths()[0], "a", strings.Repeat("ab", 32)}})
 	if want := "list the machines under machine.nodes"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got error %v, want %q", err, want)
 	}
@@ -120,7 +120,7 @@ providers: [{name: host, driver: redfish, credentials: {secret: {name: bmc}}, tl
 groups:
 - {name: a, selector: {matchLabels: {rack: a}}, provider: host, machine: {nodes: {a: {system: a, address: `+k.entry+`}}}}
 - {name: b, selector: {matchLabels: {rack: b}}, provider: host, machine: {`+k.otherGroup+"}}\n")
-		text, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", accepted}})
+		text, err := c.WithPins([]Pin{{c.Groups[0].ManagementPaths()[0], "a", accepted}})
 		noError(t, err)
 		if mustParse(t, string(text)).Providers[0].TLS.Fingerprint != k.want || strings.Count(string(text), accepted) != 1 {
 			t.Errorf("want one new pin, and %s on the provider, got\n%s", k.want, text)

@@ -30,7 +30,7 @@ func TestPinsAroundAnchorsAndStrings(t *testing.T) {
 	} {
 		c, err := LoadOnWorkstation(tempFile(t, text), stubRegistry())
 		noError(t, err)
-		got, err := c.WithPins([]Pin{{c.Groups[0].Ways()[0], "a", fingerprint}})
+		got, err := c.WithPins([]Pin{{c.Groups[0].ManagementPaths()[0], "a", fingerprint}})
 		if !strings.Contains(fmt.Sprint(string(got), err), want) {
 			t.Errorf("got error %v and\n%s\nwant %s", err, got, want)
 		}

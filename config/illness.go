@@ -43,10 +43,10 @@ func defaultIllness() Illness {
 	return Illness{MaxNodes: 1, WellFor: metav1.Duration{Duration: 10 * time.Minute}}
 }
 
-// IllnessRules returns the group's rules for degraded nodes.
-func (g *Group) IllnessRules() fencing.Illness {
+// DegradedPolicy returns the group's rules for degraded nodes.
+func (g *Group) DegradedPolicy() fencing.DegradedPolicy {
 	i := g.Illness
-	rules := fencing.Illness{Group: g.Name, Mode: g.Mode, IgnoreClaims: g.LeaveAlone.IgnoreClaims, Drain: i.Drain, PowerOff: i.PowerOff, MaxNodes: i.MaxNodes, WellFor: i.WellFor.Duration}
+	rules := fencing.DegradedPolicy{Group: g.Name, Mode: g.Mode, IgnoreClaims: g.LeaveAlone.IgnoreClaims, Drain: i.Drain, PowerOff: i.PowerOff, MaxNodes: i.MaxNodes, WellFor: i.WellFor.Duration}
 	for _, s := range i.Signs {
 		rules.Signs = append(rules.Signs, fencing.Sign{Condition: s.Condition, Status: s.Status, For: s.For.Duration})
 	}

@@ -98,8 +98,8 @@ func (c *Configuration) Close() {
 	wg.Wait()
 }
 
-// Ways returns the group's management paths, the primary path first.
-func (g *Group) Ways() []*Way { return g.managementPaths }
+// ManagementPaths returns the group's management paths, the primary path first.
+func (g *Group) ManagementPaths() []*ManagementPath { return g.managementPaths }
 
 // Policy returns the group's policy, including the budget.
 func (g *Group) Policy() fencing.Policy { return g.policy }

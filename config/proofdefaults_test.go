@@ -59,7 +59,7 @@ func TestProofDefaultsDependOnThePaths(t *testing.T) {
 	} {
 		g := groupOf(t, c.settings)
 		var unwatched []string
-		for _, w := range g.Ways() {
+		for _, w := range g.ManagementPaths() {
 			if w.Source().NeedsLongWindow(g.Policy(), fencing.Reading{}) {
 				unwatched = append(unwatched, w.Provider().Name)
 			}

@@ -10,7 +10,7 @@ import (
 
 // ProviderFor returns the path's provider with the credentials of the node's machine. Only the node's name selects
 // them, because a kubelet can change most other fields of its Node.
-func (w *Way) ProviderFor(node string) *Provider {
+func (w *ManagementPath) ProviderFor(node string) *Provider {
 	name := w.addressing.Nodes[node].SecretName
 	if name == "" {
 		return w.provider

@@ -30,7 +30,7 @@ func withTLS(t *testing.T, settings, fields string) string {
 // handshake connects with the settings that the driver has for node a. It returns "trusted" or the cause.
 func handshake(t *testing.T, c *Configuration, server *httptest.Server) string {
 	t.Helper()
-	m, err := c.Groups[0].Ways()[0].Machine(NodeView{Name: "a"})
+	m, err := c.Groups[0].ManagementPaths()[0].Machine(NodeView{Name: "a"})
 	noError(t, err)
 	client, err := c.Providers[0].Driver().(stubDriver).settings.TLS.Config(m.Pins())
 	noError(t, err)

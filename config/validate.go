@@ -113,7 +113,7 @@ func makeDriver(v *Provider, registry providers.Registry, p *problems) {
 		driver, err := factory(settings)
 		if err != nil {
 			at := join(v.path, "options")
-			p.addLine(at, optionLine(p, at, v.Options, err.Error()), "driver %s: %s", v.DriverName, providers.CleanRaw(withoutValues(err.Error(), v.Options)))
+			p.addLine(at, optionLine(p, at, v.Options, err.Error()), "driver %s: %s", v.DriverName, providers.Sanitize(withoutValues(err.Error(), v.Options)))
 			return
 		}
 		v.driver = driver

@@ -38,7 +38,7 @@ func (a *attempts) note(node string, action fencing.ActionKind, begin, end time.
 	a.nodes[node] = last
 }
 
-func (a *attempts) show(o *fencing.Observation) {
+func (a *attempts) addTo(o *fencing.Observation) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last := a.nodes[o.Node.Name]

@@ -23,7 +23,7 @@ func (c *Controller) retireForbidden(ctx context.Context, node string, requests 
 	if !slices.ContainsFunc(requests, retires) || term.Check(ctx) != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), retireCheckTimeout)
+	ctx, cancel := context.WithTimeout(kube.WithoutRateLimit(ctx), retireCheckTimeout)
 	defer cancel()
 	dryRun := metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}, Preconditions: metav1.NewUIDPreconditions("dry-run")}
 	err := c.kube.Client.CoreV1().Nodes().Delete(ctx, node, dryRun)

@@ -34,7 +34,7 @@ func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action f
 		if !ok {
 			return nil
 		}
-		answered := c.latency.Asks(kase.Node)
+		answered := c.latency.TimeAPICall(kase.Node)
 		err := c.kube.PatchNode(ctx, kase.Node, ops)
 		if deferred && podready.Denied(err) {
 			// A site's policy may allow only NoExecute. If the Node has changed instead, this patch fails too.
@@ -75,7 +75,7 @@ func (c *Controller) revokeTaint(ctx context.Context, seen *observed, kase fenci
 		}
 		for _, value := range []string{`"true"`, "null"} {
 			patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, withdrawnAnnotation, value)
-			ctx, cancel := context.WithTimeout(kube.Urgently(ctx), c.actionDeadline(node))
+			ctx, cancel := context.WithTimeout(kube.WithoutRateLimit(ctx), c.actionDeadline(node))
 			err := c.timeWrite(ctx, node, func(ctx context.Context) error {
 				_, err := c.kube.Client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: "nodefence"})
 				return err

@@ -39,14 +39,14 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 		rejected := map[path]*rejectedLogin{}
 		for _, node := range slices.Sorted(slices.Values(c.kube.Nodes.GetStore().ListKeys())) {
 			kase, _ := c.memory.Cases.Get(node) // This includes a case that is not stored yet, whose Secret may change before it is.
-			for i := range kase.Witnesses {
-				newest, _ := kase.Witnesses[i].Newest()
+			for i := range kase.Histories {
+				newest, _ := kase.Histories[i].Newest()
 				n, there := c.kube.Node(kase.Node)
 				if !there || newest.Failure.Kind != fencing.Unauthorized {
 					continue
 				}
-				key, a := path{kase.Node, kase.Witnesses[i].Provider}, c.prober.Assign(n, kase)
-				w, _ := a.Way(key.provider)
+				key, a := path{kase.Node, kase.Histories[i].Provider}, c.prober.Assign(n, kase)
+				w, _ := a.Path(key.provider)
 				switch login := known[key]; {
 				case !w.Usable():
 				case login != nil:
@@ -66,7 +66,7 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 }
 
 // changed reports whether the path has other credentials that should be tried now.
-func (l *rejectedLogin) changed(ctx context.Context, w fleet.Way, now time.Time) bool {
+func (l *rejectedLogin) changed(ctx context.Context, w fleet.ManagementPath, now time.Time) bool {
 	if now.Before(l.compareAt) {
 		return false
 	}
@@ -80,7 +80,7 @@ func (l *rejectedLogin) changed(ctx context.Context, w fleet.Way, now time.Time)
 }
 
 // credentialsOf returns a path's credentials, which are empty if they cannot be read.
-func credentialsOf(ctx context.Context, w fleet.Way) providers.Credentials {
+func credentialsOf(ctx context.Context, w fleet.ManagementPath) providers.Credentials {
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
 	m, _ := w.Machine(ctx) // The case's next reading reports the error.

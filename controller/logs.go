@@ -12,9 +12,9 @@ const (
 	sampleWindow, sampleFirst, sampleThereafter = time.Minute, 20, 100
 )
 
-// Repeated returns a sampled logger for failures that recur during an outage and could fill the
+// SampledLogger returns a sampled logger for failures that recur during an outage and could fill the
 // disk. Metrics still count them. Do not use it for decisions or alerts.
-func Repeated(log *zap.Logger) *zap.Logger {
+func SampledLogger(log *zap.Logger) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
 		return zapcore.NewSamplerWithOptions(c, sampleWindow, sampleFirst, sampleThereafter)
 	}))

@@ -11,7 +11,7 @@ import (
 func TestRepeatedLines(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	log := zap.New(core)
-	retryLog := Repeated(log)
+	retryLog := SampledLogger(log)
 	for range 5000 {
 		retryLog.Warn("turn failed")
 		log.Info("a decision")

@@ -20,7 +20,7 @@ func (c *Controller) healthy(n *corev1.Node) bool {
 	f := kube.NodeFacts(n)
 	now, lease := c.clock.Now(), c.memory.Renewals.Get(n.Name)
 	late := lease.Exists && lease.Late(now, 0) || c.memory.Renewals.Late(n.Name, now)
-	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !late && !c.memory.Nodes.Standing(n.Name).Off
+	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !late && !c.memory.Nodes.NeighbourState(n.Name).Off
 }
 
 // addCachedQuorum adds the cached state of the control plane to o.
@@ -46,7 +46,7 @@ func (c *Controller) quorum(p kube.ControlPlane, node string, lookUp func(string
 		n, ok := lookUp(member)
 		return ok && !c.workAnnounced(n)
 	})
-	q.Announced, q.AnnouncedOn = q.Sound-steady.Sound, steady.Busy
+	q.Announced, q.AnnouncedOn = q.HealthyMembers-steady.HealthyMembers, steady.Busy
 	return q
 }
 
@@ -58,7 +58,7 @@ func (c *Controller) workAnnounced(n *corev1.Node) bool {
 	f, policy, now := kube.NodeFacts(n), c.fleet.Assign(n).Policy, c.clock.Now()
 	c.requests.SetPause(&f, n, c.requests.Pause(n.Name, policy.Group))
 	at := kube.CordonedAt(n)
-	cordoned := f.Cordoned && (at.IsZero() || now.Sub(c.clock.Ours(at)) < standingCordon)
+	cordoned := f.Cordoned && (at.IsZero() || now.Sub(c.clock.FromWallTime(at)) < standingCordon)
 	claimed := slices.ContainsFunc(append(f.Claims, c.kube.Claims(n.Name, now)...), func(claim fencing.Claim) bool {
 		drains := fencing.NodeFacts{Claims: []fencing.Claim{claim}}.Draining()
 		return drains || !slices.Contains(policy.IgnoreClaims, claim.By)

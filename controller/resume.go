@@ -35,10 +35,10 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	for _, fc := range all.readable {
 		known[fc.Name] = true
 		if at := fc.Status.BrokenPowerOffAt; at != nil {
-			c.kubelets.Broken.Add(fc.Name, at.UTC(), c.clock.Now())
+			c.kubelets.BrokenPowerOffs.Add(fc.Name, at.UTC(), c.clock.Now())
 		}
 		if at := fc.Status.SilentPowerOffAt; at != nil {
-			c.kubelets.Silent.Add(fc.Name, at.UTC(), c.clock.Now())
+			c.kubelets.AutoPowerOffs.Add(fc.Name, at.UTC(), c.clock.Now())
 		}
 		kase, err := readCase(fc)
 		if err != nil && fc.Status.State == fencing.Closed.String() {
@@ -67,8 +67,8 @@ func (c *Controller) loadCases(ctx context.Context) error {
 		}
 		c.queue.Add(kase.Node)
 	}
-	c.reporter.Settle(func(kase string) bool { return known[kase] }, c.kube.Exists)
-	c.memory.Machines.Doubt(c.reporter.WarnedMachines())
+	c.reporter.Settle(func(caseName string) bool { return known[caseName] }, c.kube.Exists)
+	c.memory.Machines.MarkFailed(c.reporter.WarnedMachines())
 	c.memory.Cases.Reset(open)
 	for _, kase := range c.memory.Cases.Open() {
 		c.log.Info("case resumed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("state", kase.State))
@@ -98,7 +98,7 @@ func (c *Controller) reopenWorkloads(kase fencing.Case, fc *v1alpha1.FencingCase
 	losses := slices.DeleteFunc(c.workloads.Losses(), func(l message.Loss) bool { return l.Case.Name != kase.Name })
 	if n, _ := message.OfStuck(kase, losses, c.clock.Now()); n.Over {
 		n.Quiet = true
-		c.reporter.Notifier.Tell(n)
+		c.reporter.Notifier.Notify(n)
 	}
 }
 

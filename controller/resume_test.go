@@ -140,7 +140,7 @@ func TestNewLeaderReadsEachCaseOnce(t *testing.T) {
 	s := &caseServer{cases: largeClosedCases(t, count)}
 	c := s.connect(t)
 	loadAndWatch(t, c)
-	sent, watched, powerOffs := s.sent.Load(), len(c.caseWatch.GetStore().List()), len(c.kubelets.Silent.Except(""))
+	sent, watched, powerOffs := s.sent.Load(), len(c.caseWatch.GetStore().List()), len(c.kubelets.AutoPowerOffs.Except(""))
 	if sent != count || watched != count || powerOffs != count {
 		t.Errorf("got %d cases sent, %d watched and %d power-offs, want %d of each", sent, watched, powerOffs, count)
 	}

@@ -89,12 +89,12 @@ func (c *Controller) expired(records []finishedRecord) []finishedRecord {
 // against an hourly limit, because the next leader learns of these only from the case.
 func (c *Controller) closedCases() (closed []finishedRecord) {
 	store := c.caseWatch.GetStore()
-	needed := c.workloads.Retain(func(kase string) bool {
-		_, exists := kube.Lookup[*caseStub](store, kase)
+	needed := c.workloads.Retain(func(caseName string) bool {
+		_, exists := kube.Lookup[*caseStub](store, caseName)
 		return exists || !c.caseWatch.HasSynced()
 	})
-	counts := func(kase string) bool {
-		return c.kubelets.Silent.Recent(kase, c.clock.Now()) || c.kubelets.Broken.Recent(kase, c.clock.Now())
+	counts := func(caseName string) bool {
+		return c.kubelets.AutoPowerOffs.Recent(caseName, c.clock.Now()) || c.kubelets.BrokenPowerOffs.Recent(caseName, c.clock.Now())
 	}
 	for _, o := range store.List() {
 		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() && !needed[s.Name] && !counts(s.Name) {

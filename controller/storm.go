@@ -57,7 +57,7 @@ func (w *stormWatch) change(next func(fencing.Storm) fencing.Storm) (s fencing.S
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.storm = next(w.storm)
-	return w.storm, w.recorded != w.storm.On()
+	return w.storm, w.recorded != w.storm.Active()
 }
 
 func (w *stormWatch) setRecorded(on bool) {
@@ -80,7 +80,7 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 	defer cancel()
 	// An open alert needs its end, even if its outage is not in the storm Lease.
 	c.storms.change(func(fencing.Storm) fencing.Storm {
-		return fencing.Storm{Since: c.health.Record().StormSince, Mild: true}
+		return fencing.Storm{Since: c.health.Record().StormSince, SmallerOutage: true}
 	})
 	var inherited fencing.ClusterView
 	c.memory.Cases.AddHeld(&inherited)
@@ -124,21 +124,21 @@ func (c *Controller) watchStorms(ctx context.Context) {
 func (c *Controller) checkStorm(ctx context.Context) {
 	seen := fencing.ClusterView{Now: c.clock.Now(), RegainedAt: c.regainedAt()}
 	c.memory.Cases.AddHeld(&seen)
-	c.memory.Nodes.Listen(seen.Now, c.memory.Renewals)
-	c.prober.Neighbours.Count(c.memory.Nodes.Standings())
+	c.memory.Nodes.Refresh(seen.Now, c.memory.Renewals)
+	c.prober.Neighbours.Count(c.memory.Nodes.NeighbourStates())
 	seen.Nodes, seen.Domains = c.memory.Nodes.Counts()
 	var entries []fencing.Entry
 	storm, unrecorded := c.storms.change(func(s fencing.Storm) (next fencing.Storm) {
 		next, entries = s.Next(c.fleet.Budget(), seen)
 		return next
 	})
-	c.metrics.SetStorm(storm.On())
+	c.metrics.SetStorm(storm.Active())
 	c.health.Publish(func(r *health.Record) { r.StormSince = storm.Since })
 	// The record precedes the alert, so that the next leader ends the alert if this one stops in between.
 	if unrecorded {
 		err := c.recordStorm(ctx, storm)
 		if err == nil {
-			c.storms.setRecorded(storm.On())
+			c.storms.setRecorded(storm.Active())
 		} else {
 			c.retryLog.Warn("failed to record the storm state", zap.Error(err))
 		}
@@ -156,7 +156,7 @@ func (c *Controller) recordStorm(ctx context.Context, s fencing.Storm) error {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	spec := coordinationv1.LeaseSpec{}
-	if s.On() {
+	if s.Active() {
 		since := metav1.NewMicroTime(s.Since)
 		now := metav1.NewMicroTime(c.clock.Now())
 		spec.HolderIdentity = &c.election.Settings.Identity

@@ -40,11 +40,11 @@ func (c *Controller) successor(n *corev1.Node) (s fencing.Successor) {
 
 // hasRecordedUUID reports whether n's system UUID, or a reportedUUID that replaces it, is recorded for n's machine alone.
 func (c *Controller) hasRecordedUUID(n *corev1.Node) bool {
-	paths := c.fleet.Assign(n).Ways
+	paths := c.fleet.Assign(n).Paths
 	known, _ := c.memory.Machines.Get(n.Name)
 	return slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool {
 		recorded := c.memory.Machines.Learned(n.Name, string(n.UID), p.Provider).UUID
-		expectsIt := func(w fleet.Way) bool { return fencing.SameUUID(recorded, w.Expected.UUID) }
+		expectsIt := func(w fleet.ManagementPath) bool { return fencing.SameUUID(recorded, w.Expected.UUID) }
 		return fencing.SameUUID(recorded, n.Status.NodeInfo.SystemUUID) || slices.ContainsFunc(paths, expectsIt)
 	})
 }

@@ -97,10 +97,10 @@ func (c *Controller) adoptStatusless(ctx context.Context, node string) {
 func (c *Controller) caseDeleted(s *caseStub) {
 	kase, _ := c.memory.Cases.Get(s.node)
 	if c.memory.Cases.Forget(s.node, string(s.UID)) {
-		c.memory.Statements.Believe(s.node)
+		c.memory.Paths.ClearContradictions(s.node)
 		c.log.Warn("an open case was deleted; re-evaluating the node", zap.String("node", s.node), zap.String("case", s.Name))
 		if kase.Name == s.Name {
-			c.reporter.Notifier.Tell(message.OfDeleted(kase, c.clock.Now()))
+			c.reporter.Notifier.Notify(message.OfDeleted(kase, c.clock.Now()))
 		}
 		c.queue.Add(s.node)
 	}

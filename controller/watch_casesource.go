@@ -87,7 +87,7 @@ func (s *caseSource) addDynamicPage(ctx context.Context, opts metav1.ListOptions
 	client := kube.NewCaseClient(s.kube.Dynamic)
 	for i := range page.Items {
 		fc, err := client.Typed(&page.Items[i], nil)
-		if unreadable, _ := kube.Tolerate(err); len(unreadable) > 0 {
+		if unreadable, _ := kube.SplitUnreadable(err); len(unreadable) > 0 {
 			to.unreadable = append(to.unreadable, unreadable...)
 		} else {
 			to.readable = append(to.readable, fc)

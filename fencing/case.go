@@ -41,13 +41,13 @@ func (c Case) InAction() bool {
 	case PoweringOffMachine:
 		return true
 	}
-	return c.sentPowerOff() && c.Moving()
+	return c.sentPowerOff() && c.FailingOver()
 }
 
-// Moving reports whether a failover is in progress: from the first intent until the workloads have
+// FailingOver reports whether a failover is in progress: from the first intent until the workloads have
 // left. It also ends if someone removes the taint, or if the workloads are stuck, which may last
 // for days.
-func (c Case) Moving() bool {
+func (c Case) FailingOver() bool {
 	switch c.State {
 	case PoweringOffMachine, Tainting:
 		return true
@@ -82,10 +82,10 @@ func (c Case) Clone() Case {
 	c = c.shallowClone()
 	x := &c.Exposure
 	x.Running, x.Released, x.Suspects = slices.Clone(x.Running), slices.Clone(x.Released), slices.Clone(x.Suspects)
-	for i := range c.Witnesses {
-		for k, e := range c.Witnesses[i].Readings {
+	for i := range c.Histories {
+		for k, e := range c.Histories[i].Readings {
 			own := *e
-			c.Witnesses[i].Readings[k] = &own
+			c.Histories[i].Readings[k] = &own
 		}
 	}
 	return c
@@ -95,11 +95,11 @@ func (c Case) Clone() Case {
 // window restarts, because it must be measured on one clock (S1).
 func (c Case) TakenOver() Case {
 	c = c.shallowClone()
-	for i := range c.Witnesses {
-		w := &c.Witnesses[i]
+	for i := range c.Histories {
+		w := &c.Histories[i]
 		w.Streak.CountedFrom = time.Time{}
 		w.Retry.Until = time.Time{}
-		w.AwakeSince = time.Time{}
+		w.UpSince = time.Time{}
 		w.ChassisOnSince = time.Time{}
 	}
 	return c

@@ -13,21 +13,21 @@ func TestCaseBounds(t *testing.T) {
 	p := policy()
 	p.Hold = time.Hour // so that the streak never becomes a proof
 	c := feed(p, fencing.Case{}, offReadings(15, 1000)...)
-	if len(c.Witnesses[0].Readings) != fencing.MaxReadings {
-		t.Errorf("got %d readings, want %d", len(c.Witnesses[0].Readings), fencing.MaxReadings)
+	if len(c.Histories[0].Readings) != fencing.MaxReadings {
+		t.Errorf("got %d readings, want %d", len(c.Histories[0].Readings), fencing.MaxReadings)
 	}
-	if !c.Witnesses[0].Readings[0].AskedAt.Equal(at(15)) || !c.Witnesses[0].Readings[1].AskedAt.Equal(at(910)) || !c.Witnesses[0].Readings[19].AskedAt.Equal(at(1000)) {
-		t.Errorf("got readings from %s, %s … %s, want seconds 15, 910 … 1000", c.Witnesses[0].Readings[0].AskedAt, c.Witnesses[0].Readings[1].AskedAt, c.Witnesses[0].Readings[19].AskedAt)
+	if !c.Histories[0].Readings[0].AskedAt.Equal(at(15)) || !c.Histories[0].Readings[1].AskedAt.Equal(at(910)) || !c.Histories[0].Readings[19].AskedAt.Equal(at(1000)) {
+		t.Errorf("got readings from %s, %s … %s, want seconds 15, 910 … 1000", c.Histories[0].Readings[0].AskedAt, c.Histories[0].Readings[1].AskedAt, c.Histories[0].Readings[19].AskedAt)
 	}
-	if c.Witnesses[0].Streak.Count != 198 {
-		t.Errorf("got a streak of %d, want 198", c.Witnesses[0].Streak.Count)
+	if c.Histories[0].Streak.Count != 198 {
+		t.Errorf("got a streak of %d, want 198", c.Histories[0].Streak.Count)
 	}
 	// Without a streak, the oldest reading is dropped first.
 	for s := 1005.0; s < 1200; s += 5 {
 		c = feed(p, c, reading(s, fencing.On))
 	}
-	if len(c.Witnesses[0].Readings) != fencing.MaxReadings || !c.Witnesses[0].Readings[0].AskedAt.Equal(at(1100)) {
-		t.Errorf("got %d readings from %s, want %d from second 1100", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt, fencing.MaxReadings)
+	if len(c.Histories[0].Readings) != fencing.MaxReadings || !c.Histories[0].Readings[0].AskedAt.Equal(at(1100)) {
+		t.Errorf("got %d readings from %s, want %d from second 1100", len(c.Histories[0].Readings), c.Histories[0].Readings[0].AskedAt, fencing.MaxReadings)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestInAction(t *testing.T) {
 				case fencing.Tainted, fencing.Recovering, fencing.Untainting:
 					want = !evacuated
 				}
-				if got := c.Moving(); got != want {
+				if got := c.FailingOver(); got != want {
 					t.Errorf("Moving() = %t, want %t", got, want)
 				}
 				// A machine that nodefence did not power off takes no budget slot.
@@ -168,7 +168,7 @@ func TestParked(t *testing.T) {
 		{"cordoned", fencing.Observation{Node: fencing.NodeFacts{Cordoned: true}, Workloads: fencing.Workloads{Known: true, Leaving: []string{"db-0"}}}, false},
 		{"cordoned, and its pods are not known", fencing.Observation{Node: fencing.NodeFacts{Cordoned: true}}, false},
 	} {
-		if got := k.o.Parked(); got != k.want {
+		if got := k.o.DrainedAndEmpty(); got != k.want {
 			t.Errorf("%s: Parked() = %t, want %t", k.name, got, k.want)
 		}
 	}

@@ -52,20 +52,20 @@ func TestCheckCrashDump(t *testing.T) {
 func TestCheckOrdered(t *testing.T) {
 	p, c, o := poweringOff(t)
 	p.PowerOffAfter = time.Hour
-	o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(60)}}
+	o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(60)}}
 	o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "NodeHealthCheck-a"}}
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	for _, v := range []violation{
-		{"no order", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Orders = nil }},
-		{"no order, and the Lease is held", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Orders = nil }},
+		{"no order", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
+		{"no order, and the Lease is held", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
 		{"an order from an earlier outage", "S5", "NotReady for", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
+			o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			c.NotReadySince = o.Now.Add(-59 * time.Second)
 		}},
 		{"an order that predates the case, and a new leader", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
-			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
+			o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			o.Node.NotReadySeenAt = o.Now.Add(-59 * time.Second)
 		}},
 		{"a remediator may be at work", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
@@ -73,7 +73,7 @@ func TestCheckOrdered(t *testing.T) {
 		}},
 		{"maintenance is not an earlier remediation step", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Node.Claims = []fencing.Claim{{By: "medik8s-maintenance"}}
-			o.Orders = []fencing.Order{{At: at(60), CurrentStep: true}}
+			o.DetectorRequests = []fencing.DetectorRequest{{At: at(60), CurrentStep: true}}
 		}},
 		{"the machine is rebooting", "S5", "NotReady for", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Verdict.Kind = fencing.Rebooting }},
 		{"another holder's Lease", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
@@ -81,7 +81,7 @@ func TestCheckOrdered(t *testing.T) {
 		}},
 		{"a claim without a Lease", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Node.Claims = []fencing.Claim{{By: "node-drain"}}
-			o.Orders = []fencing.Order{{By: "a script"}}
+			o.DetectorRequests = []fencing.DetectorRequest{{By: "a script"}}
 		}},
 		{"mode Confirm", "S5", "Confirm", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Confirm }},
 	} {
@@ -94,7 +94,7 @@ func TestCheckPowerOff(t *testing.T) {
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
-	last := len(c.Witnesses[0].Readings) - 1
+	last := len(c.Histories[0].Readings) - 1
 	for _, v := range append(commonViolations,
 		violation{"mode Confirm", "S5", "Confirm", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Confirm }},
 		violation{"mode Observe", "S5", "Observe", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Observe }},
@@ -113,7 +113,7 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"no NotReady timestamp", "S5", "NotReady for", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.NotReadySince = time.Time{} }},
 		violation{"within the boot wait", "S5", "may need", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.StartWithin = 111 * time.Second }},
 		violation{"a Lease that is renewed", "S5", "renewed", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.SeenAt = at(100) }},
-		violation{"never read", "S5", "never read", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
+		violation{"never read", "S5", "never read", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Histories[0].Readings = nil }},
 		violation{"another machine", "S3", "a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = otherUUID
 		}},
@@ -122,22 +122,22 @@ func TestCheckPowerOff(t *testing.T) {
 		}},
 		violation{"unproved", "S3", "no system UUID", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Expected.UUID = "" }},
 		violation{"a failed reading", "S5", "TimedOut", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Failure.Kind = fencing.TimedOut
+			c.Histories[0].Readings[last].Failure.Kind = fencing.TimedOut
 		}},
 		violation{"Off", "S5", "reads Off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Power = fencing.Off
+			c.Histories[0].Readings[last].Power = fencing.Off
 		}},
 		violation{"Suspended", "S5", "reads Suspended", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Power = fencing.Suspended
+			c.Histories[0].Readings[last].Power = fencing.Suspended
 		}},
 		violation{"suspended according to another provider", "S12", "is suspended", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Verdict.Kind = fencing.VerdictSuspended
 		}},
 		violation{"the supply of a suspended machine", "S12", "only cuts its supply", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Power, o.Sources[0].Supply = fencing.Suspended, true
+			c.Histories[0].Readings[last].Power, o.Sources[0].Supply = fencing.Suspended, true
 		}},
 		violation{"Unknown", "S5", "reads Unknown", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Power = fencing.Unknown
+			c.Histories[0].Readings[last].Power = fencing.Unknown
 		}},
 		violation{"stale", "S5", "old", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(136) }},
 		violation{"from the future", "S5", "dated in the future", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(109) }},

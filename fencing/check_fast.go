@@ -54,7 +54,7 @@ func (k *checker) checkCompleteTaint() {
 		return
 	}
 	k.require(n.NotReady(), "S11", "the node's Ready condition is %s, and it has not rebooted", n.Ready)
-	k.require(!n.Host, "S8", "the leader is running on this node")
+	k.require(!n.HostsController, "S8", "the leader is running on this node")
 	renewed := l.Exists && l.SeenAt.After(c.Taint.AppliedAt) && !l.RenewedAt.Equal(c.LeaseRenewedAt)
 	k.require(!renewed || l.Late(k.o.Now, k.p.SuspectAfter), "S11", "%s", k.lastRenewal())
 }

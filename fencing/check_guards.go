@@ -13,7 +13,7 @@ func (k *checker) requireCurrentView() {
 	unnoticed := Counts{Nodes: cl.Nodes, Late: cl.Unnoticed}
 	k.require(withinLimit(unnoticed, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes have stopped sending heartbeats, but are still Ready", cl.Unnoticed, cl.Nodes)
 	sight := k.o.Now.Sub(cl.RegainedAt)
-	k.require(sight >= LateAfter, "S6", "the connection to the API server has been back for %s of the required %s", sight, LateAfter)
+	k.require(sight >= UnresponsiveAfter, "S6", "the connection to the API server has been back for %s of the required %s", sight, UnresponsiveAfter)
 }
 
 // requireNoStorm requires the cluster and the node's failure domain to be within their limits, and
@@ -57,13 +57,13 @@ func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.Po
 func (k *checker) requirePathVerified(s Source, from time.Time, span time.Duration) {
 	n := s.Neighbours
 	d := k.o.Cluster.Domain
-	k.require(n.Lying < 2 && (n.Lying == 0 || n.On > 0), "S6", "%s: the same path reports %d running machines as off", s.Provider, n.Lying)
+	k.require(n.FalseOff < 2 && (n.FalseOff == 0 || n.On > 0), "S6", "%s: the same path reports %d running machines as off", s.Provider, n.FalseOff)
 	whole := d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late == d.Nodes
 	long := span >= k.p.HoldDomain
 	k.require(!whole || long, "S6", "all nodes in %s are unresponsive, and %s has reported the machine as off for only %s of the required %s", d.Name, s.Provider, span, k.p.HoldDomain)
-	if n.Off > 0 || (n.Server && n.Living > 0) {
+	if n.Off > 0 || (n.Server && n.Healthy > 0) {
 		asked := !n.AskedAt.Before(from)
-		nobody := n.Living == 0 || (asked && n.On+n.Lying+n.Pending == 0)
+		nobody := n.Healthy == 0 || (asked && n.On+n.FalseOff+n.Pending == 0)
 		verified := asked && n.On > 0
 		excused := long && nobody && (!n.Server || n.Off == 0)
 		k.require(verified || excused, "S6", "%s: the same path has reported no healthy machine as on, and %d others as off", s.Provider, n.Off)
@@ -82,7 +82,7 @@ func (k *checker) requireUnclaimed() {
 	for _, c := range k.o.Node.Claims {
 		deletes := c.By == "cluster-autoscaler" || c.By == "karpenter" || c.By == "karpenter-before-v1"
 		ignored := timedOut || (deletes && failsOverOnProof)
-		for _, r := range k.o.Orders {
+		for _, r := range k.o.DetectorRequests {
 			ignored = ignored || (r.Holder != "" && r.Holder == c.Holder)
 			ignored = ignored || (r.CurrentStep && c.By == "medik8s-remediation")
 		}
@@ -109,9 +109,9 @@ func (k *checker) requireQuorum() {
 	}
 	q := k.o.Quorum
 	majority := q.Members/2 + 1
-	k.require(q.Members > 0 && q.Sound >= majority, "S7", "this is a control plane node: %d other etcd members are healthy, but quorum needs %d of %d", q.Sound, majority, q.Members)
+	k.require(q.Members > 0 && q.HealthyMembers >= majority, "S7", "this is a control plane node: %d other etcd members are healthy, but quorum needs %d of %d", q.HealthyMembers, majority, q.Members)
 	cannotVote := k.portSilent() && k.c.RestartedAt.IsZero()
-	k.require(q.Announced == 0 || q.Sound-q.Announced >= majority || cannotVote, "S7", "this is a control plane node whose etcd may still vote, and work is announced on %s", q.AnnouncedOn)
+	k.require(q.Announced == 0 || q.HealthyMembers-q.Announced >= majority || cannotVote, "S7", "this is a control plane node whose etcd may still vote, and work is announced on %s", q.AnnouncedOn)
 	k.require(q.APIServers > 0, "S7", "this is a control plane node, and no other API server is known to be healthy")
 	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
 }

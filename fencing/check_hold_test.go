@@ -39,10 +39,10 @@ func TestCheckHoldAfterPowerOff(t *testing.T) {
 		edit("under way", func(c *fencing.Case) { c.PowerOff.EndedAt = time.Time{} }),
 		edit("refused", func(c *fencing.Case) { c.PowerOff.Failure.Kind = fencing.Forbidden }),
 		edit("ended after the first Off reading began", func(c *fencing.Case) { c.PowerOff.EndedAt = at(116) }),
-		edit("another Off before", func(c *fencing.Case) { c.Witnesses[0].FirstOffAt = at(112) }),
-		edit("no first Off", func(c *fencing.Case) { c.Witnesses[0].FirstOffAt = time.Time{} }),
+		edit("another Off before", func(c *fencing.Case) { c.Histories[0].FirstOffAt = at(112) }),
+		edit("no first Off", func(c *fencing.Case) { c.Histories[0].FirstOffAt = time.Time{} }),
 		edit("another Off before, among the readings", func(c *fencing.Case) {
-			c.Witnesses[0].Readings = append([]*fencing.Evidence{{Reading: reading(112, fencing.Off)}}, c.Witnesses[0].Readings...)
+			c.Histories[0].Readings = append([]*fencing.Evidence{{Reading: reading(112, fencing.Off)}}, c.Histories[0].Readings...)
 		}),
 		{"too long after", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.PowerOffRetry = 5 * time.Second }},
 		{"too short even for the short window", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) {
@@ -60,21 +60,21 @@ func TestCheckBounds(t *testing.T) {
 		exact func(*fencing.Policy, *fencing.Case, *fencing.Observation)
 	}{
 		{"exactly enough readings", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			p.Readings = len(c.Witnesses[0].Readings)
+			p.Readings = len(c.Histories[0].Readings)
 		}},
 		{"exactly the proof window", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			p.Hold = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AskedAt.Sub(c.Witnesses[0].Readings[0].AnsweredAt)
+			p.Hold = c.Histories[0].Readings[len(c.Histories[0].Readings)-1].AskedAt.Sub(c.Histories[0].Readings[0].AnsweredAt)
 		}},
 		{"a reading requested just now", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Now = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AskedAt
+			o.Now = c.Histories[0].Readings[len(c.Histories[0].Readings)-1].AskedAt
 		}},
 		{"exactly the limit of Ready nodes without heartbeats", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes) // These do not count towards it.
 			o.Cluster.Unnoticed = p.Budget.Limit(o.Cluster.Nodes)
 		}},
 		{"gaps just as long as freshness", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			p.Freshness = c.Witnesses[0].Readings[1].AskedAt.Sub(c.Witnesses[0].Readings[0].AnsweredAt)
-			o.Now = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AnsweredAt
+			p.Freshness = c.Histories[0].Readings[1].AskedAt.Sub(c.Histories[0].Readings[0].AnsweredAt)
+			o.Now = c.Histories[0].Readings[len(c.Histories[0].Readings)-1].AnsweredAt
 		}},
 	} {
 		t.Run(b.name, func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestCheckBounds(t *testing.T) {
 		})
 	}
 	p, c, o := fenced(t)
-	p.PowerOffRetry = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-4].AnsweredAt.Sub(c.PowerOff.EndedAt)
+	p.PowerOffRetry = c.Histories[0].Readings[len(c.Histories[0].Readings)-4].AnsweredAt.Sub(c.PowerOff.EndedAt)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Errorf("the first Off at the end of PowerOffRetry: got the violations %v, want none", got)
 	}

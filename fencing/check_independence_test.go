@@ -12,21 +12,23 @@ import (
 func TestCheckDerivesTheDoubtsAboutAPath(t *testing.T) {
 	failure := &fencing.Evidence{Reading: fencing.Reading{AskedAt: at(1), AnsweredAt: at(2), Failure: fencing.Failure{Kind: fencing.Unreachable}}}
 	for _, v := range []violation{
-		{"trouble before the case", "S1", "may have restarted", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].AwayAt = at(-600) }},
-		{"a contradiction before the case", "S6", "when it was running", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].WrongSince = at(-600) }},
+		{"trouble before the case", "S1", "may have restarted", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].TroubleAt = at(-600) }},
+		{"a contradiction before the case", "S6", "when it was running", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Sources[0].ContradictedSince = at(-600)
+		}},
 		{"an earlier failure", "S1", "may have restarted", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings = slices.Insert(c.Witnesses[0].Readings, 0, failure, &fencing.Evidence{Reading: reading(13, fencing.Unknown)})
+			c.Histories[0].Readings = slices.Insert(c.Histories[0].Readings, 0, failure, &fencing.Evidence{Reading: reading(13, fencing.Unknown)})
 		}},
 		{"an earlier failure of another path", "S1", "may have restarted", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			p.Combine, o.Sources[0].Host = fencing.CombineAny, "bmc-1"
 			o.Sources = append(o.Sources, fencing.Source{Provider: "ipmi", Host: "bmc-1"})
-			c.Witnesses = append(c.Witnesses, fencing.Witness{Provider: "ipmi", Readings: []*fencing.Evidence{failure, {Reading: reading(50, fencing.Off)}}})
+			c.Histories = append(c.Histories, fencing.PathHistory{Provider: "ipmi", Readings: []*fencing.Evidence{failure, {Reading: reading(50, fencing.Off)}}})
 		}},
 	} {
 		p, c, o := tainting(t)
 		v.try(t, p, c, o, fencing.ActionTaint)
 		v.change(&p, &c, &o)
-		w := &c.Witnesses[0]
+		w := &c.Histories[0]
 		first := slices.IndexFunc(w.Readings, func(e *fencing.Evidence) bool { return e.SaysOff() })
 		w.Readings = slices.Insert(w.Readings, first, &fencing.Evidence{Reading: reading(14, fencing.On)})
 		if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) > 0 {
@@ -35,7 +37,7 @@ func TestCheckDerivesTheDoubtsAboutAPath(t *testing.T) {
 	}
 	p, c, o := tainting(t)
 	violation{"a short uptime", "S1", "may have restarted", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-		c.Witnesses[0].Readings[0].Hints.Awake = time.Minute
+		c.Histories[0].Readings[0].Hints.Uptime = time.Minute
 	}}.try(t, p, c, o, fencing.ActionTaint)
 }
 

@@ -54,7 +54,7 @@ func TestKernelIsSelfContained(t *testing.T) {
 // storedTypes maps the parts of a case to the prefix of their fields in the safety specification.
 var storedTypes = map[string]string{
 	"Case": "", "Verdict": "Verdict.", "BootWait": "Boot.", "Exposure": "Exposure.", "TaintRecord": "Taint.", "PowerOffRecord": "PowerOff.",
-	"StorageRecord": "Storage.", "Witness": "", "Streak": "Streak.",
+	"StorageRecord": "Storage.", "PathHistory": "", "Streak": "Streak.",
 }
 
 // exportData finds a compiled standard package. The default lookup needs a GOROOT, which a binary built with -trimpath lacks.

@@ -14,7 +14,7 @@ func TestLiveRequestOverridesOnlyHeartbeats(t *testing.T) {
 		o, r := unresponsive(second+0.1), reading(second, fencing.On)
 		o.Node.Ready, o.Cluster.NotReady, o.Sources[0].Reading = fencing.ReadyTrue, 0, &r
 		o.Lease.RenewedAt, o.Lease.SeenAt = at(second), at(second)
-		o.Requests, o.Asked = []fencing.Request{request}, []fencing.Request{request}
+		o.Requests, o.RereadRequests = []fencing.Request{request}, []fencing.Request{request}
 		return o
 	}
 	p := policy()
@@ -33,7 +33,7 @@ func TestLiveRequestOverridesOnlyHeartbeats(t *testing.T) {
 		"a storm":           {"S6", func(o *fencing.Observation) { o.Cluster.StormSeenAt = at(-10) }},
 		"one node too many": {"S6", func(o *fencing.Observation) { o.Cluster.NotReady = 4 }},
 		"no quorum":         {"S7", func(o *fencing.Observation) { o.Node.ControlPlane = true }},
-		"the leader's node": {"S8", func(o *fencing.Observation) { o.Node.Host = true }},
+		"the leader's node": {"S8", func(o *fencing.Observation) { o.Node.HostsController = true }},
 		"a claim":           {"S8", func(o *fencing.Observation) { o.Node.Claims = []fencing.Claim{{By: "karpenter"}} }},
 	} {
 		o := observe(2)

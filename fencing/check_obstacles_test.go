@@ -29,7 +29,7 @@ func (m *moment) fail(kind fencing.FailureKind) {
 }
 
 func (m *moment) request(r fencing.Request) {
-	m.Requests, m.Asked = []fencing.Request{r}, []fencing.Request{r}
+	m.Requests, m.RereadRequests = []fencing.Request{r}, []fencing.Request{r}
 }
 
 // situation leads to an action within 100 s, unless one of its obstacles is present.
@@ -72,7 +72,7 @@ var situations = map[string]situation{
 		"failed readings":     func(m *moment) { m.reading.Failure = fencing.Failure{Kind: fencing.Busy, Throttled: true} },
 		"a conflict":          func(m *moment) { m.reading.Hints.Conflict = "the chassis reports On" },
 		"a shared address":    func(m *moment) { m.Sources[0].Shared, m.reading.Identity = true, fencing.Identity{} },
-		"a contradicted path": func(m *moment) { m.Sources[0].WrongSince = at(-600) },
+		"a contradicted path": func(m *moment) { m.Sources[0].ContradictedSince = at(-600) },
 		"a live agent":        agentRuns,
 		"an On without an identity": func(m *moment) {
 			r := m.addSource("other").Reading
@@ -122,7 +122,7 @@ var situations = map[string]situation{
 	"hang": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)
 		m.policy.StartWithin = time.Minute
-		m.Node.ControlPlane, m.Quorum = true, fencing.QuorumFacts{Members: 3, Sound: 2, APIServers: 2}
+		m.Node.ControlPlane, m.Quorum = true, fencing.QuorumFacts{Members: 3, HealthyMembers: 2, APIServers: 2}
 		m.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 1}}
 	}, obstacles{
 		"a new leader":           func(m *moment) { m.Node.NotReadySeenAt = at(min(m.second, 70)) },
@@ -146,7 +146,7 @@ var situations = map[string]situation{
 	}},
 	"detector's request": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)
-		m.policy.PowerOffAfter, m.Orders = time.Hour, []fencing.Order{{At: at(15)}}
+		m.policy.PowerOffAfter, m.DetectorRequests = time.Hour, []fencing.DetectorRequest{{At: at(15)}}
 	}, obstacles{"a reboot": func(m *moment) { m.reading.Hints.LastReset = at(10) }}},
 	"silent host": {fencing.ActionPowerOff, func(m *moment) {
 		hangs(m)

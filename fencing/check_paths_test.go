@@ -11,12 +11,12 @@ func twoPaths(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) 
 	t.Helper()
 	p, c, o := tainting(t)
 	p.Combine = fencing.CombineAny
-	second := c.Clone().Witnesses[0]
+	second := c.Clone().Histories[0]
 	second.Provider, second.Streak.Provider = "hv", "hv"
 	for _, e := range second.Readings {
 		e.Provider = "hv"
 	}
-	c.Witnesses = append(c.Witnesses, second)
+	c.Histories = append(c.Histories, second)
 	o.Sources = append(o.Sources, fencing.Source{Provider: "hv", Expected: o.Sources[0].Expected})
 	return p, c, o
 }
@@ -25,12 +25,12 @@ func twoPaths(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) 
 // stored (S1, S2, S3).
 func TestCheckCombinesPaths(t *testing.T) {
 	reports := func(c *fencing.Case, power fencing.PowerState, second float64) {
-		w := &c.Witnesses[1]
+		w := &c.Histories[1]
 		r := reading(second, power)
 		r.Provider = "hv"
 		w.Readings, w.Streak = append(w.Readings[:2:2], &fencing.Evidence{Reading: r}), fencing.Streak{}
 	}
-	clearSecond := func(c *fencing.Case) { c.Witnesses[1].Readings, c.Witnesses[1].Streak = nil, fencing.Streak{} }
+	clearSecond := func(c *fencing.Case) { c.Histories[1].Readings, c.Histories[1].Streak = nil, fencing.Streak{} }
 	all := func(p *fencing.Policy) { p.Combine = fencing.CombineAll }
 	for _, k := range []struct {
 		name    string
@@ -40,15 +40,15 @@ func TestCheckCombinesPaths(t *testing.T) {
 		{"both prove it", "", func(*fencing.Policy, *fencing.Case, *fencing.Observation) {}},
 		{"all: both prove it", "", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { all(p) }},
 		{"any: the second has no readings", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { clearSecond(c) }},
-		{"any: the first has no readings", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
+		{"any: the first has no readings", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Histories[0].Readings = nil }},
 		{"all: the second has no readings", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { all(p); clearSecond(c) }},
 		{"all: the first has no readings", "bmc: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			all(p)
-			c.Witnesses[0].Readings = nil
+			c.Histories[0].Readings = nil
 		}},
 		{"all: the second was never queried", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			all(p)
-			c.Witnesses = c.Witnesses[:1]
+			c.Histories = c.Histories[:1]
 		}},
 		{"all: the second has no address", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			all(p)
@@ -62,14 +62,14 @@ func TestCheckCombinesPaths(t *testing.T) {
 		{"the second reports PoweringOff", "S2: hv reported PoweringOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.PoweringOff, 50) }},
 		{"the second reports Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			reports(c, fencing.Off, 50)
-			c.Witnesses[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
+			c.Histories[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
 		}},
 		{"the second's chassis always reports On, and its BMC may have restarted", "S2: hv: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Sources[1].ChassisOn = true
-			for i, e := range c.Witnesses[1].Readings {
+			for i, e := range c.Histories[1].Readings {
 				again := *e
 				again.Hints.ChassisOn = true
-				c.Witnesses[1].Readings[i] = &again
+				c.Histories[1].Readings[i] = &again
 			}
 		}},
 		{"the second's chassis always reports On, and it reports Unknown", "S2: bmc: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
@@ -82,7 +82,7 @@ func TestCheckCombinesPaths(t *testing.T) {
 		}},
 		{"the second reports Unknown", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.Unknown, 50) }},
 		{"the second reported On before the proof", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[1].Readings = nil
+			c.Histories[1].Readings = nil
 			setSecondReading(c, fencing.On, 15)
 		}},
 		{"an outlet is on", "", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
@@ -119,15 +119,15 @@ func TestCheckCombinesPaths(t *testing.T) {
 func setSecondReading(c *fencing.Case, power fencing.PowerState, second float64) {
 	r := reading(second, power)
 	r.Provider = "hv"
-	c.Witnesses[1].Readings, c.Witnesses[1].Streak = []*fencing.Evidence{{Reading: r}}, fencing.Streak{}
+	c.Histories[1].Readings, c.Histories[1].Streak = []*fencing.Evidence{{Reading: r}}, fencing.Streak{}
 }
 
 // TestCheckPowerOffBy checks that a provider may power a machine off only if it is not read-only and has just read the
 // correct machine (S3, S5).
 func TestCheckPowerOffBy(t *testing.T) {
 	p, c, o := poweringOff(t)
-	w := fencing.Witness{Provider: "pdu", Readings: c.Clone().Witnesses[0].Readings}
-	c.Witnesses = append(c.Witnesses, w)
+	w := fencing.PathHistory{Provider: "pdu", Readings: c.Clone().Histories[0].Readings}
+	c.Histories = append(c.Histories, w)
 	o.Sources = append(o.Sources, fencing.Source{Provider: "pdu", Expected: o.Sources[0].Expected, Supply: true})
 	c.PowerOff.Provider = "pdu"
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
@@ -138,12 +138,12 @@ func TestCheckPowerOffBy(t *testing.T) {
 		{"not one of the node's", "S5", "not one of the node's", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "ilo" }},
 		{"none", "S5", "not one of the node's", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "" }},
 		{"read only", "S5", "read-only", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[1].ReadOnly = true }},
-		{"it was not read", "S5", "pdu has never read", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses = c.Witnesses[:1] }},
+		{"it was not read", "S5", "pdu has never read", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Histories = c.Histories[:1] }},
 		{"its own reading failed", "S5", "TimedOut", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[1].Readings[last].Failure.Kind = fencing.TimedOut
+			c.Histories[1].Readings[last].Failure.Kind = fencing.TimedOut
 		}},
 		{"its own reading is old", "S5", "old", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[1].Readings[last].AskedAt = at(80)
+			c.Histories[1].Readings[last].AskedAt = at(80)
 		}},
 		{"it cannot prove the machine", "S3", "no system UUID", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[1].Expected = fencing.Expectation{}

@@ -31,7 +31,7 @@ func TestCheckPowerOn(t *testing.T) {
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOn); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
-	last := len(c.Witnesses[0].Readings) - 1
+	last := len(c.Histories[0].Readings) - 1
 	for _, v := range []violation{
 		{"not enabled", "S5", "recover LeaveOff", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Recover = fencing.LeaveOff }},
 		{"mode Confirm", "S5", "mode Confirm", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Confirm }},
@@ -67,31 +67,31 @@ func TestCheckPowerOn(t *testing.T) {
 		}},
 		{"powered off by another provider", "S5", "has not powered", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "pdu" }},
 		{"off long after", "S5", "by itself, or someone else", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.PowerOff.EndedAt = c.Witnesses[0].FirstOffAt.Add(-181 * time.Second)
+			c.PowerOff.EndedAt = c.Histories[0].FirstOffAt.Add(-181 * time.Second)
 		}},
 		{"off, on and off", "S5", "someone else may have", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.PowerOff.Doubt = "it had power again"
 		}},
 		{"proved off a second time", "S5", "started since the taint", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.RecoveringSince = at(132) }},
 		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Requests = []fencing.Granted{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
+			c.Requests = []fencing.GrantedRequest{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
 		}},
 		{"read only", "S5", "not allowed to power on", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].ReadOnly = true }},
 		{"no such provider", "S5", "not allowed to power on", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Provider = "ilo" }},
 		{"an old reading", "S1", "no recent Off reading", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].AskedAt = at(100)
+			c.Histories[0].Readings[last].AskedAt = at(100)
 		}},
 		{"a failed reading", "S1", "no recent Off reading", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Failure.Kind = fencing.TimedOut
+			c.Histories[0].Readings[last].Failure.Kind = fencing.TimedOut
 		}},
 		{"another machine", "S3", "a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = otherUUID
 		}},
 		{"seen on since", "S2", "bmc reported On", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last-1].Power = fencing.On
+			c.Histories[0].Readings[last-1].Power = fencing.On
 		}},
 		{"reset since", "S5", "someone else has started it", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Readings[last].Hints.LastReset = at(120)
+			c.Histories[0].Readings[last].Hints.LastReset = at(120)
 		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionPowerOn)

@@ -5,7 +5,7 @@ func (k *checker) checkRenewal() {
 	c, n := &k.c, &k.o.Node
 	k.require(k.mode(Confirm), "S5", "mode %s does not allow renewing the taint", k.p.Mode)
 	k.require(n.Paused == "", "S5", "paused: %s", n.Paused)
-	k.require(!n.Host, "S8", "the leader is running on this node")
+	k.require(!n.HostsController, "S8", "the leader is running on this node")
 	k.require(c.State == Tainted || c.State == Recovering, "S9", "the case is %s", c.State)
 	k.require(n.Taint.Present && n.Taint.Case == c.Name, "S10", "the node does not have this case's taint")
 	k.require(n.NotReady(), "S4", "the node's Ready condition is %s", n.Ready)

@@ -26,7 +26,7 @@ func TestEachConditionOfARenewalIsNecessary(t *testing.T) {
 		"another boot":          {change: func(m *moment) { m.Node.BootID = "boot-2" }},
 		"a pause":               {change: func(m *moment) { m.Node.Paused = "maintenance" }},
 		"mode Observe":          {change: func(m *moment) { m.policy.Mode = fencing.Observe }},
-		"the leader's node":     {change: func(m *moment) { m.Node.Host = true }},
+		"the leader's node":     {change: func(m *moment) { m.Node.HostsController = true }},
 		"another machine": {change: func(m *moment) {
 			m.Sources[0].Reading = new(reading(69, fencing.Off))
 			m.Sources[0].Reading.Identity.UUID = otherUUID

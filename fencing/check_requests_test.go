@@ -22,7 +22,7 @@ func confirmedOff(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observati
 	c = fencing.Decide(p, c, o).Case
 	wantState(t, c, fencing.Tainting)
 	o = unresponsive(61.2)
-	o.Asked = c.Authorizations()
+	o.RereadRequests = c.Authorizations()
 	return p, c, o
 }
 
@@ -34,19 +34,19 @@ func TestCheckVerifiesRequests(t *testing.T) {
 	}
 	asked := func(change func(*fencing.Request)) func(*fencing.Policy, *fencing.Case, *fencing.Observation) {
 		return func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Asked = c.Authorizations()
-			change(&o.Asked[0])
+			o.RereadRequests = c.Authorizations()
+			change(&o.RereadRequests[0])
 		}
 	}
 	for _, v := range []violation{
-		{"no request", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Asked = nil }},
+		{"no request", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.RereadRequests = nil }},
 		{"another request with the same name", "S4", "no such request", asked(func(r *fencing.Request) { r.ID = "2" })},
 		{"another user", "S4", "no such request", asked(func(r *fencing.Request) { r.By = "otto" })},
 		{"another kind", "S4", "no such request", asked(func(r *fencing.Request) { r.Kind = fencing.RequestRelease })},
 		{"about another Node", "S4", "no such request", asked(func(r *fencing.Request) { r.NodeUID = "uid-2" })},
 		{"before the latest heartbeat", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
 		{"without force", "S4", "(forced)", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Asked = c.Authorizations()
+			o.RereadRequests = c.Authorizations()
 			c.Requests[0].Force = true
 		}},
 		{"expired", "S1", "does not show the correct machine as off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
@@ -105,13 +105,13 @@ func TestCheckDeletionIsWanted(t *testing.T) {
 	c.DeletionIntendedAt = at(900)
 	unwanted := func(p fencing.Policy, c fencing.Case, asked []fencing.Request) bool {
 		o := see(900)
-		o.Asked = asked
+		o.RereadRequests = asked
 		return slices.ContainsFunc(fencing.Check(p, c, o, fencing.ActionDeleteNode), func(v fencing.Violation) bool {
 			return strings.Contains(v.Message, "the node has not been retired")
 		})
 	}
 	retired := c.Clone()
-	retired.Requests = []fencing.Granted{{Request: fencing.Request{ID: "1", Kind: fencing.RequestRetire, By: "jane", LeaseRenewedAt: at(0)}}}
+	retired.Requests = []fencing.GrantedRequest{{Request: fencing.Request{ID: "1", Kind: fencing.RequestRetire, By: "jane", LeaseRenewedAt: at(0)}}}
 	soon, late := p, p
 	soon.DeleteNodeAfter, late.DeleteNodeAfter = 5*time.Minute, time.Hour
 	for name, x := range map[string]struct {

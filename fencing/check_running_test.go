@@ -29,7 +29,7 @@ func beforeAction(t *testing.T, commands string, action fencing.ActionKind) (p f
 	watchScenario(t, commands, func(in journal.Input, d fencing.Decision) {
 		if !c.Open() && has(d, action) {
 			p, c, o = in.Policy, d.Case, in.Observation
-			o.Asked = c.Authorizations()
+			o.RereadRequests = c.Authorizations()
 		}
 	})
 	if got := fencing.Check(p, c, o, action); len(got) != 0 {
@@ -44,7 +44,7 @@ func TestCheckProofOfAServer(t *testing.T) {
 	for _, v := range []violation{
 		{"no watch", "S1", restart, func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.WatchEvery = 0 }},
 		{"an Off before the last heartbeat", "S1", restart, func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Lease.Inherited, o.LeaderSince, c.Witnesses[0].WatchedRenewal = true, o.Now, o.Lease.RenewedAt.Add(-10*time.Second)
+			o.Lease.Inherited, o.LeaderSince, c.Histories[0].WatchedRenewal = true, o.Now, o.Lease.RenewedAt.Add(-10*time.Second)
 		}},
 		{"a slow watch", "S1", restart, func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.WatchEvery = 21 * time.Second }},
 		{"an unwatched path", "S1", restart, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Unwatched = true }},
@@ -120,7 +120,7 @@ func TestCheckStaleMounts(t *testing.T) {
 		{"by the API server", "S10", lost, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Workloads.Attachments = nil }},
 		{"a release without force", "S10", lost, func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			release := fencing.Request{ID: "release", Kind: fencing.RequestRelease, At: o.Now}
-			c.Taint.VolumesTaken, c.Requests, o.Asked = true, []fencing.Granted{{Request: release, GrantedAt: o.Now}}, []fencing.Request{release}
+			c.Taint.VolumesTaken, c.Requests, o.RereadRequests = true, []fencing.GrantedRequest{{Request: release, GrantedAt: o.Now}}, []fencing.Request{release}
 		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionUntaint)

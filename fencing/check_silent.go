@@ -15,15 +15,15 @@ func (k *checker) hostSilent() bool {
 	if !enabled || !alone || announced || restarted {
 		return false
 	}
-	counted := c.SilentPowerOffAt.Equal(c.PowerOff.IntendedAt)
-	others := k.inLastHour(k.o.Health.SilentPowerOffs)
+	counted := c.AutoPowerOffAt.Equal(c.PowerOff.IntendedAt)
+	others := k.inLastHour(k.o.Health.AutoPowerOffs)
 	withinLimit := others < 2 || (others+1)*100 <= k.o.Cluster.Nodes
 	return k.portSilent() && k.agentSilent() && counted && withinLimit
 }
 
 // uninterrupted reports whether the node failed alone, and no pause or outage has ended since.
 func (k *checker) uninterrupted() bool {
-	return k.o.Cluster.Lately <= 1 && k.interruptedUntil().Before(k.o.Lease.SeenAt)
+	return k.o.Cluster.RecentlyFailed <= 1 && k.interruptedUntil().Before(k.o.Lease.SeenAt)
 }
 
 // inLastHour counts the times that are less than an hour ago.
@@ -73,7 +73,7 @@ func (k *checker) agentSilent() bool {
 			return false
 		}
 		renewals := map[time.Time]bool{}
-		for _, e := range k.c.Witness(s.Provider).Readings {
+		for _, e := range k.c.History(s.Provider).Readings {
 			if at := e.Watchdog.RenewedAt; !at.IsZero() {
 				renewals[at.UTC()] = true
 			}

@@ -37,8 +37,8 @@ func TestEachConditionForAReadyNodeIsNecessary(t *testing.T) {
 		"a recent deletion":       func(m *moment) { m.Health.Stopping[0].GraceEnd = at(421) },
 		"another boot":            func(m *moment) { m.Node.BootID, m.Health.ReadyBootID = "boot-2", "boot-2" },
 		"no more heartbeats":      func(m *moment) { m.Lease.SeenAt = at(570) },
-		"another node's trouble":  func(m *moment) { m.Health.OtherTrouble.Ongoing = true },
-		"another node's recovery": func(m *moment) { m.Health.OtherTrouble.EndedAt = at(481) },
+		"another node's trouble":  func(m *moment) { m.Health.LastUnhealthy.Ongoing = true },
+		"another node's recovery": func(m *moment) { m.Health.LastUnhealthy.EndedAt = at(481) },
 		"an API server outage":    func(m *moment) { m.Cluster.RegainedAt = at(481) },
 		"the hourly limit":        func(m *moment) { m.Health.BrokenPowerOffs = []time.Time{at(0)} },
 		"a pause":                 func(m *moment) { m.Node.Paused = "maintenance" },
@@ -46,7 +46,7 @@ func TestEachConditionForAReadyNodeIsNecessary(t *testing.T) {
 		"a crash dump":            func(m *moment) { m.Node.DumpSeenAt = at(599) },
 		"a full budget":           func(m *moment) { m.Cluster.InAction = 1 },
 		"no quorum":               func(m *moment) { m.Node.ControlPlane = true },
-		"the leader's node":       func(m *moment) { m.Node.Host = true },
+		"the leader's node":       func(m *moment) { m.Node.HostsController = true },
 	} {
 		m := stuckSinceStart(600)
 		change(m)

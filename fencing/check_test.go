@@ -49,7 +49,7 @@ func TestCheckTaint(t *testing.T) {
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
-	last := len(c.Witnesses[0].Readings) - 1
+	last := len(c.Histories[0].Readings) - 1
 	vs := append(slices.Clone(commonViolations),
 		violation{"mode Observe", "S5", "Observe", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Observe }},
 		violation{"an invalid mode", "S5", "Mode(9)", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = 9 }},
@@ -61,7 +61,7 @@ func TestCheckTaint(t *testing.T) {
 		violation{"paused", "S5", "by me", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Paused = "by me" }},
 		violation{"no Lease", "S4", "does not exist", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.Exists = false }},
 		violation{"a Lease that was never renewed", "S4", "never renewed", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Lease.RenewedAt, c.Witnesses[0].Streak.LeaseRenewedAt = time.Time{}, time.Time{}
+			o.Lease.RenewedAt, c.Histories[0].Streak.LeaseRenewedAt = time.Time{}, time.Time{}
 		}},
 		violation{"the Lease renewed", "S4", "was renewed", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.RenewedAt = at(50) }},
 		violation{"tainted already", "S10", "already", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Taint.Present = true }},
@@ -69,19 +69,19 @@ func TestCheckTaint(t *testing.T) {
 		violation{"too many nodes are Ready without heartbeats", "S6", "5 of 10", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.Unnoticed = 5 }},
 		violation{"an unknown cluster", "S6", "of 0", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster = fencing.ClusterFacts{} }},
 		violation{"a provider that was contradicted while the node was healthy", "S6", "when it was running", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].WrongSince = at(10)
+			c.Histories[0].ContradictedSince = at(10)
 		}},
-		violation{"no reading", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
+		violation{"no reading", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Histories[0].Readings = nil }},
 		violation{"no streak", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Streak = fencing.Streak{}
+			c.Histories[0].Streak = fencing.Streak{}
 		}},
 		violation{"too few readings", "S1", "8 of the required 9 consecutive", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Readings = 9 }},
 		violation{"too short a span", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Hold = 35 * time.Second }},
 		violation{"readings older than the streak", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Streak.First = c.Witnesses[0].Readings[3].AnsweredAt
+			c.Histories[0].Streak.First = c.Histories[0].Readings[3].AnsweredAt
 		}},
 		violation{"most of the window by the previous leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-			c.Witnesses[0].Streak.CountedFrom = c.Witnesses[0].Readings[3].AnsweredAt
+			c.Histories[0].Streak.CountedFrom = c.Histories[0].Readings[3].AnsweredAt
 		}},
 		violation{"the whole window by the previous leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			*c = c.TakenOver()
@@ -96,7 +96,7 @@ func TestCheckTaint(t *testing.T) {
 		}},
 	)
 	edit := func(name string, i int, message string, e func(*fencing.Evidence)) {
-		vs = append(vs, violation{name, "S1", message, func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { e(c.Witnesses[0].Readings[i]) }})
+		vs = append(vs, violation{name, "S1", message, func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { e(c.Histories[0].Readings[i]) }})
 	}
 	for _, power := range []fencing.PowerState{fencing.Unknown, fencing.On, fencing.PoweringOn, fencing.PoweringOff, fencing.Suspended} {
 		edit(power.String()+" in between", 4, "span", func(e *fencing.Evidence) { e.Power = power })
@@ -146,21 +146,21 @@ func TestCheckLongProof(t *testing.T) {
 	p.Hold = 4 * time.Minute
 	c := feed(p, fencing.Case{}, offReadings(15, 260)...)
 	wantState(t, c, fencing.Tainting)
-	if len(c.Witnesses[0].Readings) != fencing.MaxReadings || !c.Witnesses[0].Readings[0].AskedAt.Equal(at(15)) {
-		t.Fatalf("got %d readings from %s, want a full history from second 15", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt)
+	if len(c.Histories[0].Readings) != fencing.MaxReadings || !c.Histories[0].Readings[0].AskedAt.Equal(at(15)) {
+		t.Fatalf("got %d readings from %s, want a full history from second 15", len(c.Histories[0].Readings), c.Histories[0].Readings[0].AskedAt)
 	}
 	o := unresponsive(260.2)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Errorf("got the violations %v, want none", got)
 	}
 	violation{"a gap later on", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-		c.Witnesses[0].Readings[5].AskedAt, c.Witnesses[0].Readings[5].AnsweredAt = at(179), at(179)
+		c.Histories[0].Readings[5].AskedAt, c.Histories[0].Readings[5].AnsweredAt = at(179), at(179)
 	}}.try(t, p, c, o, fencing.ActionTaint)
 	violation{"one reading fewer", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-		c.Witnesses[0].Readings = append(c.Witnesses[0].Readings[:1], c.Witnesses[0].Readings[2:]...)
+		c.Histories[0].Readings = append(c.Histories[0].Readings[:1], c.Histories[0].Readings[2:]...)
 	}}.try(t, p, c, o, fencing.ActionTaint)
 	violation{"without the first", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
-		c.Witnesses[0].Readings = c.Witnesses[0].Readings[1:]
+		c.Histories[0].Readings = c.Histories[0].Readings[1:]
 	}}.
 		try(t, p, c, o, fencing.ActionTaint)
 }
@@ -176,7 +176,7 @@ func TestCheckLongProofOfTwoLeaders(t *testing.T) {
 	}
 	c = feed(p, c, offReadings(295, 300)...)
 	wantState(t, c, fencing.Tainting)
-	if r := c.Witnesses[0].Readings; len(r) != fencing.MaxReadings || !r[0].AskedAt.Equal(at(15)) || !r[1].AskedAt.Equal(at(55)) {
+	if r := c.Histories[0].Readings; len(r) != fencing.MaxReadings || !r[0].AskedAt.Equal(at(15)) || !r[1].AskedAt.Equal(at(55)) {
 		t.Errorf("got %d readings that start with %s and %s, want a full history that starts with seconds 15 and 55", len(r), r[0].AskedAt, r[1].AskedAt)
 	}
 	if got := fencing.Check(p, c, unresponsive(300.2), fencing.ActionTaint); len(got) != 0 {

@@ -141,11 +141,11 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 	}
 	requests := []fencing.Request{{Kind: fencing.RequestConfirmOff, Name: "r", ID: "1", LeaseRenewedAt: at(0), NodeUID: "uid-1", By: "operator", Why: "unplugged", At: at(50)}}
 	c := feed(p, fencing.Case{}, failed(40), failed(45))
-	c = decide(p, c, 50, func(o *fencing.Observation) { o.Requests, o.Asked = requests, requests }).Case
+	c = decide(p, c, 50, func(o *fencing.Observation) { o.Requests, o.RereadRequests = requests, requests }).Case
 	c = feed(p, c, failed(55))
 	for asked, valid := range map[float64]bool{1: true, 54: false} {
 		o, on := unresponsive(56), reading(asked, fencing.On)
-		on.AnsweredAt, o.Sources[0].Reading, o.Asked = o.Now, &on, requests
+		on.AnsweredAt, o.Sources[0].Reading, o.RereadRequests = o.Now, &on, requests
 		taints, refused := has(fencing.Decide(p, c, o), fencing.ActionTaint), fencing.Check(p, c, o, fencing.ActionTaint)
 		if taints != valid || (len(refused) == 0) != valid {
 			t.Errorf("On dated %v: got taint %t and the violations %v, want taint %t", asked, taints, refused, valid)
@@ -154,7 +154,7 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 
 	o, off := unresponsive(57), reading(56, fencing.Off)
 	off.Hints.Conflict, off.Hints.ChassisOn = "its chassis reports On", true
-	o.Sources[0].Reading, o.Sources[0].ChassisOn, o.Asked = &off, true, requests
+	o.Sources[0].Reading, o.Sources[0].ChassisOn, o.RereadRequests = &off, true, requests
 	if refused := fencing.Check(p, c, o, fencing.ActionTaint); len(refused) > 0 || !has(fencing.Decide(p, c, o), fencing.ActionTaint) {
 		t.Errorf("a chassis that always reports On: got the violations %v, want a taint", refused)
 	}
@@ -163,12 +163,12 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 // TestBackdatedOnRestoresNoTrust checks that only a current On clears a path's trouble and contradiction (S1, S6).
 func TestBackdatedOnRestoresNoTrust(t *testing.T) {
 	o := unresponsive(100)
-	h := fencing.PathRecord{Power: fencing.Off, AskedAt: at(90), OffSince: at(50), Wrong: true, AwayAt: at(45)}
+	h := fencing.PathRecord{Power: fencing.Off, AskedAt: at(90), OffSince: at(50), Contradicted: true, TroubleAt: at(45)}
 	for _, asked := range []float64{10, 11, 95} {
 		on := reading(asked, fencing.On)
 		on.AnsweredAt = o.Now
 		h = h.After(policy(), o.Sources[0], on, o.Node, o.Lease)
-		if old := asked < 90; h.Wrong != old || h.AwayAt.IsZero() == old {
+		if old := asked < 90; h.Contradicted != old || h.TroubleAt.IsZero() == old {
 			t.Errorf("On dated %v: got %+v, want distrust: %t", asked, h, old)
 		}
 	}

@@ -46,7 +46,7 @@ func (k *checker) requireStuckUnderCordon(needed time.Duration) {
 
 // aloneFor returns how long all other nodes have been seen healthy.
 func (k *checker) aloneFor() time.Duration {
-	other := k.o.Health.OtherTrouble
+	other := k.o.Health.LastUnhealthy
 	if other.Ongoing {
 		return 0
 	}

@@ -49,7 +49,7 @@ func TestDeadKubeletNeedsEveryCondition(t *testing.T) {
 		"a live agent": {func(in *input) {
 			in.Sources = append(in.Sources, fencing.Source{Provider: "watchdog", Watchdog: true, ReadOnly: true, Earlier: []*fencing.Reading{agent(110)}, Reading: agent(115)})
 		}, true},
-		"a silent host this hour":      {func(in *input) { in.Health.SilentPowerOffs = []time.Time{at(-600)} }, true},
+		"a silent host this hour":      {func(in *input) { in.Health.AutoPowerOffs = []time.Time{at(-600)} }, true},
 		"no whenSilent":                {func(in *input) { in.policy.PowerOffWhenSilent = false }, false},
 		"no whenBroken":                {func(in *input) { in.policy.PowerOffWhenBroken = false }, false},
 		"a longer wait":                {func(in *input) { in.policy.PowerOffAfter = 61 * time.Second }, false},
@@ -68,8 +68,8 @@ func TestDeadKubeletNeedsEveryCondition(t *testing.T) {
 		"a cordon":                     {func(in *input) { in.Node.Cordoned = true }, false},
 		"a claim":                      {func(in *input) { in.Node.Claims = []fencing.Claim{{By: "medik8s-lease"}} }, false},
 		"a pause":                      {func(in *input) { in.Node.Paused = "maintenance" }, false},
-		"another unhealthy node":       {func(in *input) { in.Health.OtherTrouble = fencing.Trouble{Node: "n2", Ongoing: true} }, false},
-		"another node's late recovery": {func(in *input) { in.Health.OtherTrouble = fencing.Trouble{Node: "n2", EndedAt: at(5)} }, false},
+		"another unhealthy node":       {func(in *input) { in.Health.LastUnhealthy = fencing.UnhealthyNode{Node: "n2", Ongoing: true} }, false},
+		"another node's late recovery": {func(in *input) { in.Health.LastUnhealthy = fencing.UnhealthyNode{Node: "n2", EndedAt: at(5)} }, false},
 		"a broken node this hour":      {func(in *input) { in.Health.BrokenPowerOffs = []time.Time{at(-3000)} }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -35,10 +35,10 @@ func TestOrdersAreAnsweredOnTime(t *testing.T) {
 			p, c, after := policy(), fencing.Case{}, time.Duration(never)
 			for now := at(start); after == never && !now.IsZero() && now.Before(at(start+3600)); {
 				o := unresponsive(now.Sub(t0).Seconds())
-				o.Orders = []fencing.Order{{By: "a script", At: at(start)}}
+				o.DetectorRequests = []fencing.DetectorRequest{{By: "a script", At: at(start)}}
 				tc.change(&p, &o)
 				d := fencing.Decide(p, c, o)
-				fenced, declined := fencing.JudgeOrders(p, d.Case, o)
+				fenced, declined := fencing.AnswerDetectors(p, d.Case, o)
 				if fenced {
 					t.Fatal("reported as fenced without a taint")
 				}

@@ -10,7 +10,9 @@ import (
 func TestFlappingWarningReturnsWithTheEndOfAStorm(t *testing.T) {
 	p, c := hung()
 	p.StartWithin, c.Failures = 5*time.Minute, 3
-	c = decideAfterOn(p, c, 60, func(o *fencing.Observation) { o.Cluster.NotReady, o.Cluster.Lately = o.Cluster.Nodes, o.Cluster.Nodes }).Case
+	c = decideAfterOn(p, c, 60, func(o *fencing.Observation) {
+		o.Cluster.NotReady, o.Cluster.RecentlyFailed = o.Cluster.Nodes, o.Cluster.Nodes
+	}).Case
 	if c.Hold.Reason != fencing.ReasonStorm {
 		t.Fatalf("got the hold %q during the storm, want Storm", c.Hold.Reason)
 	}

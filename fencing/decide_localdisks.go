@@ -9,7 +9,7 @@ import (
 // same machine (S5).
 func (d *decider) whyDisksAtRisk() string {
 	for _, s := range d.o.Sources {
-		if e, _ := d.c.Witness(s.Provider).lastPowerReading(); e.Hints.LocalDisks != "" {
+		if e, _ := d.c.History(s.Provider).lastPowerReading(); e.Hints.LocalDisks != "" {
 			return e.describeLocalDisks()
 		}
 	}

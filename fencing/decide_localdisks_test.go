@@ -12,7 +12,7 @@ func TestNoSourceMayEraseLocalDisks(t *testing.T) {
 	seen.Provider, seen.Hints.LocalDisks = "cloud", "its SSD"
 	failed.Provider, failed.Failure.Kind = "cloud", fencing.TimedOut
 	addCloud := func(c *fencing.Case, o *fencing.Observation) {
-		c.Witnesses = append(c.Witnesses, fencing.Witness{Provider: "cloud", Readings: []*fencing.Evidence{{Reading: seen}, {Reading: failed}}})
+		c.Histories = append(c.Histories, fencing.PathHistory{Provider: "cloud", Readings: []*fencing.Evidence{{Reading: seen}, {Reading: failed}}})
 		o.Sources = append(o.Sources, fencing.Source{Provider: "cloud", Expected: o.Sources[0].Expected, ReadOnly: true})
 	}
 

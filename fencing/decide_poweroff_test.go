@@ -45,7 +45,7 @@ func TestTimeWithoutALeaderIsNoFailedPowerOff(t *testing.T) {
 func TestStoredReadingOfAnyAgeIsNoFailedPowerOff(t *testing.T) {
 	p, blocked := hung()
 	for _, second := range []float64{300, 600, 900} {
-		blocked = decideAfterOn(p, blocked, second, func(o *fencing.Observation) { o.Node.Host = true }).Case
+		blocked = decideAfterOn(p, blocked, second, func(o *fencing.Observation) { o.Node.HostsController = true }).Case
 	}
 	for age := range 130 {
 		if got := decide(p, blocked, float64(900+age), nil).Case.Hold.Reason; got == fencing.ReasonPowerOffFailed {
@@ -234,7 +234,7 @@ func TestBudgetAfterPowerOff(t *testing.T) {
 // TestRequestsAreAnsweredWhileAStopIsPending checks a node that reboots after its power-off was sent.
 func TestRequestsAreAnsweredWhileAStopIsPending(t *testing.T) {
 	p, c := hung()
-	c.State, c.PowerOff = fencing.PoweringOffMachine, fencing.PowerOffRecord{Provider: c.Witnesses[0].Provider, Attempts: 1, IntendedAt: at(99)}
+	c.State, c.PowerOff = fencing.PoweringOffMachine, fencing.PowerOffRecord{Provider: c.Histories[0].Provider, Attempts: 1, IntendedAt: at(99)}
 	for _, kind := range []fencing.RequestKind{fencing.RequestConfirmOff, fencing.RequestPowerOff, fencing.RequestRelease, fencing.RequestTrust, fencing.RequestRetire} {
 		d := decideAfterOn(p, c, 100, func(o *fencing.Observation) {
 			o.Node.BootID = "another-boot"

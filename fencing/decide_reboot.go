@@ -36,8 +36,8 @@ func (d *decider) unmounted(v Volume) bool {
 
 // sawRestart reports whether the readings show that the machine has restarted since its last heartbeat.
 func (d *decider) sawRestart() bool {
-	e, _ := d.c.Deciding()
-	w := d.c.Witness(e.Provider)
+	e, _ := d.c.VerdictReading()
+	w := d.c.History(e.Provider)
 	if w == nil || !d.c.Verdict.Kind.alive() || e.Power != On {
 		return false
 	}
@@ -54,7 +54,7 @@ func (d *decider) sawRestart() bool {
 
 // restartCorroborated reports whether anything but the reset time suggests a restart. OpenBMC changes that time even for a request
 // that the host ignores (S16, S18).
-func (d *decider) restartCorroborated(w *Witness) bool {
+func (d *decider) restartCorroborated(w *PathHistory) bool {
 	pods := &d.o.Workloads
 	emptied := d.o.Node.Draining() && pods.Known && pods.Idle == len(pods.Leaving)
 	announced := emptied || !d.c.ShutdownAt.IsZero()
@@ -63,5 +63,5 @@ func (d *decider) restartCorroborated(w *Witness) bool {
 		progressed := e.Hints.BootProgress != "" && newest.Hints.BootProgress != "" && e.Hints.BootProgress != newest.Hints.BootProgress
 		return e.Match == newest.Match && (e.SaysOff() || e.Hints.starting() || progressed)
 	}
-	return announced || d.renamed() != "" || w.any(booted)
+	return announced || d.describeSuccessor() != "" || w.any(booted)
 }

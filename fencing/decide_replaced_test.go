@@ -15,13 +15,13 @@ func TestOnlyAConfirmationLiftsAnotherMachinesFence(t *testing.T) {
 		t.Helper()
 		o.Now = o.Now.Add(time.Second)
 		d := fencing.Decide(p, c, o)
-		c, o.Asked = d.Case, d.Case.Authorizations()
+		c, o.RereadRequests = d.Case, d.Case.Authorizations()
 		violations := fencing.Check(p, c, o, fencing.ActionLiftStorage)
 		if got := has(d, fencing.ActionLiftStorage); got != want || (len(violations) == 0) != want {
 			t.Errorf("%s: got lift %t and violations %v, want lift %t", when, got, violations, want)
 		}
 	}
-	c.Requests = []fencing.Granted{{Request: fencing.Request{ID: "earlier", Kind: fencing.RequestConfirmOff}}}
+	c.Requests = []fencing.GrantedRequest{{Request: fencing.Request{ID: "earlier", Kind: fencing.RequestConfirmOff}}}
 	expect("after the takeover", false)
 	o.Requests = []fencing.Request{{ID: "1", Kind: fencing.RequestRelease, At: o.Now, Force: true}, {ID: "2", Kind: fencing.RequestConfirmOff, At: o.Now.Add(-time.Hour)}}
 	expect("after a release and an expired confirmation", false)

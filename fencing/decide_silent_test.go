@@ -27,7 +27,7 @@ func TestSilentHostNeedsEveryCondition(t *testing.T) {
 		return func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Cluster.Nodes = nodes
 			for _, second := range earlier {
-				o.Health.SilentPowerOffs = append(o.Health.SilentPowerOffs, at(second))
+				o.Health.AutoPowerOffs = append(o.Health.AutoPowerOffs, at(second))
 			}
 		}
 	}
@@ -81,14 +81,14 @@ func TestSilentHostNeedsEveryCondition(t *testing.T) {
 			o.Health.BrokenPowerOffs = []time.Time{at(-600), at(-1200)}
 		}, true},
 		"work on another member": {func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
-			o.Node.ControlPlane, o.Quorum = true, fencing.QuorumFacts{Members: 3, Sound: 2, APIServers: 2, Announced: 1}
+			o.Node.ControlPlane, o.Quorum = true, fencing.QuorumFacts{Members: 3, HealthyMembers: 2, APIServers: 2, Announced: 1}
 		}, true},
 		"work on another member during the boot": {func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			restartWith(func(w *fencing.Watchdog) { w.Bound = time.Minute })(p, c, o)
-			o.Node.ControlPlane, o.Quorum = true, fencing.QuorumFacts{Members: 3, Sound: 2, APIServers: 2, Announced: 1}
+			o.Node.ControlPlane, o.Quorum = true, fencing.QuorumFacts{Members: 3, HealthyMembers: 2, APIServers: 2, Announced: 1}
 		}, false},
 		"a second failed node": {func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
-			p.Budget.MaxConcurrent, o.Cluster.Lately = 2, 2
+			p.Budget.MaxConcurrent, o.Cluster.RecentlyFailed = 2, 2
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -39,7 +39,7 @@ func TestEachConditionOfTheChangeToNoExecuteIsNecessary(t *testing.T) {
 		"a pause":                      {change: func(m *moment) { m.Node.Paused = "maintenance" }},
 		"a pause after a reboot":       {change: func(m *moment) { rebooted(m); m.Node.Paused = "maintenance" }},
 		"mode Observe":                 {change: func(m *moment) { m.policy.Mode = fencing.Observe }},
-		"the leader's node":            {change: func(m *moment) { m.Node.Host = true }},
+		"the leader's node":            {change: func(m *moment) { m.Node.HostsController = true }},
 		"another machine": {change: func(m *moment) {
 			m.Sources[0].Reading = new(reading(69, fencing.Off))
 			m.Sources[0].Reading.Identity.UUID = otherUUID
@@ -59,12 +59,12 @@ func TestEachConditionOfADeletionBeforeTheTaintIsNecessary(t *testing.T) {
 	usual := func() *moment {
 		m := &moment{Observation: unresponsive(50.2), policy: p}
 		m.Workloads.Stateful, m.Workloads.StatefulTerminating = 1, true
-		m.Inquiry = &fencing.Inquiry{}
+		m.OwnerLookup = &fencing.OwnerLookup{}
 		return m
 	}
 	checkDecidedAndPermitted(t, "the intent is not stored", usual(), c, fencing.ActionForceDelete, true, false)
 	m := usual()
-	m.Inquiry = nil
+	m.OwnerLookup = nil
 	checkDecidedAndPermitted(t, "the owners are unknown", m, c, fencing.ActionForceDelete, false, false)
 	c = fencing.Decide(p, c, usual().Observation).Case
 	for name, k := range map[string]struct {
@@ -116,7 +116,7 @@ func TestLongCaseRemembersTheDeletionBeforeTheTaint(t *testing.T) {
 	p, c, o := tainting(t)
 	p.Fast = true
 	o.Workloads.Stateful, o.Workloads.StatefulTerminating = 1, true
-	o.Inquiry = &fencing.Inquiry{}
+	o.OwnerLookup = &fencing.OwnerLookup{}
 	c = fencing.Decide(p, c, o).Case
 	for i := range fencing.MaxTimeline {
 		c = feed(p, c, reading(float64(55+10*i), fencing.Unknown))

@@ -72,7 +72,7 @@ func TestOldProofIsRenewed(t *testing.T) {
 		t.Errorf("got taint %t, read %t; want only a read", has(d, fencing.ActionTaint), has(d, fencing.ActionRead))
 	}
 	exact := p
-	exact.Readings = c.Witnesses[0].Streak.Count
+	exact.Readings = c.Histories[0].Streak.Count
 	wantState(t, decide(exact, c, 61, nil).Case, fencing.Tainting)
 	short := feed(p, d.Case, reading(62, fencing.Off)) // after a gap: a streak of one
 	wantState(t, short, fencing.Suspected)

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Illness is a group's policy for degraded nodes. It is separate from Policy, and an Observation
+// DegradedPolicy is a group's policy for degraded nodes. It is separate from Policy, and an Observation
 // has no symptoms, so Decide can never taint or power off a node for its conditions alone.
-type Illness struct {
+type DegradedPolicy struct {
 	// Group, Mode and IgnoreClaims are those of the group's Policy.
 	Group        string
 	Mode         Mode
@@ -59,13 +59,13 @@ func (c Cordon) Marked() bool { return c >= OurCordon }
 
 // DrainCandidate describes one node's health.
 type DrainCandidate struct {
-	Node     NodeFacts
-	Lease    LeaseFacts
-	Orders   []Order
-	Symptoms []Symptom
-	// UnwellAt is when the node last had a symptom or was NotReady, or else when it was first seen.
-	UnwellAt time.Time
-	Cordon   Cordon
+	Node             NodeFacts
+	Lease            LeaseFacts
+	DetectorRequests []DetectorRequest
+	Symptoms         []Symptom
+	// UnhealthyAt is when the node last had a symptom or was NotReady, or else when it was first seen.
+	UnhealthyAt time.Time
+	Cordon      Cordon
 	// CordonSent is set if nodefence has sent a cordon that it may not have observed yet.
 	CordonSent bool
 }
@@ -106,7 +106,7 @@ func (c *HealthCounts) Cordons(node string) { c.cordoned[node] = true }
 // Up reports whether the node is Ready, untainted and sending heartbeats. Any other node is left to
 // its case.
 func (p DrainCandidate) Up(now time.Time) bool {
-	return p.Node.Ready == ReadyTrue && !p.Node.Taint.Present && p.Lease.Exists && !p.Lease.Late(now, LateAfter)
+	return p.Node.Ready == ReadyTrue && !p.Node.Taint.Present && p.Lease.Exists && !p.Lease.Late(now, UnresponsiveAfter)
 }
 
 // DrainAction is an action on a degraded node.
@@ -114,7 +114,7 @@ type DrainAction uint8
 
 // The treatments. The zero value is none.
 const (
-	NoTreatment DrainAction = iota
+	NoDrainAction DrainAction = iota
 	// SetCordon cordons and marks the node in one step (S9).
 	SetCordon
 	// EvictPods evicts the node's pods, as far as their disruption budgets allow.
@@ -133,12 +133,12 @@ type DrainDecision struct {
 	Message string
 }
 
-// Treat decides what to do about one node. Its state is stored on the Node, so every leader decides
+// Decide decides what to do about one node. Its state is stored on the Node, so every leader decides
 // the same.
-func (i Illness) Treat(p DrainCandidate, c HealthCounts) DrainDecision {
+func (i DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
 	sign := p.sign(c.Now)
-	well := len(i.Signs) == 0 || (len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnwellAt) >= i.WellFor)
-	hands := i.handsOff(p)
+	well := len(i.Signs) == 0 || (len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnhealthyAt) >= i.WellFor)
+	hands := i.whyExempt(p)
 	switch {
 	case p.Cordon.Marked() && hands != "":
 		return DrainDecision{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + hands}
@@ -180,13 +180,13 @@ func (p DrainCandidate) sign(now time.Time) string {
 	return ""
 }
 
-// handsOff returns why the node must not be changed at all, or "". A claimant may rely on the
+// whyExempt returns why the node must not be changed at all, or "". A claimant may rely on the
 // node's cordon (S8).
-func (i Illness) handsOff(p DrainCandidate) string {
+func (i DegradedPolicy) whyExempt(p DrainCandidate) string {
 	if i.Mode == Observe {
 		return "the mode is Observe"
 	}
-	o := Observation{Orders: p.Orders}
+	o := Observation{DetectorRequests: p.DetectorRequests}
 	for _, c := range p.Node.Claims {
 		if o.foreign(c) && !slices.Contains(i.IgnoreClaims, c.By) {
 			return c.By + " claims the node: " + c.Sign
@@ -196,7 +196,7 @@ func (i Illness) handsOff(p DrainCandidate) string {
 }
 
 // noDrain returns why a drain may neither start nor continue, or "".
-func (i Illness) noDrain(p DrainCandidate, c HealthCounts) string {
+func (i DegradedPolicy) noDrain(p DrainCandidate, c HealthCounts) string {
 	others := len(c.cordoned)
 	if c.cordoned[p.Node.Name] {
 		others--

@@ -11,7 +11,7 @@ import (
 
 // degradedGroup is five nodes in one group. The first has been degraded for exactly the required time.
 type degradedGroup struct {
-	fencing.Illness
+	fencing.DegradedPolicy
 	*fencing.DrainCandidate
 	counts      fencing.HealthCounts
 	nodes       [5]fencing.DrainCandidate
@@ -21,11 +21,11 @@ type degradedGroup struct {
 func newDegradedGroup() *degradedGroup {
 	sign := fencing.Sign{Condition: "KernelDeadlock", Status: "True", For: time.Minute}
 	w := &degradedGroup{
-		Illness: fencing.Illness{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
-		counts:  fencing.HealthCounts{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
+		DegradedPolicy: fencing.DegradedPolicy{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
+		counts:         fencing.HealthCounts{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
 	}
 	for i := range w.nodes {
-		w.nodes[i] = fencing.DrainCandidate{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnwellAt: at(0)}
+		w.nodes[i] = fencing.DrainCandidate{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnhealthyAt: at(0)}
 	}
 	w.DrainCandidate = &w.nodes[0]
 	w.Symptoms = []fencing.Symptom{{Sign: sign, Since: at(0)}}
@@ -33,7 +33,7 @@ func newDegradedGroup() *degradedGroup {
 }
 
 func TestTreat(t *testing.T) {
-	const none, set, evict, yield, end = fencing.NoTreatment, fencing.SetCordon, fencing.EvictPods, fencing.YieldCordon, fencing.EndCordon
+	const none, set, evict, yield, end = fencing.NoDrainAction, fencing.SetCordon, fencing.EvictPods, fencing.YieldCordon, fencing.EndCordon
 	claim := []fencing.Claim{{By: "medik8s-lease", Holder: "a"}}
 	for _, c := range []struct {
 		name   string
@@ -46,16 +46,18 @@ func TestTreat(t *testing.T) {
 		{"degraded", func(*degradedGroup) {}, set, evict, yield, "KernelDeadlock has been True"},
 		{"a second too soon", func(w *degradedGroup) { w.Symptoms[0].Since = at(1) }, none, none, yield, ""},
 		{"healthy", func(w *degradedGroup) { w.Symptoms = nil }, none, end, end, "none of the conditions"},
-		{"healthy for a second too little", func(w *degradedGroup) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
+		{"healthy for a second too little", func(w *degradedGroup) { w.Symptoms, w.UnhealthyAt = nil, at(1) }, none, none, yield, ""},
 		{"no problem condition, and NotReady", func(w *degradedGroup) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
 		{"healthy and paused", func(w *degradedGroup) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "none of the conditions"},
-		{"no conditions configured", func(w *degradedGroup) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
+		{"no conditions configured", func(w *degradedGroup) { w.Signs, w.Symptoms, w.UnhealthyAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
 		{"no drain", func(w *degradedGroup) { w.Drain = false }, none, end, end, "illness.drain"},
 		{"Observe", func(w *degradedGroup) { w.Mode = fencing.Observe }, none, none, none, "Observe"},
 		{"paused", func(w *degradedGroup) { w.Node.Paused = "jane" }, none, none, none, "jane"},
 		{"claimed", func(w *degradedGroup) { w.Node.Claims = claim }, none, none, none, "claims"},
 		{"an ignored claim", func(w *degradedGroup) { w.Node.Claims, w.IgnoreClaims = claim, []string{"medik8s-lease"} }, set, evict, yield, "True"},
-		{"a detector's Lease", func(w *degradedGroup) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
+		{"a detector's Lease", func(w *degradedGroup) {
+			w.Node.Claims, w.DetectorRequests = claim, []fencing.DetectorRequest{{Holder: "a"}}
+		}, set, evict, yield, "True"},
 		{"unresponsive", func(w *degradedGroup) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
 		{"tainted", func(w *degradedGroup) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
 		{"a storm", func(w *degradedGroup) { w.counts.Storm = true }, none, none, yield, "storm"},
@@ -81,7 +83,7 @@ func TestTreat(t *testing.T) {
 			for _, p := range w.nodes[1:] {
 				w.counts.Count(w.othersGroup, p)
 			}
-			got := w.Treat(*w.DrainCandidate, w.counts)
+			got := w.Decide(*w.DrainCandidate, w.counts)
 			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.message) || (got.Reason == "") != (c.message == "")) {
 				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
 			}

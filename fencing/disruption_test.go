@@ -9,14 +9,14 @@ import (
 )
 
 // inquiry describes a node with a database, a web server and an exhausted disruption budget.
-func inquiry() *fencing.Inquiry {
-	return &fencing.Inquiry{
+func inquiry() *fencing.OwnerLookup {
+	return &fencing.OwnerLookup{
 		Owners:  []fencing.Owner{{Kind: "Deployment", Name: "a/web", Pods: 2}, {Kind: "StatefulSet", Name: "b/db", Pods: 1}},
-		Budgets: []fencing.BudgetRecord{{Name: "a/web", Pods: 2, Before: 1, Now: 1}, {Name: "b/db", Pods: 1}},
+		Budgets: []fencing.PDBRecord{{Name: "a/web", Pods: 2, Before: 1, Now: 1}, {Name: "b/db", Pods: 1}},
 	}
 }
 
-func withInquiry(o *fencing.Observation) { o.Inquiry = inquiry() }
+func withInquiry(o *fencing.Observation) { o.OwnerLookup = inquiry() }
 
 // TestDisruptionIsRecorded checks that the disruption is recorded when the node becomes NotReady, and that it keeps the
 // pods whose volumes are still attached.
@@ -30,11 +30,11 @@ func TestDisruptionIsRecorded(t *testing.T) {
 	want := fencing.Disruption{
 		RecordedAt: at(50), Pods: fencing.Names{Total: 1, First: []string{"db-0"}}, Volumes: fencing.Names{Total: 1, First: []string{"vol-1"}},
 		Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "b/db", Pods: 1}, {Kind: "Deployment", Name: "a/web", Pods: 2}}, OwnersTotal: 2,
-		Budgets: []fencing.BudgetRecord{{Name: "b/db", Pods: 1}, {Name: "a/web", Pods: 2, Before: 1, Now: 1}}, BudgetsTotal: 2,
+		Budgets: []fencing.PDBRecord{{Name: "b/db", Pods: 1}, {Name: "a/web", Pods: 2, Before: 1, Now: 1}}, BudgetsTotal: 2,
 	}
 	wantEqual(t, c.Disruption, want)
 	later := decide(p, c, 60, func(o *fencing.Observation) {
-		o.Inquiry = &fencing.Inquiry{Problem: "something else"}
+		o.OwnerLookup = &fencing.OwnerLookup{Problem: "something else"}
 		o.Workloads.Leaving = nil
 		o.AllowedNow = map[string]int{"a/web": 0, "c/other": 5}
 	}).Case
@@ -47,11 +47,11 @@ func TestDisruptionFollowsTheWorkloads(t *testing.T) {
 	c := decide(p, fencing.Case{}, 50, withInquiry).Case
 	more := decide(p, c, 55, func(o *fencing.Observation) {
 		o.Workloads.Leaving = []string{"db-0", "web-0"}
-		o.Inquiry = &fencing.Inquiry{Owners: inquiry().Owners[:1], Budgets: []fencing.BudgetRecord{{Name: "a/web", Pods: 3}}}
+		o.OwnerLookup = &fencing.OwnerLookup{Owners: inquiry().Owners[:1], Budgets: []fencing.PDBRecord{{Name: "a/web", Pods: 3}}}
 	}).Case.Disruption
 	wantEqual(t, more.Pods.First, []string{"db-0", "web-0"})
 	wantEqual(t, more.Owners, inquiry().Owners[:1])
-	wantEqual(t, more.Budgets, []fencing.BudgetRecord{{Name: "a/web", Pods: 3, Before: 1}})
+	wantEqual(t, more.Budgets, []fencing.PDBRecord{{Name: "a/web", Pods: 3, Before: 1}})
 
 	empty := func(o *fencing.Observation) { o.Workloads = fencing.Workloads{Known: true} }
 	wantEqual(t, decide(p, c, 55, empty).Case.Disruption, fencing.Disruption{RecordedAt: at(50)})
@@ -61,16 +61,16 @@ func TestDisruptionFollowsTheWorkloads(t *testing.T) {
 
 // TestDisruptionIsBounded checks that long lists are truncated, and that their totals are kept.
 func TestDisruptionIsBounded(t *testing.T) {
-	q, names := &fencing.Inquiry{}, []string{}
+	q, names := &fencing.OwnerLookup{}, []string{}
 	for i := range 200 {
 		name := fmt.Sprintf("ns/app-%03d", i)
 		names = append(names, name)
 		q.Owners = append(q.Owners, fencing.Owner{Kind: "Deployment", Name: name})
-		q.Budgets = append(q.Budgets, fencing.BudgetRecord{Name: name, Now: 200 - i})
+		q.Budgets = append(q.Budgets, fencing.PDBRecord{Name: name, Now: 200 - i})
 	}
 	q.Owners = append(q.Owners, fencing.Owner{Kind: "StatefulSet", Name: "z/db"})
 	got := decide(policy(), fencing.Case{}, 50, func(o *fencing.Observation) {
-		o.Inquiry, o.Workloads.Leaving, o.Workloads.Staying, o.Workloads.Attachments = q, names, names, names
+		o.OwnerLookup, o.Workloads.Leaving, o.Workloads.Staying, o.Workloads.Attachments = q, names, names, names
 	}).Case.Disruption
 	for what, n := range map[string][2]int{
 		"pods": {len(got.Pods.First), got.Pods.Total}, "staying": {len(got.Staying.First), got.Staying.Total},
@@ -94,8 +94,8 @@ func TestTaintEntryNamesWorkloads(t *testing.T) {
 		"budgets: not allowed to": {"budgets: not allowed to"},
 	} {
 		d := decide(p, c, 51, func(o *fencing.Observation) {
-			o.Inquiry = inquiry()
-			o.Inquiry.Problem = problem
+			o.OwnerLookup = inquiry()
+			o.OwnerLookup.Problem = problem
 			o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
 		})
 		last := d.Entries[len(d.Entries)-1]

@@ -26,10 +26,10 @@
 // The rules for a taint are implemented twice:
 //
 //	    Decide                                                    Check
-//	S1  evidence_offproof.go (lacking, window), evidence_path.go  check_proof.go (lacksProof), check_path.go
-//	S2  evidence_offproof.go (absorbReading), evidence_retry.go   check_proof.go (offRun, excused)
+//	S1  evidence_offproof.go (lacking, window), evidence_path.go  check_proof.go (whyNoProof), check_path.go
+//	S2  evidence_offproof.go (absorbReading), evidence_retry.go   check_proof.go (offStreak, excused)
 //	S3  evidence_source.go (accepts)                              check_proof.go (identityAccepted)
-//	S4  evidence_offproof.go (lacking), decide_taint.go           check.go (checkTaint), lacksProof
+//	S4  evidence_offproof.go (lacking), decide_taint.go           check.go (checkTaint), whyNoProof
 //
 // Apart from the state machine, explain.go lists the rules that apply to a case, readiness.go judges
 // healthy machines, disruption.go records the affected workloads, and degraded.go decides on draining

@@ -15,9 +15,9 @@ func (c *Case) agentRenewals(boot string, since time.Time) (n int) {
 	if boot == "" || since.IsZero() {
 		return 0
 	}
-	for i := range c.Witnesses {
+	for i := range c.Histories {
 		var seen []time.Time
-		for _, e := range c.Witnesses[i].Readings {
+		for _, e := range c.Histories[i].Readings {
 			if e.Watchdog.BootID == boot && e.AskedAt.After(since) && !slices.ContainsFunc(seen, e.Watchdog.RenewedAt.Equal) {
 				seen = append(seen, e.Watchdog.RenewedAt)
 			}
@@ -29,10 +29,10 @@ func (c *Case) agentRenewals(boot string, since time.Time) (n int) {
 
 // applyAgentVeto contradicts each path that has reported Off for a boot in which the agent was alive.
 func (c *Case) applyAgentVeto() {
-	for i := range c.Witnesses {
-		if h := c.Witnesses[i].record(); c.agentRenewals(h.BootID, h.OffSince) >= aliveRenewals {
-			h.Wrong = true
-			c.Witnesses[i].setRecord(h)
+	for i := range c.Histories {
+		if h := c.Histories[i].record(); c.agentRenewals(h.BootID, h.OffSince) >= aliveRenewals {
+			h.Contradicted = true
+			c.Histories[i].setRecord(h)
 		}
 	}
 }

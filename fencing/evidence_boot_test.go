@@ -13,9 +13,9 @@ import (
 // is at second 0. The node is NotReady, and the machine is first seen on, at second 15.
 func TestStarts(t *testing.T) {
 	type change = func(*fencing.Case, *fencing.Observation)
-	starts := func(k fencing.Starts) change {
+	starts := func(k fencing.RestartHistory) change {
 		return func(_ *fencing.Case, o *fencing.Observation) {
-			o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = k, at(-500)
+			o.Sources[0].Restarts, o.Sources[0].Reading.Hints.LastReset = k, at(-500)
 		}
 	}
 	for _, k := range []struct {
@@ -24,13 +24,13 @@ func TestStarts(t *testing.T) {
 		second float64 // when the power-off is due
 	}{
 		{"nothing is known", func(*fencing.Case, *fencing.Observation) {}, 315},
-		{"its last boot took longer", starts(fencing.Starts{Took: 4 * time.Minute}), 375},
-		{"its last boot took hours", starts(fencing.Starts{Took: 4 * time.Hour}), 615},
-		{"the provider has reported a restart before", starts(fencing.Starts{BootID: "boot-1", Reset: at(-500), Tells: true}), 315},
+		{"its last boot took longer", starts(fencing.RestartHistory{BootTime: 4 * time.Minute}), 375},
+		{"its last boot took hours", starts(fencing.RestartHistory{BootTime: 4 * time.Hour}), 615},
+		{"the provider has reported a restart before", starts(fencing.RestartHistory{BootID: "boot-1", Reset: at(-500), ReportsRestarts: true}), 315},
 		{"the kubelet has announced a shutdown", func(c *fencing.Case, _ *fencing.Observation) { c.ShutdownAt = at(20) }, 620},
-		{"other nodes failed with it", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.Lately = 2 }, 600},
-		{"no more failures than concurrent power-offs", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.Lately = 1 }, 315},
-		{"others, and its volumes are detached soon", func(c *fencing.Case, o *fencing.Observation) { o.Cluster.Lately, c.Detach.At = 2, at(500) }, 380},
+		{"other nodes failed with it", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.RecentlyFailed = 2 }, 600},
+		{"no more failures than concurrent power-offs", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.RecentlyFailed = 1 }, 315},
+		{"others, and its volumes are detached soon", func(c *fencing.Case, o *fencing.Observation) { o.Cluster.RecentlyFailed, c.Detach.At = 2, at(500) }, 380},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p, first := hung()
@@ -71,13 +71,13 @@ func TestStartsLearn(t *testing.T) {
 		{"no boot ID", []report{{"1", 10}, {"", 20}}, false},
 		{"a clock that was never set", []report{{"1", -1e9}, {"2", 20}}, false},
 	} {
-		var s fencing.Starts
+		var s fencing.RestartHistory
 		for _, at := range k.report {
 			r := reading(0, fencing.On)
 			r.Hints.LastReset = t0.Add(time.Duration(at.reset) * time.Second)
 			s = s.Learn(at.boot, r)
 		}
-		if s.Tells != k.want {
+		if s.ReportsRestarts != k.want {
 			t.Errorf("%s: got %+v, want Tells = %t", k.name, s, k.want)
 		}
 	}
@@ -153,11 +153,11 @@ func TestBootWait(t *testing.T) {
 		}, 2300},
 		"a small outage": {func(s int, o *fencing.Observation) {
 			if s < 400 {
-				o.Cluster.NotReady, o.Cluster.Lately = 2, 2
+				o.Cluster.NotReady, o.Cluster.RecentlyFailed = 2, 2
 			}
 		}, 700},
 		"the other node failed long ago": {func(s int, o *fencing.Observation) {
-			o.Cluster.NotReady, o.Cluster.Lately = 2, 2-min(s/100, 1)
+			o.Cluster.NotReady, o.Cluster.RecentlyFailed = 2, 2-min(s/100, 1)
 		}, 315},
 		"another node returns":             {func(s int, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(float64(min(s/200, 1) * 200)) }, 500},
 		"another node returns every 200 s": {func(s int, o *fencing.Observation) { o.Cluster.ReconnectedAt = at(float64(s / 200 * 200)) }, 915},

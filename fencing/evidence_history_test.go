@@ -11,7 +11,7 @@ import (
 func offWithChassisOn(from, to float64, awake time.Duration) []fencing.Reading {
 	rs := offReadings(from, to)
 	for i := range rs {
-		rs[i].Hints.Conflict, rs[i].Hints.ChassisOn, rs[i].Hints.Awake = "its chassis says On", true, awake
+		rs[i].Hints.Conflict, rs[i].Hints.ChassisOn, rs[i].Hints.Uptime = "its chassis says On", true, awake
 	}
 	return rs
 }

@@ -26,7 +26,7 @@ func (o *Observation) hostAnswers() bool {
 }
 
 // hostRefutes reports whether the host has answered during the path's streak.
-func (w *Witness) hostRefutes(o *Observation, s Source) bool {
+func (w *PathHistory) hostRefutes(o *Observation, s Source) bool {
 	return s.Physical() && w.Streak.Count > 0 && o.Port.AnsweredAt.After(w.Streak.First)
 }
 
@@ -34,6 +34,6 @@ func (w *Witness) hostRefutes(o *Observation, s Source) bool {
 // decision.
 func (d *decider) watchHost() {
 	if d.o.hostAnswers() && d.c.ChecksHost(d.o.Sources) {
-		d.wake(d.o.Now.Add(d.p.ReadInterval))
+		d.requeueAt(d.o.Now.Add(d.p.ReadInterval))
 	}
 }

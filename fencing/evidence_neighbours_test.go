@@ -20,24 +20,24 @@ func TestReferenceMachines(t *testing.T) {
 		hold   time.Duration
 		want   bool
 	}{
-		{name: "no other machine reads Off", n: fencing.Neighbours{Living: 3}, want: true},
-		{name: "a reference machine reads On", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), On: 1}, want: true},
-		{name: "the references were read before the proof began", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(15), On: 3}, hold: long},
-		{name: "no reference was queried", n: fencing.Neighbours{Off: 1, Living: 3}, hold: long},
-		{name: "no reference responds", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}},
-		{name: "no reference responds, with the long window", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}, hold: long, want: true},
-		{name: "the only reference reads Off, and may just have failed", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Pending: 1}, hold: long},
-		{name: "the only reference reads Off, but is running", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Lying: 1}, hold: long},
-		{name: "one of several references reads Off, but is running", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), Lying: 1, On: 2}, want: true},
-		{name: "two references read Off, but are running", n: fencing.Neighbours{Off: 1, Living: 9, AskedAt: at(20), Lying: 2, On: 7}, hold: long},
+		{name: "no other machine reads Off", n: fencing.Neighbours{Healthy: 3}, want: true},
+		{name: "a reference machine reads On", n: fencing.Neighbours{Off: 1, Healthy: 3, AskedAt: at(20), On: 1}, want: true},
+		{name: "the references were read before the proof began", n: fencing.Neighbours{Off: 1, Healthy: 3, AskedAt: at(15), On: 3}, hold: long},
+		{name: "no reference was queried", n: fencing.Neighbours{Off: 1, Healthy: 3}, hold: long},
+		{name: "no reference responds", n: fencing.Neighbours{Off: 1, Healthy: 3, AskedAt: at(20)}},
+		{name: "no reference responds, with the long window", n: fencing.Neighbours{Off: 1, Healthy: 3, AskedAt: at(20)}, hold: long, want: true},
+		{name: "the only reference reads Off, and may just have failed", n: fencing.Neighbours{Off: 1, Healthy: 1, AskedAt: at(20), Pending: 1}, hold: long},
+		{name: "the only reference reads Off, but is running", n: fencing.Neighbours{Off: 1, Healthy: 1, AskedAt: at(20), FalseOff: 1}, hold: long},
+		{name: "one of several references reads Off, but is running", n: fencing.Neighbours{Off: 1, Healthy: 3, AskedAt: at(20), FalseOff: 1, On: 2}, want: true},
+		{name: "two references read Off, but are running", n: fencing.Neighbours{Off: 1, Healthy: 9, AskedAt: at(20), FalseOff: 2, On: 7}, hold: long},
 		{name: "no reference exists", n: fencing.Neighbours{Off: 3}},
 		{name: "no reference exists, with the long window", n: fencing.Neighbours{Off: 3}, hold: long, want: true},
 		{name: "a shared server without references", n: fencing.Neighbours{Off: 3, Server: true}, hold: long},
-		{name: "a shared server reports nothing about the references", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20)}, hold: long},
-		{name: "a shared server reports a reference as on", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20), On: 1}, want: true},
+		{name: "a shared server reports nothing about the references", n: fencing.Neighbours{Off: 3, Server: true, Healthy: 2, AskedAt: at(20)}, hold: long},
+		{name: "a shared server reports a reference as on", n: fencing.Neighbours{Off: 3, Server: true, Healthy: 2, AskedAt: at(20), On: 1}, want: true},
 		{name: "the whole domain is unresponsive", domain: down},
 		{name: "the whole domain is unresponsive, with the long window", domain: down, hold: long, want: true},
-		{name: "a reference in another domain reads On", n: fencing.Neighbours{Off: 2, Living: 3, AskedAt: at(20), On: 3}, domain: down},
+		{name: "a reference in another domain reads On", n: fencing.Neighbours{Off: 2, Healthy: 3, AskedAt: at(20), On: 3}, domain: down},
 		{name: "the only node of a domain", domain: fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 1, NotReady: 1}}, want: true},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestPathRecordWithoutSent(t *testing.T) {
 			h = h.After(policy(), o.Sources[0], r, o.Node, o.Lease)
 		}
 		o.Node.BootID, o.Lease.SeenAt = k.boot, at(k.renewed)
-		if got := h.WrongSince(o.Node, o.Lease); !got.Equal(k.want) {
+		if got := h.ContradictedSince(o.Node, o.Lease); !got.Equal(k.want) {
 			t.Errorf("%s: WrongSince() = %s, want %s", k.name, got, k.want)
 		}
 	}

@@ -154,8 +154,8 @@ func TestOldReadings(t *testing.T) {
 	for _, r := range []fencing.Reading{reading(25, fencing.Off), reading(20, fencing.Off), reading(19, fencing.On)} {
 		again = decide(p, again, 26, func(o *fencing.Observation) { o.Sources[0].Reading = &r }).Case
 	}
-	if len(again.Witnesses[0].Readings) != 3 || again.Witnesses[0].Streak.Count != 3 {
-		t.Errorf("got %d readings and a streak of %d, want 3 and 3", len(again.Witnesses[0].Readings), again.Witnesses[0].Streak.Count)
+	if len(again.Histories[0].Readings) != 3 || again.Histories[0].Streak.Count != 3 {
+		t.Errorf("got %d readings and a streak of %d, want 3 and 3", len(again.Histories[0].Readings), again.Histories[0].Streak.Count)
 	}
 }
 
@@ -217,8 +217,8 @@ func TestClockSetBack(t *testing.T) {
 	if !has(d, fencing.ActionRead) {
 		t.Error("got no read, want one without waiting for the previous leader's clock")
 	}
-	if d.Case.Verdict.Kind != fencing.Unverifiable || len(d.Case.Witnesses[0].Readings) != 0 {
-		t.Errorf("got %s from %d readings, want Unverifiable from none", d.Case.Verdict.Kind, len(d.Case.Witnesses[0].Readings))
+	if d.Case.Verdict.Kind != fencing.Unverifiable || len(d.Case.Histories[0].Readings) != 0 {
+		t.Errorf("got %s from %d readings, want Unverifiable from none", d.Case.Verdict.Kind, len(d.Case.Histories[0].Readings))
 	}
 	if d.NextAt.After(at(60).Add(p.AlertEvery)) {
 		t.Errorf("got NextAt %s, want it within AlertEvery", d.NextAt)
@@ -229,7 +229,7 @@ func TestClockSetBack(t *testing.T) {
 	_, stored, o := tainting(t)
 	o.Now = at(40) // in the middle of the proof
 	d = fencing.Decide(p, stored, o)
-	if has(d, fencing.ActionTaint) || d.Case.Witnesses[0].Streak.Count != 0 {
+	if has(d, fencing.ActionTaint) || d.Case.Histories[0].Streak.Count != 0 {
 		t.Errorf("a proof from the future is used: %s", d.Case.Verdict.Message)
 	}
 }

@@ -12,7 +12,7 @@ func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {
 	if !po.accepted() || po.Doubt != "" || !e.AskedAt.After(po.EndedAt) {
 		return
 	}
-	w := c.Witness(s.Provider)
+	w := c.History(s.Provider)
 	last, _ := w.lastPowerReading()
 	wasOff, overdue := !w.FirstOffAt.IsZero(), e.AskedAt.Sub(po.EndedAt) > p.PowerOffRetry
 	// OpenBMC sets the reset time when it accepts the command, and again when the power drops.
@@ -32,8 +32,8 @@ func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {
 
 // lastReadAt returns when any provider last reported a power state, or zero.
 func (c *Case) lastReadAt() (at time.Time) {
-	for i := range c.Witnesses {
-		e, _ := c.Witnesses[i].lastPowerReading()
+	for i := range c.Histories {
+		e, _ := c.Histories[i].lastPowerReading()
 		at = latest(at, e.AnsweredAt)
 	}
 	return at

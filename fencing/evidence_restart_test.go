@@ -27,7 +27,7 @@ func TestUnsteadyMark(t *testing.T) {
 		"a stored mark, and a reboot":                    {true, []step{{"1", -900}, {"", 5}, {"2", 5}}, false},
 		"a stored mark, and a reboot that is unreported": {true, []step{{"1", -900}, {"", -900}, {"2", -900}}, true},
 	} {
-		s := fencing.Starts{Unsteady: c.marked}
+		s := fencing.RestartHistory{Unsteady: c.marked}
 		n := fencing.NodeFacts{Exists: true, Ready: fencing.ReadyTrue}
 		var l fencing.LeaseFacts
 		for i, step := range c.steps {
@@ -47,9 +47,11 @@ func TestUnsteadyMark(t *testing.T) {
 
 // The last heartbeat is at second 0. A restart lengthens the wait, and only a reliable one may silence an alert.
 func TestRestartRule(t *testing.T) {
-	baseline := func(second float64) fencing.Starts { return fencing.Starts{BootID: "boot-1", Reset: at(second)} }
+	baseline := func(second float64) fencing.RestartHistory {
+		return fencing.RestartHistory{BootID: "boot-1", Reset: at(second)}
+	}
 	for name, c := range map[string]struct {
-		starts              fencing.Starts
+		starts              fencing.RestartHistory
 		reset               float64
 		lengthens, silences bool
 	}{
@@ -57,16 +59,16 @@ func TestRestartRule(t *testing.T) {
 		"a fast clock":                       {baseline(-900), 9000, true, true},
 		"a fast clock, and no reset":         {baseline(9000), 9000, false, false},
 		"a time that is derived from uptime": {baseline(-900), -899, false, false},
-		"an unsteady path":                   {fencing.Starts{BootID: "boot-1", Reset: at(-900), Unsteady: true}, 5, true, false},
-		"no baseline":                        {fencing.Starts{}, 5, true, false},
-		"the baseline of another boot":       {fencing.Starts{BootID: "boot-0", Reset: at(-9000)}, -900, false, false},
-		"a baseline after the heartbeat":     {fencing.Starts{BootID: "boot-1", Reset: at(5), ReadAt: at(6)}, 5, true, false},
-		"a change before the heartbeat":      {fencing.Starts{BootID: "boot-1", Reset: at(-900), ChangedAt: at(-5)}, -800, true, false},
+		"an unsteady path":                   {fencing.RestartHistory{BootID: "boot-1", Reset: at(-900), Unsteady: true}, 5, true, false},
+		"no baseline":                        {fencing.RestartHistory{}, 5, true, false},
+		"the baseline of another boot":       {fencing.RestartHistory{BootID: "boot-0", Reset: at(-9000)}, -900, false, false},
+		"a baseline after the heartbeat":     {fencing.RestartHistory{BootID: "boot-1", Reset: at(5), ReadAt: at(6)}, 5, true, false},
+		"a change before the heartbeat":      {fencing.RestartHistory{BootID: "boot-1", Reset: at(-900), ChangedAt: at(-5)}, -800, true, false},
 	} {
 		var kase fencing.Case
 		for second := 15.0; second <= 25; second += 5 {
 			kase = decideAfterOn(policy(), kase, second, func(o *fencing.Observation) {
-				o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = c.starts, at(c.reset)
+				o.Sources[0].Restarts, o.Sources[0].Reading.Hints.LastReset = c.starts, at(c.reset)
 				o.Node.ShuttingDown = true // A reset time alone silences nothing.
 				o.Lease.Tracked, o.Lease.Sent[0] = true, at(0)
 			}).Case

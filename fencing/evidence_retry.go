@@ -65,10 +65,10 @@ func (h PathRecord) retryAfter(p Policy, s Source, e Evidence) (_ Retry, trouble
 // expireRetries turns the failures that can no longer be excused into trouble.
 func (d *decider) expireRetries() {
 	for _, s := range d.o.Sources {
-		if w := d.c.Witness(s.Provider); w != nil && w.Retry.Overdue(d.o.Now) {
+		if w := d.c.History(s.Provider); w != nil && w.Retry.Overdue(d.o.Now) {
 			w.noteTrouble(w.Retry.Since, true)
 			w.Retry = Retry{}
-			d.c.shareTrouble(d.o.Sources, s, w.AwayAt, true)
+			d.c.shareTrouble(d.o.Sources, s, w.TroubleAt, true)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func (d *decider) expireRetries() {
 // retrying reports whether another path to the source's BMC has a failure that is not excused yet.
 func (c *Case) retrying(sources []Source, s Source) bool {
 	return slices.ContainsFunc(sources, func(other Source) bool {
-		w := c.Witness(other.Provider)
+		w := c.History(other.Provider)
 		return w != nil && s.SameBMC(other) && w.Retry.pending()
 	})
 }

@@ -23,7 +23,7 @@ func TestLostRequests(t *testing.T) {
 	on := []fencing.Reading{reading(20, fencing.On)}
 	lost := func(asked ...float64) []fencing.Reading { return failedReadings(fencing.Unreachable, asked...) }
 	restarted := reading(27, fencing.Off)
-	restarted.Hints.Awake = 5 * time.Second
+	restarted.Hints.Uptime = 5 * time.Second
 	refused := lost(25, 26)
 	for i := range refused {
 		refused[i].Failure.PortClosed = true
@@ -81,8 +81,8 @@ func TestCaseAndPathRecordExcuseTheSameFailures(t *testing.T) {
 		for _, r := range readings {
 			record = record.After(p, o.Sources[0], r, o.Node, o.Lease)
 		}
-		byCase := feed(p, fencing.Case{}, readings...).Witnesses[0].AwayAt.IsZero()
-		if byRecord := record.AwayAt.IsZero(); byCase != excused || byRecord != excused {
+		byCase := feed(p, fencing.Case{}, readings...).Histories[0].TroubleAt.IsZero()
+		if byRecord := record.TroubleAt.IsZero(); byCase != excused || byRecord != excused {
 			t.Errorf("after %s: got excused %t by the case and %t by the record, want %t", before, byCase, byRecord, excused)
 		}
 	}
@@ -101,7 +101,7 @@ func TestCheckVerifiesAnExcusedFailure(t *testing.T) {
 		"an old earlier answer": func(_ *fencing.Policy, all []*fencing.Evidence) { all[0].AskedAt = at(12) },
 		"rejected credentials":  func(_ *fencing.Policy, all []*fencing.Evidence) { all[2].Failure.Kind = fencing.Unauthorized },
 	} {
-		v := violation{name, "S1", "may have restarted", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { change(p, c.Witnesses[0].Readings) }}
+		v := violation{name, "S1", "may have restarted", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { change(p, c.Histories[0].Readings) }}
 		v.try(t, p, c, o, fencing.ActionTaint)
 	}
 }
@@ -130,6 +130,6 @@ func TestLostRequestOnAnotherPathToTheBMC(t *testing.T) {
 
 func TestCheckFencesNoStorageDuringARetry(t *testing.T) {
 	p, c, o := beforeStorageAction(t, fencing.ActionFenceStorage)
-	v := violation{"pending retry", "S19", "lost a request", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Retry.Since = o.Now }}
+	v := violation{"pending retry", "S19", "lost a request", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Histories[0].Retry.Since = o.Now }}
 	v.find(t, p, c, o, fencing.ActionFenceStorage)
 }

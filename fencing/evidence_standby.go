@@ -37,7 +37,7 @@ func (c *Case) onlyReadOff(sources []Source) bool {
 	if (c.State != NoCase && c.State != Suspected && c.State != Tainting) || c.PowerOff.Attempts > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(c.Witnesses, func(w Witness) bool {
+	return !slices.ContainsFunc(c.Histories, func(w PathHistory) bool {
 		watchdog := slices.ContainsFunc(sources, func(s Source) bool { return s.Provider == w.Provider && s.Watchdog })
 		return !watchdog && (w.Streak.Count != len(w.Readings) || len(w.Readings) >= MaxReadings)
 	})
@@ -49,7 +49,7 @@ func (c *Case) onlyReadOff(sources []Source) bool {
 // read a watchdog agent, whose renewals during that window would refute the proof (S11).
 func (d *decider) doubtsStandby(s Source) bool {
 	if s.Watchdog && s.Unaddressed == "" {
-		e, read := d.c.Witness(s.Provider).Newest()
+		e, read := d.c.History(s.Provider).Newest()
 		return !read || e.Failed() || e.Watchdog.BootID != ""
 	}
 	return s.Neighbours.Off > 0 || slices.ContainsFunc(s.Standby, func(r *Reading) bool {
@@ -64,7 +64,7 @@ func (d *decider) noteStandbyTrouble() {
 		for _, r := range s.Standby {
 			for _, other := range d.o.Sources {
 				if at := r.TroubleAt(); !at.IsZero() && (other.Provider == s.Provider || s.SameBMC(other)) {
-					d.c.witness(other).noteTrouble(at, false)
+					d.c.ensureHistory(other).noteTrouble(at, false)
 				}
 			}
 		}

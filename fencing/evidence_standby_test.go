@@ -67,7 +67,7 @@ func TestStandbyReadingsCount(t *testing.T) {
 		"before the new leader's own":      func(k *takeover) { r := reading(140.5, fencing.Off); k.o.Sources[0].Reading = &r },
 		"next to a watchdog's readings": func(k *takeover) {
 			k.stored(offReadings(20, 30)...)
-			k.c.Witnesses = append(k.c.Witnesses, fencing.Witness{Provider: "watchdog", Readings: []*fencing.Evidence{{Reading: reading(20, fencing.Unknown)}}})
+			k.c.Histories = append(k.c.Histories, fencing.PathHistory{Provider: "watchdog", Readings: []*fencing.Evidence{{Reading: reading(20, fencing.Unknown)}}})
 			k.o.Sources = append(k.o.Sources, fencing.Source{Provider: "watchdog", Watchdog: true})
 		},
 	} {
@@ -78,7 +78,7 @@ func TestStandbyReadingsCount(t *testing.T) {
 			if !has(d, fencing.ActionTaint) {
 				t.Fatalf("no taint: %+v", d.Case.Verdict)
 			}
-			wantEqual(t, d.Case.Witness("bmc").Streak.CountedFrom, at(105.1))
+			wantEqual(t, d.Case.History("bmc").Streak.CountedFrom, at(105.1))
 			if violations := fencing.Check(policy(), d.Case, o, fencing.ActionTaint); len(violations) > 0 {
 				t.Errorf("the final safety check refuses: %v", violations)
 			}
@@ -101,8 +101,8 @@ func TestStandbyReadingsAreNoProof(t *testing.T) {
 		"its reading failed":                 func(k *takeover) { k.stored(unreachableAt(20)) },
 		"its streak was broken by a gap":     func(k *takeover) { k.stored(reading(20, fencing.Off), reading(40, fencing.Off)) },
 		"its history may have dropped an On": func(k *takeover) { k.stored(offReadings(0, 95)...) },
-		"it knew of trouble":                 func(k *takeover) { k.stored(offReadings(20, 30)...); k.c.Witnesses[0].AwayAt = at(10) },
-		"it knew that the path is wrong":     func(k *takeover) { k.o.Sources[0].WrongSince = at(-100) },
+		"it knew of trouble":                 func(k *takeover) { k.stored(offReadings(20, 30)...); k.c.Histories[0].TroubleAt = at(10) },
+		"it knew that the path is wrong":     func(k *takeover) { k.o.Sources[0].ContradictedSince = at(-100) },
 		"it sent a power-off": func(k *takeover) {
 			k.stored(offReadings(20, 30)...)
 			k.c.PowerOff = fencing.PowerOffRecord{Provider: "bmc", Attempts: 1, EndedAt: at(10)}
@@ -112,7 +112,7 @@ func TestStandbyReadingsAreNoProof(t *testing.T) {
 		"the standby read a conflict":           own(func(r *fencing.Reading) { r.Hints.Conflict = "the chassis is On" }),
 		"the standby read another machine":      own(func(r *fencing.Reading) { r.Identity.UUID = otherUUID }),
 		"the standby read no identity":          own(func(r *fencing.Reading) { r.Identity.UUID = "" }),
-		"the standby read a restarted BMC":      own(func(r *fencing.Reading) { r.Hints.Awake = 1 }),
+		"the standby read a restarted BMC":      own(func(r *fencing.Reading) { r.Hints.Uptime = 1 }),
 		"another path read On":                  func(k *takeover) { k.addPath(reading(100, fencing.On)); slices.Reverse(k.o.Sources) },
 		"another path failed":                   func(k *takeover) { k.addPath(unreachableAt(100)) },
 		"the readings have a gap":               func(k *takeover) { s := &k.o.Sources[0]; s.Standby = slices.Delete(s.Standby, 3, 5) },
@@ -120,9 +120,9 @@ func TestStandbyReadingsAreNoProof(t *testing.T) {
 		"the readings span too little":          func(k *takeover) { k.readOff(110, 140) },
 		"the Lease was renewed after the first": func(k *takeover) { k.readOff(95, 140); k.o.Lease.SeenAt = at(97) },
 		"other machines read Off too": func(k *takeover) {
-			k.o.Sources[0].Neighbours = fencing.Neighbours{Off: 1, Living: 3, On: 3, AskedAt: at(141)}
+			k.o.Sources[0].Neighbours = fencing.Neighbours{Off: 1, Healthy: 3, On: 3, AskedAt: at(141)}
 		},
-		"a shared server is not verified": func(k *takeover) { k.o.Sources[0].Neighbours = fencing.Neighbours{Server: true, Living: 3} },
+		"a shared server is not verified": func(k *takeover) { k.o.Sources[0].Neighbours = fencing.Neighbours{Server: true, Healthy: 3} },
 		"the new leader reads On":         func(k *takeover) { r := reading(140.5, fencing.On); k.o.Sources[0].Reading = &r },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestStandbyTroubleIsKept(t *testing.T) {
 			k.addPath(unreachableAt(110))
 			d, _ := k.decide()
 			for _, provider := range []string{"bmc", "ipmi"} {
-				wantEqual(t, d.Case.Witness(provider).AwayAt, at(110.1))
+				wantEqual(t, d.Case.History(provider).TroubleAt, at(110.1))
 			}
 		})
 	}

@@ -11,8 +11,8 @@ import (
 type RuleFinding struct {
 	// Rule is its number, as docs/safety.md has it; Name says what it asks.
 	Rule, Name string
-	// Holds is false where the rule stands in the way of the taint.
-	Holds bool
+	// Satisfied is false where the rule stands in the way of the taint.
+	Satisfied bool
 	// Evidence is what that rests on.
 	Evidence string
 }
@@ -66,15 +66,15 @@ func Explain(p Policy, c Case, o Observation) []RuleFinding {
 	if c.State == Tainted || c.State == Recovering || c.State == Untainting || !c.Open() {
 		return nil
 	}
-	o.Asked = nil // Only the final safety check re-reads requests from the API server.
+	o.RereadRequests = nil // Only the final safety check re-reads requests from the API server.
 	for _, g := range c.Requests {
-		o.Asked = append(o.Asked, g.Request)
+		o.RereadRequests = append(o.RereadRequests, g.Request)
 	}
 	against := objections(p, c.Clone(), o)
 	findings := make([]RuleFinding, 0, len(rulesOfTaint))
 	for _, r := range rulesOfTaint {
-		f := RuleFinding{Rule: r.rule, Name: r.name, Holds: len(against[r.rule]) == 0, Evidence: strings.Join(against[r.rule], "; ")}
-		if f.Holds {
+		f := RuleFinding{Rule: r.rule, Name: r.name, Satisfied: len(against[r.rule]) == 0, Evidence: strings.Join(against[r.rule], "; ")}
+		if f.Satisfied {
 			f.Evidence = r.evidence(p, c, o)
 		}
 		switch proof := c.Verdict.proof(); {
@@ -133,10 +133,10 @@ func whatOthersSay(c Case, o Observation) string {
 		switch n := s.Neighbours; {
 		case s.Provider != c.Verdict.Provider || !n.needed():
 		case n.Off == 0 && n.On > 0:
-			return fmt.Sprintf("the same path (%s) reports %d healthy machines as on", n.Way, n.On)
+			return fmt.Sprintf("the same path (%s) reports %d healthy machines as on", n.SharedPath, n.On)
 		case n.Off == 0:
 		case n.On > 0:
-			return fmt.Sprintf("%d other machines read Off too, but the same path (%s) reports %d healthy machines as on", n.Off, n.Way, n.On)
+			return fmt.Sprintf("%d other machines read Off too, but the same path (%s) reports %d healthy machines as on", n.Off, n.SharedPath, n.On)
 		default:
 			return fmt.Sprintf("%d other machines read Off too, but this one has read Off for longer than a BMC needs to restart", n.Off)
 		}
@@ -146,7 +146,7 @@ func whatOthersSay(c Case, o Observation) string {
 
 // usableReading returns the reading on which the verdict rests, unless it failed or a manual confirmation replaces it.
 func usableReading(c Case) (Evidence, bool) {
-	e, ok := c.Deciding()
+	e, ok := c.VerdictReading()
 	if !ok || e.Failed() || c.Verdict.proof() == ProofManual {
 		return Evidence{}, false
 	}
@@ -158,7 +158,7 @@ func latestReading(c Case) string {
 	if !ok {
 		return ""
 	}
-	return fmt.Sprintf("%s reports %s", e.Provider, e.Said())
+	return fmt.Sprintf("%s reports %s", e.Provider, e.Summary())
 }
 
 func timeOrNone(t time.Time) string {

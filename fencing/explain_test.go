@@ -75,7 +75,7 @@ func TestExplainRules(t *testing.T) {
 			}
 			var rules []string
 			for _, f := range findings {
-				if !f.Holds {
+				if !f.Satisfied {
 					f.Rule = "!" + f.Rule
 				}
 				rules = append(rules, f.Rule)

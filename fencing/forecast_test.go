@@ -10,7 +10,7 @@ import (
 func TestExpectedWindow(t *testing.T) {
 	const short, long = 45 * time.Second, 2 * time.Minute
 	upFor := func(d time.Duration) fencing.Source {
-		return fencing.Source{BMC: true, Unwatched: true, Reading: &fencing.Reading{Hints: fencing.Hints{Awake: d}}}
+		return fencing.Source{BMC: true, Unwatched: true, Reading: &fencing.Reading{Hints: fencing.Hints{Uptime: d}}}
 	}
 	watched, unwatched := fencing.Source{BMC: true}, fencing.Source{BMC: true, Unwatched: true}
 	for name, c := range map[string]struct {

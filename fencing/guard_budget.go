@@ -52,12 +52,12 @@ func (b Budget) validate(check func(ok bool, field, format string, args ...any))
 // ForgottenAfter is how long the Ready condition of an empty node must be Unknown for the counts to omit the node (S6).
 const ForgottenAfter = time.Hour
 
-// Silent returns how many nodes are unresponsive for no known reason.
-func (c Counts) Silent() int { return c.NotReady + c.Late - c.Explained }
+// Unexplained returns how many nodes are unresponsive for no known reason.
+func (c Counts) Unexplained() int { return c.NotReady + c.Late - c.Explained }
 
 // unhealthy returns how many nodes count against MaxUnhealthy. Our own power-off does not explain why a node failed,
 // so it must not take the node out of the count: a slow trickle of kubelet failures would power off the whole cluster.
-func (c Counts) unhealthy() int { return c.Silent() + c.PoweredOff }
+func (c Counts) unhealthy() int { return c.Unexplained() + c.PoweredOff }
 
 // describe returns that count in words, for example "3 of 10 nodes in zone=a are unresponsive".
 func (c Counts) describe(where string) string {
@@ -96,7 +96,7 @@ func (d *decider) queueIfOverBudget() (Reason, string) {
 	d.waiting = d.waitsNow(inDomain != "")
 	ahead, first := d.waiting.ahead(d.o.Cluster.Waiting, "")
 	var near int
-	var firstNear *Waiting
+	var firstNear *BudgetWaiter
 	if domain.Name != "" && ahead > 0 {
 		near, firstNear = d.waiting.ahead(d.o.Cluster.Waiting, domain.Name)
 	}
@@ -109,7 +109,7 @@ func (d *decider) queueIfOverBudget() (Reason, string) {
 	case near > 0 && domain.InAction+near >= limit:
 		why = "this case is waiting for the power-off budget in " + b.PerDomain.named(domain.Name) + ": " + firstNear.describe()
 	default:
-		d.waiting = Waiting{}
+		d.waiting = BudgetWaiter{}
 	}
 	return budgetReason(why), why
 }
@@ -136,8 +136,8 @@ func (c Counts) full(maxInAction, maxUnhealthy int) string {
 func (b DomainBudget) named(domain string) string { return b.Label + "=" + domain }
 
 // waitsNow returns this case's queue entry.
-func (d *decider) waitsNow(domainFull bool) Waiting {
-	w := Waiting{Node: d.c.Node, Since: d.c.OpenedAt, Terminating: d.o.Workloads.Terminating, Volumes: len(d.o.Workloads.Attachments),
+func (d *decider) waitsNow(domainFull bool) BudgetWaiter {
+	w := BudgetWaiter{Node: d.c.Node, Since: d.c.OpenedAt, Terminating: d.o.Workloads.Terminating, Volumes: len(d.o.Workloads.Attachments),
 		Domain: d.o.Cluster.Domain.Name, DomainFull: domainFull, SplitBrain: d.c.Exposure.splitBrain()}
 	for _, o := range d.c.Disruption.Owners {
 		if o.keepsState() {
@@ -146,7 +146,7 @@ func (d *decider) waitsNow(domainFull bool) Waiting {
 	}
 	for _, b := range d.c.Disruption.Budgets {
 		if b.Now <= 0 {
-			w.FullBudgets++
+			w.ExhaustedPDBs++
 		}
 	}
 	return w
@@ -154,8 +154,8 @@ func (d *decider) waitsNow(domainFull bool) Waiting {
 
 // compare orders the queue by impact, then by age. It takes pointers because hundreds of cases may
 // be compared pairwise.
-func (w *Waiting) compare(v *Waiting) int {
-	loss := cmp.Or(compareTrue(v.SplitBrain, w.SplitBrain), v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.FullBudgets-w.FullBudgets)
+func (w *BudgetWaiter) compare(v *BudgetWaiter) int {
+	loss := cmp.Or(compareTrue(v.SplitBrain, w.SplitBrain), v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.ExhaustedPDBs-w.ExhaustedPDBs)
 	if loss != 0 {
 		return loss
 	}
@@ -164,7 +164,7 @@ func (w *Waiting) compare(v *Waiting) int {
 
 // ahead returns how many competing cases rank before w, and the first of them. A domain restricts
 // it to that domain.
-func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Waiting) {
+func (w *BudgetWaiter) ahead(others []BudgetWaiter, domain string) (count int, first *BudgetWaiter) {
 	for i := range others {
 		v := &others[i]
 		samePlace := !v.DomainFull || v.Domain == w.Domain
@@ -179,10 +179,10 @@ func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Wait
 	return count, first
 }
 
-func (w *Waiting) describe() string {
+func (w *BudgetWaiter) describe() string {
 	if w.SplitBrain {
 		return w.Node + " goes first, because its workloads may be running twice"
 	}
 	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, exhausted disruption budgets: %d; unresponsive since %s)",
-		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.FullBudgets, clock(w.Since))
+		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.ExhaustedPDBs, clock(w.Since))
 }

@@ -95,7 +95,7 @@ func TestCheckCountsOwnPowerOffs(t *testing.T) {
 // TestBudgetQueueOrder checks that a case takes the last budget slot only if no case with a greater impact is waiting for
 // it (S6).
 func TestBudgetQueueOrder(t *testing.T) {
-	type waiting = fencing.Waiting
+	type waiting = fencing.BudgetWaiter
 	// This case has two volumes, one StatefulSet and a full budget, and was opened at
 	// second 15.1.
 	for _, k := range []struct {
@@ -106,10 +106,10 @@ func TestBudgetQueueOrder(t *testing.T) {
 		{"more pods stuck", waiting{Terminating: 1}, true},
 		{"more StatefulSets", waiting{StatefulSets: 2}, true},
 		{"as many, more volumes", waiting{StatefulSets: 1, Volumes: 3}, true},
-		{"as many, fewer volumes", waiting{StatefulSets: 1, Volumes: 1, FullBudgets: 9}, false},
-		{"as many, more full budgets", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 2}, true},
-		{"equal impact, failed earlier", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(10)}, true},
-		{"equal impact, failed later", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(20)}, false},
+		{"as many, fewer volumes", waiting{StatefulSets: 1, Volumes: 1, ExhaustedPDBs: 9}, false},
+		{"as many, more full budgets", waiting{StatefulSets: 1, Volumes: 2, ExhaustedPDBs: 2}, true},
+		{"equal impact, failed earlier", waiting{StatefulSets: 1, Volumes: 2, ExhaustedPDBs: 1, Since: at(10)}, true},
+		{"equal impact, failed later", waiting{StatefulSets: 1, Volumes: 2, ExhaustedPDBs: 1, Since: at(20)}, false},
 		{"less impact", waiting{Volumes: 9}, false},
 		{"more impact, without a slot in its own domain", waiting{Terminating: 9, Domain: "b", DomainFull: true}, false},
 		{"more impact, without a slot in our domain", waiting{Terminating: 9, Domain: "a", DomainFull: true}, true},
@@ -139,14 +139,14 @@ func decideWhenDue(t *testing.T, p fencing.Policy, change func(*fencing.Observat
 	return decideAfterOn(p, c, 110, func(o *fencing.Observation) {
 		o.Workloads.Attachments = []string{"vol-1", "vol-2"}
 		o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 5, NotReady: 1}}
-		o.Inquiry = &fencing.Inquiry{Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "b/db"}}, Budgets: []fencing.BudgetRecord{{Name: "b/db"}}}
+		o.OwnerLookup = &fencing.OwnerLookup{Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "b/db"}}, Budgets: []fencing.PDBRecord{{Name: "b/db"}}}
 		change(o)
 	})
 }
 
 // TestSeveralBudgetSlots checks that each case that is ahead in the queue reserves only one slot.
 func TestSeveralBudgetSlots(t *testing.T) {
-	urgent := []fencing.Waiting{{Node: "n2", Terminating: 1}, {Node: "n3", Terminating: 2}}
+	urgent := []fencing.BudgetWaiter{{Node: "n2", Terminating: 1}, {Node: "n3", Terminating: 2}}
 	for slots, acts := range map[int]bool{1: false, 2: false, 3: true} {
 		p := policy()
 		p.Budget.MaxConcurrent = slots
@@ -166,7 +166,7 @@ func TestDomainQueue(t *testing.T) {
 	p.Budget.MaxConcurrent, p.Budget.PerDomain.MaxConcurrent = 5, 1
 	for domain, acts := range map[string]bool{"a": false, "b": true} {
 		d := decideWhenDue(t, p, func(o *fencing.Observation) {
-			o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 1, Domain: domain}}
+			o.Cluster.Waiting = []fencing.BudgetWaiter{{Node: "n2", Terminating: 1, Domain: domain}}
 		})
 		if has(d, fencing.ActionPowerOff) != acts {
 			t.Errorf("a case ahead in domain %s: got power-off %t (%s), want %t", domain, !acts, d.Case.Hold.Message, acts)
@@ -185,8 +185,8 @@ func TestBudgetSlotIsKept(t *testing.T) {
 	for second := 80.0; second < 110; second += 5 {
 		c = decideAfterOn(p, c, second, nil).Case // the machine is still on
 	}
-	d := decideAfterOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 9}} })
-	if !has(d, fencing.ActionPowerOff) || d.Waiting != (fencing.Waiting{}) {
+	d := decideAfterOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.Waiting = []fencing.BudgetWaiter{{Node: "n2", Terminating: 9}} })
+	if !has(d, fencing.ActionPowerOff) || d.Waiting != (fencing.BudgetWaiter{}) {
 		t.Errorf("held for %q with the queue entry %+v, want a power-off without queueing", d.Case.Hold.Reason, d.Waiting)
 	}
 }

@@ -38,7 +38,7 @@ func TestClaimants(t *testing.T) {
 			t.Errorf("%s has no example", row.Name)
 			continue
 		}
-		claims := fencing.Recognise(n.taints, n.annotations)
+		claims := fencing.ClaimsOf(n.taints, n.annotations)
 		if len(claims) != 1 || claims[0].By != row.Name {
 			t.Errorf("%s: got %+v, want only its own claim", row.Name, claims)
 			continue
@@ -52,7 +52,7 @@ func TestClaimants(t *testing.T) {
 		}
 	}
 	for _, key := range []string{"remediation.medik8s.io/fence-agents-remediation", "remediation.medik8s.io/self-node-remediation"} {
-		claims := fencing.Recognise(map[string]string{key: ""}, nil)
+		claims := fencing.ClaimsOf(map[string]string{key: ""}, nil)
 		if len(claims) != 1 || claims[0].By != "medik8s-remediation" || !strings.Contains(claims[0].Sign, key) {
 			t.Errorf("%s: got %+v, want one medik8s-remediation claim that names the taint", key, claims)
 		}
@@ -65,7 +65,7 @@ func TestClaimants(t *testing.T) {
 		"another's value":      {annotations: map[string]string{"node.kubernetes.io/out-of-service-applied-by": "a person", "": "x"}},
 		"key as an annotation": {annotations: map[string]string{"karpenter.sh/disrupted": ""}},
 	} {
-		if claims := fencing.Recognise(n.taints, n.annotations); len(claims) != 0 {
+		if claims := fencing.ClaimsOf(n.taints, n.annotations); len(claims) != 0 {
 			t.Errorf("%s: got %+v, want no claim", what, claims)
 		}
 	}

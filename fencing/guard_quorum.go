@@ -2,9 +2,9 @@ package fencing
 
 import "fmt"
 
-// quorum returns why a power-off would endanger the control plane (S7), or "". The node's own etcd
+// whyQuorumAtRisk returns why a power-off would endanger the control plane (S7), or "". The node's own etcd
 // member is not counted as healthy, because it may be hung.
-func (d *decider) quorum() string {
+func (d *decider) whyQuorumAtRisk() string {
 	if !d.o.Node.ControlPlane || d.c.forced(d.o) {
 		return ""
 	}
@@ -25,9 +25,9 @@ func (q QuorumFacts) Forbids() string {
 		return "this is a control plane node, and another one, " + q.Busy + ", is unhealthy or being fenced; nodefence never takes down two at a time"
 	case q.APIServers == 0:
 		return "the machine runs the only API server that is known to be healthy"
-	case 2*q.Sound <= q.Members:
-		return fmt.Sprintf("this is a control plane node, and without it only %d of %d etcd members are healthy, which is not a quorum", q.Sound, q.Members)
-	case 2*(q.Sound-q.Announced) <= q.Members:
+	case 2*q.HealthyMembers <= q.Members:
+		return fmt.Sprintf("this is a control plane node, and without it only %d of %d etcd members are healthy, which is not a quorum", q.HealthyMembers, q.Members)
+	case 2*(q.HealthyMembers-q.Announced) <= q.Members:
 		return "this is a control plane node whose etcd may still vote, and work is announced on another one, " + q.AnnouncedOn + "; together they could cost the quorum"
 	}
 	return ""

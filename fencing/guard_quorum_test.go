@@ -17,16 +17,16 @@ func TestQuorum(t *testing.T) {
 	}{
 		{"nothing known", fencing.QuorumFacts{}, "members are unknown"},
 		{"one member", fencing.QuorumFacts{Members: 1}, "only API server"},
-		{"two members", fencing.QuorumFacts{Members: 2, Sound: 1, APIServers: 1}, "1 of 2"},
-		{"three members", fencing.QuorumFacts{Members: 3, Sound: 2, APIServers: 2}, ""},
-		{"three members, one unhealthy on a healthy node", fencing.QuorumFacts{Members: 3, Sound: 1, APIServers: 2}, "1 of 3"},
-		{"three members, another node missing", fencing.QuorumFacts{Members: 3, Sound: 1, APIServers: 1, Busy: "cp-2"}, "cp-2"},
-		{"four members, two unhealthy", fencing.QuorumFacts{Members: 4, Sound: 2, APIServers: 3}, "2 of 4"},
-		{"five members", fencing.QuorumFacts{Members: 5, Sound: 4, APIServers: 4}, ""},
-		{"five members, one unhealthy", fencing.QuorumFacts{Members: 5, Sound: 3, APIServers: 4}, ""},
-		{"five members, another node missing", fencing.QuorumFacts{Members: 5, Sound: 3, APIServers: 3, Busy: "cp-2"}, "cp-2"},
-		{"five members, two unhealthy", fencing.QuorumFacts{Members: 5, Sound: 2, APIServers: 4}, "2 of 5"},
-		{"etcd elsewhere, the only API server here", fencing.QuorumFacts{Members: 4, Sound: 3}, "only API server"},
+		{"two members", fencing.QuorumFacts{Members: 2, HealthyMembers: 1, APIServers: 1}, "1 of 2"},
+		{"three members", fencing.QuorumFacts{Members: 3, HealthyMembers: 2, APIServers: 2}, ""},
+		{"three members, one unhealthy on a healthy node", fencing.QuorumFacts{Members: 3, HealthyMembers: 1, APIServers: 2}, "1 of 3"},
+		{"three members, another node missing", fencing.QuorumFacts{Members: 3, HealthyMembers: 1, APIServers: 1, Busy: "cp-2"}, "cp-2"},
+		{"four members, two unhealthy", fencing.QuorumFacts{Members: 4, HealthyMembers: 2, APIServers: 3}, "2 of 4"},
+		{"five members", fencing.QuorumFacts{Members: 5, HealthyMembers: 4, APIServers: 4}, ""},
+		{"five members, one unhealthy", fencing.QuorumFacts{Members: 5, HealthyMembers: 3, APIServers: 4}, ""},
+		{"five members, another node missing", fencing.QuorumFacts{Members: 5, HealthyMembers: 3, APIServers: 3, Busy: "cp-2"}, "cp-2"},
+		{"five members, two unhealthy", fencing.QuorumFacts{Members: 5, HealthyMembers: 2, APIServers: 4}, "2 of 5"},
+		{"etcd elsewhere, the only API server here", fencing.QuorumFacts{Members: 4, HealthyMembers: 3}, "only API server"},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p := policy()

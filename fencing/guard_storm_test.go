@@ -19,7 +19,7 @@ func TestStormBounds(t *testing.T) {
 		all   bool // whether it is a stale view, which also blocks taints but sets no hold
 	}{
 		{"cooldown", p.Budget.Cooldown, func(cl *fencing.ClusterFacts, at time.Time) { cl.StormSeenAt = at }, false},
-		{"connection regained", fencing.LateAfter, func(cl *fencing.ClusterFacts, at time.Time) { cl.RegainedAt = at }, true},
+		{"connection regained", fencing.UnresponsiveAfter, func(cl *fencing.ClusterFacts, at time.Time) { cl.RegainedAt = at }, true},
 	} {
 		for _, left := range []time.Duration{time.Millisecond, 0} {
 			d := decideAfterOn(p, on, 110, func(o *fencing.Observation) { k.since(&o.Cluster, o.Now.Add(left-k.calm)) })
@@ -90,7 +90,7 @@ func TestStormNext(t *testing.T) {
 		for _, e := range reported {
 			text += e.Message
 		}
-		if next.On() != k.on || !next.SeenFor("a").Equal(k.inA) || !next.SeenFor("b").Equal(k.inB) {
+		if next.Active() != k.on || !next.SeenFor("a").Equal(k.inA) || !next.SeenFor("b").Equal(k.inB) {
 			t.Errorf("at %s: got %+v, want on = %t, seen at %s in a and %s in b", k.seen.Now, next, k.on, k.inA, k.inB)
 		}
 		if (text == "") != (k.reported == "") || !strings.Contains(text, k.reported) {
@@ -111,7 +111,7 @@ func TestStormDatedInTheFuture(t *testing.T) {
 		t.Errorf("got %+v and the entries %v, want a storm seen now and one entry", s, reported)
 	}
 	calm.Now = at(b.Cooldown.Seconds())
-	if s, _ = s.Next(b, calm); s.On() {
+	if s, _ = s.Next(b, calm); s.Active() {
 		t.Errorf("got %+v after the cooldown, want no storm", s)
 	}
 }
@@ -133,8 +133,8 @@ func TestOnlySettledNodesStartAStorm(t *testing.T) {
 			"cluster": {Now: at(1), Nodes: k.counts},
 			"domain":  {Now: at(1), Nodes: fencing.Counts{Nodes: 50}, Domains: map[string]fencing.Counts{"a": k.counts}},
 		} {
-			if got, _ := (fencing.Storm{}).Next(b, seen); got.On() != k.starts {
-				t.Errorf("%s in the %s: got storm %t, want %t", name, where, got.On(), k.starts)
+			if got, _ := (fencing.Storm{}).Next(b, seen); got.Active() != k.starts {
+				t.Errorf("%s in the %s: got storm %t, want %t", name, where, got.Active(), k.starts)
 			}
 			if got, _ := fencing.ResumeStorm(at(0), at(0)).Next(b, seen); !got.SeenFor("a").Equal(seen.Now) {
 				t.Errorf("%s in the %s: got the limit last exceeded at %s during a storm, want now", name, where, got.SeenFor("a"))
@@ -148,7 +148,7 @@ func TestStaleViewStartsNoCooldown(t *testing.T) {
 	b := fencing.DefaultPolicy().Budget
 	outage, _ := fencing.Storm{}.Next(b, fencing.ClusterView{Now: at(0), Nodes: fencing.Counts{Nodes: 6, NotReady: 2}, Holding: 2})
 	allLate := fencing.Counts{Nodes: 6, NotReady: 2, Late: 4, Unnoticed: 4}
-	for after, want := range map[time.Duration]bool{0: false, fencing.LateAfter - time.Second: false, fencing.LateAfter: true} {
+	for after, want := range map[time.Duration]bool{0: false, fencing.UnresponsiveAfter - time.Second: false, fencing.UnresponsiveAfter: true} {
 		next, _ := outage.Next(b, fencing.ClusterView{Now: at(60).Add(after), RegainedAt: at(60), Nodes: allLate, Holding: 2})
 		if got := !next.SeenFor("").IsZero(); got != want {
 			t.Errorf("%s after the API server returned: got cooldown %t, want %t", after, got, want)
@@ -175,7 +175,7 @@ func TestWhichStormsCoverOwnNode(t *testing.T) {
 		p.Budget.PerDomain = fencing.DomainBudget{Label: "zone", MaxUnhealthy: 1}
 		var c fencing.Case
 		for second := 60.0; second <= 200; second += 5 {
-			d := decide(p, c, second, func(o *fencing.Observation) { o.Node.Host, o.Cluster = true, k.cluster })
+			d := decide(p, c, second, func(o *fencing.Observation) { o.Node.HostsController, o.Cluster = true, k.cluster })
 			c = d.Case
 			if d.Confirmable {
 				t.Fatalf("%s: got the leader's machine offered for a manual confirmation, want it left out", name)

@@ -8,7 +8,7 @@ type ClusterFacts struct {
 	Counts
 	Domain DomainFacts `json:"Domain"`
 	// Waiting lists the other cases that are waiting only for the budget.
-	Waiting []Waiting `json:"Waiting"`
+	Waiting []BudgetWaiter `json:"Waiting"`
 	// StormSeenAt is when too many nodes were last unresponsive in the cluster or the domain, or
 	// zero.
 	StormSeenAt time.Time `json:"StormSeenAt"`
@@ -43,8 +43,8 @@ type Counts struct {
 	Explained int `json:"Explained"`
 	// PoweredOff is how many of Explained nodefence has powered off itself (Case.PoweredOff).
 	PoweredOff int `json:"PoweredOff"`
-	// Lately is how many of the unexplained nodes failed within the last HiddenFor.
-	Lately int `json:"Lately"`
+	// RecentlyFailed is how many of the unexplained nodes failed within the last NetworkSuspectedFor.
+	RecentlyFailed int `json:"Lately"`
 	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
 	// view or ours is stale.
 	Unnoticed int `json:"Unnoticed"`
@@ -53,19 +53,19 @@ type Counts struct {
 	Proving int `json:"Proving,omitzero"`
 }
 
-// Waiting is a case in the queue for the budget (S6), with the impact that ranks it. The zero value
+// BudgetWaiter is a case in the queue for the budget (S6), with the impact that ranks it. The zero value
 // is not queued.
-type Waiting struct {
+type BudgetWaiter struct {
 	Node string `json:"Node"`
 	// Since is when the case opened.
 	Since time.Time `json:"Since"`
 	// SplitBrain is set if the node's workloads may be running twice (S18).
 	SplitBrain bool `json:"SplitBrain"`
 	// These count the node's stuck pods, StatefulSets, volumes and exhausted PodDisruptionBudgets.
-	Terminating  int `json:"Terminating"`
-	StatefulSets int `json:"StatefulSets"`
-	Volumes      int `json:"Volumes"`
-	FullBudgets  int `json:"FullBudgets"`
+	Terminating   int `json:"Terminating"`
+	StatefulSets  int `json:"StatefulSets"`
+	Volumes       int `json:"Volumes"`
+	ExhaustedPDBs int `json:"FullBudgets"`
 	// Domain is the node's failure domain. While DomainFull is set, the case does not block cases
 	// in other domains.
 	Domain     string `json:"Domain"`
@@ -152,9 +152,9 @@ func claimant(name string) (Claimant, bool) {
 type QuorumFacts struct {
 	// Members counts the etcd members, including this node's.
 	Members int `json:"Members"`
-	// Sound counts the other members whose nodes are Ready and are not being fenced or otherwise
+	// HealthyMembers counts the other members whose nodes are Ready and are not being fenced or otherwise
 	// handled.
-	Sound int `json:"Sound"`
+	HealthyMembers int `json:"Sound"`
 	// APIServers counts the other healthy nodes that run an API server.
 	APIServers int `json:"APIServers"`
 	// Busy names another control plane node that is unhealthy or whose case is in action, or is
@@ -168,11 +168,11 @@ type QuorumFacts struct {
 	WithoutEtcd bool `json:"WithoutEtcd,omitzero"`
 }
 
-// Order is an external detector's request to remediate a node, and lasts until the detector
+// DetectorRequest is an external detector's request to remediate a node, and lasts until the detector
 // withdraws it. It proves nothing and does not override the group's mode. It waives powerOff.after,
 // because the detector has already waited (S5), and the detector's own Lease does not count as a
 // claim (S8).
-type Order struct {
+type DetectorRequest struct {
 	// By names the detector, for messages.
 	By string `json:"By"`
 	// Holder is the detector's holder identity in the node's remediation Lease, or empty.

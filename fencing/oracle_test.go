@@ -52,11 +52,11 @@ func hasSensedPower(all []observed) bool {
 		if r.Failure.Kind != fencing.NoFailure {
 			continue
 		}
-		restarted := next.Hints.Awake > 0 && next.AnsweredAt.Add(-next.Hints.Awake).After(r.AnsweredAt)
+		restarted := next.Hints.Uptime > 0 && next.AnsweredAt.Add(-next.Hints.Uptime).After(r.AnsweredAt)
 		if r.setBack || i < len(all)-1 && (next.AskedAt.Sub(r.AnsweredAt) >= 20*time.Second || restarted) {
 			return false
 		}
-		if r.Power == fencing.On || newest.AskedAt.Sub(r.AnsweredAt.Add(-r.Hints.Awake)) >= 10*time.Minute {
+		if r.Power == fencing.On || newest.AskedAt.Sub(r.AnsweredAt.Add(-r.Hints.Uptime)) >= 10*time.Minute {
 			return true
 		}
 		next = r
@@ -272,7 +272,7 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 // read Off.
 func (h *history) corroborated(p fencing.Policy, o fencing.Observation, source fencing.Source, run []observed) bool {
 	n, d := source.Neighbours, o.Cluster.Domain
-	if h.wrong[source.Provider] || n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 {
+	if h.wrong[source.Provider] || n.FalseOff > 1 || n.FalseOff == 1 && n.On+n.Pending == 0 {
 		return false // the path has reported this machine or a reference machine falsely
 	}
 	if h.followsOwnPowerOff(p, source, run[0]) {
@@ -285,8 +285,8 @@ func (h *history) corroborated(p fencing.Policy, o fencing.Observation, source f
 	if n.Off == 0 || n.On > 0 && !n.AskedAt.Before(run[0].AnsweredAt) {
 		return true
 	}
-	answered := !n.AskedAt.Before(run[0].AnsweredAt) && n.On+n.Lying+n.Pending > 0
-	return long && !n.Server && (n.Living == 0 || !n.AskedAt.Before(run[0].AnsweredAt) && !answered)
+	answered := !n.AskedAt.Before(run[0].AnsweredAt) && n.On+n.FalseOff+n.Pending > 0
+	return long && !n.Server && (n.Healthy == 0 || !n.AskedAt.Before(run[0].AnsweredAt) && !answered)
 }
 
 // proofWindow returns the time that the readings must span. The short window applies only to the first Off after nodefence's
@@ -331,7 +331,7 @@ func (h *history) take(o fencing.Observation) {
 		if n := len(all); 0 < n && n < known {
 			all[n-1].setBack = true
 		}
-		if !source.WrongSince.IsZero() && !slices.ContainsFunc(all, func(r observed) bool { return r.reportsPower(source) && r.AskedAt.After(source.WrongSince) }) {
+		if !source.ContradictedSince.IsZero() && !slices.ContainsFunc(all, func(r observed) bool { return r.reportsPower(source) && r.AskedAt.After(source.ContradictedSince) }) {
 			h.wrong[source.Provider] = true
 		}
 		if r := source.Reading; r != nil && (len(all) == 0 || r.AskedAt.After(all[len(all)-1].AskedAt)) {

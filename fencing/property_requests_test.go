@@ -35,5 +35,7 @@ func (s *stream) takeAnswers(d fencing.Decision) {
 
 // trusted reports whether an operator has restored trust since the case was opened.
 func trusted(c fencing.Case) bool {
-	return slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestTrust && r.GrantedAt.After(c.OpenedAt) })
+	return slices.ContainsFunc(c.Requests, func(r fencing.GrantedRequest) bool {
+		return r.Kind == fencing.RequestTrust && r.GrantedAt.After(c.OpenedAt)
+	})
 }

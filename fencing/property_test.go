@@ -135,7 +135,7 @@ func (s *stream) decide() {
 	s.checkActions(before, d)
 	s.checkHolds(d)
 	s.checkFinalSafety(d)
-	for _, w := range d.Case.Witnesses {
+	for _, w := range d.Case.Histories {
 		if len(w.Readings) > fencing.MaxReadings || len(d.Case.Timeline) > fencing.MaxTimeline {
 			t.Fatalf("got %d readings, %d entries; want at most %d and %d", len(w.Readings), len(d.Case.Timeline), fencing.MaxReadings, fencing.MaxTimeline)
 		}
@@ -153,7 +153,7 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 	stormy := o.Cluster.NotReady > 4 || o.Now.Before(o.Cluster.StormSeenAt.Add(s.p.Budget.Cooldown))
 	staleView := o.Cluster.Unnoticed > 4 || o.Now.Before(o.Cluster.RegainedAt.Add(30*time.Second))
 	_, forced, _ := s.h.overrides(s.p, o)
-	o.Asked = d.Case.Authorizations()
+	o.RereadRequests = d.Case.Authorizations()
 	for _, a := range d.Actions {
 		if got := fencing.Check(s.p, d.Case, o, a.Kind); len(got) > 0 && mutates(a.Kind) {
 			t.Fatalf("(xi) Check refuses %s although nothing has changed: %v", a.Kind, got)
@@ -237,7 +237,7 @@ func (s *stream) checkHolds(d fencing.Decision) {
 	}
 	s.held++
 	last, ok := s.alert[d.Case.Hold.Reason]
-	if d.Case.Hold.ToldForAll() {
+	if d.Case.Hold.InOutageAlert() {
 		if ok && d.Case.Hold.Reason == fencing.ReasonStorm || d.Case.Hold.AlertedAt.IsZero() {
 			s.t.Fatalf("(vii) a shared hold: got own alert %v and AlertedAt %s, want a timestamp and no storm alert of its own", ok, d.Case.Hold.AlertedAt)
 		}
@@ -270,7 +270,7 @@ func (s *stream) checkFinalSafety(d fencing.Decision) {
 	if s.seldom("back meanwhile") {
 		o.Node.Ready = fencing.ReadyTrue
 	}
-	o.Asked = c.Authorizations()
+	o.RereadRequests = c.Authorizations()
 	if got := fencing.Check(s.p, c, o, fencing.ActionTaint); len(got) == 0 && !s.h.mayTaint(s.p, o) {
 		s.t.Fatalf("(iii) Check passes a taint that the oracle refuses; from %s", &s.h)
 	}
@@ -283,7 +283,7 @@ func mutates(a fencing.ActionKind) bool {
 
 // carryOut applies the decided actions that pass Check.
 func (s *stream) carryOut(d fencing.Decision) {
-	s.o.Asked = d.Case.Authorizations()
+	s.o.RereadRequests = d.Case.Authorizations()
 	for _, a := range d.Actions {
 		if !mutates(a.Kind) || len(fencing.Check(s.p, d.Case, s.o, a.Kind)) > 0 || s.seldom("lost") {
 			continue

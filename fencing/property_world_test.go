@@ -28,7 +28,7 @@ func (s *stream) changeWorld() {
 		o.Node.NotReadySeenAt = o.Now
 	}
 	if s.seldom("host") {
-		o.Node.Host = pick(s, "runs on it", false, true)
+		o.Node.HostsController = pick(s, "runs on it", false, true)
 	}
 	if s.seldom("object") {
 		o.Node.Exists = !o.Node.Exists
@@ -53,7 +53,7 @@ func (s *stream) changeWorld() {
 	if s.seldom("mode") {
 		s.p.Mode = pick(s, "new mode", fencing.Observe, fencing.Confirm, fencing.Fence)
 	}
-	if d := o.Sources[0].Neighbours; d.Off > 0 && d.Living > 0 && rapid.IntRange(0, 4).Draw(s.t, "answered") == 4 {
+	if d := o.Sources[0].Neighbours; d.Off > 0 && d.Healthy > 0 && rapid.IntRange(0, 4).Draw(s.t, "answered") == 4 {
 		o.Sources[0].Neighbours.AskedAt = o.Now
 	}
 	if s.seldom("cluster") {
@@ -70,7 +70,7 @@ func (s *stream) changeWorld() {
 		s.drawNeighbours()
 	}
 	if s.seldom("wrong") {
-		o.Sources[0].WrongSince = pick(s, "since", time.Time{}, o.Now)
+		o.Sources[0].ContradictedSince = pick(s, "since", time.Time{}, o.Now)
 	}
 	if s.seldom("expected") {
 		x := &o.Sources[pick(s, "whose", 0, len(o.Sources)-1)].Expected
@@ -100,9 +100,9 @@ func (s *stream) changeWorld() {
 func (s *stream) drawNeighbours() {
 	asked := pick(s, "asked", time.Time{}, s.o.Now)
 	s.o.Sources[0].Neighbours = pick(s, "neighbours", fencing.Neighbours{},
-		fencing.Neighbours{Way: "a network", Off: 2, Living: 3, AskedAt: asked, On: 2}, fencing.Neighbours{Way: "a network", Off: 2, Living: 3, AskedAt: asked, On: 1, Lying: 2},
-		fencing.Neighbours{Way: "a network", Off: 2, Living: 3, AskedAt: asked}, fencing.Neighbours{Way: "a network", Off: 2, Living: 1, AskedAt: asked, Pending: 1},
-		fencing.Neighbours{Way: "a network", Off: 4}, fencing.Neighbours{Way: "a cloud", Server: true, Off: 4})
+		fencing.Neighbours{SharedPath: "a network", Off: 2, Healthy: 3, AskedAt: asked, On: 2}, fencing.Neighbours{SharedPath: "a network", Off: 2, Healthy: 3, AskedAt: asked, On: 1, FalseOff: 2},
+		fencing.Neighbours{SharedPath: "a network", Off: 2, Healthy: 3, AskedAt: asked}, fencing.Neighbours{SharedPath: "a network", Off: 2, Healthy: 1, AskedAt: asked, Pending: 1},
+		fencing.Neighbours{SharedPath: "a network", Off: 4}, fencing.Neighbours{SharedPath: "a cloud", Server: true, Off: 4})
 }
 
 func (s *stream) read(provider string) *fencing.Reading {
@@ -122,7 +122,7 @@ func (s *stream) read(provider string) *fencing.Reading {
 	}
 	if s.chassis && provider == "bmc" && r.Power == fencing.Off {
 		r.Hints.Conflict, r.Hints.ChassisOn = "the chassis is On", true
-		r.Hints.Awake = pick(s, "awake", 0, 0, time.Minute, time.Hour)
+		r.Hints.Uptime = pick(s, "awake", 0, 0, time.Minute, time.Hour)
 	}
 	if s.seldom("identity") {
 		r.Identity.UUID = pick(s, "answers", "", otherUUID)

@@ -52,8 +52,8 @@ func TestJudgeReadiness(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			s := setting{p: policy(), x: unresponsive(0).Sources[0].Expected, r: reading(10, fencing.On)}
 			k.change(&s)
-			got := fencing.JudgeReadiness(s.p, fencing.Source{Expected: s.x, Unaddressed: s.unaddressed, ReadOnly: s.readOnly}, s.r, s.a)
-			if got.Reason != k.want || got.Ready() != (k.want == "") || (got.Message == "") != (k.want == "") {
+			got := fencing.JudgeFenceability(s.p, fencing.Source{Expected: s.x, Unaddressed: s.unaddressed, ReadOnly: s.readOnly}, s.r, s.a)
+			if got.Reason != k.want || got.Fenceable() != (k.want == "") || (got.Message == "") != (k.want == "") {
 				t.Errorf("got %+v, want %q", got, k.want)
 			}
 		})
@@ -62,7 +62,7 @@ func TestJudgeReadiness(t *testing.T) {
 
 // TestSettingWarning checks that a setting that would make a provider fail during an outage causes a warning in advance.
 func TestSettingWarning(t *testing.T) {
-	got := fencing.JudgeReadiness(policy(), unresponsive(0).Sources[0], reading(10, fencing.On), fencing.Access{Foreseen: "set it"})
+	got := fencing.JudgeFenceability(policy(), unresponsive(0).Sources[0], reading(10, fencing.On), fencing.Access{OffWarning: "set it"})
 	if got.Reason != fencing.ReasonSetting || !got.Warning || !strings.Contains(got.Message, "set it") {
 		t.Errorf("got %+v, want a warning about the setting", got)
 	}
@@ -74,19 +74,19 @@ func TestCertificateExpires(t *testing.T) {
 	p, s, r := policy(), unresponsive(0).Sources[0], reading(10, fencing.On)
 	p.WarnExpiry = 14 * 24 * time.Hour
 	for left, warned := range map[time.Duration]bool{p.WarnExpiry: false, p.WarnExpiry - time.Second: true, time.Hour: true} {
-		got := fencing.JudgeReadiness(p, s, r, fencing.Access{TrustedUntil: r.AnsweredAt.Add(left)})
-		if got.Warning != warned || (got.Reason == fencing.ReasonTrustEnds) != warned || !got.Ready() {
+		got := fencing.JudgeFenceability(p, s, r, fencing.Access{TrustedUntil: r.AnsweredAt.Add(left)})
+		if got.Warning != warned || (got.Reason == fencing.ReasonTrustEnds) != warned || !got.Fenceable() {
 			t.Errorf("%s before it expires: got %+v, want fenceable with warning = %t", left, got, warned)
 		}
 	}
 	soon := fencing.Access{TrustedUntil: r.AnsweredAt.Add(time.Hour)}
-	warning := fencing.JudgeReadiness(p, s, r, soon)
-	off := fencing.JudgeReadiness(p, s, reading(10, fencing.Off), soon)
-	if off.Reason != fencing.ReasonOffWhileReady || off.Ready() {
+	warning := fencing.JudgeFenceability(p, s, r, soon)
+	off := fencing.JudgeFenceability(p, s, reading(10, fencing.Off), soon)
+	if off.Reason != fencing.ReasonOffWhileReady || off.Fenceable() {
 		t.Errorf("off, with a certificate that expires: got %+v, want OffWhileReady and not fenceable", off)
 	}
-	healthy := fencing.Readiness{}
-	for _, k := range []struct{ a, b, want fencing.Readiness }{
+	healthy := fencing.Fenceability{}
+	for _, k := range []struct{ a, b, want fencing.Fenceability }{
 		{healthy, healthy, healthy}, {healthy, warning, warning}, {warning, healthy, warning}, {warning, off, off}, {off, warning, off}, {off, healthy, off},
 	} {
 		if got := k.a.Worse(k.b); got != k.want {
@@ -94,7 +94,7 @@ func TestCertificateExpires(t *testing.T) {
 		}
 	}
 	p.WarnExpiry = 0
-	if got := fencing.JudgeReadiness(p, s, r, soon); got != healthy {
+	if got := fencing.JudgeFenceability(p, s, r, soon); got != healthy {
 		t.Errorf("got %+v with the warning disabled, want no finding", got)
 	}
 }

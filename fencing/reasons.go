@@ -143,8 +143,8 @@ func (r Reason) Remedy(node string) string {
 	return reasonTable[r].remedy(node)
 }
 
-// Mend returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
-func (r Reason) Mend(node string) string {
+// RemedyWhenHealthy returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
+func (r Reason) RemedyWhenHealthy(node string) string {
 	w := reasonTable[r]
 	return sentences(node, w.first, w.then)
 }

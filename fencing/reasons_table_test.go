@@ -32,7 +32,7 @@ func TestReasonColumns(t *testing.T) {
 		if row.answer < noAnswer || row.answer > declinesLate || (row.answer == noAnswer) != (row.severity == neverHolds) {
 			t.Errorf("%s: a reason has an answer for detectors if and only if it can hold a case", r)
 		}
-		// Entry.ToldForAll recognises a shared hold in a timeline by its lowered severity.
+		// Entry.InOutageAlert recognises a shared hold in a timeline by its lowered severity.
 		if row.grouping == perOutage && row.severity != warning {
 			t.Errorf("%s: only a warning can be grouped per outage", r)
 		}

@@ -142,7 +142,7 @@ func TestFailureReasons(t *testing.T) {
 // TestMend checks that the remedy for a healthy node never suggests a manual confirmation.
 func TestMend(t *testing.T) {
 	for _, r := range fencing.Reasons() {
-		if mend := r.Mend("node-3"); strings.Contains(mend, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
+		if mend := r.RemedyWhenHealthy("node-3"); strings.Contains(mend, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
 			t.Errorf("%s: got %q, want a prefix of the remedy without confirm-off", r, mend)
 		}
 	}
@@ -153,7 +153,7 @@ func TestFirstStep(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		first := r.FirstStep("node-3")
 		oneSentence := strings.HasSuffix(first, ".") && !strings.Contains(first, ". ") && !strings.Contains(first, "; ")
-		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.Mend("node-3"), first) {
+		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.RemedyWhenHealthy("node-3"), first) {
 			t.Errorf("%s: got %q, want the remedy's first sentence, of at least 3 words", r, first)
 		}
 	}

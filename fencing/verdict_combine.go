@@ -9,7 +9,7 @@ import (
 // sourceVerdict is the verdict on one source's readings alone.
 type sourceVerdict struct {
 	source  Source
-	witness *Witness
+	history *PathHistory
 	newest  Evidence
 	verdict Verdict
 	// hostAnswers is set if the verdict is a conflict between the source's Off and the kubelet's port.
@@ -31,8 +31,8 @@ func (v sourceVerdict) supplied() bool { return v.verdict.Kind.alive() && v.sour
 // offRunSince returns the response time of the first of the trailing Off readings.
 func (v sourceVerdict) offRunSince() time.Time {
 	since := v.newest.AnsweredAt
-	for i := len(v.witness.Readings) - 1; i >= 0 && v.witness.Readings[i].SaysOff(); i-- {
-		since = v.witness.Readings[i].AnsweredAt
+	for i := len(v.history.Readings) - 1; i >= 0 && v.history.Readings[i].SaysOff(); i-- {
+		since = v.history.Readings[i].AnsweredAt
 	}
 	return since
 }
@@ -42,9 +42,9 @@ func (v sourceVerdict) offRunSince() time.Time {
 func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 	var vs []sourceVerdict
 	for i, s := range o.Sources {
-		v := sourceVerdict{source: s, witness: c.Witness(s.Provider)}
+		v := sourceVerdict{source: s, history: c.History(s.Provider)}
 		var ok bool
-		v.newest, ok = v.witness.Newest()
+		v.newest, ok = v.history.Newest()
 		switch {
 		case !s.readsPower():
 			continue
@@ -56,7 +56,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 			continue
 		default:
 			v.verdict = v.judge(p, c, o)
-			v.hostAnswers = v.verdict.Reason == ReasonWitnessConflict && v.witness.hostRefutes(&o, s) && o.hostAnswers()
+			v.hostAnswers = v.verdict.Reason == ReasonWitnessConflict && v.history.hostRefutes(&o, s) && o.hostAnswers()
 		}
 		v.verdict.Provider = s.Provider
 		vs = append(vs, v)
@@ -123,7 +123,7 @@ func (c Combine) choose(vs []sourceVerdict) Verdict {
 	}
 	v := vs[0].verdict
 	for _, other := range vs[1:] {
-		if _, answered := other.witness.Newest(); answered {
+		if _, answered := other.history.Newest(); answered {
 			v.Message += "; " + other.verdict.Message
 		}
 	}
@@ -172,24 +172,24 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	if p.Combine != CombineLevels || !s.readsPower() || c.switchedBy(p, o) == s.Provider {
 		return true
 	}
-	if o.Cluster.Domain.allSilent() && c.State == Suspected && c.readsOff() {
+	if o.Cluster.Domain.allUnresponsive() && c.State == Suspected && c.readsOff() {
 		return true // No healthy machine can verify the path, so every other provider must get the chance to disagree.
 	}
-	if e, ok := c.Witness(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
+	if e, ok := c.History(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
 		return true // A mismatch blocks the case (S3), and only a new reading can clear it.
 	}
-	if _, queried := c.Witness(s.Provider).Newest(); queried && s.ChassisOn {
+	if _, queried := c.History(s.Provider).Newest(); queried && s.ChassisOn {
 		return true // Only further readings can establish the BMC's uptime (S2).
 	}
-	if w := c.Witness(s.Provider); w != nil && (w.Retry.pending() || c.inConflict(s)) {
+	if w := c.History(s.Provider); w != nil && (w.Retry.pending() || c.inConflict(s)) {
 		return true
 	}
 	if c.nextToPowerOff(p, o, index) {
 		return true
 	}
 	for _, before := range o.Sources[:index] {
-		e, ok := c.Witness(before.Provider).Newest()
-		disputed := e.SaysOff() && (before.whyDistrusted(c.Witness(before.Provider)) != "" || c.conflictElsewhere(o.Sources, before) != "")
+		e, ok := c.History(before.Provider).Newest()
+		disputed := e.SaysOff() && (before.whyDistrusted(c.History(before.Provider)) != "" || c.conflictElsewhere(o.Sources, before) != "")
 		inconclusive := e.Failed() || e.Power == Unknown || !before.accepts(p, e.Match) || disputed
 		if before.Unaddressed == "" && (!ok || !inconclusive) {
 			return false

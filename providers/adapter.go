@@ -32,7 +32,7 @@ type PowerReport struct {
 
 // Read converts the result of query into a reading. query gets a context with a deadline.
 func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context) (PowerReport, error)) fencing.Reading {
-	ctx, cancel := Bounded(ctx)
+	ctx, cancel := WithDefaultTimeout(ctx)
 	defer cancel()
 	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.Shown(m), AskedAt: f.Now()}
 	said, err := query(ctx)
@@ -42,7 +42,7 @@ func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context
 			r.AskedAt = said.AskedAt
 			r.AnsweredAt = said.AnsweredAt
 		}
-		r.Identity, r.Hints, r.Raw = said.Identity, said.Hints, CleanRaw(said.Raw)
+		r.Identity, r.Hints, r.Raw = said.Identity, said.Hints, Sanitize(said.Raw)
 		r.Power = said.Power
 		err = said.Doubt
 		if err == nil && r.Power == fencing.Unknown {
@@ -57,7 +57,7 @@ func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context
 
 // Command runs a power command with a deadline, and converts its failure into an *Error.
 func (f Adapter) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
-	ctx, cancel := Bounded(ctx)
+	ctx, cancel := WithDefaultTimeout(ctx)
 	defer cancel()
 	if err := run(ctx); err != nil {
 		return f.Fail(m, op, err)
@@ -79,5 +79,5 @@ func (f Adapter) Shown(m Machine) string {
 	if f.Address != nil && f.Address(m.Address) != nil {
 		return "(unusable address)"
 	}
-	return CleanRaw(m.Address)
+	return Sanitize(m.Address)
 }

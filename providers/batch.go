@@ -31,13 +31,13 @@ var ErrNoAnswer = errors.New("the response does not include the machine")
 // G is what the lookups of one call have in common, such as region and credentials. K identifies an
 // item, and V describes it.
 type Batch[G, K comparable, V any] struct {
-	// Ask makes the call. keys contains no duplicates. The context's deadline is the latest of the callers'.
-	Ask func(ctx context.Context, group G, keys []K) (map[K]V, error)
-	// Divides reports whether an error may concern only some keys, as when one unknown key fails
+	// Call makes the call. keys contains no duplicates. The context's deadline is the latest of the callers'.
+	Call func(ctx context.Context, group G, keys []K) (map[K]V, error)
+	// ShouldSplit reports whether an error may concern only some keys, as when one unknown key fails
 	// the whole call. The keys are then bisected until the failing ones are isolated. It may be nil.
-	Divides func(error) bool
-	// Most is the maximum number of keys in a call.
-	Most int
+	ShouldSplit func(error) bool
+	// MaxKeys is the maximum number of keys in a call.
+	MaxKeys int
 	// Gather is how long the first Get waits for others. Zero means DefaultGather.
 	Gather time.Duration
 
@@ -131,7 +131,7 @@ func (b *Batch[G, K, V]) join(ctx context.Context, lane batchLane[G], key K) *ba
 		return c
 	}
 	c.keys = append(c.keys, key)
-	if len(c.keys) >= b.Most {
+	if len(c.keys) >= b.MaxKeys {
 		delete(b.open, lane)
 		if c.send.Stop() {
 			go b.run(lane, c)
@@ -199,8 +199,8 @@ func (b *Batch[G, K, V]) run(lane batchLane[G], c *batchCall[K, V]) {
 }
 
 func (b *Batch[G, K, V]) fetch(ctx context.Context, group G, keys []K) map[K]batchResult[V] {
-	found, err := b.Ask(ctx, group, keys)
-	if err != nil && len(keys) > 1 && ctx.Err() == nil && b.Divides != nil && b.Divides(err) {
+	found, err := b.Call(ctx, group, keys)
+	if err != nil && len(keys) > 1 && ctx.Err() == nil && b.ShouldSplit != nil && b.ShouldSplit(err) {
 		return b.fetchHalves(ctx, group, keys)
 	}
 	results := make(map[K]batchResult[V], len(keys))

@@ -54,7 +54,7 @@ func (a *fakeAPI) sortedCalls() string {
 }
 
 func newBatch(a *fakeAPI) *Batch[string, string, string] {
-	return &Batch[string, string, string]{Ask: a.ask, Divides: func(err error) bool { return errors.Is(err, errBad) }, Most: 4}
+	return &Batch[string, string, string]{Call: a.ask, ShouldSplit: func(err error) bool { return errors.Is(err, errBad) }, MaxKeys: 4}
 }
 
 // getAll looks up all keys concurrently and returns their results as one string.

@@ -11,15 +11,15 @@ import (
 	"net"
 )
 
-// Certified is a driver whose endpoints authenticate with a TLS certificate.
-type Certified interface {
+// TLSDriver is a driver whose endpoints authenticate with a TLS certificate.
+type TLSDriver interface {
 	// TLSEndpoint returns the host and port that serve a machine's address.
 	TLSEndpoint(address string) (string, error)
 }
 
-// HostKeyed is a driver whose endpoints can authenticate with an SSH host key. Fingerprints have
+// SSHDriver is a driver whose endpoints can authenticate with an SSH host key. Fingerprints have
 // ssh-keygen's format, SHA256:….
-type HostKeyed interface {
+type SSHDriver interface {
 	// ShownHostKey returns the key that the host presents. It does not trust the key or log in.
 	ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error)
 	// PinnedHostKeys returns the configured fingerprints by address. The map is read-only, and

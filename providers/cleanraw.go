@@ -8,9 +8,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// CleanRaw converts untrusted text to one printable line of valid UTF-8, of at most
+// Sanitize converts untrusted text to one printable line of valid UTF-8, of at most
 // fencing.MaxRawLength bytes.
-func CleanRaw(s string) string {
+func Sanitize(s string) string {
 	var b strings.Builder
 	space := false
 	for _, r := range s {

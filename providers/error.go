@@ -38,7 +38,7 @@ func (e *Error) Unwrap() error { return e.Err }
 func (e *Error) Failure() fencing.Failure {
 	p := ProblemOf(e.Err)
 	return fencing.Failure{
-		Kind: e.Kind, Message: CleanRaw(e.Op + ": " + e.Err.Error()),
+		Kind: e.Kind, Message: Sanitize(e.Op + ": " + e.Err.Error()),
 		RetryAfter: e.RetryAfter, Throttled: e.Throttled, PortClosed: p.portClosed, HostLost: p.HostLost, RestartExpected: p.RestartExpected,
 	}
 }
@@ -50,7 +50,7 @@ func FailureOf(err error) fencing.Failure {
 	if errors.As(err, &e) {
 		return e.Failure()
 	}
-	return fencing.Failure{Kind: ClassifyNetwork(err), Message: CleanRaw(err.Error()), PortClosed: ProblemOf(err).portClosed}
+	return fencing.Failure{Kind: ClassifyNetwork(err), Message: Sanitize(err.Error()), PortClosed: ProblemOf(err).portClosed}
 }
 
 // ClassifyNetwork returns TimedOut or Unreachable for such network errors, and Failed for any other

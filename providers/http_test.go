@@ -27,7 +27,7 @@ func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {
 	return srv
 }
 
-func do(t *testing.T, r providers.Request, maxBody int64, timeout time.Duration) (providers.Answer, error) {
+func do(t *testing.T, r providers.Request, maxBody int64, timeout time.Duration) (providers.Response, error) {
 	t.Helper()
 	h := providers.NewHTTP(nil, maxBody, time.Now, nil)
 	defer h.Close()

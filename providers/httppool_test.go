@@ -101,7 +101,7 @@ func TestFreshRequestOverHTTP2(t *testing.T) {
 	t.Cleanup(srv.Close)
 	h := providers.NewHTTP(&tls.Config{InsecureSkipVerify: true}, 0, time.Now, nil)
 	defer h.Close()
-	post := func(p reuse.Policy, path string) (providers.Answer, error) {
+	post := func(p reuse.Policy, path string) (providers.Response, error) {
 		return h.Do(reuse.With(t.Context(), p), providers.Request{Method: http.MethodPost, URL: srv.URL + path, Body: []byte("{}")})
 	}
 	for i, policy := range []reuse.Policy{reuse.Fresh, reuse.Shared, reuse.Fresh, reuse.Fresh, reuse.Shared} {

@@ -13,8 +13,8 @@ import (
 // defaultTimeout bounds a call whose context has no deadline.
 const defaultTimeout = 30 * time.Second
 
-// Bounded returns a context that has a deadline: ctx's own, or a default.
-func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+// WithDefaultTimeout returns a context that has a deadline: ctx's own, or a default.
+func WithDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
 	}

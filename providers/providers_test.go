@@ -135,26 +135,26 @@ func TestCleanRaw(t *testing.T) {
 		"bad\xff\xfeutf8": "bad??utf8", "ümläut": "ümläut", "\u202eright to left": "?right to left", "\u200bzero": "?zero", " \n ": "",
 		strings.Repeat("x", 600): strings.Repeat("x", fencing.MaxRawLength),
 	} {
-		if got := providers.CleanRaw(in); got != want {
+		if got := providers.Sanitize(in); got != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}
-	if got := providers.CleanRaw(strings.Repeat("x", fencing.MaxRawLength-1) + "ü"); got != strings.Repeat("x", fencing.MaxRawLength-1) {
+	if got := providers.Sanitize(strings.Repeat("x", fencing.MaxRawLength-1) + "ü"); got != strings.Repeat("x", fencing.MaxRawLength-1) {
 		t.Errorf("got the ending %q, want truncation at a character boundary", got[fencing.MaxRawLength-4:])
 	}
 }
 
-// FuzzCleanRaw checks that CleanRaw is idempotent and always returns one printable line of bounded length.
+// FuzzCleanRaw checks that Sanitize is idempotent and always returns one printable line of bounded length.
 func FuzzCleanRaw(f *testing.F) {
 	for _, s := range []string{"", "a b", "\xff", strings.Repeat("ü ", 400), "a\u2028b", "\x00\x1b[2J"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
-		got := providers.CleanRaw(in)
+		got := providers.Sanitize(in)
 		if len(got) > fencing.MaxRawLength || !utf8.ValidString(got) || strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) }) {
 			t.Errorf("%q: got %q, want one printable line of bounded length", in, got)
 		}
-		if again := providers.CleanRaw(got); again != strings.TrimRight(got, " ") && again != got {
+		if again := providers.Sanitize(got); again != strings.TrimRight(got, " ") && again != got {
 			t.Errorf("cleaning %q again changed it to %q", got, again)
 		}
 	})

@@ -13,9 +13,9 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
-// Budget keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is
+// RateLimiter keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is
 // better to send less than to be rejected.
-type Budget struct {
+type RateLimiter struct {
 	// PerSecond is an account's sustained request rate, and Burst its bucket size. If PerSecond is zero, only Rest
 	// delays requests.
 	PerSecond float64
@@ -38,7 +38,7 @@ const minPatience = time.Second
 // Take waits until the account may send a request. If that would outlast both the context's deadline and 1 second, it
 // immediately returns a *Problem of kind Busy with RetryAfter set. The controller's readings of healthy machines get only
 // spare capacity, and give up sooner.
-func (b *Budget) Take(ctx context.Context, name string) error {
+func (b *RateLimiter) Take(ctx context.Context, name string) error {
 	patience := minPatience
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = max(patience, time.Until(deadline))
@@ -94,7 +94,7 @@ func rateLimited(retryAfter time.Duration) *Problem {
 
 // reserve returns a token and the time until it is valid. During a pause it returns no token and the rest of the
 // pause, so that the waiting requests are paced when it ends. Nor does it return a token that would become valid after limit.
-func (b *Budget) reserve(name string, limit time.Time) (*rate.Reservation, time.Duration) {
+func (b *RateLimiter) reserve(name string, limit time.Time) (*rate.Reservation, time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.account(name)
@@ -111,14 +111,14 @@ func (b *Budget) reserve(name string, limit time.Time) (*rate.Reservation, time.
 }
 
 // pause returns the time until the end of the account's last pause.
-func (b *Budget) pause(name string) time.Duration {
+func (b *RateLimiter) pause(name string) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return time.Until(b.account(name).pausedUntil)
 }
 
 // Rest pauses the requests of a throttled account for d. It never shortens a pause.
-func (b *Budget) Rest(name string, d time.Duration) {
+func (b *RateLimiter) Rest(name string, d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.account(name)
@@ -128,7 +128,7 @@ func (b *Budget) Rest(name string, d time.Duration) {
 }
 
 // account returns the named account, and creates it if necessary. b.mu must be held.
-func (b *Budget) account(name string) *account {
+func (b *RateLimiter) account(name string) *account {
 	if a := b.accounts[name]; a != nil {
 		return a
 	}

@@ -21,7 +21,7 @@ const minPoll, maxPoll = 10 * time.Millisecond, 250 * time.Millisecond
 
 // takeSpare waits until limit for a token that no more urgent request needs. It returns neither a token nor an error if the
 // call is a case's, or becomes one.
-func (b *Budget) takeSpare(ctx context.Context, call *priority.Call, name string, limit time.Time) (taken bool, err error) {
+func (b *RateLimiter) takeSpare(ctx context.Context, call *priority.Call, name string, limit time.Time) (taken bool, err error) {
 	level := call.Level()
 	if level == priority.Case || b.PerSecond == 0 {
 		return false, nil
@@ -63,7 +63,7 @@ func (b *Budget) takeSpare(ctx context.Context, call *priority.Call, name string
 }
 
 // joinSpare counts a waiting request, and returns how long the account needs for the others of its level.
-func (b *Budget) joinSpare(name string, level priority.Level) (backlog time.Duration, leave func()) {
+func (b *RateLimiter) joinSpare(name string, level priority.Level) (backlog time.Duration, leave func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	waiting := &b.account(name).waiting[level]
@@ -72,7 +72,7 @@ func (b *Budget) joinSpare(name string, level priority.Level) (backlog time.Dura
 
 // trySpare takes a token and returns zero if that leaves the given share of the others. Otherwise it returns the shortest
 // possible wait, and whether a pause causes it.
-func (b *Budget) trySpare(name string, share float64) (delay time.Duration, paused bool) {
+func (b *RateLimiter) trySpare(name string, share float64) (delay time.Duration, paused bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.account(name)
@@ -86,6 +86,6 @@ func (b *Budget) trySpare(name string, share float64) (delay time.Duration, paus
 	return delay, false
 }
 
-func (b *Budget) refillTime(tokens float64) time.Duration {
+func (b *RateLimiter) refillTime(tokens float64) time.Duration {
 	return time.Duration(tokens / b.PerSecond * float64(time.Second))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // takeAs takes a token for a new reading, and returns how long that took.
-func takeAs(t *testing.T, b *providers.Budget, caller priority.Caller) (time.Duration, error) {
+func takeAs(t *testing.T, b *providers.RateLimiter, caller priority.Caller) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(priority.With(t.Context(), caller), 8*time.Second)
 	defer cancel()
 	began := time.Now()
@@ -24,7 +24,7 @@ func takeAs(t *testing.T, b *providers.Budget, caller priority.Caller) (time.Dur
 func TestBudgetServesTheMostUrgentFirst(t *testing.T) {
 	for flood, urgent := range map[priority.Level]priority.Level{priority.Watch: priority.Check, priority.Check: priority.Case} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &providers.Budget{PerSecond: 10, Burst: 20}
+			b := &providers.RateLimiter{PerSecond: 10, Burst: 20}
 			var all sync.WaitGroup
 			var served atomic.Int32
 			for range 20 {
@@ -53,7 +53,7 @@ func TestBudgetServesTheMostUrgentFirst(t *testing.T) {
 
 func TestWaitingReadingIsPromoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &providers.Budget{PerSecond: 1, Burst: 20}
+		b := &providers.RateLimiter{PerSecond: 1, Burst: 20}
 		for range 8 {
 			_, _ = takeAs(t, b, priority.Case)
 		}
@@ -67,7 +67,7 @@ func TestWaitingReadingIsPromoted(t *testing.T) {
 }
 
 func TestAdmittedReadingMayUseTheReserve(t *testing.T) {
-	b := &providers.Budget{PerSecond: 0.001, Burst: 20}
+	b := &providers.RateLimiter{PerSecond: 0.001, Burst: 20}
 	ctx := priority.With(t.Context(), priority.Watch)
 	for page := range 10 {
 		if err := b.Take(ctx, "account"); err != nil {

@@ -15,7 +15,7 @@ import (
 
 func TestBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := providers.Budget{PerSecond: 2, Burst: 3}
+		b := providers.RateLimiter{PerSecond: 2, Burst: 3}
 		began := time.Now()
 		for n := range 5 {
 			if err := b.Take(t.Context(), "a"); err != nil {
@@ -44,7 +44,7 @@ func TestBudget(t *testing.T) {
 // token.
 func TestBudgetExhausted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := providers.Budget{PerSecond: 0.5, Burst: 1}
+		b := providers.RateLimiter{PerSecond: 0.5, Burst: 1}
 		if err := b.Take(t.Context(), "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func TestBudgetExhausted(t *testing.T) {
 // In a large outage, many readings are rejected at the same time. If each cost a token, none would be sent again.
 func TestRejectedRequestsUseNoBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &providers.Budget{PerSecond: 0.125, Burst: 1}
+		b := &providers.RateLimiter{PerSecond: 0.125, Burst: 1}
 		for round := range 10 {
 			var callers sync.WaitGroup
 			var admitted atomic.Int32
@@ -97,7 +97,7 @@ func (lateContext) Done() <-chan struct{} {
 
 func TestBudgetAdmitsACallerThatWakesUpLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &providers.Budget{}
+		b := &providers.RateLimiter{}
 		b.Rest("a", time.Second)
 		if err := b.Take(lateContext{t.Context()}, "a"); err != nil {
 			t.Errorf("got %v after the pause, want no error", err)

@@ -8,11 +8,11 @@ import (
 
 // Exchange is one request to an endpoint and its response.
 type Exchange struct {
-	// Question is a request such as "GET /redfish/v1/Systems/1", or a driver's name for a command.
-	Question string
-	Status   int
-	Header   http.Header
-	Body     []byte
+	// Request is a request such as "GET /redfish/v1/Systems/1", or a driver's name for a command.
+	Request string
+	Status  int
+	Header  http.Header
+	Body    []byte
 	// Silent is set if there was no complete response.
 	Silent bool
 	Took   time.Duration

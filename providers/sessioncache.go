@@ -16,11 +16,11 @@ const closeTimeout = 3 * time.Second
 // SessionCache caches one value per key, such as a session, between a driver's calls. One caller at a time
 // uses a value. The zero value of T means that nothing is cached.
 type SessionCache[K, T comparable] struct {
-	// For is how long an unused value is cached. Zero means for one call only.
-	For time.Duration
-	// End is called once for each evicted value. It must return by its context's deadline, or
+	// TTL is how long an unused value is cached. Zero means for one call only.
+	TTL time.Duration
+	// OnEvict is called once for each evicted value. It must return by its context's deadline, or
 	// promptly if there is none.
-	End func(context.Context, T)
+	OnEvict func(context.Context, T)
 
 	mu     sync.Mutex
 	slots  map[K]*slot[T]
@@ -77,10 +77,10 @@ func (k *SessionCache[K, T]) useLocked(ctx context.Context, key K, p *slot[T], d
 	switch {
 	case p.open == zero:
 	case k.retains():
-		p.due = time.Now().Add(k.For)
-		p.idle = time.AfterFunc(k.For, func() { k.expire(key) })
+		p.due = time.Now().Add(k.TTL)
+		p.idle = time.AfterFunc(k.TTL, func() { k.expire(key) })
 	default:
-		k.End(ctx, p.open)
+		k.OnEvict(ctx, p.open)
 		p.open = zero
 	}
 }
@@ -88,7 +88,7 @@ func (k *SessionCache[K, T]) useLocked(ctx context.Context, key K, p *slot[T], d
 func (k *SessionCache[K, T]) retains() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.For > 0 && !k.closed
+	return k.TTL > 0 && !k.closed
 }
 
 func (k *SessionCache[K, T]) enter(key K) *slot[T] {
@@ -129,7 +129,7 @@ func (k *SessionCache[K, T]) expire(key K) {
 	defer func() { <-p.lock }()
 	var zero T
 	if p.open != zero && !time.Now().Before(p.due) {
-		k.End(context.Background(), p.open)
+		k.OnEvict(context.Background(), p.open)
 		p.open = zero
 	}
 }

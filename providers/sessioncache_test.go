@@ -22,8 +22,8 @@ type cacheFixture struct {
 
 func newCacheFixture(keep time.Duration) *cacheFixture {
 	r, began := &cacheFixture{ended: map[int]time.Duration{}}, time.Now()
-	r.kept.For = keep
-	r.kept.End = func(_ context.Context, n int) {
+	r.kept.TTL = keep
+	r.kept.OnEvict = func(_ context.Context, n int) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if _, twice := r.ended[n]; twice {

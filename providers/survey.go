@@ -49,7 +49,7 @@ func CheckLogin(ctx context.Context, d Driver, m Machine, r fencing.Reading, a f
 	switch failure := (Adapter{}).Fail(m, op, err).Failure(); {
 	case failure.Throttled:
 	case failure.Kind == fencing.Busy:
-		a.Foreseen, a.OfChassis = CleanRaw(failure.Message+"; keep one session free for each replica"), false
+		a.OffWarning, a.OfChassis = Sanitize(failure.Message+"; keep one session free for each replica"), false
 	default:
 		r.Power, r.Failure = fencing.Unknown, failure
 	}

@@ -180,7 +180,7 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return []string{fmt.Sprintf("%-28s as in nodefence impact", strings.TrimSuffix(path, "."))}
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
+	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.ChannelOutage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
 		for i := range t.NumField() {
 			if !t.Field(i).IsExported() {
 				continue

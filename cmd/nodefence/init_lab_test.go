@@ -126,7 +126,7 @@ func (r *room) parsed(text string) *config.Configuration {
 	}
 	for i := range c.Groups {
 		g, least := &c.Groups[i], 30*time.Second
-		if g.Ways()[0].Source().BMC {
+		if g.ManagementPaths()[0].Source().BMC {
 			least = 45 * time.Second
 		}
 		if g.Policy().Hold < least && g.Name != "libvirt" {
@@ -158,7 +158,7 @@ func (r *room) addresses(c *config.Configuration) string {
 			fmt.Fprintf(&b, "%s: no group %v\n", n.Name, err)
 			continue
 		}
-		m, err := g.Ways()[0].Machine(view)
+		m, err := g.ManagementPaths()[0].Machine(view)
 		if err != nil {
 			fmt.Fprintf(&b, "%s: %s: %v\n", n.Name, g.Name, err)
 			continue

@@ -145,7 +145,7 @@ func TestOptionalObjects(t *testing.T) {
 		"the role":               {[]runtime.Object{role("get", "watch")}, false, map[string]Status{"ClusterRole viewer": OK}},
 	} {
 		client := fake.NewSimpleDynamicClient(runtime.NewScheme(), c.have...)
-		findings, err := Look(t.Context(), Cluster{Client: client, Namespace: DefaultNamespace},
+		findings, err := Check(t.Context(), Cluster{Client: client, Namespace: DefaultNamespace},
 			fstest.MapFS{"a.yaml": {Data: []byte(files)}, "b.yaml": {Data: []byte(optionalObjects)}}, Configured{Features: map[string]bool{Monitoring: c.operator}})
 		if err != nil {
 			t.Fatal(err)

@@ -116,7 +116,7 @@ func (d *Disruption) toDisruption() fencing.Disruption {
 		out.Owners = append(out.Owners, fencing.Owner{Kind: c.Kind, Name: c.Name, Pods: int(c.Pods)})
 	}
 	for _, b := range d.Budgets {
-		out.Budgets = append(out.Budgets, fencing.BudgetRecord{Name: b.Name, Pods: int(b.Pods), Before: int(b.AllowedBefore), Now: int(b.AllowedNow)})
+		out.Budgets = append(out.Budgets, fencing.PDBRecord{Name: b.Name, Pods: int(b.Pods), Before: int(b.AllowedBefore), Now: int(b.AllowedNow)})
 	}
 	for _, w := range d.Drains {
 		out.Drains = append(out.Drains, fencing.Drain{Node: w.Node, Budget: w.Budget, Pods: int(w.Pods)})

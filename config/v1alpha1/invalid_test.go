@@ -147,7 +147,7 @@ func findOff(c fencing.Case) string {
 	if c.Verdict.Kind == fencing.VerdictOff {
 		return "the verdict is Off"
 	}
-	for _, w := range c.Witnesses {
+	for _, w := range c.Histories {
 		if w.Streak.Count != 0 {
 			return "there is a run of Off readings"
 		}
@@ -173,8 +173,8 @@ func onObject(t *testing.T, seed uint64) map[string]any {
 	var c fencing.Case
 	filler{rand.New(rand.NewPCG(seed, 1))}.fill(t, reflect.ValueOf(&c).Elem())
 	c.Verdict.Kind = fencing.Running
-	for i := range c.Witnesses {
-		w := &c.Witnesses[i]
+	for i := range c.Histories {
+		w := &c.Histories[i]
 		w.Streak = fencing.Streak{}
 		for k := range w.Readings {
 			w.Readings[k].Power, w.Readings[k].Failure = fencing.On, fencing.Failure{}

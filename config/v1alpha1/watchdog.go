@@ -47,5 +47,5 @@ func (r *Reading) Said() string {
 	if r.Watchdog == nil {
 		return r.Power
 	}
-	return fencing.Reading{Watchdog: r.Watchdog.read()}.Said()
+	return fencing.Reading{Watchdog: r.Watchdog.read()}.Summary()
 }

@@ -26,9 +26,9 @@ func (c Clock) Now() time.Time {
 	return c.At(c.read())
 }
 
-// Ours converts a wall time from a user or another controller to this clock. The two differ if the
+// FromWallTime converts a wall time from a user or another controller to this clock. The two differ if the
 // system time was corrected after the clock started.
-func (c Clock) Ours(t time.Time) time.Time {
+func (c Clock) FromWallTime(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}

@@ -110,7 +110,7 @@ func (b *Tracker) pollManagement(ctx context.Context) {
 		err = errors.Join(err, b.updateManagement(ctx, all, round%int(messageEvery/pollEvery) == 0))
 		if err != nil && ctx.Err() == nil && b.Clock.Now().Sub(warned) >= warnEvery {
 			warned = b.Clock.Now()
-			b.Again.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
+			b.RetryLog.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -185,7 +185,7 @@ func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, wi
 }
 
 // managementOrders returns Cluster API's last polled requests for a node.
-func (b *Tracker) managementOrders(node string) (orders []fencing.Order) {
+func (b *Tracker) managementOrders(node string) (orders []fencing.DetectorRequest) {
 	b.mu.Lock()
 	all := b.machineRequests
 	b.mu.Unlock()
@@ -193,11 +193,11 @@ func (b *Tracker) managementOrders(node string) (orders []fencing.Order) {
 		if a.machine.node != node || !b.fresh(a) || b.mismatch(a) != "" {
 			continue
 		}
-		at := b.Clock.Ours(a.createdAt())
+		at := b.Clock.FromWallTime(a.createdAt())
 		if at.After(a.firstRead) { // A fast clock must not make an old request look new.
 			at = a.firstRead
 		}
-		orders = append(orders, fencing.Order{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})
+		orders = append(orders, fencing.DetectorRequest{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})
 	}
 	return orders
 }

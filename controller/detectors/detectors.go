@@ -41,7 +41,7 @@ type Tracker struct {
 	Dynamic dynamic.Interface
 	// Namespace is nodefence's own. Only its resources are watched.
 	Namespace string
-	Again     *zap.Logger // logs retried failures
+	RetryLog  *zap.Logger // logs retried failures
 	// Wake queues a node.
 	Wake func(node string)
 	// Management is nil without Cluster API.
@@ -112,12 +112,12 @@ func (b *Tracker) scheduleUpdate() {
 	}
 }
 
-func (b *Tracker) order(r remediation) fencing.Order {
+func (b *Tracker) order(r remediation) fencing.DetectorRequest {
 	var n *corev1.Node
 	if b.Node != nil {
 		n, _ = b.Node(r.node())
 	}
-	return r.order(n, b.Clock.Ours)
+	return r.order(n, b.Clock.FromWallTime)
 }
 
 // Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
@@ -149,7 +149,7 @@ func (b *Tracker) run(ctx context.Context, known func()) {
 			retryAfter = crdCheckEvery
 			known()
 		} else {
-			b.Again.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
+			b.RetryLog.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -184,8 +184,8 @@ func (b *Tracker) forNode(node string) []remediation {
 	return rs
 }
 
-// Orders returns the cached requests for a node.
-func (b *Tracker) Orders(node string) (orders []fencing.Order) {
+// Requests returns the cached requests for a node.
+func (b *Tracker) Requests(node string) (orders []fencing.DetectorRequest) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
 			orders = append(orders, b.order(r))
@@ -196,14 +196,14 @@ func (b *Tracker) Orders(node string) (orders []fencing.Order) {
 
 // Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
 // Cluster API's are not read again; see validFor.
-func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.Order) {
+func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.DetectorRequest) {
 	for _, r := range b.forNode(node) {
 		if !r.active() {
 			continue
 		}
 		u, err := b.remediations().Get(ctx, r.GetName(), metav1.GetOptions{})
 		if err != nil {
-			b.Again.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+			b.RetryLog.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 			continue
 		}
 		if now := (remediation{u}); now.active() && now.node() == node {
@@ -213,8 +213,8 @@ func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.Order
 	return append(orders, b.managementOrders(node)...)
 }
 
-// Tell schedules a status update for the node's requests, if it has any. It does not block.
-func (b *Tracker) Tell(node string, outcome func() Outcome) {
+// SetOutcome schedules a status update for the node's requests, if it has any. It does not block.
+func (b *Tracker) SetOutcome(node string, outcome func() Outcome) {
 	wanted := len(b.forNode(node))+len(b.managementOrders(node)) > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()

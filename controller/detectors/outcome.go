@@ -46,14 +46,14 @@ func Of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
 		return Refused(false, "")
 	}
 	to := of(p, c, o)
-	to.Deletes = p.DeleteNodeAfter > 0 || slices.ContainsFunc(c.Requests, func(g fencing.Granted) bool { return g.Kind == fencing.RequestRetire && !g.Void })
+	to.Deletes = p.DeleteNodeAfter > 0 || slices.ContainsFunc(c.Requests, func(g fencing.GrantedRequest) bool { return g.Kind == fencing.RequestRetire && !g.Void })
 	to.tainted = o.Node.Taint.Case != ""
 	to.ready = o.Node.Ready == fencing.ReadyTrue
 	return to
 }
 
 func of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
-	fenced, declined := fencing.JudgeOrders(p, c, o)
+	fenced, declined := fencing.AnswerDetectors(p, c, o)
 	switch {
 	case fenced:
 		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the node is fenced, and its workloads have left; see fencingcase " + c.Name}

@@ -59,8 +59,8 @@ func (r remediation) createdAt() time.Time { return r.GetCreationTimestamp().Add
 // it starts the next, unless the last one has succeeded (medik8s/node-healthcheck-operator dd444329,
 // internal/controller/nodehealthcheck_controller.go). After a success, its Lease may therefore
 // belong to another remediator (S8).
-func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fencing.Order {
-	order := fencing.Order{By: "FencingRemediation " + r.GetName(), At: ours(r.createdAt())}
+func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fencing.DetectorRequest {
+	order := fencing.DetectorRequest{By: "FencingRemediation " + r.GetName(), At: ours(r.createdAt())}
 	owners := r.GetOwnerReferences()
 	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, ownerkind.Of(&o)) })
 	if i < 0 {
@@ -80,7 +80,7 @@ func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fenci
 // Such a taint is not left from an earlier step. Medik8s' remediators set timeAdded.
 func claimedSince(n *corev1.Node, since time.Time) bool {
 	return n != nil && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		return t.TimeAdded != nil && t.TimeAdded.After(since) && len(fencing.Recognise(map[string]string{t.Key: t.Value}, nil)) > 0
+		return t.TimeAdded != nil && t.TimeAdded.After(since) && len(fencing.ClaimsOf(map[string]string{t.Key: t.Value}, nil)) > 0
 	})
 }
 

@@ -62,7 +62,7 @@ func (b *Tracker) updateOne(ctx context.Context, r remediation, withMessages boo
 	}
 	// A conflict or a missing resource only means that the cache is behind.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-		b.Again.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+		b.RetryLog.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 	}
 }
 

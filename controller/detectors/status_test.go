@@ -34,7 +34,7 @@ func TestFinalizerFollowsTheCurrentNode(t *testing.T) {
 			node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: c.ready}}}}
 			client := fake.NewSimpleDynamicClient(runtime.NewScheme())
 			b := &Tracker{
-				Dynamic: client, Again: zap.NewNop(), Node: func(string) (*corev1.Node, bool) { return node, true },
+				Dynamic: client, RetryLog: zap.NewNop(), Node: func(string) (*corev1.Node, bool) { return node, true },
 				outcomes: map[string]Outcome{"node-1": Of(fencing.DefaultPolicy(), fencing.Case{}, seen)},
 			}
 			b.updateOne(t.Context(), r, false)

@@ -10,29 +10,29 @@ import (
 )
 
 // Replaces reports whether other can do the work of w through the same driver at another endpoint, as a cluster's hosts can.
-func (a Assignment) Replaces(other, w Way) bool {
+func (a Assignment) Replaces(other, w ManagementPath) bool {
 	driver, _, _ := strings.Cut(w.Path, " ")
-	peer := strings.HasPrefix(other.Path, driver+" ") && config.SameAddress(w.Endpoint) != config.SameAddress(other.Endpoint)
+	peer := strings.HasPrefix(other.Path, driver+" ") && config.CanonicalAddress(w.Endpoint) != config.CanonicalAddress(other.Endpoint)
 	return peer && (!other.ReadOnly || !w.NeedsPowerOff(a.Policy))
 }
 
 // JudgeHostLoss warns if the path leads to one host of a cluster, and the node could not be fenced without that host.
-func (a Assignment) JudgeHostLoss(w Way, access fencing.Access) fencing.Readiness {
-	replaces := func(other Way) bool { return a.Replaces(other, w) }
+func (a Assignment) JudgeHostLoss(w ManagementPath, access fencing.Access) fencing.Fenceability {
+	replaces := func(other ManagementPath) bool { return a.Replaces(other, w) }
 	var remedy string
 	switch {
 	case access.Hosts < 2:
-		return fencing.Readiness{}
-	case !slices.ContainsFunc(a.Ways, replaces):
+		return fencing.Fenceability{}
+	case !slices.ContainsFunc(a.Paths, replaces):
 		remedy = "add another host of the cluster under `also`, without readOnly"
 	case a.Policy.Combine == fencing.CombineAll:
 		remedy = "change `combine` from All to Levels"
 	default:
-		return fencing.Readiness{}
+		return fencing.Fenceability{}
 	}
 	message := fmt.Sprintf("if the host at %s fails, nodefence cannot fence machines on the other hosts either; %s", w.Endpoint, remedy)
-	if access.Foreseen != "" {
-		message += "; " + access.Foreseen
+	if access.OffWarning != "" {
+		message += "; " + access.OffWarning
 	}
-	return fencing.Readiness{Reason: fencing.ReasonSetting, Warning: true, Message: message}
+	return fencing.Fenceability{Reason: fencing.ReasonSetting, Warning: true, Message: message}
 }

@@ -34,8 +34,8 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, counts *fencing
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, counts.Now)...)
 	d.Requests.SetPause(&p.Node, n, d.Requests.Pause(n.Name, rules.Group))
-	decision := rules.Treat(p, *counts)
-	if decision.Do == fencing.NoTreatment && p.Cordon != fencing.OurCordon {
+	decision := rules.Decide(p, *counts)
+	if decision.Do == fencing.NoDrainAction && p.Cordon != fencing.OurCordon {
 		return decision
 	}
 	done, err := d.act(ctx, n, rules, counts)
@@ -45,12 +45,12 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, counts *fencing
 	if apierrors.IsForbidden(err) {
 		err = fmt.Errorf("permission denied; set the Helm value drain or, without Helm, run `nodefence manifests rbac/drain/drain.yaml | kubectl apply -f -`: %w", err)
 	}
-	d.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
+	d.Reporter.RetryLog.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
 	return fencing.DrainDecision{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
 }
 
 // act decides again from the API server's state, and acts within the leader's lease (S4, S8).
-func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, counts *fencing.HealthCounts) (fencing.DrainDecision, error) {
+func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.DegradedPolicy, counts *fencing.HealthCounts) (fencing.DrainDecision, error) {
 	if err := d.Election.MayAct(kube.PatchDeadline); err != nil {
 		return fencing.DrainDecision{}, err
 	}
@@ -73,9 +73,9 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 	}
 	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, claims...)
-	d.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, d.Clock.Now(), d.Clock.Ours))
-	decision := rules.Treat(p, *counts)
-	if decision.Do == fencing.NoTreatment {
+	d.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, d.Clock.Now(), d.Clock.FromWallTime))
+	decision := rules.Decide(p, *counts)
+	if decision.Do == fencing.NoDrainAction {
 		return decision, nil
 	}
 	if err := d.Election.Confirm(ctx); err != nil {
@@ -88,11 +88,11 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 		d.records[n.Name].sentFor = n.ResourceVersion
 		counts.Cordons(n.Name)
 	}
-	return decision, d.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, decision.Do, d.Clock.Now()))
+	return decision, d.Kube.PatchNode(kube.WithoutRateLimit(ctx), n.Name, kube.CordonPatch(n, decision.Do, d.Clock.Now()))
 }
 
 func (d *Drainer) evict(ctx context.Context, n *corev1.Node, decision fencing.DrainDecision) (fencing.DrainDecision, error) {
-	pods, err := d.Kube.Residents(ctx, n.Name)
+	pods, err := d.Kube.MovablePods(ctx, n.Name)
 	if err != nil {
 		return decision, err
 	}
@@ -103,7 +103,7 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, decision fencing.Dr
 	for i := range pods {
 		pod := &pods[i]
 		left[i] = pod.Namespace + "/" + pod.Name
-		r := fencing.MovablePod{CreatedAt: d.Clock.Ours(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
+		r := fencing.MovablePod{CreatedAt: d.Clock.FromWallTime(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
 		if r.Evicted(cordonedAt) {
 			evictions.Go(func() error { return d.Kube.Evict(ctx, pod) })
 		}
@@ -135,6 +135,6 @@ func (d *Drainer) report(node string, decision fencing.DrainDecision) {
 	if e.At.Sub(c.reportedAt[e.Reason]) >= wait {
 		c.reported = e
 		c.reportedAt[e.Reason] = e.At
-		d.People.Illness(node, c.uid, c.group, e)
+		d.Reporter.Degraded(node, c.uid, c.group, e)
 	}
 }

@@ -24,7 +24,7 @@ type Cluster struct {
 	Machines []*v1alpha1.FencingMachine
 	// Outages lists the failing notification channels. NoOutages is why they could not be read, if
 	// so.
-	Outages   []message.Outage
+	Outages   []message.ChannelOutage
 	NoOutages string
 }
 

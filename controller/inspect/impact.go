@@ -24,14 +24,14 @@ var outcomeTitles = []struct {
 }
 
 // ImpactPage formats a loss.
-func ImpactPage(l impact.Loss) Page {
+func ImpactPage(l impact.Loss) Document {
 	if len(l.Workloads) == 0 {
-		return Page{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
+		return Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
-	page := Page{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), plural.Count(len(l.Workloads), "workload"), plural.Count(l.Pods, "pod"))}}}
-	remedies := Part{Title: "Recommendations for workload owners"}
+	page := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), plural.Count(len(l.Workloads), "workload"), plural.Count(l.Pods, "pod"))}}}
+	remedies := Section{Title: "Recommendations for workload owners"}
 	for _, f := range outcomeTitles {
-		p := Part{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
+		p := Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
 		for i := range l.Workloads {
 			w := &l.Workloads[i]
 			if w.Outcome != f.Outcome {
@@ -52,7 +52,7 @@ func ImpactPage(l impact.Loss) Page {
 		page = append(page, remedies)
 	}
 	if text := bases(l); len(text) > 0 {
-		page = append(page, Part{Text: text})
+		page = append(page, Section{Text: text})
 	}
 	return page
 }
@@ -74,7 +74,7 @@ func reasons(w *impact.Workload) string {
 }
 
 // addRemedies adds the remedies that are not listed yet.
-func (p *Part) addRemedies(reasons []impact.Reason) {
+func (p *Section) addRemedies(reasons []impact.Reason) {
 	for _, r := range reasons {
 		if !slices.ContainsFunc(p.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
 			p.Rows = append(p.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
@@ -127,8 +127,8 @@ func basis(r impact.Recovery) string {
 
 // EachPage formats the losses of single nodes. It only counts those whose pods all move without an
 // outage.
-func EachPage(losses []impact.Loss) Page {
-	p := Part{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
+func EachPage(losses []impact.Loss) Document {
+	p := Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
 	var unjudged []string
 	for _, l := range losses {
@@ -151,15 +151,15 @@ func EachPage(losses []impact.Loss) Page {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	page := Page{}
+	page := Document{}
 	if len(p.Rows) > 0 {
 		page = append(page, p)
 	}
 	if len(unjudged) > 0 {
-		page = append(page, Part{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
+		page = append(page, Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
 	}
 	if harmless > 0 {
-		page = append(page, Part{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", plural.Count(harmless, "node"))}})
+		page = append(page, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", plural.Count(harmless, "node"))}})
 	}
 	return page
 }

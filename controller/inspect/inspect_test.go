@@ -28,8 +28,8 @@ func wantGolden(t *testing.T, name, got string) {
 }
 
 // views returns all pages of a cluster and their JSON data, keyed by the names of their golden files.
-func views(c inspect.Cluster) (pages map[string]inspect.Page, data map[string]any) {
-	pages, data = map[string]inspect.Page{}, map[string]any{}
+func views(c inspect.Cluster) (pages map[string]inspect.Document, data map[string]any) {
+	pages, data = map[string]inspect.Document{}, map[string]any{}
 	status, history := c.Status(), c.History(inspect.Filter{})
 	pages["status"], data["status"] = status.Page(night.Now), status
 	pages["history"], data["history"] = inspect.HistoryPage(history), history

@@ -11,7 +11,7 @@ import (
 // link.
 func TestMarkdownEscapesLinks(t *testing.T) {
 	const wrote = `\[look here](https://example.com)`
-	page := inspect.Page{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
+	page := inspect.Document{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
 	if out := page.Markdown(); strings.Count(out, `\\\[look here]`) != 3 {
 		t.Errorf("want the link escaped 3 times, got:\n%s", out)
 	}

@@ -13,7 +13,7 @@ import (
 func TestTableNeverBreaksAName(t *testing.T) {
 	for _, length := range []int{13, 23, 79, 253} {
 		name := strings.Repeat("a.b-", 64)[:length-1] + "z"
-		page := inspect.Page{{Head: []string{"node", "message", "case"}, Rows: []inspect.Row{{Cells: []string{
+		page := inspect.Document{{Head: []string{"node", "message", "case"}, Rows: []inspect.Row{{Cells: []string{
 			name, "the BMC at https://" + name + ":443/redfish, " + strings.Repeat("and more ", 20), name + "-c9808f3396",
 		}}}}}
 		for _, style := range []inspect.Style{{Width: 40}, {Width: 80, Colour: true}, {Width: 200}} {
@@ -25,7 +25,7 @@ func TestTableNeverBreaksAName(t *testing.T) {
 }
 
 func TestTableWrapsARawResponse(t *testing.T) {
-	page := inspect.Page{{Rows: []inspect.Row{{Cells: []string{"bmc", "{" + strings.Repeat(`"PowerState":"Off",`, 20) + "}"}}}}}
+	page := inspect.Document{{Rows: []inspect.Row{{Cells: []string{"bmc", "{" + strings.Repeat(`"PowerState":"Off",`, 20) + "}"}}}}}
 	for line := range strings.Lines(page.Text(inspect.Style{Width: 80})) {
 		if len(line) > 81 {
 			t.Errorf("wider than 80 columns: %s", line)
@@ -55,7 +55,7 @@ func TestNamespaceWithoutACaseGetsNoAllClear(t *testing.T) {
 	all := inspect.OutagesOf(taintedCase())
 	mistyped, filtered := inspect.OutagesIn("shpo", night.Now, all), inspect.OutagesIn("shop", night.Now, all).Only(inspect.OutageFilter{Node: "node-9"})
 	for name, tt := range map[string]struct {
-		page inspect.Page
+		page inspect.Document
 		want bool
 	}{"status": {mistyped.StatusPage(), true}, "history": {mistyped.Only(inspect.OutageFilter{}).HistoryPage(), true}, "filtered": {filtered.HistoryPage(), false}} {
 		if got := tt.page.Text(inspect.Style{Width: 200}); strings.Contains(got, "Check its spelling") != tt.want {

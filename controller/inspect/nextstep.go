@@ -27,8 +27,8 @@ func (n NextStep) Text(now time.Time) string {
 	return n.What + ", expected at " + Clock(n.By, now) + " UTC"
 }
 
-// ComingOf returns a stored case's next step.
-func ComingOf(fc *v1alpha1.FencingCase) NextStep {
+// NextStepOf returns a stored case's next step.
+func NextStepOf(fc *v1alpha1.FencingCase) NextStep {
 	relevant := *fc
 	relevant.Status.Timeline, relevant.Status.Witnesses, relevant.Status.Hold = nil, nil, HoldOf(fc)
 	c, err := relevant.ToCase()

@@ -35,7 +35,7 @@ func TestNextStep(t *testing.T) {
 		"a long wait":        {"policy mode=Fence\nkubelet stops\nrun 4m", "wait for the power-off; unless the node recovers", "12:05:15"},
 		"BMC unreachable":    {"bmc fails=Unreachable\nmachine loses-power\nrun 51s", "is querying the machine", "00:00:00"},
 	} {
-		c := inspect.ComingOf(night.Play(t, "node-1", tt.script))
+		c := inspect.NextStepOf(night.Play(t, "node-1", tt.script))
 		if by := c.By.Format("15:04:05"); !strings.Contains(c.What, tt.what) || by != tt.by {
 			t.Errorf("%s: got %q by %s, want %q by %s", name, c.What, by, tt.what, tt.by)
 		}
@@ -63,7 +63,7 @@ func TestAnnouncedTimeIsKept(t *testing.T) {
 		"a recovery":              {"machine loses-power\nrun 3m\nmachine on boot=20s\nrun 40s", untainted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			next := inspect.ComingOf(night.Play(t, "node-1", tt.script))
+			next := inspect.NextStepOf(night.Play(t, "node-1", tt.script))
 			lasts := "12m"
 			if strings.Contains(tt.script, hangAgain) {
 				lasts = "5m" // The next case of a flapping node would replace this one.
@@ -83,7 +83,7 @@ func TestBrokenNodeWithoutACase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []inspect.Page{c.Status().Page(c.Now), e.Page()} {
+	for _, page := range []inspect.Document{c.Status().Page(c.Now), e.Page()} {
 		got := page.Text(inspect.Style{Width: 1000})
 		if !strings.Contains(got, inspect.BrokenAdvice) || strings.Contains(got, "nodefence is running") || strings.Contains(got, "every node is Ready") {
 			t.Errorf("want only the wait for a case, got:\n%s", got)

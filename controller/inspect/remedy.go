@@ -47,7 +47,7 @@ func RemedyFor(fc *v1alpha1.FencingCase, now time.Time) Remedy {
 	}
 	r := RemedyOf(why, node, stored)
 	if why == fencing.ReasonStorm && machineIsOn(s) {
-		r = Remedy{Before: why.Mend(node)} // nodefence would refuse confirm-off.
+		r = Remedy{Before: why.RemedyWhenHealthy(node)} // nodefence would refuse confirm-off.
 	}
 	provider := "PROVIDER"
 	if len(s.Witnesses) == 1 {
@@ -57,7 +57,7 @@ func RemedyFor(fc *v1alpha1.FencingCase, now time.Time) Remedy {
 		provider = cmp.Or(s.Verdict.Provider, provider)
 	}
 	r.Command = strings.Replace(r.Command, "PROVIDER", provider, 1)
-	next, first := ComingOf(fc), why.FirstStep(node)
+	next, first := NextStepOf(fc), why.FirstStep(node)
 	if rest, found := strings.CutPrefix(r.Before, first); found && why != "" && !next.By.IsZero() && strings.HasPrefix(next.What, strings.TrimSuffix(first, ".")+"; ") {
 		r.Before = next.Text(now) + "." + rest
 	}

@@ -33,15 +33,15 @@ func Replay(name string, decisions []journal.Decision) []Replayed {
 		again := journal.OutcomeOf(d.Decide())
 		all = append(all, Replayed{
 			Case: name, Number: i + 1, At: d.Observation.Now,
-			Was: d.Outcome.String(), Is: again.String(), Same: again.Same(d.Outcome), Rule: d.Outcome.PartsAt(again),
+			Was: d.Outcome.String(), Is: again.String(), Same: again.Same(d.Outcome), Rule: d.Outcome.DivergingRule(again),
 		})
 	}
 	return all
 }
 
 // ReplayPage formats the replayed decisions of one case.
-func ReplayPage(all []Replayed) Page {
-	p := Part{Head: []string{"#", "time", "recorded", "replayed"}}
+func ReplayPage(all []Replayed) Document {
+	p := Section{Head: []string{"#", "time", "recorded", "replayed"}}
 	differ := 0
 	for _, r := range all {
 		row := Row{Cells: []string{fmt.Sprint(r.Number), Clock(r.At, all[0].At), r.Was, "unchanged"}}
@@ -56,13 +56,13 @@ func ReplayPage(all []Replayed) Page {
 	if differ > 0 {
 		summary = fmt.Sprintf("%d of %d decisions would now differ.", differ, len(all))
 	}
-	return Page{p, {Text: []string{summary}}}
+	return Document{p, {Text: []string{summary}}}
 }
 
 // ReplayAllPage formats the first changed decision of each case, because the later ones depend on
 // it. leftOut is the number of skipped cases.
-func ReplayAllPage(all []Replayed, leftOut int) Page {
-	p := Part{Head: []string{"case", "time", "recorded", "replayed"}}
+func ReplayAllPage(all []Replayed, leftOut int) Document {
+	p := Section{Head: []string{"case", "time", "recorded", "replayed"}}
 	cases := map[string]bool{}
 	differs := map[string]bool{}
 	for _, r := range all {
@@ -77,7 +77,7 @@ func ReplayAllPage(all []Replayed, leftOut int) Page {
 		text = append(text, fmt.Sprintf("Cases skipped because they have no decisions to replay or their group is not in the configuration: %d.", leftOut))
 	}
 	if len(p.Rows) == 0 {
-		return Page{{Text: text}}
+		return Document{{Text: text}}
 	}
-	return Page{p, {Text: text}}
+	return Document{p, {Text: text}}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // Page formats the report.
-func (r Report) Page() Page {
-	head := Part{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
+func (r Report) Page() Document {
+	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
 		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
 	if h := r.Hold; h != nil {
 		head.Text = append(head.Text, fmt.Sprintf("It has been held (blocked) since %s with reason %s: %s", r.clock(timeOf(h.Since)), h.Why(), cmdline.EndSentence(h.Message)))
@@ -28,8 +28,8 @@ func (r Report) Page() Page {
 	if r.Problem != "" {
 		head.Text = append(head.Text, r.Problem)
 	}
-	page := Page{head, r.phasesPart(), r.timelinePart()}
-	for _, part := range []Part{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
+	page := Document{head, r.phasesPart(), r.timelinePart()}
+	for _, part := range []Section{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
 		if len(part.Rows)+len(part.Text) > 0 {
 			page = append(page, part)
 		}
@@ -37,16 +37,16 @@ func (r Report) Page() Page {
 	return append(page, r.policyParts()...)
 }
 
-func (r Report) phasesPart() Part {
-	p := Part{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
+func (r Report) phasesPart() Section {
+	p := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
 		p.Rows = append(p.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
 	}
 	return p
 }
 
-func (r Report) timelinePart() Part {
-	p := Part{Title: "Timeline", Head: []string{"time", "reason", "message"}}
+func (r Report) timelinePart() Section {
+	p := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
 		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
 		if e.Severity != "Info" {
@@ -57,8 +57,8 @@ func (r Report) timelinePart() Part {
 	return p
 }
 
-func (r Report) workloadsPart() Part {
-	p := Part{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
+func (r Report) workloadsPart() Section {
+	p := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
 	for _, w := range r.Workloads {
 		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
@@ -74,8 +74,8 @@ func (r Report) workloadsPart() Part {
 }
 
 // evidencePart merges consecutive equal readings into one row.
-func (r Report) evidencePart() Part {
-	p := Part{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
+func (r Report) evidencePart() Section {
+	p := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
 	for i := range r.Evidence {
 		e := &r.Evidence[i]
@@ -96,16 +96,16 @@ func (r Report) evidencePart() Part {
 	return p
 }
 
-func (r Report) actionsPart() Part {
-	p := Part{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
-	for _, d := range r.Deeds {
+func (r Report) actionsPart() Section {
+	p := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
+	for _, d := range r.Actions {
 		p.Rows = append(p.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
 	}
 	return p
 }
 
-func (r Report) disruptionPart() Part {
-	p, d := Part{Title: "Disruption"}, r.Disruption
+func (r Report) disruptionPart() Section {
+	p, d := Section{Title: "Disruption"}, r.Disruption
 	if d == nil {
 		return p
 	}
@@ -131,11 +131,11 @@ func (r Report) disruptionPart() Part {
 }
 
 // policyParts shows the first policy in full, then only the changes.
-func (r Report) policyParts() Page {
-	var page Page
+func (r Report) policyParts() Document {
+	var page Document
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		p := Part{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
+		p := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
 		names := slices.Sorted(maps.Keys(in.Policy))
 		for name := range before {
 			if _, still := in.Policy[name]; !still {

@@ -36,7 +36,7 @@ type Status struct {
 	// Warnings lists the nodes that could be fenced, but need a setting or have another problem.
 	Warnings []NotFenceable `json:"warnings,omitempty"`
 	// Channels lists the failing notification channels.
-	Channels []message.Outage `json:"channels,omitempty"`
+	Channels []message.ChannelOutage `json:"channels,omitempty"`
 	// ChannelsUnknown is why Channels could not be read, if so.
 	ChannelsUnknown string `json:"channelsUnknown,omitempty"`
 }
@@ -174,7 +174,7 @@ func (g *Group) count(n Node, m *v1alpha1.FencingMachine) {
 }
 
 func openCase(fc *v1alpha1.FencingCase, now time.Time) OpenCase {
-	next := ComingOf(fc)
+	next := NextStepOf(fc)
 	o := OpenCase{Name: fc.Name, Node: fc.Spec.NodeName, Group: fc.Status.Group, State: fc.Status.State, Since: timeOf(fc.Status.OpenedAt),
 		Next: next.What, brief: next.What, NextAt: next.By, NeedsOperator: AttentionOf(fc) != "", Summary: summaryOf(fc, now)}
 	if r := RemedyFor(fc, now); r.Command != "" {
@@ -192,20 +192,20 @@ func openCase(fc *v1alpha1.FencingCase, now time.Time) OpenCase {
 }
 
 // Page formats the status.
-func (s Status) Page(now time.Time) Page {
-	page := slices.Concat(Page{s.nodes(), s.cases(now)}, s.blocked(), s.notFenceable(now), s.ungrouped(), s.warnings())
+func (s Status) Page(now time.Time) Document {
+	page := slices.Concat(Document{s.nodes(), s.cases(now)}, s.blocked(), s.notFenceable(now), s.ungrouped(), s.warnings())
 	if len(s.Paused) > 0 {
-		p := Part{Title: "Paused nodes", Head: []string{"node", "reason"}}
+		p := Section{Title: "Paused nodes", Head: []string{"node", "reason"}}
 		for _, n := range s.Paused {
 			p.Rows = append(p.Rows, Row{Cells: []string{n.Node, n.Why}})
 		}
 		page = append(page, p)
 	}
 	if len(s.Forgotten) > 0 {
-		page = append(page, Part{Title: "Forgotten Nodes", Text: []string{ForgottenAdvice(s.Forgotten)}})
+		page = append(page, Section{Title: "Forgotten Nodes", Text: []string{ForgottenAdvice(s.Forgotten)}})
 	}
 	if nodes := strings.Join(s.Drilled, " "); nodes != "" {
-		page = append(page, Part{Title: "Nodes with the taint of a drill", Text: []string{
+		page = append(page, Section{Title: "Nodes with the taint of a drill", Text: []string{
 			"These nodes accept no new pods: " + nodes + ". If no drill is running, one was killed. To return them to service, run:",
 			"kubectl delete statefulsets,pvc -A -l " + kube.DrillTaint,
 			"kubectl taint node " + nodes + " " + kube.DrillTaint + "-",
@@ -214,8 +214,8 @@ func (s Status) Page(now time.Time) Page {
 	return slices.Concat(page, s.channels(now), s.watchdog(), s.advice())
 }
 
-func (s Status) nodes() Part {
-	p := Part{Title: "Nodes", Head: []string{"group", "mode", "nodes", "ready", "fenceable", "not fenceable", "unknown"}}
+func (s Status) nodes() Section {
+	p := Section{Title: "Nodes", Head: []string{"group", "mode", "nodes", "ready", "fenceable", "not fenceable", "unknown"}}
 	for _, g := range s.Groups {
 		tone := Good
 		switch {
@@ -233,8 +233,8 @@ func (s Status) nodes() Part {
 	return p
 }
 
-func (s Status) cases(now time.Time) Part {
-	p := Part{Title: "Open cases", Head: []string{"node", "state", "verdict", "held", "age", "next step"}}
+func (s Status) cases(now time.Time) Section {
+	p := Section{Title: "Open cases", Head: []string{"node", "state", "verdict", "held", "age", "next step"}}
 	for _, c := range s.OpenCases {
 		tone := Plain
 		if c.NeedsOperator {
@@ -252,23 +252,23 @@ func (s Status) cases(now time.Time) Part {
 	return p
 }
 
-func (s Status) notFenceable(now time.Time) Page {
+func (s Status) notFenceable(now time.Time) Document {
 	if len(s.NotFenceable) == 0 {
 		return nil
 	}
-	p := Part{Title: "Nodes that could not be fenced if they failed now", Head: []string{"node", "reason", "age", "message"}}
+	p := Section{Title: "Nodes that could not be fenced if they failed now", Head: []string{"node", "reason", "age", "message"}}
 	for _, n := range s.NotFenceable {
 		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{n.Node, n.Reason, age(now, n.Since), n.facts()}})
-		remedy := fencing.Reason(n.Reason).Mend("")
+		remedy := fencing.Reason(n.Reason).RemedyWhenHealthy("")
 		if line := n.Reason + ": " + remedy; remedy != "" && !slices.Contains(p.Text, line) {
 			p.Text = append(p.Text, line)
 		}
 	}
-	return Page{p}
+	return Document{p}
 }
 
 // ungrouped returns the section on nodes without a group, if any. The records do not show why a node has none.
-func (s Status) ungrouped() Page {
+func (s Status) ungrouped() Document {
 	const maxNames = 20
 	if len(s.Ungrouped) == 0 {
 		return nil
@@ -277,7 +277,7 @@ func (s Status) ungrouped() Page {
 	if more := len(s.Ungrouped) - maxNames; more > 0 {
 		names += fmt.Sprintf(" and %d more (-o yaml lists them all)", more)
 	}
-	return Page{{Title: "Nodes without a known group", Text: []string{
+	return Document{{Title: "Nodes without a known group", Text: []string{
 		names,
 		"If no group selects a node, nodefence neither fences it nor alerts you when it fails. A node is also listed here until its first periodic check. " +
 			"To see which nodes no group selects, run:",
@@ -292,18 +292,18 @@ func ForgottenAdvice(nodes []string) string {
 }
 
 // channels returns the section on failing notification channels, if any.
-func (s Status) channels(now time.Time) Page {
+func (s Status) channels(now time.Time) Document {
 	if s.ChannelsUnknown != "" {
-		return Page{{Title: "Notifications", Text: []string{"Delivery status is unknown: " + s.ChannelsUnknown}}}
+		return Document{{Title: "Notifications", Text: []string{"Delivery status is unknown: " + s.ChannelsUnknown}}}
 	}
 	if len(s.Channels) == 0 {
 		return nil
 	}
-	p := Part{Title: "Failing notification channels", Head: []string{"channel", "age", "error", "next step"}}
+	p := Section{Title: "Failing notification channels", Head: []string{"channel", "age", "error", "next step"}}
 	for _, o := range s.Channels {
 		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{o.Channel, age(now, o.Since), o.Answer, o.Remedy + " Then run: nodefence notify test " + o.Channel + " --config FILE"}})
 	}
-	return Page{p}
+	return Document{p}
 }
 
 // noCase explains why no case is open.
@@ -327,12 +327,12 @@ func dash(s string) string { return cmp.Or(s, "-") }
 
 // facts returns the message without the reason's general remedy.
 func (n NotFenceable) facts() string {
-	return strings.TrimRight(strings.TrimSuffix(n.Message, fencing.Reason(n.Reason).Mend(n.Node)), ".; ")
+	return strings.TrimRight(strings.TrimSuffix(n.Message, fencing.Reason(n.Reason).RemedyWhenHealthy(n.Node)), ".; ")
 }
 
 // warnings returns the section on nodes that are fenceable despite a problem, if any. It quotes one node for each reason, because
 // a wrong setting usually affects a whole group.
-func (s Status) warnings() Page {
+func (s Status) warnings() Document {
 	if len(s.Warnings) == 0 {
 		return nil
 	}
@@ -340,12 +340,12 @@ func (s Status) warnings() Page {
 	for _, n := range s.Warnings {
 		counts[n.Reason]++
 	}
-	p := Part{Title: "Warnings about fenceable nodes", Head: []string{"reason", "nodes", "example"}}
+	p := Section{Title: "Warnings about fenceable nodes", Head: []string{"reason", "nodes", "example"}}
 	for _, n := range s.Warnings {
 		if count := counts[n.Reason]; count > 0 {
 			p.Rows = append(p.Rows, Row{Cells: []string{n.Reason, fmt.Sprint(count), n.Node + ": " + n.facts()}})
 			delete(counts, n.Reason)
 		}
 	}
-	return Page{p}
+	return Document{p}
 }

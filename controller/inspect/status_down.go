@@ -64,7 +64,7 @@ func (o *OpenCase) addStuck(fc *v1alpha1.FencingCase, now time.Time) {
 	}
 	var losses []message.Loss
 	for _, w := range fc.Status.ToOutages() {
-		losses = append(losses, message.Loss{Outage: w})
+		losses = append(losses, message.Loss{WorkloadOutage: w})
 	}
 	n, stuck := message.OfStuck(kase, losses, now)
 	if stuck == 0 {
@@ -89,14 +89,14 @@ func firstNames(names []string, limit int) string {
 }
 
 // blocked returns the section that explains the cases that need an operator, if there are any.
-func (s Status) blocked() Page {
+func (s Status) blocked() Document {
 	const maxCases = 10
-	var page Page
+	var page Document
 	for _, c := range s.OpenCases {
 		if c.Summary == "" || len(page) == maxCases {
 			continue
 		}
-		p := Part{Text: []string{c.Node + ": " + cmdline.JoinSentences(c.Summary, "More: nodefence explain "+c.Node)}}
+		p := Section{Text: []string{c.Node + ": " + cmdline.JoinSentences(c.Summary, "More: nodefence explain "+c.Node)}}
 		if r := c.remedy; r.Command != "" {
 			p.Text = append(p.Text, "Next step: "+r.Before, r.Command)
 			if r.After != "" {

@@ -21,7 +21,7 @@ func TestStatusNamesAMissingSetting(t *testing.T) {
 			m.Name = fmt.Sprint("node-", i)
 			m.Status.Conditions = []metav1.Condition{{
 				Type: "Fenceable", Status: fenceable, Reason: string(fencing.ReasonSetting),
-				Message: "the chassis may always report On. Set ignoreChassis. " + fencing.ReasonSetting.Mend(m.Name),
+				Message: "the chassis may always report On. Set ignoreChassis. " + fencing.ReasonSetting.RemedyWhenHealthy(m.Name),
 			}}
 			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
 		}

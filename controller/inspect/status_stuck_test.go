@@ -15,7 +15,7 @@ func TestStatusNamesTheWorkloadsThatPage(t *testing.T) {
 	fc.Spec, fc.Status = v1alpha1.FromCase(fencing.Case{Node: "n1", State: fencing.Tainted, OpenedAt: began, Taint: fencing.TaintRecord{AppliedAt: began, EvacuatedAt: began}})
 	for _, redundant := range []bool{false, true} {
 		pods := fencing.NamesOf([]string{"db-0"})
-		fc.Status.SetOutages([]fencing.Outage{{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: pods, WaitsFor: "a node", Redundant: redundant}}, 1)
+		fc.Status.SetOutages([]fencing.WorkloadOutage{{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: pods, WaitsFor: "a node", Redundant: redundant}}, 1)
 		got := openCase(fc, began.Add(6*time.Minute))
 		if got.NeedsOperator == redundant || strings.Contains(got.Summary, "shop/db is waiting for a node") == redundant {
 			t.Errorf("got %+v, want the workload named: %t", got, !redundant)

@@ -10,8 +10,8 @@ import (
 
 // StorageFencePage says, for each node, whether a storage fence would fail its workloads over. It is empty if no node's
 // group fences storage.
-func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Page {
-	p := Part{Title: "If no provider could report on the machine", Head: []string{"node", "storage fence", "details"}}
+func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Document {
+	p := Section{Title: "If no provider could report on the machine", Head: []string{"node", "storage fence", "details"}}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		add := func(tone Tone, result, details string) {
 			p.Rows = append(p.Rows, Row{Cells: []string{node, result, details}, Tone: tone})
@@ -34,5 +34,5 @@ func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Page {
 	if len(p.Rows) == 0 {
 		return nil
 	}
-	return Page{p}
+	return Document{p}
 }

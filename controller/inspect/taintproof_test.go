@@ -18,7 +18,7 @@ func TestReportKeepsTheProofOnWhichTheTaintWasApplied(t *testing.T) {
 	const relapse = "bmc ok\nmachine on boot=5m\nrun until=Recovering\nmachine loses-power\nrun 4m"
 	for name, scenario := range map[string]string{"before the relapse": tainted, "after the relapse": tainted + relapse} {
 		got := ""
-		for _, action := range inspect.ReportOf(night.Play(t, "node-1", scenario)).Deeds {
+		for _, action := range inspect.ReportOf(night.Play(t, "node-1", scenario)).Actions {
 			if action.What == "tainted the node" {
 				got = action.Why
 			}

@@ -32,7 +32,7 @@ func (c Cluster) watchdogAdvice() map[string]string {
 }
 
 // watchdog returns the section on the watchdog's coverage, if any machine has that provider.
-func (s Status) watchdog() Page {
+func (s Status) watchdog() Document {
 	var count coverage.Count
 	for _, g := range s.Groups {
 		count.Covered += g.Covered
@@ -41,12 +41,12 @@ func (s Status) watchdog() Page {
 	if count.Total == 0 {
 		return nil
 	}
-	return Page{{Title: "Watchdog", Text: []string{count.Summary()}}}
+	return Document{{Title: "Watchdog", Text: []string{count.Summary()}}}
 }
 
 // advice returns the section with the groups' advice, if any.
-func (s Status) advice() Page {
-	p := Part{Title: "Advice"}
+func (s Status) advice() Document {
+	p := Section{Title: "Advice"}
 	for _, g := range s.Groups {
 		if g.Advice != "" {
 			p.Text = append(p.Text, "Group "+g.Name+": "+g.Advice)
@@ -55,5 +55,5 @@ func (s Status) advice() Page {
 	if p.Text == nil {
 		return nil
 	}
-	return Page{p}
+	return Document{p}
 }

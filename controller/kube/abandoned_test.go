@@ -50,7 +50,7 @@ func TestWhichTerminatingPodsStopCounting(t *testing.T) {
 		k.pod.Spec.NodeName, k.pod.DeletionTimestamp = "node-1", new(metav1.NewTime(now.Add(-k.overdue)))
 		cluster := clusterWithPods(t, now, k.pod)
 		w := workloadsAt(now, fencing.NoExecute, &corev1.Node{}, []*corev1.Pod{k.pod}, nil, nil)
-		lost := Lost{Node: "node-1", Outage: fencing.Outage{Kind: "Pod", Namespace: k.pod.Namespace, Pods: fencing.NamesOf([]string{k.pod.Name})}}
+		lost := Lost{Node: "node-1", WorkloadOutage: fencing.WorkloadOutage{Kind: "Pod", Namespace: k.pod.Namespace, Pods: fencing.NamesOf([]string{k.pod.Name})}}
 		for where, got := range map[string]bool{
 			"NothingToMove": !w.NothingToMove(), "Gone": !w.Gone(), "Empty": !cluster.Empty("node-1"),
 			"OverduePods": len(cluster.OverduePods("node-1", now)) > 0, "HasOverduePod": cluster.HasOverduePod("node-1", now),

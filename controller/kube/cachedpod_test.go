@@ -51,7 +51,7 @@ func TestCachedPodMatchesFullPod(t *testing.T) {
 		},
 	}
 	judged := func(p *corev1.Pod) []any {
-		return []any{p.UID, p.Spec.NodeName, stays(p, fencing.NoExecute), lingers(p), idle(p), podReady(p), pvcNames(p), volumeUser(p, SilenceTaint(fencing.ReadyUnknown))}
+		return []any{p.UID, p.Spec.NodeName, stays(p, fencing.NoExecute), lingers(p), idle(p), podReady(p), pvcNames(p), volumeUser(p, EvictionTaint(fencing.ReadyUnknown))}
 	}
 	for chosen := range 1 << len(traits) {
 		p := typicalPod("db-0")

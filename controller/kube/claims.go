@@ -31,7 +31,7 @@ func nodeClaims(n *corev1.Node) []fencing.Claim {
 	for i := range n.Spec.Taints {
 		taints[n.Spec.Taints[i].Key] = n.Spec.Taints[i].Value
 	}
-	claims := fencing.Recognise(taints, n.Annotations)
+	claims := fencing.ClaimsOf(taints, n.Annotations)
 	for i := range fencing.Claimants {
 		if c := &fencing.Claimants[i]; c.Condition != "" && hasCondition(n, corev1.NodeConditionType(c.Condition)) {
 			claims = append(claims, fencing.Claim{By: c.Name, Sign: "condition " + c.Condition})
@@ -51,9 +51,9 @@ func (k *Cluster) leaseClaim(l *coordinationv1.Lease, now time.Time) []fencing.C
 		return nil
 	}
 	duration := time.Duration(*l.Spec.LeaseDurationSeconds) * time.Second
-	if claim, valid := fencing.LeaseClaim(ClaimNamespace, *l.Spec.HolderIdentity, k.clock.Ours(l.Spec.RenewTime.Time), duration, now); valid {
+	if claim, valid := fencing.LeaseClaim(ClaimNamespace, *l.Spec.HolderIdentity, k.clock.FromWallTime(l.Spec.RenewTime.Time), duration, now); valid {
 		if l.Spec.AcquireTime != nil {
-			claim.Since = k.clock.Ours(l.Spec.AcquireTime.Time)
+			claim.Since = k.clock.FromWallTime(l.Spec.AcquireTime.Time)
 		}
 		return []fencing.Claim{claim}
 	}

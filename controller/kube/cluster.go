@@ -32,15 +32,15 @@ type Cluster struct {
 	Nodes, Pods, Attachments cache.SharedIndexInformer
 	claims                   *claimWatch
 	deletions                deletions
-	volumeClaims             claimReadings
-	Budgets                  *BudgetList
+	volumeClaims             pvcCache
+	PDBs                     *PDBCache
 	// Watches records which caches are not being updated.
 	Watches health.Watches
 }
 
 // NewCluster returns a Cluster whose caches are empty until Run is called.
 func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
-	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, Budgets: newBudgetList()}
+	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, PDBs: newBudgetList()}
 	k.Nodes = NewInformer(client, sourceOf(k, "Nodes", client.CoreV1().Nodes(), trimNode), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
 	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims, replacedIndex: podReplaced})
 	k.Attachments = NewInformer(client, sourceOf(k, "VolumeAttachments", client.StorageV1().VolumeAttachments(), trimAttachment), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})

@@ -123,7 +123,7 @@ func (p ControlPlane) Quorum(node string, healthy func(node string) bool) fencin
 			continue
 		}
 		if p.etcd[n] {
-			q.Sound++
+			q.HealthyMembers++
 		}
 		if p.apiServers[n] {
 			q.APIServers++

@@ -85,9 +85,9 @@ func CordonPatch(n *corev1.Node, do fencing.DrainAction, now time.Time) []PatchO
 	return ops
 }
 
-// Residents lists the node's pods that could run elsewhere. It calls the API server, because the
+// MovablePods lists the node's pods that could run elsewhere. It calls the API server, because the
 // cache keeps no owners.
-func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, error) {
+func (k *Cluster) MovablePods(ctx context.Context, node string) ([]corev1.Pod, error) {
 	pods, err := k.listPods(ctx, node, "0")
 	return slices.DeleteFunc(withoutAbandoned(pods, k.clock.Now()), func(p corev1.Pod) bool { return idle(&p) }), err
 }

@@ -99,7 +99,7 @@ func (c ResourceClient[T, P]) List(ctx context.Context) ([]P, error) { return c.
 // Select lists the objects that match a field selector, and possibly others (see Narrowed). With an
 // *UnreadableError, it still returns the readable objects.
 func (c ResourceClient[T, P]) Select(ctx context.Context, fields string) ([]P, error) {
-	return Narrowed(fields, func(fields string) ([]P, error) { return c.list(ctx, fields) })
+	return ListWithFallback(fields, func(fields string) ([]P, error) { return c.list(ctx, fields) })
 }
 
 func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, error) {
@@ -113,7 +113,7 @@ func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, err
 		}
 		for i := range page.Items {
 			o, err := c.Typed(&page.Items[i], nil)
-			if broken, _ := Tolerate(err); len(broken) > 0 {
+			if broken, _ := SplitUnreadable(err); len(broken) > 0 {
 				unreadable = append(unreadable, broken...)
 				continue
 			}

@@ -16,9 +16,9 @@ import (
 // NotReadyReason is the reason of a Ready condition that nodefence has set.
 const NotReadyReason = "MachineOff"
 
-// CallNotReady sets Ready to Unknown, as the node lifecycle controller would. It fails if the Node
+// SetReadyUnknown sets Ready to Unknown, as the node lifecycle controller would. It fails if the Node
 // has changed. A running kubelet reverts it.
-func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
+func (k *Cluster) SetReadyUnknown(ctx context.Context, n *corev1.Node) error {
 	for i := range n.Status.Conditions {
 		ready := n.Status.Conditions[i]
 		if ready.Type != corev1.NodeReady {

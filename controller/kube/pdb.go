@@ -20,16 +20,16 @@ const (
 	budgetsFreshAfterLoss = 10 * time.Second
 )
 
-// FreshBudgets returns the maximum age of the list for a case that was recorded that long ago.
-func FreshBudgets(recorded time.Duration) time.Duration {
+// PDBMaxAge returns the maximum age of the list for a case that was recorded that long ago.
+func PDBMaxAge(recorded time.Duration) time.Duration {
 	if recorded < budgetsFresh {
 		return budgetsFreshAfterLoss
 	}
 	return budgetsFresh
 }
 
-// BudgetList caches the PodDisruptionBudgets for all cases.
-type BudgetList struct {
+// PDBCache caches the PodDisruptionBudgets for all cases.
+type PDBCache struct {
 	// reading admits one reader at a time, so that a storm causes one list call.
 	reading chan struct{}
 
@@ -37,14 +37,14 @@ type BudgetList struct {
 	readAt time.Time
 	// begunAt is when a case last requested a refresh.
 	begunAt time.Time
-	all     []PodBudget
+	all     []PDB
 	err     error
 }
 
-func newBudgetList() *BudgetList { return &BudgetList{reading: make(chan struct{}, 1)} }
+func newBudgetList() *PDBCache { return &PDBCache{reading: make(chan struct{}, 1)} }
 
-// PodBudget is one PodDisruptionBudget.
-type PodBudget struct {
+// PDB is one PodDisruptionBudget.
+type PDB struct {
 	namespace, name string
 	selector        labels.Selector
 	Allowed         int
@@ -53,17 +53,17 @@ type PodBudget struct {
 }
 
 // Key returns NAMESPACE/NAME.
-func (b PodBudget) Key() string { return b.namespace + "/" + b.name }
+func (b PDB) Key() string { return b.namespace + "/" + b.name }
 
 // Get returns the cached budgets, and whether their age is below within.
-func (l *BudgetList) Get(now time.Time, within time.Duration) (all []PodBudget, fresh bool, err error) {
+func (l *PDBCache) Get(now time.Time, within time.Duration) (all []PDB, fresh bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all, !l.readAt.IsZero() && now.Sub(l.readAt) < within, l.err
 }
 
 // Begin reports whether the caller should refresh the list. It is true once per within.
-func (l *BudgetList) Begin(now time.Time, within time.Duration) bool {
+func (l *PDBCache) Begin(now time.Time, within time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.begunAt) < within {
@@ -74,7 +74,7 @@ func (l *BudgetList) Begin(now time.Time, within time.Duration) bool {
 }
 
 // Drop empties the cache.
-func (l *BudgetList) Drop() {
+func (l *PDBCache) Drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.readAt = time.Time{}
@@ -83,10 +83,10 @@ func (l *BudgetList) Drop() {
 	l.err = nil
 }
 
-// ReadBudgets returns the PodDisruptionBudgets, listing them again unless their age is below
+// ReadPDBs returns the PodDisruptionBudgets, listing them again unless their age is below
 // within.
-func (k *Cluster) ReadBudgets(ctx context.Context, within time.Duration) ([]PodBudget, error) {
-	l := k.Budgets
+func (k *Cluster) ReadPDBs(ctx context.Context, within time.Duration) ([]PDB, error) {
+	l := k.PDBs
 	select {
 	case l.reading <- struct{}{}:
 		defer func() { <-l.reading }()
@@ -98,7 +98,7 @@ func (k *Cluster) ReadBudgets(ctx context.Context, within time.Duration) ([]PodB
 	}
 	// The API server's cache is cheap, and fresh enough.
 	list, err := k.Client.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
-	var all []PodBudget
+	var all []PDB
 	if err != nil {
 		err = fmt.Errorf("the PodDisruptionBudgets could not be read: %w", err)
 	} else {
@@ -113,15 +113,15 @@ func (k *Cluster) ReadBudgets(ctx context.Context, within time.Duration) ([]PodB
 	return all, err
 }
 
-func slimBudgets(items []policyv1.PodDisruptionBudget) []PodBudget {
-	all := make([]PodBudget, 0, len(items))
+func slimBudgets(items []policyv1.PodDisruptionBudget) []PDB {
+	all := make([]PDB, 0, len(items))
 	for i := range items {
 		p := &items[i]
 		selector, err := metav1.LabelSelectorAsSelector(p.Spec.Selector)
 		if err != nil {
 			continue // An invalid selector matches nothing in Kubernetes either.
 		}
-		all = append(all, PodBudget{namespace: p.Namespace, name: p.Name, selector: selector, Allowed: int(p.Status.DisruptionsAllowed)})
+		all = append(all, PDB{namespace: p.Namespace, name: p.Name, selector: selector, Allowed: int(p.Status.DisruptionsAllowed)})
 	}
 	return all
 }

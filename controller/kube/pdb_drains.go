@@ -19,8 +19,8 @@ const maxDrainedNodes = 10
 
 // findDrains adds to each exhausted budget the cordoned nodes that still run its pods. It calls the
 // API server, because the cache keeps no pod labels.
-func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
-	if !slices.ContainsFunc(budgets, func(b PodBudget) bool { return b.Allowed <= 0 }) {
+func (k *Cluster) findDrains(ctx context.Context, budgets []PDB) error {
+	if !slices.ContainsFunc(budgets, func(b PDB) bool { return b.Allowed <= 0 }) {
 		return nil
 	}
 	for _, node := range k.recentlyCordoned() {
@@ -38,7 +38,7 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 }
 
 // blockedPods returns how many of the pods the budget protects from eviction.
-func (b PodBudget) blockedPods(pods []corev1.Pod) (kept int) {
+func (b PDB) blockedPods(pods []corev1.Pod) (kept int) {
 	if b.Allowed > 0 {
 		return 0
 	}

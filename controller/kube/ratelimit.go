@@ -8,12 +8,14 @@ import (
 
 type urgentKey struct{}
 
-// Urgently returns a context that bypasses RateLimiter. Use it for the leader's lease, and for an
+// WithoutRateLimit returns a context that bypasses RateLimiter. Use it for the leader's lease, and for an
 // action with its reads and writes. The budget bounds the number of actions (S6).
-func Urgently(ctx context.Context) context.Context { return context.WithValue(ctx, urgentKey{}, true) }
+func WithoutRateLimit(ctx context.Context) context.Context {
+	return context.WithValue(ctx, urgentKey{}, true)
+}
 
-// AtLeisure returns a context that is rate limited again.
-func AtLeisure(ctx context.Context) context.Context {
+// WithRateLimit returns a context that is rate limited again.
+func WithRateLimit(ctx context.Context) context.Context {
 	return context.WithValue(ctx, urgentKey{}, false)
 }
 

@@ -17,11 +17,11 @@ func TestUrgentCallsPass(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := l.Wait(AtLeisure(Urgently(ctx))); err == nil || errors.Is(err, context.Canceled) {
+		if err := l.Wait(WithRateLimit(WithoutRateLimit(ctx))); err == nil || errors.Is(err, context.Canceled) {
 			t.Errorf("a call beyond the limit: got %v, want a rate limit error", err)
 		}
 		for range 100 {
-			if err := l.Wait(Urgently(ctx)); err != nil {
+			if err := l.Wait(WithoutRateLimit(ctx)); err != nil {
 				t.Fatalf("an urgent call failed: %v", err)
 			}
 		}

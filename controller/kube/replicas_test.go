@@ -62,7 +62,7 @@ func BenchmarkReplicas(b *testing.B) {
 			b.Fatal(err)
 		}
 		if i%5000 < 500 {
-			lost = append(lost, Lost{Node: node, Outage: fencing.Outage{Kind: "StatefulSet", Namespace: "shop", Name: name[:len(name)-2], Pods: fencing.NamesOf([]string{name})}})
+			lost = append(lost, Lost{Node: node, WorkloadOutage: fencing.WorkloadOutage{Kind: "StatefulSet", Namespace: "shop", Name: name[:len(name)-2], Pods: fencing.NamesOf([]string{name})}})
 		}
 	}
 	b.ReportAllocs()
@@ -108,7 +108,7 @@ func TestOnlyPodsThatWorkedMustBeReplaced(t *testing.T) {
 // Two nodes fail together. The workload need not regain the broken pod of the other node either.
 func TestBrokenPodOfAnotherFailedNodeIsNotAwaited(t *testing.T) {
 	k := clusterWithPods(t, time.Now(), memberOfDB("db-1", "node-2", true), memberOfDB("db-2", "node-2", false))
-	lost := Lost{Node: "node-1", Outage: fencing.Outage{Kind: "Cluster", Namespace: "system", Pods: fencing.NamesOf([]string{"db-0"})}}
+	lost := Lost{Node: "node-1", WorkloadOutage: fencing.WorkloadOutage{Kind: "Cluster", Namespace: "system", Pods: fencing.NamesOf([]string{"db-0"})}}
 	if got := k.Replicas([]Lost{lost})[0].Others; got != 1 {
 		t.Errorf("got %d pods elsewhere, want 1", got)
 	}
@@ -145,7 +145,7 @@ func TestReplicaAndItsReplacementCountOnce(t *testing.T) {
 		if err := cluster.Nodes.GetStore().Add(healthy); err != nil {
 			t.Fatal(err)
 		}
-		lost := Lost{Node: "node-1", Outage: fencing.Outage{Kind: deployment, Namespace: "system", Pods: fencing.NamesOf([]string{evicted.Name})}}
+		lost := Lost{Node: "node-1", WorkloadOutage: fencing.WorkloadOutage{Kind: deployment, Namespace: "system", Pods: fencing.NamesOf([]string{evicted.Name})}}
 		if got := cluster.Replicas([]Lost{lost})[0].Others; got != k.elsewhere {
 			t.Errorf("%s: got %d other replicas, want %d", name, got, k.elsewhere)
 		}

@@ -11,14 +11,14 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// claimReader returns a PersistentVolume's claim as namespace/name, or "" if it has none.
-type claimReader func(pv string) (string, error)
+// pvcReader returns a PersistentVolume's claim as namespace/name, or "" if it has none.
+type pvcReader func(pv string) (string, error)
 
 // splitAwaited divides a node's attachments into those that a workload may be waiting for, and the leftovers (S10). heartbeat is
 // the node's last one, and ofDaemons lists the claims that a completed drain has left to DaemonSets.
 //
 // The first read that finds an awaited volume is the last, because that volume alone keeps the node from being empty.
-func splitAwaited(attachments []*storagev1.VolumeAttachment, heartbeat time.Time, ofDaemons []string, claimOf claimReader) (awaited, leftovers []*storagev1.VolumeAttachment) {
+func splitAwaited(attachments []*storagev1.VolumeAttachment, heartbeat time.Time, ofDaemons []string, claimOf pvcReader) (awaited, leftovers []*storagev1.VolumeAttachment) {
 	byVolume := func(a, b *storagev1.VolumeAttachment) int { return strings.Compare(VolumeName(a), VolumeName(b)) }
 	reading := true
 	for _, va := range slices.SortedFunc(slices.Values(attachments), byVolume) {

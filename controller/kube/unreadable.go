@@ -27,9 +27,9 @@ func (e *UnreadableError) Error() string {
 // Unwrap returns the first object's error.
 func (e *UnreadableError) Unwrap() error { return e.Objects[0].Err }
 
-// Tolerate returns the objects of an *UnreadableError and a nil error, so that they do not block
+// SplitUnreadable returns the objects of an *UnreadableError and a nil error, so that they do not block
 // the readable ones. It passes other errors on.
-func Tolerate(err error) ([]Unreadable, error) {
+func SplitUnreadable(err error) ([]Unreadable, error) {
 	if e, ok := errors.AsType[*UnreadableError](err); ok {
 		return e.Objects, nil
 	}

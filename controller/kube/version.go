@@ -23,10 +23,10 @@ var (
 	gateStable   = version.MustParseGeneric("1.28")
 )
 
-// ServerSuffices returns an error if the Kubernetes version is invalid or does not support maxMode,
+// CheckServerVersion returns an error if the Kubernetes version is invalid or does not support maxMode,
 // the highest mode of any group. Only Observe is allowed then, because a taint would appear to work
 // but do nothing. gateIsOn is the configured state of TaintGate.
-func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode, gateIsOn bool) error {
+func CheckServerVersion(info *apiversion.Info, maxMode fencing.Mode, gateIsOn bool) error {
 	if maxMode == fencing.Observe {
 		return nil
 	}
@@ -51,9 +51,9 @@ func GateMayBeOff(info *apiversion.Info) bool {
 
 const maxMetricsBytes = 64 << 20
 
-// GateSaidOff reports whether the API server's metrics show TaintGate as disabled (Kubernetes 1.26
+// GateDisabledInMetrics reports whether the API server's metrics show TaintGate as disabled (Kubernetes 1.26
 // and later). The controller manager's setting is what counts, but the two usually match.
-func GateSaidOff(metrics io.Reader) (off bool, err error) {
+func GateDisabledInMetrics(metrics io.Reader) (off bool, err error) {
 	lines := bufio.NewScanner(io.LimitReader(metrics, maxMetricsBytes))
 	for lines.Scan() {
 		if l := lines.Text(); strings.HasPrefix(l, `kubernetes_feature_enabled{name="`+TaintGate+`"`) {

@@ -24,14 +24,14 @@ func TestServerSuffices(t *testing.T) {
 	} {
 		info := &apiversion.Info{GitVersion: version}
 		for _, mode := range []fencing.Mode{fencing.Confirm, fencing.Fence} {
-			if err := ServerSuffices(info, mode, false); (err == nil) != want.suffices {
+			if err := CheckServerVersion(info, mode, false); (err == nil) != want.suffices {
 				t.Errorf("%q, mode %s: got error %v, want accepted: %t", version, mode, err, want.suffices)
 			}
-			if err := ServerSuffices(info, mode, true); (err == nil) != want.withGate {
+			if err := CheckServerVersion(info, mode, true); (err == nil) != want.withGate {
 				t.Errorf("%q, mode %s, with the gate: got error %v, want accepted: %t", version, mode, err, want.withGate)
 			}
 		}
-		if err := ServerSuffices(info, fencing.Observe, false); err != nil {
+		if err := CheckServerVersion(info, fencing.Observe, false); err != nil {
 			t.Errorf("%q, mode Observe: got error %v, want none", version, err)
 		}
 		if got := GateMayBeOff(info); got != want.mayBeOff {
@@ -48,11 +48,11 @@ func TestGateSaidOff(t *testing.T) {
 		others + "kubernetes_feature_enabled{name=\"NodeOutOfServiceVolumeDetach\",stage=\"BETA\"} 0\n": true,
 		others + "kubernetes_feature_enabled{name=\"NodeOutOfServiceVolumeDetach\",stage=\"BETA\"} 1\n": false,
 	} {
-		if off, err := GateSaidOff(strings.NewReader(text)); off != want || err != nil {
+		if off, err := GateDisabledInMetrics(strings.NewReader(text)); off != want || err != nil {
 			t.Errorf("got off %t and error %v, want %t for:\n%s", off, err, want, text)
 		}
 	}
-	if _, err := GateSaidOff(strings.NewReader(strings.Repeat("x", 1<<20))); err == nil {
+	if _, err := GateDisabledInMetrics(strings.NewReader(strings.Repeat("x", 1<<20))); err == nil {
 		t.Error("got no error for a line of 1 MiB")
 	}
 }

@@ -28,7 +28,7 @@ func inTreeNames(n *corev1.Node) (names []string) {
 // inTreeVolumes returns those volumes with their possible users (S16). The Node names such a volume by its target, and
 // nodefence may not list PersistentVolumes to find its claim. Any claim without a VolumeAttachment may therefore be the
 // volume's, and the result has an entry for each possibility. removed is set if a pod was removed without a proof.
-func inTreeVolumes(names []string, attached map[string]Binding, pods []*corev1.Pod, taint corev1.Taint, removed bool) (volumes []fencing.Volume) {
+func inTreeVolumes(names []string, attached map[string]PVInfo, pods []*corev1.Pod, taint corev1.Taint, removed bool) (volumes []fencing.Volume) {
 	if len(names) == 0 {
 		return nil
 	}

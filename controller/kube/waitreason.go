@@ -101,7 +101,7 @@ func (k *Cluster) volumeReason(ctx context.Context, pod *corev1.Pod, left string
 	}
 	suspects := slices.Concat(failed, attached)
 	for _, s := range suspects[:min(len(suspects), maxVolumeReads)] {
-		if claim, err := k.ClaimOf(ctx, s.volume); err == nil && slices.Contains(claims, claim) {
+		if claim, err := k.PVCOf(ctx, s.volume); err == nil && slices.Contains(claims, claim) {
 			return s.reason
 		}
 	}

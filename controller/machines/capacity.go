@@ -108,7 +108,7 @@ type outcome struct {
 }
 
 // query takes a reading with the priority of whoever needs it.
-func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.Way) (fencing.Reading, outcome) {
+func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.ManagementPath) (fencing.Reading, outcome) {
 	level := providers.WatchPriority
 	inspector := a.inspector(pathOf{node, w.Provider})
 	if inspector != nil {
@@ -144,7 +144,7 @@ func untilTick(d time.Duration) time.Duration {
 }
 
 // postpone ends a skipped reading, and queues the node when it may be read again.
-func (a *Prober) postpone(node string, p fencing.Policy, w fleet.Way, wait time.Duration) {
+func (a *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath, wait time.Duration) {
 	path := pathOf{node, w.Provider}
 	a.capacity.postponed.Store(path, true)
 	a.Memory.Mailbox.EndReadings(node, w.Provider, nil)
@@ -160,8 +160,8 @@ func (a *Prober) postpone(node string, p fencing.Policy, w fleet.Way, wait time.
 }
 
 // warnIfBehind logs, once an hour, that the power watch has missed a whole interval.
-func (a *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.Way) {
-	last := a.Memory.Statements.Of(node, w.Source).AskedAt
+func (a *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.ManagementPath) {
+	last := a.Memory.Paths.Of(node, w.Source).AskedAt
 	if last.IsZero() || a.Clock.Now().Sub(last) <= 2*p.WatchEvery {
 		return
 	}

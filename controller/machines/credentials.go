@@ -13,13 +13,13 @@ import (
 
 // readWithCredentials calls read with the path's cached credentials. If those are invalid or rejected, and the Secret has changed
 // since, it uses the new ones, so that the cache never makes a reading fail.
-func readWithCredentials(ctx context.Context, w fleet.Way, read func(context.Context, providers.Machine) fencing.Reading) fencing.Reading {
+func readWithCredentials(ctx context.Context, w fleet.ManagementPath, read func(context.Context, providers.Machine) fencing.Reading) fencing.Reading {
 	m, err := w.Resolve(ctx)
 	if err != nil && ctx.Err() == nil {
 		m, err = w.Resolve(fresh.WithCurrentSecrets(ctx))
 	}
 	if err != nil {
-		return fencing.Reading{Failure: fencing.Failure{Kind: fencing.Misconfigured, Message: providers.CleanRaw(err.Error())}}
+		return fencing.Reading{Failure: fencing.Failure{Kind: fencing.Misconfigured, Message: providers.Sanitize(err.Error())}}
 	}
 	ctx = hosts.ForCall(ctx, !m.AllowUnproved)
 	r := read(ctx, m)

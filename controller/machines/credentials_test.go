@@ -13,7 +13,7 @@ import (
 
 func TestRejectedLoginIsRepeatedOnlyWithNewCredentials(t *testing.T) {
 	for current, want := range map[string][]string{"cached": {"cached"}, "rotated": {"cached", "rotated"}} {
-		w := fleet.Way{Machine: func(ctx context.Context) (m providers.Machine, _ error) {
+		w := fleet.ManagementPath{Machine: func(ctx context.Context) (m providers.Machine, _ error) {
 			m.Credentials.Password = "cached"
 			if fresh.WantsCurrentSecrets(ctx) {
 				m.Credentials.Password = current

@@ -31,13 +31,13 @@ func distrusts(p v1alpha1.MachineProvider) bool { return p.WrongSince != nil || 
 // NoteCase updates the paths' records after a decision. Only a case finds that a watchdog agent contradicts a path, or that
 // an operator trusts it again.
 func (a *Prober) NoteCase(before, after *fencing.Case) {
-	found := slices.ContainsFunc(after.Witnesses, func(w fencing.Witness) bool {
-		old := before.Witness(w.Provider)
-		return old != nil && old.WrongSince.IsZero() && !w.WrongSince.IsZero()
+	found := slices.ContainsFunc(after.Histories, func(w fencing.PathHistory) bool {
+		old := before.History(w.Provider)
+		return old != nil && old.ContradictedSince.IsZero() && !w.ContradictedSince.IsZero()
 	})
 	trusted := before.State == fencing.Distrusted && after.State != fencing.Distrusted
 	if found && !trusted {
-		a.Memory.Statements.Resume(*after)
+		a.Memory.Paths.Resume(*after)
 	}
 	if found || trusted {
 		a.Store.syncDistrust(after.Node)
@@ -138,13 +138,13 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 	}
 	status.Providers = slices.Clone(status.Providers)
 	now, lease := m.prober.Clock.Now(), m.prober.Memory.Renewals.Get(n.Name)
-	for _, w := range a.Ways {
+	for _, w := range a.Paths {
 		if w.Watchdog || !w.Usable() {
 			continue
 		}
-		h := m.prober.Memory.Statements.Of(n.Name, w.Source)
-		wrong := h.WrongSince(kube.NodeFacts(n), lease)
-		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && wrong.IsZero() && !lease.Late(now, fencing.LateAfter)
+		h := m.prober.Memory.Paths.Of(n.Name, w.Source)
+		wrong := h.ContradictedSince(kube.NodeFacts(n), lease)
+		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && wrong.IsZero() && !lease.Late(now, fencing.UnresponsiveAfter)
 
 		p := status.ForSource(w.Source)
 		i := slices.IndexFunc(status.Providers, func(other v1alpha1.MachineProvider) bool { return other.Provider == p.Provider })
@@ -152,7 +152,7 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
 		pass.set(&p.WrongSince, wrong, false) // An outdated contradiction would block the next leader's failover.
-		pass.set(&p.TroubleSince, cmp.Or(h.AwayAt, m.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
+		pass.set(&p.TroubleSince, cmp.Or(h.TroubleAt, m.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
 		if i >= 0 {
 			status.Providers[i] = p
 		} else if distrusts(p) {
@@ -176,7 +176,7 @@ func withTroubleOf(current, status v1alpha1.FencingMachineStatus) v1alpha1.Fenci
 // overdueRetry returns when a request to the source's BMC failed that can no longer be excused, or zero.
 func (m *Store) overdueRetry(node string, sources []fencing.Source, s fencing.Source) time.Time {
 	for _, other := range sources {
-		retry := m.prober.Memory.Statements.Of(node, other).Retry
+		retry := m.prober.Memory.Paths.Of(node, other).Retry
 		if (other.Provider == s.Provider || s.SameBMC(other)) && retry.Overdue(m.prober.Clock.Now()) {
 			return retry.Since
 		}

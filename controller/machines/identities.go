@@ -26,12 +26,12 @@ func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 }
 
 // Of returns the identity recorded for a path, by the controller's rules.
-func (l Learned) Of(n *corev1.Node, w fleet.Way) fencing.Identity {
+func (l Learned) Of(n *corev1.Node, w fleet.ManagementPath) fencing.Identity {
 	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source))
 }
 
 // With returns the path with everything recorded about its machine.
-func (l Learned) With(n *corev1.Node, w fleet.Way) fleet.Way {
+func (l Learned) With(n *corev1.Node, w fleet.ManagementPath) fleet.ManagementPath {
 	known, _ := l.known.Get(n.Name)
 	w.Expected.Learned = l.Of(n, w)
 	w.Strangers, w.RanOn = l.known.AtAddress(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source), w.Address)

@@ -27,7 +27,7 @@ type inspection struct {
 
 // Inspect returns the next reading by the power watch or an idle case, with the account's access. ok is false if a case needs the
 // machine, the path changes or ctx ends first.
-func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Way) (_ fencing.Reading, _ fencing.Access, ok bool) {
+func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
 	key, result := pathOf{n.Name, w.Provider}, make(chan inspection, 1)
 	a.inspections.Store(key, result)
 	defer a.inspections.CompareAndDelete(key, result)
@@ -49,13 +49,13 @@ func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Way) (_ fe
 }
 
 // unchanged returns the node's assignment if it has no busy case, and w still leads to its machine (S3).
-func (a *Prober) unchanged(before *corev1.Node, w fleet.Way) (fleet.Assignment, bool) {
+func (a *Prober) unchanged(before *corev1.Node, w fleet.ManagementPath) (fleet.Assignment, bool) {
 	n, there := a.Kube.Node(before.Name)
 	if a.Memory.Cases.Busy(before.Name) || !there || n.UID != before.UID {
 		return fleet.Assignment{}, false
 	}
 	assignment := a.Assign(n, fencing.Case{})
-	current, _ := assignment.Way(w.Provider)
+	current, _ := assignment.Path(w.Provider)
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
@@ -69,13 +69,13 @@ func (a *Prober) inspector(path pathOf) chan inspection {
 }
 
 // askOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
-func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.Way, inspector chan inspection) (_ fencing.Reading, deliver func()) {
+func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
 	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
 	if inspector == nil {
 		return a.askAndTest(ctx, node, w), nil
 	}
 	var found inspection
-	found.reading = a.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	found.reading = a.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	})

@@ -23,8 +23,8 @@ type permissions struct {
 
 // permission is the state of one path's test.
 type permission struct {
-	// kase and request are the case and the last request for which a test was started.
-	kase, request string
+	// caseName and request are the case and the last request for which a test was started.
+	caseName, request string
 	// due is set until a reading begins the test.
 	due bool
 	// deniedAt and deniedWhy are as in fencing.Source.
@@ -32,8 +32,8 @@ type permission struct {
 	deniedWhy string
 }
 
-// ShowPermissions adds the denied power-offs to the observation's sources, and starts the tests that are due.
-func (a *Prober) ShowPermissions(o *fencing.Observation, kase *fencing.Case, assignment fleet.Assignment) {
+// AddPermissions adds the denied power-offs to the observation's sources, and starts the tests that are due.
+func (a *Prober) AddPermissions(o *fencing.Observation, kase *fencing.Case, assignment fleet.Assignment) {
 	for _, provider := range a.updatePermissions(o, kase, assignment.Policy.Mode) {
 		a.Read(o.Node.Name, assignment, provider)
 	}
@@ -61,8 +61,8 @@ func (a *Prober) updatePermissions(o *fencing.Observation, kase *fencing.Case, m
 			p = &permission{deniedAt: a.deniedInSurvey(node, s)}
 			all.byNode[node][s.Provider] = p
 		}
-		if mode == fencing.Confirm && p.kase != kase.Name && mayAdvisePowerOff(kase) {
-			p.kase, p.due = kase.Name, true
+		if mode == fencing.Confirm && p.caseName != kase.Name && mayAdvisePowerOff(kase) {
+			p.caseName, p.due = kase.Name, true
 		}
 		if request >= 0 && p.request != o.Requests[request].ID && !p.deniedAt.IsZero() {
 			p.request, p.due = o.Requests[request].ID, true
@@ -92,20 +92,20 @@ func (a *Prober) deniedInSurvey(node string, s *fencing.Source) time.Time {
 }
 
 // askAndTest takes a reading, which also tests the permission to power off if that is due.
-func (a *Prober) askAndTest(ctx context.Context, node string, w fleet.Way) fencing.Reading {
+func (a *Prober) askAndTest(ctx context.Context, node string, w fleet.ManagementPath) fencing.Reading {
 	p := a.permissions.begin(node, w.Provider)
 	if p == nil {
-		return a.Ask(ctx, w, w.Driver.Read)
+		return a.TakeReading(ctx, w, w.Driver.Read)
 	}
 	var access fencing.Access
-	r := a.Ask(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	r := a.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, access = providers.Inspect(ctx, w.Driver, m, true)
 		return r
 	})
 	a.permissions.mu.Lock()
 	defer a.permissions.mu.Unlock()
 	if access.PowerOff == fencing.Denied {
-		p.deniedAt, p.deniedWhy = a.Clock.Now(), providers.CleanRaw(access.Account)
+		p.deniedAt, p.deniedWhy = a.Clock.Now(), providers.Sanitize(access.Account)
 	} else if !r.Failed() {
 		p.deniedAt, p.deniedWhy = time.Time{}, ""
 	}

@@ -60,12 +60,12 @@ type Store struct {
 }
 
 func newStore(c *Prober) *Store {
-	return &Store{prober: c, syncing: map[string]bool{}, client: kube.NewMachineClient(c.Records), limiter: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
+	return &Store{prober: c, syncing: map[string]bool{}, client: kube.NewMachineClient(c.MachineClient), limiter: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
 }
 
 // Load reads the stored machines, and watches for deletions until ctx ends.
 func (m *Store) Load(ctx context.Context) (wait func(), err error) {
-	watch := dynamicinformer.NewFilteredDynamicInformer(m.prober.Records, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
+	watch := dynamicinformer.NewFilteredDynamicInformer(m.prober.MachineClient, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
 	synced, enough := context.WithTimeout(ctx, loadTimeout)
 	defer enough()
 	for _, step := range []func() error{
@@ -147,13 +147,13 @@ func (m *Store) deleted(fm *machineStub) {
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
 	if m.distrustOutlivesNode(fm.Name) {
 		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
-		m.prober.Memory.Statements.Change(fm.Name, func(map[string]memory.PathState) {})
+		m.prober.Memory.Paths.Change(fm.Name, func(map[string]memory.PathState) {})
 		defer m.syncDistrust(fm.Name)
 	}
 	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		m.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
-		m.prober.Memory.Statements.BelieveChassis(fm.Name)
-		m.prober.Sooner(fm.Name, 0)
+		m.prober.Memory.Paths.BelieveChassis(fm.Name)
+		m.prober.ScheduleCheck(fm.Name, 0)
 		m.prober.Wake(fm.Name)
 	}
 }
@@ -217,9 +217,9 @@ func (m *Store) put(ctx context.Context, n *corev1.Node, status v1alpha1.Fencing
 		m.gone.Store(stored.UID, true) // Do not learn it again from a late watch event.
 		return
 	}
-	m.prober.Metrics.Unlearned.Inc()
+	m.prober.Metrics.MachineStoreErrors.Inc()
 	if !m.refused(err) {
-		m.prober.Again.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
+		m.prober.RetryLog.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
 	}
 }
 

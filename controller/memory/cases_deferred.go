@@ -77,7 +77,7 @@ func onlyProgress(before fencing.Case, dec fencing.Decision) bool {
 		len(dec.Answers) > 0 || slices.ContainsFunc(dec.Actions, acts) || slices.ContainsFunc(dec.Entries, warns) {
 		return false
 	}
-	before.Witnesses, before.Verdict, before.ProvedOffAt = after.Witnesses, after.Verdict, after.ProvedOffAt
+	before.Histories, before.Verdict, before.ProvedOffAt = after.Histories, after.Verdict, after.ProvedOffAt
 	before.NotReadySince, before.ReadySince = after.NotReadySince, after.ReadySince
 	before.Hold, before.Disruption, before.Timeline = after.Hold, after.Disruption, after.Timeline
 	before.Progress = after.Progress

@@ -13,7 +13,7 @@ func TestDefer(t *testing.T) {
 	now := time.Unix(1000, 0)
 	proving := func(node string) fencing.Case {
 		off := &fencing.Evidence{Reading: fencing.Reading{Power: fencing.Off}, Match: fencing.IdentityProved}
-		return fencing.Case{Node: node, State: fencing.Suspected, Witnesses: []fencing.Witness{{Readings: []*fencing.Evidence{off}, Streak: fencing.Streak{Count: 1}}}}
+		return fencing.Case{Node: node, State: fencing.Suspected, Histories: []fencing.PathHistory{{Readings: []*fencing.Evidence{off}, Streak: fencing.Streak{Count: 1}}}}
 	}
 	stored := &v1alpha1.FencingCase{Status: v1alpha1.FencingCaseStatus{Timeline: make([]v1alpha1.TimelineEntry, 1)}}
 	progress := func() (*Cases, fencing.Decision) {
@@ -36,7 +36,7 @@ func TestDefer(t *testing.T) {
 		"a hold":                func(_ *Cases, d *fencing.Decision) { d.Case.Hold.Reason = fencing.ReasonPaused },
 		"a warning":             func(_ *Cases, d *fencing.Decision) { d.Entries[0].Severity = fencing.Warning },
 		"a released pod":        func(_ *Cases, d *fencing.Decision) { d.Case.Exposure.Released = []fencing.Ref{"pod a/b"} },
-		"a broken proof":        func(_ *Cases, d *fencing.Decision) { d.Case.Witnesses = nil },
+		"a broken proof":        func(_ *Cases, d *fencing.Decision) { d.Case.Histories = nil },
 		"a small outage":        func(b *Cases, _ *fencing.Decision) { b.Put(fencing.Case{Node: "1"}, stored) },
 		"an unconfirmed write":  func(b *Cases, d *fencing.Decision) { b.NotStored("0", *d, true, now) },
 		"a case without status": func(b *Cases, _ *fencing.Decision) { b.Put(proving("0"), &v1alpha1.FencingCase{}) },

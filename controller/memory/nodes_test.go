@@ -15,7 +15,7 @@ func TestClaimedMachine(t *testing.T) {
 	}
 	want := func(claimed bool) {
 		t.Helper()
-		if h.Claimed("aws:///z/i-1") != claimed || h.Claimed("") || h.Claimed("aws:///z/i-9") {
+		if h.SharesProviderID("aws:///z/i-1") != claimed || h.SharesProviderID("") || h.SharesProviderID("aws:///z/i-9") {
 			t.Errorf("claimed twice is %t, want %t; %v", !claimed, claimed, h.byProvider)
 		}
 	}

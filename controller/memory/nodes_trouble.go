@@ -22,19 +22,19 @@ func (h *NodeHealth) noteRecovery(name string, before, after nodeState) {
 	if h.recovered[0].Node != name {
 		h.recovered[1] = h.recovered[0]
 	}
-	h.recovered[0] = fencing.Trouble{Node: name, Ongoing: true}
+	h.recovered[0] = fencing.UnhealthyNode{Node: name, Ongoing: true}
 }
 
 func (h *NodeHealth) dateRecoveries(now time.Time) {
 	for i, t := range h.recovered {
 		if t.Ongoing || t.EndedAt.After(now) {
-			h.recovered[i] = fencing.Trouble{Node: t.Node, EndedAt: now}
+			h.recovered[i] = fencing.UnhealthyNode{Node: t.Node, EndedAt: now}
 		}
 	}
 }
 
-// LastTrouble returns the last node but the given one that stopped being unhealthy.
-func (h *NodeHealth) LastTrouble(except string, now time.Time) fencing.Trouble {
+// LastUnhealthy returns the last node but the given one that stopped being unhealthy.
+func (h *NodeHealth) LastUnhealthy(except string, now time.Time) fencing.UnhealthyNode {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dateRecoveries(now)

@@ -19,13 +19,13 @@ func TestBulkAndSingleLookupsAgree(t *testing.T) {
 		for range 300 {
 			now = now.Add(time.Duration(rng.IntN(6)) * time.Second)
 			applyRandomEvent(rng, nodes[rng.IntN(len(nodes))], now, renewals, health)
-			health.Listen(now, renewals)
+			health.Refresh(now, renewals)
 			for _, node := range nodes {
 				state, known := health.nodes[node]
 				if all, one := state.late, renewals.Late(node, now); known && all != one {
 					t.Fatalf("seed %d: %s: late is %t in the bulk lookup, but %t in the single lookup", seed, node, all, one)
 				}
-				if all, one := health.Standings()[node], health.Standing(node); all != one {
+				if all, one := health.NeighbourStates()[node], health.NeighbourState(node); all != one {
 					t.Fatalf("seed %d: %s: Standings returned %+v, but Standing returned %+v", seed, node, all, one)
 				}
 			}

@@ -18,7 +18,7 @@ type WaitList struct {
 
 // waiter is an entry that expires unless its case is decided again.
 type waiter struct {
-	fencing.Waiting
+	fencing.BudgetWaiter
 	until time.Time
 }
 
@@ -28,15 +28,15 @@ const waiterMargin = 5 * time.Second
 func newWaitList() *WaitList { return &WaitList{waiting: map[string]waiter{}} }
 
 // Others returns the other waiting nodes, in no particular order.
-func (l *WaitList) Others(node string, now time.Time) []fencing.Waiting {
+func (l *WaitList) Others(node string, now time.Time) []fencing.BudgetWaiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all []fencing.Waiting
+	var all []fencing.BudgetWaiter
 	for n, w := range l.waiting {
 		if now.After(w.until) {
 			delete(l.waiting, n)
 		} else if n != node {
-			all = append(all, w.Waiting)
+			all = append(all, w.BudgetWaiter)
 		}
 	}
 	return all
@@ -46,7 +46,7 @@ func (l *WaitList) Others(node string, now time.Time) []fencing.Waiting {
 func (l *WaitList) Set(node string, dec fencing.Decision) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if dec.Waiting == (fencing.Waiting{}) {
+	if dec.Waiting == (fencing.BudgetWaiter{}) {
 		delete(l.waiting, node)
 		return
 	}

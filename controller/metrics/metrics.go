@@ -13,25 +13,25 @@ import (
 
 // Metrics holds the controller's collectors.
 type Metrics struct {
-	cases        *caseMetrics
-	Milestones   milestones
-	Decisions    *prometheus.CounterVec
-	Actions      *prometheus.CounterVec
-	Alerts       *prometheus.CounterVec
-	Refused      *prometheus.CounterVec
-	readings     *prometheus.CounterVec
-	readSeconds  *prometheus.HistogramVec
-	powerOffs    *prometheus.CounterVec
-	powerOns     *prometheus.CounterVec
-	Dumps        *prometheus.CounterVec
-	StoreSeconds prometheus.Histogram
-	OwnSeconds   prometheus.Histogram
-	TurnErrors   prometheus.Counter
-	Unlearned    prometheus.Counter
-	storm        prometheus.Gauge
-	Leading      prometheus.Gauge
-	reloads      *prometheus.CounterVec
-	reloaded     prometheus.Gauge
+	cases              *caseMetrics
+	Milestones         milestones
+	Decisions          *prometheus.CounterVec
+	Actions            *prometheus.CounterVec
+	Alerts             *prometheus.CounterVec
+	Refused            *prometheus.CounterVec
+	readings           *prometheus.CounterVec
+	readSeconds        *prometheus.HistogramVec
+	powerOffs          *prometheus.CounterVec
+	powerOns           *prometheus.CounterVec
+	Dumps              *prometheus.CounterVec
+	StoreSeconds       prometheus.Histogram
+	OwnSeconds         prometheus.Histogram
+	ReconcileErrors    prometheus.Counter
+	MachineStoreErrors prometheus.Counter
+	storm              prometheus.Gauge
+	Leading            prometheus.Gauge
+	reloads            *prometheus.CounterVec
+	reloaded           prometheus.Gauge
 	// Impaired is 1 while the leader cannot work.
 	Impaired prometheus.Gauge
 	// TaintDenied is 1 while the cluster denies taints.
@@ -73,21 +73,21 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 			Name: "nodefence_taint_own_duration_seconds", Help: "Time that nodefence took to apply a taint once it was permitted, excluding time spent waiting for the API server.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5},
 		}),
-		TurnErrors:  prometheus.NewCounter(prometheus.CounterOpts{Name: "nodefence_turn_errors_total", Help: "Reconciles that failed and were queued for a retry."}),
-		Unlearned:   prometheus.NewCounter(prometheus.CounterOpts{Name: "nodefence_machine_store_errors_total", Help: "Failed writes of FencingMachine objects."}),
-		storm:       prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_storm", Help: "1 while power-offs are suspended because too many nodes are, or recently were, unresponsive (a storm); otherwise 0."}),
-		Leading:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_leading", Help: "1 on the leader, 0 on standby replicas."}),
-		Impaired:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_impaired", Help: "1 if the leader has been unable to watch the cluster or to store a case for a minute; otherwise 0."}),
-		TaintDenied: prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_taint_denied", Help: "1 on the leader while the cluster denies the dry run of a taint; otherwise 0."}),
-		reloads:     counter("configuration_reloads_total", "Reloads of the configuration file, by outcome (accepted or refused).", "outcome"),
-		reloaded:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_configuration_last_reload_successful", Help: "0 if the last configuration change was rejected and the previous configuration is still in use; otherwise 1."}),
-		Fragile:     prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_fragile_workloads", Help: "Workloads that a single node's power loss would leave with no running pod until the node returns. Reported only by the leader, and only if impact.every is set."}, nil),
-		Stuck:       prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_stuck_workloads", Help: "Workloads of failed nodes that are still blocked 5 minutes after they were free to start, plus VolumeAttachments that have outlived their deleted Node for that long."}),
-		Queue:       NewQueueMetrics(),
-		Survey:      newSurveyMetrics(),
+		ReconcileErrors:    prometheus.NewCounter(prometheus.CounterOpts{Name: "nodefence_turn_errors_total", Help: "Reconciles that failed and were queued for a retry."}),
+		MachineStoreErrors: prometheus.NewCounter(prometheus.CounterOpts{Name: "nodefence_machine_store_errors_total", Help: "Failed writes of FencingMachine objects."}),
+		storm:              prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_storm", Help: "1 while power-offs are suspended because too many nodes are, or recently were, unresponsive (a storm); otherwise 0."}),
+		Leading:            prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_leading", Help: "1 on the leader, 0 on standby replicas."}),
+		Impaired:           prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_impaired", Help: "1 if the leader has been unable to watch the cluster or to store a case for a minute; otherwise 0."}),
+		TaintDenied:        prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_taint_denied", Help: "1 on the leader while the cluster denies the dry run of a taint; otherwise 0."}),
+		reloads:            counter("configuration_reloads_total", "Reloads of the configuration file, by outcome (accepted or refused).", "outcome"),
+		reloaded:           prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_configuration_last_reload_successful", Help: "0 if the last configuration change was rejected and the previous configuration is still in use; otherwise 1."}),
+		Fragile:            prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_fragile_workloads", Help: "Workloads that a single node's power loss would leave with no running pod until the node returns. Reported only by the leader, and only if impact.every is set."}, nil),
+		Stuck:              prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_stuck_workloads", Help: "Workloads of failed nodes that are still blocked 5 minutes after they were free to start, plus VolumeAttachments that have outlived their deleted Node for that long."}),
+		Queue:              NewQueueMetrics(),
+		Survey:             newSurveyMetrics(),
 	}
 	collectors := []prometheus.Collector{m.cases, m.Milestones.taint, m.Milestones.evacuation, m.Milestones.recovery, m.Decisions, m.Actions, m.Alerts, m.Refused, m.readings, m.readSeconds,
-		m.powerOffs, m.powerOns, m.Dumps, m.StoreSeconds, m.OwnSeconds, m.TurnErrors, m.Unlearned, m.storm, m.Leading, m.Impaired, m.TaintDenied, m.reloads, m.reloaded, m.Fragile, m.Stuck, m.Survey}
+		m.powerOffs, m.powerOns, m.Dumps, m.StoreSeconds, m.OwnSeconds, m.ReconcileErrors, m.MachineStoreErrors, m.storm, m.Leading, m.Impaired, m.TaintDenied, m.reloads, m.reloaded, m.Fragile, m.Stuck, m.Survey}
 	for _, c := range append(collectors, m.Queue.collectors()...) {
 		if err := r.Register(c); err != nil {
 			return nil, err
@@ -128,7 +128,7 @@ func (m *Metrics) ConfigurationInEffect() { m.reloaded.Set(1) }
 
 // ObserveReading counts a reading. took includes the login, unlike the reading's own timestamps.
 func (m *Metrics) ObserveReading(r fencing.Reading, took time.Duration) {
-	outcome := r.Said()
+	outcome := r.Summary()
 	if r.Failed() {
 		outcome = r.Failure.Kind.String()
 	}

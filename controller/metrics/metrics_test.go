@@ -52,11 +52,11 @@ nodefence_unusable_cases 1
 // bounded if every node is in its own domain.
 func TestSurveyMetrics(t *testing.T) {
 	m := newSurveyMetrics()
-	bad := fencing.Readiness{Reason: fencing.ReasonUnreachable}
-	soon := fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}
-	m.Set("node-1", "workers", "a", fencing.Readiness{})
+	bad := fencing.Fenceability{Reason: fencing.ReasonUnreachable}
+	soon := fencing.Fenceability{Reason: fencing.ReasonTrustEnds, Warning: true}
+	m.Set("node-1", "workers", "a", fencing.Fenceability{})
 	m.Set("node-2", "workers", "a", soon)
-	m.Set("node-3", "workers", "b", fencing.Readiness{})
+	m.Set("node-3", "workers", "b", fencing.Fenceability{})
 	m.Set("node-3", "workers", "b", bad)
 	m.Set("node-4", "workers", "b", bad)
 	m.Forget("node-4")
@@ -67,7 +67,7 @@ nodefence_machine_warnings{domain="a",group="workers",reason="CertificateExpires
 nodefence_unfenceable_machines{domain="b",group="workers",reason="Unreachable"} 1
 `)
 	for i := range 5000 {
-		m.Set(fmt.Sprint("node-", i), "workers", fmt.Sprintf("host-%04d", i), fencing.Readiness{})
+		m.Set(fmt.Sprint("node-", i), "workers", fmt.Sprintf("host-%04d", i), fencing.Fenceability{})
 	}
 	if n := testutil.CollectAndCount(m); n != maxDomains+1 {
 		t.Errorf("got %d series for 5,000 domains, want %d", n, maxDomains+1)

@@ -95,9 +95,9 @@ func TestAlertmanager(t *testing.T) {
 	channel := fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s', cluster: prod}\n", a.url)
 	first := start(t, channel)
 	one, two := heldCase("node-1", time.Now()), heldCase("node-2", time.Now())
-	first.Tell(message.OfDecision(one)...)
-	first.Tell(message.OfDecision(two)...)
-	first.Tell(message.OfStorm(fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonStorm, Message: "7 of 9 nodes are silent"}))
+	first.Notify(message.OfDecision(one)...)
+	first.Notify(message.OfDecision(two)...)
+	first.Notify(message.OfStorm(fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonStorm, Message: "7 of 9 nodes are silent"}))
 	await(t, "three alerts are active in two groups", func() bool { all := a.active(t); return len(all["FencingHeld"]) == 2 && len(all["FencingStorm"]) == 1 })
 	got := a.active(t)["FencingHeld"][0]
 	for label, want := range map[string]string{"severity": "warning", "reason": "PoweredOn", "group": "workers", "cluster": "prod", "case": got.Labels["node"] + "-1"} {
@@ -108,12 +108,12 @@ func TestAlertmanager(t *testing.T) {
 	if !strings.Contains(got.Annotations["description"], "nodefence explain") || !strings.HasSuffix(got.Annotations["runbook_url"], "/runbook.md#the-machine-is-still-on") {
 		t.Errorf("got annotations %v, want the explain command and the runbook link", got.Annotations)
 	}
-	first.Tell(message.OfDecision(closeCase(one, time.Now()))...)
+	first.Notify(message.OfDecision(closeCase(one, time.Now()))...)
 	await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
 	first.end()
 	// The second case closes while there is no leader.
 	second := start(t, channel)
-	second.Tell(message.OfResumed(closeCase(two, time.Now()).Case, time.Now())...)
+	second.Notify(message.OfResumed(closeCase(two, time.Now()).Case, time.Now())...)
 	await(t, "the next leader resolves the other alert", func() bool { return len(a.active(t)["FencingHeld"]) == 0 })
 	if len(a.active(t)["FencingStorm"]) != 1 {
 		t.Error("the storm alert is no longer active")
@@ -132,9 +132,9 @@ func TestAlertmanagerWithAWrongClock(t *testing.T) {
 			began := time.Now().Truncate(time.Second)
 			first, now := lead(skew)
 			one, two := heldCase("node-1", now()), heldCase("node-2", now())
-			first.Tell(message.OfDecision(one)...)
-			first.Tell(message.OfDecision(two)...)
-			first.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{Reason: fencing.ReasonRefused}, now()))
+			first.Notify(message.OfDecision(one)...)
+			first.Notify(message.OfDecision(two)...)
+			first.Notify(message.OfMachine("node-3", "workers", fencing.Fenceability{Reason: fencing.ReasonRefused}, now()))
 			await(t, "three alerts fire", func() bool {
 				all := a.active(t)
 				return len(all["FencingHeld"]) == 2 && len(all["MachineNotFenceable"]) == 1
@@ -143,20 +143,20 @@ func TestAlertmanagerWithAWrongClock(t *testing.T) {
 			if machine.StartsAt.Before(began) || machine.StartsAt.After(time.Now()) || machine.EndsAt.Before(began.Add(5*time.Minute)) {
 				t.Errorf("got an alert from %s to %s, want it to start after %s and to last for resolve_timeout", machine.StartsAt, machine.EndsAt, began)
 			}
-			first.Tell(message.OfDecision(closeCase(one, now()))...)
+			first.Notify(message.OfDecision(closeCase(one, now()))...)
 			await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
 			record := first.Record()
 			first.end()
 
 			second, now := lead(-skew)
 			second.Resume(record)
-			second.Tell(message.OfResumed(closeCase(two, now()).Case, now())...)
+			second.Notify(message.OfResumed(closeCase(two, now()).Case, now())...)
 			await(t, "the next leader resolves the other case's alert, and renews the machine's", func() bool {
 				all := a.active(t)
 				renewed := all["MachineNotFenceable"]
 				return len(all["FencingHeld"]) == 0 && len(renewed) == 1 && renewed[0].EndsAt.After(machine.EndsAt) && renewed[0].StartsAt.Equal(machine.StartsAt)
 			})
-			second.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{}, now()))
+			second.Notify(message.OfMachine("node-3", "workers", fencing.Fenceability{}, now()))
 			await(t, "all alerts are resolved", func() bool { return len(a.active(t)) == 0 })
 		})
 	}

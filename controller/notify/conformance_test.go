@@ -56,7 +56,7 @@ func checkConformance(t *testing.T, x *fakeInternet, s *serviceSpec, id, behavio
 	b := start(t, channelTo(t, x, s, id), useDefaultTransport)
 	now := time.Now()
 	dec := heldCase("node-1", now)
-	b.Tell(message.OfDecision(dec)...)
+	b.Notify(message.OfDecision(dec)...)
 	await(t, "the service receives a request", func() bool { return len(p.requestTimes()) > 0 })
 	switch behaviour {
 	case rejectsPermanently:
@@ -64,7 +64,7 @@ func checkConformance(t *testing.T, x *fakeInternet, s *serviceSpec, id, behavio
 			return strings.Contains(b.diagnostics(), "rejected a message") && b.count(t, "it", "dropped") == 1
 		})
 		p.behave(accepts)
-		b.Tell(message.OfDecision(heldCase("node-2", now))...)
+		b.Notify(message.OfDecision(heldCase("node-2", now))...)
 		await(t, "the next message arrives", func() bool { return p.countAbout("node-2") == 1 })
 		if n := p.countAbout("node-1"); n != 0 || len(p.requestTimes()) != 2 {
 			t.Errorf("the rejected message arrived %d times in %d requests, want 0 in 2", n, len(p.requestTimes()))
@@ -79,7 +79,7 @@ func checkConformance(t *testing.T, x *fakeInternet, s *serviceSpec, id, behavio
 	if at := p.requestTimes(); behaviour == rateLimits && at[1].Sub(at[0]) < retryAfter-100*time.Millisecond {
 		t.Errorf("the service requested a delay of %s, but the retry came after %s", retryAfter, at[1].Sub(at[0]))
 	}
-	b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
+	b.Notify(message.OfDecision(closeCase(dec, time.Now()))...)
 	await(t, "the resolution arrives", func() bool {
 		open, _ := p.open()
 		all := p.all()

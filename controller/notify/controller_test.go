@@ -14,13 +14,13 @@ func TestNextLeaderResolvesControllerAlerts(t *testing.T) {
 		reasons := []fencing.Reason{fencing.ReasonImpaired, fencing.ReasonConfigurationRefused}
 		first := start(t, channel)
 		for _, r := range reasons {
-			first.Tell(message.OfController(r, "the cause", time.Now()))
+			first.Notify(message.OfController(r, "the cause", time.Now()))
 		}
 		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		first.end()
 		second := start(t, channel)
 		for i, r := range reasons {
-			second.Tell(message.OfController(r, "", time.Now()))
+			second.Notify(message.OfController(r, "", time.Now()))
 			await(t, string(r)+" is resolved", func() bool { open, _ := p.open(); return len(open) == 1-i })
 		}
 	})

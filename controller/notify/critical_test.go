@@ -35,7 +35,7 @@ func escalate(dec fencing.Decision, reason fencing.Reason) fencing.Decision {
 }
 
 func (b *testNotifier) decided(dec fencing.Decision) fencing.Decision {
-	b.Tell(message.OfDecision(dec)...)
+	b.Notify(message.OfDecision(dec)...)
 	return dec
 }
 
@@ -45,7 +45,7 @@ func (v virtual) takeOver(t *testing.T, record []byte, cases ...fencing.Case) *t
 	b := v.startLeader(t, "")
 	b.Resume(record)
 	for _, kase := range cases {
-		b.Tell(message.OfResumed(kase, time.Now())...)
+		b.Notify(message.OfResumed(kase, time.Now())...)
 	}
 	b.Settle(func(name string) bool {
 		return slices.ContainsFunc(cases, func(c fencing.Case) bool { return c.Name == name })
@@ -120,7 +120,7 @@ func TestAlertsEndWithoutTheTimeline(t *testing.T) {
 			b.decided(closeCase(dec, time.Now()))
 		},
 		"deleted": func(_ *testing.T, _ virtual, b *testNotifier, dec fencing.Decision) {
-			b.Tell(message.OfDeleted(dec.Case, time.Now()))
+			b.Notify(message.OfDeleted(dec.Case, time.Now()))
 		},
 		"deleted between leaders": func(t *testing.T, v virtual, b *testNotifier, dec fencing.Decision) {
 			b.end()
@@ -212,7 +212,7 @@ func TestCriticalOutlastsAnOutage(t *testing.T) {
 		advance(time.Minute)
 		b.decided(closeCase(dec, time.Now()))
 		advance(3 * time.Hour)
-		b.Tell(message.OfForgotten("node-2", time.Now()))
+		b.Notify(message.OfForgotten("node-2", time.Now()))
 		v.behave(accepts)
 		advance(10 * time.Minute)
 		v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
@@ -238,12 +238,12 @@ func TestCriticalAsTheLastEntry(t *testing.T) {
 // TestCriticalAndTheNextLeader checks that a new leader delivers exactly the critical notices that
 // the previous leader did not, however long ago they were raised.
 func TestCriticalAndTheNextLeader(t *testing.T) {
-	for _, tt := range []struct{ service, record, kase string }{
+	for _, tt := range []struct{ service, record, caseName string }{
 		{accepts, "current", "open"}, {accepts, "current", "closed"}, {accepts, "current", "deleted"},
 		{returns500, "current", "open"}, {returns500, "current", "closed"}, {returns500, "current", "deleted"},
 		{returns500, "stale", "open"}, {returns500, "stale", "closed"}, {returns500, "lost", "open"},
 	} {
-		t.Run(tt.service+" "+tt.record+" "+tt.kase, func(t *testing.T) {
+		t.Run(tt.service+" "+tt.record+" "+tt.caseName, func(t *testing.T) {
 			eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
 				first := v.startLeader(t, "")
 				dec := first.decided(heldCase("node-1", time.Now()))
@@ -256,12 +256,12 @@ func TestCriticalAndTheNextLeader(t *testing.T) {
 				first.end()
 				v.behave(accepts)
 
-				cases := map[string][]fencing.Case{"open": {dec.Case}, "closed": {closeCase(dec, time.Now()).Case}}[tt.kase]
+				cases := map[string][]fencing.Case{"open": {dec.Case}, "closed": {closeCase(dec, time.Now()).Case}}[tt.caseName]
 				second := v.takeOver(t, records[tt.record], cases...)
 				advance(10 * time.Minute)
 				second.end()
 				third := v.takeOver(t, second.Record(), cases...)
-				if tt.kase == "open" {
+				if tt.caseName == "open" {
 					third.decided(closeCase(dec, time.Now()))
 				}
 				advance(time.Minute)
@@ -470,7 +470,7 @@ func TestCriticalHoldReturns(t *testing.T) {
 						if got := strings.Join(v.notifications(), "\n"); strings.Contains(got, "(reminder)") {
 							t.Errorf("a new hold is called a reminder: %.2000s", got)
 						}
-						b.Tell(message.OfDeleted(dec.Case, time.Now()))
+						b.Notify(message.OfDeleted(dec.Case, time.Now()))
 						advance(time.Minute)
 						v.wantAllResolved(t)
 					})

@@ -17,16 +17,16 @@ import (
 )
 
 func degradedNotice(node string, r fencing.Reason) message.Notice {
-	return message.OfIllness(node, "workers", fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: r})
+	return message.OfDegraded(node, "workers", fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: r})
 }
 
 // TestDegradedNodeHasItsOwnAlert checks that a degraded node's alert is separate from the alert about its machine.
 func TestDegradedNodeHasItsOwnAlert(t *testing.T) {
 	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
-		b.Tell(degradedNotice("node-1", fencing.ReasonIll), message.OfMachine("node-1", "workers", unreachable, time.Now()))
+		b.Notify(degradedNotice("node-1", fencing.ReasonIll), message.OfMachine("node-1", "workers", unreachable, time.Now()))
 		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
-		b.Tell(degradedNotice("node-1", fencing.ReasonWell))
+		b.Notify(degradedNotice("node-1", fencing.ReasonWell))
 		await(t, "one alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 	})
 }
@@ -36,11 +36,11 @@ type inbox chan string
 
 func (inbox) Close() {}
 
-func (in inbox) Do(_ context.Context, q providers.Request) (providers.Answer, error) {
+func (in inbox) Do(_ context.Context, q providers.Request) (providers.Response, error) {
 	var e struct{ Data struct{ Node, Reason string } }
 	err := json.Unmarshal(q.Body, &e)
 	in <- e.Data.Node + " " + e.Data.Reason
-	return providers.Answer{Status: http.StatusOK}, err
+	return providers.Response{Status: http.StatusOK}, err
 }
 
 // TestNextLeaderAndDegradedNodes checks that the next leader does not report a degraded node again, and resolves the alert
@@ -56,7 +56,7 @@ func TestNextLeaderAndDegradedNodes(t *testing.T) {
 			b.Resume(record)
 			b.Settle(func(string) bool { return true }, func(string) bool { return true })
 			for _, node := range nodes {
-				b.Tell(degradedNotice(node, fencing.ReasonIll))
+				b.Notify(degradedNotice(node, fencing.ReasonIll))
 			}
 			time.Sleep(10 * time.Minute)
 			record = b.Record()

@@ -65,8 +65,8 @@ func TestManyAlerts(t *testing.T) {
 	const nodes = 3000
 	for i := range nodes {
 		node := fmt.Sprintf("ip-10-0-%d-%d.eu-central-1.compute.internal", i/250, i%250)
-		b.Tell(message.OfMachine(node, "workers", unreachable, now),
-			message.OfMachine(node, "workers", fencing.Readiness{}, now.Add(time.Minute)),
+		b.Notify(message.OfMachine(node, "workers", unreachable, now),
+			message.OfMachine(node, "workers", fencing.Fenceability{}, now.Add(time.Minute)),
 			message.OfMachine(node, "workers", unreachable, now.Add(3*time.Minute)))
 	}
 	await(t, "all alerts are active", func() bool { return a.count() == nodes })
@@ -111,7 +111,7 @@ func TestOtherChannelsReportAFailure(t *testing.T) {
 		func(s *notify.Settings) {
 			s.Now = func() time.Time { mu.Lock(); defer mu.Unlock(); return time.Now().Add(ahead) }
 		})
-	b.Tell(message.OfDecision(heldCase("node-1", begin))...)
+	b.Notify(message.OfDecision(heldCase("node-1", begin))...)
 	await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
 	mu.Lock()
 	ahead = time.Minute
@@ -188,7 +188,7 @@ func TestFixableRejectionIsRetried(t *testing.T) {
 			p := x.addService(id, tt.s)
 			p.behave(rejectsPermanently)
 			b := start(t, channelTo(t, x, tt.s, id))
-			b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+			b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 			await(t, "the message is rejected", func() bool { return b.count(t, "it", "failed") > 0 })
 			p.behave(accepts)
 			await(t, "the message arrives", func() bool { return p.countAbout("node-1") == 1 })
@@ -204,9 +204,9 @@ func TestResolutionsDoNotDisplaceWarnings(t *testing.T) {
 	p.behave(returns500)
 	b := start(t, channelTo(t, x, s, "MANYENDS"))
 	now := time.Now()
-	b.Tell(message.OfDecision(heldCase("node-0", now))...)
+	b.Notify(message.OfDecision(heldCase("node-0", now))...)
 	for i := range 1500 {
-		b.Tell(message.OfResumed(closeCase(heldCase(fmt.Sprintf("old-%d", i), now.Add(-time.Hour)), now.Add(-30*time.Minute)).Case, now)...)
+		b.Notify(message.OfResumed(closeCase(heldCase(fmt.Sprintf("old-%d", i), now.Add(-time.Hour)), now.Add(-30*time.Minute)).Case, now)...)
 	}
 	p.behave(accepts)
 	await(t, "the warning arrives first", func() bool { return len(p.all()) > 0 })

@@ -69,7 +69,7 @@ func (d destination) send(ctx context.Context, m *sender.Message) (string, error
 
 // destination returns where a Webhook or Shoutrrr channel sends.
 func (w *worker) destination(c providers.Credentials) (to destination, err error) {
-	to.timeout = w.s.Patience
+	to.timeout = w.s.AttemptTimeout
 	if w.ch.Kind == config.Webhook {
 		to.Sender = webhook.Sender{URL: w.ch.URL, Credentials: c, Post: w.post, Now: w.s.Now}
 		return to, nil
@@ -125,7 +125,7 @@ func (w *worker) newSender(address string) (sender.Sender, error) {
 		if err != nil {
 			return nil, err
 		}
-		return mail.New(*u, trust, 2*w.s.Patience)
+		return mail.New(*u, trust, 2*w.s.AttemptTimeout)
 	case u.Scheme == "teams" && strings.HasPrefix(u.Query().Get("host"), "https://"): // Current Shoutrrr wraps a workflow's URL.
 		return teams.Workflow{URL: u.Query().Get("host")}, nil
 	case u.Scheme == "jsm" && u.Host != "" && path[0] != "":
@@ -174,15 +174,15 @@ func isSlack(u *url.URL) bool {
 }
 
 // post is the channel's sender.PostFunc.
-func (w *worker) post(ctx context.Context, to string, header http.Header, body []byte) (providers.Answer, error) {
+func (w *worker) post(ctx context.Context, to string, header http.Header, body []byte) (providers.Response, error) {
 	return w.request(ctx, http.MethodPost, to, header, body)
 }
 
 // request makes one request with the channel's TLS settings. Its errors omit the response, which may quote the headers (S13).
-func (w *worker) request(ctx context.Context, method, to string, header http.Header, body []byte) (providers.Answer, error) {
+func (w *worker) request(ctx context.Context, method, to string, header http.Header, body []byte) (providers.Response, error) {
 	cfg, err := w.ch.Trust().Config(providers.Pins{})
 	if err != nil {
-		return providers.Answer{}, err
+		return providers.Response{}, err
 	}
 	a, err := w.s.do(ctx, cfg, providers.Request{Method: method, URL: to, Header: header, Body: body})
 	if err != nil {
@@ -192,10 +192,10 @@ func (w *worker) request(ctx context.Context, method, to string, header http.Hea
 }
 
 // do makes one request with the given TLS settings.
-func (s *Settings) do(ctx context.Context, trust *tls.Config, r providers.Request) (providers.Answer, error) {
+func (s *Settings) do(ctx context.Context, trust *tls.Config, r providers.Request) (providers.Response, error) {
 	conn := s.Connect(trust)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.AttemptTimeout)
 	defer cancel()
 	return conn.Do(ctx, r)
 }

@@ -34,13 +34,13 @@ func TestExactlyOnceWithFlakyService(t *testing.T) {
 		first, all := v.startLeader(t, ""), make([]fencing.Decision, cases)
 		withRandomFaults(func(i int) {
 			all[i] = heldCase(fmt.Sprint("node-", i), time.Now())
-			first.Tell(message.OfDecision(all[i])...)
+			first.Notify(message.OfDecision(all[i])...)
 		})
 		notified := func(node string) bool { return p.countAbout(node) > 0 }
 		for i := range cases {
 			await(t, fmt.Sprintf("node-%d is reported (seed %d)", i, seed), func() bool { return notified(fmt.Sprint("node-", i)) })
 		}
-		await(t, "the channel has recovered", func() bool { return len(notify.Outages(first.Record())) == 0 })
+		await(t, "the channel has recovered", func() bool { return len(notify.ChannelOutages(first.Record())) == 0 })
 		advance(time.Minute)
 		record := first.Record()
 		first.end()
@@ -48,12 +48,12 @@ func TestExactlyOnceWithFlakyService(t *testing.T) {
 		second := v.startLeader(t, "")
 		second.Resume(record)
 		for _, dec := range all[1:] { // The first case was deleted.
-			second.Tell(message.OfResumed(dec.Case, time.Now())...)
+			second.Notify(message.OfResumed(dec.Case, time.Now())...)
 		}
-		second.Settle(func(kase string) bool { return kase != all[0].Case.Name }, func(string) bool { return true })
+		second.Settle(func(caseName string) bool { return caseName != all[0].Case.Name }, func(string) bool { return true })
 		withRandomFaults(func(i int) {
 			if i > 0 {
-				second.Tell(message.OfDecision(closeCase(all[i], time.Now()))...)
+				second.Notify(message.OfDecision(closeCase(all[i], time.Now()))...)
 			}
 		})
 		ended := func(node string) (n int) {
@@ -86,15 +86,15 @@ func TestMailAndTheNextLeader(t *testing.T) {
 	channel := serveMail(t, m, "oncall@example.com")
 	first := start(t, channel)
 	stays, goes := heldCase("node-1", time.Now()), heldCase("node-2", time.Now())
-	first.Tell(append(message.OfDecision(stays), message.OfDecision(goes)...)...)
+	first.Notify(append(message.OfDecision(stays), message.OfDecision(goes)...)...)
 	await(t, "both emails are sent", func() bool { return first.count(t, "mail", "sent") == 2 })
 	record := first.Record()
 	first.end()
 	second := start(t, channel)
 	second.Resume(record)
-	second.Tell(message.OfResumed(stays.Case, time.Now())...)
-	second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
-	second.Tell(message.OfDecision(closeCase(stays, time.Now()))...)
+	second.Notify(message.OfResumed(stays.Case, time.Now())...)
+	second.Settle(func(caseName string) bool { return caseName != goes.Case.Name }, func(string) bool { return true })
+	second.Notify(message.OfDecision(closeCase(stays, time.Now()))...)
 	await(t, "the resolution arrives", func() bool { return len(m.all()) > 2 })
 	if all := m.all(); len(all) != 3 || !strings.Contains(all[2].text, "node-1: The node is back") {
 		t.Errorf("got %d emails, want 3, ending with the recovery of node-1: %v", len(all), all)

@@ -112,7 +112,7 @@ func (n *Notifier) resumeOutage(channel string, o *outage) {
 	if o == nil || !o.Told {
 		return
 	}
-	notice := outageNotice(o.Outage)
+	notice := outageNotice(o.ChannelOutage)
 	notice.Quiet = true
 	n.broadcastLocked(channel, notice)
 }
@@ -157,7 +157,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 		}
 		n.settleIllness()
 		if stormy && !b.sawStorm() {
-			n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
+			n.Notify(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 		}
 		// These resolutions are rarely needed, so they wait until whatever ended the last term no longer affects the channels.
 		if delay.Sleep(term, settleAfter) {
@@ -204,7 +204,7 @@ func (n *Notifier) settleIllness() {
 	for _, w := range n.workers {
 		for node := range w.previous.Ill {
 			if !n.conditions.sawIllness(node) {
-				w.offer(message.OfIllness(node, "", over), over.At)
+				w.offer(message.OfDegraded(node, "", over), over.At)
 			}
 		}
 		w.wake()
@@ -278,9 +278,9 @@ func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
 
 // mayHaveMissed reports whether the previous leader may not have delivered a case's warnings: the channel was failing, a page was
 // still queued, or the record is older than the case's first page. This leader then sends those that are open (S14).
-func (w *worker) mayHaveMissed(kase string) bool {
-	_, recorded := w.previous.Open[kase]
-	return w.previous.Fails != nil || w.previous.Queued[kase] || !recorded
+func (w *worker) mayHaveMissed(caseName string) bool {
+	_, recorded := w.previous.Open[caseName]
+	return w.previous.Fails != nil || w.previous.Queued[caseName] || !recorded
 }
 
 // replayWarnings queues the open warnings in a case's timeline if the channel may have missed them. The hold has its own notice.
@@ -288,7 +288,7 @@ func (w *worker) replayWarnings(kase fencing.Case, now time.Time) {
 	if !kase.Open() || !w.mayHaveMissed(kase.Name) {
 		return
 	}
-	for _, n := range message.Told(kase) {
+	for _, n := range message.PossiblySent(kase) {
 		n.Resumed = true
 		expired := now.Sub(n.Entry.At) >= maxAge
 		if stillWarns(&kase, n.Entry, now) && !expired && w.ch.Wants(n) && !w.sentBefore(&n) {
@@ -325,8 +325,8 @@ type delivery struct {
 }
 
 // deliveryID returns an ID that every leader derives alike from a timeline entry.
-func deliveryID(kase string, reason fencing.Reason, at time.Time) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", kase, reason, at.UnixMicro()))
+func deliveryID(caseName string, reason fencing.Reason, at time.Time) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", caseName, reason, at.UnixMicro()))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 

@@ -29,7 +29,7 @@ type health struct {
 
 // outage is a channel's failure and how it was reported. It is stored in the record.
 type outage struct {
-	message.Outage
+	message.ChannelOutage
 	// Lost counts the messages dropped during the outage.
 	Lost int `json:"lost,omitempty"`
 	// Told is set once the other channels have reported it. Said is the last call of
@@ -71,12 +71,12 @@ func (s *health) lose(n int) {
 }
 
 // updateOutage starts or continues an outage, and reports whether Settings.Trouble is due.
-func updateOutage(t **outage, o message.Outage) (say bool) {
+func updateOutage(t **outage, o message.ChannelOutage) (say bool) {
 	if *t == nil {
-		*t = &outage{Outage: message.Outage{Since: o.Tried}}
+		*t = &outage{ChannelOutage: message.ChannelOutage{Since: o.Tried}}
 	}
 	o.Since = (*t).Since
-	(*t).Outage = o
+	(*t).ChannelOutage = o
 	if !(*t).Said.IsZero() && o.Tried.Sub((*t).Said) < reportEvery {
 		return false
 	}
@@ -86,7 +86,7 @@ func updateOutage(t **outage, o message.Outage) (say bool) {
 
 // fail starts or continues an outage. say is set if Settings.Trouble is due, and tell is set once, when the outage has lasted
 // for tellAfter.
-func (s *health) fail(o message.Outage, tellAfter time.Duration) (say, tell bool) {
+func (s *health) fail(o message.ChannelOutage, tellAfter time.Duration) (say, tell bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	say = updateOutage(&s.failing, o)
@@ -105,7 +105,7 @@ func (s *health) end() *outage {
 }
 
 // outageNotice returns the warning about an outage.
-func outageNotice(o message.Outage) message.Notice {
+func outageNotice(o message.ChannelOutage) message.Notice {
 	n := message.OfChannel(o.Channel, o.Answer, o.Tried)
 	n.Remedy = o.Remedy
 	return n
@@ -117,7 +117,7 @@ func (w *worker) failed(err error) {
 	if w.ch.Kind == config.Shoutrrr && !w.to.channelTLS {
 		trust = trustInSystem
 	}
-	o := message.Outage{Channel: w.ch.Name, Tried: w.s.Now(), Answer: err.Error(), Remedy: remedy(w.ch.From, trust, err), Waiting: w.queue.length()}
+	o := message.ChannelOutage{Channel: w.ch.Name, Tried: w.s.Now(), Answer: err.Error(), Remedy: remedy(w.ch.From, trust, err), Waiting: w.queue.length()}
 	say, tell := w.health.fail(o, notifyOthersAfter)
 	w.s.Log.Warn("failed to send a notification; will retry", zap.String("channel", w.ch.Name), zap.Error(err))
 	if say {
@@ -143,7 +143,7 @@ func (w *worker) recovered() {
 
 // missed reports a message that did not reach every recipient.
 func (w *worker) missed(why string) {
-	o := message.Outage{
+	o := message.ChannelOutage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: why,
 		Remedy: "At least one recipient is not receiving notifications. Check the recipients in " + credentialsSource(w.ch.From) + ".",
 	}
@@ -161,7 +161,7 @@ func (w *worker) refused(m *outgoing, f sender.Failure) {
 	w.notePages(m, false)
 	w.queue.done(m.items)
 	w.drop(len(m.items), "permanently rejected: "+f.Text)
-	o := message.Outage{
+	o := message.ChannelOutage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.Text,
 		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.Headline(sender.LockScreen),
 	}

@@ -14,7 +14,7 @@ func TestHealthSharesNoOutageWithItsCallers(t *testing.T) {
 	h.set(failing, partial)
 	gotFailing, gotPartial := h.get()
 
-	attempt := message.Outage{Tried: time.Unix(1, 0), Answer: "500"}
+	attempt := message.ChannelOutage{Tried: time.Unix(1, 0), Answer: "500"}
 	h.fail(attempt, 0)
 	updateOutage(&h.partial, attempt)
 

@@ -33,10 +33,10 @@ func (a *offsetClock) use(s *notify.Settings) {
 }
 
 // awaitOutage waits until exactly one channel outage is recorded, and returns it.
-func awaitOutage(t *testing.T, b *testNotifier) message.Outage {
+func awaitOutage(t *testing.T, b *testNotifier) message.ChannelOutage {
 	t.Helper()
-	await(t, "an outage is recorded", func() bool { return len(notify.Outages(b.Record())) == 1 })
-	return notify.Outages(b.Record())[0]
+	await(t, "an outage is recorded", func() bool { return len(notify.ChannelOutages(b.Record())) == 1 })
+	return notify.ChannelOutages(b.Record())[0]
 }
 
 // TestOutage checks that a failing channel is recorded with the start time, the response and a remedy. The record
@@ -47,7 +47,7 @@ func TestOutage(t *testing.T) {
 		p.behave(returns500)
 		begin := time.Now()
 		first := start(t, channel)
-		first.Tell(message.OfDecision(heldCase("node-1", begin))...)
+		first.Notify(message.OfDecision(heldCase("node-1", begin))...)
 		seen := awaitOutage(t, first)
 		if seen.Channel != "it" || seen.Partly || seen.Since.Before(begin) || seen.Tried.Before(seen.Since) || !strings.Contains(seen.Answer, "500") || seen.Remedy == "" {
 			t.Errorf("got %+v, want a total outage with its times, status 500 and a remedy", seen)
@@ -60,8 +60,8 @@ func TestOutage(t *testing.T) {
 			t.Errorf("the next leader recorded %+v, want the original start time %s", again, seen.Since)
 		}
 		p.behave(accepts)
-		second.Tell(message.OfDecision(heldCase("node-1", begin))...)
-		await(t, "the outage ends", func() bool { return len(notify.Outages(second.Record())) == 0 })
+		second.Notify(message.OfDecision(heldCase("node-1", begin))...)
+		await(t, "the outage ends", func() bool { return len(notify.ChannelOutages(second.Record())) == 0 })
 	})
 }
 
@@ -82,7 +82,7 @@ func TestRemedies(t *testing.T) {
 		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + secretFile(t, "nonsense://x/y") + "}": {"not a valid Shoutrrr URL", "the URL and the credentials in the file "},
 	} {
 		b := start(t, "- {name: it, "+channel+"}\n")
-		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+		b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 		if o := awaitOutage(t, b); !strings.Contains(o.Answer, want[0]) || !strings.Contains(o.Remedy, want[1]) {
 			t.Errorf("%s: got %+v, want %q", channel, o, want)
 		}
@@ -95,15 +95,15 @@ func TestRemedies(t *testing.T) {
 func TestPartlyReached(t *testing.T) {
 	m := &mailbox{codes: map[string]string{"gone@example.com": "550 5.1.1 user unknown"}}
 	b := start(t, serveMail(t, m, "gone@example.com,a@example.com"))
-	b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+	b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 	if o := awaitOutage(t, b); !o.Partly || !strings.Contains(o.Answer, "550") {
 		t.Errorf("got %+v, want a partial outage with code 550", o)
 	}
 	m.mu.Lock()
 	m.codes = nil
 	m.mu.Unlock()
-	b.Tell(message.OfDecision(heldCase("node-2", time.Now()))...)
-	await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
+	b.Notify(message.OfDecision(heldCase("node-2", time.Now()))...)
+	await(t, "the outage ends", func() bool { return len(notify.ChannelOutages(b.Record())) == 0 })
 }
 
 // TestRecoveryIsDetectedWithEmptyQueue checks that a channel's recovery is detected even if all of its queued messages have
@@ -113,14 +113,14 @@ func TestRecoveryIsDetectedWithEmptyQueue(t *testing.T) {
 		p.behave(returns500)
 		clock := &offsetClock{}
 		b := start(t, p.channel, clock.use, useDefaultTransport)
-		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+		b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 		awaitOutage(t, b)
 		if p.spec.name != "Alertmanager" {
 			clock.forward(2 * time.Hour)
 			await(t, "the message is dropped", func() bool { return b.count(t, "it", "dropped") == 1 })
 		}
 		p.behave(accepts)
-		await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
+		await(t, "the outage ends", func() bool { return len(notify.ChannelOutages(b.Record())) == 0 })
 		await(t, "the recovery is reported", func() bool {
 			return strings.Contains(b.diagnostics(), `true notifications to channel "it" are working again`)
 		})
@@ -140,7 +140,7 @@ func TestRemovingAFailingChannelResolvesItsAlert(t *testing.T) {
 		const bad = "- {name: bad, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"
 		clock := &offsetClock{}
 		b := start(t, channel+bad, clock.use)
-		b.Tell(message.OfMachine("node-1", "workers", unreachable, time.Now()))
+		b.Notify(message.OfMachine("node-1", "workers", unreachable, time.Now()))
 		await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
 		clock.forward(time.Minute)
 		await(t, "the pager reports the failing channel", func() bool { open, _ := p.open(); return len(open) == 2 })
@@ -164,7 +164,7 @@ func TestRemovingAFailingChannelResolvesItsAlert(t *testing.T) {
 func TestNextLeaderResolvesAnUnrecordedChannelAlert(t *testing.T) {
 	eachService(t, isPager, func(t *testing.T, v virtual) {
 		first := v.startLeader(t, "")
-		first.Tell(message.OfChannel("other", "no response", time.Now()))
+		first.Notify(message.OfChannel("other", "no response", time.Now()))
 		time.Sleep(time.Minute)
 		first.end()
 		if open, _ := v.open(); len(open) != 1 {
@@ -186,7 +186,7 @@ func TestNextLeaderAndMachines(t *testing.T) {
 		first := start(t, channel)
 		now := time.Now()
 		for _, node := range []string{"node-1", "node-2"} {
-			first.Tell(message.OfMachine(node, "workers", unreachable, now))
+			first.Notify(message.OfMachine(node, "workers", unreachable, now))
 		}
 		await(t, "both machines are reported", func() bool { return p.countAbout("node-1") == 1 && p.countAbout("node-2") == 1 })
 		await(t, "both messages are counted", func() bool { return first.count(t, "it", "sent") == 2 })
@@ -197,8 +197,8 @@ func TestNextLeaderAndMachines(t *testing.T) {
 		second := start(t, channel)
 		second.Resume(record)
 		second.Settle(func(string) bool { return true }, func(node string) bool { return node != "node-2" })
-		second.Tell(message.OfMachine("node-1", "workers", unreachable, now.Add(time.Minute)))
-		second.Tell(message.OfMachine("node-3", "workers", unreachable, now.Add(time.Minute)))
+		second.Notify(message.OfMachine("node-1", "workers", unreachable, now.Add(time.Minute)))
+		second.Notify(message.OfMachine("node-3", "workers", unreachable, now.Add(time.Minute)))
 		await(t, "the third machine is reported", func() bool { return p.countAbout("node-3") == 1 })
 		if p.spec.alerts {
 			await(t, "the deleted Node's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
@@ -220,7 +220,7 @@ func TestRecordFits(t *testing.T) {
 		b := start(t, channelTo(t, x, s, "RECORDFIT"))
 		const most = 1500
 		for i := range most {
-			b.Tell(message.OfDecision(heldCase(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
+			b.Notify(message.OfDecision(heldCase(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
 			if i%500 == 499 {
 				await(t, "the alerts are open", func() bool { _, opened := p.open(); return opened == i+1 })
 			}
@@ -235,7 +235,7 @@ func TestRecordFits(t *testing.T) {
 		next.Settle(func(string) bool { return false }, func(string) bool { return true })
 		await(t, "all alerts are resolved", func() bool { open, _ := p.open(); return len(open) == 0 })
 		for _, broken := range []string{"", "{}", "H4sIAAAA", string(record[:len(record)/2]), strings.Repeat("A", 1<<20)} {
-			if got := notify.Outages([]byte(broken)); len(got) > 0 {
+			if got := notify.ChannelOutages([]byte(broken)); len(got) > 0 {
 				t.Errorf("corrupt record %.20q: got outages %v, want none", broken, got)
 			}
 		}

@@ -34,7 +34,7 @@ func (n *Notifier) SendHeartbeat(ctx context.Context) {
 	}
 	if h == (config.Heartbeat{}) {
 		if before := n.heartbeat.end(); before != nil && before.Told {
-			n.Tell(message.OfRemoved(message.HeartbeatChannel, n.s.Now()))
+			n.Notify(message.OfRemoved(message.HeartbeatChannel, n.s.Now()))
 		}
 		return
 	}
@@ -56,14 +56,14 @@ func (n *Notifier) SendHeartbeat(ctx context.Context) {
 }
 
 func (n *Notifier) heartbeatFailed(h config.Heartbeat, err error) {
-	o := message.Outage{Channel: message.HeartbeatChannel, Tried: n.s.Now(), Answer: err.Error(), Remedy: remedy(h.From, trustInSystem, err)}
+	o := message.ChannelOutage{Channel: message.HeartbeatChannel, Tried: n.s.Now(), Answer: err.Error(), Remedy: remedy(h.From, trustInSystem, err)}
 	say, tell := n.heartbeat.fail(o, reportHeartbeatAfter)
 	n.s.Log.Warn("failed to report to the dead man's switch; retrying in a minute", zap.Error(err))
 	if say {
 		n.s.Trouble(false, fmt.Sprintf("heartbeats to the dead man's switch are failing: %v; to send one, run: nodefence notify test %s --config FILE", err, o.Channel))
 	}
 	if tell {
-		n.Tell(outageNotice(o))
+		n.Notify(outageNotice(o))
 	}
 }
 
@@ -74,7 +74,7 @@ func (n *Notifier) heartbeatArrived() {
 	}
 	n.s.Trouble(true, "heartbeats to the dead man's switch are working again")
 	if before.Told {
-		n.Tell(message.OfChannel(message.HeartbeatChannel, "", n.s.Now()))
+		n.Notify(message.OfChannel(message.HeartbeatChannel, "", n.s.Now()))
 	}
 }
 

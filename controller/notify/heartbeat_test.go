@@ -40,7 +40,7 @@ func TestHeartbeatLogsFailuresWithoutItsURL(t *testing.T) {
 			defer service.Close()
 			file := secretFile(t, strings.Replace(service.URL, "//", "//user:hidden@", 1)+"/hidden?create=1\n")
 			n := start(t, "- {name: unused, kind: Webhook, url: '"+service.URL+"'}\n", func(s *notify.Settings) {
-				s.Patience = time.Minute
+				s.AttemptTimeout = time.Minute
 				s.Heartbeat = func() config.Heartbeat { return config.Heartbeat{From: config.CredentialSource{File: file}} }
 			})
 			n.SendHeartbeat(t.Context())
@@ -118,7 +118,7 @@ func TestHeartbeatIsWithheldWhileAPageIsStuck(t *testing.T) {
 				dec := b.decided(heldCase("node-1", time.Now()))
 				b.wantBeats("until after the queued page has expired", 70, 0)
 				b.restart()
-				b.Tell(message.OfResumed(dec.Case, time.Now())...)
+				b.Notify(message.OfResumed(dec.Case, time.Now())...)
 				b.wantBeats("under the next leader", 3, 0)
 				b.first.behave(accepts)
 				b.beats(4)
@@ -167,7 +167,7 @@ func TestHeartbeatContinuesWithoutAStuckPage(t *testing.T) {
 		"the owners' channel fails": {"namespaces: [shop]", []func(*switchBench){func(b *switchBench) {
 			b.second.behave(returns500)
 			e := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: message.Moves, Message: "db-0 is failing over"}
-			b.Tell(message.Notice{Kind: message.Workload, Namespace: "shop", Workload: "StatefulSet db", Entry: e})
+			b.Notify(message.Notice{Kind: message.Workload, Namespace: "shop", Workload: "StatefulSet db", Entry: e})
 		}}},
 	} {
 		for _, s := range []*serviceSpec{alertmanagerAPI(), pagerDuty(), telegram()} {
@@ -201,7 +201,7 @@ func TestFailingHeartbeatIsReportedLikeAChannel(t *testing.T) {
 				withSwitch(t, s, onlyCritical, func(b *switchBench) {
 					b.deadman.behave(returns500)
 					b.beats(4)
-					outages := notify.Outages(b.Record())
+					outages := notify.ChannelOutages(b.Record())
 					if len(outages) != 1 || outages[0].Channel != "Heartbeat" || b.count(b.t, "Heartbeat", "") != 4 || len(b.first.all()) > 0 {
 						b.t.Errorf("after 4 minutes: got the outages %v and the alerts %v, want one outage, 4 failures and no alert", outages, b.first.all())
 					}
@@ -218,7 +218,7 @@ func TestFailingHeartbeatIsReportedLikeAChannel(t *testing.T) {
 					end(b)
 					b.beats(1)
 					b.first.wantAllResolved(b.t)
-					if outages := notify.Outages(b.Record()); len(outages) > 0 {
+					if outages := notify.ChannelOutages(b.Record()); len(outages) > 0 {
 						b.t.Errorf("got %v at the end, want no outage", outages)
 					}
 				})

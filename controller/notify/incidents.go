@@ -59,7 +59,7 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 	}
 	hold := kase.Hold.Alert(now)
 	// The problem of a hold that another alert covers has not ended.
-	blocked := kase.Held() && (hold.Severity > fencing.Info || kase.Hold.ToldForAll())
+	blocked := kase.Held() && (hold.Severity > fencing.Info || kase.Hold.InOutageAlert())
 	var forecasts []fencing.Reason
 	for _, c := range caseConditions(*kase, now) {
 		if e := c.notice.Entry; c.until.IsZero() && isForecast(e) && e.Severity > fencing.Info {

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-var unreachable = fencing.Readiness{Reason: fencing.ReasonUnreachable, Message: "no connection"}
+var unreachable = fencing.Fenceability{Reason: fencing.ReasonUnreachable, Message: "no connection"}
 
 func storm(reason fencing.Reason) fencing.Entry {
 	e := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: reason, Message: "7 of 9 nodes are silent"}
@@ -59,15 +59,15 @@ func TestEveryAlertEnds(t *testing.T) {
 		now := time.Now()
 		good, deleted, gone, last := heldCase("node-1", now), heldCase("node-2", now), heldCase("node-3", now), heldCase("node-4", now)
 		for _, dec := range []fencing.Decision{good, deleted, gone, last} {
-			b.Tell(message.OfDecision(dec)...)
+			b.Notify(message.OfDecision(dec)...)
 		}
-		b.Tell(message.OfMachine("node-5", "workers", unreachable, now), message.OfMachine("node-6", "workers", unreachable, now), message.OfStorm(storm(fencing.ReasonStorm)))
+		b.Notify(message.OfMachine("node-5", "workers", unreachable, now), message.OfMachine("node-6", "workers", unreachable, now), message.OfStorm(storm(fencing.ReasonStorm)))
 		await(t, "all alerts are open", func() bool { open, _ := p.open(); return len(open) == 7 })
 
-		b.Tell(message.OfDecision(closeCase(good, now))...)
-		b.Tell(message.OfDeleted(deleted.Case, now))
-		b.Tell(message.OfDecision(nodeDeleted(gone, now))...)
-		b.Tell(message.OfForgotten("node-5", now), message.OfMachine("node-6", "workers", fencing.Readiness{}, now), message.OfStorm(storm(fencing.ReasonStormOver)))
+		b.Notify(message.OfDecision(closeCase(good, now))...)
+		b.Notify(message.OfDeleted(deleted.Case, now))
+		b.Notify(message.OfDecision(nodeDeleted(gone, now))...)
+		b.Notify(message.OfForgotten("node-5", now), message.OfMachine("node-6", "workers", fencing.Fenceability{}, now), message.OfStorm(storm(fencing.ReasonStormOver)))
 		await(t, "one alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
@@ -80,7 +80,7 @@ func TestEveryAlertEnds(t *testing.T) {
 func TestRenamedCluster(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
-		b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
+		b.Notify(message.OfStorm(storm(fencing.ReasonStorm)))
 		await(t, "the alert is sent", func() bool { return b.count(t, "it", "sent") == 1 })
 		b.store.Set(parse(t, strings.Replace(channel, "prod", "west", 1)))
 		b.Reload()
@@ -95,7 +95,7 @@ func TestRing(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		result := make(chan error, 1)
 		go func() {
-			result <- notify.Test(ctx, notify.Settings{Ring: awaitTimeout}, &parse(t, channel).Notifications[0])
+			result <- notify.Test(ctx, notify.Settings{TestAlertDuration: awaitTimeout}, &parse(t, channel).Notifications[0])
 		}()
 		await(t, "the test alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		stop()
@@ -112,7 +112,7 @@ func TestChannelRemovedDuringDelivery(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		p.behave(acceptsAndHangs)
 		b := start(t, channel)
-		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+		b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 		await(t, "the alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		p.behave(accepts)
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
@@ -139,10 +139,10 @@ func TestNextLeader(t *testing.T) {
 		first := start(t, channel)
 		now := time.Now()
 		notified, unnotified := heldCase("node-1", now.Add(-20*time.Second)), heldCase("node-2", now.Add(-20*time.Second))
-		first.Tell(message.OfDecision(notified)...)
-		first.Tell(message.OfDecision(unnotified)...)
+		first.Notify(message.OfDecision(notified)...)
+		first.Notify(message.OfDecision(unnotified)...)
 		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
-		first.Tell(message.OfDecision(closeCase(notified, now))...)
+		first.Notify(message.OfDecision(closeCase(notified, now))...)
 		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
 		first.end()
 		second := start(t, channel)
@@ -150,7 +150,7 @@ func TestNextLeader(t *testing.T) {
 		for _, dec := range []fencing.Decision{notified, unnotified} {
 			dec.Case = dec.Case.Clone()
 			dec.Case.Timeline = append(dec.Case.Timeline, refused)
-			second.Tell(message.OfResumed(closeCase(dec, now).Case, time.Now())...)
+			second.Notify(message.OfResumed(closeCase(dec, now).Case, time.Now())...)
 		}
 		p.awaitResolved(t, 2)
 	})
@@ -163,9 +163,9 @@ func TestGoodNewsPagesNobody(t *testing.T) {
 		dec := heldCase("node-1", time.Now())
 		e := fencing.Entry{At: time.Now(), Reason: fencing.ReasonTaintApplied, Message: "the out-of-service taint is on the node"}
 		dec.Case.Hold, dec.Case.Timeline, dec.Entries, dec.Actions = fencing.Hold{}, []fencing.Entry{e}, []fencing.Entry{e}, nil
-		b.Tell(message.OfDecision(dec)...)
-		b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
-		b.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{}, time.Now()), message.OfStorm(storm(fencing.ReasonStormOver)))
+		b.Notify(message.OfDecision(dec)...)
+		b.Notify(message.OfDecision(closeCase(dec, time.Now()))...)
+		b.Notify(message.OfMachine("node-3", "workers", fencing.Fenceability{}, time.Now()), message.OfStorm(storm(fencing.ReasonStormOver)))
 		await(t, "the resolutions arrive", func() bool { return len(p.all()) == 3 })
 		p.awaitResolved(t, 0)
 	})
@@ -179,13 +179,13 @@ func TestAfterAnOutageOfThePager(t *testing.T) {
 		b := start(t, channel)
 		now := time.Now()
 		dec := heldCase("node-1", now)
-		b.Tell(message.OfDecision(dec)...)
-		b.Tell(message.OfDecision(closeCase(dec, now))...)
-		b.Tell(message.OfMachine("node-2", "workers", unreachable, now))
+		b.Notify(message.OfDecision(dec)...)
+		b.Notify(message.OfDecision(closeCase(dec, now))...)
+		b.Notify(message.OfMachine("node-2", "workers", unreachable, now))
 		severe := heldCase("node-3", now)
 		severe.Actions[0].Alert.Severity = fencing.Critical
-		b.Tell(message.OfDecision(severe)...)
-		b.Tell(message.OfDecision(closeCase(severe, now))...)
+		b.Notify(message.OfDecision(severe)...)
+		b.Notify(message.OfDecision(closeCase(severe, now))...)
 		await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
 		p.behave(accepts)
 		await(t, "all messages arrive", func() bool { return len(p.all()) == 4 })
@@ -201,13 +201,13 @@ func TestKeys(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		east, west := start(t, strings.Replace(channel, "prod", "east", 1)), start(t, strings.Replace(channel, "prod", "west", 1))
 		for _, b := range []*testNotifier{east, west} {
-			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
+			b.Notify(message.OfStorm(storm(fencing.ReasonStorm)))
 		}
 		await(t, "both storm alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
-		east.Tell(message.OfStorm(storm(fencing.ReasonStormOver)))
+		east.Notify(message.OfStorm(storm(fencing.ReasonStormOver)))
 		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
 		long := heldCase(strings.Repeat("n23456789.", 25), time.Now())
-		west.Tell(message.OfDecision(long)...)
+		west.Notify(message.OfDecision(long)...)
 		await(t, "the alert with the long name is open", func() bool { open, _ := p.open(); return len(open) == 2 })
 	})
 }
@@ -217,7 +217,7 @@ func TestNamelessClusters(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		for _, installation := range []string{"5f1e", "ee70"} {
 			b := start(t, strings.Replace(channel, "cluster: prod, ", "", 1), func(s *notify.Settings) { s.Installation = installation })
-			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
+			b.Notify(message.OfStorm(storm(fencing.ReasonStorm)))
 		}
 		await(t, "both storm alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 	})
@@ -231,9 +231,9 @@ func TestAfterAnOutageOfTheChat(t *testing.T) {
 	p.behave(returns500)
 	b := start(t, channelTo(t, x, s, "CHATAWAY1"))
 	dec := heldCase("node-1", time.Now())
-	b.Tell(message.OfDecision(dec)...)
+	b.Notify(message.OfDecision(dec)...)
 	await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
-	b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
+	b.Notify(message.OfDecision(closeCase(dec, time.Now()))...)
 	p.behave(accepts)
 	await(t, "the resolution arrives", func() bool { return len(p.all()) > 0 })
 	if all := p.all(); len(all) != 1 || !strings.Contains(all[0].text, "is back") {
@@ -256,9 +256,9 @@ func TestChatsAndTheNextLeader(t *testing.T) {
 			dec := heldCase("node-1", time.Now())
 			refused := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonPowerOffRefused, Message: "attempt 1"}
 			dec.Case.Timeline = append(dec.Case.Timeline, refused)
-			b.Tell(message.OfResumed(closeCase(dec, time.Now()).Case, time.Now())...)
-			b.Tell(message.OfDeleted(heldCase("node-2", time.Now()).Case, time.Now()))
-			b.Tell(message.OfDecision(heldCase("node-3", time.Now()))...)
+			b.Notify(message.OfResumed(closeCase(dec, time.Now()).Case, time.Now())...)
+			b.Notify(message.OfDeleted(heldCase("node-2", time.Now()).Case, time.Now()))
+			b.Notify(message.OfDecision(heldCase("node-3", time.Now()))...)
 			await(t, "the open case is reported", func() bool { return p.countAbout("node-3") == 1 })
 			if all := p.all(); len(all) != 2 || !strings.Contains(all[0].text, "node-1: The node is back.") {
 				t.Errorf("got %v, want the resolution of node-1 and the warning about node-3", all)
@@ -275,7 +275,7 @@ func TestLeaderChanges(t *testing.T) {
 		now := time.Now()
 		stays, goes, unnotified := heldCase("node-1", now), heldCase("node-2", now), heldCase("node-3", now)
 		for _, dec := range []fencing.Decision{stays, goes} {
-			first.Tell(message.OfDecision(dec)...)
+			first.Notify(message.OfDecision(dec)...)
 		}
 		await(t, "two cases are reported", func() bool { return p.countAbout("node-1") == 1 && p.countAbout("node-2") == 1 })
 		advance(time.Second)
@@ -285,9 +285,9 @@ func TestLeaderChanges(t *testing.T) {
 		second := v.startLeader(t, "")
 		second.Resume(record)
 		for _, kase := range []fencing.Case{stays.Case, unnotified.Case} {
-			second.Tell(message.OfResumed(kase, time.Now())...)
+			second.Notify(message.OfResumed(kase, time.Now())...)
 		}
-		second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
+		second.Settle(func(caseName string) bool { return caseName != goes.Case.Name }, func(string) bool { return true })
 		await(t, "the third case is reported", func() bool { return p.countAbout("node-3") == 1 })
 		if p.spec.alerts {
 			await(t, "the deleted case's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
@@ -309,7 +309,7 @@ func TestLeaderChanges(t *testing.T) {
 func TestPagerAcceptsNoInfo(t *testing.T) {
 	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts }, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
-		b.Tell(message.OfMachine("node-1", "workers", unreachable, time.Now()))
+		b.Notify(message.OfMachine("node-1", "workers", unreachable, time.Now()))
 		await(t, "the page arrives", func() bool { return len(p.all()) > 0 })
 		for node, want := range map[string]bool{"node-1": true, "node-2": !strings.Contains(channel, "Alertmanager")} {
 			info := message.OfMachine(node, "workers", unreachable, time.Now())
@@ -329,8 +329,8 @@ func TestFinalWarningReachesEveryService(t *testing.T) {
 		e := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonUntaintOverdue, Message: "a pod remains"}
 		dec.Case.Hold, dec.Case.Timeline, dec.Entries = fencing.Hold{}, []fencing.Entry{e}, []fencing.Entry{e}
 		dec.Actions[0].Alert = e
-		b.Tell(message.OfDecision(dec)...)
-		b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
+		b.Notify(message.OfDecision(dec)...)
+		b.Notify(message.OfDecision(closeCase(dec, time.Now()))...)
 		advance(time.Minute)
 		var got strings.Builder
 		for _, m := range v.all() {

@@ -199,13 +199,13 @@ func mailTo(t *testing.T, m *mailbox, l net.Listener, user, to string) string {
 func TestMail(t *testing.T) {
 	m := &mailbox{}
 	b := start(t, serveMail(t, m, "oncall@example.com"))
-	b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+	b.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 	await(t, "an email arrives", func() bool { return len(m.all()) == 1 })
 	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The node is unresponsive, but its machine is powered on. Repair the machine") || !strings.Contains(mail, "nodefence fence node-1") {
 		t.Errorf("want the headline as the subject, and the fence command; got:\n%s", mail)
 	}
 	for i := range 20 {
-		b.Tell(message.OfDecision(heldCase(fmt.Sprintf("node-%d", i+2), time.Now()))...)
+		b.Notify(message.OfDecision(heldCase(fmt.Sprintf("node-%d", i+2), time.Now()))...)
 	}
 	await(t, "the digest arrives", func() bool { return len(m.all()) == 2 })
 	if mail := m.all()[1].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
@@ -259,8 +259,8 @@ func TestMailServers(t *testing.T) {
 			if m.scan > 0 || m.silent > 0 {
 				timeout = short
 			}
-			bench := start(t, serveMail(t, m, a+","+gone+","+b+"&timeout="+timeout.String()), func(s *notify.Settings) { s.Patience = timeout })
-			bench.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+			bench := start(t, serveMail(t, m, a+","+gone+","+b+"&timeout="+timeout.String()), func(s *notify.Settings) { s.AttemptTimeout = timeout })
+			bench.Notify(message.OfDecision(heldCase("node-1", time.Now()))...)
 			if tt.heals {
 				await(t, "a delivery fails", func() bool { return bench.count(t, "mail", "failed") > 0 })
 				m.mu.Lock()

@@ -57,8 +57,8 @@ func quotingNotices(text string) map[string][]message.Notice {
 		"hold":      ofCase("node-2", func(c *fencing.Case) { c.Hold.Message = text }),
 		"remedy":    ofCase("node-3", func(c *fencing.Case) { c.Hold.Remedy = "It says: " + strings.ReplaceAll(text, "\n", " ") }),
 		"owner":     ofCase("node-4", func(c *fencing.Case) { c.Disruption.Owners[0].Kind = text }),
-		"machine":   {message.OfMachine("node-5", "workers", fencing.Readiness{Reason: fencing.ReasonRefused, Message: text}, now)},
-		"condition": {message.OfIllness("node-6", "workers", ill)},
+		"machine":   {message.OfMachine("node-5", "workers", fencing.Fenceability{Reason: fencing.ReasonRefused, Message: text}, now)},
+		"condition": {message.OfDegraded("node-6", "workers", ill)},
 		"storm":     {message.OfStorm(storm)},
 		"stuck":     {{Kind: message.Workload, Node: "node-7", Case: fencing.Case{Name: "node-7-1"}, Entry: stuck}},
 	}
@@ -119,7 +119,7 @@ func TestQuotedTextStaysText(t *testing.T) {
 				b := v.startLeader(t, "")
 				for what, notices := range quotingNotices(text) {
 					before := v.acceptedRequests()
-					b.Tell(notices...)
+					b.Notify(notices...)
 					advance(10 * time.Second)
 					check(t, what, v.receivedText(before))
 				}
@@ -134,7 +134,7 @@ func TestQuotedTextStaysText(t *testing.T) {
 						e := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: message.WaitsForPlace, Message: text}
 						notices = append(notices, message.Notice{Kind: message.Workload, Namespace: "shop", Workload: fmt.Sprint("Pod db-", workloads, i), Entry: e})
 					}
-					b.Tell(notices...)
+					b.Notify(notices...)
 					advance(time.Minute)
 					check(t, fmt.Sprint(workloads, " workloads"), v.receivedText(before))
 				}

@@ -13,7 +13,7 @@ import (
 // lossOf returns the outage of a workload on the decision's node.
 func lossOf(namespace string, dec fencing.Decision, now time.Time) message.Loss {
 	pods := fencing.Names{Total: 1, First: []string{namespace + "-0"}}
-	return message.Loss{Case: dec.Case, Outage: fencing.Outage{Namespace: namespace, Kind: "StatefulSet", Name: namespace, DownSince: now.Add(-time.Minute), Pods: pods}}
+	return message.Loss{Case: dec.Case, WorkloadOutage: fencing.WorkloadOutage{Namespace: namespace, Kind: "StatefulSet", Name: namespace, DownSince: now.Add(-time.Minute), Pods: pods}}
 }
 
 // TestOwnersByEachService checks that each service delivers every stage of an outage to the workload's owners, and
@@ -42,9 +42,9 @@ func checkOwnerNotifications(t *testing.T, x *fakeInternet, s *serviceSpec, id s
 		if !ok {
 			t.Fatal("OfWorkload returned no notice")
 		}
-		b.Tell(n)
+		b.Notify(n)
 	}
-	b.Tell(message.OfDecision(dec)...)
+	b.Notify(message.OfDecision(dec)...)
 	tell(lossOf("blog", dec, now))
 	tell(loss)
 	await(t, "the need for manual action is reported", func() bool { return p.received("Failover needs") })

@@ -80,25 +80,25 @@ func unpack(record []byte) map[string]channelRecord {
 }
 
 // PagedBy returns a paging channel that, according to a record, has accepted a current page about the case, or "".
-func PagedBy(record []byte, kase string) (channel string) {
+func PagedBy(record []byte, caseName string) (channel string) {
 	for name, s := range unpack(record) {
-		if s.Paged[kase] {
+		if s.Paged[caseName] {
 			channel = max(channel, name)
 		}
 	}
 	return channel
 }
 
-// Outages returns the failing channels in a record, with total outages first.
-func Outages(record []byte) []message.Outage {
-	var all []message.Outage
+// ChannelOutages returns the failing channels in a record, with total outages first.
+func ChannelOutages(record []byte) []message.ChannelOutage {
+	var all []message.ChannelOutage
 	for name, s := range unpack(record) {
 		if t := cmp.Or(s.Fails, s.Misses); t != nil {
 			t.Channel = name
-			all = append(all, t.Outage)
+			all = append(all, t.ChannelOutage)
 		}
 	}
-	slices.SortFunc(all, func(a, b message.Outage) int {
+	slices.SortFunc(all, func(a, b message.ChannelOutage) int {
 		partly := map[bool]int{true: 1}
 		return cmp.Or(partly[a.Partly]-partly[b.Partly], cmp.Compare(a.Channel, b.Channel))
 	})

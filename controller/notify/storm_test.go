@@ -23,7 +23,7 @@ type hook struct {
 	types []string
 }
 
-func (h *hook) Do(_ context.Context, r providers.Request) (providers.Answer, error) {
+func (h *hook) Do(_ context.Context, r providers.Request) (providers.Response, error) {
 	var e struct {
 		Type string
 		Data struct{ Over bool }
@@ -36,7 +36,7 @@ func (h *hook) Do(_ context.Context, r providers.Request) (providers.Answer, err
 		what += " over"
 	}
 	h.types = append(h.types, what)
-	return providers.Answer{Status: http.StatusOK}, err
+	return providers.Response{Status: http.StatusOK}, err
 }
 
 func (h *hook) Close() {}
@@ -68,7 +68,7 @@ func TestStormAndTheNextLeader(t *testing.T) {
 					})
 				}
 				first := lead()
-				first.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
+				first.Notify(message.OfStorm(storm(fencing.ReasonStorm)))
 				synctest.Wait()
 				record := first.Record()
 				first.end()
@@ -77,7 +77,7 @@ func TestStormAndTheNextLeader(t *testing.T) {
 				second.Resume(record)
 				second.Settle(func(string) bool { return true }, func(string) bool { return true })
 				for _, reason := range tt.next {
-					second.Tell(message.OfStorm(storm(reason)))
+					second.Notify(message.OfStorm(storm(reason)))
 					time.Sleep(time.Minute)
 				}
 				time.Sleep(10 * time.Minute)

@@ -12,8 +12,8 @@ import (
 // stuck returns the warning about a case's blocked workload, and the notice that ends it.
 func stuck(kase fencing.Case) (warning, end message.Notice) {
 	now := time.Now()
-	blocked := fencing.Outage{Kind: "StatefulSet", Namespace: "shop", Name: "db", ReleasedAt: now.Add(-time.Hour), WaitsFor: "its volume: the LUN is reserved"}
-	warning, _ = message.OfStuck(kase, []message.Loss{{Case: kase, Outage: blocked}}, now)
+	blocked := fencing.WorkloadOutage{Kind: "StatefulSet", Namespace: "shop", Name: "db", ReleasedAt: now.Add(-time.Hour), WaitsFor: "its volume: the LUN is reserved"}
+	warning, _ = message.OfStuck(kase, []message.Loss{{Case: kase, WorkloadOutage: blocked}}, now)
 	end, _ = message.OfStuck(kase, nil, now)
 	return warning, end
 }
@@ -25,7 +25,7 @@ func TestStuckOutlivesItsCase(t *testing.T) {
 		first := v.startLeader(t, "")
 		dec := first.decided(escalate(first.decided(heldCase("node-1", time.Now())), fencing.ReasonDetachedUnproved))
 		warning, _ := stuck(dec.Case)
-		first.Tell(warning)
+		first.Notify(warning)
 		advance(time.Minute)
 		dec = first.decided(closeCase(dec, time.Now()))
 		advance(10 * time.Minute)
@@ -38,7 +38,7 @@ func TestStuckOutlivesItsCase(t *testing.T) {
 		second := v.takeOver(t, record, dec.Case)
 		_, end := stuck(dec.Case)
 		end.Quiet = true
-		second.Tell(end)
+		second.Notify(end)
 		advance(time.Minute)
 		v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
 		v.wantAllResolved(t)

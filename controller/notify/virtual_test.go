@@ -37,7 +37,7 @@ func (m inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (m inMemory) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+func (m inMemory) Do(ctx context.Context, r providers.Request) (providers.Response, error) {
 	return sender.Do(ctx, notify.Bounded{Next: m}, r)
 }
 
@@ -91,7 +91,7 @@ func useDefaultTransport(s *notify.Settings) {
 // overDefaultTransport is a connection with the product's size limit.
 type overDefaultTransport struct{}
 
-func (overDefaultTransport) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+func (overDefaultTransport) Do(ctx context.Context, r providers.Request) (providers.Response, error) {
 	return sender.Do(ctx, notify.Bounded{Next: http.DefaultTransport, Most: providers.DefaultMaxBody}, r)
 }
 

@@ -62,7 +62,7 @@ func newCaseView(fc *v1alpha1.FencingCase, now time.Time) caseView {
 		v.Outcome, v.FailedAt = past.Outcome, past.FailedAt
 		return v
 	}
-	v.Next = inspect.ComingOf(fc)
+	v.Next = inspect.NextStepOf(fc)
 	if why := inspect.AttentionOf(fc); why != "" {
 		v.Problem, _ = why.Text()
 		v.Remedy = inspect.RemedyFor(fc, now)

@@ -30,7 +30,7 @@ func viewsOfCase(t *testing.T, fc *v1alpha1.FencingCase) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	notices := message.Told(kase)
+	notices := message.PossiblySent(kase)
 	views["notification"], err = message.Default().Text(notices[len(notices)-1].View(""))
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestEveryViewShowsTheSameNextStep(t *testing.T) {
 		"a recovery":     "machine loses-power\nrun 3m\nmachine on boot=20s\nrun 40s",
 	} {
 		fc := night.Play(t, "node-1", script)
-		next := inspect.ComingOf(fc)
+		next := inspect.NextStepOf(fc)
 		for view, got := range viewsOfCase(t, fc) {
 			want := next.What + ", "
 			if view == "notification" && fc.Status.Hold != nil {

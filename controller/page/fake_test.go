@@ -39,7 +39,7 @@ type apiServer struct {
 	name      string            // of the cluster
 	misbehave http.HandlerFunc
 	requests  atomic.Int32
-	outages   []message.Outage
+	outages   []message.ChannelOutage
 	fragile   impact.Fragile
 	problems  []message.View
 }
@@ -157,7 +157,7 @@ func newVirtualSite(t *testing.T, api *apiServer, nodes ...Node) *site {
 func newSiteAt(t *testing.T, cluster *rest.Config, api *apiServer, nodes []Node) *site {
 	t.Helper()
 	core, logs := observer.New(zap.DebugLevel)
-	outages := func(context.Context) ([]message.Outage, error) { return api.outages, nil }
+	outages := func(context.Context) ([]message.ChannelOutage, error) { return api.outages, nil }
 	fragile := func(context.Context) (impact.Fragile, error) { return api.fragile, nil }
 	h, err := New(Options{Nodes: func() []Node { return nodes }, Outages: outages, Problems: func(context.Context) ([]message.View, error) { return api.problems, nil },
 		Name: func() string { return api.name }, Fragile: fragile, Drivers: strings.Fields, Cluster: cluster, Log: zap.New(core)})

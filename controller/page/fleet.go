@@ -158,7 +158,7 @@ func groupUnfenceable(nodes []nodeView, in Condition, needs []attentionGroup) []
 			all[i].More++
 			continue
 		}
-		n.Why = strings.TrimRight(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Mend(n.Name)), "; ")
+		n.Why = strings.TrimRight(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).RemedyWhenHealthy(n.Name)), "; ")
 		all[i].Nodes = append(all[i].Nodes, n)
 	}
 	slices.SortStableFunc(all, func(a, b unfenceableGroup) int { return len(b.Nodes) + b.More - len(a.Nodes) - a.More })

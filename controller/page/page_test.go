@@ -65,7 +65,7 @@ func TestOutages(t *testing.T) {
 	if _, body := newSite(t, api).get(t, "/fleet"); strings.Contains(body, "Notifications") || !strings.Contains(body, "No action needed now") {
 		t.Error("the page reports a problem, although all channels work")
 	}
-	api.outages = []message.Outage{
+	api.outages = []message.ChannelOutage{
 		{Channel: "oncall", Since: at, Tried: at.Add(time.Hour), Answer: "status 403 <script>", Remedy: "Look at the Secret.", Waiting: 3},
 		{Channel: "mail", Partly: true, Since: at, Tried: at, Answer: "code 550", Remedy: "Look for it."},
 	}

@@ -42,7 +42,7 @@ type snapshot struct {
 	// views caches the rendered view of each case, because drawing is slow.
 	views sync.Map
 	// outages lists the failing notification channels.
-	outages []message.Outage
+	outages []message.ChannelOutage
 	fragile impact.Fragile
 	// problems are the leader's own.
 	problems []message.View
@@ -51,7 +51,7 @@ type snapshot struct {
 // source reads and caches the pages' data.
 type source struct {
 	*cases.Reader
-	outages  func(context.Context) ([]message.Outage, error)
+	outages  func(context.Context) ([]message.ChannelOutage, error)
 	fragile  func(context.Context) (impact.Fragile, error)
 	problems func(context.Context) ([]message.View, error)
 	now      func() time.Time
@@ -163,7 +163,7 @@ func (s *source) readFullCases(ctx context.Context, l, last *snapshot) error {
 		}
 		l.full[fc.Name] = fc
 		if fc.Status.State != fencing.Closed.String() {
-			l.coming[fc.Name] = inspect.ComingOf(fc)
+			l.coming[fc.Name] = inspect.NextStepOf(fc)
 		}
 	}
 	return err

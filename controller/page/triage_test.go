@@ -22,7 +22,7 @@ import (
 func nightSite(t *testing.T) *site {
 	t.Helper()
 	c := night.Cluster(t)
-	api := &apiServer{cases: c.Cases, machines: map[string]string{"node-8": "", "node-9": "no route. " + fencing.ReasonUnreachable.Mend("node-9")}}
+	api := &apiServer{cases: c.Cases, machines: map[string]string{"node-8": "", "node-9": "no route. " + fencing.ReasonUnreachable.RemedyWhenHealthy("node-9")}}
 	begin := metav1.NewMicroTime(night.Now.Add(-30 * 60e9))
 	var nodes []Node
 	for _, fc := range c.Cases {
@@ -88,7 +88,7 @@ func TestEvacuatedWorkloads(t *testing.T) {
 			fc.Status.State = "Closed"
 			fc.Status.ClosedAt = left
 		}
-		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.NextStep{fc.Name: inspect.ComingOf(fc)}}
+		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.NextStep{fc.Name: inspect.NextStepOf(fc)}}
 		l.cases = []cases.Row{{Name: fc.Name, Columns: map[string]string{"State": fc.Status.State}}}
 		p := pages{nodes: func() []Node { return nil }}
 		var f frame
@@ -109,7 +109,7 @@ func TestHeadline(t *testing.T) {
 	for want, f := range map[string]fleetPage{
 		"No action needed now":                  {triage: triage{Rests: []deferredGroup{{}}}},
 		"nodefence is handling 2 nodes":         {triage: works},
-		"Notifications are failing":             {triage: works, Outages: []message.Outage{{}}},
+		"Notifications are failing":             {triage: works, Outages: []message.ChannelOutage{{}}},
 		"1 node unresponsive with no open case": {Silent: 1},
 		"3 nodes cannot be fenced":              {triage: works, Weak: []unfenceableGroup{{More: 3}}},
 		"1 machine with a warning":              {Warned: []unfenceableGroup{{More: 1}}},

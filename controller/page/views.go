@@ -39,7 +39,7 @@ type fleetPage struct {
 	// Problems lists what the leader reports about itself.
 	Problems []message.View
 	// Outages lists the failing notification channels.
-	Outages []message.Outage
+	Outages []message.ChannelOutage
 	// Fragile lists the workloads that would not survive the loss of one node.
 	Fragile impact.Fragile
 	// MoreNeeds and MoreOpen list the cases not read in full that do and do not need an operator.

@@ -26,7 +26,7 @@ const (
 
 // subject identifies the Node and the case that an Event is about.
 type subject struct {
-	node, kase       string
+	node, caseName   string
 	nodeUID, caseUID types.UID
 }
 
@@ -123,7 +123,7 @@ func (p *Reporter) releaseBacklog(ctx context.Context) {
 		if p.Cases.Crowded() && p.Clock.Now().Sub(e.At).Abs() < maxEventDelay {
 			continue
 		}
-		if _, fc := p.Cases.Get(e.node); e.caseUID == "" && fc != nil && fc.Name == e.kase {
+		if _, fc := p.Cases.Get(e.node); e.caseUID == "" && fc != nil && fc.Name == e.caseName {
 			e.caseUID = fc.UID
 		}
 		e.Message = "at " + e.At.UTC().Format(time.TimeOnly) + " UTC: " + e.Message // The Event's own time is later.

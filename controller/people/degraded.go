@@ -9,9 +9,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Illness reports a change in the state of a degraded node.
-func (p *Reporter) Illness(node string, uid types.UID, group string, e fencing.Entry) {
-	p.Notifier.Tell(message.OfIllness(node, group, e))
+// Degraded reports a change in the state of a degraded node.
+func (p *Reporter) Degraded(node string, uid types.UID, group string, e fencing.Entry) {
+	p.Notifier.Notify(message.OfDegraded(node, group, e))
 	if e.Severity != fencing.Info {
 		e.Message += ". " + e.Reason.Remedy(node)
 		p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()

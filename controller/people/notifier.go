@@ -21,8 +21,8 @@ import (
 type Notifier interface {
 	// Begin sends until ctx ends. wait blocks until sending has stopped.
 	Begin(ctx context.Context) (wait func())
-	// Tell queues notices. It must not block.
-	Tell(notices ...message.Notice)
+	// Notify queues notices. It must not block.
+	Notify(notices ...message.Notice)
 }
 
 // recorder is a Notifier whose state survives a change of leader, so that notifications are not
@@ -37,9 +37,9 @@ type recorder interface {
 }
 
 const (
-	// ToldAnnotation holds the record of sent notifications. It is on kube.StormLease, which the
+	// SentAnnotation holds the record of sent notifications. It is on kube.StormLease, which the
 	// leader may write and which outlives cases.
-	ToldAnnotation = "nodefence.io/told"
+	SentAnnotation = "nodefence.io/told"
 	// eventsFromAnnotation, on the same Lease, is the time of the oldest timeline entry whose Events are still waiting.
 	eventsFromAnnotation = "nodefence.io/events-from"
 	// recordEvery is the minimum interval between writes of the record.
@@ -63,7 +63,7 @@ func (p *Reporter) Resume(ctx context.Context) {
 	case err != nil:
 		p.Log.Warn("failed to read which notifications and Events were sent; some notifications may be repeated, and some Events may be missing", zap.Error(err))
 	default:
-		p.sent = sentRecord{told: l.Annotations[ToldAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
+		p.sent = sentRecord{told: l.Annotations[SentAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
 		p.backlog.resumeFrom, _ = time.Parse(time.RFC3339, p.sent.eventsFrom) // Anything else counts as none.
 		if r, ok := p.Notifier.(recorder); ok {
 			r.Resume([]byte(p.sent.told))
@@ -103,7 +103,7 @@ func (p *Reporter) Record(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	if err := p.writeSent(ctx, now); err != nil {
-		p.Again.Warn("failed to record which notifications and Events were sent; a new leader may repeat them", zap.Error(err))
+		p.RetryLog.Warn("failed to record which notifications and Events were sent; a new leader may repeat them", zap.Error(err))
 		return
 	}
 	p.sent.told, p.sent.eventsFrom = now.told, now.eventsFrom
@@ -111,7 +111,7 @@ func (p *Reporter) Record(ctx context.Context) {
 
 func (p *Reporter) writeSent(ctx context.Context, sent sentRecord) error {
 	return term.ChangeLease(ctx, p.Leases, types.NamespacedName{Namespace: p.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
-		metav1.SetMetaDataAnnotation(&l.ObjectMeta, ToldAnnotation, sent.told)
+		metav1.SetMetaDataAnnotation(&l.ObjectMeta, SentAnnotation, sent.told)
 		delete(l.Annotations, eventsFromAnnotation)
 		if sent.eventsFrom != "" {
 			l.Annotations[eventsFromAnnotation] = sent.eventsFrom
@@ -133,8 +133,8 @@ type nopNotifier struct{}
 // Begin does nothing.
 func (nopNotifier) Begin(context.Context) (wait func()) { return func() {} }
 
-// Tell does nothing.
-func (nopNotifier) Tell(...message.Notice) {}
+// Notify does nothing.
+func (nopNotifier) Notify(...message.Notice) {}
 
 // Begin sends notifications and the Events that had to wait, until ctx ends or end is called.
 func (p *Reporter) Begin(ctx context.Context) (end func()) {
@@ -151,6 +151,6 @@ func (p *Reporter) Begin(ctx context.Context) (end func()) {
 
 // Resumed reports a case, open or closed, that the previous leader may not have reported.
 func (p *Reporter) Resumed(kase fencing.Case) {
-	p.Notifier.Tell(message.OfResumed(kase, p.Clock.Now())...)
+	p.Notifier.Notify(message.OfResumed(kase, p.Clock.Now())...)
 	p.backlog.resume(kase, p.Clock.Now())
 }

@@ -28,13 +28,13 @@ func (o *Owners) warnOperators(losses []message.Loss, now time.Time) {
 		reworded := n.Entry.Message != last.Entry.Message || n.Remedy != last.Remedy
 		switch warned := known && !last.Over; {
 		case !n.Over && !warned:
-			o.Notifier.Tell(n)
+			o.Notifier.Notify(n)
 			o.alertStuck(kase, n)
 		case n.Over && warned:
 			o.endStuck(n)
 		case n.Over && !known && kase.OpenedAt.Before(o.began), !n.Over && reworded:
 			n.Quiet = true // It ends the previous leader's alert, or refreshes the text of this one's.
-			o.Notifier.Tell(n)
+			o.Notifier.Notify(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.lastStuck)) {
@@ -63,6 +63,6 @@ func (o *Owners) alertStuck(kase fencing.Case, n message.Notice) {
 }
 
 func (o *Owners) endStuck(n message.Notice) {
-	o.Notifier.Tell(n)
+	o.Notifier.Notify(n)
 	o.Log.Info("the node's workloads are no longer stuck", zap.String("node", n.Node), zap.String("case", n.Case.Name))
 }

@@ -84,7 +84,7 @@ func (p Picture) layOut(c canvas) drawing {
 func (c canvas) row(a axis, l Lane) row {
 	r := row{title: OneLine(l.Title), lines: 1}
 	for _, s := range l.Spans {
-		b := bar{from: c.width * a.place(s.From), to: c.width * a.place(s.To), tone: s.Tone, fullLabel: OneLine(s.Says)}
+		b := bar{from: c.width * a.place(s.From), to: c.width * a.place(s.To), tone: s.Tone, fullLabel: OneLine(s.Label)}
 		if c.textWidth(b.fullLabel)+c.edge <= b.to-b.from {
 			b.label = b.fullLabel
 		} else {
@@ -93,7 +93,7 @@ func (c canvas) row(a axis, l Lane) row {
 		r.bars = append(r.bars, b)
 	}
 	for _, m := range l.Marks {
-		f := flag{at: c.width * a.place(m.At), label: OneLine(m.Says), tone: m.Tone}
+		f := flag{at: c.width * a.place(m.At), label: OneLine(m.Label), tone: m.Tone}
 		if i := len(r.flags) - 1; i >= 0 && !r.flags[i].ofBar && f.at-r.flags[i].at < c.sign {
 			both := r.flags[i].label + ", " + f.label
 			if c.sign+c.textWidth(both) <= max(f.at, c.width-f.at) {

@@ -63,9 +63,9 @@ func (l *line) render(colour bool) string {
 	return b.String()
 }
 
-// Letters draws the picture as lines of text, at most width columns wide and without trailing
+// Text draws the picture as lines of text, at most width columns wide and without trailing
 // spaces.
-func (p Picture) Letters(width int, colour bool) []string {
+func (p Picture) Text(width int, colour bool) []string {
 	if p.Empty() {
 		return nil
 	}

@@ -32,15 +32,15 @@ var tones = map[Tone]string{Plain: "plain", Well: "well", Lost: "lost", Off: "of
 // Span is a state with a duration.
 type Span struct {
 	From, To time.Time
-	Says     string
+	Label    string
 	Tone     Tone
 }
 
 // Mark is an event.
 type Mark struct {
-	At   time.Time
-	Says string
-	Tone Tone
+	At    time.Time
+	Label string
+	Tone  Tone
 }
 
 // Lane is the timeline of one participant. Its spans are in order and do not overlap.
@@ -74,10 +74,10 @@ func (p Picture) Says() []string {
 	for _, l := range p.Lanes {
 		var parts []string
 		for _, s := range l.Spans {
-			parts = append(parts, s.Says+" from "+second(s.From)+" to "+second(s.To))
+			parts = append(parts, s.Label+" from "+second(s.From)+" to "+second(s.To))
 		}
 		for _, m := range l.Marks {
-			parts = append(parts, m.Says+" at "+second(m.At))
+			parts = append(parts, m.Label+" at "+second(m.At))
 		}
 		if len(parts) > 0 {
 			all = append(all, OneLine(l.Title+": "+strings.Join(parts, ", ")+"."))

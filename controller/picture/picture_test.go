@@ -48,7 +48,7 @@ nodefence           ● case opened          ● proved off, tainted            
 shop/db    ├ down ━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━● runs on node-2
 `},
 	} {
-		got := strings.Join(outage(tt.until).Letters(100, false), "\n") + "\n"
+		got := strings.Join(outage(tt.until).Text(100, false), "\n") + "\n"
 		if got != tt.want[1:] {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, tt.want)
 		}
@@ -61,7 +61,7 @@ func TestEmpty(t *testing.T) {
 		"nothing": {}, "only the current time": {Now: noon}, "an empty lane": {Lanes: []Lane{{Title: "node-1"}}, Now: noon},
 		"one moment": {Lanes: []Lane{{Marks: []Mark{{At: noon}}}}, Now: noon},
 	} {
-		if !p.Empty() || len(p.Letters(100, true)) > 0 || p.SVG(1000) != "" || strings.TrimSpace(p.Document(1000)) != "" {
+		if !p.Empty() || len(p.Text(100, true)) > 0 || p.SVG(1000) != "" || strings.TrimSpace(p.Document(1000)) != "" {
 			t.Errorf("%s: got a drawing, want none", name)
 		}
 	}
@@ -96,7 +96,7 @@ func TestArbitraryPictures(t *testing.T) {
 			p.Lanes = append(p.Lanes, l)
 		}
 		for _, width := range []int{40, 60, 100, 160} {
-			for _, line := range p.Letters(width, false) {
+			for _, line := range p.Text(width, false) {
 				if length(line) > width || strings.ContainsAny(line, "\x1b\u202e\n") {
 					t.Fatalf("seed %d: want at most %d columns and no control characters, got %q", seed, width, line)
 				}

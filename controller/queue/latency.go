@@ -8,9 +8,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Pacer measures nodefence's own latency for each taint. It counts from when the reconcile that
+// LatencyTracker measures nodefence's own latency for each taint. It counts from when the reconcile that
 // allowed the taint was due, and excludes waits for the API server.
-type Pacer struct {
+type LatencyTracker struct {
 	now      func() time.Time
 	note     func(own time.Duration)
 	answered func(took time.Duration)
@@ -22,20 +22,20 @@ type Pacer struct {
 }
 
 type measurement struct {
-	kase   string
-	begun  time.Time
-	waited time.Duration
+	caseName string
+	begun    time.Time
+	waited   time.Duration
 	// failed is when a reconcile failed. It is cleared when the retry is due.
 	failed time.Time
 }
 
-// NewPacer returns a Pacer that calls note for each taint, and answered for each API response.
-func NewPacer(now func() time.Time, note func(own time.Duration), answered func(took time.Duration)) *Pacer {
-	return &Pacer{now: now, note: note, answered: answered, due: map[string]time.Time{}, active: map[string]*measurement{}}
+// NewLatencyTracker returns a Pacer that calls note for each taint, and answered for each API response.
+func NewLatencyTracker(now func() time.Time, note func(own time.Duration), answered func(took time.Duration)) *LatencyTracker {
+	return &LatencyTracker{now: now, note: note, answered: answered, due: map[string]time.Time{}, active: map[string]*measurement{}}
 }
 
 // Due records that a node has entered the queue.
-func (p *Pacer) Due(node string) {
+func (p *LatencyTracker) Due(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.due[node] = p.now()
@@ -46,7 +46,7 @@ func (p *Pacer) Due(node string) {
 }
 
 // Refused records a failed reconcile. The back-off counts as a wait for the API server.
-func (p *Pacer) Refused(node string) {
+func (p *LatencyTracker) Refused(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if u := p.active[node]; u != nil {
@@ -56,34 +56,34 @@ func (p *Pacer) Refused(node string) {
 
 // Decided starts a measurement if the decision taints the node, and drops it if the case no longer
 // intends to.
-func (p *Pacer) Decided(node string, dec fencing.Decision) {
+func (p *LatencyTracker) Decided(node string, dec fencing.Decision) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	u := p.active[node]
 	switch taints := slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool { return a.Kind == fencing.ActionTaint }); {
-	case taints && (u == nil || u.kase != dec.Case.Name):
-		p.active[node] = &measurement{kase: dec.Case.Name, begun: p.due[node]}
+	case taints && (u == nil || u.caseName != dec.Case.Name):
+		p.active[node] = &measurement{caseName: dec.Case.Name, begun: p.due[node]}
 	case !taints && dec.Case.State != fencing.Tainting:
 		delete(p.active, node)
 	}
 }
 
 // Forbidden drops the measurement of a taint that the final safety check rejected.
-func (p *Pacer) Forbidden(node string) {
+func (p *LatencyTracker) Forbidden(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.active, node)
 }
 
-// Turned records the end of a reconcile.
-func (p *Pacer) Turned(node string) {
+// Reconciled records the end of a reconcile.
+func (p *LatencyTracker) Reconciled(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.due, node)
 }
 
-// Asks starts timing an API call for a node. Call answered when it returns.
-func (p *Pacer) Asks(node string) (answered func()) {
+// TimeAPICall starts timing an API call for a node. Call answered when it returns.
+func (p *LatencyTracker) TimeAPICall(node string) (answered func()) {
 	begin := p.now()
 	return func() {
 		took := p.now().Sub(begin)
@@ -97,7 +97,7 @@ func (p *Pacer) Asks(node string) (answered func()) {
 }
 
 // Tainted ends the measurement.
-func (p *Pacer) Tainted(node string) {
+func (p *LatencyTracker) Tainted(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if u := p.active[node]; u != nil && !u.begun.IsZero() {

@@ -13,18 +13,18 @@ import (
 func TestOwnShare(t *testing.T) {
 	now := time.Unix(1000, 0)
 	var noted []time.Duration
-	p := NewPacer(func() time.Time { return now }, func(own time.Duration) { noted = append(noted, own) }, func(time.Duration) {})
+	p := NewLatencyTracker(func() time.Time { return now }, func(own time.Duration) { noted = append(noted, own) }, func(time.Duration) {})
 	after := func(ms time.Duration) { now = now.Add(ms * time.Millisecond) }
 	taint := fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Tainting}, Actions: []fencing.Action{{Kind: fencing.ActionTaint}}}
 	reconcile := func(dec fencing.Decision) {
 		p.Due("n")
 		after(3)
 		p.Decided("n", dec)
-		answered := p.Asks("n")
+		answered := p.TimeAPICall("n")
 		after(500)
 		answered()
 		after(2)
-		p.Turned("n")
+		p.Reconciled("n")
 	}
 	reconcile(fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Suspected}})
 	after(10000) // not permitted yet

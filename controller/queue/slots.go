@@ -10,12 +10,12 @@ import (
 type Lane int
 
 const (
-	// Releases is for nodes that are being tainted. Their workloads are waiting only for nodefence.
-	Releases Lane = iota
-	// UnderWay is for other cases that are making progress.
-	UnderWay
-	// Others is for everything else.
-	Others
+	// TaintLane is for nodes that are being tainted. Their workloads are waiting only for nodefence.
+	TaintLane Lane = iota
+	// ProgressLane is for other cases that are making progress.
+	ProgressLane
+	// DefaultLane is for everything else.
+	DefaultLane
 	allLanes
 )
 
@@ -52,7 +52,7 @@ func NewSlots(others int, wake func(node string)) *Slots {
 	}
 }
 
-// For each slot of Others, Releases has taintsEach, and UnderWay and Others share restEach.
+// For each slot of Others, Releases has taintsEach, and ProgressLane and Others share restEach.
 const taintsEach, restEach = 4, 2
 
 // Workers returns how many workers can fill every slot and still leave some to make decisions.
@@ -125,8 +125,8 @@ func (p *Slots) assign() (nodes []string) {
 
 // next returns the lane to serve, or allLanes if none can be served.
 func (p *Slots) next() Lane {
-	others := p.mayEnter(Others)
-	for l := Releases; l < Others; l++ {
+	others := p.mayEnter(DefaultLane)
+	for l := TaintLane; l < DefaultLane; l++ {
 		if p.mayEnter(l) && !(others && p.since >= othersEvery-1) {
 			p.since++
 			return l
@@ -136,20 +136,20 @@ func (p *Slots) next() Lane {
 		return allLanes
 	}
 	p.since = 0
-	return Others
+	return DefaultLane
 }
 
 // mayEnter reports whether a lane has both a waiting node and a free slot.
 func (p *Slots) mayEnter(in Lane) bool {
-	rest := p.count[UnderWay] + p.count[Others]
+	rest := p.count[ProgressLane] + p.count[DefaultLane]
 	switch {
 	case len(p.waiting[in]) == 0, len(p.taken) >= p.Workers():
 		return false
-	case in == Releases:
-		return p.count[Releases] < p.taints.allowed()
-	case in == Others && p.count[Others] >= p.maxOthers:
+	case in == TaintLane:
+		return p.count[TaintLane] < p.taints.allowed()
+	case in == DefaultLane && p.count[DefaultLane] >= p.maxOthers:
 		return false
-	case p.count[Releases] > 0:
+	case p.count[TaintLane] > 0:
 		return rest < maxDuringTaints
 	}
 	return rest < p.rest.allowed()

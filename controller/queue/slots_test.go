@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// laneByName returns Releases for the prefix "off-", UnderWay for the prefix "on-", and otherwise Others.
+// laneByName returns Releases for the prefix "off-", ProgressLane for the prefix "on-", and otherwise Others.
 func laneByName(node string) Lane {
 	switch {
 	case strings.HasPrefix(node, "off-"):
-		return Releases
+		return TaintLane
 	case strings.HasPrefix(node, "on-"):
-		return UnderWay
+		return ProgressLane
 	}
-	return Others
+	return DefaultLane
 }
 
 // TestMostUrgentFirst checks that nodes that are ready to be tainted get a slot first, but that every fourth slot goes
@@ -26,7 +26,7 @@ func TestMostUrgentFirst(t *testing.T) {
 	var woken []string
 	p := NewSlots(1, func(node string) { woken = append(woken, node) })
 	for range 2 {
-		if !p.Enter("z", Others) {
+		if !p.Enter("z", DefaultLane) {
 			t.Fatal("the first node did not get or keep the slot")
 		}
 	}
@@ -51,7 +51,7 @@ func TestMostUrgentFirst(t *testing.T) {
 func TestOthersLeaveRoom(t *testing.T) {
 	var woken []string
 	p := NewSlots(2, func(node string) { woken = append(woken, node) })
-	if !p.Enter("a", Others) || !p.Enter("b", Others) || p.Enter("c", Others) || !p.Enter("off-1", Releases) {
+	if !p.Enter("a", DefaultLane) || !p.Enter("b", DefaultLane) || p.Enter("c", DefaultLane) || !p.Enter("off-1", TaintLane) {
 		t.Fatal("want slots for exactly two low-priority nodes and the urgent node")
 	}
 	if p.Leave("off-1"); len(woken) > 0 {
@@ -67,7 +67,7 @@ func TestWaitsInOrder(t *testing.T) {
 	var woken []string
 	p := NewSlots(1, func(node string) { woken = append(woken, node) })
 	for _, node := range []string{"z", "a", "b", "a", "c", "a"} {
-		p.Enter(node, Others)
+		p.Enter(node, DefaultLane)
 	}
 	p.Leave("z")
 	p.Leave("a")
@@ -80,10 +80,10 @@ func TestWaitsInOrder(t *testing.T) {
 func TestWaitingNodeBecomesUrgent(t *testing.T) {
 	var woken []string
 	p := NewSlots(1, func(node string) { woken = append(woken, node) })
-	p.Enter("z", Others)
-	p.Enter("on-1", UnderWay)
-	p.Enter("a", Others)
-	p.Enter("a", Releases)
+	p.Enter("z", DefaultLane)
+	p.Enter("on-1", ProgressLane)
+	p.Enter("a", DefaultLane)
+	p.Enter("a", TaintLane)
 	p.Leave("z")
 	p.Leave("a")
 	p.Leave("on-1")
@@ -105,7 +105,7 @@ func slowServerReducesSlots(t *testing.T) {
 	}
 	has := 0
 	for _, node := range []string{"off-1", "off-2", "off-3", "off-4", "off-5", "off-6"} {
-		if p.Enter(node, Releases) {
+		if p.Enter(node, TaintLane) {
 			has++
 		}
 	}
@@ -127,13 +127,13 @@ func TestTaintsDoNotWaitForOtherWork(t *testing.T) {
 	p := NewSlots(32, func(string) { woken++ })
 	var rest []string
 	for i := range 500 {
-		if node := fmt.Sprint("on-", i); p.Enter(node, UnderWay) {
+		if node := fmt.Sprint("on-", i); p.Enter(node, ProgressLane) {
 			rest = append(rest, node)
 		}
 	}
 	for i := range 100 {
 		p.Answered(2 * time.Second)
-		if !p.Enter(fmt.Sprint("off-", i), Releases) {
+		if !p.Enter(fmt.Sprint("off-", i), TaintLane) {
 			t.Fatalf("taint %d got no slot", i)
 		}
 	}
@@ -160,7 +160,7 @@ func TestStallRemovesFewSlots(t *testing.T) {
 			p.Answered(4 * time.Second)
 		}
 		for i := range 100 {
-			if !p.Enter(fmt.Sprint("off-", i), Releases) {
+			if !p.Enter(fmt.Sprint("off-", i), TaintLane) {
 				t.Fatalf("taint %d got no slot", i)
 			}
 		}

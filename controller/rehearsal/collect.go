@@ -25,8 +25,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Stage is the cluster and configuration for a rehearsal.
-type Stage struct {
+// Rehearser is the cluster and configuration for a rehearsal.
+type Rehearser struct {
 	Client  kube.API
 	Dynamic dynamic.Interface
 	Fleet   fleet.Fleet
@@ -39,11 +39,11 @@ type Stage struct {
 	GracePeriod time.Duration
 }
 
-// Seen is the data collected for a rehearsal.
-type Seen struct {
+// Collected is the data collected for a rehearsal.
+type Collected struct {
 	Policy      fencing.Policy
 	Observation fencing.Observation
-	Ways        []Way
+	Paths       []PathReadings
 	// RenewedEvery is the interval between renewals of the node's Lease.
 	RenewedEvery time.Duration
 	// GracePeriod is as in Stage. GraceKnown is false if it is an assumed default.
@@ -61,8 +61,8 @@ type Seen struct {
 	portProblem string
 }
 
-// Way holds the readings of one management path.
-type Way struct {
+// PathReadings holds the readings of one management path.
+type PathReadings struct {
 	fencing.Source
 	Readings []fencing.Reading
 	Access   fencing.Access
@@ -72,28 +72,28 @@ type Way struct {
 
 // collector holds the state of one call of Look.
 type collector struct {
-	Stage
+	Rehearser
 	clock  clock.Clock
 	kube   *kube.Cluster
 	memory *memory.Memory
 	prober *machines.Prober
 	// open has the open cases by node.
 	open map[string]fencing.Case
-	seen Seen
+	seen Collected
 }
 
-// Look collects the state of a healthy node and queries its machine as a proof would. It takes
+// Collect collects the state of a healthy node and queries its machine as a proof would. It takes
 // about one heartbeat interval. An error explains why the node cannot be rehearsed.
-func (s Stage) Look(ctx context.Context, node string) (Seen, error) {
+func (s Rehearser) Collect(ctx context.Context, node string) (Collected, error) {
 	now := clock.New(time.Now)
 	quiet := zap.NewNop()
-	col := &collector{Stage: s, clock: now, kube: kube.NewCluster(s.Client, s.Dynamic, now, quiet, quiet)}
+	col := &collector{Rehearser: s, clock: now, kube: kube.NewCluster(s.Client, s.Dynamic, now, quiet, quiet)}
 	col.memory = memory.New(col.kube.UID)
 	col.prober = machines.New(machines.Prober{
-		Clock: now, Kube: col.kube, Fleet: s.Fleet, Memory: col.memory, Log: quiet, Again: quiet,
-		Wake: func(string) {}, Sooner: func(string, time.Duration) {},
+		Clock: now, Kube: col.kube, Fleet: s.Fleet, Memory: col.memory, Log: quiet, RetryLog: quiet,
+		Wake: func(string) {}, ScheduleCheck: func(string, time.Duration) {},
 	}, 1, 1)
-	if err := bounded(ctx, func(ctx context.Context) error { return col.kube.Glance(ctx, node) }); err != nil {
+	if err := bounded(ctx, func(ctx context.Context) error { return col.kube.LoadOnce(ctx, node) }); err != nil {
 		return col.seen, err
 	}
 	n, there := col.kube.Node(node)
@@ -164,7 +164,7 @@ func (col *collector) readCluster(ctx context.Context) error {
 		}
 	}
 	known, err := kube.NewMachineClient(col.Dynamic).List(ctx)
-	if _, err = kube.Tolerate(err); err != nil {
+	if _, err = kube.SplitUnreadable(err); err != nil {
 		col.seen.Unlearned = err.Error()
 	}
 	for _, fm := range known {
@@ -185,15 +185,15 @@ func (col *collector) readCluster(ctx context.Context) error {
 			col.prober.Neighbours.Set(n.Name, col.Fleet.Assign(n))
 		}
 	}
-	col.memory.Nodes.Listen(now, col.memory.Renewals)
-	col.prober.Neighbours.Count(col.memory.Nodes.Standings())
+	col.memory.Nodes.Refresh(now, col.memory.Renewals)
+	col.prober.Neighbours.Count(col.memory.Nodes.NeighbourStates())
 	return nil
 }
 
 // readCases loads the open cases. There are none if nodefence is not installed.
 func (col *collector) readCases(ctx context.Context) error {
 	all, err := kube.NewCaseClient(col.Dynamic).List(ctx)
-	if _, err = kube.Tolerate(err); err != nil && !apierrors.IsNotFound(err) {
+	if _, err = kube.SplitUnreadable(err); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("read the open cases: %w", err)
 	}
 	col.open = map[string]fencing.Case{}
@@ -220,7 +220,7 @@ func (col *collector) checkHealthy(n *corev1.Node) error {
 		return fmt.Errorf("node %s has recovered, but its last case is still open (%s, %s)"+instead, n.Name, kase.Name, kase.State, n.Name)
 	case !lease.Exists:
 		return fmt.Errorf("node %s has no Lease in the namespace %s, so nodefence cannot see its kubelet's heartbeats and would not fence it", n.Name, corev1.NamespaceNodeLease)
-	case lease.Late(col.clock.Now(), fencing.LateAfter):
+	case lease.Late(col.clock.Now(), fencing.UnresponsiveAfter):
 		return fmt.Errorf("node %s is already unresponsive: its Lease was last renewed at %s"+instead, n.Name, lease.RenewedAt.Format(time.RFC3339), n.Name)
 	}
 	return nil
@@ -229,12 +229,12 @@ func (col *collector) checkHealthy(n *corev1.Node) error {
 // probe queries all management paths concurrently, and measures the heartbeat interval meanwhile.
 func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
 	col.seen.Policy = a.Policy
-	col.seen.Ways = make([]Way, len(a.Ways))
+	col.seen.Paths = make([]PathReadings, len(a.Paths))
 	var probes sync.WaitGroup
-	for i, w := range a.Ways {
-		col.seen.Ways[i] = Way{Source: w.Source, driver: w.Driver}
+	for i, w := range a.Paths {
+		col.seen.Paths[i] = PathReadings{Source: w.Source, driver: w.Driver}
 		if w.Usable() {
-			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, w, &col.seen.Ways[i]) })
+			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, w, &col.seen.Paths[i]) })
 		}
 	}
 	err := col.awaitRenewal(ctx, n.Name)
@@ -248,9 +248,9 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 // offUnrefuted reports whether a provider reported Off and no later heartbeat has contradicted it
 // yet.
 func (col *collector) offUnrefuted(n *corev1.Node) bool {
-	for _, w := range col.seen.Ways {
-		heard := col.memory.Statements.Of(n.Name, w.Source)
-		if !heard.OffSince.IsZero() && heard.WrongSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
+	for _, w := range col.seen.Paths {
+		heard := col.memory.Paths.Of(n.Name, w.Source)
+		if !heard.OffSince.IsZero() && heard.ContradictedSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
 			return true
 		}
 	}
@@ -259,7 +259,7 @@ func (col *collector) offUnrefuted(n *corev1.Node) bool {
 
 // readRepeatedly queries one management path at the policy's interval. The first query is a full
 // periodic check.
-func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, into *Way) {
+func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.ManagementPath, into *PathReadings) {
 	read := func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, into.Access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
@@ -269,10 +269,10 @@ func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fenc
 	readings := min(p.Readings, maxReadings)
 	for range readings {
 		reading, cancel := context.WithTimeout(ctx, p.ReadTimeout)
-		r := col.prober.Ask(reading, w, read)
+		r := col.prober.TakeReading(reading, w, read)
 		cancel()
 		into.Readings = append(into.Readings, r)
-		col.prober.Hear(n, p, w.Source, r)
+		col.prober.RecordReading(n, p, w.Source, r)
 		read = w.Driver.Read
 		if len(into.Readings) == readings || r.Failure.Kind == fencing.Unauthorized {
 			return // many BMCs lock an account after a few failed logins
@@ -316,7 +316,7 @@ func (col *collector) awaitRenewal(ctx context.Context, node string) error {
 			col.seen.RenewedEvery = f.RenewedAt.Sub(before.RenewedAt)
 			return nil
 		}
-		if before.Late(now, max(fencing.LateAfter, col.seen.Policy.SuspectAfter)) {
+		if before.Late(now, max(fencing.UnresponsiveAfter, col.seen.Policy.SuspectAfter)) {
 			return fmt.Errorf("node %s has just become unresponsive: its Lease was not renewed within %s", node, now.Sub(before.SeenAt).Round(time.Second))
 		}
 	}

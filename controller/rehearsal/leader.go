@@ -63,7 +63,7 @@ func hasSibling(pods []corev1.Pod, leader *corev1.Pod) bool {
 }
 
 // leaderlessFor returns how long the failure leaves nodefence without a leader.
-func (s *Seen) leaderlessFor() time.Duration {
+func (s *Collected) leaderlessFor() time.Duration {
 	if s.LeaderAlone {
 		return s.GracePeriod + restartedAfter
 	}

@@ -25,7 +25,7 @@ func atMidnight(o fencing.Observation) fencing.Observation {
 	}
 	for i := range o.Sources {
 		s := &o.Sources[i]
-		move(&s.WrongSince, &s.AwayAt, &s.Retry.Since, &s.Retry.Until, &s.Neighbours.AskedAt, &s.Watched.AskedAt)
+		move(&s.ContradictedSince, &s.TroubleAt, &s.Retry.Since, &s.Retry.Until, &s.Neighbours.AskedAt, &s.Watched.AskedAt)
 		for _, r := range append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading) {
 			if r != nil {
 				move(&r.AskedAt, &r.AnsweredAt)

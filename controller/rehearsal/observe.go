@@ -36,10 +36,10 @@ func (col *collector) observe(ctx context.Context, n *corev1.Node, a fleet.Assig
 		return err
 	}
 	col.addControlPlane(&o)
-	col.prober.Neighbours.Show(&o)
+	col.prober.Neighbours.AddTo(&o)
 	for i := range o.Sources {
-		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.seen.Ways[i].Readings)
-		col.seen.Ways[i].Source = o.Sources[i]
+		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.seen.Paths[i].Readings)
+		col.seen.Paths[i].Source = o.Sources[i]
 	}
 	col.seen.Observation = o
 	col.seen.GracePeriod, col.seen.GraceKnown = col.GracePeriod, true
@@ -104,13 +104,13 @@ func (col *collector) addVolumes(ctx context.Context, o *fencing.Observation) er
 			continue
 		}
 		names = append(names, name)
-		bound[name], err = col.kube.ClaimOf(ctx, name)
+		bound[name], err = col.kube.PVCOf(ctx, name)
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 			return err
 		}
 	}
 	slices.Sort(names)
 	o.Workloads.VolumesKnown = true
-	o.Workloads.Volumes = kube.VolumesOf(names, bound, pods, kube.SilenceTaint(fencing.ReadyUnknown))
+	o.Workloads.Volumes = kube.VolumesOf(names, bound, pods, kube.EvictionTaint(fencing.ReadyUnknown))
 	return nil
 }

@@ -16,8 +16,8 @@ import (
 var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
 
 // Page formats the rehearsal.
-func (r *Rehearsal) Page() inspect.Page {
-	page := inspect.Page{{Text: r.summary()}}
+func (r *Rehearsal) Page() inspect.Document {
+	page := inspect.Document{{Text: r.summary()}}
 	if len(r.Warnings) > 0 {
 		page = append(page, bullets("Warnings", inspect.Alarming, r.Warnings))
 	}
@@ -38,8 +38,8 @@ func (r *Rehearsal) Page() inspect.Page {
 	return append(page, r.observedPart(), bullets("Assumptions", inspect.Plain, r.Assumed))
 }
 
-func bullets(title string, tone inspect.Tone, items []string) inspect.Part {
-	p := inspect.Part{Title: title}
+func bullets(title string, tone inspect.Tone, items []string) inspect.Section {
+	p := inspect.Section{Title: title}
 	for _, item := range items {
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{"-", item}, Tone: tone})
 	}
@@ -77,11 +77,11 @@ func (r *Rehearsal) summary() []string {
 }
 
 // problemsPart lists the providers' problems with their remedies.
-func (r *Rehearsal) problemsPart() inspect.Part {
-	p := inspect.Part{Title: "Problems to fix before the node fails"}
+func (r *Rehearsal) problemsPart() inspect.Section {
+	p := inspect.Section{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
-			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.Mend(r.Node))}, Tone: inspect.Alarming})
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.RemedyWhenHealthy(r.Node))}, Tone: inspect.Alarming})
 		}
 	}
 	return p
@@ -92,8 +92,8 @@ func lower(sentence string) string {
 }
 
 // part formats a story. It adds the hold's remedy unless its reason is in reported.
-func (s *Story) part(reported map[fencing.Reason]bool) inspect.Part {
-	p := inspect.Part{Title: titles[s.Failure], Picture: s.picture}
+func (s *Story) part(reported map[fencing.Reason]bool) inspect.Section {
+	p := inspect.Section{Title: titles[s.Failure], Picture: s.picture}
 	add := func(tone inspect.Tone, cells ...string) {
 		p.Rows = append(p.Rows, inspect.Row{Cells: cells, Tone: tone})
 	}
@@ -114,9 +114,9 @@ func (s *Story) part(reported map[fencing.Reason]bool) inspect.Part {
 }
 
 // observedPart lists what was observed instead of assumed.
-func (r *Rehearsal) observedPart() inspect.Part {
+func (r *Rehearsal) observedPart() inspect.Section {
 	o := &r.seen.Observation
-	p := inspect.Part{Title: "Observed in the cluster"}
+	p := inspect.Section{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
 	}

@@ -16,7 +16,7 @@ import (
 
 // recorder builds a Story from the changes in a scenario.
 type recorder struct {
-	seen   *Seen
+	seen   *Collected
 	story  Story
 	began  time.Time
 	before scenario.Facts

@@ -26,8 +26,8 @@ func reading(provider string, second int, power fencing.PowerState) fencing.Read
 }
 
 // managementPath returns a management path with three readings.
-func managementPath(provider string, power fencing.PowerState) Way {
-	w := Way{Source: fencing.Source{Provider: provider, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}}}}
+func managementPath(provider string, power fencing.PowerState) PathReadings {
+	w := PathReadings{Source: fencing.Source{Provider: provider, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}}}}
 	for _, second := range []int{0, 5, 10} {
 		w.Readings = append(w.Readings, reading(provider, second, power))
 	}
@@ -35,9 +35,9 @@ func managementPath(provider string, power fencing.PowerState) Way {
 }
 
 // observedNode returns the observations of a node that runs a database and has the given management paths.
-func observedNode(p fencing.Policy, ways ...Way) Seen {
+func observedNode(p fencing.Policy, ways ...PathReadings) Collected {
 	p.Group = "workers"
-	s := Seen{Policy: p, Ways: ways, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
+	s := Collected{Policy: p, Paths: ways, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
 	s.Observation = fencing.Observation{
 		Now:     noon.Add(11 * time.Second),
 		Node:    fencing.NodeFacts{Name: "node-3", Exists: true, UID: "uid-3", Ready: fencing.ReadyTrue, BootID: "b", SystemUUID: uuid},
@@ -93,7 +93,7 @@ func TestLongWindowIsPredictedAndNamed(t *testing.T) {
 		bmc := managementPath("bmcs", fencing.On)
 		bmc.BMC = true
 		for i := range bmc.Readings {
-			bmc.Readings[i].Hints.Awake = c.uptime
+			bmc.Readings[i].Hints.Uptime = c.uptime
 		}
 		r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.WatchEvery, p.Fast = c.watch, true }), bmc))
 		if err != nil {
@@ -141,7 +141,7 @@ func TestOf(t *testing.T) {
 	flaky := managementPath("bmcs", fencing.On)
 	flaky.Readings[1].Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "no answer in time"}
 	chassis := managementPath("bmcs", fencing.On)
-	chassis.Access = fencing.Access{Foreseen: "set ignoreChassis", OfChassis: true}
+	chassis.Access = fencing.Access{OffWarning: "set ignoreChassis", OfChassis: true}
 	forbidden := managementPath("bmcs", fencing.On)
 	forbidden.Access.PowerOff = fencing.Denied
 	outlet := managementPath("pdu", fencing.On)
@@ -154,7 +154,7 @@ func TestOf(t *testing.T) {
 	only := leads
 	only.LeaderAlone = true
 	for name, k := range map[string]struct {
-		seen Seen
+		seen Collected
 		// power and hang are the seconds until failover, or the reason for which the case is held.
 		power, hang any
 	}{

@@ -34,7 +34,7 @@ func (b *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing
 			return nil, fmt.Errorf("read request %s of %s about node %s: %w", w.Name, w.By, kase.Node, err)
 		}
 		if q, err := r.ToRequest(); err == nil && r.Spec.NodeName == kase.Node {
-			q.At = b.Clock.Ours(q.At)
+			q.At = b.Clock.FromWallTime(q.At)
 			asked = append(asked, q)
 		}
 	}

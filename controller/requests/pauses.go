@@ -66,14 +66,14 @@ func (b *Cache) Pause(node, group string) Pause {
 		}
 		all = append(all, some...)
 	}
-	return Longest(all, node, group, b.Clock.Now(), b.Clock.Ours)
+	return Longest(all, node, group, b.Clock.Now(), b.Clock.FromWallTime)
 }
 
 // Pauses lists the pause requests, including expired ones. The API server filters them, so that
 // users who may only make other requests cannot slow the final safety check.
 func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingRequest, error) {
 	pauses, err := kube.NewRequestClient(d).Select(ctx, "spec.action="+v1alpha1.Pause)
-	unreadable, err := kube.Tolerate(err)
+	unreadable, err := kube.SplitUnreadable(err)
 	for _, u := range unreadable {
 		pauses = append(pauses, readPartial(u))
 	}
@@ -89,7 +89,7 @@ func (b *Cache) AnswerPauses(ctx context.Context) {
 			continue
 		}
 		if err := b.answerOne(ctx, r.DeepCopy(), b.judgePause(&r.Spec)); err != nil {
-			b.Again.Warn("failed to respond to a pause request; retrying", zap.String("request", r.Name), zap.Error(err))
+			b.RetryLog.Warn("failed to respond to a pause request; retrying", zap.String("request", r.Name), zap.Error(err))
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (b *Cache) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 func (b *Cache) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 	f.Paused = asked.why
 	f.PausedUntil = asked.until
-	if noted := annotatedPause(n, b.Clock.Now(), b.Clock.Ours); noted.why != "" {
+	if noted := annotatedPause(n, b.Clock.Now(), b.Clock.FromWallTime); noted.why != "" {
 		f.Paused = noted.why
 		f.PausedUntil = noted.until
 	}
@@ -155,13 +155,13 @@ func (b *Cache) watchAnnotatedPauses() error {
 		}
 		old, paused := was.Annotations[kube.PausedAnnotation]
 		value, pauses := n.Annotations[kube.PausedAnnotation]
-		if !pauses || paused && old == value || annotatedPause(n, b.Clock.Now(), b.Clock.Ours).why != "" {
+		if !pauses || paused && old == value || annotatedPause(n, b.Clock.Now(), b.Clock.FromWallTime).why != "" {
 			return
 		}
 		message := fmt.Sprintf("%s is %q, but %s is %s, which is in the past, so nodefence can still fence the node. %s", kube.PausedAnnotation, value, kube.PausedUntilAnnotation, n.Annotations[kube.PausedUntilAnnotation], fencing.ReasonPauseVoid.Remedy(n.Name))
 		b.Log.Warn("ALERT: the node is not paused: "+message, zap.String("node", n.Name))
 		ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}
-		b.People.Event(ref, corev1.EventTypeWarning, string(fencing.ReasonPauseVoid), message)
+		b.Reporter.Event(ref, corev1.EventTypeWarning, string(fencing.ReasonPauseVoid), message)
 	}})
 	return err
 }

@@ -36,12 +36,12 @@ const everyNode = "*"
 // Cache caches the FencingRequests.
 type Cache struct {
 	cache.SharedIndexInformer
-	Clock  clock.Clock
-	Kube   *kube.Cluster
-	Fleet  fleet.Fleet
-	People *people.Reporter
-	Log    *zap.Logger
-	Again  *zap.Logger // logs retried failures
+	Clock    clock.Clock
+	Kube     *kube.Cluster
+	Fleet    fleet.Fleet
+	Reporter *people.Reporter
+	Log      *zap.Logger
+	RetryLog *zap.Logger // logs retried failures
 	// Wake queues a node, or every node if the name is empty.
 	Wake func(node string)
 
@@ -79,7 +79,7 @@ func (b *Cache) decodeRequest(o any) (any, error) {
 		return o, nil
 	}
 	r, err := kube.NewRequestClient(b.Kube.Dynamic).Typed(u, nil)
-	if broken, _ := kube.Tolerate(err); len(broken) > 0 {
+	if broken, _ := kube.SplitUnreadable(err); len(broken) > 0 {
 		// An error would end the watch of all requests.
 		b.reportUnreadable(broken[0])
 		return readPartial(broken[0]), nil

@@ -34,7 +34,7 @@ func readPartial(u kube.Unreadable) *v1alpha1.FencingRequest {
 }
 
 func (b *Cache) reportUnreadable(u kube.Unreadable) {
-	b.Again.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
+	b.RetryLog.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingRequest", Name: u.GetName(), UID: u.GetUID()}
-	b.People.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())
+	b.Reporter.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())
 }

@@ -56,7 +56,7 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	for _, p := range matched {
 		pairs[p.Node.Name] = p
 	}
-	missing := map[string]Left{}
+	missing := map[string]Unmatched{}
 	for _, l := range Missing(nodes, endpoints, machines, matched) {
 		missing[l.Name] = l
 	}
@@ -84,7 +84,7 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	return all
 }
 
-func (k Configured) compare(pairs map[string]Pair, missing map[string]Left, known []Configured) (Change, bool) {
+func (k Configured) compare(pairs map[string]Pair, missing map[string]Unmatched, known []Configured) (Change, bool) {
 	p, found := pairs[k.Node]
 	p.configured = k.Entry
 	switch {

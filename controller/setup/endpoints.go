@@ -87,7 +87,7 @@ func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) 
 	rows, left = clusterRows(rows, nodes)
 	at := map[string]*Endpoint{}
 	for _, r := range rows {
-		key := config.SameAddress(r.Address) + " " + r.System
+		key := config.CanonicalAddress(r.Address) + " " + r.System
 		e := at[key]
 		if e == nil {
 			e = &Endpoint{Address: r.Address}

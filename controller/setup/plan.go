@@ -11,7 +11,7 @@ import (
 type Plan struct {
 	Groups []Group
 	// Missing are the Nodes that cannot be fenced yet. Machineless are those that need no fencing.
-	Missing, Machineless []Left
+	Missing, Machineless []Unmatched
 
 	// probesPorts is set if the cluster is large enough for powerOff.whenSilent.
 	probesPorts bool
@@ -44,11 +44,11 @@ type Group struct {
 
 // NewPlan groups the Nodes. A Node whose machine was not read is addressed by its provider ID, if a
 // driver supports that.
-func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
+func NewPlan(nodes []Node, pairs []Pair, missing []Unmatched) Plan {
 	return newPlan(nodes, pairs, missing, false)
 }
 
-func newPlan(nodes []Node, pairs []Pair, missing []Left, unverified bool) Plan {
+func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) Plan {
 	var p Plan
 	read := map[string]bool{}
 	for _, pair := range pairs {
@@ -63,12 +63,12 @@ func newPlan(nodes []Node, pairs []Pair, missing []Left, unverified bool) Plan {
 	for _, n := range unmatchedNodes(nodes, pairs) {
 		kind, known := kindOf(n)
 		if why := machineless(n); why != "" {
-			p.Machineless = append(p.Machineless, Left{Name: n.Name, Why: why})
+			p.Machineless = append(p.Machineless, Unmatched{Name: n.Name, Why: why})
 			others = append(others, n)
 			continue
 		}
 		if !known || read[kind.driver] {
-			at := slices.IndexFunc(missing, func(l Left) bool { return l.Name == n.Name })
+			at := slices.IndexFunc(missing, func(l Unmatched) bool { return l.Name == n.Name })
 			if at >= 0 {
 				p.Missing = append(p.Missing, missing[at])
 			}

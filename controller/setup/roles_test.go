@@ -124,7 +124,7 @@ func TestOnlyWorkerGuestsSkipTheWaits(t *testing.T) {
 				for _, n := range views[:len(c.now)] {
 					n.ProviderID = "vsphere://" + n.SystemUUID
 					g, _ := cfg.Group(n) // skipsWaits has checked the result.
-					for _, path := range g.Ways() {
+					for _, path := range g.ManagementPaths() {
 						if _, err := path.Machine(n); err != nil {
 							t.Errorf("%s has no machine: %v\n%s", n.Name, err, text)
 						}

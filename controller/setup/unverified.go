@@ -11,17 +11,17 @@ import (
 
 // NewUnverifiedPlan pairs Nodes with endpoints by name, without reading a machine. A wrong pair is harmless, because the
 // controller proves each machine's identity (S3). It also returns the endpoints that no Node uses.
-func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
+func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Unmatched) {
 	listed, users := listedAt(nodes, endpoints)
 	uuids := map[string]int{}
 	for _, n := range nodes {
 		uuids[fencing.UUIDKey(n.SystemUUID)]++
 	}
 	var pairs []Pair
-	var missing, strays []Left
+	var missing, strays []Unmatched
 	for _, n := range nodes {
 		if why := whyUnpaired(listed[n.Name], users); why != "" {
-			missing = append(missing, Left{Name: n.Name, Why: why})
+			missing = append(missing, Unmatched{Name: n.Name, Why: why})
 			continue
 		}
 		e := listed[n.Name][0]
@@ -34,7 +34,7 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Left) {
 	}
 	for _, e := range endpoints {
 		if users[e] == 0 {
-			strays = append(strays, Left{Name: e.Address, Why: "no inventory lists it under a node's name"})
+			strays = append(strays, Unmatched{Name: e.Address, Why: "no inventory lists it under a node's name"})
 		}
 	}
 	slices.SortFunc(pairs, func(a, b Pair) int { return strings.Compare(a.Node.Name, b.Node.Name) })

@@ -9,13 +9,13 @@ import (
 
 // A reading that spans the end of an outage is slow, and a BMC that is starting may reject logins or report Off.
 func TestOutageConfirmsNoOtherProblem(t *testing.T) {
-	unreachable := fencing.Readiness{Reason: fencing.ReasonUnreachable}
-	for _, other := range []fencing.Readiness{
+	unreachable := fencing.Fenceability{Reason: fencing.ReasonUnreachable}
+	for _, other := range []fencing.Fenceability{
 		{Reason: fencing.ReasonSetting, Warning: true}, {Reason: fencing.ReasonForbidden}, {Reason: fencing.ReasonOffWhileReady},
 	} {
 		var a alertState
 		for i, step := range []struct {
-			result    fencing.Readiness
+			result    fencing.Fenceability
 			after     time.Duration
 			confirmed bool
 		}{
@@ -37,7 +37,7 @@ func TestAnotherFailureDoesNotConfirmASignOfAStop(t *testing.T) {
 	for _, sign := range []fencing.Reason{fencing.ReasonOffWhileReady, fencing.ReasonSetting} {
 		var a alertState
 		for i, reason := range []fencing.Reason{fencing.ReasonForbidden, sign, sign} {
-			confirmed := !a.count(fencing.Readiness{Reason: reason}, time.Unix(0, 0).Add(time.Duration(i)*falseOffFor))
+			confirmed := !a.count(fencing.Fenceability{Reason: reason}, time.Unix(0, 0).Add(time.Duration(i)*falseOffFor))
 			if want := i == 2; confirmed != want {
 				t.Errorf("%s, check %d: got confirmed %t, want %t", sign, i+1, confirmed, want)
 			}
@@ -52,7 +52,7 @@ func TestStartingBMCGetsTimeBeforeItIsReported(t *testing.T) {
 	} {
 		var a alertState
 		for after := time.Duration(0); after <= wait; after += time.Minute {
-			if confirmed := !a.count(fencing.Readiness{Reason: reason}, time.Unix(0, 0).Add(after)); confirmed != (after == wait) {
+			if confirmed := !a.count(fencing.Fenceability{Reason: reason}, time.Unix(0, 0).Add(after)); confirmed != (after == wait) {
 				t.Errorf("%s: got confirmed %t after %s, want a confirmation after %s", reason, confirmed, after, wait)
 			}
 		}
@@ -60,7 +60,7 @@ func TestStartingBMCGetsTimeBeforeItIsReported(t *testing.T) {
 }
 
 func TestWhichProblemsOfOneMachinePageAtOnce(t *testing.T) {
-	for result, want := range map[fencing.Readiness]bool{
+	for result, want := range map[fencing.Fenceability]bool{
 		{Reason: fencing.ReasonWrongMachine}:               true,
 		{Reason: fencing.ReasonOffWhileReady}:              true,
 		{Reason: fencing.ReasonWitnessConflict}:            true,

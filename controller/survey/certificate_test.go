@@ -22,7 +22,7 @@ func TestCertificateIsRecordedOnlyWhileUntrusted(t *testing.T) {
 		t.Errorf("got the request %s, want only a handshake", r.URL)
 	}))
 	defer server.Close()
-	way := fleet.Way{Driver: certifiedDriver{}, Endpoint: server.Listener.Addr().String()}
+	way := fleet.ManagementPath{Driver: certifiedDriver{}, Endpoint: server.Listener.Addr().String()}
 	var record v1alpha1.MachineProvider
 	check := func(failure fencing.Failure) *v1alpha1.MachineCertificate {
 		r := fencing.Reading{Provider: "bmcs", Failure: failure}

@@ -57,7 +57,7 @@ func (s *Survey) noteSettings(n *corev1.Node, k *surveyed) (changed bool) {
 	h.SetSeed(s.seed)
 	fmt.Fprintln(&h, a.Problem, a.Policy)
 	k.accounts = nil
-	for _, w := range a.Ways {
+	for _, w := range a.Paths {
 		fmt.Fprintln(&h, w.Provider, w.Unaddressed, w.Path, w.Expected, w.AllowUnproved, w.Supply, w.ReadOnly)
 		if w.Revision == nil {
 			continue
@@ -70,7 +70,7 @@ func (s *Survey) noteSettings(n *corev1.Node, k *surveyed) (changed bool) {
 		if s.accounts[credentials] == nil {
 			s.accounts[credentials] = &account{}
 		}
-		s.accounts[credentials].way = w
+		s.accounts[credentials].path = w
 		k.accounts = append(k.accounts, s.accounts[credentials])
 	}
 	changed = k.settings != h.Sum64()
@@ -80,8 +80,8 @@ func (s *Survey) noteSettings(n *corev1.Node, k *surveyed) (changed bool) {
 
 // account is one source of a provider's credentials.
 type account struct {
-	// way is the path of any machine that uses it.
-	way fleet.Way
+	// path is the path of any machine that uses it.
+	path fleet.ManagementPath
 	// hash identifies the credentials as of polled. Unreadable credentials count as empty.
 	hash   uint64
 	polled time.Time
@@ -94,7 +94,7 @@ func (s *Survey) pollAccounts(ctx context.Context) {
 	now := s.prober.Clock.Now()
 	changed := map[*account]bool{}
 	for _, a := range s.dueAccounts(now) {
-		m, _ := a.way.Machine(ctx) // The check reports the error.
+		m, _ := a.path.Machine(ctx) // The check reports the error.
 		if ctx.Err() != nil {
 			break
 		}
@@ -140,13 +140,13 @@ func (s *Survey) dueAccounts(now time.Time) (due []*account) {
 
 // recovered reports whether a path that failed its last check has since reported the machine as on.
 func (s *Survey) recovered(node string, k *surveyed) bool {
-	return slices.ContainsFunc(k.failed, func(path string) bool { return s.prober.Memory.Statements.Get(node, path).Power == fencing.On })
+	return slices.ContainsFunc(k.failed, func(path string) bool { return s.prober.Memory.Paths.Get(node, path).Power == fencing.On })
 }
 
 // failedPaths returns the keys of the paths that were read, but did not report the machine as on.
 func failedPaths(a fleet.Assignment, f findings) (paths []string) {
-	for _, w := range a.Ways {
-		if found := f.byProvider[w.Provider]; w.Usable() && !found.result.Ready() && found.record.Power != fencing.On {
+	for _, w := range a.Paths {
+		if found := f.byProvider[w.Provider]; w.Usable() && !found.result.Fenceable() && found.record.Power != fencing.On {
 			paths = append(paths, w.PathKey())
 		}
 	}

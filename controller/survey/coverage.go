@@ -38,14 +38,14 @@ type coverageAlert struct {
 // noteCoverage records the watchdog's part of a check, and reports whether missing coverage must still be confirmed. The caller
 // holds mu.
 func (s *Survey) noteCoverage(k *surveyed, a fleet.Assignment, found findings, now time.Time) (unconfirmed bool) {
-	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool { return w.Watchdog && a.Spare(w, fencing.ReasonNotCovered, nil) })
+	i := slices.IndexFunc(a.Paths, func(w fleet.ManagementPath) bool { return w.Watchdog && a.Spare(w, fencing.ReasonNotCovered, nil) })
 	if i < 0 {
 		k.watchdog = watchdogState{}
 		return false
 	}
-	provider, state := a.Ways[i].Provider, &k.watchdog
+	provider, state := a.Paths[i].Provider, &k.watchdog
 	own := found.byProvider[provider]
-	if own.result.Ready() || state.provider != provider {
+	if own.result.Fenceable() || state.provider != provider {
 		*state = watchdogState{provider: provider}
 	}
 	state.status = watchdogCoverage(own)
@@ -86,7 +86,7 @@ func (s *Survey) reportCoverage() {
 			alert.open = false
 			resolution := problem.Resolution(now)
 			resolution.Quiet = true // Otherwise it would reach channels that do not accept Info.
-			s.reporter.Notifier.Tell(resolution)
+			s.reporter.Notifier.Notify(resolution)
 		case now.Sub(alert.sent) < remindEvery:
 		case len(missing) == 0:
 			delete(s.coverage, provider)
@@ -96,7 +96,7 @@ func (s *Survey) reportCoverage() {
 				s.nodes[name].watchdog.reported = true
 			}
 			first := slices.Min(missing)
-			s.reporter.Notifier.Tell(problem.Notice(fmt.Sprintf("%s %s is %s", count, first, s.nodes[first].watchdog.status), now))
+			s.reporter.Notifier.Notify(problem.Notice(fmt.Sprintf("%s %s is %s", count, first, s.nodes[first].watchdog.status), now))
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (s *Survey) inheritCoverage(provider string) {
 		if !there || !strings.HasPrefix(known.Watchdog, coverage.Missing) {
 			continue
 		}
-		if _, uses := s.prober.Fleet.Assign(n).Way(provider); uses {
+		if _, uses := s.prober.Fleet.Assign(n).Path(provider); uses {
 			k.watchdog = watchdogState{provider: provider, status: known.Watchdog, since: s.prober.Clock.Now(), confirmed: true, reported: true}
 		}
 	}

@@ -25,7 +25,9 @@ const (
 )
 
 // losesProtection reports whether the machine cannot be fenced, or only through its fallback.
-func losesProtection(r fencing.Readiness) bool { return !r.Ready() || r.Warning && !forecast(r.Reason) }
+func losesProtection(r fencing.Fenceability) bool {
+	return !r.Fenceable() || r.Warning && !forecast(r.Reason)
+}
 
 // forecast reports whether a warning with this reason is about a future problem.
 func forecast(r fencing.Reason) bool {
@@ -85,7 +87,7 @@ func (s *Survey) storedLapse(n *corev1.Node) (l lapse) {
 }
 
 // urgent reports whether a machine's confirmed problem cannot wait. The caller holds mu.
-func (s *Survey) urgent(node string, k *surveyed, r fencing.Readiness, now time.Time) bool {
+func (s *Survey) urgent(node string, k *surveyed, r fencing.Fenceability, now time.Time) bool {
 	// A provider that describes the wrong state or machine could cause a wrong taint.
 	misleads := r.Reason == fencing.ReasonWrongMachine || r.Reason == fencing.ReasonOffWhileReady || r.Reason == fencing.ReasonWitnessConflict
 	if misleads || !losesProtection(r) || k.lapse.overdue(now) {
@@ -140,10 +142,10 @@ func (s *Survey) noteProviders(node string) {
 	if a.Policy.SurveyEvery == 0 {
 		return
 	}
-	for _, w := range a.Ways {
+	for _, w := range a.Paths {
 		s.providers[node] = append(s.providers[node], w.Provider)
 	}
-	if len(a.Ways) == 0 {
+	if len(a.Paths) == 0 {
 		s.providers[node] = []string{""}
 	}
 }

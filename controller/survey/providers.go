@@ -38,14 +38,14 @@ func newProviderAlert() *providerAlert {
 // single path explains belongs to the first.
 func (f findings) problem(a fleet.Assignment) subject.Problem {
 	uncovered := f.result.Reason == fencing.ReasonNotCovered // A provider's message about that is only Info.
-	if len(a.Ways) == 0 || f.result.Reason == "" || uncovered {
+	if len(a.Paths) == 0 || f.result.Reason == "" || uncovered {
 		return subject.Problem{}
 	}
-	i := slices.IndexFunc(a.Ways, func(w fleet.Way) bool {
+	i := slices.IndexFunc(a.Paths, func(w fleet.ManagementPath) bool {
 		own := f.byProvider[w.Provider].result
 		return own.Reason == f.result.Reason && strings.HasPrefix(f.result.Message, own.Message)
 	})
-	return subject.Problem{Provider: a.Ways[max(0, i)].Provider, Reason: f.result.Reason}
+	return subject.Problem{Provider: a.Paths[max(0, i)].Provider, Reason: f.result.Reason}
 }
 
 // join records the problem that a check has found, or that it found none. It returns the problem whose alert may cover the machine.
@@ -134,7 +134,7 @@ func (s *Survey) resolveIfUnused(p subject.Problem) {
 	if nodes := s.unrepaired(p, a); len(nodes) > 0 {
 		resolution.Entry.Message = "these nodes may still have the problem: " + nameNodes(nodes)
 	}
-	s.reporter.Notifier.Tell(resolution)
+	s.reporter.Notifier.Notify(resolution)
 }
 
 // unrepaired returns the nodes that the end of a provider's alert must not declare repaired. A node also leaves that alert if it
@@ -167,7 +167,7 @@ func (s *Survey) lastReason(node string) fencing.Reason {
 }
 
 // share reports whether the provider's alert covers a confirmed problem, and sends that alert if it is due. The caller holds mu.
-func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fencing.Readiness, urgent bool, now time.Time) bool {
+func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fencing.Fenceability, urgent bool, now time.Time) bool {
 	a := s.problems[p]
 	if a == nil {
 		return false
@@ -181,14 +181,14 @@ func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fenci
 	notice := s.graded(p.Notice("", now), urgent || a.paged)
 	pages := notice.Entry.Severity > fencing.Info
 	if a.alerted.IsZero() || pages && !a.paged || now.Sub(a.alerted) >= remindEvery {
-		if !a.open && !result.Ready() { // The operator needs the whole list, for example to pin every certificate at once.
+		if !a.open && !result.Fenceable() { // The operator needs the whole list, for example to pin every certificate at once.
 			s.checkPeers(p, len(s.nodes), now)
 		}
 		a.open = true
 		a.alerted = now
 		a.paged = pages
 		notice.Entry.Message = a.describe(node, result)
-		s.reporter.Notifier.Tell(notice)
+		s.reporter.Notifier.Notify(notice)
 	}
 	return true
 }
@@ -197,7 +197,7 @@ func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fenci
 const samplePeers = 3
 
 // sampleSize grows to a majority once the first sample has the problem too, so that its alert can start as a page. The caller holds mu.
-func (s *Survey) sampleSize(p subject.Problem, result fencing.Readiness) int {
+func (s *Survey) sampleSize(p subject.Problem, result fencing.Fenceability) int {
 	if a := s.problems[p]; a != nil && len(a.nodes) > samplePeers && losesProtection(result) {
 		return len(s.providers) / 2
 	}
@@ -206,7 +206,7 @@ func (s *Survey) sampleSize(p subject.Problem, result fencing.Readiness) int {
 
 // suggestsCommonCause reports whether to check other machines before this result is confirmed. Their own checks may be a whole
 // period away, so the first machine would otherwise raise an alert of its own.
-func (a *alertState) suggestsCommonCause(result fencing.Readiness) bool {
+func (a *alertState) suggestsCommonCause(result fencing.Fenceability) bool {
 	switch {
 	case result.Reason == fencing.ReasonOffWhileReady, result.Reason == fencing.ReasonSetting: // The machine may just have stopped.
 		return false
@@ -232,7 +232,7 @@ func (s *Survey) checkPeers(p subject.Problem, limit int, now time.Time) {
 		if k := s.nodes[name]; n == nil || k.inFlight || k.last == p.Reason {
 			continue
 		}
-		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {
+		if _, uses := s.prober.Fleet.Assign(n).Path(p.Provider); uses {
 			peers = append(peers, name)
 		}
 	}
@@ -240,7 +240,7 @@ func (s *Survey) checkPeers(p subject.Problem, limit int, now time.Time) {
 }
 
 // describe names the nodes, and quotes the result of one.
-func (a *providerAlert) describe(node string, result fencing.Readiness) string {
+func (a *providerAlert) describe(node string, result fencing.Fenceability) string {
 	nodes := nameNodes(slices.Collect(maps.Keys(a.nodes)))
 	if result.Obstructed { // The host, lock or copy needs the repair, not the nodes.
 		return fmt.Sprintf("%s. That applies to %s. Nodes so far: %s", result.Message, node, nodes)
@@ -278,7 +278,7 @@ func (s *Survey) inheritProblem(p subject.Problem) {
 		if !there || s.lastReason(name) != p.Reason || *current != (subject.Problem{}) {
 			continue
 		}
-		if _, uses := s.prober.Fleet.Assign(n).Way(p.Provider); uses {
+		if _, uses := s.prober.Fleet.Assign(n).Path(p.Provider); uses {
 			s.setProblem(name, current, p)
 			k.best = faultless // A reported problem is never muted.
 		}

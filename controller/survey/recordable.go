@@ -12,7 +12,7 @@ import (
 
 // unrecordable reports whether the result would open a warning while the API server is away. The leader may then lose its
 // Lease before it can record the warning, and no successor would resolve it.
-func (s *Survey) unrecordable(ctx context.Context, node string, result fencing.Readiness) bool {
+func (s *Survey) unrecordable(ctx context.Context, node string, result fencing.Fenceability) bool {
 	s.mu.Lock()
 	k := s.nodes[node]
 	opens := result.Reason != "" && k != nil && k.failures > 0 && k.alerted.IsZero()

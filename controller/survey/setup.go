@@ -25,24 +25,24 @@ const (
 	faultless
 )
 
-func gradeOf(r fencing.Readiness) grade {
+func gradeOf(r fencing.Fenceability) grade {
 	switch {
 	case r.Reason == "":
 		return faultless
-	case r.Ready():
+	case r.Fenceable():
 		return fenceableWithWarning
 	}
 	return unfenceable
 }
 
 // noteGrade adds a result to k.best, and sets k.muted.
-func (k *surveyed) noteGrade(a fleet.Assignment, r fencing.Readiness) {
+func (k *surveyed) noteGrade(a fleet.Assignment, r fencing.Fenceability) {
 	got := gradeOf(r)
 	k.best = max(k.best, got)
 	if got == faultless {
 		return
 	}
-	observing := len(a.Ways) > 0 && a.Policy.Mode == fencing.Observe // Without a usable group, that mode is only a fallback.
+	observing := len(a.Paths) > 0 && a.Policy.Mode == fencing.Observe // Without a usable group, that mode is only a fallback.
 	muted := observing && got == k.best && !k.open()
 	if k.muted && !muted { // Confirming the problem again gives the other machines time to join its alert.
 		k.alertState = alertState{unavailableSince: k.unavailableSince}

@@ -11,14 +11,14 @@ import (
 
 // readUnwatched reads a path that the group's power watch leaves out. The check enters the gate only now, because it would lose
 // its slot while it waits for the watch's readings of the other paths. complete is false if the path has changed meanwhile (S3).
-func (s *Survey) readUnwatched(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) (f finding, complete bool) {
+func (s *Survey) readUnwatched(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.ManagementPath) (f finding, complete bool) {
 	leave := s.gate.Enter(ctx, "")
 	defer leave()
 	latest, there := s.prober.Kube.Node(n.Name)
 	if ctx.Err() != nil || !there || latest.UID != n.UID {
 		return finding{}, false
 	}
-	current, _ := s.prober.Fleet.Assign(latest).Way(w.Provider)
+	current, _ := s.prober.Fleet.Assign(latest).Path(w.Provider)
 	if current.Path != w.Path || !s.prober.Memory.Mailbox.BeginReading(n.Name, w.Provider) {
 		return finding{}, false
 	}

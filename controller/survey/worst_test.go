@@ -8,17 +8,17 @@ import (
 )
 
 func TestObstacleOutranksOnlyAWarningOfAnotherPath(t *testing.T) {
-	a := fleet.Assignment{Ways: []fleet.Way{{Source: fencing.Source{Provider: "first"}}, {Source: fencing.Source{Provider: "second"}}}}
+	a := fleet.Assignment{Paths: []fleet.ManagementPath{{Source: fencing.Source{Provider: "first"}}, {Source: fencing.Source{Provider: "second"}}}}
 	for _, reason := range []fencing.Reason{fencing.ReasonBusy, fencing.ReasonHostUnreachable} {
-		obstructed := finding{result: fencing.Readiness{Reason: reason, Obstructed: true}}
+		obstructed := finding{result: fencing.Fenceability{Reason: reason, Obstructed: true}}
 		for _, other := range []finding{
 			{},
-			{result: fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}},
-			{result: fencing.Readiness{Reason: fencing.ReasonForbidden}},
-			{result: fencing.Readiness{Reason: fencing.ReasonUnreachable}, unread: true}, // The obstructed path is no fallback.
+			{result: fencing.Fenceability{Reason: fencing.ReasonTrustEnds, Warning: true}},
+			{result: fencing.Fenceability{Reason: fencing.ReasonForbidden}},
+			{result: fencing.Fenceability{Reason: fencing.ReasonUnreachable}, unread: true}, // The obstructed path is no fallback.
 		} {
 			want := other.result
-			if want.Ready() {
+			if want.Fenceable() {
 				want = obstructed.result
 			}
 			for _, paths := range []map[string]finding{{"first": obstructed, "second": other}, {"first": other, "second": obstructed}} {

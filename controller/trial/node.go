@@ -29,7 +29,7 @@ func (t Trial) checkSafeToReset(ctx context.Context, boot string, drains bool) (
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	k := t.cluster()
-	if err := k.Glance(ctx, t.Node); err != nil {
+	if err := k.LoadOnce(ctx, t.Node); err != nil {
 		return nil, err
 	}
 	n, there := k.Node(t.Node)
@@ -61,7 +61,7 @@ func (t Trial) healthy(ctx context.Context, k *kube.Cluster, name string) bool {
 		return false
 	}
 	l, err := t.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, name, metav1.GetOptions{})
-	return err == nil && time.Since(kube.LeaseFacts(l).RenewedAt) < fencing.LateAfter
+	return err == nil && time.Since(kube.LeaseFacts(l).RenewedAt) < fencing.UnresponsiveAfter
 }
 
 // usesStorage reports whether an unfinished pod has a volume that is neither a host path nor
@@ -110,7 +110,7 @@ func (t Trial) drain(ctx context.Context) error {
 	k := t.cluster()
 	left := ""
 	err := wait.PollUntilContextCancel(ctx, 2*time.Second, true, func(ctx context.Context) (bool, error) {
-		pods, err := k.Residents(ctx, t.Node)
+		pods, err := k.MovablePods(ctx, t.Node)
 		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !reschedulable(&p) })
 		if len(pods) > 0 && names(pods) != left {
 			left = names(pods)

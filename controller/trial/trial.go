@@ -57,7 +57,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	if before.Unsuited {
-		return 0, fmt.Errorf("%w: %s", ErrRefused, providers.CleanRaw(before.Why))
+		return 0, fmt.Errorf("%w: %s", ErrRefused, providers.Sanitize(before.Why))
 	}
 	n, err := t.checkSafeToReset(ctx, before.BootID, t.Drain)
 	if err != nil {
@@ -84,24 +84,24 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	if test.Failure != "" {
-		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.CleanRaw(test.Failure))
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.Sanitize(test.Failure))
 	}
-	fmt.Fprintf(t.Progress, "%s reset the machine within %s of its last feed.\n", providers.CleanRaw(test.Identity), test.ResetWithin.Duration())
+	fmt.Fprintf(t.Progress, "%s reset the machine within %s of its last feed.\n", providers.Sanitize(test.Identity), test.ResetWithin.Duration())
 	ctx, cancel := context.WithTimeout(ctx, armsWithin)
 	defer cancel()
 	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Armed })
 	if err != nil {
-		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.CleanRaw(s.Uncovered(true)))
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.Sanitize(s.Uncovered(true)))
 	}
 	if s.Caution != "" {
-		fmt.Fprintln(t.Progress, "warning:", providers.CleanRaw(s.Caution))
+		fmt.Fprintln(t.Progress, "warning:", providers.Sanitize(s.Caution))
 	}
 	return s.Bound(), nil
 }
 
 // fire orders the test and waits for the agent's result.
 func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
-	order := protocol.Order{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderTTL)}
+	order := protocol.TestRequest{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderTTL)}
 	text, err := json.Marshal(order)
 	if err != nil {
 		return protocol.Test{}, err

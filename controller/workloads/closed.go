@@ -29,7 +29,7 @@ const (
 
 // Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
 // only now.
-func (a *Inquirer) Close(node string, closed *v1alpha1.FencingCase) {
+func (a *Tracker) Close(node string, closed *v1alpha1.FencingCase) {
 	a.Forget(node)
 	if kase, err := closed.ToCase(); err == nil {
 		a.outages.close(closed, kase, a.orphans(kase), a.Clock.Now())
@@ -38,7 +38,7 @@ func (a *Inquirer) Close(node string, closed *v1alpha1.FencingCase) {
 
 // Reopen resumes tracking a case that another leader closed, if that is recent or the case still
 // needs attention.
-func (a *Inquirer) Reopen(closed *v1alpha1.FencingCase) {
+func (a *Tracker) Reopen(closed *v1alpha1.FencingCase) {
 	kase, err := closed.ToCase()
 	if err != nil {
 		return
@@ -52,7 +52,7 @@ func (a *Inquirer) Reopen(closed *v1alpha1.FencingCase) {
 
 // Retain returns the closed cases that must not be pruned, because they still need attention. It
 // stops tracking those that no longer exist, so deleting a closed case dismisses its alerts.
-func (a *Inquirer) Retain(exists func(kase string) bool) map[string]bool {
+func (a *Tracker) Retain(exists func(caseName string) bool) map[string]bool {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	needed := map[string]bool{}
@@ -69,20 +69,20 @@ func (a *Inquirer) Retain(exists func(kase string) bool) map[string]bool {
 }
 
 // close records that a case has closed.
-func (b *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.Outage, now time.Time) {
+func (b *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.WorkloadOutage, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cases[kase.Name] == nil && len(orphans) > 0 {
 		b.cases[kase.Name] = newOutage(kase.Name, kase.Node, nil, 0)
 	}
 	if o := b.cases[kase.Name]; o != nil {
-		kase.Witnesses = nil // This saves memory.
+		kase.Histories = nil // This saves memory.
 		o.closed, o.kase, o.orphans, o.activeAt = closed, kase, orphans, now
 	}
 }
 
 // refreshOrphans updates the orphans of each closed case. It holds no lock while it reads their volumes.
-func (a *Inquirer) refreshOrphans() {
+func (a *Tracker) refreshOrphans() {
 	closed := map[*outage]fencing.Case{}
 	a.outages.mu.Lock()
 	for _, o := range a.outages.cases {
@@ -100,7 +100,7 @@ func (a *Inquirer) refreshOrphans() {
 }
 
 // orphans returns the awaited attachments that remain after a case closed because its Node was deleted.
-func (a *Inquirer) orphans(kase fencing.Case) (all []fencing.Outage) {
+func (a *Tracker) orphans(kase fencing.Case) (all []fencing.WorkloadOutage) {
 	last := len(kase.Timeline) - 1
 	if last < 0 || kase.Timeline[last].Reason != fencing.ReasonClosedNodeDeleted || a.Kube.Exists(kase.Node) {
 		return nil
@@ -112,12 +112,12 @@ func (a *Inquirer) orphans(kase fencing.Case) (all []fencing.Outage) {
 		if e := va.Status.DetachError; e != nil {
 			why += ": " + quote(e.Message)
 		}
-		all = append(all, fencing.Outage{Kind: "VolumeAttachment", Name: va.Name, DownSince: kase.ClosedAt, WaitsFor: why})
+		all = append(all, fencing.WorkloadOutage{Kind: "VolumeAttachment", Name: va.Name, DownSince: kase.ClosedAt, WaitsFor: why})
 	}
 	return all
 }
 
-func needsAttention(w fencing.Outage) bool { return w.Blocked() || w.MayRunTwice() }
+func needsAttention(w fencing.WorkloadOutage) bool { return w.Blocked() || w.MayRunTwice() }
 
 func (o *outage) needsAttention() bool {
 	return len(o.orphans) > 0 || slices.ContainsFunc(o.workloads, needsAttention)
@@ -129,10 +129,10 @@ func (o *outage) finished(now time.Time) bool {
 		o.activeAt = now
 		return false
 	}
-	if slices.ContainsFunc(o.workloads, func(w fencing.Outage) bool { return w.EndedAt().IsZero() }) {
+	if slices.ContainsFunc(o.workloads, func(w fencing.WorkloadOutage) bool { return w.EndedAt().IsZero() }) {
 		return now.Sub(o.activeAt) >= followClosed
 	}
-	ended := func(w fencing.Outage) bool { return now.Sub(w.EndedAt()) < reportWithin }
+	ended := func(w fencing.WorkloadOutage) bool { return now.Sub(w.EndedAt()) < reportWithin }
 	return now.Sub(o.activeAt) >= reportWithin && !slices.ContainsFunc(o.workloads, ended)
 }
 
@@ -153,7 +153,7 @@ func (b *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
 
 // complete writes the workloads of a closed case. After a conflict, such as with the case's
 // reduction to a summary, the next write starts from the stored version.
-func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
+func (a *Tracker) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
 	client := kube.NewCaseClient(a.Kube.Dynamic)
 	stored, err := client.UpdateStatus(ctx, fc)
 	written := err == nil
@@ -168,7 +168,7 @@ func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
 		delete(a.outages.cases, fc.Name)
 	case err != nil:
 		o.dirty = true
-		a.Again.Warn("failed to store the outcome for a node's workloads after its case closed; retrying", zap.String("node", o.node), zap.String("case", fc.Name), zap.Error(err))
+		a.RetryLog.Warn("failed to store the outcome for a node's workloads after its case closed; retrying", zap.String("node", o.node), zap.String("case", fc.Name), zap.Error(err))
 	case stored.Status.State == fencing.Closed.String():
 		o.closed, o.dirty = stored, o.dirty || !written
 	}

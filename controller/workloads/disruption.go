@@ -18,14 +18,14 @@ const countedAfter = 2 * time.Second
 // afterwards. If many nodes fail together, the query waits until the case is stored.
 type inquiries struct {
 	mu    sync.Mutex
-	nodes map[string]*fencing.Inquiry // nil while the query is in flight
+	nodes map[string]*fencing.OwnerLookup // nil while the query is in flight
 }
 
-func newInquiries() *inquiries { return &inquiries{nodes: map[string]*fencing.Inquiry{}} }
+func newInquiries() *inquiries { return &inquiries{nodes: map[string]*fencing.OwnerLookup{}} }
 
 // get returns a node's result. If may is set and no query has started, begin tells the caller to
 // start one.
-func (q *inquiries) get(node string, may bool) (found *fencing.Inquiry, begin bool) {
+func (q *inquiries) get(node string, may bool) (found *fencing.OwnerLookup, begin bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	found, begun := q.nodes[node]
@@ -45,7 +45,7 @@ func (q *inquiries) wants(node string) bool {
 }
 
 // put saves a result, unless the case has ended.
-func (q *inquiries) put(node string, found *fencing.Inquiry) (kept bool) {
+func (q *inquiries) put(node string, found *fencing.OwnerLookup) (kept bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	_, wanted := q.nodes[node]
@@ -56,7 +56,7 @@ func (q *inquiries) put(node string, found *fencing.Inquiry) (kept bool) {
 }
 
 // take returns a node's result once, or nil.
-func (q *inquiries) take(node string) *fencing.Inquiry {
+func (q *inquiries) take(node string) *fencing.OwnerLookup {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	found := q.nodes[node]
@@ -76,13 +76,13 @@ func (q *inquiries) forget(node string) (last bool) {
 
 // AddDisruption adds to o the node's pod owners, or the disruptions that its recorded budgets now
 // allow.
-func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
+func (a *Tracker) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	node := o.Node.Name
 	r := kase.Disruption
 	_, stored := a.Memory.Cases.Get(node)
 	a.outages.resume(stored)
 	if o.Node.NotReady() {
-		a.outages.down(kase.Name, o.SilentSince())
+		a.outages.down(kase.Name, o.UnresponsiveSince())
 	}
 	inService := kase.Live && o.Node.Ready == fencing.ReadyTrue && !kase.InAction() && !kase.ReportedOff()
 	if r.RecordedAt.IsZero() && inService { // The node may have other workloads by the time it fails.
@@ -94,13 +94,13 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 		// A brief outage of many nodes must not fill the queue of queries. Nor must the healthy nodes whose heartbeats
 		// are late in a large outage add to the load that delays them.
 		found, begin := a.inquiries.get(node, stored != nil || len(a.querySlots) < maxQueries && !a.Memory.Cases.Crowded())
-		o.Inquiry = found
+		o.OwnerLookup = found
 		if begin {
 			a.query(node, func(ctx context.Context) {
 				if !a.inquiries.wants(node) {
 					return
 				}
-				found, lost := a.Kube.Inquire(ctx, node)
+				found, lost := a.Kube.LookUpOwners(ctx, node)
 				if a.inquiries.put(node, found) {
 					a.track(ctx, kase.Name, node, lost)
 				}
@@ -108,22 +108,22 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 		}
 		return
 	}
-	o.Inquiry = a.refreshes.take(node)
+	o.OwnerLookup = a.refreshes.take(node)
 	recorded := o.Now.Sub(r.RecordedAt)
 	if len(r.Budgets) == 0 || recorded < countedAfter {
 		return
 	}
-	within := kube.FreshBudgets(recorded)
-	all, fresh, err := a.Kube.Budgets.Get(o.Now, within)
-	if !fresh && a.Kube.Budgets.Begin(o.Now, within) {
-		a.query(node, func(ctx context.Context) { _, _ = a.Kube.ReadBudgets(ctx, within) }) // A failure is retried later.
+	within := kube.PDBMaxAge(recorded)
+	all, fresh, err := a.Kube.PDBs.Get(o.Now, within)
+	if !fresh && a.Kube.PDBs.Begin(o.Now, within) {
+		a.query(node, func(ctx context.Context) { _, _ = a.Kube.ReadPDBs(ctx, within) }) // A failure is retried later.
 	}
 	if err != nil {
 		return
 	}
 	o.AllowedNow = make(map[string]int, len(r.Budgets))
 	for _, b := range all {
-		if !slices.ContainsFunc(r.Budgets, func(kept fencing.BudgetRecord) bool { return kept.Name == b.Key() }) {
+		if !slices.ContainsFunc(r.Budgets, func(kept fencing.PDBRecord) bool { return kept.Name == b.Key() }) {
 			continue
 		}
 		o.AllowedNow[b.Key()] = b.Allowed
@@ -136,14 +136,14 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 }
 
 // Refresh queries the pod owners again, because the pods on the case's node have changed.
-func (a *Inquirer) Refresh(kase fencing.Case) {
+func (a *Tracker) Refresh(kase fencing.Case) {
 	name, node := kase.Name, kase.Node
 	a.refreshes.take(node) // It is out of date.
 	if _, begin := a.refreshes.get(node, true); !begin {
 		return
 	}
 	a.query(node, func(ctx context.Context) {
-		found, lost := a.Kube.Inquire(ctx, node)
+		found, lost := a.Kube.LookUpOwners(ctx, node)
 		if a.refreshes.put(node, found) && !a.outages.tracks(name) {
 			a.track(ctx, name, node, lost)
 		}
@@ -151,18 +151,18 @@ func (a *Inquirer) Refresh(kase fencing.Case) {
 }
 
 // track starts to follow the workloads that are lost with the node.
-func (a *Inquirer) track(ctx context.Context, kase, node string, lost []fencing.Outage) {
+func (a *Tracker) track(ctx context.Context, caseName, node string, lost []fencing.WorkloadOutage) {
 	first := fencing.FirstOutages(lost)
 	untracked := len(lost) - len(first)
-	first = slices.DeleteFunc(first, func(w fencing.Outage) bool { return a.runsElsewhere(ctx, &w, node) })
-	a.outages.begin(kase, node, a.withVirtualMachines(ctx, first), len(first)+untracked)
+	first = slices.DeleteFunc(first, func(w fencing.WorkloadOutage) bool { return a.runsElsewhere(ctx, &w, node) })
+	a.outages.begin(caseName, node, a.withVirtualMachines(ctx, first), len(first)+untracked)
 }
 
 // Forget drops the query results of a case that has ended.
-func (a *Inquirer) Forget(node string) {
+func (a *Tracker) Forget(node string) {
 	a.volumeClaims.forget(node)
 	a.refreshes.forget(node)
 	if a.inquiries.forget(node) {
-		a.Kube.Budgets.Drop()
+		a.Kube.PDBs.Drop()
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // dropAwaitedPods removes from o.Workloads.Replaceable the pods whose Job waits until they have failed. The Jobs are read
 // once per case, in the background, and no pod counts until then.
-func (a *Inquirer) dropAwaitedPods(o *fencing.Observation) {
+func (a *Tracker) dropAwaitedPods(o *fencing.Observation) {
 	w, node := &o.Workloads, o.Node.Name
 	due := func(u fencing.VolumeUser) bool { return w.VolumesKnown || !u.DeletedAt.IsZero() }
 	if !slices.ContainsFunc(w.Replaceable, due) {
@@ -36,7 +36,7 @@ type awaitedPods struct {
 
 // readAwaitedPods returns those pods. The permission to read Jobs is optional, and an unreadable Job is assumed to
 // replace its pods immediately, which is the default.
-func (a *Inquirer) readAwaitedPods(ctx context.Context, node string) (names []string) {
+func (a *Tracker) readAwaitedPods(ctx context.Context, node string) (names []string) {
 	pods, err := a.Kube.LivePods(ctx, node, "0")
 	if err != nil {
 		return nil

@@ -20,20 +20,20 @@ const virtualMachine, instance = "VirtualMachine", "VirtualMachineInstance"
 
 // withVirtualMachines replaces each instance with its VirtualMachine, which outlives it. An instance
 // that cannot be looked up is tracked by its launcher pods instead.
-func (a *Inquirer) withVirtualMachines(ctx context.Context, lost []fencing.Outage) []fencing.Outage {
+func (a *Tracker) withVirtualMachines(ctx context.Context, lost []fencing.WorkloadOutage) []fencing.WorkloadOutage {
 	for i := range lost {
 		if lost[i].Kind != instance {
 			continue
 		}
 		if err := a.findVirtualMachine(ctx, &lost[i]); err != nil && !apierrors.IsNotFound(err) {
-			a.Again.Warn("failed to look up a virtual machine, so only its launcher pod is tracked; config/rbac/owners.yaml has the required permissions", zap.Error(err))
+			a.RetryLog.Warn("failed to look up a virtual machine, so only its launcher pod is tracked; config/rbac/owners.yaml has the required permissions", zap.Error(err))
 		}
 	}
 	return lost
 }
 
 // runsElsewhere reports whether the workload is a guest on another node. Its pod on this one is then the other end of a live migration.
-func (a *Inquirer) runsElsewhere(ctx context.Context, w *fencing.Outage, node string) bool {
+func (a *Tracker) runsElsewhere(ctx context.Context, w *fencing.WorkloadOutage, node string) bool {
 	if w.Kind != instance {
 		return false
 	}
@@ -41,7 +41,7 @@ func (a *Inquirer) runsElsewhere(ctx context.Context, w *fencing.Outage, node st
 	return err == nil && vmi.Status.Phase == "Running" && vmi.Status.NodeName != "" && vmi.Status.NodeName != node
 }
 
-func (a *Inquirer) findVirtualMachine(ctx context.Context, w *fencing.Outage) error {
+func (a *Tracker) findVirtualMachine(ctx context.Context, w *fencing.WorkloadOutage) error {
 	vm, err := a.readOwner(ctx, virtualMachine, w.Namespace, w.Name)
 	if err == nil {
 		w.Kind, w.UID, w.StaysDown = virtualMachine, string(vm.UID), vm.staysDown()
@@ -76,7 +76,7 @@ func (o *owner) stopped() bool {
 
 // diagnoseInstance reports whether a VirtualMachine's instance is running. The launcher pod does not
 // show that: it can be Ready before the guest starts, and unready while the guest runs.
-func (a *Inquirer) diagnoseInstance(ctx context.Context, p *downWorkload) (diagnosis, error) {
+func (a *Tracker) diagnoseInstance(ctx context.Context, p *downWorkload) (diagnosis, error) {
 	vmi, err := a.readOwner(ctx, instance, p.Namespace, p.Name)
 	switch {
 	case apierrors.IsForbidden(err) && len(p.scan.On) > 0:

@@ -44,7 +44,7 @@ type outage struct {
 	node string
 	// kase is the case as last seen.
 	kase      fencing.Case
-	workloads []fencing.Outage
+	workloads []fencing.WorkloadOutage
 	// scans holds the last scan of each workload, by its key.
 	scans map[string]*scan
 	total int
@@ -58,15 +58,15 @@ type outage struct {
 	// activeAt is when the case was last open or needed attention.
 	activeAt time.Time
 	// orphans are the attachments that have outlived the deleted Node.
-	orphans []fencing.Outage
+	orphans []fencing.WorkloadOutage
 }
 
-func newOutage(kase, node string, workloads []fencing.Outage, total int) *outage {
-	return &outage{node: node, kase: fencing.Case{Name: kase, Node: node}, workloads: workloads, total: total, scans: map[string]*scan{}}
+func newOutage(caseName, node string, workloads []fencing.WorkloadOutage, total int) *outage {
+	return &outage{node: node, kase: fencing.Case{Name: caseName, Node: node}, workloads: workloads, total: total, scans: map[string]*scan{}}
 }
 
 // set replaces a workload, and reports whether that changed it.
-func (o *outage) set(i int, w fencing.Outage) bool {
+func (o *outage) set(i int, w fencing.WorkloadOutage) bool {
 	changed := !reflect.DeepEqual(o.workloads[i], w)
 	if changed && !w.EndedAt().IsZero() {
 		o.due = time.Time{} // The views show the workload as down until this is stored.
@@ -78,29 +78,29 @@ func (o *outage) set(i int, w fencing.Outage) bool {
 func newOutages() *outages { return &outages{cases: map[string]*outage{}} }
 
 // begin records the workloads to track, out of the total that were lost with a node.
-func (b *outages) begin(kase, node string, tracked []fencing.Outage, total int) {
+func (b *outages) begin(caseName, node string, tracked []fencing.WorkloadOutage, total int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(tracked) > 0 {
-		b.cases[kase] = newOutage(kase, node, tracked, total)
+		b.cases[caseName] = newOutage(caseName, node, tracked, total)
 		b.changed.Store(true)
 	}
 }
 
 // dropUnlessDown forgets a case's workloads if they never went down.
-func (b *outages) dropUnlessDown(kase string) {
+func (b *outages) dropUnlessDown(caseName string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if o := b.cases[kase]; o != nil && !o.isDown() {
-		delete(b.cases, kase)
+	if o := b.cases[caseName]; o != nil && !o.isDown() {
+		delete(b.cases, caseName)
 	}
 }
 
 // tracks reports whether the case has workloads.
-func (b *outages) tracks(kase string) bool {
+func (b *outages) tracks(caseName string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.cases[kase] != nil
+	return b.cases[caseName] != nil
 }
 
 // resume loads the workloads that the previous leader stored.
@@ -119,10 +119,10 @@ func (b *outages) resume(stored *v1alpha1.FencingCase) {
 }
 
 // down records when the workloads went down, which starts the scans for their recovery.
-func (b *outages) down(kase string, since time.Time) {
+func (b *outages) down(caseName string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	o := b.cases[kase]
+	o := b.cases[caseName]
 	if o == nil || len(o.workloads) == 0 || o.isDown() {
 		return
 	}
@@ -136,7 +136,7 @@ func (b *outages) down(kase string, since time.Time) {
 func (o *outage) isDown() bool { return len(o.workloads) > 0 && !o.workloads[0].DownSince.IsZero() }
 
 // refresh brings each outage up to date with its case and Node, and drops those that are finished.
-func (a *Inquirer) refresh(now time.Time) {
+func (a *Tracker) refresh(now time.Time) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	for name, o := range a.outages.cases {
@@ -162,10 +162,10 @@ func (a *Inquirer) refresh(now time.Time) {
 func (b *outages) pending() (lost []kube.Lost) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for kase, o := range b.cases {
+	for caseName, o := range b.cases {
 		for _, w := range o.workloads {
 			if !o.counted || o.isDown() && w.EndedAt().IsZero() {
-				lost = append(lost, kube.Lost{Case: kase, Node: o.node, Outage: w})
+				lost = append(lost, kube.Lost{Case: caseName, Node: o.node, WorkloadOutage: w})
 			}
 		}
 	}
@@ -173,7 +173,7 @@ func (b *outages) pending() (lost []kube.Lost) {
 }
 
 // update applies the result of a scan, and reports whether any workload made progress.
-func (a *Inquirer) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
+func (a *Tracker) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	counted := map[*outage]bool{}
@@ -233,33 +233,33 @@ func (o *outage) isDue(now time.Time) bool {
 	return o != nil && o.closed == nil && o.dirty && !now.Before(o.due)
 }
 
-func (b *outages) isDue(kase string, now time.Time) bool {
+func (b *outages) isDue(caseName string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.cases[kase].isDue(now)
+	return b.cases[caseName].isDue(now)
 }
 
 // take copies a case's workloads into the status that is about to be stored.
-func (b *outages) take(kase string, into *v1alpha1.FencingCaseStatus, now time.Time) {
+func (b *outages) take(caseName string, into *v1alpha1.FencingCaseStatus, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if o := b.cases[kase]; o != nil && o.isDown() {
+	if o := b.cases[caseName]; o != nil && o.isDown() {
 		o.dirty = false
 		o.due = now.Add(writeEvery)
 		into.SetOutages(o.workloads, o.total)
 	}
 }
 
-func (b *outages) markDirty(kase string) {
+func (b *outages) markDirty(caseName string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if o := b.cases[kase]; o != nil {
+	if o := b.cases[caseName]; o != nil {
 		o.dirty = true
 	}
 }
 
-// Follow tracks the recovery of lost workloads until ctx ends.
-func (a *Inquirer) Follow(ctx context.Context) {
+// Run tracks the recovery of lost workloads until ctx ends.
+func (a *Tracker) Run(ctx context.Context) {
 	tick := time.NewTicker(scanEvery)
 	defer tick.Stop()
 	var scanned, news time.Time
@@ -298,11 +298,11 @@ func (a *Inquirer) Follow(ctx context.Context) {
 }
 
 // anyMoves reports whether pods are leaving the node of any case, or have left since the last ticks.
-func (a *Inquirer) anyMoves(now time.Time) bool {
+func (a *Tracker) anyMoves(now time.Time) bool {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	for _, o := range a.outages.cases {
-		if kase, _ := a.Memory.Cases.Get(o.node); kase.Moving() || now.Sub(kase.Taint.EvacuatedAt) < 2*scanEvery {
+		if kase, _ := a.Memory.Cases.Get(o.node); kase.FailingOver() || now.Sub(kase.Taint.EvacuatedAt) < 2*scanEvery {
 			return true
 		}
 	}
@@ -311,7 +311,7 @@ func (a *Inquirer) anyMoves(now time.Time) bool {
 
 // Losses returns the tracked workloads that went down, with their cases. Each attachment that has
 // outlived a deleted Node is included as a blocked loss without a namespace.
-func (a *Inquirer) Losses() (all []message.Loss) {
+func (a *Tracker) Losses() (all []message.Loss) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	for name, o := range a.outages.cases {
@@ -321,24 +321,24 @@ func (a *Inquirer) Losses() (all []message.Loss) {
 		}
 		for _, w := range slices.Concat(o.workloads, o.orphans) {
 			if !w.DownSince.IsZero() {
-				all = append(all, message.Loss{Case: kase, Outage: w})
+				all = append(all, message.Loss{Case: kase, WorkloadOutage: w})
 			}
 		}
 	}
 	return all
 }
 
-// Stir records that a pod or Node has changed, which allows another scan.
-func (a *Inquirer) Stir() { a.outages.changed.Store(true) }
+// MarkChanged records that a pod or Node has changed, which allows another scan.
+func (a *Tracker) MarkChanged() { a.outages.changed.Store(true) }
 
-// HasNews reports whether the case should be written for its workloads.
-func (a *Inquirer) HasNews(kase string) bool { return a.outages.isDue(kase, a.Clock.Now()) }
+// NeedsWrite reports whether the case should be written for its workloads.
+func (a *Tracker) NeedsWrite(caseName string) bool { return a.outages.isDue(caseName, a.Clock.Now()) }
 
 // Record adds the workloads' progress to the status s, which is about to be stored.
-func (a *Inquirer) Record(kase string, s, before *v1alpha1.FencingCaseStatus) {
+func (a *Tracker) Record(caseName string, s, before *v1alpha1.FencingCaseStatus) {
 	s.Workloads, s.WorkloadsTotal = before.Workloads, before.WorkloadsTotal
-	a.outages.take(kase, s, a.Clock.Now())
+	a.outages.take(caseName, s, a.Clock.Now())
 }
 
 // NotRecorded undoes Record after a failed write.
-func (a *Inquirer) NotRecorded(kase string) { a.outages.markDirty(kase) }
+func (a *Tracker) NotRecorded(caseName string) { a.outages.markDirty(caseName) }

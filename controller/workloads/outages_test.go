@@ -12,15 +12,15 @@ import (
 func TestOnlyTheEndOfAnOutageIsWrittenImmediately(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	for name, tt := range map[string]struct {
-		next fencing.Outage
+		next fencing.WorkloadOutage
 		want bool
 	}{
-		"its pods were deleted": {fencing.Outage{DownSince: now, ReleasedAt: now}, false},
-		"it runs again":         {fencing.Outage{DownSince: now, RunsSince: now}, true},
-		"it was scaled down":    {fencing.Outage{DownSince: now, UnwantedAt: now}, true},
+		"its pods were deleted": {fencing.WorkloadOutage{DownSince: now, ReleasedAt: now}, false},
+		"it runs again":         {fencing.WorkloadOutage{DownSince: now, RunsSince: now}, true},
+		"it was scaled down":    {fencing.WorkloadOutage{DownSince: now, UnwantedAt: now}, true},
 	} {
 		b := newOutages()
-		b.begin("case", "node-1", []fencing.Outage{{DownSince: now, Pods: fencing.NamesOf([]string{"db-0"})}}, 1)
+		b.begin("case", "node-1", []fencing.WorkloadOutage{{DownSince: now, Pods: fencing.NamesOf([]string{"db-0"})}}, 1)
 		b.take("case", &v1alpha1.FencingCaseStatus{}, now)
 		b.cases["case"].set(0, tt.next)
 		if got := b.isDue("case", now.Add(time.Second)); got != tt.want {

@@ -59,7 +59,7 @@ type ownerCondition struct {
 	Message string `json:"message"`
 }
 
-func (a *Inquirer) readOwner(ctx context.Context, kind, namespace, name string) (*owner, error) {
+func (a *Tracker) readOwner(ctx context.Context, kind, namespace, name string) (*owner, error) {
 	u, err := a.Kube.Dynamic.Resource(ownerResources[kind]).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 	o := &owner{}
 	if err == nil {
@@ -83,7 +83,7 @@ func (o *owner) condition(types ...string) (ownerCondition, bool) {
 
 // wanted returns how many running pods the owner still wants. For a StatefulSet it counts only the
 // lost pods, as kube.Cluster.Replicas does.
-func (o *owner) wanted(w *fencing.Outage) (n int) {
+func (o *owner) wanted(w *fencing.WorkloadOutage) (n int) {
 	replicas := ptr.Deref(o.Spec.Replicas, 1)
 	_, done := o.condition("Complete", "Failed")
 	switch {
@@ -105,7 +105,7 @@ func (o *owner) wanted(w *fencing.Outage) (n int) {
 
 // diagnoseOwner explains a workload that lacks pods, although none is waiting to start. If its
 // controller cannot be read, nothing is known: the workload may simply have been deleted.
-func (a *Inquirer) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis, error) {
+func (a *Tracker) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis, error) {
 	if _, known := ownerResources[p.Kind]; !known || p.Kind == instance && p.StaysDown == "" { // Its controller deletes a failed instance.
 		return diagnosis{}, nil
 	}
@@ -121,7 +121,7 @@ func (a *Inquirer) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosi
 	case err != nil:
 		return diagnosis{}, err
 	}
-	switch wanted := o.wanted(&p.Outage); {
+	switch wanted := o.wanted(&p.WorkloadOutage); {
 	case wanted <= p.scan.Running:
 		return diagnosis{unwanted: true}, nil
 	case wanted <= p.scan.Others && p.Blocked() && p.scan.Running == 0:

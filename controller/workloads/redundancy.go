@@ -27,14 +27,14 @@ const (
 // unreplicated lists the kinds, of any API group, whose pods do not stand in for each other.
 var unreplicated = []string{"Pod", "Job", virtualMachine, instance}
 
-func (a *Inquirer) redundancyOf(ctx context.Context, p *downWorkload) (redundancy, error) {
+func (a *Tracker) redundancyOf(ctx context.Context, p *downWorkload) (redundancy, error) {
 	if p.scan.Waiting == "" || slices.Contains(unreplicated, ownerkind.WithoutGroup(p.Kind)) {
 		return notRedundant, nil
 	}
 	if !p.Redundant && !a.Kube.Unscheduled(p.Namespace, p.scan.Waiting) {
 		return notRedundant, nil
 	}
-	peers, err := a.Kube.PeersOf(ctx, p.Namespace, p.scan.Waiting, p.Node)
+	peers, err := a.Kube.ReplicaCountsOf(ctx, p.Namespace, p.scan.Waiting, p.Node)
 	if err != nil || 2*peers.Running <= peers.Total {
 		return notRedundant, err
 	}
@@ -52,7 +52,7 @@ func (a *Inquirer) redundancyOf(ctx context.Context, p *downWorkload) (redundanc
 
 // wantedReplicas includes the replicas that have no pod. Without the controller, it relies on the count at the failure, which
 // omits a StatefulSet's other pods.
-func (a *Inquirer) wantedReplicas(ctx context.Context, p *downWorkload) (n int, known bool, err error) {
+func (a *Tracker) wantedReplicas(ctx context.Context, p *downWorkload) (n int, known bool, err error) {
 	if _, readable := ownerResources[p.Kind]; readable {
 		o, err := a.readOwner(ctx, p.Kind, p.Namespace, p.Name)
 		if err == nil {
@@ -66,7 +66,7 @@ func (a *Inquirer) wantedReplicas(ctx context.Context, p *downWorkload) (n int, 
 }
 
 // redundant returns the next value of fencing.Outage.Redundant. A replica whose node has returned gets the usual time to start.
-func (s *scan) redundant(w *fencing.Outage, found redundancy, now time.Time) bool {
+func (s *scan) redundant(w *fencing.WorkloadOutage, found redundancy, now time.Time) bool {
 	if found != startsOnNode {
 		s.scheduledAt = time.Time{}
 		return found == awaitsNode

@@ -34,7 +34,7 @@ type replacedResult struct {
 }
 
 // markReplacedPods completes the unchecked pods in o.Health.Stopping, as far as the queries in the background have got.
-func (a *Inquirer) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
+func (a *Tracker) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
 	if o.Node.Ready != fencing.ReadyTrue || !slices.ContainsFunc(o.Health.Stopping, func(p fencing.StoppingPod) bool { return p.Unchecked }) {
 		return
 	}
@@ -71,7 +71,7 @@ func foundHarmless(kase *fencing.Case, p *fencing.StoppingPod) bool {
 
 // lastComplete returns the pod's next entry in replacedResult.completeAt. A workload without a Ready replica gets no time. Even one
 // that was scaled to zero may have to free its volume for another pod.
-func (a *Inquirer) lastComplete(ctx context.Context, pod string, before time.Time) time.Time {
+func (a *Tracker) lastComplete(ctx context.Context, pod string, before time.Time) time.Time {
 	workload, ready := a.Kube.ReadyReplicas(pod)
 	if ready == 0 {
 		return time.Time{}

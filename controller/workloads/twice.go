@@ -9,7 +9,7 @@ import (
 )
 
 // unresponsive reports whether no kubelet can confirm that the pods of an open case's node have stopped.
-func (a *Inquirer) unresponsive(o *outage) bool {
+func (a *Tracker) unresponsive(o *outage) bool {
 	n, there := a.Kube.Node(o.node)
 	return o.closed == nil && there && kube.ReadyStatus(n) == fencing.ReadyUnknown
 }
@@ -21,7 +21,7 @@ func (a *Inquirer) unresponsive(o *outage) bool {
 // until the machine is proved off or its kubelet is back. It also covers every critical hold, because
 // each means a possible split brain. While a proof is under way or the Node is deleted, only such a
 // hold starts it, because the usual cause is then a machine that really is off (S18).
-func withTwice(w fencing.Outage, kase fencing.Case, unresponsive, removed bool, now time.Time) fencing.Outage {
+func withTwice(w fencing.WorkloadOutage, kase fencing.Case, unresponsive, removed bool, now time.Time) fencing.WorkloadOutage {
 	proved := !kase.ProvedOffAt.IsZero() || !kase.Taint.AppliedAt.IsZero()
 	proving := kase.Verdict.Reason == fencing.ReasonOffNotProved || kase.Verdict.Reason == fencing.ReasonNoReading
 	critical := kase.State == fencing.Distrusted || kase.Held() && fencing.Hold{Reason: kase.Hold.Reason}.Alert(now).Severity == fencing.Critical

@@ -28,7 +28,7 @@ type boundVolumes struct {
 	inFlight bool
 	asked    time.Time
 	// claims has an entry for each volume that was queried.
-	claims   map[string]kube.Binding
+	claims   map[string]kube.PVInfo
 	awaited  awaitedPods
 	replaced replacedPods
 }
@@ -39,18 +39,18 @@ func (b *claimCache) of(node string) *boundVolumes {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.nodes[node] == nil {
-		b.nodes[node] = &boundVolumes{claims: map[string]kube.Binding{}}
+		b.nodes[node] = &boundVolumes{claims: map[string]kube.PVInfo{}}
 	}
 	return b.nodes[node]
 }
 
 // get returns the volumes' claims, whether all have been queried, and the volumes that the caller
 // must query now.
-func (b *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]kube.Binding, known bool, ask []string) {
+func (b *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]kube.PVInfo, known bool, ask []string) {
 	n := b.of(node)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	bound = make(map[string]kube.Binding, len(volumes))
+	bound = make(map[string]kube.PVInfo, len(volumes))
 	known = true
 	for _, v := range volumes {
 		claim, asked := n.claims[v]
@@ -67,7 +67,7 @@ func (b *claimCache) get(node string, volumes []string, now time.Time) (bound ma
 	return bound, known, ask
 }
 
-func (b *claimCache) put(node string, found map[string]kube.Binding, now time.Time) {
+func (b *claimCache) put(node string, found map[string]kube.PVInfo, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n := b.nodes[node]; n != nil {
@@ -85,7 +85,7 @@ func (b *claimCache) forget(node string) {
 
 // AddVolumes adds to o the pods of a NotReady node that Kubernetes replaces by itself (S18) and, after a while, its
 // attached volumes and their users (S16). On a Ready node, it marks the stopping pods that have been replaced.
-func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
+func (a *Tracker) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 	a.markReplacedPods(o, &kase)
 	if !o.Workloads.Known || !o.Node.NotReady() || kase.NotReadySince.IsZero() {
 		return
@@ -99,7 +99,7 @@ func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 }
 
 // bindings returns the node's attached volumes, or nil until all of them have been read.
-func (a *Inquirer) bindings(node string, now time.Time) map[string]kube.Binding {
+func (a *Tracker) bindings(node string, now time.Time) map[string]kube.PVInfo {
 	attachments, err := a.Kube.AttachmentsOn(node)
 	if err != nil {
 		return nil
@@ -121,13 +121,13 @@ func (a *Inquirer) bindings(node string, now time.Time) map[string]kube.Binding 
 
 // readClaims reads the volumes' claims. A failure yields no claim, and the case reports the volume's
 // users as unknown.
-func (a *Inquirer) readClaims(ctx context.Context, node string, volumes []string) map[string]kube.Binding {
-	found := map[string]kube.Binding{}
+func (a *Tracker) readClaims(ctx context.Context, node string, volumes []string) map[string]kube.PVInfo {
+	found := map[string]kube.PVInfo{}
 	for _, v := range volumes {
-		claim, err := a.Kube.BindingOf(ctx, v)
+		claim, err := a.Kube.ReadPV(ctx, v)
 		found[v] = claim
 		if err != nil && !apierrors.IsNotFound(err) {
-			a.Again.Warn("failed to determine which pods use a volume", zap.String("node", node), zap.Error(err))
+			a.RetryLog.Warn("failed to determine which pods use a volume", zap.String("node", node), zap.Error(err))
 		}
 	}
 	return found

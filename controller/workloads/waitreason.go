@@ -70,7 +70,7 @@ func (o *outage) startsLate(p *downWorkload, now time.Time) bool {
 }
 
 // dueQueries returns the workloads to query now, those that have waited longest first.
-func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
+func (a *Tracker) dueQueries(now time.Time) (due []downWorkload) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	for name, o := range a.outages.cases {
@@ -79,7 +79,7 @@ func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
 			if s == nil || !w.EndedAt().IsZero() || now.Sub(s.askedAt) < min(s.askedAt.Sub(s.changedAt), waitReasonEvery) && !s.askedAt.IsZero() {
 				continue
 			}
-			p := downWorkload{Lost: kube.Lost{Case: name, Node: o.node, Outage: w}, scan: *s}
+			p := downWorkload{Lost: kube.Lost{Case: name, Node: o.node, WorkloadOutage: w}, scan: *s}
 			if o.startsLate(&p, now) {
 				continue
 			}
@@ -105,7 +105,7 @@ func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
 }
 
 // terminatingPod returns the first of the workload's old pods that is being deleted, or "".
-func (a *Inquirer) terminatingPod(p *downWorkload) (name string) {
+func (a *Tracker) terminatingPod(p *downWorkload) (name string) {
 	if p.scan.Left {
 		return ""
 	}
@@ -119,7 +119,7 @@ func (a *Inquirer) terminatingPod(p *downWorkload) (name string) {
 }
 
 // diagnoseDue queries the workloads that are due, unless the last queries are still running.
-func (a *Inquirer) diagnoseDue(now time.Time) {
+func (a *Tracker) diagnoseDue(now time.Time) {
 	if a.outages.diagnosing.Load() {
 		return
 	}
@@ -133,7 +133,7 @@ func (a *Inquirer) diagnoseDue(now time.Time) {
 		for i := range due {
 			found, err := a.diagnose(ctx, &due[i])
 			if err != nil {
-				a.Again.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", due[i].Node), zap.Error(err))
+				a.RetryLog.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", due[i].Node), zap.Error(err))
 				continue
 			}
 			a.outages.explain(&due[i], found, a.Clock.Now())
@@ -142,7 +142,7 @@ func (a *Inquirer) diagnoseDue(now time.Time) {
 }
 
 // diagnose finds out what the cache omits.
-func (a *Inquirer) diagnose(ctx context.Context, p *downWorkload) (found diagnosis, err error) {
+func (a *Tracker) diagnose(ctx context.Context, p *downWorkload) (found diagnosis, err error) {
 	if p.launched() {
 		if found, err = a.diagnoseInstance(ctx, p); err != nil || found.runsOn != "" || p.scan.Waiting == "" {
 			return found, err
@@ -156,7 +156,7 @@ func (a *Inquirer) diagnose(ctx context.Context, p *downWorkload) (found diagnos
 		found.redundancy, err = a.redundancyOf(ctx, p)
 		recentCount := a.Clock.Now().Sub(cmp.Or(p.scan.answeredAt, p.scan.changedAt)) < message.StuckAfter
 		if err != nil && (!p.Redundant || !recentCount) {
-			a.Again.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
+			a.RetryLog.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
 			err = nil
 		}
 		return found, err

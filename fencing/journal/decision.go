@@ -30,35 +30,35 @@ type Decision struct {
 type Outcome struct {
 	State   fencing.CaseState   `json:"State"`
 	Verdict fencing.VerdictKind `json:"Verdict"`
-	// Because is the verdict's reason.
-	Because fencing.Reason `json:"Because"`
+	// VerdictReason is the verdict's reason.
+	VerdictReason fencing.Reason `json:"Because"`
 	// Held is the hold's reason, or empty.
 	Held fencing.Reason `json:"Held"`
 	// Actions names the actions, except readings and alerts.
 	Actions []string `json:"Actions"`
-	// Said lists the reasons of the new timeline entries.
-	Said []fencing.Reason `json:"Said"`
+	// NewEntries lists the reasons of the new timeline entries.
+	NewEntries []fencing.Reason `json:"Said"`
 }
 
 // OutcomeOf summarises a decision.
 //
 //nolint:gocritic // a decision is a value
 func OutcomeOf(d fencing.Decision) Outcome {
-	o := Outcome{State: d.Case.State, Verdict: d.Case.Verdict.Kind, Because: d.Case.Verdict.Reason, Held: d.Case.Hold.Reason}
+	o := Outcome{State: d.Case.State, Verdict: d.Case.Verdict.Kind, VerdictReason: d.Case.Verdict.Reason, Held: d.Case.Hold.Reason}
 	for _, a := range d.Actions {
 		if a.Kind != fencing.ActionRead && a.Kind != fencing.ActionAlert {
 			o.Actions = append(o.Actions, a.Kind.String())
 		}
 	}
 	for _, e := range d.Entries {
-		o.Said = append(o.Said, e.Reason)
+		o.NewEntries = append(o.NewEntries, e.Reason)
 	}
 	return o
 }
 
 // String returns the outcome in one line.
 func (o Outcome) String() string {
-	text := fmt.Sprintf("%s; %s (%s)", o.State, o.Verdict, o.Because)
+	text := fmt.Sprintf("%s; %s (%s)", o.State, o.Verdict, o.VerdictReason)
 	if o.Held != "" {
 		text += "; held for " + string(o.Held)
 	}
@@ -70,14 +70,14 @@ func (o Outcome) String() string {
 
 // Same reports whether two outcomes are equal apart from Said, which may differ between versions.
 func (o Outcome) Same(other Outcome) bool {
-	return o.State == other.State && o.Verdict == other.Verdict && o.Because == other.Because && o.Held == other.Held &&
+	return o.State == other.State && o.Verdict == other.Verdict && o.VerdictReason == other.VerdictReason && o.Held == other.Held &&
 		slices.Equal(o.Actions, other.Actions)
 }
 
-// Worth reports whether a decision should be recorded: it added a timeline entry or changed the
+// ShouldRecord reports whether a decision should be recorded: it added a timeline entry or changed the
 // state. Most decisions only add a reading, which the next recorded decision includes.
 //
 //nolint:gocritic // by value, as Decide
-func Worth(before fencing.Case, d fencing.Decision) bool {
+func ShouldRecord(before fencing.Case, d fencing.Decision) bool {
 	return len(d.Entries) > 0 || d.Case.State != before.State
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// PartsAt returns the safety rule, such as "S1", at which a replayed outcome diverges from o, or ""
+// DivergingRule returns the safety rule, such as "S1", at which a replayed outcome diverges from o, or ""
 // if they are the Same. It compares the verdict, hold, actions and state, in that order, because
 // each follows from those before. The more cautious outcome determines the rule.
-func (o Outcome) PartsAt(again Outcome) string {
+func (o Outcome) DivergingRule(again Outcome) string {
 	if o.Same(again) {
 		return ""
 	}
-	if o.Verdict != again.Verdict || o.Because != again.Because {
+	if o.Verdict != again.Verdict || o.VerdictReason != again.VerdictReason {
 		doubter := again
 		if again.Verdict == fencing.VerdictOff {
 			doubter = o
 		}
-		return fencing.Verdict{Kind: doubter.Verdict, Reason: doubter.Because}.Rule()
+		return fencing.Verdict{Kind: doubter.Verdict, Reason: doubter.VerdictReason}.Rule()
 	}
 	if o.Held == again.Held {
 		return cmp.Or(o.step(again), ruleOfIntents)

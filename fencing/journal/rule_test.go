@@ -28,7 +28,7 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 			was := journal.OutcomeOf(s.d)
 			c.change(&s.in.Policy)
 			is := journal.OutcomeOf(s.in.Decide())
-			rule := was.PartsAt(is)
+			rule := was.DivergingRule(is)
 			if (rule == "") != was.Same(is) {
 				t.Errorf("%s, %s: %s and %s diverge at %q, want a rule if and only if they differ", setting, s.file, was, is, rule)
 			}
@@ -44,7 +44,7 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 }
 
 func TestPartsAt(t *testing.T) {
-	off := journal.Outcome{State: fencing.Suspected, Verdict: fencing.VerdictOff, Because: fencing.ReasonProvedOff}
+	off := journal.Outcome{State: fencing.Suspected, Verdict: fencing.VerdictOff, VerdictReason: fencing.ReasonProvedOff}
 	with := func(change func(*journal.Outcome)) journal.Outcome {
 		o := off
 		change(&o)
@@ -53,7 +53,7 @@ func TestPartsAt(t *testing.T) {
 	tainting := with(func(o *journal.Outcome) { o.State, o.Actions = fencing.Tainting, []string{"Taint"} })
 	held := func(r fencing.Reason) journal.Outcome { return with(func(o *journal.Outcome) { o.Held = r }) }
 	withVerdict := func(k fencing.VerdictKind, r fencing.Reason) journal.Outcome {
-		return with(func(o *journal.Outcome) { o.Verdict, o.Because = k, r })
+		return with(func(o *journal.Outcome) { o.Verdict, o.VerdictReason = k, r })
 	}
 	for want, other := range map[string]journal.Outcome{
 		"":    tainting,
@@ -70,7 +70,7 @@ func TestPartsAt(t *testing.T) {
 		"S11": withVerdict(fencing.Contradicted, fencing.ReasonContradiction),
 		"S12": withVerdict(fencing.VerdictSuspended, fencing.ReasonSuspended),
 	} {
-		if there, back := tainting.PartsAt(other), other.PartsAt(tainting); there != want || back != want {
+		if there, back := tainting.DivergingRule(other), other.DivergingRule(tainting); there != want || back != want {
 			t.Errorf("a taint and %s diverge at %q, and in reverse at %q; want %q", other, there, back, want)
 		}
 	}

@@ -152,7 +152,7 @@ func TestHeadlines(t *testing.T) {
 func TestHeadlineKeepsClusterAndCause(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		text, _ := r.Text()
-		machine := message.OfMachine("node-1", "servers", fencing.Readiness{Reason: r}, time.Time{})
+		machine := message.OfMachine("node-1", "servers", fencing.Fenceability{Reason: r}, time.Time{})
 		provider := machine
 		provider.Node, provider.Provider = "", "bmcs"
 		reminder := message.Notice{Kind: message.Held, Entry: machine.Entry, Node: "node-1", Case: message.SampleCase(time.Time{}), Again: true}
@@ -169,12 +169,12 @@ func TestHeadlineKeepsClusterAndCause(t *testing.T) {
 // TestHealthyNode checks that a notification about a healthy node never suggests confirm-off, which would be refused.
 func TestHealthyNode(t *testing.T) {
 	for _, r := range fencing.Reasons() {
-		v := message.OfMachine("node-3", "workers", fencing.Readiness{Reason: r}, time.Time{}).View("")
+		v := message.OfMachine("node-3", "workers", fencing.Fenceability{Reason: r}, time.Time{}).View("")
 		if strings.Contains(v.Remedy, "confirm-off") || v.Remedy == "" || v.Impact == "" {
 			t.Errorf("%s: impact %q, remedy %q; want both, without confirm-off", r, v.Impact, v.Remedy)
 		}
 	}
-	expiring := fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}
+	expiring := fencing.Fenceability{Reason: fencing.ReasonTrustEnds, Warning: true}
 	if v := message.OfMachine("node-3", "workers", expiring, time.Time{}).View(""); strings.Contains(v.Title, "Cannot") {
 		t.Errorf("the machine can still be fenced, but the title is %q", v.Title)
 	}
@@ -251,7 +251,7 @@ func TestOrderOfAPage(t *testing.T) {
 }
 
 func TestSharedProblemIsDescribedInWords(t *testing.T) {
-	n := message.OfMachine("", "", fencing.Readiness{Reason: fencing.ReasonRefused}, time.Time{})
+	n := message.OfMachine("", "", fencing.Fenceability{Reason: fencing.ReasonRefused}, time.Time{})
 	n.Provider = "bmcs"
 	if got, want := n.View("").Title, "Several machines of provider bmcs: The provider rejects the credentials."; got != want {
 		t.Errorf("got %q, want %q", got, want)

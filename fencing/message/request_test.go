@@ -12,7 +12,7 @@ func TestOutcomeOfARequestIsAStep(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []fencing.Reason{fencing.ReasonRequestGranted, fencing.ReasonRequestRefused} {
 		kase := fencing.Case{Timeline: []fencing.Entry{{Severity: fencing.Info, Reason: reason}}}
-		if notices := message.Told(kase); len(notices) != 1 || notices[0].Kind != message.Step {
+		if notices := message.PossiblySent(kase); len(notices) != 1 || notices[0].Kind != message.Step {
 			t.Errorf("%s: got %+v, want one step", reason, notices)
 		}
 	}

@@ -32,7 +32,7 @@ func (w *World) cmdControlPlane(a *args) {
 	w.node.ControlPlane = true
 	q := &w.quorum
 	a.number("members", &q.Members)
-	a.number("sound", &q.Sound)
+	a.number("sound", &q.HealthyMembers)
 	a.number("api-servers", &q.APIServers)
 	a.string("busy", &q.Busy)
 	w.reconcile()
@@ -46,7 +46,7 @@ func (a *args) counts(c *fencing.Counts) {
 	a.number("in-action", &c.InAction)
 	a.number("explained", &c.Explained)
 	a.number("powered-off", &c.PoweredOff)
-	a.number("lately", &c.Lately)
+	a.number("lately", &c.RecentlyFailed)
 	a.number("unnoticed", &c.Unnoticed)
 }
 
@@ -82,16 +82,16 @@ func (w *World) restore(age time.Duration) {
 
 // cmdWaiting makes another case wait for the budget. Without a name, it clears the wait list.
 func (w *World) cmdWaiting(a *args) {
-	v := fencing.Waiting{Node: a.word(), Since: w.now}
+	v := fencing.BudgetWaiter{Node: a.word(), Since: w.now}
 	a.number("terminating", &v.Terminating)
 	a.number("stateful-sets", &v.StatefulSets)
 	a.number("volumes", &v.Volumes)
-	a.number("full-budgets", &v.FullBudgets)
+	a.number("full-budgets", &v.ExhaustedPDBs)
 	a.string("domain", &v.Domain)
 	a.boolean("domain-full", &v.DomainFull)
 	w.cluster.Waiting = nil
 	if v.Node != "" {
-		w.cluster.Waiting = []fencing.Waiting{v}
+		w.cluster.Waiting = []fencing.BudgetWaiter{v}
 	}
 	w.reconcile()
 }

@@ -84,7 +84,7 @@ func (w *World) cmdNode(a *args) {
 		}
 	}
 	if by := ""; a.string("ordered", &by) {
-		w.orders = append(w.orders, fencing.Order{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
+		w.orders = append(w.orders, fencing.DetectorRequest{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
 	}
 	if a.string("renamed", &w.successor.Node) {
 		w.stopKubelet()

@@ -62,7 +62,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	wrong := false
 	a.boolean("wrong", &wrong)
 	if wrong {
-		b.record.OffSince, b.record.Wrong = w.now, true
+		b.record.OffSince, b.record.Contradicted = w.now, true
 	}
 	if v, ok := a.take("last-reset-is"); ok {
 		t, err := time.Parse("2006-01-02", v)

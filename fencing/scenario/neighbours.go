@@ -62,7 +62,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	n := w.neighbours
 	all := w.all[0].cluster.Counts
 	d := w.cluster.Domain
-	f := fencing.Neighbours{Way: "BMCs in one network", Server: n.server, AskedAt: n.askedAt}
+	f := fencing.Neighbours{SharedPath: "BMCs in one network", Server: n.server, AskedAt: n.askedAt}
 	if !n.alone {
 		f.Off = all.NotReady + all.Late + all.Fenced
 	}
@@ -75,7 +75,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	if n.alone {
 		counted = 0
 	}
-	f.Living = counted + len(near)
+	f.Healthy = counted + len(near)
 	for _, o := range w.all {
 		if o != w && (o.ctl.stored.ReportedOff() || o.node.Taint.Present) {
 			f.Off++
@@ -84,18 +84,18 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	if n.askedAt.IsZero() {
 		return f
 	}
-	f.Lying = min(n.falselyOff, counted)
+	f.FalseOff = min(n.falselyOff, counted)
 	f.On = min(n.on, counted)
 	if n.on < 0 {
-		f.On = counted - f.Lying
+		f.On = counted - f.FalseOff
 	}
 	for _, o := range near {
 		switch record := o.providers[0].record; {
 		case record.Power == fencing.On:
 			f.On++
 		case record.OffSince.IsZero():
-		case !record.WrongSince(o.node, o.seenLease()).IsZero():
-			f.Lying++
+		case !record.ContradictedSince(o.node, o.seenLease()).IsZero():
+			f.FalseOff++
 		default:
 			f.Pending++
 		}
@@ -145,7 +145,7 @@ func (w *World) recordReading(b *bmc, r fencing.Reading) {
 	b.starts = b.starts.After(w.policy, r, w.node, w.seenLease())
 	for _, other := range w.providers {
 		if !at.IsZero() && s.SameBMC(other.source(w)) {
-			other.record.AwayAt = at
+			other.record.TroubleAt = at
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestManyWaiting(t *testing.T) {
 	in := journal.Input{Policy: fencing.DefaultPolicy(), Observation: fencing.Observation{Now: start}}
 	for i := range 1000 {
-		in.Observation.Cluster.Waiting = append(in.Observation.Cluster.Waiting, fencing.Waiting{
+		in.Observation.Cluster.Waiting = append(in.Observation.Cluster.Waiting, fencing.BudgetWaiter{
 			Node: fmt.Sprintf("ip-10-0-%d-%d.eu-central-1.compute.internal", i/256, i%256), Since: start.Add(time.Duration(i) * time.Second), Terminating: i, Domain: "eu-central-1a",
 		})
 	}

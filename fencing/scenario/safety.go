@@ -44,7 +44,7 @@ func (w *World) heartbeating() bool {
 
 // forced reports whether the case has a forced request.
 func forced(c fencing.Case) bool {
-	return slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Force })
+	return slices.ContainsFunc(c.Requests, func(r fencing.GrantedRequest) bool { return r.Force })
 }
 
 // checkExempt checks that the node is neither paused nor claimed by another fencer (S5, S8).
@@ -53,8 +53,8 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 		w.violation("S5", "the node is %s while it is paused", what)
 	}
 	claimed := slices.ContainsFunc(w.node.Claims, func(cl fencing.Claim) bool {
-		asks := slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.Holder != "" && o.Holder == cl.Holder })
-		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.CurrentStep })
+		asks := slices.ContainsFunc(w.orders, func(o fencing.DetectorRequest) bool { return o.Holder != "" && o.Holder == cl.Holder })
+		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.orders, func(o fencing.DetectorRequest) bool { return o.CurrentStep })
 		// An autoscaler only deletes the machine, so it does not delay the failover of one that is proved off.
 		deletes := slices.Contains([]string{"cluster-autoscaler", "karpenter", "karpenter-before-v1"}, cl.By)
 		if deletes && c.State == fencing.Tainting && c.Verdict.Kind == fencing.VerdictOff && c.Verdict.Reason != fencing.ReasonConfirmedOff {
@@ -71,7 +71,7 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 // undetectable reports whether nodefence could not have known that the machine is running, because
 // a manual confirmation was wrong or no provider is reliable.
 func (w *World) undetectable(c fencing.Case) bool {
-	if slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff }) {
+	if slices.ContainsFunc(c.Requests, func(r fencing.GrantedRequest) bool { return r.Kind == fencing.RequestConfirmOff }) {
 		return true
 	}
 	if c.Verdict.Reason == fencing.ReasonEnded {
@@ -107,7 +107,7 @@ func (w *World) noteFalseReading(b *bmc, r fencing.Reading) {
 // checkDistrust checks that a case is distrusted only after a false reading or a manual
 // confirmation (S11).
 func (w *World) checkDistrust(old, c fencing.Case) {
-	person := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff })
+	person := slices.ContainsFunc(c.Requests, func(r fencing.GrantedRequest) bool { return r.Kind == fencing.RequestConfirmOff })
 	justified := w.falseReading || person || w.storage.tampered || w.fenceForgotten(c)
 	if c.State == fencing.Distrusted && old.State != fencing.Distrusted && !justified {
 		w.violation("S11", "the node is distrusted although no reading was false: %s", c.Verdict.Message)
@@ -126,15 +126,15 @@ func (w *World) fenceForgotten(c fencing.Case) bool {
 // respected (S5, S7, S6).
 func (w *World) checkPowerOff(c fencing.Case) {
 	w.checkExempt(c, "powered off")
-	requested := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.LiveBootID == bootOf(w.machine.boots) })
+	requested := slices.ContainsFunc(c.Requests, func(r fencing.GrantedRequest) bool { return r.LiveBootID == bootOf(w.machine.boots) })
 	if w.heartbeating() && !requested {
 		w.checkBrokenPowerOff()
 	}
 	if forced(c) {
 		return
 	}
-	if q := w.quorumFacts(); w.node.ControlPlane && q.Sound <= q.Members/2 {
-		w.violation("S7", "the machine is powered off although the control plane has %d members and only %d others are healthy", q.Members, q.Sound)
+	if q := w.quorumFacts(); w.node.ControlPlane && q.HealthyMembers <= q.Members/2 {
+		w.violation("S7", "the machine is powered off although the control plane has %d members and only %d others are healthy", q.Members, q.HealthyMembers)
 	}
 	inAction := 0
 	for _, n := range w.all {

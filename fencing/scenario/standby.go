@@ -101,10 +101,10 @@ func (w *World) recordStandbyTrouble() {
 		for _, r := range w.standby.handedBy(b.provider) {
 			seen = seen.After(w.policy, b.source(w), *r, fencing.NodeFacts{}, fencing.LeaseFacts{})
 		}
-		at := cmp.Or(seen.Retry.Since, seen.AwayAt)
+		at := cmp.Or(seen.Retry.Since, seen.TroubleAt)
 		for _, other := range w.providers {
-			if at.After(other.record.AwayAt) && (other == b || b.source(w).SameBMC(other.source(w))) {
-				other.record.AwayAt = at
+			if at.After(other.record.TroubleAt) && (other == b || b.source(w).SameBMC(other.source(w))) {
+				other.record.TroubleAt = at
 			}
 		}
 	}
@@ -122,8 +122,8 @@ func (s *standby) handedBy(provider string) (all []*fencing.Reading) {
 
 // skewReadings moves the times of the stored readings, as if the crashed leader's clock had been ahead by skew.
 func (w *World) skewReadings(skew time.Duration) {
-	for i := range w.ctl.stored.Witnesses {
-		v := &w.ctl.stored.Witnesses[i]
+	for i := range w.ctl.stored.Histories {
+		v := &w.ctl.stored.Histories[i]
 		times := []*time.Time{&v.Streak.First, &v.Streak.Last, &v.Streak.LastAnswered}
 		for _, e := range v.Readings {
 			times = append(times, &e.AskedAt, &e.AnsweredAt)

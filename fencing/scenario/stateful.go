@@ -27,7 +27,7 @@ func (w *World) observeStatefulPod(o *fencing.Observation) {
 	o.Workloads.Stateful = w.statefulPods()
 	if w.deletion.terminating {
 		o.Workloads.StatefulTerminating = o.Workloads.Stateful > 0 && !w.node.Taint.Present
-		o.Inquiry = &fencing.Inquiry{}
+		o.OwnerLookup = &fencing.OwnerLookup{}
 	}
 }
 

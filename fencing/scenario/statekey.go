@@ -131,9 +131,9 @@ func (k *keyMaker) ofMachine(w *World) {
 		if len(b.forcedStates) > 0 {
 			k.numbers(int(b.forcedStates[0]))
 		}
-		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
+		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.ReportsRestarts, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
-		k.booleans(b.record.Wrong, b.record.OffSince.IsZero(), b.record.AwayAt.IsZero(), b.record.Retry.Since.IsZero())
+		k.booleans(b.record.Contradicted, b.record.OffSince.IsZero(), b.record.TroubleAt.IsZero(), b.record.Retry.Since.IsZero())
 		k.times(b.wakesUntil, b.awakeSince)
 	}
 }
@@ -154,7 +154,7 @@ func (k *keyMaker) ofCluster(w *World) {
 	}
 	k.words(c.crashAt, c.pause.at, c.pause.on.String())
 	o := w.neighbourhood()
-	k.numbers(o.Off, o.Living, o.On, o.Lying, o.Pending, w.cluster.Domain.NotReady, w.cluster.Late)
+	k.numbers(o.Off, o.Healthy, o.On, o.FalseOff, o.Pending, w.cluster.Domain.NotReady, w.cluster.Late)
 	k.times(o.AskedAt, w.neighbours.falselyOffSince)
 	k.times(n.DumpSeenAt, c.lease.SeenAt, w.all[0].storms.regained, w.all[0].storms.storm.Since)
 	for _, r := range w.requests {
@@ -165,7 +165,7 @@ func (k *keyMaker) ofCluster(w *World) {
 func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.booleans(c.Live)
 	k.numbers(c.Failures)
-	k.times(c.LiveChangedAt, c.BrokenPowerOffAt, c.SilentPowerOffAt)
+	k.times(c.LiveChangedAt, c.BrokenPowerOffAt, c.AutoPowerOffAt)
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
 	k.booleans(c.Early, c.Taint.BootID != "", c.DeletionAssessed, c.PodsStuck)
 	if w.policy.Mode == fencing.Fence {
@@ -175,7 +175,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.booleans(c.PowerOff.Doubt == "", c.Taint.Unplanned, c.Taint.EarlyDeletionAt.IsZero(), c.Boot.Limited, c.Boot.Detached)
 	k.booleans(c.Taint.HadVolumes, c.Taint.VolumesTaken)
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
-	k.times(c.OpenedAt, c.MemberDownSince, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
+	k.times(c.OpenedAt, c.MemberDownSince, c.NotReadySince, c.ReadySince, c.BackNotReadySince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,
 		c.Taint.OffSince, c.Taint.IntendedAt, c.Taint.WithdrawnAt, c.Taint.AppliedAt, c.Taint.EvacuatedAt, c.Taint.StuckAt, c.Taint.UntaintIntendedAt, c.Taint.RemovedAt)
 	k.words(c.Verdict.Provider, c.PowerOn.Provider, c.Taint.Provider)
@@ -183,8 +183,8 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.booleans(c.Hold.AlertedAt.IsZero(), c.Hold.Shared, c.Taint.LastReset.Equal(w.machine.reset), c.Detach.AlertedAt.IsZero())
 	k.times(c.ProvedOffAt, c.Hold.AloneSince, c.Taint.RecoveringSince, c.Detach.At, c.Detach.UnusedSince)
 	k.ofExposure(&c.Exposure, w)
-	for i := range c.Witnesses {
-		k.ofWitness(&c.Witnesses[i], w)
+	for i := range c.Histories {
+		k.ofHistory(&c.Histories[i], w)
 	}
 	for _, r := range c.Requests {
 		k.numbers(int(r.Kind))
@@ -200,10 +200,10 @@ func (k *keyMaker) ofExposure(x *fencing.Exposure, w *World) {
 	k.times(x.ReleasedAt)
 }
 
-// ofWitness hashes only the newest reading, because the streak summarises the others.
-func (k *keyMaker) ofWitness(v *fencing.Witness, w *World) {
+// ofHistory hashes only the newest reading, because the streak summarises the others.
+func (k *keyMaker) ofHistory(v *fencing.PathHistory, w *World) {
 	k.numbers(min(v.Streak.Count, w.policy.Readings), min(v.Refusals, 6))
-	k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.ConflictSince, v.FirstOffAt, v.AwayAt, v.Retry.Since, v.Retry.Until)
+	k.times(v.Streak.First, v.Streak.CountedFrom, v.ContradictedSince, v.ConflictSince, v.FirstOffAt, v.TroubleAt, v.Retry.Since, v.Retry.Until)
 	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisOn,
 		v.Streak.LeaseRenewedAt.Equal(w.lease.RenewedAt), v.Streak.LastReset.Equal(w.machine.reset))
 	k.booleans(v.WatchedRenewal.Equal(w.lease.RenewedAt))
@@ -212,7 +212,7 @@ func (k *keyMaker) ofWitness(v *fencing.Witness, w *World) {
 		return
 	}
 	if e.Hints.ChassisOn {
-		k.times(v.AwakeSince, v.ChassisOnSince)
+		k.times(v.UpSince, v.ChassisOnSince)
 	}
 	k.numbers(int(e.Power), int(e.Failure.Kind), int(e.Match))
 	k.booleans(e.Failure.Throttled, e.Failure.PortClosed, e.Failure.HostLost, e.Failure.RestartExpected, e.Watchdog.Uncovered != "", e.Watchdog.BootID == w.node.BootID)

@@ -24,16 +24,16 @@ var notInKey = map[string]string{
 	"Hold.Message":    onlyReported,
 	"PowerOn.Doubt":   constant,
 
-	"Witnesses.Provider": constant, "Witnesses.Path": constant, "Witnesses.Streak.Provider": constant,
-	"Witnesses.Streak.Last": "it is the time of the newest reading", "Witnesses.Streak.LastAnswered": "it is the time of the newest reading",
-	"Witnesses.LateRenewal": "scenarios track the Lease, so it stays zero",
+	"Histories.Provider": constant, "Histories.Path": constant, "Histories.Streak.Provider": constant,
+	"Histories.Streak.Last": "it is the time of the newest reading", "Histories.Streak.LastAnswered": "it is the time of the newest reading",
+	"Histories.LateRenewal": "scenarios track the Lease, so it stays zero",
 
-	"Witnesses.Readings.Provider": constant, "Witnesses.Readings.Driver": constant, "Witnesses.Readings.Address": constant,
-	"Witnesses.Readings.AnsweredAt": "the latency is constant", "Witnesses.Readings.Identity": "Match summarises it",
-	"Witnesses.Readings.Hints": "the key has the provider's settings and times from which they follow",
-	"Witnesses.Readings.Raw":   onlyReported, "Witnesses.Readings.MatchReason": onlyReported, "Witnesses.Readings.Failure.Message": onlyReported,
-	"Witnesses.Readings.Failure.RetryAfter": constant, "Witnesses.Readings.Watchdog.Bound": constant,
-	"Witnesses.Readings.Watchdog.Silent": "the key has the time from which it counts",
+	"Histories.Readings.Provider": constant, "Histories.Readings.Driver": constant, "Histories.Readings.Address": constant,
+	"Histories.Readings.AnsweredAt": "the latency is constant", "Histories.Readings.Identity": "Match summarises it",
+	"Histories.Readings.Hints": "the key has the provider's settings and times from which they follow",
+	"Histories.Readings.Raw":   onlyReported, "Histories.Readings.MatchReason": onlyReported, "Histories.Readings.Failure.Message": onlyReported,
+	"Histories.Readings.Failure.RetryAfter": constant, "Histories.Readings.Watchdog.Bound": constant,
+	"Histories.Readings.Watchdog.Silent": "the key has the time from which it counts",
 
 	"PowerOff.Failure.Message": onlyReported, "PowerOff.Failure.RetryAfter": constant, "PowerOff.Failure.Throttled": constant, "PowerOff.Failure.PortClosed": constant,
 	"PowerOn.Failure.Message": onlyReported, "PowerOn.Failure.RetryAfter": constant, "PowerOn.Failure.Throttled": constant, "PowerOn.Failure.PortClosed": constant,
@@ -54,7 +54,7 @@ func TestKeyCoversEveryFieldOfACase(t *testing.T) {
 	w.policy.Mode = fencing.Fence
 	// The key compares some fields with the Node, the Lease or the machine, so these start as zero too.
 	w.node, w.lease, w.machine.reset = fencing.NodeFacts{}, fencing.LeaseFacts{}, time.Time{}
-	w.ctl.stored = fencing.Case{Witnesses: []fencing.Witness{{Readings: []*fencing.Evidence{{Reading: fencing.Reading{Hints: fencing.Hints{ChassisOn: true}}}}}}}
+	w.ctl.stored = fencing.Case{Histories: []fencing.PathHistory{{Readings: []*fencing.Evidence{{Reading: fencing.Reading{Hints: fencing.Hints{ChassisOn: true}}}}}}}
 	unused := maps.Clone(notInKey)
 	eachField("", reflect.ValueOf(&w.ctl.stored).Elem(), func(path string, v reflect.Value) (done bool) {
 		delete(unused, path)

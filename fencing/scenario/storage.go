@@ -78,7 +78,7 @@ func (w *World) storageFacts() fencing.StorageFacts {
 		facts.Coverage.Unmet = []string{s.unmet}
 	}
 	for _, n := range w.all {
-		if n != w && len(n.storage.fences) > 0 && n.now.Sub(n.lease.RenewedAt) < fencing.LateAfter {
+		if n != w && len(n.storage.fences) > 0 && n.now.Sub(n.lease.RenewedAt) < fencing.UnresponsiveAfter {
 			facts.Uncounted++
 		}
 	}

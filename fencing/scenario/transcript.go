@@ -68,9 +68,9 @@ func (w *World) show() {
 	if c.Detach.Message != "" && !c.Detach.AlertedAt.IsZero() {
 		w.printf("show    %s", cut(c.Detach.Message))
 	}
-	witnesses := c.Witnesses
+	witnesses := c.Histories
 	if len(witnesses) == 0 {
-		witnesses = []fencing.Witness{{}}
+		witnesses = []fencing.PathHistory{{}}
 	}
 	for _, v := range witnesses {
 		by := ""

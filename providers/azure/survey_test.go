@@ -44,7 +44,7 @@ func TestSurveyReportsAFailedOperation(t *testing.T) {
 			s.Put(m)
 			d := newDriver(t, s, "")
 			r, a := providers.Inspect(t.Context(), d, machineOf(m), powerOff)
-			if found := fencing.JudgeReadiness(fencing.DefaultPolicy(), fencing.Source{Expected: machineOf(m).Expected}, r, a); found.Obstructed != obstructed {
+			if found := fencing.JudgeFenceability(fencing.DefaultPolicy(), fencing.Source{Expected: machineOf(m).Expected}, r, a); found.Obstructed != obstructed {
 				t.Errorf("%s: got %+v, want an obstacle: %t", state, found, obstructed)
 			}
 			if err := d.PowerOff(t.Context(), machineOf(m)); err != nil {

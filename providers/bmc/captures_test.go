@@ -29,7 +29,7 @@ func TestCaptures(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				c.Driver, c.Options, c.Right = "bmc", []byte(gofish), &capture.Right{Failure: fencing.Failed, Says: "use the redfish driver"}
+				c.Driver, c.Options, c.Right = "bmc", []byte(gofish), &capture.Want{Failure: fencing.Failed, Says: "use the redfish driver"}
 				if c.System != "" {
 					c.Right.Failure = fencing.Misconfigured
 				}
@@ -46,7 +46,7 @@ func TestCaptures(t *testing.T) {
 			right, command := *c.Right, c.Right.Command
 			right.Says, right.Command = "", ""
 			if filepath.Base(name) == "no-session-service.json" { // bmclib needs the option, which the message gives.
-				right = capture.Right{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
+				right = capture.Want{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
 			}
 			c.Right = &right
 			p := replay(t, c)
@@ -74,7 +74,7 @@ func replay(t *testing.T, c *capture.Capture) capture.Played {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, wrong := range c.Right.Wrong(p) {
+	for _, wrong := range c.Right.Diff(p) {
 		t.Error(wrong)
 	}
 	return p

@@ -21,7 +21,7 @@ func FuzzParseRefusal(f *testing.F) {
 		if !errors.As(common.ConstructError(status, body), &e) {
 			return
 		}
-		if kind, _ := parseRefusal(e, providers.CleanRaw); kind == fencing.NoFailure {
+		if kind, _ := parseRefusal(e, providers.Sanitize); kind == fencing.NoFailure {
 			t.Errorf("HTTP %d %s: got NoFailure, want a failure", status, body)
 		}
 	})

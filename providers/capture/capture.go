@@ -46,7 +46,7 @@ type Capture struct {
 	// Watch is the report of nodefence capture --watch. A replay ignores it.
 	Watch json.RawMessage `json:"watch,omitempty"`
 	// Right is the correct result of the reading.
-	Right *Right `json:"right,omitempty"`
+	Right *Want `json:"right,omitempty"`
 }
 
 // Seen is a machine's make and model.
@@ -79,8 +79,8 @@ type Answer struct {
 	Milliseconds int64 `json:"milliseconds,omitempty"`
 }
 
-// Right is the correct result for a capture.
-type Right struct {
+// Want is the correct result for a capture.
+type Want struct {
 	Power    fencing.PowerState    `json:"power"`
 	Identity fencing.IdentityMatch `json:"identity"`
 	Failure  fencing.FailureKind   `json:"failure,omitempty"`

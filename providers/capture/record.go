@@ -28,10 +28,10 @@ func Take(ctx context.Context, d providers.Driver, m providers.Machine, options 
 	c := &Capture{Driver: driver, Answers: map[string]Answer{}}
 	a := newAnonymizer(m)
 	for _, e := range exchanges {
-		a.learn(strings.TrimPrefix(e.Question, "GET "), e.Body)
+		a.learn(strings.TrimPrefix(e.Request, "GET "), e.Body)
 	}
 	for _, e := range exchanges {
-		c.Answers[a.text(e.Question)] = a.answer(e)
+		c.Answers[a.text(e.Request)] = a.answer(e)
 		c.recordModel(e.Body)
 	}
 	c.System = a.text(m.System)

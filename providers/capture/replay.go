@@ -86,8 +86,8 @@ func open(c *Capture) (endpoint, error) {
 	return player(c)
 }
 
-// Wrong returns the differences between p and the correct result.
-func (r Right) Wrong(p Played) (wrong []string) {
+// Diff returns the differences between p and the correct result.
+func (r Want) Diff(p Played) (wrong []string) {
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	got := p.Reading
 	if got.Power != r.Power {

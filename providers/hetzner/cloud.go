@@ -32,13 +32,13 @@ const (
 type cloud struct {
 	endpoint string
 	now      func() time.Time
-	budget   *providers.Budget
+	budget   *providers.RateLimiter
 	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 }
 
 func newCloud(endpoint string, transport *http.Transport, now func() time.Time) *cloud {
-	budget := &providers.Budget{PerSecond: callsPerSecond, Burst: callBurst}
+	budget := &providers.RateLimiter{PerSecond: callsPerSecond, Burst: callBurst}
 	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: transport}
 }
 

@@ -47,7 +47,7 @@ func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err err
 		p.Kind = fencing.TimedOut
 		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &api):
-		p.Text = fmt.Sprintf("%s: %s: %s", op, api.Code, providers.CleanRaw(api.Message))
+		p.Text = fmt.Sprintf("%s: %s: %s", op, api.Code, providers.Sanitize(api.Message))
 		p.Code, p.Throttled = string(api.Code), api.Code == hcloud.ErrorCodeRateLimitExceeded
 		if known, ok := codes[api.Code]; ok {
 			p.Kind = known.kind

@@ -246,8 +246,8 @@ func TestSurveyWarnsAboutACPIState(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 		defer cancel()
 		d := newDriver(t, "").(providers.Surveyor)
-		if _, a := d.Survey(ctx, m, false); (a.Foreseen == "") != (want == "") || !strings.Contains(a.Foreseen, want) {
-			t.Errorf("ACPI state %#02x: got %q, want %q", state, a.Foreseen, want)
+		if _, a := d.Survey(ctx, m, false); (a.OffWarning == "") != (want == "") || !strings.Contains(a.OffWarning, want) {
+			t.Errorf("ACPI state %#02x: got %q, want %q", state, a.OffWarning, want)
 		}
 	}
 }

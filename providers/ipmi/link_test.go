@@ -79,7 +79,7 @@ func TestLinkLossIsNoSignOfARestart(t *testing.T) {
 			}
 			return pkt
 		})
-		if got := r.read(t, callTimeout); !got.SaysOff() || got.Hints.Awake != 0 {
+		if got := r.read(t, callTimeout); !got.SaysOff() || got.Hints.Uptime != 0 {
 			t.Errorf("got %+v, want Off without a sign of a restart", got)
 		}
 	})

@@ -15,8 +15,8 @@ func TestMismatchAdviceOmitsTheKeyForARecordedMachine(t *testing.T) {
 	for _, learned := range []fencing.Identity{{}, r.m.Expected.Identity} {
 		r.m.Expected.Learned = learned
 		_, a := providers.Survey(t.Context(), r.end.Driver, r.m, false)
-		if !strings.HasPrefix(a.Foreseen, "check the address") || strings.Contains(a.Foreseen, "reportedUUID") != learned.Empty() {
-			t.Errorf("got %q, want the address first, and reportedUUID: %t", a.Foreseen, learned.Empty())
+		if !strings.HasPrefix(a.OffWarning, "check the address") || strings.Contains(a.OffWarning, "reportedUUID") != learned.Empty() {
+			t.Errorf("got %q, want the address first, and reportedUUID: %t", a.OffWarning, learned.Empty())
 		}
 	}
 }

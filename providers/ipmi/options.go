@@ -91,7 +91,7 @@ func checkMachine(m providers.Machine) error {
 	case c.Username == "" && c.Password == "":
 		return providers.Problemf(fencing.Misconfigured, "the Secret has neither a username nor a password; anonymous IPMI is not supported")
 	case m.System != "":
-		return providers.Problemf(fencing.Misconfigured, "system is set to %q, but an IPMI BMC controls only one machine; remove it", providers.CleanRaw(m.System))
+		return providers.Problemf(fencing.Misconfigured, "system is set to %q, but an IPMI BMC controls only one machine; remove it", providers.Sanitize(m.System))
 	case m.Fingerprint != "":
 		return providers.Problemf(fencing.Misconfigured, "a certificate fingerprint is set, but IPMI has no certificates; remove it")
 	}

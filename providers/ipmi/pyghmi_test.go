@@ -27,8 +27,8 @@ func TestPyghmi(t *testing.T) {
 
 		d := newDriver(t, "")
 		r, access := providers.Survey(t.Context(), d, m, true)
-		ready := fencing.JudgeReadiness(fencing.DefaultPolicy(), fencing.Source{Expected: m.Expected, AllowUnproved: true}, r, access)
-		if ready.Ready() || !strings.Contains(ready.Message, "ignoreLoginGUID") {
+		ready := fencing.JudgeFenceability(fencing.DefaultPolicy(), fencing.Source{Expected: m.Expected, AllowUnproved: true}, r, access)
+		if ready.Fenceable() || !strings.Contains(ready.Message, "ignoreLoginGUID") {
 			t.Errorf("with the default options: got %+v, want a mismatch that names ignoreLoginGUID", ready)
 		}
 		if err := d.PowerOn(t.Context(), m); providertest.KindOf(err) != fencing.WrongMachine {
@@ -59,7 +59,7 @@ func TestPyghmi(t *testing.T) {
 				t.Errorf("got %v, and %q from ipmitool; want %v", err, got, want)
 			}
 			for range 40 {
-				if r := d.Read(t.Context(), m); r.Power != want || !r.Identity.Empty() || r.Hints.Awake != 0 {
+				if r := d.Read(t.Context(), m); r.Power != want || !r.Identity.Empty() || r.Hints.Uptime != 0 {
 					t.Fatalf("got %+v, want %v without an identity or a sign of a restart", r, want)
 				}
 			}

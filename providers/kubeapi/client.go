@@ -46,7 +46,7 @@ type Client struct {
 // reading is the state of one reading, whose requests are sequential. Its pauses are its own, because API Priority and
 // Fairness rejects single requests, not accounts.
 type reading struct {
-	budget providers.Budget
+	budget providers.RateLimiter
 	// askedAt is when the first successful request was sent.
 	askedAt time.Time
 }

@@ -73,7 +73,7 @@ func TestTinkerbellWarnsIfNoMachineCouldReadOff(t *testing.T) {
 		powerOff, warns bool
 	}{{"{}", false, true}, {"{}", true, false}, {`{"tellsShutdown": true}`, false, false}} {
 		r, a := providers.Inspect(t.Context(), newDriver(t, tinkerbell.New, c.options), m, c.powerOff)
-		if r.Failed() || strings.Contains(a.Foreseen, "tellsShutdown") != c.warns || a.Obstacle.Kind != fencing.NoFailure {
+		if r.Failed() || strings.Contains(a.OffWarning, "tellsShutdown") != c.warns || a.Obstacle.Kind != fencing.NoFailure {
 			t.Errorf("%+v: got %+v and the failure %q", c, a, r.Failure.Message)
 		}
 	}

@@ -54,7 +54,7 @@ const notFoundAdvice = "check the host. A migrated or transient domain is no lon
 
 // daemonProblem classifies an error that the daemon returned.
 func daemonProblem(code uint32, message string) *providers.Problem {
-	p := providers.Problemf(fencing.Failed, "libvirt reports: %s (error %d)", providers.CleanRaw(message), code)
+	p := providers.Problemf(fencing.Failed, "libvirt reports: %s (error %d)", providers.Sanitize(message), code)
 	p.Code = strconv.FormatUint(uint64(code), 10)
 	p.Refused = true
 	if known, ok := codes[code]; ok {

@@ -61,7 +61,7 @@ func TestTLS(t *testing.T) {
 	m := machine(nil)
 	m.Address, m.Credentials = "test+tls://"+d.TLSAddr+"/default", providers.Credentials{}
 	// Get the fingerprint as `nodefence pin` does.
-	endpoint, err := newDriver(t, "{}", providers.TLS{}).(providers.Certified).TLSEndpoint(m.Address)
+	endpoint, err := newDriver(t, "{}", providers.TLS{}).(providers.TLSDriver).TLSEndpoint(m.Address)
 	check(t, err)
 	shown, err := providers.ShownCertificates(t.Context(), endpoint)
 	check(t, err)

@@ -24,7 +24,7 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	case e.by != overSSH:
 		return "", "", errors.New("the address does not use SSH, so there is no host key")
 	}
-	ctx, cancel := providers.Bounded(ctx)
+	ctx, cancel := providers.WithDefaultTimeout(ctx)
 	defer cancel()
 	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", e.host)
 	if err != nil {

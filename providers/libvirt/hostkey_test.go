@@ -19,7 +19,7 @@ import (
 func TestHostKeys(t *testing.T) {
 	_, s := host(t)
 	m := machine(s)
-	scanner := newDriver(t, "", providers.TLS{}).(providers.HostKeyed)
+	scanner := newDriver(t, "", providers.TLS{}).(providers.SSHDriver)
 	_, key, err := scanner.ShownHostKey(t.Context(), m.Address)
 	check(t, err)
 	read := func(address, key string) fencing.Reading {

@@ -32,7 +32,7 @@ func malformed(op string) error {
 }
 
 // explainStatus converts an error response to a Problem, whose text may quote it.
-func explainStatus(op string, a providers.Answer, now time.Time) *providers.Problem {
+func explainStatus(op string, a providers.Response, now time.Time) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "%s: %d %s", op, a.Status, http.StatusText(a.Status))
 	p.Refused = a.Status < http.StatusInternalServerError
 	p.RetryAfter = providers.RetryAfter(a.Header, now)

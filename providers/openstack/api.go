@@ -44,7 +44,7 @@ type api struct {
 	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 	// budget only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
-	budget providers.Budget
+	budget providers.RateLimiter
 
 	mu       sync.Mutex
 	sessions map[providers.Credentials]*sessionSlot

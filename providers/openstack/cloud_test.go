@@ -430,8 +430,8 @@ func TestSurveyWarnsAboutAReader(t *testing.T) {
 		c.Put(openstackapi.Server{ID: one, VM: "active", Power: 1})
 		for _, powerOff := range []bool{true, false} {
 			_, a := providers.Survey(t.Context(), newDriver(t, c, ""), machine(one), powerOff)
-			if want := readOnly && powerOff; strings.Contains(a.Foreseen, "--role member") != want {
-				t.Errorf("reader %t, power-off %t: got %q, want a warning: %t", readOnly, powerOff, a.Foreseen, want)
+			if want := readOnly && powerOff; strings.Contains(a.OffWarning, "--role member") != want {
+				t.Errorf("reader %t, power-off %t: got %q, want a warning: %t", readOnly, powerOff, a.OffWarning, want)
 			}
 		}
 	}

@@ -101,11 +101,11 @@ func message(body []byte) string {
 	if json.Unmarshal(body, &wrapped) == nil {
 		for _, e := range wrapped {
 			if e.Message != "" {
-				return strings.TrimSuffix(providers.CleanRaw(e.Message), ".")
+				return strings.TrimSuffix(providers.Sanitize(e.Message), ".")
 			}
 		}
 	}
-	return fencing.Truncate(providers.CleanRaw(string(body)), 120)
+	return fencing.Truncate(providers.Sanitize(string(body)), 120)
 }
 
 func isNoJSON(err error) bool {

@@ -30,7 +30,7 @@ func TestSurveyReportsAServerThatNovaWillNotStop(t *testing.T) {
 			p, m := fencing.DefaultPolicy(), machine(one)
 			p.Mode = mode
 			r, a := providers.Inspect(t.Context(), newDriver(t, cloud, ""), m, mode == fencing.Fence)
-			got := fencing.JudgeReadiness(p, fencing.Source{Expected: m.Expected}, r, a)
+			got := fencing.JudgeFenceability(p, fencing.Source{Expected: m.Expected}, r, a)
 			if got.Reason != want || got.Obstructed != (want != "" && want != fencing.ReasonForbidden) || !strings.Contains(got.Message, c.says) {
 				t.Errorf("%+v in mode %s: got %+v, want the reason %q with %q", c.server, mode, got, want, c.says)
 			}

@@ -31,7 +31,7 @@ func Captures(t *testing.T, driver string, factory providers.Factory, also func(
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, wrong := range c.Right.Wrong(p) {
+			for _, wrong := range c.Right.Diff(p) {
 				t.Error(wrong)
 			}
 			if also != nil {

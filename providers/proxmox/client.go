@@ -27,7 +27,7 @@ type access struct {
 
 // transport is a connection or a pool of them.
 type transport interface {
-	Do(context.Context, providers.Request) (providers.Answer, error)
+	Do(context.Context, providers.Request) (providers.Response, error)
 	Close()
 }
 
@@ -37,11 +37,11 @@ type client struct {
 	who  access
 	now  func() time.Time
 	// retries is set if requests wait out a rate limit. Commands leave it nil, and start over instead (S5).
-	retries *providers.Budget
+	retries *providers.RateLimiter
 }
 
 // newClient returns a client that uses the shared connections, or its own if shared is nil.
-func (d *driver) newClient(who access, retries *providers.Budget, shared *pools) (*client, error) {
+func (d *driver) newClient(who access, retries *providers.RateLimiter, shared *pools) (*client, error) {
 	cfg, err := d.tls.Config(who.pins)
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
@@ -59,7 +59,7 @@ func (d *driver) newClient(who access, retries *providers.Budget, shared *pools)
 func (api *client) close() { api.http.Close() }
 
 // request is send, repeated after a rate limit if the client allows it.
-func (api *client) request(ctx context.Context, method, path string, data any) (a providers.Answer, err error) {
+func (api *client) request(ctx context.Context, method, path string, data any) (a providers.Response, err error) {
 	if api.retries == nil {
 		return api.send(ctx, method, path, data)
 	}
@@ -71,7 +71,7 @@ func (api *client) request(ctx context.Context, method, path string, data any) (
 }
 
 // send sends one request and decodes the response's data field into data.
-func (api *client) send(ctx context.Context, method, path string, data any) (providers.Answer, error) {
+func (api *client) send(ctx context.Context, method, path string, data any) (providers.Response, error) {
 	r := providers.Request{Method: method, URL: "https://" + api.who.host + "/api2/json" + path, Header: http.Header{
 		// https://pve.proxmox.com/wiki/Proxmox_VE_API#API_Tokens
 		"Authorization": {"PVEAPIToken=" + api.who.creds.Username + "=" + api.who.creds.Password},
@@ -205,7 +205,7 @@ func (api *client) command(ctx context.Context, v vm, verb string) error {
 		case task.Exit == "OK", strings.HasPrefix(task.Exit, "WARNINGS"):
 			return nil
 		default:
-			p := api.redact(providers.Problemf(fencing.Failed, "the task failed: %s", providers.CleanRaw(task.Exit)))
+			p := api.redact(providers.Problemf(fencing.Failed, "the task failed: %s", providers.Sanitize(task.Exit)))
 			p.Refused = true
 			if strings.Contains(task.Exit, "is locked") || strings.Contains(task.Exit, "can't lock file") {
 				p.Kind = fencing.Busy

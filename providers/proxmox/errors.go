@@ -11,7 +11,7 @@ import (
 
 // statusProblem classifies an error response. The message is in the status line, and in newer
 // versions also in the body.
-func statusProblem(path string, a providers.Answer, now time.Time) *providers.Problem {
+func statusProblem(path string, a providers.Response, now time.Time) *providers.Problem {
 	var body struct {
 		Message string `json:"message"`
 	}
@@ -42,7 +42,7 @@ func statusProblem(path string, a providers.Answer, now time.Time) *providers.Pr
 		kind = fencing.NotFound
 		advice = "; the machine may have just moved to another node"
 	}
-	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.CleanRaw(message), advice)
+	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.Sanitize(message), advice)
 	p.Refused, p.RetryAfter = a.Status < 500, providers.RetryAfter(a.Header, now)
 	p.Throttled = a.Status == 429 // from a reverse proxy: pveproxy queues connections instead
 	return p

@@ -50,7 +50,7 @@ type pool struct {
 }
 
 // Do sends one request.
-func (p *pool) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+func (p *pool) Do(ctx context.Context, r providers.Request) (providers.Response, error) {
 	h := p.take(ctx)
 	a, err := h.Do(ctx, r)
 	select {

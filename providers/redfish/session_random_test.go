@@ -241,7 +241,7 @@ func (r *randomCalls) readOff() func(*rand.Rand) {
 		case got.Failed():
 		case got.Power != fencing.Off:
 			r.t.Errorf("got %v for node-3, want Off", got.Power)
-		case got.Hints.Awake > 0 || without < 0:
+		case got.Hints.Uptime > 0 || without < 0:
 			without = -1
 		case began.After(after):
 			if without++; without == 3 && r.options == "" && !r.faulty {

@@ -61,8 +61,8 @@ func TestBMCWithoutSessionsNeedsNoSetting(t *testing.T) {
 				b := &sessionlessBMC{loginStatus: status}
 				d, m := b.start(t, options)
 				for range 3 {
-					if r, a := providers.Survey(t.Context(), d, m, false); r.Power != fencing.On || a.Foreseen != "" {
-						t.Fatalf("got %v, the failure %+v and the warning %q, want On", r.Power, r.Failure, a.Foreseen)
+					if r, a := providers.Survey(t.Context(), d, m, false); r.Power != fencing.On || a.OffWarning != "" {
+						t.Fatalf("got %v, the failure %+v and the warning %q, want On", r.Power, r.Failure, a.OffWarning)
 					}
 				}
 				if err := d.PowerOff(t.Context(), m); err != nil {

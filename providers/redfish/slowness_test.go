@@ -70,7 +70,7 @@ func TestUnansweredCrossCheckFailsOnlyAnOff(t *testing.T) {
 		inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
 			s.Set(rf.HangForever.At(area))
 			wantPower(t, s.Read(), fencing.On)
-			if _, a := s.survey(false); !strings.Contains(a.Foreseen, remedy) || a.OfChassis {
+			if _, a := s.survey(false); !strings.Contains(a.OffWarning, remedy) || a.OfChassis {
 				t.Errorf("got %+v, want a warning with %q", a, remedy)
 			}
 			labend.SetPower(s.Machines[0], fencing.Off)

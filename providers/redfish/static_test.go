@@ -221,12 +221,12 @@ func TestSurveyWarnsAboutChassis(t *testing.T) {
 			chassis, c.version, ours, c.manager)
 		r, a := h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false)
 		wantPower(t, r, fencing.On)
-		if warned := strings.Contains(a.Foreseen, "set ignoreChassis to true"); warned != c.foreseen || a.OfChassis != c.foreseen || (a.Foreseen != "") != c.foreseen {
-			t.Errorf("%+v: got %q, want warning=%t", c, a.Foreseen, c.foreseen)
+		if warned := strings.Contains(a.OffWarning, "set ignoreChassis to true"); warned != c.foreseen || a.OfChassis != c.foreseen || (a.OffWarning != "") != c.foreseen {
+			t.Errorf("%+v: got %q, want warning=%t", c, a.OffWarning, c.foreseen)
 		}
 		h.Driver = newFrom(t, providers.Settings{Name: "x", TLS: providers.TLS{Insecure: true}, Options: []byte(`{"basicAuth":true,"ignoreChassis":false}`), Now: time.Now})
-		if _, a = h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); a.Foreseen != "" {
-			t.Errorf("ignoreChassis is explicitly false: got warning %q, want none", a.Foreseen)
+		if _, a = h.Driver.(providers.Surveyor).Survey(t.Context(), h.Target, false); a.OffWarning != "" {
+			t.Errorf("ignoreChassis is explicitly false: got warning %q, want none", a.OffWarning)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (s status) refreshedSince(since string) (answered, pending bool) {
 // power maps the CRD's enum. Any other value is Unknown.
 func (s status) power() (fencing.PowerState, *providers.Problem) {
 	if c, _ := find(s.Conditions, "Contactable"); c.Status != "True" {
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "Tinkerbell cannot reach the BMC: %s", providers.CleanRaw(c.Message))
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "Tinkerbell cannot reach the BMC: %s", providers.Sanitize(c.Message))
 	}
 	switch s.PowerState {
 	case "on":

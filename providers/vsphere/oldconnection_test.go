@@ -81,7 +81,7 @@ func TestConformanceOfOldSessions(t *testing.T) {
 
 		s.OccupySessions(vcenter.MaxSessions)
 		time.Sleep(6 * time.Minute)
-		if a := check("without a free session", fencing.On, fencing.NoFailure, 3); a.Foreseen == "" {
+		if a := check("without a free session", fencing.On, fencing.NoFailure, 3); a.OffWarning == "" {
 			t.Error("got no warning about the session limit")
 		}
 

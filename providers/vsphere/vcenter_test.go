@@ -246,7 +246,7 @@ func TestPinsAreSHA256(t *testing.T) {
 	want(t, "pinned", d.Read(t.Context(), m), fencing.On, fencing.NoFailure, "")
 	m.Fingerprint = strings.Repeat("ab:", 19) + "ab"
 	want(t, "SHA-1", d.Read(t.Context(), m), fencing.Unknown, fencing.Misconfigured, "SHA-256")
-	if end, err := d.(providers.Certified).TLSEndpoint("https://" + s.Addr() + "/sdk"); err != nil || end != s.Addr() {
+	if end, err := d.(providers.TLSDriver).TLSEndpoint("https://" + s.Addr() + "/sdk"); err != nil || end != s.Addr() {
 		t.Errorf("TLSEndpoint() = %q, %v; want %q", end, err, s.Addr())
 	}
 	if w, err := newDriver(t, "1m", providers.TLS{Insecure: true}).(providers.Auditor).Audit(t.Context(), node(s, uuid)); err != nil || len(w) != 1 {

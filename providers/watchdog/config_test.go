@@ -21,7 +21,7 @@ func TestConfigured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	way := c.Groups[0].Ways()[0]
+	way := c.Groups[0].ManagementPaths()[0]
 	for _, name := range []string{"node-1", "192.0.2.7", "n.example.com"} {
 		m, err := way.Machine(config.NodeView{Name: name})
 		if s := way.Source(); err != nil || m.Address != name || !s.Watchdog || !s.ReadOnly {

@@ -107,7 +107,7 @@ func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
 // Read advances the machine's proof by one observation. A failed reading does not restart the
 // proof, because a Lease that is unchanged afterwards was unchanged throughout.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	ctx, cancel := providers.Bounded(ctx)
+	ctx, cancel := providers.WithDefaultTimeout(ctx)
 	defer cancel()
 	r := fencing.Reading{Provider: d.adapter.Provider, Driver: d.adapter.Driver, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
 	switch err := d.read(ctx, m, &r); {
@@ -128,16 +128,16 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 		return err
 	}
 	s := &own.Statement
-	r.Identity.UUID = providers.CleanRaw(s.SystemUUID)
-	r.Watchdog = fencing.Watchdog{BootID: providers.CleanRaw(s.BootID), RenewedAt: renewed}
+	r.Identity.UUID = providers.Sanitize(s.SystemUUID)
+	r.Watchdog = fencing.Watchdog{BootID: providers.Sanitize(s.BootID), RenewedAt: renewed}
 	if why := s.Uncovered(d.AllowVirtualForTests); why != "" {
-		r.Watchdog.Uncovered = providers.CleanRaw(why)
+		r.Watchdog.Uncovered = providers.Sanitize(why)
 		return nil
 	}
 	first := !proof.Watches(own)
-	proof.See(own)
+	proof.ObserveLease(own)
 	peers := proof.Wanted()
-	sights := make([]*protocol.Sight, len(peers))
+	sights := make([]*protocol.LeaseSnapshot, len(peers))
 	times := make([]time.Time, len(peers))
 	var reading sync.WaitGroup
 	for i, p := range peers {
@@ -147,13 +147,13 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 	renewals := map[string]protocol.Renewal{}
 	for i, sight := range sights {
 		if sight != nil {
-			proof.Hear(peers[i], sight)
+			proof.ObservePeer(peers[i], sight)
 			renewals[peers[i].Node] = protocol.Renewal{Statement: &sight.Statement, At: times[i]}
 		}
 	}
 	// Only the first reading of a renewal reads all peers. Later readings belong to a proof, which no forecast may block.
 	if first {
-		r.Watchdog.Uncovered = providers.CleanRaw(protocol.Renewal{Statement: s, At: renewed}.Unwitnessed(renewals))
+		r.Watchdog.Uncovered = providers.Sanitize(protocol.Renewal{Statement: s, At: renewed}.WhyTooFewPeers(renewals))
 	}
 	if r.Watchdog.Uncovered != "" {
 		return nil
@@ -164,7 +164,7 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 }
 
 // look reads and validates an agent's Lease.
-func (d *Driver) look(ctx context.Context, creds providers.Credentials, node string) (_ *protocol.Sight, renewed time.Time, _ error) {
+func (d *Driver) look(ctx context.Context, creds providers.Credentials, node string) (_ *protocol.LeaseSnapshot, renewed time.Time, _ error) {
 	if err := checkName(node); err != nil {
 		return nil, renewed, err
 	}
@@ -180,7 +180,7 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	if err != nil {
 		return nil, renewed, providers.Problemf(fencing.Malformed, "Lease %s/%s: %v", protocol.Namespace, node, err)
 	}
-	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.adapter.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
+	return &protocol.LeaseSnapshot{AskedAt: asked, AnsweredAt: d.adapter.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
 // take removes a node's proof for one reading's exclusive use. A concurrent reading starts a new

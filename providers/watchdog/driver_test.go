@@ -135,7 +135,7 @@ func TestRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, second := readAll(t, c.options, c.change)
-			if got := strings.TrimSpace(fmt.Sprintln(second, r.Said(), r.Failure.Kind)); got != c.want {
+			if got := strings.TrimSpace(fmt.Sprintln(second, r.Summary(), r.Failure.Kind)); got != c.want {
 				t.Errorf("got %s, want %s: %+v", got, c.want, r)
 			}
 		})

@@ -62,7 +62,7 @@ func signRequest(url string, q requestBody, c providers.Credentials, nonce strin
 }
 
 // verifyResponse decodes a response if it is signed for this request.
-func verifyResponse(web providers.Answer, q requestBody, c providers.Credentials, nonce string) (responseBody, error) {
+func verifyResponse(web providers.Response, q requestBody, c providers.Credentials, nonce string) (responseBody, error) {
 	at := web.Header.Get(providers.HeaderTime)
 	want := providers.Sign(c.Password, "answer", at, nonce, web.Body)
 	if !hmac.Equal([]byte(want), []byte(web.Header.Get(providers.HeaderSignature))) {
@@ -70,7 +70,7 @@ func verifyResponse(web providers.Answer, q requestBody, c providers.Credentials
 	}
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	if skew := time.Unix(seconds, 0).Sub(web.AnsweredAt).Abs(); err != nil || skew > maxSkew {
-		return responseBody{}, untrusted("the response's timestamp (%s) is invalid or too far from the local time: synchronize the clocks of both ends", providers.CleanRaw(at))
+		return responseBody{}, untrusted("the response's timestamp (%s) is invalid or too far from the local time: synchronize the clocks of both ends", providers.Sanitize(at))
 	}
 	a := responseBody{raw: string(web.Body)}
 	d := json.NewDecoder(bytes.NewReader(web.Body))
@@ -109,7 +109,7 @@ func (a responseBody) state() (fencing.PowerState, error) {
 	case a.Power == "Unknown":
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "the endpoint reports the state as Unknown")
 	case !ok:
-		return fencing.Unknown, malformed("the response has the state %q, which is not one of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.CleanRaw(a.Power))
+		return fencing.Unknown, malformed("the response has the state %q, which is not one of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.Sanitize(a.Power))
 	}
 	return power, nil
 }
@@ -132,7 +132,7 @@ func (a responseBody) identity() fencing.Identity {
 	if a.Identity == nil {
 		return fencing.Identity{}
 	}
-	return fencing.Identity{UUID: providers.CleanRaw(a.Identity.UUID), Serial: providers.CleanRaw(a.Identity.Serial), InstanceID: providers.CleanRaw(a.Identity.InstanceID)}
+	return fencing.Identity{UUID: providers.Sanitize(a.Identity.UUID), Serial: providers.Sanitize(a.Identity.Serial), InstanceID: providers.Sanitize(a.Identity.InstanceID)}
 }
 
 func (a responseBody) permission() (fencing.Permission, string) {
@@ -147,7 +147,7 @@ func (a responseBody) permission() (fencing.Permission, string) {
 
 // statusProblem classifies an error response. It needs no signature, because it can only cause a
 // failure.
-func statusProblem(web providers.Answer, c providers.Credentials, now time.Time) *providers.Problem {
+func statusProblem(web providers.Response, c providers.Credentials, now time.Time) *providers.Problem {
 	kinds := map[int]struct {
 		kind   fencing.FailureKind
 		advice string
@@ -169,7 +169,7 @@ func statusProblem(web providers.Answer, c providers.Credentials, now time.Time)
 		Error string `json:"error"`
 	}
 	if json.Unmarshal(web.Body, &said) == nil && said.Error != "" {
-		p.Text += ": " + providers.CleanRaw(providers.WithoutSecrets(said.Error, c.Password))
+		p.Text += ": " + providers.Sanitize(providers.WithoutSecrets(said.Error, c.Password))
 	}
 	p.RetryAfter = providers.RetryAfter(web.Header, now)
 	p.Refused = ok && web.Status < http.StatusInternalServerError

@@ -87,7 +87,7 @@ func values(metric, label string) (all []string) {
 			all = append(all, s.String())
 		}
 		for _, w := range []fencing.Watchdog{{Uncovered: "why"}, {Bound: 1}, {EndedBy: time.Now()}} {
-			all = append(all, fencing.Reading{Watchdog: w}.Said())
+			all = append(all, fencing.Reading{Watchdog: w}.Summary())
 		}
 		for k := fencing.Unreachable; k <= fencing.Failed; k++ {
 			all = append(all, k.String())

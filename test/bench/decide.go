@@ -68,7 +68,7 @@ func heldCase(others int) (fencing.Policy, fencing.Case, fencing.Observation) {
 	}
 	o := see(205)
 	for i := range others {
-		o.Cluster.Waiting = append(o.Cluster.Waiting, fencing.Waiting{Node: fmt.Sprintf("other-%04d", i)})
+		o.Cluster.Waiting = append(o.Cluster.Waiting, fencing.BudgetWaiter{Node: fmt.Sprintf("other-%04d", i)})
 	}
 	return p, kase, o
 }

@@ -40,7 +40,7 @@ func TestTaintGate(t *testing.T) {
 			defer c.Stop()
 			server, err := c.Admin.Discovery().ServerVersion()
 			must(t, err)
-			if kube.ServerSuffices(server, fencing.Confirm, false) == nil || kube.ServerSuffices(server, fencing.Confirm, true) != nil {
+			if kube.CheckServerVersion(server, fencing.Confirm, false) == nil || kube.CheckServerVersion(server, fencing.Confirm, true) != nil {
 				t.Errorf("Kubernetes %s was accepted without the feature gate, or rejected with it", server.GitVersion)
 			}
 			must(t, createTaintedNode(ctx, c.Admin))

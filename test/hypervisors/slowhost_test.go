@@ -44,7 +44,7 @@ func TestCheckReportsAHostTooSlowForTheProof(t *testing.T) {
 
 // checkThenStop checks a guest on kvm-1, stops it, and reads it. Each round trip to the slow host takes delay. kvm-3 can be lost after
 // a first reading, so that the driver rules it out.
-func checkThenStop(t *testing.T, slow string, delay time.Duration, losesHost bool) (fencing.Readiness, fencing.Reading) {
+func checkThenStop(t *testing.T, slow string, delay time.Duration, losesHost bool) (fencing.Fenceability, fencing.Reading) {
 	network := memnet.New()
 	defer time.Sleep(time.Minute) // The connections' goroutines must end inside the bubble.
 	defer network.Close()
@@ -77,5 +77,5 @@ func checkThenStop(t *testing.T, slow string, delay time.Duration, losesHost boo
 	network.SetDown("kvm-3", losesHost)
 	r, a := providers.Inspect(call(), d, m, false)
 	stopped.Store(true)
-	return fencing.JudgeReadiness(fencing.DefaultPolicy(), fencing.Source{Expected: m.Expected}, r, a), d.Read(call(), m)
+	return fencing.JudgeFenceability(fencing.DefaultPolicy(), fencing.Source{Expected: m.Expected}, r, a), d.Read(call(), m)
 }

@@ -16,7 +16,7 @@ type edit struct{ file, old, new string }
 // It affects only Decide. An edit of pathFile also changes what the controller remembers from before the case, which Check trusts.
 func caseForgets(condition string) edit {
 	const record = "w.setRecord(h.after(p, s, e, o.Node, o.Lease))"
-	return edit{streakFile, record, record + "\nif " + condition + " { w.AwayAt = h.AwayAt }"}
+	return edit{streakFile, record, record + "\nif " + condition + " { w.TroubleAt = h.TroubleAt }"}
 }
 
 const (

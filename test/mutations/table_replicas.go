@@ -1,7 +1,7 @@
 package main
 
 const (
-	yieldFile    = "controller/yield.go"
+	yieldFile    = "controller/runner.go"
 	noLeaderFile = "controller/notify/noleader.go"
 )
 

@@ -4,7 +4,7 @@ const (
 	statementFile = "providers/watchdog/protocol/statement.go"
 	endedFile     = "providers/watchdog/protocol/proof.go"
 	keepFile      = "providers/watchdog/agent/keep.go"
-	pleaFile      = "providers/watchdog/agent/plea.go"
+	pleaFile      = "providers/watchdog/agent/excuse_requests.go"
 	excuseFile    = "providers/watchdog/agent/excuse.go"
 	renewFile     = "providers/watchdog/agent/renew.go"
 	agentAPIFile  = "providers/watchdog/agent/api.go"
@@ -20,7 +20,7 @@ var ofWatchdogs = []mutation{
 	{"S17", "a virtual machine is not covered unless that is allowed", []edit{{statementFile, `s.Virtual != "" && !virtual`, "false"}}},
 	{"S17", "a proof needs two renewals from a peer after the bound", []edit{{endedFile, "Renewals = 2", "Renewals = 1"}}},
 	{"S17", "the agent feeds the watchdog only with a valid permit", []edit{{keepFile, "may = k.permit.MayFeed(k.Machine.Uptime())", "may = true"}}},
-	{"S17", "the agent disarms only after the API server has confirmed the change", []edit{{keepFile, " && k.permit.Free()", ""}}},
+	{"S17", "the agent disarms only after the API server has confirmed the change", []edit{{keepFile, " && k.permit.MayDisarm()", ""}}},
 	{"S17", "each excuse is recorded in the ledger", []edit{{pleaFile, "a.ledger.Excuse(node)", ""}}},
 	{"S17", "an excuse needs a valid signature", []edit{{pleaFile, " && ed25519.Verify(key, r.question, signature)", ""}}},
 	{"S17", "a failed renewal grants no permit", []edit{{renewFile, "next, &answer); err != nil {", "next, &answer); err != nil {\na.permit.Answered(armed, sent)"}}},

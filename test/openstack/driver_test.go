@@ -29,7 +29,7 @@ func TestKeystoneAndNova(t *testing.T) {
 				s := c.createServer(t)
 				k := newClient(t, c, s, documented)
 				r, access := providers.Survey(k.ctx, k.driver, k.machine, true)
-				if r.Power != fencing.On || access.Foreseen != "" {
+				if r.Power != fencing.On || access.OffWarning != "" {
 					t.Fatalf("the periodic check: got %+v and %+v, want On without a warning", r, access)
 				}
 				test(t, c, s, k)

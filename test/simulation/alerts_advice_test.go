@@ -144,7 +144,7 @@ func (p *product) pinNamedCertificate(alert string) {
 		old := r.process.config.Load()
 		group, err := old.Group(config.NodeView{Name: "node-1", Labels: p.node("node-1").Labels})
 		p.must(err)
-		text, err := old.WithPins([]config.Pin{{Way: group.Ways()[0], Node: "node-1", Fingerprint: fingerprint}})
+		text, err := old.WithPins([]config.Pin{{Path: group.ManagementPaths()[0], Node: "node-1", Fingerprint: fingerprint}})
 		p.must(err)
 		r.process.reload(string(text))
 		go old.Close()

@@ -122,7 +122,7 @@ func TestDeadLeaseWatchIsNoStorm(t *testing.T) {
 		w.startLeaderAndStandby()
 		w.crash("node-1")
 		w.api.DelayNamespace(corev1.NamespaceNodeLease, time.Now().Add(time.Minute))
-		if w.until(time.Minute+fencing.LateAfter-time.Second, func() bool { return w.tainted("node-1") }) {
+		if w.until(time.Minute+fencing.UnresponsiveAfter-time.Second, func() bool { return w.tainted("node-1") }) {
 			w.t.Error("got a taint before the heartbeats had been visible for 30 s, want none")
 		}
 		w.await(5*time.Second, "tainted", func() bool { return w.tainted("node-1") })

@@ -158,12 +158,12 @@ func (w *world) start() *process {
 	election := w.election
 	election.Namespace, election.Identity = electionNamespace, p.name
 	p.ctl, err = controller.NewRunner(controller.Settings{
-		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), Illness: fleet.Configured{Store: p.config}.Illness,
+		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), DegradedPolicy: fleet.Configured{Store: p.config}.DegradedPolicy,
 		Client: client, Dynamic: client, Events: &recorder{w: w, by: p}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
 		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w},
 		Workers: w.workers, MaxReadings: w.maxReadings, MaxPerNetwork: w.maxReadings, Election: election, Dumps: p.dumps, Hosts: p.hosts, Now: p.now, Node: w.host, Tracer: w.tracer,
 		KubeletHandshake: w.handshake,
-		Rejection:        func() string { return ptr.Deref(p.rejection.Load(), "") },
+		ConfigError:      func() string { return ptr.Deref(p.rejection.Load(), "") },
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -427,9 +427,9 @@ func (f orderedFleet) Assign(n *corev1.Node) fleet.Assignment {
 		time.Sleep(delay)
 	}
 	a := f.Configured.Assign(n)
-	for i := range a.Ways {
-		if resolve := a.Ways[i].Machine; f.w.deterministic && resolve != nil {
-			a.Ways[i].Machine = func(ctx context.Context) (providers.Machine, error) {
+	for i := range a.Paths {
+		if resolve := a.Paths[i].Machine; f.w.deterministic && resolve != nil {
+			a.Paths[i].Machine = func(ctx context.Context) (providers.Machine, error) {
 				m, err := resolve(ctx)
 				if err != nil {
 					f.w.machine(n.Name).set(func(m *machine) { m.stalled = time.Now() })

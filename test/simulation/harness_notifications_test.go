@@ -83,10 +83,10 @@ func (r *receiver) alerts(name string) (active, ended int) {
 // connection connects a process to the receiver.
 type connection struct{ p *process }
 
-func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer, error) {
+func (c connection) Do(_ context.Context, q providers.Request) (providers.Response, error) {
 	r := c.p.w.receiver
 	if c.p.isDead() {
-		return providers.Answer{}, errDead
+		return providers.Response{}, errDead
 	}
 	if !onlyReportsNoLeader(q.Body) {
 		c.p.w.checkReport(c.p, "to "+q.URL)
@@ -95,27 +95,27 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 	defer r.mu.Unlock()
 	if q.Method == http.MethodGet {
 		r.heartbeats = append(r.heartbeats, time.Now())
-		return providers.Answer{Status: http.StatusOK}, nil
+		return providers.Response{Status: http.StatusOK}, nil
 	}
 	r.bodies = append(r.bodies, string(q.Body))
 	if r.refusing {
-		return providers.Answer{Status: http.StatusForbidden, Reason: fmt.Sprint(q.Header), Body: []byte(fmt.Sprint(q.Header, password))}, nil
+		return providers.Response{Status: http.StatusForbidden, Reason: fmt.Sprint(q.Header), Body: []byte(fmt.Sprint(q.Header, password))}, nil
 	}
 	if !strings.HasSuffix(q.URL, "/api/v2/alerts") {
 		var e struct{ ID string }
 		err := json.Unmarshal(q.Body, &e)
 		r.events[e.ID]++
-		return providers.Answer{Status: http.StatusOK}, err
+		return providers.Response{Status: http.StatusOK}, err
 	}
 	alerts, err := decodeAlerts(bytes.NewReader(q.Body))
 	if err != nil {
-		return providers.Answer{}, err
+		return providers.Response{}, err
 	}
 	for _, a := range alerts {
 		r.endsAt[fmt.Sprint(a.Labels)] = a.EndsAt
 		r.ended[fmt.Sprint(a.Labels)] = !a.EndsAt.After(time.Now())
 	}
-	return providers.Answer{Status: http.StatusOK, Header: http.Header{"Date": {time.Now().UTC().Format(http.TimeFormat)}}}, nil
+	return providers.Response{Status: http.StatusOK, Header: http.Header{"Date": {time.Now().UTC().Format(http.TimeFormat)}}}, nil
 }
 
 func (connection) Close() {}
@@ -132,11 +132,11 @@ type recordingNotifier struct {
 	r *receiver
 }
 
-func (o recordingNotifier) Tell(notices ...message.Notice) {
+func (o recordingNotifier) Notify(notices ...message.Notice) {
 	o.r.mu.Lock()
 	o.r.notices = append(o.r.notices, notices...)
 	o.r.mu.Unlock()
-	o.Notifier.Tell(notices...)
+	o.Notifier.Notify(notices...)
 }
 
 // resolutionsOf counts the notices that resolve a warning about a healthy node's machine.

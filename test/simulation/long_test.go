@@ -38,7 +38,7 @@ func TestNotFenceable(t *testing.T) {
 					w.run(12 * time.Minute) // The report waits for the end of a possible firmware update.
 				}
 				events := w.eventsOf("Node", "node-2", "NotFenceable")
-				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.Mend("node-2")) || events[0].severity != "Warning" {
+				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.RemedyWhenHealthy("node-2")) || events[0].severity != "Warning" {
 					t.Errorf("got the Events %+v, want one warning with the reason and the remedy", events)
 				}
 				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 1 {

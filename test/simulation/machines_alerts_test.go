@@ -186,7 +186,7 @@ func TestProblemOfAProviderIsOneMessage(t *testing.T) {
 	for reason, set := range map[fencing.Reason]func(w *world, wrong bool){
 		fencing.ReasonSetting: func(w *world, wrong bool) {
 			for _, node := range w.nodes {
-				w.machine(node).set(func(m *machine) { m.access.Foreseen = map[bool]string{true: "add options: {example: true}"}[wrong] })
+				w.machine(node).set(func(m *machine) { m.access.OffWarning = map[bool]string{true: "add options: {example: true}"}[wrong] })
 			}
 		},
 		fencing.ReasonUntrusted: func(w *world, wrong bool) {

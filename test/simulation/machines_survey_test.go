@@ -430,7 +430,7 @@ func TestPowerWatchStaysBatched(t *testing.T) {
 				w.addNodes(20)
 				w.maxReadings = 64 // the controller's default for one network
 				d := &batchingCloud{}
-				d.batch.Most, d.batch.Ask = 50, d.fetch
+				d.batch.MaxKeys, d.batch.Call = 50, d.fetch
 				text := strings.Replace(baseConfig, "survey: {every: 0s}", "survey: {every: "+every+"}\n  proof: {watch: 30s}", 1)
 				c, err := config.Parse([]byte(text), providers.Registry{"scripted": func(providers.Settings) (providers.Driver, error) { return d, nil }})
 				if err != nil {

@@ -413,7 +413,7 @@ func (w *world) checkNothingIsLost(nodes []string, oneLeader bool) {
 		}
 		var reasons []fencing.Reason
 		for _, d := range decisions {
-			reasons = append(reasons, d.Outcome.Said...)
+			reasons = append(reasons, d.Outcome.NewEntries...)
 			if again := journal.OutcomeOf(d.Decide()); !again.Same(d.Outcome) {
 				w.t.Errorf("%s: the decision %s replays as %s, want the same outcome", node, d.Outcome, again)
 			}

@@ -233,7 +233,7 @@ func (a *fakeAPI) machine(i int) apiObject {
 	if a.Redfish {
 		p := &m.Status.Providers[0]
 		p.Address = a.source.redfish[i].Addr()
-		p.Path = "redfish " + config.SameAddress(p.Address)
+		p.Path = "redfish " + config.CanonicalAddress(p.Address)
 		p.Serial = a.source.fleet.nodes[i].machine.Serial()
 	}
 	if i >= maxBMCs {

@@ -57,7 +57,7 @@ func Play(t testing.TB, node, story string) *v1alpha1.FencingCase {
 // Cluster returns the fixture: the nodes of Stories and two healthy nodes.
 func Cluster(t testing.TB) inspect.Cluster {
 	t.Helper()
-	c := inspect.Cluster{Now: Now, Outages: []message.Outage{{
+	c := inspect.Cluster{Now: Now, Outages: []message.ChannelOutage{{
 		Channel: "oncall", Since: Now.Add(-25 * time.Minute), Tried: Now.Add(-time.Minute), Answer: "HTTP status 403 (Forbidden)", Waiting: 3,
 		Remedy: "Check the address and the key in the Secret nodefence/pager.",
 	}}}
@@ -81,7 +81,7 @@ func machine(node string, fenceable bool) *v1alpha1.FencingMachine {
 	c := metav1.Condition{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", LastTransitionTime: metav1.NewTime(Now.Add(-26 * time.Hour))}
 	if !fenceable {
 		why := fencing.ReasonUnreachable
-		c.Status, c.Reason, c.Message = metav1.ConditionFalse, string(why), "redfish at https://bmc-3: connection refused. "+why.Mend(node)
+		c.Status, c.Reason, c.Message = metav1.ConditionFalse, string(why), "redfish at https://bmc-3: connection refused. "+why.RemedyWhenHealthy(node)
 	}
 	return &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: node}, Status: v1alpha1.FencingMachineStatus{Group: "workers", Mode: "Confirm", Conditions: []metav1.Condition{c}}}
 }

@@ -31,7 +31,7 @@ const (
 // run makes rounds until ctx ends.
 func (d *Deleter) run(ctx context.Context, p *progress) {
 	for ctx.Err() == nil {
-		d.runWhilePermitted(kube.Urgently(ctx), p)
+		d.runWhilePermitted(kube.WithoutRateLimit(ctx), p)
 	}
 }
 

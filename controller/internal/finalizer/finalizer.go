@@ -102,7 +102,7 @@ func (k *Keeper) inSlot(ctx context.Context, write func(context.Context) error) 
 	case k.slots <- struct{}{}:
 	}
 	defer func() { <-k.slots }()
-	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), writeTimeout)
+	ctx, cancel := context.WithTimeout(kube.WithoutRateLimit(ctx), writeTimeout)
 	defer cancel()
 	return write(ctx)
 }

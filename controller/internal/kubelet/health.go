@@ -20,8 +20,8 @@ const memberGap = 10 * time.Minute
 
 // Health remembers the parts of fencing.HealthFacts that no object shows. The zero value is ready to use.
 type Health struct {
-	// Silent and Broken hold the values of fencing.Case.SilentPowerOffAt and BrokenPowerOffAt.
-	Silent, Broken PowerOffs
+	// AutoPowerOffs and BrokenPowerOffs hold the values of fencing.Case.SilentPowerOffAt and BrokenPowerOffAt.
+	AutoPowerOffs, BrokenPowerOffs PowerOffs
 
 	mu    sync.Mutex
 	nodes map[string]nodeHealth
@@ -117,8 +117,8 @@ func (h *Health) NoteStopping(node string, pods []fencing.StoppingPod) {
 
 // LastDegraded records the other degraded node that a search has found, or "", and returns the resulting trouble. Nothing is known about
 // the time before a leader's first search, so that counts as trouble too.
-func (h *Health) LastDegraded(node, found string, now time.Time) fencing.Trouble {
-	trouble := fencing.Trouble{Node: found, Ongoing: found != "", EndedAt: now}
+func (h *Health) LastDegraded(node, found string, now time.Time) fencing.UnhealthyNode {
+	trouble := fencing.UnhealthyNode{Node: found, Ongoing: found != "", EndedAt: now}
 	h.changeUnfenced(node, func(s *nodeHealth) {
 		s.othersClearSince = trueSince(found == "", s.othersClearSince, now)
 		trouble.EndedAt = s.othersClearSince

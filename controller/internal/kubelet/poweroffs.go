@@ -18,7 +18,7 @@ type PowerOffs struct {
 }
 
 // Add records a case's power-off. It ignores the zero time, and counts a time in the future as now.
-func (p *PowerOffs) Add(kase string, at, now time.Time) {
+func (p *PowerOffs) Add(caseName string, at, now time.Time) {
 	if now.Sub(at) >= powerOffsKept {
 		return
 	}
@@ -31,17 +31,17 @@ func (p *PowerOffs) Add(kase string, at, now time.Time) {
 		p.byCase = map[string]time.Time{}
 	}
 	maps.DeleteFunc(p.byCase, func(_ string, old time.Time) bool { return now.Sub(old) >= powerOffsKept })
-	if at.After(p.byCase[kase]) {
-		p.byCase[kase] = at
+	if at.After(p.byCase[caseName]) {
+		p.byCase[caseName] = at
 	}
 }
 
 // Except returns the power-offs of the other cases, oldest first.
-func (p *PowerOffs) Except(kase string) (times []time.Time) {
+func (p *PowerOffs) Except(caseName string) (times []time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for name, at := range p.byCase {
-		if name != kase {
+		if name != caseName {
 			times = append(times, at)
 		}
 	}
@@ -50,8 +50,8 @@ func (p *PowerOffs) Except(kase string) (times []time.Time) {
 }
 
 // Recent reports whether the case's power-off still counts.
-func (p *PowerOffs) Recent(kase string, now time.Time) bool {
+func (p *PowerOffs) Recent(caseName string, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now.Sub(p.byCase[kase]) < powerOffsKept
+	return now.Sub(p.byCase[caseName]) < powerOffsKept
 }

@@ -29,7 +29,7 @@ func (p *Ports) references(n *corev1.Node, nodes []*corev1.Node) (addresses []ne
 	var verified, others []*corev1.Node
 	for _, other := range slices.SortedFunc(slices.Values(nodes), func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) }) {
 		switch k := p.Checked(other); {
-		case other.Name == n.Name, other.Name == p.OwnNode, p.Memory.Nodes.Standing(other.Name).Down:
+		case other.Name == n.Name, other.Name == p.OwnNode, p.Memory.Nodes.NeighbourState(other.Name).Down:
 		case k != nil && k.Address != "":
 			verified = append(verified, other)
 		default:

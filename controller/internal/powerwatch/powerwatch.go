@@ -13,5 +13,5 @@ func Covers(p fencing.Policy, s fencing.Source) bool { return p.WatchEvery > 0 &
 
 // ReadsAny reports whether the power watch reads any of a node's paths. It never reads a watchdog agent.
 func ReadsAny(a fleet.Assignment) bool {
-	return slices.ContainsFunc(a.Ways, func(w fleet.Way) bool { return Covers(a.Policy, w.Source) && !w.Watchdog })
+	return slices.ContainsFunc(a.Paths, func(w fleet.ManagementPath) bool { return Covers(a.Policy, w.Source) && !w.Watchdog })
 }

@@ -115,9 +115,9 @@ func (p *Prefetcher) names(ctx context.Context) []string {
 		if !ok {
 			continue
 		}
-		for _, w := range p.Fleet.Assign(n).Ways {
+		for _, w := range p.Fleet.Assign(n).Paths {
 			if w.Usable() && !w.Watchdog && !keyed[w.Provider] {
-				_, keyed[w.Provider] = w.Driver.(providers.Keyed)
+				_, keyed[w.Provider] = w.Driver.(providers.DocumentCredentials)
 				endpoints = append(endpoints, endpointsOf(ctx, w)...)
 			}
 		}
@@ -130,12 +130,12 @@ func (p *Prefetcher) names(ctx context.Context) []string {
 	return slices.Compact(names)
 }
 
-func endpointsOf(ctx context.Context, w fleet.Way) []string {
+func endpointsOf(ctx context.Context, w fleet.ManagementPath) []string {
 	d, ok := w.Driver.(located)
 	if !ok {
 		return []string{w.Endpoint}
 	}
-	if _, keyed := w.Driver.(providers.Keyed); !keyed {
+	if _, keyed := w.Driver.(providers.DocumentCredentials); !keyed {
 		return d.Endpoints(ctx, providers.Machine{Address: w.Endpoint})
 	}
 	m, err := w.Machine(ctx)

@@ -40,9 +40,9 @@ type Asker struct {
 // the leader cannot reach. Any other result, such as a rejected password, would be the same on a standby.
 func (a *Asker) Ask(ctx context.Context, n *corev1.Node, assigned fleet.Assignment, own map[string]Result) map[string]Result {
 	q := question{ID: a.Prober.Clock.Now().UTC().Format(time.RFC3339Nano), Node: n.Name, Paths: map[string]askedPath{}}
-	paths := slices.DeleteFunc(readablePaths(assigned), func(w fleet.Way) bool {
-		result := own[w.Provider].Readiness()
-		return !result.Ready() && !result.Obstructed && !own[w.Provider].unreachable()
+	paths := slices.DeleteFunc(readablePaths(assigned), func(w fleet.ManagementPath) bool {
+		result := own[w.Provider].Fenceability()
+		return !result.Fenceable() && !result.Obstructed && !own[w.Provider].unreachable()
 	})
 	if len(paths) == 0 {
 		return nil
@@ -52,7 +52,7 @@ func (a *Asker) Ask(ctx context.Context, n *corev1.Node, assigned fleet.Assignme
 	}
 	answers, err := a.exchange(ctx, q, assigned.Policy.ReadTimeout+answerMargin)
 	if err != nil && ctx.Err() == nil {
-		a.Prober.Again.Warn("failed to ask the standbys to check the leader's machine; using the leader's own result", zap.Error(err))
+		a.Prober.RetryLog.Warn("failed to ask the standbys to check the leader's machine; using the leader's own result", zap.Error(err))
 	}
 	maps.DeleteFunc(answers, func(node string, _ answer) bool { return node == n.Name || !a.Prober.Kube.Exists(node) })
 	results := map[string]Result{}
@@ -99,7 +99,7 @@ func (a *Asker) load(ctx context.Context) (question, error) {
 // combine returns a path's result. If the leader reaches the machine, a standby's result counts only if that standby does not,
 // or cannot rule out a lost host. Otherwise the worst of the standbys' results counts, because any of them may become the leader,
 // and only then is Power set.
-func combine(w fleet.Way, own Result, answers map[string]answer) Result {
+func combine(w fleet.ManagementPath, own Result, answers map[string]answer) Result {
 	if !own.unreachable() {
 		r, from := worst(answers, w.Provider, Result.dependsOnReplica)
 		switch {
@@ -143,7 +143,7 @@ func worst(answers map[string]answer, provider string, counts func(Result) bool)
 		if !answered || !r.valid() || !counts(r) {
 			continue
 		}
-		if from == "" || found.Readiness().Worse(r.Readiness()) != found.Readiness() {
+		if from == "" || found.Fenceability().Worse(r.Fenceability()) != found.Fenceability() {
 			found, from = r, node
 		}
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // readablePaths returns the management paths that a standby can read. It omits the watchdog, which is read through the API server.
-func readablePaths(a fleet.Assignment) []fleet.Way {
-	return slices.DeleteFunc(slices.Clone(a.Ways), func(w fleet.Way) bool { return !w.Usable() || w.Watchdog })
+func readablePaths(a fleet.Assignment) []fleet.ManagementPath {
+	return slices.DeleteFunc(slices.Clone(a.Paths), func(w fleet.ManagementPath) bool { return !w.Usable() || w.Watchdog })
 }
 
 // records is what leaders have stored about one machine. It is separate from the replica's own memory, which must stay empty until
@@ -27,7 +27,7 @@ func loadRecords(ctx context.Context, p *machines.Prober, node string) (records,
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
 	known := records{memory.New(p.Kube.UID)}
-	switch fm, err := kube.NewMachineClient(p.Records).Get(ctx, node); {
+	switch fm, err := kube.NewMachineClient(p.MachineClient).Get(ctx, node); {
 	case err == nil:
 		known.Machines.Add(fm)
 	case !apierrors.IsNotFound(err):
@@ -37,7 +37,7 @@ func loadRecords(ctx context.Context, p *machines.Prober, node string) (records,
 }
 
 // complete returns the path with the stored identifiers, which a driver may need to find the machine.
-func (r records) complete(n *corev1.Node, w fleet.Way) fleet.Way {
+func (r records) complete(n *corev1.Node, w fleet.ManagementPath) fleet.ManagementPath {
 	stored := r.Machines.StoredAs(n.Name, w.Source)
 	w.Expected.Learned = r.Machines.Learned(n.Name, string(n.UID), stored)
 	w.Strangers, w.RanOn = r.Machines.AtAddress(n.Name, string(n.UID), stored, w.Address)

@@ -72,7 +72,7 @@ func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*
 		return d, nil
 	}
 	readAt := in.Clock.Now()
-	d, err := loadDirectory(kube.Urgently(ctx), in.Kube.Client.CoreV1(), in.Kube.Dynamic) // A final safety check may be waiting for the lock.
+	d, err := loadDirectory(kube.WithoutRateLimit(ctx), in.Kube.Client.CoreV1(), in.Kube.Dynamic) // A final safety check may be waiting for the lock.
 	if err != nil {
 		return nil, err
 	}
@@ -268,9 +268,9 @@ func upSince(n *corev1.Node, s *v1alpha1.MachineStorage) (since time.Time, ready
 
 // Survey learns a healthy node's client addresses, and reports which of its workloads a fence would cover. It returns nil if
 // the group does not fence storage. Workloads that are not covered are their owners' choice, and cause no warning.
-func (in *Inspector) Survey(ctx context.Context, n *corev1.Node, p fencing.Policy) (*v1alpha1.MachineStorage, fencing.Readiness) {
+func (in *Inspector) Survey(ctx context.Context, n *corev1.Node, p fencing.Policy) (*v1alpha1.MachineStorage, fencing.Fenceability) {
 	if len(p.StorageFence) == 0 {
-		return nil, fencing.Readiness{}
+		return nil, fencing.Fenceability{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
@@ -279,8 +279,8 @@ func (in *Inspector) Survey(ctx context.Context, n *corev1.Node, p fencing.Polic
 	if known, _ := in.Memory.Machines.Get(n.Name); known.Storage != nil && known.Storage.BootID != s.BootID {
 		s.RebootSeenAt = &metav1.Time{Time: in.Clock.Now().Truncate(time.Second)}
 	}
-	warning := func(message string) fencing.Readiness {
-		return fencing.Readiness{Reason: fencing.ReasonStorageBlocked, Warning: true, Message: fencing.Truncate(message, fencing.MaxRawLength)}
+	warning := func(message string) fencing.Fenceability {
+		return fencing.Fenceability{Reason: fencing.ReasonStorageBlocked, Warning: true, Message: fencing.Truncate(message, fencing.MaxRawLength)}
 	}
 	var found coverage
 	d, err := in.readDirectory(ctx, surveyMaxAge)
@@ -301,7 +301,7 @@ func (in *Inspector) Survey(ctx context.Context, n *corev1.Node, p fencing.Polic
 			return s, warning(why)
 		}
 	}
-	return s, fencing.Readiness{}
+	return s, fencing.Fenceability{}
 }
 
 // learn adds the addresses that csi-addons reports to s, if the node has been healthy for long enough.

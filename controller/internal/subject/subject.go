@@ -35,7 +35,7 @@ func Parse(name string) (p Problem, ok bool) {
 
 // Notice returns the notice that raises the problem's alert.
 func (p Problem) Notice(text string, now time.Time) message.Notice {
-	n := message.OfMachine("", "", fencing.Readiness{Reason: p.Reason, Message: text}, now)
+	n := message.OfMachine("", "", fencing.Fenceability{Reason: p.Reason, Message: text}, now)
 	n.Provider = p.Provider
 	if p.Reason == fencing.ReasonNotCovered { // Only a fallback watchdog is reported for its provider.
 		n.Entry.Severity = fencing.Info
@@ -56,5 +56,5 @@ func Notice(name, group string, reason fencing.Reason, now time.Time) message.No
 	if p, ok := Parse(name); ok {
 		return p.Notice("", now)
 	}
-	return message.OfMachine(name, group, fencing.Readiness{Reason: reason}, now)
+	return message.OfMachine(name, group, fencing.Fenceability{Reason: reason}, now)
 }

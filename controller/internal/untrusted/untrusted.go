@@ -15,8 +15,8 @@ import (
 
 // Certificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
 // It sends nothing after the handshake, and no decision depends on the result.
-func Certificate(ctx context.Context, p fencing.Policy, w fleet.Way, r fencing.Reading) *v1alpha1.MachineCertificate {
-	driver, ok := w.Driver.(providers.Certified)
+func Certificate(ctx context.Context, p fencing.Policy, w fleet.ManagementPath, r fencing.Reading) *v1alpha1.MachineCertificate {
+	driver, ok := w.Driver.(providers.TLSDriver)
 	if !ok || r.Failure.Kind != fencing.Untrusted {
 		return nil
 	}
@@ -30,7 +30,7 @@ func Certificate(ctx context.Context, p fencing.Policy, w fleet.Way, r fencing.R
 	if err != nil {
 		return nil // The reading's failure is reported, and the next check tries again.
 	}
-	name := func(n fmt.Stringer) string { return fmt.Sprintf("%.256s", providers.CleanRaw(n.String())) }
+	name := func(n fmt.Stringer) string { return fmt.Sprintf("%.256s", providers.Sanitize(n.String())) }
 	leaf := chain[0]
 	return &v1alpha1.MachineCertificate{
 		Fingerprint: providers.FingerprintOf(leaf), Subject: name(leaf.Subject), Issuer: name(leaf.Issuer), NotAfter: metav1.NewTime(leaf.NotAfter.UTC()),

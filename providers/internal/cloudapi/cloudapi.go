@@ -59,7 +59,7 @@ func (s Stamper) Client() *http.Client {
 // Unbatched returns a replacement for b.Get that shares no call, as providers.Switch requires.
 func Unbatched[G, K comparable, V any](b *providers.Batch[G, K, V]) func(context.Context, G, K) (V, error) {
 	return func(ctx context.Context, group G, key K) (V, error) {
-		found, err := b.Ask(ctx, group, []K{key})
+		found, err := b.Call(ctx, group, []K{key})
 		v, ok := found[key]
 		if err == nil && !ok {
 			err = providers.ErrNoAnswer

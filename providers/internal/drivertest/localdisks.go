@@ -15,7 +15,7 @@ func CheckLocalDisks(t *testing.T, d providers.Driver, m providers.Machine, kept
 	p := fencing.DefaultPolicy()
 	p.Mode, p.AllowUnproved = fencing.Fence, m.AllowUnproved
 	r, a := providers.Inspect(t.Context(), d, m, true)
-	found := fencing.JudgeReadiness(p, fencing.Source{Expected: m.Expected}, r, a)
+	found := fencing.JudgeFenceability(p, fencing.Source{Expected: m.Expected}, r, a)
 	if r.Power != fencing.On || (found.Reason == fencing.ReasonLocalDisks) != kept || (a.PowerOff == fencing.Denied) != kept {
 		t.Errorf("the check: got %s, %+v and the permission %q; want On, and LocalDisks with a denial: %t", r.Power, found, a.PowerOff, kept)
 	}

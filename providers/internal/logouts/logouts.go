@@ -73,7 +73,7 @@ func (q *Queue) Abandon(endpoint string) {
 
 // OpenedDespiteError reports whether a failed login has opened a session. OpenBMC does that while its user service is down
 // (openbmc/bmcweb 7debb89, redfish_sessions.hpp, processAfterSessionCreation).
-func OpenedDespiteError(login providers.Answer) bool {
+func OpenedDespiteError(login providers.Response) bool {
 	failed := login.Status >= http.StatusBadRequest && login.Status != http.StatusUnauthorized
 	return failed && login.Header.Get("X-Auth-Token") != ""
 }

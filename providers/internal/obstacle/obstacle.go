@@ -16,5 +16,5 @@ func Of(err error) fencing.Failure {
 	if p.Throttled {
 		return fencing.Failure{}
 	}
-	return fencing.Failure{Kind: p.Kind, Message: providers.CleanRaw(p.Text), HostLost: p.HostLost}
+	return fencing.Failure{Kind: p.Kind, Message: providers.Sanitize(p.Text), HostLost: p.HostLost}
 }

@@ -36,7 +36,7 @@ type waitLimit struct{}
 //
 // send must be safe to repeat, and must take a reading's AskedAt itself, so that it is that of the last attempt.
 // For power commands, use Switch.
-func Do(ctx context.Context, b *providers.Budget, account string, send func() error) error {
+func Do(ctx context.Context, b *providers.RateLimiter, account string, send func() error) error {
 	wait, cancel := waitContext(ctx)
 	defer cancel()
 	var rejection *providers.Problem
@@ -72,7 +72,7 @@ func Do(ctx context.Context, b *providers.Budget, account string, send func() er
 }
 
 // Wait waits for the account's budget as Do does. It is for a further limit or request inside Do's send.
-func Wait(ctx context.Context, b *providers.Budget, account string) error {
+func Wait(ctx context.Context, b *providers.RateLimiter, account string) error {
 	wait, cancel := waitContext(ctx)
 	defer cancel()
 	return take(ctx, wait, b, account)
@@ -114,13 +114,13 @@ func waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	case limited && (!ok || limit.Before(end)):
 		end = limit
 	case !ok:
-		return providers.Bounded(ctx)
+		return providers.WithDefaultTimeout(ctx)
 	}
 	return context.WithDeadline(ctx, end)
 }
 
 // take takes a token within wait. Running out of that time is a rate limit, not a timeout of the endpoint.
-func take(ctx, wait context.Context, b *providers.Budget, account string) error {
+func take(ctx, wait context.Context, b *providers.RateLimiter, account string) error {
 	err := b.Take(wait, account)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		p := providers.Refusedf(fencing.Busy, "nothing was sent: the account's rate limit allows no request before the deadline")

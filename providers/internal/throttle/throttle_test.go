@@ -46,7 +46,7 @@ func TestDo(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, began := within(t, 8*time.Second), time.Now()
 				var sentAt []time.Duration
-				err := throttle.Do(ctx, &providers.Budget{}, "a", func() error {
+				err := throttle.Do(ctx, &providers.RateLimiter{}, "a", func() error {
 					sentAt = append(sentAt, time.Since(began))
 					return x.responses[min(len(sentAt), len(x.responses))-1]
 				})
@@ -67,7 +67,7 @@ func TestWaitingIsNoTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for timeout := 100 * ms; timeout < 10*time.Second; timeout += 300 * ms {
 			for pause := 100 * ms; pause < 10*time.Second; pause += 200 * ms {
-				var b providers.Budget
+				var b providers.RateLimiter
 				b.Rest("a", pause)
 				ctx := within(t, timeout)
 				err := throttle.Wait(ctx, &b, "a")
@@ -83,7 +83,7 @@ func TestWaitingIsNoTimeout(t *testing.T) {
 // paced afterwards.
 func TestPauseHoldsWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, began := &providers.Budget{PerSecond: 1, Burst: 1}, time.Now()
+		b, began := &providers.RateLimiter{PerSecond: 1, Burst: 1}, time.Now()
 		time.AfterFunc(100*ms, func() { b.Rest("a", 3900*ms) })
 		sentAt := make([]time.Duration, 3)
 		var wg sync.WaitGroup
@@ -105,8 +105,8 @@ func TestPauseHoldsWaitingRequests(t *testing.T) {
 // TestBatchesGrowUnderALimit checks that 200 lookups spread over 10 seconds fit a limit of 1 call per second.
 func TestBatchesGrowUnderALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		budget := &providers.Budget{PerSecond: 1, Burst: 1}
-		b := providers.Batch[string, int, time.Time]{Most: 1000, Ask: func(ctx context.Context, group string, keys []int) (map[int]time.Time, error) {
+		budget := &providers.RateLimiter{PerSecond: 1, Burst: 1}
+		b := providers.Batch[string, int, time.Time]{MaxKeys: 1000, Call: func(ctx context.Context, group string, keys []int) (map[int]time.Time, error) {
 			sentAt := map[int]time.Time{}
 			return sentAt, throttle.Do(ctx, budget, group, func() error {
 				for _, k := range keys {
@@ -134,9 +134,9 @@ func TestBatchesGrowUnderALimit(t *testing.T) {
 // TestHangingCallDoesNotBlockTheNextBatch checks a delayed call that never returns.
 func TestHangingCallDoesNotBlockTheNextBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var budget providers.Budget
+		var budget providers.RateLimiter
 		budget.Rest("a", time.Second)
-		b := providers.Batch[string, string, bool]{Most: 10, Ask: func(ctx context.Context, group string, keys []string) (map[string]bool, error) {
+		b := providers.Batch[string, string, bool]{MaxKeys: 10, Call: func(ctx context.Context, group string, keys []string) (map[string]bool, error) {
 			return map[string]bool{"next": true}, throttle.Do(ctx, &budget, group, func() error {
 				if keys[0] == "hangs" {
 					<-ctx.Done()
@@ -206,7 +206,7 @@ func TestSwitch(t *testing.T) {
 func TestCancelledWhileWaiting(t *testing.T) {
 	for name, run := range map[string]func(context.Context, func() error) error{
 		"Do": func(ctx context.Context, send func() error) error {
-			return throttle.Do(ctx, &providers.Budget{}, "a", send)
+			return throttle.Do(ctx, &providers.RateLimiter{}, "a", send)
 		},
 		"Switch": func(ctx context.Context, send func() error) error {
 			return throttle.Switch(ctx, providers.Machine{AllowUnproved: true}, func(context.Context) (providers.Target, error) {
@@ -247,7 +247,7 @@ func TestCommandIsNotSentLate(t *testing.T) {
 						return nil
 					}
 					err := throttle.Switch(within(t, 5*time.Minute), m, func(ctx context.Context) (providers.Target, error) {
-						err := throttle.Do(ctx, &providers.Budget{}, "a", func() error { return respond("lookup") })
+						err := throttle.Do(ctx, &providers.RateLimiter{}, "a", func() error { return respond("lookup") })
 						return providers.Target{Identity: m.Expected.Identity, Send: func(context.Context) error { return respond("command") }}, err
 					})
 					if sent != wantSent || (err == nil) != wantSent || err != nil && !providers.ProblemOf(err).Throttled {

@@ -83,7 +83,7 @@ type Agent struct {
 	chosen  bool
 	caution string
 	test    protocol.Test
-	order   protocol.Order
+	order   protocol.TestRequest
 	// why is the reason that the watchdog is not armed, or empty.
 	why string
 	// renewed is when the last acknowledged renewal was sent, troubled when a renewal was last overdue, and reached when a
@@ -129,7 +129,7 @@ func Run(ctx context.Context, s Settings) error {
 	defer loops.Wait()
 	defer stop()
 	answering.Go(a.answer)
-	for _, loop := range []func(context.Context){a.renew, a.plead, a.observe, a.look} {
+	for _, loop := range []func(context.Context){a.renew, a.requestExcuses, a.observe, a.look} {
 		loops.Go(func() { loop(working) })
 	}
 	k.keep(ctx)

@@ -15,7 +15,7 @@ import (
 var seeds = flag.Int("seeds", 8, "how many random runs TestSeeds makes")
 
 func (m *machine) order(boot string, lasts time.Duration) {
-	text, _ := json.Marshal(protocol.Order{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
+	text, _ := json.Marshal(protocol.TestRequest{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
 	l := m.w.leases[m.name]
 	l.Metadata.Annotations[protocol.OrderKey] = string(text)
 	m.w.store(l)

@@ -24,7 +24,7 @@ const (
 	chooseAlone  = time.Minute
 	// A sample needs enoughCandidates in three failure domains, or else manyCandidates. Each lot is
 	// four times the previous one.
-	enoughCandidates = 2 * protocol.MostPeers
+	enoughCandidates = 2 * protocol.MaxPeers
 	manyCandidates   = 40
 	maxCandidates    = 256
 )
@@ -73,7 +73,7 @@ func (a *Agent) look(ctx context.Context) {
 		a.locked(func() { a.peers, a.caution, a.chosen = chosen, caution, true })
 		due = a.Machine.Uptime() + wait
 		wait = min(wait*3/2+lookEvery, chooseSeldom)
-		if len(peers) < protocol.LeastPeers {
+		if len(peers) < protocol.MinPeers {
 			wait = min(wait, chooseAlone)
 		}
 	}

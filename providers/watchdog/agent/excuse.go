@@ -21,7 +21,7 @@ const (
 	maxUnhealthyPercent = 40
 	stormCooldown       = 5 * time.Minute
 	// maxPleaders bounds the requests that unauthenticated pleas can cause.
-	maxPleaders = 4 * protocol.MostPeers
+	maxPleaders = 4 * protocol.MaxPeers
 )
 
 // denial lists the nodes whose long pleas are denied. It expires, so that a stalled observer resets nobody.

@@ -44,7 +44,7 @@ func (k *keeper) keep(ctx context.Context) {
 		}
 		var free, heard bool
 		k.locked(func() {
-			free = k.why != "" && k.permit.Free()
+			free = k.why != "" && k.permit.MayDisarm()
 			heard = k.permit.MayFeed(k.Machine.Uptime())
 		})
 		runs := k.dog != nil || k.memory.RunsIn == k.boot

@@ -108,7 +108,7 @@ var errNoLease = errors.New("the response is not the Lease that the agent wrote;
 func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var order protocol.Order
+	var order protocol.TestRequest
 	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &order) == nil {
 		a.order = order
 	}

@@ -37,16 +37,16 @@ func (k *keeper) try(ctx context.Context) {
 	k.renewNow()
 	k.memory.Lived, k.memory.Slack = 0, minSlack
 	if unsuited == "" {
-		unsuited = k.starve(ctx, timeout).Error()
+		unsuited = k.awaitReset(ctx, timeout).Error()
 	}
 	k.memory.Test.Failure = unsuited
 	k.fail(k.Machine.Save(k.memory))
 	k.locked(func() { k.test = k.memory.Test })
 }
 
-// starve waits for the reset, and returns why none came. It closes the device first, because some
+// awaitReset waits for the reset, and returns why none came. It closes the device first, because some
 // drivers then stop the timer, as they would when an agent is killed.
-func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
+func (k *keeper) awaitReset(ctx context.Context, timeout time.Duration) error {
 	k.Machine.Sync()
 	if err := k.stops(ctx, timeout); err != nil {
 		return err

@@ -114,7 +114,7 @@ func (w *world) advance(d time.Duration) {
 	}
 }
 
-func (w *world) sight(node string) *protocol.Sight {
+func (w *world) sight(node string) *protocol.LeaseSnapshot {
 	m := w.leases[node].Metadata
 	text := m.Annotations[protocol.StatementKey]
 	s, known := w.parsed[text]
@@ -122,7 +122,7 @@ func (w *world) sight(node string) *protocol.Sight {
 		s, _ = protocol.Parse(text)
 		w.parsed[text] = s
 	}
-	return &protocol.Sight{AskedAt: time.Now(), AnsweredAt: time.Now(), UID: m.UID, ResourceVersion: m.ResourceVersion, Statement: s}
+	return &protocol.LeaseSnapshot{AskedAt: time.Now(), AnsweredAt: time.Now(), UID: m.UID, ResourceVersion: m.ResourceVersion, Statement: s}
 }
 
 func (m *machine) storedStatement() *protocol.Statement { return &m.w.sight(m.name).Statement }
@@ -143,9 +143,9 @@ func (m *machine) prove() {
 		return
 	}
 	before := m.proof.EndedBy()
-	m.proof.See(own)
+	m.proof.ObserveLease(own)
 	for _, p := range m.proof.Wanted() {
-		m.proof.Hear(p, m.w.sight(p.Node))
+		m.proof.ObservePeer(p, m.w.sight(p.Node))
 	}
 	by := m.proof.EndedBy()
 	if by.IsZero() || by.Equal(before) {

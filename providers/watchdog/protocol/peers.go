@@ -9,8 +9,8 @@ import (
 // The bounds on an agent's peers. With fewer, losing the only API server's machine would reset the
 // agent's machine. The maximum, with the agent itself, is three in each of three failure domains.
 const (
-	LeastPeers = 2
-	MostPeers  = 8
+	MinPeers = 2
+	MaxPeers = 8
 )
 
 // Peer identifies an agent to other agents.
@@ -47,7 +47,7 @@ func Choose(node, domain string, others []Statement) (peers []Peer, caution stri
 	}
 	left := slices.SortedFunc(slices.Values(others), func(a, b Statement) int { return cmp.Compare(rank(a), rank(b)) })
 	taken := map[string]float64{domain: 0.5} // last in each round, so that neither of two domains depends on the other
-	for len(left) > 0 && len(peers) < MostPeers {
+	for len(left) > 0 && len(peers) < MaxPeers {
 		next := slices.MinFunc(left, func(a, b Statement) int { return cmp.Compare(taken[a.Domain], taken[b.Domain]) })
 		peers = append(peers, next.Self)
 		taken[next.Domain]++
@@ -77,8 +77,8 @@ type Ledger struct {
 	Excused map[string]uint64 `json:"excused,omitempty"`
 }
 
-// pageSize keeps a Lease small. On average, an agent is the peer of MostPeers others.
-const pageSize = 4 * MostPeers
+// pageSize keeps a Lease small. On average, an agent is the peer of MaxPeers others.
+const pageSize = 4 * MaxPeers
 
 // Excuse records one excuse.
 func (l *Ledger) Excuse(node string) {

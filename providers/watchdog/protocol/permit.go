@@ -72,6 +72,6 @@ func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 // MayFeed reports whether the watchdog may be fed now.
 func (p *Permit) MayFeed(now time.Duration) bool { return now < p.until }
 
-// Free reports whether no proof can rely on the watchdog. Only then may the agent stop the device,
+// MayDisarm reports whether no proof can rely on the watchdog. Only then may the agent stop the device,
 // or open it, which feeds it with its previous timeout.
-func (p *Permit) Free() bool { return p.disarmed }
+func (p *Permit) MayDisarm() bool { return p.disarmed }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Sight is an agent's Lease as stored at some moment between AskedAt and AnsweredAt. All times of a
+// LeaseSnapshot is an agent's Lease as stored at some moment between AskedAt and AnsweredAt. All times of a
 // proof come from one monotonic clock.
-type Sight struct {
+type LeaseSnapshot struct {
 	AskedAt, AnsweredAt  time.Time
 	UID, ResourceVersion string
 	Statement            Statement
@@ -17,9 +17,9 @@ type Sight struct {
 // span of Bound: its Lease did not change, and ToProve of its peers granted it no excuse. The zero
 // value is an empty proof.
 type Proof struct {
-	last   Sight
+	last   LeaseSnapshot
 	silent span
-	peers  map[string]*testimony
+	peers  map[string]*peerEvidence
 	ended  time.Time
 }
 
@@ -30,8 +30,8 @@ func (s span) covers(from time.Time, length time.Duration) bool {
 	return !s.from.After(from) && s.to.Sub(from) >= length
 }
 
-// testimony is the span in which a peer has not excused the node.
-type testimony struct {
+// peerEvidence is the span in which a peer has not excused the node.
+type peerEvidence struct {
 	span
 	entry entry
 	// waiting are the sights that the peer's later renewals have yet to confirm, oldest first.
@@ -54,11 +54,11 @@ type moment struct {
 // was stored.
 const Renewals = 2
 
-// See records the node's own Lease, whose statement must not be Uncovered. A changed Lease restarts
+// ObserveLease records the node's own Lease, whose statement must not be Uncovered. A changed Lease restarts
 // the proof.
-func (p *Proof) See(s *Sight) {
+func (p *Proof) ObserveLease(s *LeaseSnapshot) {
 	if !p.Watches(s) {
-		*p = Proof{silent: span{from: s.AnsweredAt}, peers: map[string]*testimony{}}
+		*p = Proof{silent: span{from: s.AnsweredAt}, peers: map[string]*peerEvidence{}}
 	}
 	p.last = *s
 	p.silent.to = s.AskedAt
@@ -66,7 +66,7 @@ func (p *Proof) See(s *Sight) {
 }
 
 // Watches reports whether the proof has already seen this version of the node's Lease.
-func (p *Proof) Watches(s *Sight) bool {
+func (p *Proof) Watches(s *LeaseSnapshot) bool {
 	return s.UID == p.last.UID && s.ResourceVersion == p.last.ResourceVersion
 }
 
@@ -82,8 +82,8 @@ func (p *Proof) Wanted() (peers []Peer) {
 	return peers
 }
 
-// Hear records the Lease of a peer that Wanted returned.
-func (p *Proof) Hear(peer Peer, s *Sight) {
+// ObservePeer records the Lease of a peer that Wanted returned.
+func (p *Proof) ObservePeer(peer Peer, s *LeaseSnapshot) {
 	said := &s.Statement
 	if said.Self.Key != peer.Key {
 		return // the previous machine of this name may still be granting excuses
@@ -91,7 +91,7 @@ func (p *Proof) Hear(peer Peer, s *Sight) {
 	now := entry{s.UID, said.Run, said.Page, said.Excused[p.last.Statement.Self.Node]}
 	t := p.peers[peer.Node]
 	if t == nil || t.entry != now {
-		t = &testimony{span: span{from: s.AnsweredAt}, entry: now}
+		t = &peerEvidence{span: span{from: s.AnsweredAt}, entry: now}
 		p.peers[peer.Node] = t
 	}
 	for len(t.waiting) > 0 && said.Sequence >= t.waiting[0].sequence+Renewals {

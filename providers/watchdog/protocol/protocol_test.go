@@ -77,14 +77,14 @@ func TestPermit(t *testing.T) {
 			t.Error("violated:", what)
 		}
 	}
-	want("a new agent may do nothing", !p.Excused(peers("a"), 1) && !p.MayFeed(1) && !p.Free())
+	want("a new agent may do nothing", !p.Excused(peers("a"), 1) && !p.MayFeed(1) && !p.MayDisarm())
 	p.Sending(false, peers("a", "b"))
-	want("a statement counts only after the response", !p.Free())
+	want("a statement counts only after the response", !p.MayDisarm())
 	p.Answered(false, 100)
-	want("a permit starts when the renewal was sent", p.Free() && p.MayFeed(109) && !p.MayFeed(110))
+	want("a permit starts when the renewal was sent", p.MayDisarm() && p.MayFeed(109) && !p.MayFeed(110))
 	p.Sending(true, peers("b", "c"))
 	p.Sending(false, p.Peers(peers("d", "e")))
-	want("an armed statement may still be stored", !p.Free())
+	want("an armed statement may still be stored", !p.MayDisarm())
 	want("one change of peers at a time", len(p.Asks()) == 3)
 	want("old and new peers must excuse", !p.Excused(peers("a", "z"), 200) && !p.Excused(peers("c"), 200) && !p.MayFeed(200))
 	want("an excuse counts from the plea", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
@@ -93,46 +93,46 @@ func TestPermit(t *testing.T) {
 // TestProof checks when a proof completes. The prover reads every second, and the peers renew every 5 seconds.
 func TestProof(t *testing.T) {
 	const never = 0
-	from := func(second int, node string, change func(*Sight)) func(int, *Sight) {
-		return func(now int, s *Sight) {
+	from := func(second int, node string, change func(*LeaseSnapshot)) func(int, *LeaseSnapshot) {
+		return func(now int, s *LeaseSnapshot) {
 			if now >= second && s.Statement.Self.Node == node {
 				change(s)
 			}
 		}
 	}
-	excuses := func(s *Sight) { s.Statement.Excuse("x") }
+	excuses := func(s *LeaseSnapshot) { s.Statement.Excuse("x") }
 	for name, c := range map[string]struct {
-		world func(now int, s *Sight)
+		world func(now int, s *LeaseSnapshot)
 		at    int
 	}{
-		"the bound, and two renewals":  {func(int, *Sight) {}, 55},
-		"a renewal":                    {from(50, "x", func(s *Sight) { s.ResourceVersion = "2" }), 105},
-		"another Lease of that name":   {from(50, "x", func(s *Sight) { s.UID = "2" }), 105},
+		"the bound, and two renewals":  {func(int, *LeaseSnapshot) {}, 55},
+		"a renewal":                    {from(50, "x", func(s *LeaseSnapshot) { s.ResourceVersion = "2" }), 105},
+		"another Lease of that name":   {from(50, "x", func(s *LeaseSnapshot) { s.UID = "2" }), 105},
 		"an excuse":                    {from(55, "a", excuses), 110},
-		"an excuse for another node":   {from(20, "a", func(s *Sight) { s.Statement.Excuse("y") }), 55},
-		"excuses for a minute":         {func(now int, s *Sight) { s.Statement.Excused = map[string]uint64{"x": uint64(min(now, 60))} }, 115},
-		"a peer restarts":              {from(50, "a", func(s *Sight) { s.Statement.Run = "2" }), 105},
-		"a peer's ledger was full":     {from(50, "a", func(s *Sight) { s.Statement.Page = 1 }), 105},
-		"a peer renews only once more": {from(50, "a", func(s *Sight) { s.Statement.Sequence = 10 }), never},
-		"a peer has another key":       {from(0, "a", func(s *Sight) { s.Statement.Self.Key = "new" }), never},
-		"slow responses":               {func(_ int, s *Sight) { s.AnsweredAt = s.AskedAt.Add(5 * time.Second) }, 60},
-		"peers cover different periods": {func(now int, s *Sight) {
-			from(60, "a", func(s *Sight) { s.Statement.Sequence = 12 })(now, s)
+		"an excuse for another node":   {from(20, "a", func(s *LeaseSnapshot) { s.Statement.Excuse("y") }), 55},
+		"excuses for a minute":         {func(now int, s *LeaseSnapshot) { s.Statement.Excused = map[string]uint64{"x": uint64(min(now, 60))} }, 115},
+		"a peer restarts":              {from(50, "a", func(s *LeaseSnapshot) { s.Statement.Run = "2" }), 105},
+		"a peer's ledger was full":     {from(50, "a", func(s *LeaseSnapshot) { s.Statement.Page = 1 }), 105},
+		"a peer renews only once more": {from(50, "a", func(s *LeaseSnapshot) { s.Statement.Sequence = 10 }), never},
+		"a peer has another key":       {from(0, "a", func(s *LeaseSnapshot) { s.Statement.Self.Key = "new" }), never},
+		"slow responses":               {func(_ int, s *LeaseSnapshot) { s.AnsweredAt = s.AskedAt.Add(5 * time.Second) }, 60},
+		"peers cover different periods": {func(now int, s *LeaseSnapshot) {
+			from(60, "a", func(s *LeaseSnapshot) { s.Statement.Sequence = 12 })(now, s)
 			from(50, "b", excuses)(now, s)
 		}, never},
 	} {
 		var p Proof
 		at := never
 		for now := 0; now < 300 && at == never; now++ {
-			sight := func(self Peer) *Sight {
-				s := &Sight{AskedAt: time.Unix(int64(now), 0), AnsweredAt: time.Unix(int64(now), 0), UID: "1", ResourceVersion: "1", Statement: armed()}
+			sight := func(self Peer) *LeaseSnapshot {
+				s := &LeaseSnapshot{AskedAt: time.Unix(int64(now), 0), AnsweredAt: time.Unix(int64(now), 0), UID: "1", ResourceVersion: "1", Statement: armed()}
 				s.Statement.Self, s.Statement.Sequence = self, uint64(now/5)
 				c.world(now, s)
 				return s
 			}
-			p.See(sight(peers("x")[0]))
+			p.ObserveLease(sight(peers("x")[0]))
 			for _, peer := range p.Wanted() {
-				p.Hear(peer, sight(peer))
+				p.ObservePeer(peer, sight(peer))
 			}
 			if !p.EndedBy().IsZero() {
 				at = now
@@ -183,8 +183,8 @@ func TestChoose(t *testing.T) {
 		for _, lost := range in {
 			good = good && n-lost >= ToExcuse(n)
 		}
-		if n != min(len(all)-1, MostPeers) || good != (caution == "") || good != (c.caution == "") || !strings.Contains(caution, c.caution) {
-			t.Errorf("racks %v: got peers in %v and the caution %q, want %d peers and %q", c.racks, in, caution, min(len(all)-1, MostPeers), c.caution)
+		if n != min(len(all)-1, MaxPeers) || good != (caution == "") || good != (c.caution == "") || !strings.Contains(caution, c.caution) {
+			t.Errorf("racks %v: got peers in %v and the caution %q, want %d peers and %q", c.racks, in, caution, min(len(all)-1, MaxPeers), c.caution)
 		}
 	}
 }
@@ -206,11 +206,11 @@ func TestUnwitnessed(t *testing.T) {
 			all[p.Node] = Renewal{&Statement{Self: p}, own.At.Add(-s.Bound())}
 		}
 		invalidate(all, "a")
-		if got := own.Unwitnessed(all); got != "" {
+		if got := own.WhyTooFewPeers(all); got != "" {
 			t.Errorf("%s, one peer: got %q, want no problem", name, got)
 		}
 		invalidate(all, "c")
-		if got := own.Unwitnessed(all); !strings.HasSuffix(got, ": a, c") {
+		if got := own.WhyTooFewPeers(all); !strings.HasSuffix(got, ": a, c") {
 			t.Errorf("%s, two peers: got %q, want a problem that names a and c", name, got)
 		}
 	}

@@ -12,12 +12,12 @@ type Renewal struct {
 	At        time.Time
 }
 
-// Unwitnessed explains why a proof would fail for lack of peers if the agent stopped now, or returns "". A peer can witness
+// WhyTooFewPeers explains why a proof would fail for lack of peers if the agent stopped now, or returns "". A peer can witness
 // only while it renews its own Lease with the key that the agent knows. renewals has the last renewal of each agent, by
 // node name.
 //
 // The result is a forecast that compares the clocks of different machines. It must never be part of a proof.
-func (r Renewal) Unwitnessed(renewals map[string]Renewal) string {
+func (r Renewal) WhyTooFewPeers(renewals map[string]Renewal) string {
 	peers := r.Statement.Peers
 	var absent []string
 	for _, p := range peers {

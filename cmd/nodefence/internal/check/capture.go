@@ -181,14 +181,14 @@ func (f captureFlags) destination(out, errs io.Writer) (save func([]byte) error,
 
 // managementPath returns the node's path through the named provider, or its first path if provider
 // is empty.
-func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error) {
+func managementPath(a fleet.Assignment, node, provider string) (fleet.ManagementPath, error) {
 	switch {
 	case a.Problem != "":
-		return fleet.Way{}, errors.New(a.Problem)
-	case !a.Managed || len(a.Ways) == 0:
-		return fleet.Way{}, fmt.Errorf("no group in the configuration selects node %s", node)
+		return fleet.ManagementPath{}, errors.New(a.Problem)
+	case !a.Managed || len(a.Paths) == 0:
+		return fleet.ManagementPath{}, fmt.Errorf("no group in the configuration selects node %s", node)
 	}
-	for _, w := range a.Ways {
+	for _, w := range a.Paths {
 		switch {
 		case provider != "" && w.Provider != provider:
 		case w.Unaddressed != "":
@@ -197,7 +197,7 @@ func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error
 			return w, nil
 		}
 	}
-	return fleet.Way{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
+	return fleet.ManagementPath{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
 }
 
 // rejectForeignUUID returns an error if expected is another Node's UUID. It lists the Nodes only for a configured value.
@@ -270,7 +270,7 @@ func checkCapture(ctx context.Context, f checkFlags, out io.Writer) error {
 		Conflict: r.Hints.Conflict, Raw: r.Raw, Wrong: []string{},
 	}
 	if c.Right != nil {
-		got.Wrong = append(got.Wrong, c.Right.Wrong(p)...)
+		got.Wrong = append(got.Wrong, c.Right.Diff(p)...)
 	}
 	if cli.IsStructured(f.output) {
 		err = cli.WriteData(out, f.output, got)
@@ -292,7 +292,7 @@ func (c *CaptureResult) print(out io.Writer, judged bool) {
 		}
 	}
 	for _, w := range c.Wrong {
-		fmt.Fprintln(out, "WRONG:", providers.CleanRaw(w))
+		fmt.Fprintln(out, "WRONG:", providers.Sanitize(w))
 	}
 	switch {
 	case !judged:

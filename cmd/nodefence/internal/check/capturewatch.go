@@ -135,7 +135,7 @@ func (w machineWatch) poll(ctx context.Context, query func(context.Context) time
 
 // print writes the results, and returns the exit status.
 func (r *hardwareReport) print(out io.Writer) (status error) {
-	p := inspect.Part{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
+	p := inspect.Section{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
 	for _, m := range r.Settings {
 		measured := m.Longest.String()
 		if m.Result == notMeasured {
@@ -146,6 +146,6 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		}
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Page{p}))
+	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Document{p}))
 	return status
 }

@@ -83,9 +83,9 @@ func failoverToolFindings(ctx context.Context, s *toolScan) (findings []installa
 		risk := "it " + tool.effect
 		switch {
 		case setting != "":
-			f.Message = providers.CleanRaw(setting) + ": " + risk
+			f.Message = providers.Sanitize(setting) + ": " + risk
 		case err != nil && s.versions[tool.group] != "":
-			f.Message = "cannot tell whether this is enabled (" + providers.CleanRaw(err.Error()) + "); if so, " + risk
+			f.Message = "cannot tell whether this is enabled (" + providers.Sanitize(err.Error()) + "); if so, " + risk
 		default:
 			continue
 		}

@@ -38,7 +38,7 @@ func fenceableFindings(ctx context.Context, client dynamic.Interface) (findings 
 	}
 	for _, reason := range slices.Sorted(maps.Keys(nodes)) {
 		findings = append(findings, installation.Finding{
-			Status: installation.Weak, What: what, Remedy: fencing.Reason(reason).Mend(""),
+			Status: installation.Weak, What: what, Remedy: fencing.Reason(reason).RemedyWhenHealthy(""),
 			Message: reason + ": nodefence could not fence these nodes if they failed now: " + cli.JoinNames(nodes[reason]),
 		})
 	}

@@ -36,7 +36,7 @@ func TestCheckMeasuresASlowMachine(t *testing.T) {
 		time.Hour:        "a proof.timeout of 32s would not have been enough",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w := fleet.Way{Driver: delayedDriver{delay: delay}}
+			w := fleet.ManagementPath{Driver: delayedDriver{delay: delay}}
 			w.Expected.UUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 			var r Result
 			r.read(t.Context(), &corev1.Node{}, fencing.DefaultPolicy(), w, providers.Machine{Expected: w.Expected})

@@ -43,16 +43,16 @@ func printDrivers(out io.Writer, format string, drivers map[string]providers.Abo
 	if cli.IsStructured(format) {
 		return cli.WriteData(out, format, drivers)
 	}
-	machines := inspect.Part{Head: []string{"driver", "machines"}}
-	can := inspect.Part{Title: "Identity checks and capabilities", Head: []string{"driver", "identity", "can"}}
-	needs := inspect.Part{Title: "Minimum account permissions", Head: []string{"driver", "to", "needs"}}
+	machines := inspect.Section{Head: []string{"driver", "machines"}}
+	can := inspect.Section{Title: "Identity checks and capabilities", Head: []string{"driver", "identity", "can"}}
+	needs := inspect.Section{Title: "Minimum account permissions", Head: []string{"driver", "to", "needs"}}
 	for _, name := range slices.Sorted(maps.Keys(drivers)) {
 		a := drivers[name]
 		machines.Rows = append(machines.Rows, inspect.Row{Cells: []string{name, a.Machines}})
 		can.Rows = append(can.Rows, inspect.Row{Cells: []string{name, a.Identity, cli.OrDash(strings.Join(Abilities(a), ", "))}})
 		needs.Rows = append(needs.Rows, inspect.Row{Cells: []string{name, "read", a.ToRead}}, inspect.Row{Cells: []string{"", "power off", cli.OrDash(a.ToPowerOff)}})
 	}
-	_, err := io.WriteString(out, inspect.Page{machines, can, needs}.Text(cli.StyleOf(out)))
+	_, err := io.WriteString(out, inspect.Document{machines, can, needs}.Text(cli.StyleOf(out)))
 	return err
 }
 

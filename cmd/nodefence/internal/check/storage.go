@@ -36,14 +36,14 @@ func storageFindings(ctx context.Context, cfg *config.Configuration, api typedco
 	}
 	problems, err := rehearsal.StorageProblems(ctx, api, dyn, fleet.Configured{Store: config.NewStore(cfg)}, nodes.Items)
 	if err != nil {
-		return []installation.Finding{weak("not checked: " + providers.CleanRaw(err.Error()))}
+		return []installation.Finding{weak("not checked: " + providers.Sanitize(err.Error()))}
 	}
 	affected := map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
 		affected[problems[node]] = append(affected[problems[node]], node)
 	}
 	for _, why := range slices.Sorted(maps.Keys(affected)) {
-		findings = append(findings, weak("nodefence would refuse to fence the storage of "+cli.JoinNames(affected[why])+": "+providers.CleanRaw(why)))
+		findings = append(findings, weak("nodefence would refuse to fence the storage of "+cli.JoinNames(affected[why])+": "+providers.Sanitize(why)))
 	}
 	return findings
 }
@@ -70,10 +70,10 @@ func driverFencingFindings(ctx context.Context, s *toolScan) (findings []install
 	}
 	message := "it runs with --enable-fencing but has no NetworkFenceClass, so a node stays blocklisted for three years after a failover"
 	if err != nil {
-		message = "cannot tell whether it has the NetworkFenceClass that --enable-fencing needs: " + providers.CleanRaw(err.Error())
+		message = "cannot tell whether it has the NetworkFenceClass that --enable-fencing needs: " + providers.Sanitize(err.Error())
 	}
 	for _, name := range slices.Sorted(maps.Keys(drivers)) {
-		findings = append(findings, installation.Finding{Status: installation.Weak, What: "CSI driver " + providers.CleanRaw(name), Message: message,
+		findings = append(findings, installation.Finding{Status: installation.Weak, What: "CSI driver " + providers.Sanitize(name), Message: message,
 			Remedy: "install csi-addons, and create a NetworkFenceClass for the driver as in docs/storage.md"})
 	}
 	return findings

@@ -74,7 +74,7 @@ func (t *timeline) addReading(began time.Time, r fencing.Reading) bool {
 	s.bmcState = bmcState{Power: r.Power, Failure: r.Failure.Kind, Conflict: r.Hints.Conflict != ""}
 	for _, earlier := range slices.Backward(t.Spans) {
 		if earlier.Power == fencing.On {
-			s.Restarted = r.Hints.Awake > 0 && s.First-offset(r.Hints.Awake) >= earlier.Last
+			s.Restarted = r.Hints.Uptime > 0 && s.First-offset(r.Hints.Uptime) >= earlier.Last
 			break
 		}
 	}

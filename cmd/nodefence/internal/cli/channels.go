@@ -17,15 +17,15 @@ import (
 // ChannelOutages returns the failing notification channels, as recorded by the leader. An empty
 // namespace searches all namespaces. The Lease is selected by name, because viewers may list no
 // others.
-func ChannelOutages(ctx context.Context, leases typedcoordinationv1.LeasesGetter, namespace string) ([]message.Outage, error) {
+func ChannelOutages(ctx context.Context, leases typedcoordinationv1.LeasesGetter, namespace string) ([]message.ChannelOutage, error) {
 	named := fields.OneTermEqualSelector(metav1.ObjectNameField, kube.StormLease).String()
 	found, err := leases.Leases(namespace).List(ctx, metav1.ListOptions{FieldSelector: named})
 	if err != nil {
 		return nil, fmt.Errorf("read the status of the notification channels: %w", err)
 	}
-	var all []message.Outage
+	var all []message.ChannelOutage
 	for i := range found.Items {
-		all = append(all, notify.Outages([]byte(found.Items[i].Annotations[people.ToldAnnotation]))...)
+		all = append(all, notify.ChannelOutages([]byte(found.Items[i].Annotations[people.SentAnnotation]))...)
 	}
 	return all, nil
 }

@@ -64,11 +64,11 @@ func Printf(out io.Writer, format string, args ...any) {
 }
 
 // PageText renders a page for out.
-func PageText(out io.Writer, page inspect.Page) string {
+func PageText(out io.Writer, page inspect.Document) string {
 	return withClusterFlags(out, page).Text(StyleOf(out))
 }
 
-func withClusterFlags(out io.Writer, page inspect.Page) inspect.Page {
+func withClusterFlags(out io.Writer, page inspect.Document) inspect.Document {
 	page = slices.Clone(page)
 	for i := range page {
 		part := &page[i]

@@ -90,7 +90,7 @@ func writeYAML(out io.Writer, data any) error {
 }
 
 // Show writes data if the output format is structured, and page otherwise.
-func (f *ViewFlags) Show(out io.Writer, page inspect.Page, data any) error {
+func (f *ViewFlags) Show(out io.Writer, page inspect.Document, data any) error {
 	var text string
 	switch f.Output {
 	case "json", "yaml":

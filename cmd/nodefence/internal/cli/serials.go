@@ -18,7 +18,7 @@ func WarnAboutSerials(cfg *config.Configuration, warn func(string)) {
 		for _, also := range g.Also {
 			entries = append(entries, also.Addressing.Nodes)
 		}
-		for j, path := range g.Ways() {
+		for j, path := range g.ManagementPaths() {
 			_, namesInstances := path.Provider().Driver().(providers.Namer)
 			for _, node := range slices.Sorted(maps.Keys(entries[j])) {
 				if serial := entries[j][node].Serial; serial != "" && !provesMachine(serial, namesInstances) {

@@ -34,7 +34,7 @@ func openTraces(ctx context.Context, endpoint string, log *zap.Logger) (t *traci
 	if err != nil {
 		return nil, nil, fmt.Errorf("--traces %s: %w", endpoint, err)
 	}
-	log = controller.Repeated(log)
+	log = controller.SampledLogger(log)
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("cannot export traces", zap.Error(err)) }))
 	t = tracing.New(sdktrace.NewBatchSpanProcessor(exporter), cli.Build.Version)
 	return t, func() {

@@ -206,7 +206,7 @@ func TestJudgeNamesTheCause(t *testing.T) {
 	confirmedOff := func(canary canaryState) func(*observation, time.Duration) bool {
 		return func(o *observation, elapsed time.Duration) bool {
 			if elapsed > 2*time.Minute {
-				o.kase.Requests, o.kase.Timeline = []fencing.Granted{{}}, nil
+				o.kase.Requests, o.kase.Timeline = []fencing.GrantedRequest{{}}, nil
 				o.node.Taint, o.canary, o.canaryDetail = fencing.TaintFacts{Present: true, Case: "ours"}, canary, "node-2"
 			}
 			if elapsed > 8*time.Minute {
@@ -285,7 +285,7 @@ func TestForecastWarnsAboutEarlierFailures(t *testing.T) {
 	p.Mode, p.PowerOffWhenSilent = fencing.Fence, true
 	now := healthySituation(&p).now
 	skipped := func(ago time.Duration) fencing.Case {
-		return fencing.Case{SilentPowerOffAt: now.Add(-ago)}
+		return fencing.Case{AutoPowerOffAt: now.Add(-ago)}
 	}
 	failure := func(uid string, failures int, ago time.Duration) []fencing.Case {
 		return []fencing.Case{{NodeUID: uid, Failures: failures, ClosedAt: now.Add(-ago)}}

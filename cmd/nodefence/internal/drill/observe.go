@@ -33,7 +33,7 @@ type observation struct {
 	canaryDetail string
 	// pagedBy is a paging channel that has accepted a page about the case, or empty. outages are the failing channels.
 	pagedBy string
-	outages []message.Outage
+	outages []message.ChannelOutage
 }
 
 type canaryState int
@@ -103,9 +103,9 @@ func (w *observer) readPages(ctx context.Context, o *observation) error {
 	if err != nil {
 		return err
 	}
-	record := []byte(lease.Annotations[people.ToldAnnotation])
+	record := []byte(lease.Annotations[people.SentAnnotation])
 	o.pagedBy = notify.PagedBy(record, o.kase.Name)
-	o.outages = notify.Outages(record)
+	o.outages = notify.ChannelOutages(record)
 	return nil
 }
 

@@ -68,9 +68,9 @@ func newResult(s *situation, f *forecast) *result {
 	return r
 }
 
-func (r *result) page() inspect.Page {
+func (r *result) page() inspect.Document {
 	title := fmt.Sprintf("%s: %s of %s in %s mode", r.Verdict, r.Fault, r.Node, r.Mode)
-	summary := inspect.Part{Title: title, Text: []string{"Result: " + r.Message + "."}}
+	summary := inspect.Section{Title: title, Text: []string{"Result: " + r.Message + "."}}
 	if r.Cause != "" {
 		summary.Text = []string{"Cause: " + r.Cause + ": " + r.Message}
 	}
@@ -83,7 +83,7 @@ func (r *result) page() inspect.Page {
 	if r.Case != "" {
 		summary.Text = append(summary.Text, "More: nodefence report "+r.Case)
 	}
-	steps := inspect.Part{Title: "Times since the last heartbeat", Head: []string{"step", "seconds"}}
+	steps := inspect.Section{Title: "Times since the last heartbeat", Head: []string{"step", "seconds"}}
 	t := &r.Seconds
 	for _, step := range []struct {
 		name  string
@@ -97,7 +97,7 @@ func (r *result) page() inspect.Page {
 		}
 	}
 	if len(steps.Rows) == 0 {
-		return inspect.Page{summary}
+		return inspect.Document{summary}
 	}
-	return inspect.Page{summary, steps}
+	return inspect.Document{summary, steps}
 }

@@ -45,7 +45,7 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 		fetched = append(fetched, e)
 		names := strings.Join(e.Names(), ", ")
 		switch d := drivers[cmp.Or(e.Driver, "redfish")].(type) {
-		case providers.HostKeyed:
+		case providers.SSHDriver:
 			pins = append(pins, Pin{Node: names, Endpoint: e.Address, ssh: d})
 		default:
 			pins = append(pins, newPin(d, names, config.NodeMachine{Address: e.Address}))
@@ -124,13 +124,13 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 	var printed struct{ ToAccept []certificateToAccept }
 	if json.Unmarshal(body, &printed) == nil || yaml.Unmarshal(body, &printed) == nil && len(printed.ToAccept) > 0 { // the output of -o json or -o yaml
 		for _, c := range printed.ToAccept {
-			all[c.Fingerprint] = append(all[c.Fingerprint], config.SameAddress(c.Address))
+			all[c.Fingerprint] = append(all[c.Fingerprint], config.CanonicalAddress(c.Address))
 		}
 		return all, nil
 	}
 	if entries := printedEntries(body); len(entries) > 0 {
 		for _, e := range entries {
-			all[normalised(e.Fingerprint)] = append(all[normalised(e.Fingerprint)], config.SameAddress(e.Address))
+			all[normalised(e.Fingerprint)] = append(all[normalised(e.Fingerprint)], config.CanonicalAddress(e.Address))
 		}
 		return all, nil
 	}
@@ -147,7 +147,7 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		before, _, _ := strings.Cut(line, found)
 		address := ""
 		if words := strings.Fields(before); len(words) > 0 && !caption.MatchString(before) {
-			address = config.SameAddress(words[0])
+			address = config.CanonicalAddress(words[0])
 		}
 		key := normalised(found)
 		all[key] = append(all[key], address)
@@ -215,7 +215,7 @@ func (a accepted) add(more accepted) {
 
 func (a accepted) has(address, fingerprint string) bool {
 	for _, of := range a[fingerprint] {
-		if of == "" || of == config.SameAddress(address) {
+		if of == "" || of == config.CanonicalAddress(address) {
 			return true
 		}
 	}
@@ -249,7 +249,7 @@ func askToAccept(ctx context.Context, shown []shownCertificate, ipmiOnly int, in
 	all := accepted{}
 	for _, s := range shown {
 		key := s.Certificates[0].Fingerprint
-		all[key] = append(all[key], config.SameAddress(s.endpoint.Address))
+		all[key] = append(all[key], config.CanonicalAddress(s.endpoint.Address))
 	}
 	showCertificates(errs, shown)
 	others := ""

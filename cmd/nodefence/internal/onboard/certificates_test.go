@@ -48,7 +48,7 @@ func TestInitPrompts(t *testing.T) {
 func TestAcceptedForOneAddress(t *testing.T) {
 	key := strings.Repeat("ab", 32)
 	for before, want := range map[string]string{
-		"bmc-1.shanghai.example.com ": config.SameAddress("bmc-1.shanghai.example.com"), "sha-bmc-1 ": config.SameAddress("sha-bmc-1"),
+		"bmc-1.shanghai.example.com ": config.CanonicalAddress("bmc-1.shanghai.example.com"), "sha-bmc-1 ": config.CanonicalAddress("sha-bmc-1"),
 		"sha256 Fingerprint=": "", "SHA-256: ": "", "SHA256:": "", "Certificate fingerprint: ": "", "Thumbprint (SHA256): ": "",
 	} {
 		got, err := readAccepted("-", strings.NewReader(before+key))

@@ -21,7 +21,7 @@ var HostKeyIn = regexp.MustCompile(`SHA256:[A-Za-z0-9+/]{43}`)
 func (p *Pin) fetchHostKey(ctx context.Context) {
 	kind, fingerprint, err := p.ssh.ShownHostKey(ctx, p.Endpoint)
 	if err != nil {
-		p.Problem = providers.CleanRaw(err.Error())
+		p.Problem = providers.Sanitize(err.Error())
 		return
 	}
 	p.Certificates = []certificate{{Key: kind, Fingerprint: fingerprint}}
@@ -29,7 +29,7 @@ func (p *Pin) fetchHostKey(ctx context.Context) {
 
 // hostKeysOf returns the provider's pinned host keys by address.
 func hostKeysOf(p *config.Provider) map[string]string {
-	if d, ok := p.Driver().(providers.HostKeyed); ok {
+	if d, ok := p.Driver().(providers.SSHDriver); ok {
 		return d.PinnedHostKeys()
 	}
 	return nil
@@ -41,7 +41,7 @@ func (i *initRun) pinnedHosts(cfg *config.Configuration, pinned accepted) (hosts
 		p := &cfg.Providers[at]
 		keys := hostKeysOf(p)
 		for _, address := range slices.Sorted(maps.Keys(keys)) {
-			pinned.add(accepted{keys[address]: {config.SameAddress(address)}})
+			pinned.add(accepted{keys[address]: {config.CanonicalAddress(address)}})
 			hosts = append(hosts, inventory.Machine{Place: i.config, Address: address, Driver: p.DriverName, Account: accountOf(p)})
 		}
 	}

@@ -238,7 +238,7 @@ func (i *initRun) run(ctx context.Context) error {
 	if i.cluster, err = readCluster(ctx, i.cl); err != nil {
 		return err
 	}
-	if err := kube.ServerSuffices(i.cl.Server, fencing.Confirm, false); err != nil {
+	if err := kube.CheckServerVersion(i.cl.Server, fencing.Confirm, false); err != nil {
 		i.printf("note: before you use a mode other than Observe: %v", err)
 	}
 	for _, note := range i.cluster.notes {

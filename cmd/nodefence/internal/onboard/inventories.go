@@ -145,17 +145,17 @@ func (i *initRun) printInventories(reports []inventoryReport) error {
 	return nil
 }
 
-func (r inventoryReport) page() inspect.Page {
-	machines := inspect.Part{Title: fmt.Sprintf("Machines (%d)", len(r.Machines)), Head: []string{"entry", "node", "address", "protocol"}}
+func (r inventoryReport) page() inspect.Document {
+	machines := inspect.Section{Title: fmt.Sprintf("Machines (%d)", len(r.Machines)), Head: []string{"entry", "node", "address", "protocol"}}
 	for _, m := range r.Machines {
 		machines.Rows = append(machines.Rows, inspect.Row{Cells: []string{r.within(m.Place), cli.OrDash(m.Node), m.Address + m.System, strings.Join(m.Protocols, ", ")}})
 	}
 	if len(r.Skipped) == 0 {
-		return inspect.Page{machines}
+		return inspect.Document{machines}
 	}
-	skipped := inspect.Part{Title: fmt.Sprintf("Skipped entries (%d)", len(r.Skipped)), Head: []string{"entry", "node", "why"}}
+	skipped := inspect.Section{Title: fmt.Sprintf("Skipped entries (%d)", len(r.Skipped)), Head: []string{"entry", "node", "why"}}
 	for _, s := range r.Skipped {
 		skipped.Rows = append(skipped.Rows, inspect.Row{Cells: []string{r.within(s.Place), cli.OrDash(s.Node), s.Reason}})
 	}
-	return inspect.Page{machines, skipped}
+	return inspect.Document{machines, skipped}
 }

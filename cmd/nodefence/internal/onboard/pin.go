@@ -169,9 +169,9 @@ func configuredPins(ctx context.Context, f pinFlags, cfg *config.Configuration, 
 		if group == nil {
 			continue
 		}
-		for _, w := range group.Ways() {
+		for _, w := range group.ManagementPaths() {
 			driver := w.Provider().Driver()
-			if _, ok := driver.(providers.Certified); !ok {
+			if _, ok := driver.(providers.TLSDriver); !ok {
 				fmt.Fprintf(errs, "node %s: the driver %s of provider %s has no certificates\n", view.Name, w.Provider().DriverName, w.Provider().Name)
 				continue
 			}
@@ -187,7 +187,7 @@ func configuredPins(ctx context.Context, f pinFlags, cfg *config.Configuration, 
 	return pins, nil
 }
 
-func configuredPin(group *config.Group, w *config.Way, node config.NodeView) Pin {
+func configuredPin(group *config.Group, w *config.ManagementPath, node config.NodeView) Pin {
 	entry, err := w.Entry(node)
 	if err != nil {
 		return Pin{Node: node.Name, Group: group.Name, Provider: w.Provider().Name, Problem: err.Error()}

@@ -39,9 +39,9 @@ type Pin struct {
 	// handshakeFailed is set if the endpoint accepted a connection, and ended it without a certificate.
 	handshakeFailed bool
 	// ssh is set if the endpoint has an SSH host key.
-	ssh providers.HostKeyed
+	ssh providers.SSHDriver
 	// way and machine are set if the endpoint comes from a configuration.
-	way     *config.Way
+	way     *config.ManagementPath
 	machine providers.Machine
 	// onProvider is set if the fingerprint belongs in the provider's tls instead of Entry.
 	onProvider bool
@@ -60,7 +60,7 @@ type certificate struct {
 
 func newPin(driver providers.Driver, node string, entry config.NodeMachine) Pin {
 	p := Pin{Node: node, Entry: &entry}
-	c, ok := driver.(providers.Certified)
+	c, ok := driver.(providers.TLSDriver)
 	if !ok {
 		p.Problem = "the driver has no certificates"
 		return p
@@ -97,7 +97,7 @@ func (p *Pin) fetch(ctx context.Context) {
 }
 
 func (p *Pin) fail(problem string) {
-	p.Problem = providers.CleanRaw(problem)
+	p.Problem = providers.Sanitize(problem)
 	p.Entry = nil
 }
 
@@ -117,7 +117,7 @@ func (p *Pin) presents(chain []certificate) {
 }
 
 // pinnedFingerprints returns the fingerprints that the configuration accepts for a machine.
-func pinnedFingerprints(w *config.Way, m providers.Machine) []string {
+func pinnedFingerprints(w *config.ManagementPath, m providers.Machine) []string {
 	pins := w.Provider().Trust().Pins(m.Pins()).List()
 	for i, pin := range pins {
 		pins[i] = normalised(pin)
@@ -128,11 +128,11 @@ func pinnedFingerprints(w *config.Way, m providers.Machine) []string {
 // describe sanitises the certificate's text, which the endpoint controls.
 func describe(c *x509.Certificate) certificate {
 	out := certificate{
-		Subject: providers.CleanRaw(c.Subject.String()), Issuer: providers.CleanRaw(c.Issuer.String()),
+		Subject: providers.Sanitize(c.Subject.String()), Issuer: providers.Sanitize(c.Issuer.String()),
 		NotBefore: c.NotBefore.UTC(), NotAfter: c.NotAfter.UTC(), Key: keyOf(c), Fingerprint: providers.FingerprintOf(c),
 	}
 	for _, n := range c.DNSNames {
-		out.Names = append(out.Names, providers.CleanRaw(n))
+		out.Names = append(out.Names, providers.Sanitize(n))
 	}
 	for _, ip := range c.IPAddresses {
 		out.Names = append(out.Names, ip.String())

@@ -172,6 +172,6 @@ func listConfirmations(ctx context.Context, c *cli.Cluster) ([]*v1alpha1.Fencing
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	found, err := kube.NewRequestClient(c.Dynamic).Select(ctx, "spec.action="+confirmOff)
-	_, err = kube.Tolerate(err)
+	_, err = kube.SplitUnreadable(err)
 	return found, err
 }

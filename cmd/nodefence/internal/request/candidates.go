@@ -100,7 +100,7 @@ func findCandidates(ctx context.Context, c *cli.Cluster, which nodeSelection) (c
 // openCases returns the open cases by the names of their nodes.
 func openCases(ctx context.Context, c *cli.Cluster) (map[string]*v1alpha1.FencingCase, error) {
 	all, err := kube.NewCaseClient(c.Dynamic).List(ctx)
-	_, err = kube.Tolerate(err)
+	_, err = kube.SplitUnreadable(err)
 	if err != nil {
 		return nil, cli.ExplainNotInstalled(err)
 	}
@@ -182,24 +182,24 @@ func reasonSentence(r fencing.Reason) string {
 }
 
 // page returns the tables of eligible and skipped nodes.
-func (l candidates) page() inspect.Page {
-	var page inspect.Page
+func (l candidates) page() inspect.Document {
+	var page inspect.Document
 	if len(l.eligible) > 0 {
-		p := inspect.Part{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
+		p := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
 		for _, s := range l.eligible {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
 		}
 		page = append(page, p)
 	}
 	if len(l.skipped) > 0 {
-		p := inspect.Part{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
+		p := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
 		for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(l.skipped[why])}})
 		}
 		page = append(page, p)
 	}
 	if l.leasesForbidden {
-		page = append(page, inspect.Part{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
+		page = append(page, inspect.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
 	return page
 }

@@ -71,7 +71,7 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
 	defer cancel()
 	cases, err := kube.NewCaseClient(cl.Dynamic).List(ctx)
-	unreadable, err := kube.Tolerate(err)
+	unreadable, err := kube.SplitUnreadable(err)
 	if err != nil {
 		return cli.ExplainNotInstalled(err)
 	}

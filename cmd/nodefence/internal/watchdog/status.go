@@ -52,11 +52,11 @@ func statusOfAgents(leases []coordinationv1.Lease, now time.Time) []agentStatus 
 		if now.Sub(r.At) > 2*a.Statement.Limit.Duration() {
 			why = strings.TrimSuffix("no renewal since "+r.At.UTC().Format(time.RFC3339)+"; "+why, "; ")
 		}
-		why = cmp.Or(why, r.Unwitnessed(renewals))
+		why = cmp.Or(why, r.WhyTooFewPeers(renewals))
 		if why == "" {
 			a.BoundSeconds = a.Statement.Bound().Seconds()
 		}
-		a.Why = providers.CleanRaw(cmp.Or(why, a.Statement.Caution))
+		a.Why = providers.Sanitize(cmp.Or(why, a.Statement.Caution))
 	}
 	return all
 }
@@ -90,11 +90,11 @@ the namespace nodefence-watchdog.` + cli.ViewExitHelp,
 	return cmd
 }
 
-func agentsPage(all []agentStatus) inspect.Page {
+func agentsPage(all []agentStatus) inspect.Document {
 	if len(all) == 0 {
-		return inspect.Page{{Text: []string{"No watchdog agent has run yet. To install the agents, set the Helm value watchdog.enabled or, without Helm, run: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"}}}
+		return inspect.Document{{Text: []string{"No watchdog agent has run yet. To install the agents, set the Helm value watchdog.enabled or, without Helm, run: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"}}}
 	}
-	table := inspect.Part{Head: []string{"node", "armed", "bound", "peers", "problem"}}
+	table := inspect.Section{Head: []string{"node", "armed", "bound", "peers", "problem"}}
 	for i := range all {
 		a := &all[i]
 		bound := ""
@@ -103,5 +103,5 @@ func agentsPage(all []agentStatus) inspect.Page {
 		}
 		table.Rows = append(table.Rows, inspect.Row{Cells: []string{a.Node, cli.YesNo(a.Statement.Armed), cli.OrDash(bound), fmt.Sprint(len(a.Statement.Peers)), cli.OrDash(a.Why)}})
 	}
-	return inspect.Page{table}
+	return inspect.Document{table}
 }

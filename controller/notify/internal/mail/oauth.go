@@ -79,7 +79,7 @@ func tokenError(err error) error {
 	if !ok {
 		return fmt.Errorf("cannot get an OAuth token: %w", sender.Redact(err))
 	}
-	status := sender.StatusError(providers.Answer{Status: e.Response.StatusCode, Header: e.Response.Header}, time.Now())
+	status := sender.StatusError(providers.Response{Status: e.Response.StatusCode, Header: e.Response.Header}, time.Now())
 	f := sender.AsFailure(cmp.Or[error](status, sender.ErrUnconfirmed))
 	f.Text, f.Final = strings.TrimSpace("cannot get an OAuth token: "+f.Text+" "+entraCode.FindString(e.ErrorDescription)), false
 	return f

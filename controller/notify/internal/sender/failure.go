@@ -50,7 +50,7 @@ func AsFailure(err error) Failure {
 
 // StatusError returns nil for a 2xx status, and otherwise a Failure. final lists the statuses
 // besides 413 with which the service rejects a message permanently.
-func StatusError(a providers.Answer, now time.Time, final ...int) error {
+func StatusError(a providers.Response, now time.Time, final ...int) error {
 	f := Failure{Text: fmt.Sprintf("the service returned status %d (%s)", a.Status, http.StatusText(a.Status))}
 	switch {
 	case a.Status/100 == 2:
@@ -67,7 +67,7 @@ func StatusError(a providers.Answer, now time.Time, final ...int) error {
 
 // RetryIfMentions makes a final rejection temporary if the response contains one of the
 // lower-case words. They point to a key or a setting, which an operator can fix.
-func RetryIfMentions(err error, a providers.Answer, words ...string) error {
+func RetryIfMentions(err error, a providers.Response, words ...string) error {
 	f := AsFailure(err)
 	if !f.Final || !slices.ContainsFunc(words, func(w string) bool { return bytes.Contains(bytes.ToLower(a.Body), []byte(w)) }) {
 		return err
@@ -102,7 +102,7 @@ func Redact(err error) error {
 	}
 	if m := statusText.FindStringSubmatch(err.Error()); m != nil && m[1][0] != '2' {
 		status, _ := strconv.Atoi(m[1]) // three digits
-		return StatusError(providers.Answer{Status: status}, time.Time{})
+		return StatusError(providers.Response{Status: status}, time.Time{})
 	}
 	return errors.New("the service did not accept the message (the error is not shown because it may contain a secret)")
 }

@@ -46,18 +46,18 @@ func (b Bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Do makes one request. It follows no redirect, which would send the message and a token elsewhere.
 // A 2xx response with an incomplete or oversized body is an error.
-func Do(ctx context.Context, b Bounded, r providers.Request) (providers.Answer, error) {
+func Do(ctx context.Context, b Bounded, r providers.Request) (providers.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, bytes.NewReader(r.Body))
 	if err != nil {
-		return providers.Answer{}, ErrURL
+		return providers.Response{}, ErrURL
 	}
 	maps.Copy(req.Header, r.Header)
 	resp, err := b.RoundTrip(req)
 	if err != nil {
-		return providers.Answer{}, err
+		return providers.Response{}, err
 	}
 	defer resp.Body.Close()
-	a := providers.Answer{Status: resp.StatusCode, Header: resp.Header}
+	a := providers.Response{Status: resp.StatusCode, Header: resp.Header}
 	if a.Body, err = io.ReadAll(resp.Body); err != nil && a.Status/100 == 2 {
 		return a, cmp.Or[error](ctx.Err(), ErrUnconfirmed)
 	}
@@ -65,7 +65,7 @@ func Do(ctx context.Context, b Bounded, r providers.Request) (providers.Answer, 
 }
 
 // JSON sends body as JSON, unless it is nil, and checks the response with [StatusError].
-func JSON(ctx context.Context, method, url, authorization string, body any, final ...int) (a providers.Answer, err error) {
+func JSON(ctx context.Context, method, url, authorization string, body any, final ...int) (a providers.Response, err error) {
 	r := providers.Request{Method: method, URL: url, Header: http.Header{"Content-Type": {"application/json"}}}
 	if authorization != "" {
 		r.Header.Set("Authorization", authorization)
@@ -82,7 +82,7 @@ func JSON(ctx context.Context, method, url, authorization string, body any, fina
 }
 
 // PostFunc posts a body with a channel's own TLS settings, and checks the response with [StatusError].
-type PostFunc func(ctx context.Context, url string, header http.Header, body []byte) (providers.Answer, error)
+type PostFunc func(ctx context.Context, url string, header http.Header, body []byte) (providers.Response, error)
 
 // BasicAuth returns the value of an Authorization header for basic authentication.
 func BasicAuth(user, password string) string {
@@ -90,12 +90,12 @@ func BasicAuth(user, password string) string {
 }
 
 // Status describes a response without its body, which may quote a secret.
-func Status(a providers.Answer) string {
+func Status(a providers.Response) string {
 	return fmt.Sprintf("%d %s", a.Status, http.StatusText(a.Status))
 }
 
 // CodeError checks a JSON response that reports errors in a numeric field, where zero means success.
-func CodeError(a providers.Answer, field string) error {
+func CodeError(a providers.Response, field string) error {
 	var fields map[string]any
 	_ = json.Unmarshal(a.Body, &fields) // Invalid JSON leaves the field unset.
 	switch code, ok := fields[field].(float64); {

@@ -60,7 +60,7 @@ type Sender struct {
 	// Pending has a capacity of MaxPending, and holds one element for each send in progress.
 	Pending chan struct{}
 	// Do makes one request for a service that has its own TLS settings.
-	Do func(context.Context, *tls.Config, providers.Request) (providers.Answer, error)
+	Do func(context.Context, *tls.Config, providers.Request) (providers.Response, error)
 }
 
 // Markup returns what the service interprets in a message.

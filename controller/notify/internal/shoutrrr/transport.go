@@ -22,7 +22,7 @@ import (
 
 // transport makes the library's requests for one attempt.
 type transport struct {
-	do func(providers.Request) (providers.Answer, error)
+	do func(providers.Request) (providers.Response, error)
 	// authorize, if set, adds the credentials that the library does not have.
 	authorize func(*http.Request)
 	// failure is the error of the last request. The library's errors omit Retry-After, and some omit the status.
@@ -52,7 +52,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 // connect applies the attempt's deadline, the size limit and the proxy to a service that has its own HTTP client.
 // The others use http.DefaultClient, which notify.BoundDefaultClient limits, and leave the returned transport unused.
 func (s Sender) connect(ctx context.Context, service types.Service) *transport {
-	t := &transport{do: func(r providers.Request) (providers.Answer, error) { return sender.Do(ctx, sender.Bounded{}, r) }}
+	t := &transport{do: func(r providers.Request) (providers.Response, error) { return sender.Do(ctx, sender.Bounded{}, r) }}
 	var c *http.Client
 	switch v := service.(type) {
 	case *mattermost.Service:
@@ -72,7 +72,7 @@ func (s Sender) connect(ctx context.Context, service types.Service) *transport {
 		return t
 	}
 	if own, ok := c.Transport.(*http.Transport); ok { // It ignores the proxy, so only its TLS settings are kept.
-		t.do = func(r providers.Request) (providers.Answer, error) { return s.Do(ctx, own.TLSClientConfig, r) }
+		t.do = func(r providers.Request) (providers.Response, error) { return s.Do(ctx, own.TLSClientConfig, r) }
 	}
 	c.Transport, c.Timeout = t, 0
 	return t

@@ -71,7 +71,7 @@ func (w Workflow) Send(ctx context.Context, m *sender.Message) (string, error) {
 }
 
 // apiError returns the error in a JSON response with status 200. It quotes only documented error codes.
-func apiError(a providers.Answer) error {
+func apiError(a providers.Response) error {
 	var r slack.APIResponse
 	if json.Unmarshal(a.Body, &r) != nil {
 		return sender.ErrUnconfirmed

@@ -45,7 +45,7 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 }
 
 // apiError returns the error in the response's body, which takes precedence over its status.
-func apiError(a providers.Answer, err error) error {
+func apiError(a providers.Response, err error) error {
 	var r struct {
 		OK          bool
 		ErrorCode   int `json:"error_code"`

@@ -25,7 +25,7 @@ func (c *Controller) healthFacts(n *fencing.NodeFacts, kase *fencing.Case, a *fl
 		h.Overdue = c.kube.OverduePods(n.Name, c.clock.Now())
 	}
 	if kase.Open() && kase.Taint.AppliedAt.IsZero() {
-		h.SilentPowerOffs = c.kubelets.Silent.Except(kase.Name)
+		h.AutoPowerOffs = c.kubelets.AutoPowerOffs.Except(kase.Name)
 	}
 	if n.Ready != fencing.ReadyUnknown {
 		h.Stopping = c.kube.StoppingPods(n.Name, c.kubelets.UpSince(n.Name, c.clock.Now()))
@@ -34,12 +34,12 @@ func (c *Controller) healthFacts(n *fencing.NodeFacts, kase *fencing.Case, a *fl
 	stuck := n.OwnCordon && (len(h.Stopping) > 0 || kase.Live)
 	degraded := a.Policy.PowerOffWhenDegraded && (stuck || broken)
 	if a.Policy.PowerOffWhenBroken && (broken || probed || degraded) {
-		h.OtherTrouble, h.BrokenPowerOffs = c.otherTrouble(n.Name), c.kubelets.Broken.Except(kase.Name)
+		h.LastUnhealthy, h.BrokenPowerOffs = c.lastUnhealthy(n.Name), c.kubelets.BrokenPowerOffs.Except(kase.Name)
 	}
-	if degraded && !h.OtherTrouble.Ongoing {
+	if degraded && !h.LastUnhealthy.Ongoing {
 		other := c.kubelets.LastDegraded(n.Name, c.otherDegraded(n.Name), c.clock.Now())
-		if other.Ongoing || other.EndedAt.After(h.OtherTrouble.EndedAt) {
-			h.OtherTrouble = other
+		if other.Ongoing || other.EndedAt.After(h.LastUnhealthy.EndedAt) {
+			h.LastUnhealthy = other
 		}
 	}
 	return h
@@ -68,27 +68,27 @@ func (c *Controller) otherDegraded(node string) string {
 	return ""
 }
 
-// otherTrouble returns the other node that was unhealthy last. It ignores nodes that are known to be out of use.
-func (c *Controller) otherTrouble(node string) fencing.Trouble {
+// lastUnhealthy returns the other node that was unhealthy last. It ignores nodes that are known to be out of use.
+func (c *Controller) lastUnhealthy(node string) fencing.UnhealthyNode {
 	// The cache shows a recovery before the counts, which record its time, do.
-	unhealthy := func(n *corev1.Node) bool { return !c.healthy(n) || c.memory.Nodes.Standing(n.Name).Down }
+	unhealthy := func(n *corev1.Node) bool { return !c.healthy(n) || c.memory.Nodes.NeighbourState(n.Name).Down }
 	for _, o := range c.kube.Nodes.GetStore().List() {
 		if n, ok := o.(*corev1.Node); ok && n.Name != node && unhealthy(n) && !c.memory.Nodes.OutOfUse(n.Name) {
-			return fencing.Trouble{Node: n.Name, Ongoing: true}
+			return fencing.UnhealthyNode{Node: n.Name, Ongoing: true}
 		}
 	}
-	return c.memory.Nodes.LastTrouble(node, c.clock.Now())
+	return c.memory.Nodes.LastUnhealthy(node, c.clock.Now())
 }
 
 // countPowerOffs records a case's power-offs against the limits of the shortcuts.
 func (c *Controller) countPowerOffs(kase *fencing.Case, now time.Time) {
-	c.kubelets.Silent.Add(kase.Name, kase.SilentPowerOffAt, now)
-	c.kubelets.Broken.Add(kase.Name, kase.BrokenPowerOffAt, now)
+	c.kubelets.AutoPowerOffs.Add(kase.Name, kase.AutoPowerOffAt, now)
+	c.kubelets.BrokenPowerOffs.Add(kase.Name, kase.BrokenPowerOffAt, now)
 }
 
 // recallPowerOffs is countPowerOffs for a case that does not decode.
 func (c *Controller) recallPowerOffs(u kube.Unreadable) {
-	for field, counted := range map[string]*kubelet.PowerOffs{"silentPowerOffAt": &c.kubelets.Silent, "brokenPowerOffAt": &c.kubelets.Broken} {
+	for field, counted := range map[string]*kubelet.PowerOffs{"silentPowerOffAt": &c.kubelets.AutoPowerOffs, "brokenPowerOffAt": &c.kubelets.BrokenPowerOffs} {
 		text, _ := u.Text("status", field)
 		if at, err := time.Parse(time.RFC3339, text); err == nil {
 			counted.Add(u.GetName(), at.UTC(), c.clock.Now())

@@ -27,7 +27,7 @@ func (d *decider) trackMember() {
 }
 
 // hasMargin reports whether the other members would keep the quorum after one more loss, or the node is no member.
-func (q QuorumFacts) hasMargin() bool { return q.WithoutEtcd || 2*(q.Sound-1) > q.Members }
+func (q QuorumFacts) hasMargin() bool { return q.WithoutEtcd || 2*(q.HealthyMembers-1) > q.Members }
 
 // memberBroken reports whether a control plane node that sends heartbeats needs a case, because it stays NotReady.
 func (d *decider) memberBroken() bool {
@@ -49,14 +49,14 @@ func (d *decider) quorumRisk() string {
 	if d.within(since, memberReturnsWithin) {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been down since %s", q.Sound, q.Members, clock(since))
+	return fmt.Sprintf("%d of %d etcd members are healthy, and this one has been down since %s", q.HealthyMembers, q.Members, clock(since))
 }
 
 // watchQuorum holds a case that nothing else blocks. holdAt replaces the holds that reach no pager.
 func (d *decider) watchQuorum() {
 	switch risk := d.quorumRisk(); {
 	case risk == "", d.blocker != "", !d.c.Open():
-	case d.staleView() != "", d.pageOpen(): // The other members may only look unhealthy, or on-call already knows.
+	case d.whyStaleView() != "", d.pageOpen(): // The other members may only look unhealthy, or on-call already knows.
 		d.keepHold(ReasonQuorumAtRisk)
 	default:
 		d.holdAt(rankStep, ReasonQuorumAtRisk, risk)

@@ -47,7 +47,7 @@ func (d *decider) urgencyOnceDue(until urgency) urgency {
 	h := &d.o.Health
 	due := latest(h.BrokenSince, d.o.Cluster.RegainedAt).Add(brokenAfter + d.p.PowerOffAfter)
 	possible := latest(d.brokenWaitEnds(h.BrokenSince), d.nextBrokenPowerOff())
-	imminent := !h.OtherTrouble.Ongoing && possible.Sub(d.o.Now) <= 2*d.p.HoldAfter // The failover would overtake a page.
+	imminent := !h.LastUnhealthy.Ongoing && possible.Sub(d.o.Now) <= 2*d.p.HoldAfter // The failover would overtake a page.
 	if d.before(due) || imminent {
 		return until
 	}
@@ -89,7 +89,7 @@ func (d *decider) whyReserved() string {
 
 // whyClusterForbids returns the first condition on the other nodes and cases that is not met, or "".
 func (d *decider) whyClusterForbids() string {
-	switch other, next := d.o.Health.OtherTrouble, d.nextBrokenPowerOff(); {
+	switch other, next := d.o.Health.LastUnhealthy, d.nextBrokenPowerOff(); {
 	case other.Ongoing:
 		return fmt.Sprintf("%s is unhealthy too (%d of %d nodes are NotReady)", other.Node, d.o.Cluster.NotReady, d.o.Cluster.Nodes)
 	case d.before(next):
@@ -106,7 +106,7 @@ func (d *decider) whenBrokenApplies() bool {
 // brokenWaitEnds returns when a node that broke at since will have been the only unhealthy one for long enough. Whatever ended
 // another node's trouble may reach this node next. The wait also starts again after an API server outage, which can hide a recovery.
 func (d *decider) brokenWaitEnds(since time.Time) time.Time {
-	return latest(since, latest(d.o.Health.OtherTrouble.EndedAt, d.o.Cluster.RegainedAt)).Add(brokenAfter + d.p.PowerOffAfter)
+	return latest(since, latest(d.o.Health.LastUnhealthy.EndedAt, d.o.Cluster.RegainedAt)).Add(brokenAfter + d.p.PowerOffAfter)
 }
 
 // brokenPowerOffDue reports whether every condition is met.

@@ -14,8 +14,8 @@ const (
 	shortcutWindow = time.Hour
 	// maxBrokenPowerOffs is the limit of Policy.PowerOffWhenBroken.
 	maxBrokenPowerOffs = 1
-	// maxSilentPowerOffs is the limit of all automatic power-offs, unless 1% of the nodes is more.
-	maxSilentPowerOffs = 2
+	// hourlyLimit is the limit of all automatic power-offs, unless 1% of the nodes is more.
+	hourlyLimit = 2
 )
 
 // nextShortcut returns when a shortcut with these earlier power-offs is back within its limit, or zero if it is not at the limit.
@@ -29,11 +29,11 @@ func nextShortcut(earlier []time.Time, limit int) time.Time {
 // NextSilentPowerOff returns when Policy.PowerOffWhenSilent may skip its waits again in a cluster with that many nodes, or zero if
 // the earlier power-offs are too few to limit it.
 func NextSilentPowerOff(earlier []time.Time, nodes int) time.Time {
-	return nextShortcut(earlier, max(maxSilentPowerOffs, nodes/100))
+	return nextShortcut(earlier, max(hourlyLimit, nodes/100))
 }
 
 func (d *decider) nextSilentPowerOff() time.Time {
-	return NextSilentPowerOff(d.o.Health.SilentPowerOffs, d.o.Cluster.Nodes)
+	return NextSilentPowerOff(d.o.Health.AutoPowerOffs, d.o.Cluster.Nodes)
 }
 
 func (d *decider) nextBrokenPowerOff() time.Time {
@@ -70,7 +70,7 @@ func (d *decider) holdForPage() bool {
 func (d *decider) recordShortcut() string {
 	_, asked := d.c.validRequest(RequestPowerOff, d.o)
 	if !asked {
-		d.c.SilentPowerOffAt = d.o.Now
+		d.c.AutoPowerOffAt = d.o.Now
 	}
 	due, dead := d.deadKubeletDue()
 	switch {

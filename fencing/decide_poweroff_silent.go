@@ -47,7 +47,7 @@ func (d *decider) whyFullWait() string {
 		return "the kubelet's port is not silent: " + Truncate(d.o.Port.NotSilent, MaxRawLength)
 	case d.dumped():
 		return reportedDump
-	case slices.ContainsFunc(d.c.Witnesses, agentRenewed):
+	case slices.ContainsFunc(d.c.Histories, agentRenewed):
 		return "the node's watchdog agent is renewing its Lease"
 	}
 	return ""
@@ -59,7 +59,7 @@ const reportedDump = "the machine has reported a crash dump"
 func (d *decider) dumped() bool { return d.o.Node.DumpSeenAt.After(d.c.failedAt()) }
 
 // agentRenewed reports whether the readings show more than one renewal by a watchdog agent.
-func agentRenewed(w Witness) bool {
+func agentRenewed(w PathHistory) bool {
 	newest, _ := w.Newest()
 	return w.any(func(e *Evidence) bool {
 		a, b := e.Watchdog.RenewedAt, newest.Watchdog.RenewedAt
@@ -70,7 +70,7 @@ func agentRenewed(w Witness) bool {
 // hostSilent reports whether the waits before a power-off are skipped.
 func (d *decider) hostSilent() bool {
 	agentUnknown := func(s Source) bool {
-		e, read := d.c.Witness(s.Provider).Newest()
+		e, read := d.c.History(s.Provider).Newest()
 		return s.Watchdog && s.Unaddressed == "" && (!read || e.Failed())
 	}
 	switch {
@@ -99,11 +99,11 @@ func (d *decider) probesApply() bool {
 // mayRebootOnPurpose reports whether a reboot was announced, or a restart was seen that the watchdog does not explain. An armed
 // watchdog resets every hung or isolated machine, and an orderly reboot disarms it first.
 func (d *decider) mayRebootOnPurpose() bool {
-	armed := func(w Witness) bool {
+	armed := func(w PathHistory) bool {
 		e, _ := w.Newest()
 		return e.Watchdog.Bound > 0 && e.Watchdog.BootID == d.o.Node.BootID
 	}
-	return !d.c.ShutdownAt.IsZero() || d.c.Boot.Drained || (!d.c.RestartedAt.IsZero() && !slices.ContainsFunc(d.c.Witnesses, armed))
+	return !d.c.ShutdownAt.IsZero() || d.c.Boot.Drained || (!d.c.RestartedAt.IsZero() && !slices.ContainsFunc(d.c.Histories, armed))
 }
 
 // awaitsOwnPowerOff reports whether the machine should be read every promptInterval, so that the proof starts promptly.

@@ -23,12 +23,12 @@ const (
 	queryDeadline = 15 * time.Second
 )
 
-// Inquirer queries the API server about workloads in the background.
-type Inquirer struct {
-	Clock  clock.Clock
-	Kube   *kube.Cluster
-	Memory *memory.Memory
-	Again  *zap.Logger // logs retried failures
+// Tracker queries the API server about workloads in the background.
+type Tracker struct {
+	Clock    clock.Clock
+	Kube     *kube.Cluster
+	Memory   *memory.Memory
+	RetryLog *zap.Logger // logs retried failures
 	// Wake queues a node. Background runs a task within the leader's term.
 	Wake       func(node string)
 	Background func(ask func(context.Context))
@@ -41,14 +41,14 @@ type Inquirer struct {
 }
 
 // New initialises and returns a.
-func New(a *Inquirer) *Inquirer {
+func New(a *Tracker) *Tracker {
 	a.querySlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newInquiries(), newOutages()
 	a.refreshes = newInquiries()
 	return a
 }
 
 // query runs ask in the background when a slot is free, then queues the node.
-func (a *Inquirer) query(node string, ask func(context.Context)) {
+func (a *Tracker) query(node string, ask func(context.Context)) {
 	a.Background(func(ctx context.Context) {
 		defer a.Wake(node)
 		select {

@@ -52,8 +52,8 @@ type round struct {
 	asked, answered []protocol.Peer
 }
 
-// plead asks for excuses while renewals are overdue.
-func (a *Agent) plead(ctx context.Context) {
+// requestExcuses asks for excuses while renewals are overdue.
+func (a *Agent) requestExcuses(ctx context.Context) {
 	for ctx.Err() == nil {
 		sent := a.Machine.Uptime()
 		kind := plea
@@ -64,7 +64,7 @@ func (a *Agent) plead(ctx context.Context) {
 			}
 			if sent-a.renewed > a.Interval+answerWithin {
 				a.troubled = sent
-				if a.why == "" || !a.permit.Free() {
+				if a.why == "" || !a.permit.MayDisarm() {
 					peers = a.permit.Asks()
 				}
 			}
@@ -106,7 +106,7 @@ func (a *Agent) answer() {
 		}
 		kind, id, node := buffer[0], buffer[1:signatureAt], string(buffer[nameAt:n])
 		if kind == granted {
-			a.heard(nonce(id), node, buffer[signatureAt:nameAt])
+			a.handleResponse(nonce(id), node, buffer[signatureAt:nameAt])
 		} else if a.grants(kind, node) {
 			_, _ = a.Socket.WriteToUDPAddrPort(slices.Concat([]byte{granted}, id, ed25519.Sign(a.key, buffer[:n]), []byte(a.Node)), from) // the peer retries
 		}
@@ -125,8 +125,8 @@ func (a *Agent) grants(kind byte, node string) bool {
 	return kind == greeting
 }
 
-// heard records a response if a peer of that round signed it.
-func (a *Agent) heard(id nonce, node string, signature []byte) {
+// handleResponse records a response if a peer of that round signed it.
+func (a *Agent) handleResponse(id nonce, node string, signature []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.rounds[id]
