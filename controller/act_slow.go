@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -47,7 +47,7 @@ func (c *Controller) whilePermitted(ctx context.Context, kase fencing.Case, acti
 	var checking sync.WaitGroup
 	checking.Go(func() {
 		defer expiry.Stop()
-		for delay.Sleep(ctx, recheckEvery) {
+		for clock.Sleep(ctx, recheckEvery) {
 			validUntil := time.Now().Add(kube.PatchDeadline)
 			switch _, err := c.precheck(ctx, kase, action); {
 			case err == nil:

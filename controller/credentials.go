@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/internal/delay"
 	"github.com/nodefence/nodefence/controller/internal/fresh"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -35,7 +35,7 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 	type path struct{ node, provider string }
 	began := c.clock.Now()
 	var known map[path]*rejectedLogin
-	for delay.Sleep(ctx, findRejectionsEvery) {
+	for clock.Sleep(ctx, findRejectionsEvery) {
 		rejected := map[path]*rejectedLogin{}
 		for _, node := range slices.Sorted(slices.Values(c.kube.Nodes.GetStore().ListKeys())) {
 			kase, _ := c.memory.Cases.Get(node) // This includes a case that is not stored yet, whose Secret may change before it is.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 )
 
 // heartbeatEvery is how often the leader reports to the dead man's switch.
@@ -19,7 +19,7 @@ type heartbeatSender interface {
 // the heartbeat while it cannot deliver a page. Nothing waits for it.
 func (c *Controller) sendHeartbeats(ctx context.Context) {
 	n, ok := c.reporter.Notifier.(heartbeatSender)
-	for wait := selfCheckEvery; ok && delay.Sleep(ctx, wait); {
+	for wait := selfCheckEvery; ok && clock.Sleep(ctx, wait); {
 		wait = selfCheckEvery
 		if c.works.Load() {
 			began := time.Now()

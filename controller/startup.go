@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/internal/health"
 )
 
@@ -53,7 +53,7 @@ func (c *Controller) loadState(ctx context.Context) error {
 		if len(c.kube.Watches.Down()) == 0 { // Otherwise the self-check knows the cause.
 			c.failures.Note(task, ErrNotSynced, c.clock.Now())
 		}
-		if !delay.Sleep(ctx, time.Second) {
+		if !clock.Sleep(ctx, time.Second) {
 			return errors.Join(ErrNotSynced, ctx.Err())
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Controller) loadState(ctx context.Context) error {
 	for _, load := range []func(context.Context) error{c.loadCases, c.resumeStorm} {
 		for err := load(ctx); err != nil; err = load(ctx) {
 			c.failures.Note(task, err, c.clock.Now())
-			if mayGiveUp && !health.Denied(err) || !delay.Sleep(ctx, selfCheckEvery) {
+			if mayGiveUp && !health.Denied(err) || !clock.Sleep(ctx, selfCheckEvery) {
 				return err
 			}
 			c.retryLog.Warn("failed to load the stored state; retrying", zap.Error(err))

@@ -155,7 +155,7 @@ func (d *decider) waitsNow(domainFull bool) BudgetWaiter {
 // compare orders the queue by impact, then by age. It takes pointers because hundreds of cases may
 // be compared pairwise.
 func (w *BudgetWaiter) compare(v *BudgetWaiter) int {
-	loss := cmp.Or(compareTrue(v.SplitBrain, w.SplitBrain), v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.ExhaustedPDBs-w.ExhaustedPDBs)
+	loss := cmp.Or(-TrueFirst(v.SplitBrain, w.SplitBrain), v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.ExhaustedPDBs-w.ExhaustedPDBs)
 	if loss != 0 {
 		return loss
 	}

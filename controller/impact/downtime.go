@@ -7,8 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	nodetopology "k8s.io/component-helpers/node/topology"
 	"k8s.io/klog/v2"
-
-	"github.com/nodefence/nodefence/controller/internal/timing"
 )
 
 // Recovery is the downtime of a workload that can run elsewhere after its node loses power.
@@ -66,9 +64,9 @@ func (sim *simulation) downtime(p *pod) Recovery {
 	n := sim.s.nodes[p.node].object
 	// A stored pod lacks this toleration only if its admission plugin is off. The default is then
 	// an upper bound.
-	tolerated := toleratedFor(p.template.spec.Tolerations, &unreachable, int(timing.DefaultToleration.Seconds()))
+	tolerated := toleratedFor(p.template.spec.Tolerations, &unreachable, int(DefaultToleration.Seconds()))
 	evicts := tolerated != forever && !sim.evictionPaused[nodetopology.GetZoneKey(n)]
-	evicted := int(timing.NotReady.Seconds()) + tolerated
+	evicted := int(NotReadyAfter.Seconds()) + tolerated
 	fenced, isFenced := sim.s.released[n.Name]
 	if !isFenced {
 		// Without the taint, the old pod stays Terminating and never counts as finished, so it keeps
@@ -84,7 +82,7 @@ func (sim *simulation) downtime(p *pod) Recovery {
 		return fenced
 	case evicts:
 		// A second tolerated taint does not move an eviction that is already scheduled.
-		return Recovery{Seconds: max(fenced.Seconds, evicted+int(timing.PodDeletion(false).Seconds())), Basis: Kubernetes}
+		return Recovery{Seconds: max(fenced.Seconds, evicted+int(PodDeletion(false).Seconds())), Basis: Kubernetes}
 	}
 	return Recovery{Seconds: fenced.Seconds + delay, Basis: Kubernetes}
 }

@@ -11,7 +11,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/internal/order"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -70,7 +69,7 @@ func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
 func (c Cluster) open() []*v1alpha1.FencingCase {
 	cases := slices.DeleteFunc(slices.Clone(c.Cases), closed)
 	slices.SortFunc(cases, func(a, b *v1alpha1.FencingCase) int {
-		return cmp.Or(order.TrueFirst(AttentionOf(a) != "", AttentionOf(b) != ""), timeOf(a.Status.OpenedAt).Compare(timeOf(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(fencing.TrueFirst(AttentionOf(a) != "", AttentionOf(b) != ""), timeOf(a.Status.OpenedAt).Compare(timeOf(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
 	})
 	return cases
 }

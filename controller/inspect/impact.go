@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/nodefence/nodefence/controller/impact"
-	"github.com/nodefence/nodefence/controller/internal/plural"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // outcomeTitles lists the section of each outcome, worst first.
@@ -28,7 +28,7 @@ func ImpactPage(l impact.Loss) Document {
 	if len(l.Workloads) == 0 {
 		return Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
-	page := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), plural.Count(len(l.Workloads), "workload"), plural.Count(l.Pods, "pod"))}}}
+	page := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), message.Plural(len(l.Workloads), "workload"), message.Plural(l.Pods, "pod"))}}}
 	remedies := Section{Title: "Recommendations for workload owners"}
 	for _, f := range outcomeTitles {
 		p := Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
@@ -63,7 +63,7 @@ func reasons(w *impact.Workload) string {
 	for _, r := range w.Reasons {
 		text := string(r.Cause) + ": " + r.Message
 		if r.Pods < w.Lost {
-			text += fmt.Sprintf(" (%s)", plural.Count(r.Pods, "pod"))
+			text += fmt.Sprintf(" (%s)", message.Plural(r.Pods, "pod"))
 		}
 		if r.Estimated {
 			text += " (estimated)"
@@ -114,7 +114,7 @@ func basis(r impact.Recovery) string {
 	took := duration.HumanDuration(time.Duration(r.Seconds) * time.Second)
 	switch r.Basis {
 	case impact.Measured:
-		return fmt.Sprintf("%s is the median downtime of %s in this cluster.", took, plural.Count(r.Cases, "case"))
+		return fmt.Sprintf("%s is the median downtime of %s in this cluster.", took, message.Plural(r.Cases, "case"))
 	case impact.Policy:
 		return took + " is calculated from the policy of the nodes' group. It excludes the time that the pods take to start."
 	case impact.Kubernetes:
@@ -159,7 +159,7 @@ func EachPage(losses []impact.Loss) Document {
 		page = append(page, Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
 	}
 	if harmless > 0 {
-		page = append(page, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", plural.Count(harmless, "node"))}})
+		page = append(page, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", message.Plural(harmless, "node"))}})
 	}
 	return page
 }
@@ -185,7 +185,7 @@ func nodeList(names []string) string {
 	case n <= 1:
 		return strings.Join(names, "")
 	case n > maxNames:
-		return strings.Join(names[:maxNames], ", ") + " and " + plural.Count(n-maxNames, "other node")
+		return strings.Join(names[:maxNames], ", ") + " and " + message.Plural(n-maxNames, "other node")
 	default:
 		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
 	}

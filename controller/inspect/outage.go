@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/internal/order"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -125,7 +124,7 @@ func (o Outage) keepsIdentity() bool {
 func (o Outage) stateful() bool { return o.keepsIdentity() || o.Volumes > 0 }
 
 func statefulFirst(a, b Outage) int {
-	return cmp.Or(order.TrueFirst(a.keepsIdentity(), b.keepsIdentity()), order.TrueFirst(a.stateful(), b.stateful()))
+	return cmp.Or(fencing.TrueFirst(a.keepsIdentity(), b.keepsIdentity()), fencing.TrueFirst(a.stateful(), b.stateful()))
 }
 
 // legacyWorkloads derives the workloads from Disruption. Earlier versions stopped tracking them at

@@ -9,7 +9,6 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/impact"
-	"github.com/nodefence/nodefence/controller/internal/timing"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 )
@@ -102,10 +101,10 @@ func median(all []time.Duration) time.Duration {
 func expectedDowntime(p fencing.Policy, window time.Duration) time.Duration {
 	tainted := max(lateAfter, p.SuspectAfter) + cmp.Or(window, p.Hold)
 	if !p.Fast {
-		tainted = max(tainted, timing.NotReady)
+		tainted = max(tainted, impact.NotReadyAfter)
 	}
 	if p.TaintEffect == fencing.NoSchedule { // the taint deletes no pods, so Kubernetes must evict them
-		tainted = max(tainted, timing.NotReady+timing.DefaultToleration)
+		tainted = max(tainted, impact.NotReadyAfter+impact.DefaultToleration)
 	}
-	return tainted + timing.PodDeletion(p.Fast)
+	return tainted + impact.PodDeletion(p.Fast)
 }

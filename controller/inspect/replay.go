@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing/journal"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // Replayed is the result of replaying a recorded decision. Its JSON form is stable.
@@ -52,7 +52,7 @@ func ReplayPage(all []Replayed) Document {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	summary := fmt.Sprintf("%s replayed, none changed.", plural.Count(len(all), "decision"))
+	summary := fmt.Sprintf("%s replayed, none changed.", message.Plural(len(all), "decision"))
 	if differ > 0 {
 		summary = fmt.Sprintf("%d of %d decisions would now differ.", differ, len(all))
 	}

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/internal/delay"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -153,7 +153,7 @@ func (a *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath,
 	}
 	a.warnIfBehind(node, p, w)
 	a.Background(func(ctx context.Context) {
-		delay.Sleep(ctx, wait)
+		clock.Sleep(ctx, wait)
 		a.capacity.postponed.Delete(path)
 		a.Wake(node)
 	})

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/internal/subject"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -152,7 +152,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 		return
 	}
 	n.running.Go(func() {
-		if !delay.Sleep(term, settleAfter) {
+		if !clock.Sleep(term, settleAfter) {
 			return
 		}
 		n.settleIllness()
@@ -160,7 +160,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			n.Notify(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 		}
 		// These resolutions are rarely needed, so they wait until whatever ended the last term no longer affects the channels.
-		if delay.Sleep(term, settleAfter) {
+		if clock.Sleep(term, settleAfter) {
 			n.settleChannels()
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 	apihealth "github.com/nodefence/nodefence/controller/internal/health"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -97,7 +97,7 @@ func (w *worker) readSecrets(ctx context.Context) (providers.Credentials, error)
 
 // copySecrets reads the channel's Secret before it is needed, until ctx ends.
 func (w *worker) copySecrets(ctx context.Context) {
-	for ok := true; ok; ok = delay.Sleep(ctx, copySecretsEvery) {
+	for ok := true; ok; ok = clock.Sleep(ctx, copySecretsEvery) {
 		_, _ = w.readSecrets(ctx) // The next notification reports a failure.
 	}
 }
@@ -105,7 +105,7 @@ func (w *worker) copySecrets(ctx context.Context) {
 // copySecretsOnStandby does the same for all channels while they have no workers, so that a standby can report the loss of the
 // API server.
 func (n *Notifier) copySecretsOnStandby(ctx context.Context) {
-	for ok := true; ok; ok = delay.Sleep(ctx, resendEvery) {
+	for ok := true; ok; ok = clock.Sleep(ctx, resendEvery) {
 		n.mu.Lock()
 		leading := n.term != nil
 		n.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/internal/delay"
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
@@ -275,10 +275,10 @@ func (w *worker) backOff(ctx context.Context, backoff, requested time.Duration) 
 		backoff = min(backoff, reconnectTime)
 	}
 	least := max(requested, time.Second)
-	return delay.Sleep(ctx, least) && w.pause(ctx, backoff-least)
+	return clock.Sleep(ctx, least) && w.pause(ctx, backoff-least)
 }
 
-// pause is like delay.Sleep, but ends early if a critical notice arrives.
+// pause is like clock.Sleep, but ends early if a critical notice arrives.
 func (w *worker) pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/controller/internal/plural"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // affected counts the workloads that have lost all or some of their pods.
@@ -41,7 +41,7 @@ func (a affected) Total() int { return a.Down + a.Degraded }
 
 // Clause returns the counts with their verbs.
 func (a affected) Clause() string {
-	return a.describe(func(n int) string { return plural.Count(n, "workload") + " " + isOrAre(n) })
+	return a.describe(func(n int) string { return message.Plural(n, "workload") + " " + isOrAre(n) })
 }
 
 // title returns the counts without verbs.
@@ -49,7 +49,7 @@ func (a affected) title() string {
 	if a.Total() == 0 {
 		return "no workloads down"
 	}
-	return a.describe(func(n int) string { return plural.Count(n, "workload") })
+	return a.describe(func(n int) string { return message.Plural(n, "workload") })
 }
 
 func (a affected) describe(subject func(n int) string) string {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -66,7 +65,7 @@ func (n attentionGroup) Outage() string {
 	case 1:
 		return down[0].Node + " is down."
 	}
-	return plural.Count(len(down), "node") + " are down."
+	return message.Plural(len(down), "node") + " are down."
 }
 
 // deferredGroup lists the nodes that share a step that can wait.

@@ -13,7 +13,6 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/internal/coverage"
-	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -85,27 +84,27 @@ func (f *fleetPage) headline() string {
 	case needed == 1:
 		return "1 node needs attention"
 	case needed > 0:
-		return plural.Count(needed, "node") + " need attention"
+		return message.Plural(needed, "node") + " need attention"
 	case len(f.Stranded) == 1:
 		return "1 workload has not restarted"
 	case len(f.Stranded) > 0:
-		return plural.Count(len(f.Stranded)+f.MoreStranded, "workload") + " have not restarted"
+		return message.Plural(len(f.Stranded)+f.MoreStranded, "workload") + " have not restarted"
 	case f.Silent > 0:
-		return plural.Count(f.Silent, "node") + " unresponsive with no open case"
+		return message.Plural(f.Silent, "node") + " unresponsive with no open case"
 	case len(f.Problems) > 0:
 		return "nodefence needs attention"
 	case len(f.Outages) > 0:
 		return "Notifications are failing"
 	case len(f.Weak) > 0:
-		return plural.Count(members(f.Weak), "node") + " cannot be fenced"
+		return message.Plural(members(f.Weak), "node") + " cannot be fenced"
 	case len(f.Warned) > 0:
-		return plural.Count(members(f.Warned), "machine") + " with a warning"
+		return message.Plural(members(f.Warned), "machine") + " with a warning"
 	case len(f.Works)+f.MoreOpen.count() > 0:
-		return "nodefence is handling " + plural.Count(len(f.Works)+f.MoreOpen.count(), "node")
+		return "nodefence is handling " + message.Plural(len(f.Works)+f.MoreOpen.count(), "node")
 	case f.Broken > 0:
-		return plural.Count(f.Broken, "node") + " " + isOrAre(f.Broken) + " NotReady"
+		return message.Plural(f.Broken, "node") + " " + isOrAre(f.Broken) + " NotReady"
 	case f.UngroupedDown > 0:
-		return plural.Count(f.UngroupedDown, "node") + " in no group " + isOrAre(f.UngroupedDown) + " NotReady"
+		return message.Plural(f.UngroupedDown, "node") + " in no group " + isOrAre(f.UngroupedDown) + " NotReady"
 	}
 	return "No action needed now"
 }
@@ -143,7 +142,7 @@ func (f *fleetPage) Well() string {
 	for _, p := range parts {
 		words = append(words, fmt.Sprintf("%d %s", p.Count, p.Condition.label()))
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Heard), plural.Count(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
+	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Heard), message.Plural(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
 }
 
 // past summarises the closed cases that were read in full.
@@ -166,9 +165,9 @@ type nodesPage struct {
 	More int
 }
 
-// countedInTemplate is plural.Count for a template, whose numbers have several integer types.
+// countedInTemplate is message.Plural for a template, whose numbers have several integer types.
 func countedInTemplate(n any, noun string) string {
-	return plural.Count(int(reflect.ValueOf(n).Int()), noun)
+	return message.Plural(int(reflect.ValueOf(n).Int()), noun)
 }
 
 // unnamed returns how many names n omits.

@@ -12,12 +12,12 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/controller/election"
-	"github.com/nodefence/nodefence/controller/internal/timing"
+	"github.com/nodefence/nodefence/controller/impact"
 )
 
 // restartedAfter is how long Kubernetes takes to replace a pod on a NotReady node, given the
 // default toleration of 5 minutes.
-const restartedAfter = timing.DefaultToleration + 30*time.Second
+const restartedAfter = impact.DefaultToleration + 30*time.Second
 
 // readLeader determines whether the leader runs on the node and would fail with it.
 func (col *collector) readLeader(ctx context.Context, node string) error {

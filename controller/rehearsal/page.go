@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/internal/cmdline"
-	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
@@ -124,7 +124,7 @@ func (r *Rehearsal) observedPart() inspect.Section {
 	for i := range r.Machine {
 		add(r.Machine[i].Provider, "%s", r.Machine[i].summary())
 	}
-	add("workloads", "%s and %s would have to leave the node", plural.Count(len(o.Workloads.Leaving), "pod"), plural.Count(len(o.Workloads.Attachments), "volume"))
+	add("workloads", "%s and %s would have to leave the node", message.Plural(len(o.Workloads.Leaving), "pod"), message.Plural(len(o.Workloads.Attachments), "volume"))
 	if r.seen.GraceKnown {
 		add("Kubernetes", "marks an unresponsive node NotReady after %s", r.seen.GracePeriod)
 	}
@@ -132,7 +132,7 @@ func (r *Rehearsal) observedPart() inspect.Section {
 		add("cluster", "%d of %d nodes currently unresponsive", silent, o.Cluster.Nodes)
 	}
 	if d := o.Cluster.Domain; d.Name != "" {
-		add("failure domain", "%s, with %s", d.Name, plural.Count(d.Nodes, "node"))
+		add("failure domain", "%s, with %s", d.Name, message.Plural(d.Nodes, "node"))
 	}
 	return p
 }

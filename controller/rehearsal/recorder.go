@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
+	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
@@ -140,11 +140,11 @@ func (rec *recorder) evacuationMessage() string {
 	rest := len(w.Leaving) - len(named)
 	switch {
 	case len(named) == 0:
-		return "the node is evacuated: Kubernetes has removed " + plural.Count(rest, "pod")
+		return "the node is evacuated: Kubernetes has removed " + message.Plural(rest, "pod")
 	case rest == 0:
 		return "the node is evacuated and its volumes are detached: Kubernetes has removed " + strings.Join(named, ", ")
 	}
-	return fmt.Sprintf("the node is evacuated and its volumes are detached: Kubernetes has removed %s and %s", strings.Join(named, ", "), plural.Count(rest, "other pod"))
+	return fmt.Sprintf("the node is evacuated and its volumes are detached: Kubernetes has removed %s and %s", strings.Join(named, ", "), message.Plural(rest, "other pod"))
 }
 
 // stamp formats seconds as M:SS.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nodefence/nodefence/controller/internal/order"
+	"github.com/nodefence/nodefence/fencing"
 )
 
 // selection distinguishes a group's nodes from all others.
@@ -77,9 +77,9 @@ func chooseSelectors(groups []Group, others []Node) {
 func catchAll(groups []Group, byName bool) (best int) {
 	for i, g := range groups {
 		rank := cmp.Or(
-			order.TrueFirst(byName && len(g.Pairs) == 0, byName && len(groups[best].Pairs) == 0),
+			fencing.TrueFirst(byName && len(g.Pairs) == 0, byName && len(groups[best].Pairs) == 0),
 			len(groups[best].Nodes)-len(g.Nodes),
-			order.TrueFirst(g.Driver == "redfish", groups[best].Driver == "redfish"),
+			fencing.TrueFirst(g.Driver == "redfish", groups[best].Driver == "redfish"),
 		)
 		if rank < 0 {
 			best = i

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/internal/untrusted"
+	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -26,7 +26,7 @@ func TestCertificateIsRecordedOnlyWhileUntrusted(t *testing.T) {
 	var record v1alpha1.MachineProvider
 	check := func(failure fencing.Failure) *v1alpha1.MachineCertificate {
 		r := fencing.Reading{Provider: "bmcs", Failure: failure}
-		found := finding{reading: r, untrusted: untrusted.Certificate(t.Context(), fencing.Policy{ReadTimeout: time.Minute}, way, r)}
+		found := finding{reading: r, untrusted: machines.UntrustedCertificate(t.Context(), fencing.Policy{ReadTimeout: time.Minute}, way, r)}
 		record = learn(record, fencing.Expectation{}, found, time.Now())
 		return record.UntrustedCertificate
 	}

@@ -107,7 +107,7 @@ func Grouped(views []View) string {
 	}
 	delete(nodes, "")
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s about %s\n", count(len(views), "notification"), count(len(nodes), "node"))
+	fmt.Fprintf(&b, "%s about %s\n", Plural(len(views), "notification"), Plural(len(nodes), "node"))
 	for _, v := range ByUrgency(views)[:min(limit, len(views))] {
 		fmt.Fprintf(&b, "%s %s\n", v.At.Format("15:04 MST"), v.Title)
 	}

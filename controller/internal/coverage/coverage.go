@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/nodefence/nodefence/controller/internal/plural"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // Missing begins the status of a watchdog that could not prove a failure.
@@ -30,7 +30,7 @@ func (c Count) String() string {
 	if c.Total == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The watchdog covers %d of %s.", c.Covered, plural.Count(c.Total, "machine"))
+	return fmt.Sprintf("The watchdog covers %d of %s.", c.Covered, message.Plural(c.Total, "machine"))
 }
 
 // Summary is String, followed by the consequence of missing coverage.

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
+	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/internal/delay"
 	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
@@ -68,7 +68,7 @@ func (a *Asker) exchange(ctx context.Context, q question, answerWithin time.Dura
 		return nil, err
 	}
 	deadline := time.Now().Add(claimWithin + answerWithin)
-	for wait := claimWithin; delay.Sleep(ctx, wait); wait = pollEvery {
+	for wait := claimWithin; clock.Sleep(ctx, wait); wait = pollEvery {
 		stored, err := a.load(ctx)
 		if err != nil || stored.ID != q.ID {
 			return nil, err

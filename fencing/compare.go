@@ -1,5 +1,4 @@
-// Package order contains comparison functions for sorting.
-package order
+package fencing
 
 // TrueFirst compares two booleans like cmp.Compare, with true before false.
 func TrueFirst(a, b bool) int {

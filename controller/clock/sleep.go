@@ -1,5 +1,4 @@
-// Package delay waits without outlasting a context.
-package delay
+package clock
 
 import (
 	"context"

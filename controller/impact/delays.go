@@ -1,10 +1,9 @@
-// Package timing has the default delays of Kubernetes on which estimates rest (docs/performance.md).
-package timing
+package impact
 
 import "time"
 
-// NotReady is how long after its last heartbeat a node is marked NotReady.
-const NotReady = 50 * time.Second
+// NotReadyAfter is how long after its last heartbeat a node is marked NotReady.
+const NotReadyAfter = 50 * time.Second
 
 // DefaultToleration is how long a pod stays on a NotReady node unless it sets its own toleration.
 const DefaultToleration = 5 * time.Minute

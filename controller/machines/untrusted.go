@@ -1,5 +1,4 @@
-// Package untrusted describes a TLS certificate that nodefence has rejected, so that an operator can pin it.
-package untrusted
+package machines
 
 import (
 	"context"
@@ -13,9 +12,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Certificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
+// UntrustedCertificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
 // It sends nothing after the handshake, and no decision depends on the result.
-func Certificate(ctx context.Context, p fencing.Policy, w fleet.ManagementPath, r fencing.Reading) *v1alpha1.MachineCertificate {
+func UntrustedCertificate(ctx context.Context, p fencing.Policy, w fleet.ManagementPath, r fencing.Reading) *v1alpha1.MachineCertificate {
 	driver, ok := w.Driver.(providers.TLSDriver)
 	if !ok || r.Failure.Kind != fencing.Untrusted {
 		return nil
