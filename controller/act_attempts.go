@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/controller/leader/health"
 	"github.com/nodefence/nodefence/fencing"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/nodefence/nodefence/controller/internal/deferral"
+	"github.com/nodefence/nodefence/controller/failover/statefulpods"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -44,11 +44,11 @@ func (c *Controller) notReadyFor(kase *fencing.Case) time.Duration {
 	return c.clock.Now().Sub(kase.NotReadySince)
 }
 
-func (c *Controller) podsToDelete(node string) deferral.Pods {
+func (c *Controller) podsToDelete(node string) statefulpods.Pods {
 	kase, _ := c.memory.Cases.Get(node)
 	stateful := c.kube.StatefulPods(node, c.notReadyFor(&kase)) // It is read first, so that a pod that All lacks is really gone.
 	all, _ := c.kube.PodsOn(node)                               // It fails only if the cache has no such index.
-	return deferral.Pods{All: all, Stateful: stateful, TaintedAt: c.attempts.taintedAt(node)}
+	return statefulpods.Pods{All: all, Stateful: stateful, TaintedAt: c.attempts.taintedAt(node)}
 }
 
 // deletesStatefulPods reports whether an action starts or continues the deletions before Kubernetes' eviction.
@@ -64,14 +64,14 @@ func (c *Controller) checkStatefulDeletion(ctx context.Context, node string) (ta
 	kase, _ := c.memory.Cases.Get(node)
 	n, err := c.precheck(ctx, kase, fencing.ActionForceDelete)
 	if errors.Is(err, errForbidden) {
-		return false, fmt.Errorf("%w: %w", deferral.ErrForbidden, err)
+		return false, fmt.Errorf("%w: %w", statefulpods.ErrForbidden, err)
 	}
 	if err != nil {
 		return false, err
 	}
 	taint := kube.NodeFacts(n).Taint
 	if taint.Present && !taint.Deferred {
-		return true, fmt.Errorf("%w: Kubernetes is already evicting the pods", deferral.ErrForbidden)
+		return true, fmt.Errorf("%w: Kubernetes is already evicting the pods", statefulpods.ErrForbidden)
 	}
 	return taint.Present, nil
 }

@@ -7,9 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/illness"
-	"github.com/nodefence/nodefence/controller/internal/kubelet"
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/machines/kubelet"
+	"github.com/nodefence/nodefence/controller/tasks/degraded"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -61,7 +61,7 @@ func (c *Controller) otherDegraded(node string) string {
 		if !ok || name == node || c.memory.Nodes.OutOfUse(name) {
 			continue
 		}
-		if c.kube.HasOverduePod(name, c.clock.Now()) || illness.HasSign(n, own) || illness.HasSign(n, signsOf(name)) {
+		if c.kube.HasOverduePod(name, c.clock.Now()) || degraded.HasSign(n, own) || degraded.HasSign(n, signsOf(name)) {
 			return name
 		}
 	}

@@ -27,8 +27,8 @@ import (
 	"k8s.io/client-go/tools/record"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/election"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/leader/election"
 	"github.com/nodefence/nodefence/controller/metrics"
 	"github.com/nodefence/nodefence/fencing"
 )

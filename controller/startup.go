@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/controller/clock"
-	"github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/controller/leader/health"
 )
 
 // leaderWatcher is a notifier that can report that there is no leader.

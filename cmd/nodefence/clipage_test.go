@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/rehearsal"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
-	"github.com/nodefence/nodefence/controller/impact"
-	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/controller/rehearsal"
+	"github.com/nodefence/nodefence/controller/view/impact"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/test/golden"
 )
@@ -30,9 +30,9 @@ const (
 
 // sampleOutputs names the golden file with each command's sample output.
 var sampleOutputs = map[string]string{
-	"explain": "inspect/testdata/explain-node-3.txt", "history": "inspect/testdata/history.txt",
-	"impact": "inspect/testdata/impact.txt", "rehearse": "rehearsal/testdata/rehearsal.txt",
-	"replay": "inspect/testdata/replay-other.txt", "status": "inspect/testdata/status.txt",
+	"explain": "controller/view/inspect/testdata/explain-node-3.txt", "history": "controller/view/inspect/testdata/history.txt",
+	"impact": "controller/view/inspect/testdata/impact.txt", "rehearse": "cmd/nodefence/internal/rehearsal/testdata/rehearsal.txt",
+	"replay": "controller/view/inspect/testdata/replay-other.txt", "status": "controller/view/inspect/testdata/status.txt",
 }
 
 // sharedParagraphs are the beginnings of the help paragraphs that several commands have, and that the page prints once.
@@ -150,7 +150,7 @@ func section(page *strings.Builder, c *cobra.Command) {
 		block(strings.Join(fieldsOf(form, "."), "\n"))
 	}
 	if file := sampleOutputs[pathOf(c)]; file != "" {
-		fmt.Fprintf(page, "See the [sample output](../controller/%s).\n", file)
+		fmt.Fprintf(page, "See the [sample output](../%s).\n", file)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
-	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/view/impact"
 )
 
 // pagedServer starts the API server of a cluster without nodefence: two nodes in two racks, with a bare pod on each. It

@@ -21,8 +21,8 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
-	"github.com/nodefence/nodefence/controller/inspect/night"
-	"github.com/nodefence/nodefence/controller/rehearsal"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/rehearsal"
+	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/test/lab"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -296,7 +296,7 @@ func TestNotRehearsed(t *testing.T) {
 		"not Ready":    {"node-1", func(h *rehearsalCluster) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
 		"unresponsive": {"node-1", func(h *rehearsalCluster) { h.unresponsive = true }, "node node-1 is already unresponsive"},
 		"an open case": {"node-1", func(h *rehearsalCluster) {
-			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", night.Play(t, "node-1", clitest.PowerLost)))
+			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", viewtest.Play(t, "node-1", clitest.PowerLost)))
 		}, "node node-1 has recovered, but its last case is still open"},
 		"only a flag":             {"--grace-period=-1s", func(*rehearsalCluster) {}, "missing argument NODE"},
 		"a negative grace period": {"node-1 --grace-period=-1s", func(*rehearsalCluster) {}, "--grace-period: must not be negative, but is -1s"},

@@ -10,13 +10,13 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
-	"github.com/nodefence/nodefence/controller/inspect/night"
+	"github.com/nodefence/nodefence/controller/view/viewtest"
 )
 
 // TestReplaySaves checks that --save writes a scenario that simulate reproduces, and that replay reports decisions that
 // differ under another configuration.
 func TestReplaySaves(t *testing.T) {
-	fc := night.Play(t, "node-1", night.Stories["node-1"])
+	fc := viewtest.Play(t, "node-1", viewtest.Stories["node-1"])
 	fc.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}
 	text, err := yaml.Marshal(fc)
 	if err != nil {

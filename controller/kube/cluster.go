@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/nodefence/nodefence/controller/clock"
-	"github.com/nodefence/nodefence/controller/internal/health"
+	"github.com/nodefence/nodefence/controller/leader/health"
 )
 
 // Cluster provides cached reads for observation, and live reads for the final safety check (S4).

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/nodefence/nodefence/controller/internal/noderole"
+	"github.com/nodefence/nodefence/config/noderole"
 	"github.com/nodefence/nodefence/fencing"
 )
 

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/leader/term"
 )
 
 // StoreDeadline bounds a write of a custom resource.

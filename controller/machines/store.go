@@ -19,9 +19,9 @@ import (
 	"k8s.io/client-go/util/flowcontrol"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/internal/ownerkind"
-	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/kube/ownerkind"
+	"github.com/nodefence/nodefence/controller/leader/term"
 	"github.com/nodefence/nodefence/controller/memory"
 )
 

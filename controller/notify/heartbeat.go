@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/leader/term"
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/clock"
-	apihealth "github.com/nodefence/nodefence/controller/internal/health"
+	apihealth "github.com/nodefence/nodefence/controller/leader/health"
 	"github.com/nodefence/nodefence/providers"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/clock"
-	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/leader/term"
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
 	"github.com/nodefence/nodefence/fencing/message"

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/bmc"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 )
 
 // TestCommandStaysWithTheProvedSystem covers a BMC whose system changes after the identity check.
@@ -75,7 +75,7 @@ func TestCommandStaysWithTheProvedSystem(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = d.PowerOff(t.Context(), providers.Machine{
-				Address: srv.URL, Credentials: providers.Credentials{Username: "fencer", Password: labend.FixturePassword},
+				Address: srv.URL, Credentials: providers.Credentials{Username: "fencer", Password: labfixture.FixturePassword},
 				Expected: fencing.Expectation{Identity: fencing.Identity{Serial: "S1"}},
 			})
 			mu.Lock()

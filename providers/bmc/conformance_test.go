@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/bmc"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -27,7 +27,7 @@ func newDriver(t testing.TB, options string) providers.Driver {
 func harness(options string) providertest.Harness {
 	return providertest.Harness{
 		Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-			b, end := labend.Redfish(t, spec, strings.Contains(options, "basicAuth"))
+			b, end := labfixture.Redfish(t, spec, strings.Contains(options, "basicAuth"))
 			end.Driver = newDriver(t, options)
 			end.Machine = providers.Machine{Address: b.Addr(), Fingerprint: b.Fingerprint()}
 			return end

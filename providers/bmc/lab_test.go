@@ -10,16 +10,16 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/bmc"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 const gofish = `{"drivers":["gofish"]}`
 
 // newFixture starts a BMC, and a driver that pins the BMC's certificate.
-func newFixture(t testing.TB, options string, ids ...fencing.Identity) *labend.Fixture {
+func newFixture(t testing.TB, options string, ids ...fencing.Identity) *labfixture.Fixture {
 	t.Helper()
-	s := labend.StartFixture(t, ids...)
+	s := labfixture.StartFixture(t, ids...)
 	s.Driver = newDriver(t, options)
 	s.Target.Address, s.Target.Fingerprint = s.Addr(), s.Fingerprint()
 	s.Target.Expected.UUID = "" // bmclib reports only the serial number
@@ -29,13 +29,13 @@ func newFixture(t testing.TB, options string, ids ...fencing.Identity) *labend.F
 // TestFaults checks that each fault causes an Unknown reading that explains it, whether the machine is on or off.
 // The driver must recover when the fault ends.
 func TestFaults(t *testing.T) {
-	for _, f := range labend.Faults {
+	for _, f := range labfixture.Faults {
 		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			s := newFixture(t, gofish)
 			generous := s.Timeout
 			for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
-				labend.SetPower(s.Machines[0], truth)
+				labfixture.SetPower(s.Machines[0], truth)
 				s.Set(f.Quirk)
 				if f.BMC.Kind == fencing.TimedOut {
 					s.Timeout = 500 * time.Millisecond
@@ -59,8 +59,8 @@ func TestFaults(t *testing.T) {
 func TestReadingNamesTheDriver(t *testing.T) {
 	for drivers, want := range map[string]string{`["gofish"]`: "bmc/gofish", `["dell","gofish"]`: "bmc/gofish", `["openbmc","dell","gofish"]`: "bmc/gofish"} {
 		s := newFixture(t, `{"drivers":`+drivers+`}`)
-		if r := s.Read(); r.Failed() || r.Driver != want || r.Identity.Serial != labend.FixtureSerial {
-			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, labend.FixtureSerial)
+		if r := s.Read(); r.Failed() || r.Driver != want || r.Identity.Serial != labfixture.FixtureSerial {
+			t.Errorf("%s: got %s, serial %q, failure %v (%s); want %s, serial %q", drivers, r.Driver, r.Identity.Serial, r.Failure.Kind, r.Failure.Message, want, labfixture.FixtureSerial)
 		}
 	}
 	s := newFixture(t, `{"drivers":["openbmc","dell"]}`)
@@ -77,7 +77,7 @@ func TestNoFallbackAfterAWrongPassword(t *testing.T) {
 	if r := s.Read(); r.Failure.Kind != fencing.Unauthorized {
 		t.Errorf("got %v (%s), want Unauthorized", r.Failure.Kind, r.Failure.Message)
 	}
-	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
+	if n := labfixture.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
 		t.Errorf("got %d login attempts, want 1", n)
 	}
 }
@@ -87,10 +87,10 @@ func TestNoFallbackAfterAWrongPassword(t *testing.T) {
 func TestOnlyThePinnedDriverLogsIn(t *testing.T) {
 	s := newFixture(t, gofish)
 	s.Read()
-	if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
+	if n := labfixture.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost }); n != 1 {
 		t.Errorf("got %d POSTs, want 1: %+v", n, s.Requests())
 	}
-	if n := labend.Count(s.BMC, func(r rf.Request) bool { return !strings.HasPrefix(r.Path, "/redfish/") }); n != 0 {
+	if n := labfixture.Count(s.BMC, func(r rf.Request) bool { return !strings.HasPrefix(r.Path, "/redfish/") }); n != 0 {
 		t.Errorf("got %d requests outside of Redfish, want none", n)
 	}
 }
@@ -136,9 +136,9 @@ func TestTrust(t *testing.T) {
 // use the serial number and power state of the first system with a matching name.
 func TestSeveralSystems(t *testing.T) {
 	s := newFixture(t, gofish,
-		fencing.Identity{UUID: labend.FixtureUUID, Serial: labend.FixtureSerial},
+		fencing.Identity{UUID: labfixture.FixtureUUID, Serial: labfixture.FixtureSerial},
 		fencing.Identity{UUID: "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", Serial: "OTHER-1"})
-	labend.SetPower(s.Machines[1], fencing.Off)
+	labfixture.SetPower(s.Machines[1], fencing.Off)
 	for system, kind := range map[string]fencing.FailureKind{"": fencing.Failed, "System": fencing.Misconfigured} {
 		s.Target.System, s.Target.AllowUnproved = system, true
 		if r := s.Read(); r.Power != fencing.Unknown || r.Failure.Kind != kind {
@@ -173,10 +173,10 @@ func TestPowerOffIsJudgedByTheState(t *testing.T) {
 			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got failure %q, want %q: %v", providertest.KindOf(err), c.kind, err)
 			}
-			if got := labend.Power(s.Machines[0]); got != c.power {
+			if got := labfixture.Power(s.Machines[0]); got != c.power {
 				t.Errorf("the machine is %v, want %v", got, c.power)
 			}
-			if n := labend.Count(s.BMC, func(r rf.Request) bool { return r.IfMatch != "" }); n != 0 {
+			if n := labfixture.Count(s.BMC, func(r rf.Request) bool { return r.IfMatch != "" }); n != 0 {
 				t.Errorf("got %d requests with If-Match, want none unless the BMC demands it", n)
 			}
 			s.Clear()

@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/fenceagent"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 	"github.com/nodefence/nodefence/test/lab/ipmisim"
@@ -71,7 +71,7 @@ func TestIPMILAN(t *testing.T) {
 	t.Cleanup(sim.Close)
 	m := testMachine()
 	m.Address, m.Credentials.Password = sim.Addr(), "secr$t'17"
-	cycle(t, d, m, func() fencing.PowerState { return labend.Power(machine) })
+	cycle(t, d, m, func() fencing.PowerState { return labfixture.Power(machine) })
 	m.Credentials.Password = "wrong"
 	if r := read(t, d, m, agentTimeout); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Failed {
 		t.Errorf("with a wrong password: got %v, failure %v (%s); want Unknown, failure Failed", r.Power, r.Failure.Kind, r.Failure.Message)
@@ -84,7 +84,7 @@ func TestRedfish(t *testing.T) {
 		UUID: "7c9e6679-7425-40de-944b-e07fc1f90002", Serial: "SN2",
 		Operator: providers.Credentials{Username: "fencer", Password: password},
 	}
-	bmc, end := labend.Redfish(t, spec, true)
+	bmc, end := labfixture.Redfish(t, spec, true)
 	m := testMachine()
 	m.Address = bmc.Addr()
 	cycle(t, d, m, end.Get)

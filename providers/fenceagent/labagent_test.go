@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/fenceagent"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -199,8 +199,8 @@ func startDevice(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 	return &providertest.Endpoint{
 		Driver:  newDriver(t, fmt.Sprintf(`{"agent": %q, "directory": %q}`, labAgent, agents(t))),
 		Machine: providers.Machine{Address: l.Addr().String()},
-		Set:     func(p fencing.PowerState) { labend.SetPower(m, p) },
-		Get:     func() fencing.PowerState { return labend.Power(m) },
+		Set:     func(p fencing.PowerState) { labfixture.SetPower(m, p) },
+		Get:     func() fencing.PowerState { return labfixture.Power(m) },
 		Play: func(c providertest.Capability) {
 			if d.set(func() { d.fault = c }); c == providertest.Closed {
 				_ = l.Close()

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/providers/hosts"
 	"github.com/nodefence/nodefence/providers/ipmi"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
@@ -53,8 +53,8 @@ func fixtureOf(m *lab.Machine, r *relay, d providers.Driver) *fixture {
 	b.end = &providertest.Endpoint{
 		Driver:  d,
 		Machine: providers.Machine{Address: b.relay.addr()},
-		Set:     func(p fencing.PowerState) { labend.SetPower(m, p) },
-		Get:     func() fencing.PowerState { return labend.Power(m) },
+		Set:     func(p fencing.PowerState) { labfixture.SetPower(m, p) },
+		Get:     func() fencing.PowerState { return labfixture.Power(m) },
 		Delay:   b.relay.setDelay,
 		LogIns:  b.relay.logIns,
 		Commands: func() (n int) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/providers/redfish"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -40,7 +40,7 @@ func newFrom(t testing.TB, s providers.Settings) providers.Driver {
 // harness starts the lab's service for the suite.
 func harness(options string, lacks map[providertest.Capability]string) providertest.Harness {
 	return providertest.Harness{Lacks: lacks, Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-		b, end := labend.Redfish(t, spec, strings.Contains(options, "basicAuth"))
+		b, end := labfixture.Redfish(t, spec, strings.Contains(options, "basicAuth"))
 		end.Driver = newDriver(t, nil, options)
 		end.Machine = providers.Machine{Address: b.Addr(), Fingerprint: b.Fingerprint()}
 		return end

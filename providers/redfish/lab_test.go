@@ -9,33 +9,33 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 const (
-	password = labend.FixturePassword
-	uuid     = labend.FixtureUUID
-	serial   = labend.FixtureSerial
+	password = labfixture.FixturePassword
+	uuid     = labfixture.FixtureUUID
+	serial   = labfixture.FixtureSerial
 )
 
 // loggingOut makes the driver log out after each call.
 const loggingOut = `{"keepSession":"0s"}`
 
 // fixture adds helpers for sessions and Survey to the shared fixture.
-type fixture struct{ labend.Fixture }
+type fixture struct{ labfixture.Fixture }
 
 // newFixture starts a BMC, and a driver that trusts the BMC's CA.
 func newFixture(t testing.TB, options string, ids ...fencing.Identity) *fixture {
 	t.Helper()
-	s := &fixture{labend.StartFixture(t, ids...)}
+	s := &fixture{labfixture.StartFixture(t, ids...)}
 	s.Driver = newDriver(t, s.BMC, options)
 	return s
 }
 
 // logIns counts the attempts to open a session.
 func (s *fixture) logIns() int {
-	return labend.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
+	return labfixture.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
 }
 
 // close closes the driver and checks that no session is left open.
@@ -68,13 +68,13 @@ func eventually(condition func() bool) bool {
 // TestFaults checks that each fault that the driver does not tolerate causes an Unknown reading that explains it,
 // whether the machine is on or off. The driver must leak no session, and recover when the fault ends.
 func TestFaults(t *testing.T) {
-	for _, f := range labend.Faults {
+	for _, f := range labfixture.Faults {
 		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			inVirtualTime(t, loggingOut, func(t *testing.T, s *virtualFixture) {
 				for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
 					s.Driver = s.newVirtualDriver(loggingOut) // a new driver has no cached service root
-					labend.SetPower(s.Machines[0], truth)
+					labfixture.SetPower(s.Machines[0], truth)
 					s.Set(f.Quirk)
 					s.Timeout = 5 * time.Second
 					if f.Redfish.Kind == fencing.TimedOut {
@@ -156,7 +156,7 @@ func TestSessionDeleteFails(t *testing.T) {
 	s := newFixture(t, loggingOut)
 	s.Set(rf.SessionDeleteFails)
 	failedLogOuts := func() int {
-		return labend.Count(s.BMC, func(r rf.Request) bool {
+		return labfixture.Count(s.BMC, func(r rf.Request) bool {
 			return r.Method == http.MethodDelete && r.Status == http.StatusInternalServerError
 		})
 	}

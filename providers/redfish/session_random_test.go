@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/priority"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/providers/redfish"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -51,7 +51,7 @@ func TestSharedSessionUnderRandomCalls(t *testing.T) {
 }
 
 func runRandomCalls(e *multiSystemBMC, seed uint64) {
-	labend.SetPower(e.machines[3], fencing.Off)
+	labfixture.SetPower(e.machines[3], fencing.Off)
 
 	random := rand.New(rand.NewPCG(seed, 16))
 	r := &randomCalls{multiSystemBMC: e, faulty: seed%2 == 1, end: time.Now().Add(90 * time.Second),
@@ -161,7 +161,7 @@ func (r *randomCalls) expectRecovery() {
 	if got := r.OpenSessions(); got > 0 {
 		r.t.Errorf("%d sessions are left open", got)
 	}
-	if got := labend.Count(r.BMC, func(q rf.Request) bool { return labend.IsCommand(q) && q.Reused }); got > 0 {
+	if got := labfixture.Count(r.BMC, func(q rf.Request) bool { return labfixture.IsCommand(q) && q.Reused }); got > 0 {
 		r.t.Errorf("got %d commands on reused connections, want none", got)
 	}
 	r.t.Logf("options %q: %d readings, %d commands, %d logins, %d requests", r.options, r.readings.Load(), r.commands.Load(), r.SessionsOpened(), len(r.Requests()))
@@ -193,7 +193,7 @@ func (r *randomCalls) call(own *rand.Rand) (_ context.Context, whole bool, done 
 // mustSucceed reports whether nothing excuses a failure. A session that is lost right after its login is not replaced.
 func (r *randomCalls) mustSucceed(began time.Time) bool {
 	lost := *r.lostAt.Load()
-	justOpened := labend.Count(r.BMC, func(q rf.Request) bool {
+	justOpened := labfixture.Count(r.BMC, func(q rf.Request) bool {
 		return q.Method == http.MethodPost && strings.HasSuffix(q.Path, "/Sessions") && !q.At.Before(began) && !q.At.After(lost)
 	}) > 0
 	return !r.faulty && !justOpened
@@ -253,14 +253,14 @@ func (r *randomCalls) readOff() func(*rand.Rand) {
 
 func (r *randomCalls) command(own *rand.Rand, i int) {
 	executed := func() int {
-		return labend.Count(r.BMC, func(q rf.Request) bool {
+		return labfixture.Count(r.BMC, func(q rf.Request) bool {
 			return strings.Contains(q.Path, enclosure[i]+"/Actions") && q.Status != http.StatusUnauthorized
 		})
 	}
 	before, began, d := executed(), time.Now(), *r.current.Load()
 	ctx, whole, done := r.call(own)
 	var err error
-	if labend.Power(r.machines[i]) == fencing.Off {
+	if labfixture.Power(r.machines[i]) == fencing.Off {
 		err = d.PowerOn(ctx, r.targets[i])
 	} else {
 		err = d.PowerOff(ctx, r.targets[i])

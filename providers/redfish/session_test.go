@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
@@ -171,8 +171,8 @@ func TestCommandInAKeptSession(t *testing.T) {
 			if err := s.PowerOff(); providertest.KindOf(err) != c.kind {
 				t.Errorf("got %v, want failure %q", err, c.kind)
 			}
-			if s.Commands() != c.commands || s.logIns() != c.logIns || labend.Power(s.Machines[0]) != c.after {
-				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.Commands(), s.logIns(), labend.Power(s.Machines[0]), c.commands, c.logIns, c.after)
+			if s.Commands() != c.commands || s.logIns() != c.logIns || labfixture.Power(s.Machines[0]) != c.after {
+				t.Errorf("got %d commands, %d logins, machine %v; want %d, %d, %v", s.Commands(), s.logIns(), labfixture.Power(s.Machines[0]), c.commands, c.logIns, c.after)
 			}
 			// Each command must directly follow an identity check in the same session.
 			log := s.Requests()
@@ -225,13 +225,13 @@ func TestPasswordIsRotated(t *testing.T) {
 // TestFaultsInAKeptSession checks that each fault results in the correct state or the expected failure, causes at
 // most one login, and leaks no session.
 func TestFaultsInAKeptSession(t *testing.T) {
-	for _, f := range labend.Faults {
+	for _, f := range labfixture.Faults {
 		t.Run(f.Name, func(t *testing.T) {
 			t.Parallel()
 			inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
-				labend.SetPower(s.Machines[0], fencing.Off)
+				labfixture.SetPower(s.Machines[0], fencing.Off)
 				wantPower(t, s.Read(), fencing.Off)
-				labend.SetPower(s.Machines[0], fencing.On)
+				labfixture.SetPower(s.Machines[0], fencing.On)
 				s.Set(f.Quirk)
 				if f.Redfish.Kind == fencing.TimedOut {
 					s.Timeout = 600 * time.Millisecond
@@ -279,8 +279,8 @@ func TestCommandDoesNotWaitForAReading(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		began := time.Now()
-		if err := s.PowerOff(); err != nil || labend.Power(s.Machines[0]) != fencing.Off {
-			t.Errorf("got error %v, machine %v; want success and Off", err, labend.Power(s.Machines[0]))
+		if err := s.PowerOff(); err != nil || labfixture.Power(s.Machines[0]) != fencing.Off {
+			t.Errorf("got error %v, machine %v; want success and Off", err, labfixture.Power(s.Machines[0]))
 		}
 		if took := time.Since(began); took > s.Timeout/2 {
 			t.Errorf("the command took %v, want at most half of the hanging reading's %v", took, s.Timeout)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/memnet"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -36,7 +36,7 @@ func inVirtualTime(t *testing.T, options string, test func(*testing.T, *virtualF
 		}
 		t.Cleanup(func() { _ = b.Close(); m.Close(); network.Close(); time.Sleep(time.Minute) })
 		s := &virtualFixture{network: network}
-		s.Fixture = labend.Fixture{BMC: b, T: t, Machines: []*lab.Machine{m}, Timeout: fencing.DefaultPolicy().ReadTimeout, Target: providers.Machine{
+		s.Fixture = labfixture.Fixture{BMC: b, T: t, Machines: []*lab.Machine{m}, Timeout: fencing.DefaultPolicy().ReadTimeout, Target: providers.Machine{
 			Node: "node-1", Address: b.URL(), Credentials: providers.Credentials{Username: "fencer", Password: password},
 			Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid, Serial: serial}},
 		}}
@@ -73,7 +73,7 @@ func TestUnansweredCrossCheckFailsOnlyAnOff(t *testing.T) {
 			if _, a := s.survey(false); !strings.Contains(a.OffWarning, remedy) || a.OfChassis {
 				t.Errorf("got %+v, want a warning with %q", a, remedy)
 			}
-			labend.SetPower(s.Machines[0], fencing.Off)
+			labfixture.SetPower(s.Machines[0], fencing.Off)
 			s.Read() // the first Off does not read the uptime
 			for range 5 {
 				if r := s.Read(); r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, remedy) {
@@ -111,7 +111,7 @@ func TestReadingOvertakesALostRequest(t *testing.T) {
 
 func TestReadingDoesNotOvertakeASlowRequest(t *testing.T) {
 	inVirtualTime(t, "", func(t *testing.T, s *virtualFixture) {
-		labend.SetPower(s.Machines[0], fencing.Off)
+		labfixture.SetPower(s.Machines[0], fencing.Off)
 		s.Set(rf.Slow(2 * time.Second))
 		s.Timeout = 15 * time.Second
 		var first sync.WaitGroup

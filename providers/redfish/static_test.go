@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab/fasttls"
 )
 
@@ -42,7 +42,7 @@ func newStaticBMC(t *testing.T) *staticBMC {
 	}, action: func(*http.Request) int { return http.StatusNoContent }}
 	srv := fasttls.NewServer(http.HandlerFunc(h.serve))
 	t.Cleanup(srv.Close)
-	h.fixture = &fixture{labend.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 20 * time.Second, Target: providers.Machine{
+	h.fixture = &fixture{labfixture.Fixture{T: t, Driver: newStaticDriver(t, "0s", time.Now), Timeout: 20 * time.Second, Target: providers.Machine{
 		Node: "node-1", Address: srv.URL, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}},
 		Credentials: providers.Credentials{Username: "fencer", Password: password},
 	}}}

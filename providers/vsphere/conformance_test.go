@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/providers/vsphere"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/vcenter"
@@ -74,8 +74,8 @@ func start(t *testing.T, spec providertest.Spec, keep string) *providertest.Endp
 		// System keeps the driver on this machine when the suite expects a different identity.
 		Machine:  providers.Machine{Address: s.Addr(), System: spec.UUID, Fingerprint: s.Fingerprint()},
 		Identity: fencing.Identity{UUID: spec.UUID, InstanceID: spec.UUID},
-		Set:      func(p fencing.PowerState) { labend.SetPower(m, p) },
-		Get:      func() fencing.PowerState { return labend.Power(m) },
+		Set:      func(p fencing.PowerState) { labfixture.SetPower(m, p) },
+		Get:      func() fencing.PowerState { return labfixture.Power(m) },
 		Play: func(c providertest.Capability) {
 			s.Lose(m, c == providertest.NoState)
 			if c == providertest.NoState {

@@ -1,3 +1,3 @@
-// Package impact compares the predictions of controller/impact with the real Kubernetes scheduler,
+// Package impact compares the predictions of controller/view/impact with the real Kubernetes scheduler,
 // on randomly generated clusters.
 package impact

@@ -135,7 +135,7 @@ var suites = []suite{
 	{"IPMI session tests", []string{"./providers/ipmi", "-test.run", "KeptSession|LostSession"}},
 	{"configuration tests", []string{"./config", "-test.run", "TestRefused$"}},
 	{"notification tests", []string{"./fencing/message", "./controller/notify", "-test.short"}},
-	{"controller tests", []string{"./controller", "./controller/kube", "./controller/memory", "./controller/internal/deferral", "./controller/internal/fresh", "./controller/internal/kubelet", "./controller/internal/storage", "./test/simulation", "-test.short", "-test.skip", "TestSeeds"}},
+	{"controller tests", []string{"./controller", "./controller/kube", "./controller/memory", "./controller/failover/statefulpods", "./controller/internal/fresh", "./controller/machines/kubelet", "./controller/failover/storagefence", "./test/simulation", "-test.short", "-test.skip", "TestSeeds"}},
 	{"randomized simulation", []string{"./test/simulation", "-test.run", "TestSeeds", "-seeds", "40"}},
 }
 

@@ -44,7 +44,7 @@ const (
 	powerOnFile       = "fencing/decide_poweron.go"
 	powerOffFile      = "fencing/decide_poweroff.go"
 	checkOnFile       = "fencing/check_poweron.go"
-	electionFile      = "controller/election/election.go"
+	electionFile      = "controller/leader/election/election.go"
 	precheckFile      = "controller/precheck.go"
 	taintFile         = "controller/kube/taint.go"
 	recordFile        = "controller/store.go"

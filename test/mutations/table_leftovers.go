@@ -30,5 +30,5 @@ var ofLeftovers = []mutation{
 	{"S16", "ignoring a volume is no forced detach", []edit{{detachFile, "!w.ignores(t.Volume) && ", ""}}},
 	{"S16", "ignoring a drained node's volume is no forced detach", []edit{{drainedFile, " && !w.ignores(t.Volume)", ""}}},
 	{"S19", "ignoring a volume is no detach that ceph-csi fences", []edit{{emptyFile, `entry.IsVolume()`, `entry.IsVolume() && false`}}},
-	{"S5", "only a TLS alert replaces a kubelet's handshake", []edit{{"controller/internal/kubelet/handshake.go", "err != nil && !alerted(err)", "err != nil && !alerted(err) && ctx.Err() != nil"}}},
+	{"S5", "only a TLS alert replaces a kubelet's handshake", []edit{{"controller/machines/kubelet/handshake.go", "err != nil && !alerted(err)", "err != nil && !alerted(err) && ctx.Err() != nil"}}},
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -78,7 +78,7 @@ func (b *bareMetalOperator) powerOff(t *testing.T, end *providertest.Endpoint) {
 // TestIronicHidesAPowerLoss checks that a host that is off reads Off, and stays off, only after a power-off.
 func TestIronicHidesAPowerLoss(t *testing.T) {
 	b, end := newHost(t, busySpec)
-	cutPower := func() { labend.SetPower(b.machine, fencing.Off) }
+	cutPower := func() { labfixture.SetPower(b.machine, fencing.Off) }
 	b.after(cutPower)
 	expectHost(t, end, fencing.Off, fencing.On)
 	b.after(b.ironic.syncPower)
@@ -124,7 +124,7 @@ func TestIronicHidesAShutdown(t *testing.T) {
 	b, end := newHost(t, busySpec)
 	b.after(func() {
 		b.ironic.bmcReportsShutdown = true
-		labend.SetPower(b.machine, fencing.PoweringOff)
+		labfixture.SetPower(b.machine, fencing.PoweringOff)
 	})
 	b.powerOff(t, end)
 	expectHost(t, end, fencing.PoweringOff, fencing.Off)

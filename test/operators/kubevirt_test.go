@@ -25,7 +25,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/kubevirt"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -115,7 +115,7 @@ func (v *fakeKubeVirt) set(p fencing.PowerState) {
 		strategy = "Always"
 	}
 	v.vm.patch(object{"spec": object{"runStrategy": strategy}})
-	labend.SetPower(v.machine, p)
+	labfixture.SetPower(v.machine, p)
 	v.reconcile()
 	if p == fencing.Suspended {
 		objectRef{v.t, v.runs, "worker"}.patch(object{"status": object{"conditions": []any{object{"type": "Paused", "status": "True"}}}})
@@ -228,7 +228,7 @@ func newVM(t *testing.T, spec providertest.Spec) (*fakeKubeVirt, *providertest.E
 	}
 	end := f.endpoint(t, kubevirt.New, "", namespace+"/worker")
 	end.Set = v.set
-	end.Get = func() fencing.PowerState { return labend.Power(m) }
+	end.Get = func() fencing.PowerState { return labfixture.Power(m) }
 	end.Identity = fencing.Identity{UUID: spec.UUID}
 	return v, end
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/metal3"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -104,7 +104,7 @@ func (b *bareMetalOperator) set(p fencing.PowerState) {
 		value = "" // a graceful shutdown
 	}
 	b.host.patch(object{"metadata": object{"annotations": object{keepOff: value}}})
-	labend.SetPower(b.machine, p)
+	labfixture.SetPower(b.machine, p)
 	b.ironic.recordedOn = b.ironic.seesOn()
 	b.reconcile()
 }
@@ -163,7 +163,7 @@ func newHost(t *testing.T, spec providertest.Spec) (*bareMetalOperator, *provide
 	f.strip = func(o object) { unstructured.RemoveNestedField(o, "status", "poweredOn") }
 	end := f.endpoint(t, metal3.New, "", "metal3://"+namespace+"/host/worker")
 	end.Identity = fencing.Identity{InstanceID: namespace + "/host/worker", Serial: spec.Serial}
-	end.Get = func() fencing.PowerState { return labend.Power(m) }
+	end.Get = func() fencing.PowerState { return labfixture.Power(m) }
 	return b, end
 }
 
@@ -202,7 +202,7 @@ func TestMetal3StaleStatus(t *testing.T) {
 	want("an operator that has shut down", fencing.Unknown, "is not running")
 	renewLease(t)
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": ""}}})
-	labend.SetPower(b.machine, fencing.On) // as if by its power button
+	labfixture.SetPower(b.machine, fencing.On) // as if by its power button
 	want("a paused host", fencing.Unknown, "paused")
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": nil}}})
 	b.after(b.ironic.syncPower)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers/providertest"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/providers/tinkerbell"
 	"github.com/nodefence/nodefence/test/lab"
 )
@@ -148,8 +148,8 @@ func newBMC(t *testing.T, spec providertest.Spec, options string) (*rufio, *prov
 	f.isCommand = func(r *http.Request) bool { return writes(r, "jobs") }
 	f.strip = func(o object) { unstructured.RemoveNestedField(o, "status", "powerState") }
 	end := f.endpoint(t, tinkerbell.New, options, "tinkerbell://"+namespace+"/server")
-	end.Set = func(p fencing.PowerState) { labend.SetPower(m, p) }
-	end.Get = func() fencing.PowerState { return labend.Power(m) }
+	end.Set = func(p fencing.PowerState) { labfixture.SetPower(m, p) }
+	end.Get = func() fencing.PowerState { return labfixture.Power(m) }
 	end.Identity = fencing.Identity{InstanceID: namespace + "/server"}
 	return r, end
 }

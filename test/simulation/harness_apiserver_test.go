@@ -24,7 +24,7 @@ import (
 	typedpolicyv1 "k8s.io/client-go/kubernetes/typed/policy/v1"
 	typedstoragev1 "k8s.io/client-go/kubernetes/typed/storage/v1"
 
-	"github.com/nodefence/nodefence/controller/detectors"
+	"github.com/nodefence/nodefence/controller/tasks/detectors"
 	"github.com/nodefence/nodefence/test/internal/apistore"
 )
 

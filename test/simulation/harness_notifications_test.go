@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/notify"
-	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/controller/reporting"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
@@ -152,7 +152,7 @@ func (r *receiver) resolutionsOf(node string) (n int) {
 }
 
 // notifier returns the process's notifier, or nil if the world has no receiver.
-func (p *process) notifier(api kube.API, log *zap.Logger) people.Notifier {
+func (p *process) notifier(api kube.API, log *zap.Logger) reporting.Notifier {
 	if p.w.receiver == nil {
 		return nil
 	}

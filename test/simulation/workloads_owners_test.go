@@ -8,7 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 const volcanoAPIVersion, kruiseAPIVersion = "batch.volcano.sh/v1alpha1", "apps.kruise.io/v1beta1"

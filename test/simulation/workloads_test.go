@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 // The case records the outage of each workload on its node.

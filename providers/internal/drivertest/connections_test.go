@@ -10,7 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers/bmc"
-	"github.com/nodefence/nodefence/providers/providertest/labend"
+	"github.com/nodefence/nodefence/providers/providertest/labfixture"
 	"github.com/nodefence/nodefence/providers/redfish"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
@@ -52,7 +52,7 @@ func (r *rig) command(power fencing.PowerState) error {
 
 func (r *rig) switchTo(power fencing.PowerState) {
 	r.Helper()
-	if err := r.command(power); err != nil || labend.Power(r.machine) != power {
+	if err := r.command(power); err != nil || labfixture.Power(r.machine) != power {
 		r.Fatalf("got %v and a machine that is %v, want it %v", err, r.machine.Power(), power)
 	}
 }
@@ -85,7 +85,7 @@ func TestBMCThatDropsReusedConnections(t *testing.T) {
 		time.Sleep(time.Minute) // A kept session ends, so the next command logs in.
 		r.switchTo(fencing.On)
 		time.Sleep(time.Minute)
-		if commands := labend.Count(r.redfish, labend.IsCommand); commands != 2 || r.sessions() != 0 {
+		if commands := labfixture.Count(r.redfish, labfixture.IsCommand); commands != 2 || r.sessions() != 0 {
 			r.Errorf("got %d commands and %d open sessions, want 2 and none", commands, r.sessions())
 		}
 	}, withSessions, withBasicAuth)
@@ -108,7 +108,7 @@ func TestRepeatedPostGetsANewConnection(t *testing.T) {
 				r.redfish.Set(q.quirk())
 				r.expect(fencing.On)
 				r.switchTo(fencing.Off)
-				if got := labend.Count(r.redfish, labend.IsCommand); got != 2 {
+				if got := labfixture.Count(r.redfish, labfixture.IsCommand); got != 2 {
 					r.Errorf("got %d commands, want the rejected one and its repetition", got)
 				}
 				for _, q := range r.redfish.Requests() {
@@ -128,7 +128,7 @@ func TestDroppedCommandIsNotResent(t *testing.T) {
 			r.redfish.Set(q)
 			r.expect(fencing.On)
 			err := r.command(fencing.Off)
-			if got := labend.Count(r.redfish, labend.IsCommand); got != 1 || err == nil && labend.Power(r.machine) != fencing.Off {
+			if got := labfixture.Count(r.redfish, labfixture.IsCommand); got != 1 || err == nil && labfixture.Power(r.machine) != fencing.Off {
 				r.Errorf("%s: got %d commands, the error %v and a machine that is %v; want 1, and an error unless it is off", q.Name, got, err, r.machine.Power())
 			}
 		}, withSessions, withBasicAuth)
@@ -144,7 +144,7 @@ func TestDroppedLoginIsNotResent(t *testing.T) {
 			r.policy.ReadTimeout = time.Minute
 			r.expect(fencing.Unknown)
 			time.Sleep(time.Minute)
-			if got := labend.Count(r.redfish, isLogin); got != 1 {
+			if got := labfixture.Count(r.redfish, isLogin); got != 1 {
 				r.Errorf("handshakes of %s: got %d logins, want 1", handshake, got)
 			}
 		}, withSessions)

@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 // warnAboutForgotten lists the forgotten Nodes. It includes those whose pods cannot be listed, because the advice is safe for them too.

@@ -12,10 +12,10 @@ import (
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/rehearsal"
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/installation"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/rehearsal"
 	"github.com/nodefence/nodefence/providers"
 )
 

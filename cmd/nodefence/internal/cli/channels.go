@@ -10,7 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/notify"
-	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/controller/reporting"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -25,7 +25,7 @@ func ChannelOutages(ctx context.Context, leases typedcoordinationv1.LeasesGetter
 	}
 	var all []message.ChannelOutage
 	for i := range found.Items {
-		all = append(all, notify.ChannelOutages([]byte(found.Items[i].Annotations[people.SentAnnotation]))...)
+		all = append(all, notify.ChannelOutages([]byte(found.Items[i].Annotations[reporting.SentAnnotation]))...)
 	}
 	return all, nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 // RepeatClusterFlags makes the commands that cmd suggests address the cluster that --kubeconfig and --context select. That

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/daemon/apiconn"
-	"github.com/nodefence/nodefence/controller/detectors"
+	"github.com/nodefence/nodefence/controller/tasks/detectors"
 )
 
 // clusterAPIFlags locate this cluster's Machines in Cluster API.

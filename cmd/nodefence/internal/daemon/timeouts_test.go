@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/election"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
+	"github.com/nodefence/nodefence/controller/leader/election"
 	"github.com/nodefence/nodefence/providers/all"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/notify"
-	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/controller/reporting"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -103,7 +103,7 @@ func (w *observer) readPages(ctx context.Context, o *observation) error {
 	if err != nil {
 		return err
 	}
-	record := []byte(lease.Annotations[people.SentAnnotation])
+	record := []byte(lease.Annotations[reporting.SentAnnotation])
 	o.pagedBy = notify.PagedBy(record, o.kase.Name)
 	o.outages = notify.ChannelOutages(record)
 	return nil

@@ -3,7 +3,7 @@ package drill
 import (
 	"fmt"
 
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 // verdict is how a drill ended. Its values are stable.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/providers/all"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/inventory"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/controller/fleet"
-	"github.com/nodefence/nodefence/controller/setup"
 )
 
 // These resources describe machines. They may be in another cluster.

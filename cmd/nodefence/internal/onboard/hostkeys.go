@@ -9,7 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/inventory"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/providers"
 )
 

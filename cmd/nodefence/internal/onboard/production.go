@@ -12,8 +12,8 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/controller/notify"
-	"github.com/nodefence/nodefence/controller/setup"
 )
 
 // addsSettings reports whether a flag adds to the generated configuration.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 )
 
 // progressEvery is the shortest interval between progress lines when the output is not a terminal.

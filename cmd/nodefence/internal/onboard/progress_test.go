@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 )
 
 func TestInitProgress(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/redfish"
 	"github.com/nodefence/nodefence/test/lab"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/inventory"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 	"github.com/nodefence/nodefence/providers/all"
 )
 

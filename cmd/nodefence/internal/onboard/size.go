@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 )
 
 // estimateSize returns the approximate size of the configuration if every listed BMC matches a node. Machines behind a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/inventory"
-	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/config/setup"
 )
 
 // TestEstimateSize compares the estimate with real drafts, in which short entries take one line and long ones several.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/inspect/night"
+	"github.com/nodefence/nodefence/controller/view/viewtest"
 )
 
 // rack is a cluster with a rack that has lost power, and a controller that responds to requests immediately. The API
@@ -51,9 +51,9 @@ func newRack(t *testing.T) *rack {
 	for name, scenario := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "renewing-1": clitest.PowerLost, "new-1": "", "healthy-1": "", "other-1": clitest.PowerLost} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{"rack": "r12"}}}
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
-		r.leases[name] = &metav1.MicroTime{Time: night.Now}
+		r.leases[name] = &metav1.MicroTime{Time: viewtest.Now}
 		if scenario != "" {
-			fc := night.Play(t, name, scenario)
+			fc := viewtest.Play(t, name, scenario)
 			fc.Spec.NodeUID = string(n.UID)
 			r.cases, r.leases[name] = append(r.cases, fc), fc.Status.LeaseRenewedAt
 		}

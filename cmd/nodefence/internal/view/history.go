@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 // NewHistoryCommand returns the history command.

@@ -16,8 +16,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/controller/page"
+	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/ui"
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
@@ -115,7 +115,7 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 	retrying.RetryMax = 4
 	retrying.CheckRetry = retryIfUnavailable
 	retrying.ErrorHandler = retryablehttp.PassthroughErrorHandler
-	request, err := retryablehttp.NewRequestWithContext(ctx, http.MethodGet, at.JoinPath(page.Namespaces, namespace, "outages").String(), nil)
+	request, err := retryablehttp.NewRequestWithContext(ctx, http.MethodGet, at.JoinPath(ui.Namespaces, namespace, "outages").String(), nil)
 	if err != nil {
 		return o, err
 	}

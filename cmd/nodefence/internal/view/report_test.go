@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
 func TestLatestCase(t *testing.T) {

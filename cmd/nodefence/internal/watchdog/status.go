@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/manifests"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/watchdog/resettest"
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/trial"
 )
 
 // NewCommand returns the watchdog command.
@@ -47,7 +47,7 @@ after the machine has passed this test: nodefence watchdog test NODE`,
 
 func newTestCommand() *cobra.Command {
 	var a cli.Access
-	var t trial.Trial
+	var t resettest.Trial
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: "test NODE", Short: "Reset a node's machine with its watchdog, and measure the reset time", Args: cli.OneArg,
@@ -77,7 +77,7 @@ the outcome is unknown.`,
 			defer cancel()
 			t.Client, t.Node, t.Progress = cl.API, args[0], cmd.ErrOrStderr()
 			switch bound, err := t.Run(ctx); {
-			case errors.Is(err, trial.ErrRefused), errors.Is(err, trial.ErrFailed):
+			case errors.Is(err, resettest.ErrRefused), errors.Is(err, resettest.ErrFailed):
 				cli.Printf(cmd.OutOrStdout(), "%s is %v\n", t.Node, err)
 				return cli.ExitStatus(cli.ExitFindings)
 			case err != nil:

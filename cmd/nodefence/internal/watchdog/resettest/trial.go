@@ -1,0 +1,151 @@
+// Package resettest implements nodefence watchdog test. It orders a node's agent to let its watchdog
+// reset the machine.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
+package resettest
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// Trial is the test of one node's watchdog.
+type Trial struct {
+	Client kube.API
+	Node   string
+	// Drain evicts the node's pods first.
+	Drain bool
+	// Progress receives a line for each step.
+	Progress io.Writer
+}
+
+// ErrRefused means that the test would be unsafe. ErrFailed means that the watchdog does not cover
+// the machine after the test.
+var (
+	ErrRefused = errors.New("not tested")
+	ErrFailed  = errors.New("not covered")
+)
+
+const (
+	// orderTTL exceeds two renewals of the slowest agent. After that, the safety checks may be
+	// stale.
+	orderTTL = 90 * time.Second
+	// armsWithin exceeds the time that an agent needs to find its peers.
+	armsWithin  = 90 * time.Second
+	callTimeout = 30 * time.Second
+)
+
+// Run resets the machine and returns the watchdog's bound. The node is cordoned during the test,
+// and stays cordoned if the result is unknown.
+func (t Trial) Run(ctx context.Context) (time.Duration, error) {
+	before, err := t.statement(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if before.Unsuited {
+		return 0, fmt.Errorf("%w: %s", ErrRefused, providers.Sanitize(before.Why))
+	}
+	n, err := t.checkSafeToReset(ctx, before.BootID, t.Drain)
+	if err != nil {
+		return 0, err
+	}
+	uncordon, err := t.cordon(ctx, n)
+	if err != nil {
+		return 0, err
+	}
+	if t.Drain {
+		err = t.drain(ctx)
+	}
+	if err == nil {
+		_, err = t.checkSafeToReset(ctx, before.BootID, false) // a pod may have arrived before the cordon, and a drain takes time
+	}
+	if err != nil {
+		return 0, errors.Join(err, uncordon())
+	}
+	test, err := t.fire(ctx, before.BootID)
+	if err != nil {
+		return 0, fmt.Errorf("%w; the machine may still be reset, so the node stays cordoned; once nodefence watchdog status shows that the test has ended, run: kubectl uncordon %s", err, t.Node)
+	}
+	if err := uncordon(); err != nil {
+		return 0, err
+	}
+	if test.Failure != "" {
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.Sanitize(test.Failure))
+	}
+	fmt.Fprintf(t.Progress, "%s reset the machine within %s of its last feed.\n", providers.Sanitize(test.Identity), test.ResetWithin.Duration())
+	ctx, cancel := context.WithTimeout(ctx, armsWithin)
+	defer cancel()
+	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Armed })
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.Sanitize(s.Uncovered(true)))
+	}
+	if s.Caution != "" {
+		fmt.Fprintln(t.Progress, "warning:", providers.Sanitize(s.Caution))
+	}
+	return s.Bound(), nil
+}
+
+// fire orders the test and waits for the agent's result.
+func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
+	order := protocol.TestRequest{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderTTL)}
+	text, err := json.Marshal(order)
+	if err != nil {
+		return protocol.Test{}, err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, protocol.OrderKey, text)
+	ordering, cancel := context.WithDeadline(ctx, order.Until)
+	defer cancel()
+	_, err = t.Client.CoordinationV1().Leases(protocol.Namespace).Patch(ordering, t.Node, types.MergePatchType, patch, metav1.PatchOptions{})
+	if err == nil {
+		_, err = t.await(ordering, func(s *protocol.Statement) bool { return s.Test.ID == order.ID })
+	}
+	if err != nil {
+		return protocol.Test{}, fmt.Errorf("the agent did not start the test (check that it is running and that the machine's clock is correct): %w", err)
+	}
+	fmt.Fprintln(t.Progress, "The agent stops the watchdog, then lets it expire. Waiting for the machine to reboot ...")
+	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Test.ID == order.ID && s.Test.Over() })
+	if err != nil {
+		return protocol.Test{}, fmt.Errorf("the agent did not report a result: %w", err)
+	}
+	return s.Test, nil
+}
+
+// await polls until done and returns the last statement read. It ignores read errors, because the
+// machine may host an API server.
+func (t Trial) await(ctx context.Context, done func(*protocol.Statement) bool) (last protocol.Statement, err error) {
+	err = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		s, err := t.statement(ctx)
+		if err == nil {
+			last = s
+		}
+		return done(&last), nil
+	})
+	return last, err
+}
+
+func (t Trial) statement(ctx context.Context) (protocol.Statement, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	l, err := t.Client.CoordinationV1().Leases(protocol.Namespace).Get(ctx, t.Node, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return protocol.Statement{}, fmt.Errorf("%w: %s", ErrRefused, protocol.NoAgent)
+	}
+	if err != nil {
+		return protocol.Statement{}, fmt.Errorf("read the agent's Lease: %w", err)
+	}
+	return protocol.Parse(l.Annotations[protocol.StatementKey])
+}

@@ -1,0 +1,98 @@
+package diagram
+
+import (
+	"cmp"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Tone selects the appearance of a state. It is never the only indication of the state.
+type Tone uint8
+
+// The tones.
+const (
+	// Plain is neutral.
+	Plain Tone = iota
+	// Well is a healthy state.
+	Well
+	// Lost is a failed state.
+	Lost
+	// Off is a machine without power.
+	Off
+	// Unclear is an unknown state.
+	Unclear
+	// Waits is a state that waits for an operator.
+	Waits
+)
+
+// tones has the CSS class of each tone.
+var tones = map[Tone]string{Plain: "plain", Well: "well", Lost: "lost", Off: "off", Unclear: "unclear", Waits: "waits"}
+
+// Span is a state with a duration.
+type Span struct {
+	From, To time.Time
+	Label    string
+	Tone     Tone
+}
+
+// Mark is an event.
+type Mark struct {
+	At    time.Time
+	Label string
+	Tone  Tone
+}
+
+// Lane is the timeline of one participant. Its spans are in order and do not overlap.
+type Lane struct {
+	Title string
+	Spans []Span
+	Marks []Mark
+}
+
+// Picture is a timeline with several lanes.
+type Picture struct {
+	// Title describes the picture for screen readers.
+	Title string
+	Lanes []Lane
+	// Now is the time of viewing if the timeline is still running, or else zero.
+	Now time.Time
+	// Clock labels the axis. The default is "UTC".
+	Clock string
+}
+
+func (p Picture) clock() string { return cmp.Or(p.Clock, "UTC") }
+
+// Empty reports whether there is nothing to draw.
+func (p Picture) Empty() bool { return len(p.moments()) < 2 }
+
+// Says describes the picture in one sentence per lane.
+func (p Picture) Says() []string {
+	moments := p.moments()
+	second := func(t time.Time) string { return clock(t, moments[0], false) }
+	var all []string
+	for _, l := range p.Lanes {
+		var parts []string
+		for _, s := range l.Spans {
+			parts = append(parts, s.Label+" from "+second(s.From)+" to "+second(s.To))
+		}
+		for _, m := range l.Marks {
+			parts = append(parts, m.Label+" at "+second(m.At))
+		}
+		if len(parts) > 0 {
+			all = append(all, OneLine(l.Title+": "+strings.Join(parts, ", ")+"."))
+		}
+	}
+	return all
+}
+
+// OneLine replaces unprintable characters, so that untrusted text cannot move the cursor or start a
+// line.
+func OneLine(s string) string {
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, s))
+}

@@ -1,0 +1,263 @@
+package inspect
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/nodefence/nodefence/controller/view/diagram"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
+)
+
+// Document is a view that can be rendered as text or Markdown.
+type Document []Section
+
+// Section is a section of a Page. Empty fields are omitted.
+type Section struct {
+	Title string
+	// Picture appears above the text.
+	Picture diagram.Picture
+	Text    []string
+	Head    []string
+	Rows    []Row
+}
+
+// Row is a table row.
+type Row struct {
+	Cells []string
+	// Tone selects the colour.
+	Tone Tone
+}
+
+// Tone is the emphasis of a row.
+type Tone uint8
+
+// The tones.
+const (
+	// Plain is neutral.
+	Plain Tone = iota
+	// Good marks a healthy result.
+	Good
+	// Alarming marks something that needs attention.
+	Alarming
+)
+
+var colours = map[Tone]text.Colors{Good: {text.FgGreen}, Alarming: {text.FgRed}}
+
+// Style describes the terminal.
+type Style struct {
+	// Width is the number of columns.
+	Width int
+	// Colour enables colours.
+	Colour bool
+}
+
+// markdownWidth is the width of a picture in Markdown, in columns.
+const markdownWidth = 100
+
+const (
+	// minColumnWidth is the width to which a column can be narrowed, so that its table fits.
+	minColumnWidth = 12
+	// readableWidth replaces minColumnWidth in a table that cannot fit.
+	readableWidth = 30
+)
+
+// Illustrated returns a copy of the page with a picture in its first part.
+func (p Document) Illustrated(by diagram.Picture) Document {
+	if len(p) == 0 {
+		return Document{{Picture: by}}
+	}
+	p = slices.Clone(p)
+	p[0].Picture = by
+	return p
+}
+
+// SVG returns the page's first picture as an SVG file, or "" if it has none.
+func (p Document) SVG() string {
+	for _, part := range p {
+		if !part.Picture.Empty() {
+			return part.Picture.Document(svgWidth)
+		}
+	}
+	return ""
+}
+
+// svgWidth is in pixels.
+const svgWidth = 1000
+
+// Text renders the page for a terminal.
+func (p Document) Text(s Style) string {
+	if s.Colour {
+		text.EnableColors()
+	}
+	parts := make([]string, 0, len(p))
+	for _, part := range p {
+		var b strings.Builder
+		if part.Title != "" {
+			fmt.Fprintln(&b, diagram.OneLine(part.Title)+":")
+		}
+		if drawn := part.Picture.Text(s.Width, s.Colour); len(drawn) > 0 {
+			fmt.Fprintln(&b, strings.Join(drawn, "\n")+"\n")
+		}
+		for _, t := range part.Text {
+			fmt.Fprintln(&b, trimLines(wrap(diagram.OneLine(t), s.Width)))
+		}
+		if len(part.Rows) > 0 {
+			fmt.Fprintln(&b, trimLines(part.table(s).Render()))
+		}
+		parts = append(parts, b.String())
+	}
+	return strings.Join(parts, "\n")
+}
+
+// wrap breaks s into lines. A command that selects a cluster gets a line of its own, however long it is.
+func wrap(s string, width int) string {
+	before, command, after := cmdline.Cut(s)
+	if command == "" || text.StringWidthWithoutEscSequences(s) <= width {
+		return text.WrapSoft(s, width)
+	}
+	if before != "" {
+		command = text.WrapSoft(before, width) + "\n" + command
+	}
+	if text.StripEscape(after) == "" {
+		return command + after
+	}
+	return command + "\n" + wrap(after, width)
+}
+
+// Markdown renders the page as Markdown.
+func (p Document) Markdown() string {
+	var b strings.Builder
+	for i, part := range p {
+		if part.Title != "" {
+			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(part.Title))
+		}
+		if drawn := part.Picture.Text(markdownWidth, false); len(drawn) > 0 {
+			// A text block renders everywhere. Backticks are replaced so that no label can close
+			// it.
+			fmt.Fprintf(&b, "```text\n%s\n```\n\n", strings.ReplaceAll(strings.Join(drawn, "\n"), "`", "'"))
+		}
+		for _, t := range part.Text {
+			fmt.Fprintf(&b, "%s\n\n", markdown.Replace(diagram.OneLine(t)))
+		}
+		if len(part.Rows) > 0 {
+			t := part.table(Style{})
+			fmt.Fprintf(&b, "%s\n\n", t.RenderMarkdown())
+		}
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// markdown escapes text from devices and users.
+var markdown = strings.NewReplacer(`\`, `\\`, "<", "&lt;", "[", `\[`, "*", `\*`, "`", "\\`", "_", `\_`)
+
+// table lays out the rows. A zero width selects Markdown.
+func (p Section) table(s Style) table.Writer {
+	t := table.NewWriter()
+	style := table.StyleDefault
+	style.Options = table.OptionsNoBordersAndSeparators
+	style.Box.PaddingLeft = ""
+	style.Box.PaddingRight = "  "
+	style.Format.Header = text.FormatUpper
+	t.SetStyle(style)
+	add := func(cells []string, tone Tone, appendTo func(table.Row)) {
+		row := make(table.Row, 0, len(cells))
+		for _, c := range cells {
+			c = diagram.OneLine(c)
+			switch {
+			case s.Width == 0:
+				c = markdown.Replace(c)
+			case s.Colour && tone != Plain:
+				c = colours[tone].Sprint(c)
+			}
+			row = append(row, c)
+		}
+		appendTo(row)
+	}
+	if len(p.Head) > 0 {
+		add(p.Head, Plain, func(r table.Row) { t.AppendHeader(r) })
+	}
+	for _, r := range p.Rows {
+		add(r.Cells, r.Tone, func(r table.Row) { t.AppendRow(r) })
+	}
+	if s.Width > 0 {
+		configs := make([]table.ColumnConfig, 0, len(p.Head))
+		for i, w := range p.widths(s.Width) {
+			configs = append(configs, table.ColumnConfig{Number: i + 1, WidthMax: w, WidthMaxEnforcer: wrap})
+		}
+		t.SetColumnConfigs(configs)
+	}
+	return t
+}
+
+// widths returns the column widths, narrowing the widest columns until the table fits. A table stays too wide rather than
+// split a name, because users copy and search for names.
+func (p Section) widths(maxWidth int) []int {
+	var widths, minWidths []int
+	for _, row := range append([]Row{{Cells: p.Head}}, p.Rows...) {
+		for i, c := range row.Cells {
+			if i == len(widths) {
+				widths, minWidths = append(widths, 1), append(minWidths, 1)
+			}
+			c = diagram.OneLine(c)
+			widths[i] = max(widths[i], text.StringWidthWithoutEscSequences(c))
+			minWidths[i] = max(minWidths[i], min(widths[i], minColumnWidth), longestName(c))
+		}
+	}
+	if tableWidth(minWidths) > maxWidth {
+		for i := range minWidths {
+			minWidths[i] = max(minWidths[i], min(widths[i], readableWidth))
+		}
+	}
+	for excess := tableWidth(widths) - maxWidth; excess > 0; excess = tableWidth(widths) - maxWidth {
+		widest := -1
+		for i, w := range widths {
+			if w > minWidths[i] && (widest < 0 || w > widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		widths[widest] = max(minWidths[widest], widths[widest]-excess)
+	}
+	return widths
+}
+
+// tableWidth returns the width of the columns and the gaps between them.
+func tableWidth(widths []int) int {
+	sum := 2 * (len(widths) - 1)
+	for _, w := range widths {
+		sum += w
+	}
+	return sum
+}
+
+// markup matches a word that is part of a raw JSON or XML response, which can be long and is not a name.
+var markup = regexp.MustCompile(`[{}<>]|":`)
+
+// longestName returns the width of the longest word in s that may be a name or an address.
+func longestName(s string) (width int) {
+	for word := range strings.FieldsSeq(s) {
+		if !markup.MatchString(word) {
+			width = max(width, text.StringWidthWithoutEscSequences(word))
+		}
+	}
+	return width
+}
+
+// trimLines removes trailing spaces, including those before a colour reset.
+func trimLines(s string) string {
+	lines := strings.Split(s, "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimRight(line, " ")
+		if coloured, ok := strings.CutSuffix(lines[i], text.EscapeReset); ok {
+			lines[i] = strings.TrimRight(coloured, " ") + text.EscapeReset
+		}
+	}
+	return strings.Join(lines, "\n")
+}

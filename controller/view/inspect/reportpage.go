@@ -1,0 +1,164 @@
+package inspect
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
+)
+
+// Page formats the report.
+func (r Report) Page() Document {
+	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
+		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
+	if h := r.Hold; h != nil {
+		head.Text = append(head.Text, fmt.Sprintf("It has been held (blocked) since %s with reason %s: %s", r.clock(timeOf(h.Since)), h.Why(), cmdline.EndSentence(h.Message)))
+	}
+	origin := "the start of the failure"
+	if r.FailedAt.Equal(r.OpenedAt) {
+		origin = "the opening of the case"
+	}
+	head.Text = append(head.Text, fmt.Sprintf("All times are UTC. The outcome and the milestones count from %s, at %s.", origin, r.clock(r.FailedAt)))
+	if r.Summary {
+		head.Text = append(head.Text, "This case is old, so only a summary is stored.")
+	}
+	if r.Problem != "" {
+		head.Text = append(head.Text, r.Problem)
+	}
+	page := Document{head, r.phasesPart(), r.timelinePart()}
+	for _, part := range []Section{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
+		if len(part.Rows)+len(part.Text) > 0 {
+			page = append(page, part)
+		}
+	}
+	return append(page, r.policyParts()...)
+}
+
+func (r Report) phasesPart() Section {
+	p := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
+	for _, h := range r.Phases {
+		p.Rows = append(p.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
+	}
+	return p
+}
+
+func (r Report) timelinePart() Section {
+	p := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
+	for _, e := range r.Timeline {
+		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
+		if e.Severity != "Info" {
+			row.Tone = Alarming
+		}
+		p.Rows = append(p.Rows, row)
+	}
+	return p
+}
+
+func (r Report) workloadsPart() Section {
+	p := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
+	for _, w := range r.Workloads {
+		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
+		switch {
+		case w.RunsSince != nil:
+			row.Cells[3], row.Cells[4] = r.clock(*w.RunsSince), w.Lasted(*w.RunsSince)
+		case w.Down:
+			row.Tone = Alarming
+			row.Cells[3] = "waiting for " + w.WaitsFor
+		}
+		p.Rows = append(p.Rows, row)
+	}
+	return p
+}
+
+// evidencePart merges consecutive equal readings into one row.
+func (r Report) evidencePart() Section {
+	p := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
+	times := 0
+	for i := range r.Evidence {
+		e := &r.Evidence[i]
+		answer := e.Raw
+		if e.Failure != nil {
+			answer = e.Failure.Kind + ": " + e.Failure.Message
+		}
+		said := []string{e.Provider, e.Said(), e.Identity, answer}
+		at := r.clock(e.AskedAt.Time)
+		if last := len(p.Rows) - 1; last >= 0 && slices.Equal(p.Rows[last].Cells[3:], said) {
+			times++
+			p.Rows[last].Cells[1], p.Rows[last].Cells[2] = at, fmt.Sprint(times)
+			continue
+		}
+		times = 1
+		p.Rows = append(p.Rows, Row{Cells: append([]string{at, at, "1"}, said...)})
+	}
+	return p
+}
+
+func (r Report) actionsPart() Section {
+	p := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
+	for _, d := range r.Actions {
+		p.Rows = append(p.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
+	}
+	return p
+}
+
+func (r Report) disruptionPart() Section {
+	p, d := Section{Title: "Disruption"}, r.Disruption
+	if d == nil {
+		return p
+	}
+	p.Text = []string{fmt.Sprintf("Pods to evict: %d. Pods that tolerate the taint: %d. Volumes to detach: %d.", total(d.Pods), total(d.Staying), total(d.Volumes))}
+	if r.ClosedAt != nil && r.TaintedAt.IsZero() {
+		p.Text = []string{fmt.Sprintf("Pods on the node: %d. Volumes: %d.", total(d.Pods)+total(d.Staying), total(d.Volumes))}
+	}
+	if d.Problem != "" {
+		p.Text = append(p.Text, d.Problem)
+	}
+	p.Head = []string{"object", "pods", "disruptions allowed"}
+	for _, o := range d.Controllers {
+		p.Rows = append(p.Rows, Row{Cells: []string{o.Kind + " " + o.Name, fmt.Sprint(o.Pods), ""}})
+	}
+	for _, b := range d.Budgets {
+		row := Row{Cells: []string{"PodDisruptionBudget " + b.Name, fmt.Sprint(b.Pods), fmt.Sprintf("%d before, %d now", b.AllowedBefore, b.AllowedNow)}}
+		if b.AllowedNow <= 0 {
+			row.Tone = Alarming
+		}
+		p.Rows = append(p.Rows, row)
+	}
+	return p
+}
+
+// policyParts shows the first policy in full, then only the changes.
+func (r Report) policyParts() Document {
+	var page Document
+	before := map[string]string{}
+	for _, in := range r.Policies {
+		p := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
+		names := slices.Sorted(maps.Keys(in.Policy))
+		for name := range before {
+			if _, still := in.Policy[name]; !still {
+				names = append(names, name)
+			}
+		}
+		for _, name := range names {
+			if in.Policy[name] != before[name] {
+				p.Rows = append(p.Rows, Row{Cells: []string{name, dash(in.Policy[name])}})
+			}
+		}
+		page = append(page, p)
+		before = in.Policy
+	}
+	return page
+}
+
+func total(n *v1alpha1.Names) int32 {
+	if n == nil {
+		return 0
+	}
+	return n.Total
+}
+
+// clock formats a time, with its date if that differs from the one in the report's title.
+func (r Report) clock(t time.Time) string { return Clock(t, r.OpenedAt) }

@@ -1,0 +1,255 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// stripSpans removes the spans that prevent line breaks within the words of a command.
+var stripSpans = strings.NewReplacer("<span>", "", "</span>", "")
+
+func contains(t *testing.T, body string, wanted ...string) {
+	t.Helper()
+	body = stripSpans.Replace(body)
+	for _, want := range wanted {
+		if !strings.Contains(body, want) {
+			t.Errorf("the page does not say %q:\n%s", want, body)
+		}
+	}
+}
+
+func TestFleet(t *testing.T) {
+	unresponsive := healthyNode("node-3", "zone-b")
+	unresponsive.Ready = fencing.ReadyUnknown
+	late := healthyNode("node-4", "zone-b")
+	late.Late = true
+	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1")}, machines: map[string]string{"node-1": "", "node-2": "no route", "node-5": ""}},
+		healthyNode("node-1", "zone-a"), healthyNode("node-2", "zone-a"), unresponsive, late, healthyNode("node-5", ""), healthyNode("node-6", ""))
+	status, body := s.get(t, "/fleet")
+	if status != http.StatusOK {
+		t.Errorf("got status %d, want 200", status)
+	}
+	contains(t, body, "<title>1 node needs attention", "2 nodes are unresponsive, and no case is open for them", "3 of 6 nodes healthy: 1 not fenceable, 1 not checked, 1 fenceable.",
+		`<a href="/fleet/cases/node-1-0123456789">node-1</a>`, `<code class="command">nodefence confirm-off node-1 --reason WHY</code>`, "Failure domains", "No failure domain", "If these nodes failed now",
+		`<meta http-equiv="refresh"`, `href="/fleet?still=1"`)
+	if _, body := s.get(t, "/fleet?still"); strings.Contains(body, "http-equiv") {
+		t.Error("the page refreshes itself despite ?still")
+	}
+}
+
+// TestBrokenCase checks that an unreadable case does not hide the others.
+func TestBrokenCase(t *testing.T) {
+	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1"), openCase("node-2")}, broken: "node-2-0123456789"}, healthyNode("node-1", ""), healthyNode("node-2", ""))
+	status, body := s.get(t, "/fleet")
+	if status != http.StatusOK {
+		t.Errorf("got status %d, want 200", status)
+	}
+	contains(t, body, "<title>2 nodes need attention", "Check that the BMC or provider has power", "More nodes need attention", "node-2-0123456789")
+}
+
+// TestOutages checks that the overview shows a failing channel with its remedy, and escapes the service's response.
+func TestOutages(t *testing.T) {
+	at := time.Date(2026, 1, 1, 2, 10, 0, 0, time.UTC)
+	api := &apiServer{}
+	if _, body := newSite(t, api).get(t, "/fleet"); strings.Contains(body, "Notifications") || !strings.Contains(body, "No action needed now") {
+		t.Error("the page reports a problem, although all channels work")
+	}
+	api.outages = []message.ChannelOutage{
+		{Channel: "oncall", Since: at, Tried: at.Add(time.Hour), Answer: "status 403 <script>", Remedy: "Look at the Secret.", Waiting: 3},
+		{Channel: "mail", Partly: true, Since: at, Tried: at, Answer: "code 550", Remedy: "Look for it."},
+	}
+	_, body := newSite(t, api).get(t, "/fleet")
+	contains(t, body, "<title>Notifications are failing", "oncall", "02:10:00", "No notifications are being delivered.", "status 403 &lt;script&gt;", "3 messages are queued", "Look at the Secret.",
+		"nodefence notify test oncall", "Some notifications are not being delivered")
+}
+
+// TestUnresponsiveNodeWithoutCase checks that the overview warns about unresponsive nodes that have no case.
+func TestUnresponsiveNodeWithoutCase(t *testing.T) {
+	unresponsive := healthyNode("node-1", "")
+	unresponsive.Ready = fencing.ReadyUnknown
+	_, body := newSite(t, &apiServer{}, unresponsive).get(t, "/fleet")
+	contains(t, body, "1 node is unresponsive, and no case is open for it", "nodefence may have no leader")
+	_, body = newSite(t, &apiServer{}, healthyNode("node-1", "")).get(t, "/fleet")
+	contains(t, body, "No action needed now", "1 of 1 node healthy")
+}
+
+func TestNodesAreFound(t *testing.T) {
+	var nodes []Node
+	machines := map[string]string{}
+	for i := range 1200 {
+		name := fmt.Sprintf("node-%04d", i)
+		nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%3)))
+		machines[name] = ""
+	}
+	machines["node-0007"] = "no route"
+	s := newSite(t, &apiServer{machines: machines, watchdogs: map[string]string{"node-0007": "not covered: virtual", "node-0008": "covered, with a bound of 46s"}}, nodes...)
+	for query, want := range map[string]string{
+		"?text=0007":                      "Watchdog: not covered: virtual. no route",
+		"?text=0008":                      "Watchdog: covered, with a bound of 46s.",
+		"":                                "1200 nodes found; the first 500 are shown.",
+		"?text=zone-1":                    "400 nodes found.",
+		"?text=NODE-0007":                 "1 node found.",
+		"?condition=not+fenceable":        "node-0007",
+		"?condition=fenceable&text=-0007": "0 nodes found.",
+	} {
+		if _, body := s.get(t, "/fleet/nodes"+query); !strings.Contains(body, want) {
+			t.Errorf("%s does not say %q", query, want)
+		}
+	}
+}
+
+func TestCase(t *testing.T) {
+	c := openCase("node-1")
+	c.Status.Verdict.Message = `<script>alert("from a BMC")</script>`
+	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
+	status, body := s.get(t, "/fleet/cases/"+c.Name)
+	if status != http.StatusOK || strings.Contains(body, "<script>") {
+		t.Errorf("got status %d, want 200 and the BMC's message escaped: %s", status, body)
+	}
+	contains(t, body, "Case of node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)
+	for _, path := range []string{"/fleet/cases/none", "/fleet/cases/..%2f..%2fsecrets", "/fleet/none"} {
+		if status, _ := s.get(t, path); status != http.StatusNotFound {
+			t.Errorf("%s: got status %d, want 404", path, status)
+		}
+		if status, _ := s.get(t, "/fleet/cases/"+c.Name); status != http.StatusOK {
+			t.Errorf("after %s: got status %d for the case, want 200", path, status)
+		}
+	}
+}
+
+// TestManyCases checks that a long history is read as a table, without a request for each case.
+func TestManyCases(t *testing.T) {
+	api := &apiServer{}
+	for i := range 700 {
+		c := openCase(fmt.Sprintf("node-%d", i))
+		if i > 30 {
+			c.Status.State = "Closed"
+		}
+		api.cases = append(api.cases, c)
+	}
+	s := newSite(t, api)
+	for range 5 {
+		if status, _ := s.get(t, "/fleet"); status != http.StatusOK {
+			t.Fatalf("got status %d, want 200", status)
+		}
+	}
+	// Expect one page of machines, two pages of cases, and one request for each case that is shown in full.
+	if asked := api.requests.Load(); asked > 3+maxOpenInFull+maxClosedInFull {
+		t.Errorf("got %d API requests, want at most %d", asked, 3+maxOpenInFull+maxClosedInFull)
+	}
+	if status, body := s.get(t, "/fleet/cases/"+api.cases[650].Name); status != http.StatusOK || !strings.Contains(body, "node-650") {
+		t.Errorf("got status %d for a case that is only in the table, want 200 and its page", status)
+	}
+}
+
+// TestLargeOutage checks that the overview stays small and needs few API requests when 5,000 nodes fail.
+func TestLargeOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lost = 5000
+		api := &apiServer{machines: map[string]string{}}
+		nodes := make([]Node, 0, lost)
+		for i := range lost {
+			name := fmt.Sprintf("node-%d", i)
+			api.cases = append(api.cases, openCase(name))
+			nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%5)))
+		}
+		status, body := newVirtualSite(t, api, nodes...).get(t, "/fleet")
+		if status != http.StatusOK || len(body) > 64<<10 || api.requests.Load() > lost/50 {
+			t.Errorf("got status %d and %d bytes after %d API requests, want 200 and at most 64 KiB after at most %d", status, len(body), api.requests.Load(), lost/50)
+		}
+		contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
+	})
+}
+
+// TestAPIServerFails checks that an API server failure results in status 502, and that only the log has the details.
+func TestAPIServerFails(t *testing.T) {
+	const inside = "what only the log may say"
+	for name, misbehave := range map[string]http.HandlerFunc{
+		"forbids":      func(w http.ResponseWriter, _ *http.Request) { http.Error(w, inside, http.StatusForbidden) },
+		"invalid JSON": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, inside) },
+		"no table":     func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"List","items":[]}`) },
+		"half a table": func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprint(w, `{"kind":"Table","rows":[{"cells":["a",null,7]},{}]}`) // no columns, no objects
+		},
+		"hangs up": func(w http.ResponseWriter, _ *http.Request) {
+			if c, _, err := w.(http.Hijacker).Hijack(); err == nil {
+				_ = c.Close()
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, &apiServer{misbehave: misbehave}, healthyNode("node-1", ""))
+			status, body := s.get(t, "/fleet")
+			if name == "half a table" {
+				contains(t, body, "1 not checked")
+				return
+			}
+			if status != http.StatusBadGateway || strings.Contains(body, inside) {
+				t.Errorf("got status %d, want 502 without details: %s", status, body)
+			}
+			if s.logs.FilterMessage("cannot read the data for a page").Len() != 1 {
+				t.Errorf("got the log %v, want one entry for the failure", s.logs.All())
+			}
+		})
+	}
+}
+
+// TestClientDisconnects checks that a hanging API request is cancelled when the client disconnects.
+func TestClientDisconnects(t *testing.T) {
+	ctx, disconnect := context.WithCancel(t.Context())
+	defer disconnect()
+	var first sync.Once
+	gone := make(chan struct{})
+	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) {
+		disconnect()
+		<-r.Context().Done()
+		first.Do(func() { close(gone) })
+	}})
+	server := httptest.NewServer(s)
+	defer server.Close()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/fleet", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if res, err := server.Client().Do(r); err == nil {
+		_ = res.Body.Close()
+		t.Error("got a response, want a cancellation")
+	}
+	<-gone
+}
+
+func TestBar(t *testing.T) {
+	d := domainView{}
+	for i := range 5000 {
+		n := nodeView{Node: Node{Name: fmt.Sprint(i)}, Condition: Fenceable}
+		switch i {
+		case 0:
+			n.Condition = InCase
+		case 1, 2:
+			n.Condition = NotFenceable
+		}
+		d.Nodes = append(d.Nodes, n)
+	}
+	d.Parts = countConditions(d.Nodes)
+	end := 0
+	for _, s := range d.Bar() {
+		if s.From != end || s.Width < 12 {
+			t.Errorf("got segment %+v, want it to start at %d and be at least 12 wide", s, end)
+		}
+		end = s.From + s.Width
+	}
+	if end != 1000 {
+		t.Errorf("the bar ends at %d, want 1000", end)
+	}
+}
