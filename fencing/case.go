@@ -64,11 +64,11 @@ func (c Case) ReportedOff() bool { return c.Open() && (c.readsOff() || c.Taint.o
 // Explained reports whether the node's failure does not suggest a network problem: its machine is
 // proved off, or it was empty and drained or shut down (S6). A storage fence explains nothing.
 func (c Case) Explained(n NodeFacts) bool {
-	parked := c.heldEmpty() && (n.Draining() || !c.ShutdownAt.IsZero())
+	drained := c.heldEmpty() && (n.Draining() || !c.ShutdownAt.IsZero())
 	stillOff := !c.ProvedOffAt.IsZero() && c.Verdict.Reason == ReasonOffNotProved // A new leader repeats the proof.
 	taintedAsOff := c.Taint.on() && !c.Verdict.Kind.alive() && !c.Storage.Stands()
 	off := c.Verdict.Kind == VerdictOff || stillOff || taintedAsOff
-	return c.Open() && (off || parked)
+	return c.Open() && (off || drained)
 }
 
 // PoweredOff reports whether nodefence may have powered the machine off in this case. Such a machine counts against

@@ -155,8 +155,8 @@ func TestExplained(t *testing.T) {
 	}
 }
 
-// TestParked checks that a node counts as parked before it is NotReady only if it is both empty and cordoned (S6).
-func TestParked(t *testing.T) {
+// TestDrainedAndEmpty checks that a node counts as drained and empty before it is NotReady only if it is both empty and cordoned (S6).
+func TestDrainedAndEmpty(t *testing.T) {
 	empty := fencing.Workloads{Known: true, Leaving: []string{"kube-system/proxy-1"}, Idle: 1}
 	for _, k := range []struct {
 		name string

@@ -47,9 +47,9 @@ func TestCheckCrashDump(t *testing.T) {
 	}
 }
 
-// TestCheckOrdered checks that a detector's order replaces the grace period of a hung machine, but not of a rebooting
+// TestCheckDetectorRequest checks that a detector's request replaces the grace period of a hung machine, but not of a rebooting
 // one. The detector's own Lease is not a claim, but any other Lease is.
-func TestCheckOrdered(t *testing.T) {
+func TestCheckDetectorRequest(t *testing.T) {
 	p, c, o := poweringOff(t)
 	p.PowerOffAfter = time.Hour
 	o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(60)}}
@@ -58,13 +58,13 @@ func TestCheckOrdered(t *testing.T) {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	for _, v := range []violation{
-		{"no order", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
-		{"no order, and the Lease is held", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
-		{"an order from an earlier outage", "S5", "NotReady for", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+		{"no request", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
+		{"no request, and the Lease is held", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.DetectorRequests = nil }},
+		{"a request from an earlier outage", "S5", "NotReady for", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			c.NotReadySince = o.Now.Add(-59 * time.Second)
 		}},
-		{"an order that predates the case, and a new leader", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		{"a request that predates the case, and a new leader", "S5", "NotReady for", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.DetectorRequests = []fencing.DetectorRequest{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			o.Node.NotReadySeenAt = o.Now.Add(-59 * time.Second)
 		}},

@@ -7,9 +7,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestOrdersAreAnsweredOnTime keeps a node in one situation, and decides only when Decide asks to. It checks when the
-// order is first declined.
-func TestOrdersAreAnsweredOnTime(t *testing.T) {
+// TestDetectorRequestsAreAnsweredOnTime keeps a node in one situation, and decides only when Decide asks to. It checks when the
+// request is first declined.
+func TestDetectorRequestsAreAnsweredOnTime(t *testing.T) {
 	const start, never = 100, -1
 	for name, tc := range map[string]struct {
 		change func(*fencing.Policy, *fencing.Observation)

@@ -112,7 +112,7 @@ func (p DrainCandidate) Up(now time.Time) bool {
 // DrainAction is an action on a degraded node.
 type DrainAction uint8
 
-// The treatments. The zero value is none.
+// The drain actions. The zero value is none.
 const (
 	NoDrainAction DrainAction = iota
 	// SetCordon cordons and marks the node in one step (S9).
@@ -138,10 +138,10 @@ type DrainDecision struct {
 func (i DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
 	sign := p.sign(c.Now)
 	well := len(i.Signs) == 0 || (len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnhealthyAt) >= i.WellFor)
-	hands := i.whyExempt(p)
+	exempt := i.whyExempt(p)
 	switch {
-	case p.Cordon.Marked() && hands != "":
-		return DrainDecision{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + hands}
+	case p.Cordon.Marked() && exempt != "":
+		return DrainDecision{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + exempt}
 	case p.Cordon.Marked() && (well || !i.Drain):
 		return DrainDecision{Do: EndCordon}
 	case well:
@@ -154,8 +154,8 @@ func (i DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
 		return DrainDecision{}
 	case i.PowerOff && p.Cordon == OurCordon && !p.Up(c.Now): // Its case reports it.
 		return DrainDecision{}
-	case hands != "":
-		return notDrained(sign, hands)
+	case exempt != "":
+		return notDrained(sign, exempt)
 	}
 	if why := i.noDrain(p, c); why != "" {
 		return notDrained(sign, why)

@@ -32,13 +32,13 @@ func newDegradedGroup() *degradedGroup {
 	return w
 }
 
-func TestTreat(t *testing.T) {
+func TestDrainDecisions(t *testing.T) {
 	const none, set, evict, yield, end = fencing.NoDrainAction, fencing.SetCordon, fencing.EvictPods, fencing.YieldCordon, fencing.EndCordon
 	claim := []fencing.Claim{{By: "medik8s-lease", Holder: "a"}}
 	for _, c := range []struct {
 		name   string
 		change func(*degradedGroup)
-		// The expected treatments without a cordon, with our cordon and with a lifted one, and the expected message without a
+		// The expected actions without a cordon, with our cordon and with a lifted one, and the expected message without a
 		// cordon.
 		free, ours, lifted fencing.DrainAction
 		message            string
@@ -85,7 +85,7 @@ func TestTreat(t *testing.T) {
 			}
 			got := w.Decide(*w.DrainCandidate, w.counts)
 			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.message) || (got.Reason == "") != (c.message == "")) {
-				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
+				t.Errorf("%s, cordon %d: got %+v, want action %d", c.name, cordon, got, want)
 			}
 		}
 	}

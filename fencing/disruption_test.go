@@ -8,25 +8,25 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// inquiry describes a node with a database, a web server and an exhausted disruption budget.
-func inquiry() *fencing.OwnerLookup {
+// sampleLookup describes a node with a database, a web server and an exhausted disruption budget.
+func sampleLookup() *fencing.OwnerLookup {
 	return &fencing.OwnerLookup{
 		Owners:  []fencing.Owner{{Kind: "Deployment", Name: "a/web", Pods: 2}, {Kind: "StatefulSet", Name: "b/db", Pods: 1}},
 		Budgets: []fencing.PDBRecord{{Name: "a/web", Pods: 2, Before: 1, Now: 1}, {Name: "b/db", Pods: 1}},
 	}
 }
 
-func withInquiry(o *fencing.Observation) { o.OwnerLookup = inquiry() }
+func withLookup(o *fencing.Observation) { o.OwnerLookup = sampleLookup() }
 
 // TestDisruptionIsRecorded checks that the disruption is recorded when the node becomes NotReady, and that it keeps the
 // pods whose volumes are still attached.
 func TestDisruptionIsRecorded(t *testing.T) {
 	p := policy()
-	early := decide(p, fencing.Case{}, 20, func(o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue; withInquiry(o) })
+	early := decide(p, fencing.Case{}, 20, func(o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue; withLookup(o) })
 	if !early.Case.Open() || !early.Case.Disruption.RecordedAt.IsZero() {
 		t.Fatalf("while the node is Ready: got the state %s and %+v, want an open case without a record", early.Case.State, early.Case.Disruption)
 	}
-	c := decide(p, early.Case, 50, withInquiry).Case
+	c := decide(p, early.Case, 50, withLookup).Case
 	want := fencing.Disruption{
 		RecordedAt: at(50), Pods: fencing.Names{Total: 1, First: []string{"db-0"}}, Volumes: fencing.Names{Total: 1, First: []string{"vol-1"}},
 		Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "b/db", Pods: 1}, {Kind: "Deployment", Name: "a/web", Pods: 2}}, OwnersTotal: 2,
@@ -44,13 +44,13 @@ func TestDisruptionIsRecorded(t *testing.T) {
 
 func TestDisruptionFollowsTheWorkloads(t *testing.T) {
 	p := policy()
-	c := decide(p, fencing.Case{}, 50, withInquiry).Case
+	c := decide(p, fencing.Case{}, 50, withLookup).Case
 	more := decide(p, c, 55, func(o *fencing.Observation) {
 		o.Workloads.Leaving = []string{"db-0", "web-0"}
-		o.OwnerLookup = &fencing.OwnerLookup{Owners: inquiry().Owners[:1], Budgets: []fencing.PDBRecord{{Name: "a/web", Pods: 3}}}
+		o.OwnerLookup = &fencing.OwnerLookup{Owners: sampleLookup().Owners[:1], Budgets: []fencing.PDBRecord{{Name: "a/web", Pods: 3}}}
 	}).Case.Disruption
 	wantEqual(t, more.Pods.First, []string{"db-0", "web-0"})
-	wantEqual(t, more.Owners, inquiry().Owners[:1])
+	wantEqual(t, more.Owners, sampleLookup().Owners[:1])
 	wantEqual(t, more.Budgets, []fencing.PDBRecord{{Name: "a/web", Pods: 3, Before: 1}})
 
 	empty := func(o *fencing.Observation) { o.Workloads = fencing.Workloads{Known: true} }
@@ -94,7 +94,7 @@ func TestTaintEntryNamesWorkloads(t *testing.T) {
 		"budgets: not allowed to": {"budgets: not allowed to"},
 	} {
 		d := decide(p, c, 51, func(o *fencing.Observation) {
-			o.OwnerLookup = inquiry()
+			o.OwnerLookup = sampleLookup()
 			o.OwnerLookup.Problem = problem
 			o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
 		})
@@ -111,7 +111,7 @@ func TestTaintEntryNamesWorkloads(t *testing.T) {
 // The record is cleared once the node's pods have left.
 func TestDrainWaits(t *testing.T) {
 	p := policy()
-	c := decide(p, fencing.Case{}, 50, withInquiry).Case
+	c := decide(p, fencing.Case{}, 50, withLookup).Case
 	drain := fencing.Drain{Node: "node-2", Budget: "b/db", Pods: 1}
 	waits := func(o *fencing.Observation) {
 		o.AllowedNow = map[string]int{"b/db": 0}

@@ -11,7 +11,7 @@ import (
 
 // A machine that is on gets its time to boot (S5), and longer while a network failure is likely (S6). The last heartbeat
 // is at second 0. The node is NotReady, and the machine is first seen on, at second 15.
-func TestStarts(t *testing.T) {
+func TestWaitForARestart(t *testing.T) {
 	type change = func(*fencing.Case, *fencing.Observation)
 	starts := func(k fencing.RestartHistory) change {
 		return func(_ *fencing.Case, o *fencing.Observation) {
@@ -51,9 +51,9 @@ func TestStarts(t *testing.T) {
 	}
 }
 
-// TestStartsLearn checks that a provider is known to report restarts only if its reset time changes with each boot,
+// TestRestartHistoryLearn checks that a provider is known to report restarts only if its reset time changes with each boot,
 // and never within one.
-func TestStartsLearn(t *testing.T) {
+func TestRestartHistoryLearn(t *testing.T) {
 	type report struct {
 		boot  string
 		reset float64

@@ -8,10 +8,10 @@ import (
 )
 
 // offWithChassisOn returns Off readings of a machine whose chassis reports On.
-func offWithChassisOn(from, to float64, awake time.Duration) []fencing.Reading {
+func offWithChassisOn(from, to float64, uptime time.Duration) []fencing.Reading {
 	rs := offReadings(from, to)
 	for i := range rs {
-		rs[i].Hints.Conflict, rs[i].Hints.ChassisOn, rs[i].Hints.Uptime = "its chassis says On", true, awake
+		rs[i].Hints.Conflict, rs[i].Hints.ChassisOn, rs[i].Hints.Uptime = "its chassis says On", true, uptime
 	}
 	return rs
 }

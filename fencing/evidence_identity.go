@@ -28,10 +28,10 @@ func (e Expectation) Learn(r Reading) (taught Identity) {
 	if all, _ := e.Match(r.Identity); doubtful || known != IdentityProved || all != IdentityProved {
 		return Identity{}
 	}
-	keep := func(into *string, told string, usable bool) {
-		told = strings.TrimSpace(told)
-		if usable && len(told) <= MaxLearned {
-			*into = told
+	keep := func(into *string, reported string, usable bool) {
+		reported = strings.TrimSpace(reported)
+		if usable && len(reported) <= MaxLearned {
+			*into = reported
 		}
 	}
 	keep(&taught.UUID, r.Identity.UUID, UsableUUID(r.Identity.UUID) && !e.SharedUUID)

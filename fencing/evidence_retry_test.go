@@ -110,12 +110,12 @@ func TestCheckVerifiesAnExcusedFailure(t *testing.T) {
 // excuse it. Without the power watch, the case's first reading is 15 s after the kubelet stops.
 func TestRestartIsNeverExcused(t *testing.T) {
 	for _, settings := range []string{"policy mode=Confirm", "policy watch=5s fast=true", "policy watch=15s"} {
-		for _, away := range []int{20, 27, 60} {
-			for before := 1; before < away-15; before++ {
-				expectTranscript(t, fmt.Sprintf("%s; run %ds; bmc restarts away=%ds wakes=100s; run %ds; kubelet stops; run 4m", settings, 60-before, away, before), "Unreachable", "→ Taint")
+		for _, unreachableFor := range []int{20, 27, 60} {
+			for before := 1; before < unreachableFor-15; before++ {
+				expectTranscript(t, fmt.Sprintf("%s; run %ds; bmc restarts away=%ds wakes=100s; run %ds; kubelet stops; run 4m", settings, 60-before, unreachableFor, before), "Unreachable", "→ Taint")
 			}
 			for after := 1; after <= 25; after++ {
-				expectTranscript(t, fmt.Sprintf("%s; kubelet stops; run %ds; bmc restarts away=%ds wakes=100s; run 4m", settings, after, away), "Unreachable", "→ Taint")
+				expectTranscript(t, fmt.Sprintf("%s; kubelet stops; run %ds; bmc restarts away=%ds wakes=100s; run 4m", settings, after, unreachableFor), "Unreachable", "→ Taint")
 			}
 		}
 	}

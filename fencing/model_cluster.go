@@ -32,7 +32,7 @@ type Counts struct {
 	Nodes int `json:"Nodes"`
 	// NotReady includes the case's own node.
 	NotReady int `json:"NotReady"`
-	// Late counts the Ready nodes that have not renewed their Lease for LateAfter.
+	// Late counts the Ready nodes that have not renewed their Lease for UnresponsiveAfter.
 	Late int `json:"Late"`
 	// Fenced counts the Ready nodes that still have an out-of-service taint.
 	Fenced int `json:"Fenced"`
@@ -160,7 +160,7 @@ type QuorumFacts struct {
 	// Busy names another control plane node that is unhealthy or whose case is in action, or is
 	// empty.
 	Busy string `json:"Busy"`
-	// Announced counts the members in Sound that may go down soon, because they are claimed, paused, shutting down or recently
+	// Announced counts the members in HealthyMembers that may go down soon, because they are claimed, paused, shutting down or recently
 	// cordoned. AnnouncedOn names one of them.
 	Announced   int    `json:"Announced,omitzero"`
 	AnnouncedOn string `json:"AnnouncedOn,omitzero"`
@@ -177,7 +177,7 @@ type DetectorRequest struct {
 	By string `json:"By"`
 	// Holder is the detector's holder identity in the node's remediation Lease, or empty.
 	Holder string `json:"Holder"`
-	// At is when the order was made, by the controller's clock.
+	// At is when the request was made, by the controller's clock.
 	At time.Time `json:"At"`
 	// CurrentStep is set if the detector runs Medik8s' remediators one at a time, and is known to be
 	// waiting for nodefence. Their taints are then left from earlier steps, and claim nothing (S8).

@@ -27,8 +27,8 @@ type history struct {
 	intended, ended      time.Time
 	// grants lists the granted requests.
 	grants []grant
-	// wrong marks the providers that reported a running machine as off, and have not reported On since.
-	wrong map[string]bool
+	// falseOff marks the providers that reported a running machine as off, and have not reported On since.
+	falseOff map[string]bool
 }
 
 // reportsPower reports whether the reading shows power for a machine whose identity is proved.
@@ -272,7 +272,7 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 // read Off.
 func (h *history) corroborated(p fencing.Policy, o fencing.Observation, source fencing.Source, run []observed) bool {
 	n, d := source.Neighbours, o.Cluster.Domain
-	if h.wrong[source.Provider] || n.FalseOff > 1 || n.FalseOff == 1 && n.On+n.Pending == 0 {
+	if h.falseOff[source.Provider] || n.FalseOff > 1 || n.FalseOff == 1 && n.On+n.Pending == 0 {
 		return false // the path has reported this machine or a reference machine falsely
 	}
 	if h.followsOwnPowerOff(p, source, run[0]) {
@@ -322,7 +322,7 @@ func (h *history) take(o fencing.Observation) {
 		h.ended, h.accepted = r.EndedAt, r.Failure.Kind == fencing.NoFailure
 	}
 	if h.readings == nil {
-		h.readings, h.wrong = map[string][]observed{}, map[string]bool{}
+		h.readings, h.falseOff = map[string][]observed{}, map[string]bool{}
 	}
 	for _, source := range o.Sources {
 		// Readings from before the clock was set back cannot be compared with new ones.
@@ -332,12 +332,12 @@ func (h *history) take(o fencing.Observation) {
 			all[n-1].setBack = true
 		}
 		if !source.ContradictedSince.IsZero() && !slices.ContainsFunc(all, func(r observed) bool { return r.reportsPower(source) && r.AskedAt.After(source.ContradictedSince) }) {
-			h.wrong[source.Provider] = true
+			h.falseOff[source.Provider] = true
 		}
 		if r := source.Reading; r != nil && (len(all) == 0 || r.AskedAt.After(all[len(all)-1].AskedAt)) {
 			all = append(all, observed{Reading: *r, lease: o.Lease, source: source})
 			if all[len(all)-1].reportsPower(source) {
-				h.wrong[source.Provider] = false
+				h.falseOff[source.Provider] = false
 			}
 		}
 		h.readings[source.Provider] = all

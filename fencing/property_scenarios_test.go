@@ -17,9 +17,9 @@ func TestDrawnScenarios(t *testing.T) {
 	}
 	taints := 0
 	for seed := range seeds {
-		file, wrong, err := scenario.Play(seed)
-		if err != nil || len(wrong) > 0 {
-			t.Errorf("seed %d: got error %v and the violations %q, want neither\n%s", seed, err, wrong, file)
+		file, violations, err := scenario.Play(seed)
+		if err != nil || len(violations) > 0 {
+			t.Errorf("seed %d: got error %v and the violations %q, want neither\n%s", seed, err, violations, file)
 		}
 		taints += strings.Count(file, "node    tainted")
 	}

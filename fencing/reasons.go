@@ -50,7 +50,7 @@ const (
 	alertContradiction holdAlert = "NodefenceContradiction"
 )
 
-// holdAnswer says what a detector's order is told while a hold blocks the case.
+// holdAnswer is the answer to a detector's request while a hold blocks the case.
 type holdAnswer uint8
 
 const (
@@ -149,7 +149,7 @@ func (r Reason) RemedyWhenHealthy(node string) string {
 	return sentences(node, w.first, w.then)
 }
 
-// FirstStep returns the first sentence of Remedy and Mend, which makes sense on its own.
+// FirstStep returns the first sentence of Remedy and RemedyWhenHealthy, which makes sense on its own.
 func (r Reason) FirstStep(node string) string { return sentences(node, reasonTable[r].first) }
 
 // sentences joins the parts that are not empty, and replaces NODE with node if that is set.

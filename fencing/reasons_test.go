@@ -139,11 +139,11 @@ func TestFailureReasons(t *testing.T) {
 	}
 }
 
-// TestMend checks that the remedy for a healthy node never suggests a manual confirmation.
-func TestMend(t *testing.T) {
+// TestRemedyWhenHealthy checks that the remedy for a healthy node never suggests a manual confirmation.
+func TestRemedyWhenHealthy(t *testing.T) {
 	for _, r := range fencing.Reasons() {
-		if mend := r.RemedyWhenHealthy("node-3"); strings.Contains(mend, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
-			t.Errorf("%s: got %q, want a prefix of the remedy without confirm-off", r, mend)
+		if remedy := r.RemedyWhenHealthy("node-3"); strings.Contains(remedy, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), remedy) {
+			t.Errorf("%s: got %q, want a prefix of the remedy without confirm-off", r, remedy)
 		}
 	}
 }

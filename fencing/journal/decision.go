@@ -68,7 +68,7 @@ func (o Outcome) String() string {
 	return text
 }
 
-// Same reports whether two outcomes are equal apart from Said, which may differ between versions.
+// Same reports whether two outcomes are equal apart from NewEntries, which may differ between versions.
 func (o Outcome) Same(other Outcome) bool {
 	return o.State == other.State && o.Verdict == other.Verdict && o.VerdictReason == other.VerdictReason && o.Held == other.Held &&
 		slices.Equal(o.Actions, other.Actions)

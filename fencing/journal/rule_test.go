@@ -10,9 +10,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// TestPartsAtNamesTheRule replays every scenario's decisions with one setting changed. Each differing decision must
+// TestDifferingDecisionsNameTheirRule replays every scenario's decisions with one setting changed. Each differing decision must
 // name a rule, and the setting's own rule must be the most frequent.
-func TestPartsAtNamesTheRule(t *testing.T) {
+func TestDifferingDecisionsNameTheirRule(t *testing.T) {
 	for setting, c := range map[string]struct {
 		change func(*fencing.Policy)
 		rule   string
@@ -43,7 +43,7 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 	}
 }
 
-func TestPartsAt(t *testing.T) {
+func TestDivergingRule(t *testing.T) {
 	off := journal.Outcome{State: fencing.Suspected, Verdict: fencing.VerdictOff, VerdictReason: fencing.ReasonProvedOff}
 	with := func(change func(*journal.Outcome)) journal.Outcome {
 		o := off

@@ -35,7 +35,7 @@ func (w *World) copyAlone() *World {
 type Facts struct {
 	// Now is the simulated time.
 	Now time.Time
-	// Power is the machine's real power state. Speaks is true while its kubelet runs.
+	// Power is the machine's real power state. KubeletAlive is true while its kubelet runs.
 	Power  fencing.PowerState
 	Speaks bool
 	// Node is the Node object.

@@ -100,9 +100,9 @@ func (d *generator) repairAll() {
 	d.addLine("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
 }
 
-// Play runs the scenario that Draw generates from seed. It returns the file with its transcript,
+// Play runs the scenario that generate returns for seed. It returns the file with its transcript,
 // and any safety violations, including a taint or case that remains after the repair.
-func Play(seed uint64) (file string, wrong []string, err error) {
+func Play(seed uint64) (file string, violations []string, err error) {
 	var out strings.Builder
 	steps, err := Parse(strings.NewReader(Draw(seed)))
 	if err != nil {

@@ -68,11 +68,11 @@ func (w *World) show() {
 	if c.Detach.Message != "" && !c.Detach.AlertedAt.IsZero() {
 		w.printf("show    %s", cut(c.Detach.Message))
 	}
-	witnesses := c.Histories
-	if len(witnesses) == 0 {
-		witnesses = []fencing.PathHistory{{}}
+	histories := c.Histories
+	if len(histories) == 0 {
+		histories = []fencing.PathHistory{{}}
 	}
-	for _, v := range witnesses {
+	for _, v := range histories {
 		by := ""
 		if len(w.providers) > 1 {
 			by = " by " + v.Provider

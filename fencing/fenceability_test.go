@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-func TestJudgeReadiness(t *testing.T) {
+func TestJudgeFenceability(t *testing.T) {
 	type setting struct {
 		p           fencing.Policy
 		x           fencing.Expectation
