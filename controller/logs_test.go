@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// TestRepeatedLines checks that a message repeated for 5,000 nodes is sampled, and that other messages are not lost.
-func TestRepeatedLines(t *testing.T) {
+// TestSampledLogger checks that a message repeated for 5,000 nodes is sampled, and that other messages are not lost.
+func TestSampledLogger(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	log := zap.New(core)
 	retryLog := SampledLogger(log)

@@ -1,4 +1,4 @@
-// Package kube reads nodes, pods, volumes and budgets from caches or the API server, and makes
+// Package kube reads nodes, pods, volumes and PDBs from caches or the API server, and makes
 // nodefence's changes to them. It makes no decisions.
 //
 // This package is part of nodefence's implementation, and is not meant for other programs.

@@ -96,8 +96,8 @@ func (c ResourceClient[T, P]) Get(ctx context.Context, name string) (P, error) {
 // List reads all objects from the API server, page by page.
 func (c ResourceClient[T, P]) List(ctx context.Context) ([]P, error) { return c.Select(ctx, "") }
 
-// Select lists the objects that match a field selector, and possibly others (see Narrowed). With an
-// *UnreadableError, it still returns the readable objects.
+// Select lists the objects that match a field selector, and possibly others (see ListWithFallback). With an
+// *unreadableError, it still returns the readable objects.
 func (c ResourceClient[T, P]) Select(ctx context.Context, fields string) ([]P, error) {
 	return ListWithFallback(fields, func(fields string) ([]P, error) { return c.list(ctx, fields) })
 }

@@ -55,7 +55,7 @@ type PDB struct {
 // Key returns NAMESPACE/NAME.
 func (b PDB) Key() string { return b.namespace + "/" + b.name }
 
-// Get returns the cached budgets, and whether their age is below within.
+// Get returns the cached PDBs, and whether their age is below within.
 func (l *PDBCache) Get(now time.Time, within time.Duration) (all []PDB, fresh bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

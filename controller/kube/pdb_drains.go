@@ -19,8 +19,8 @@ const maxDrainedNodes = 10
 
 // findDrains adds to each exhausted budget the cordoned nodes that still run its pods. It calls the
 // API server, because the cache keeps no pod labels.
-func (k *Cluster) findDrains(ctx context.Context, budgets []PDB) error {
-	if !slices.ContainsFunc(budgets, func(b PDB) bool { return b.Allowed <= 0 }) {
+func (k *Cluster) findDrains(ctx context.Context, pdbs []PDB) error {
+	if !slices.ContainsFunc(pdbs, func(b PDB) bool { return b.Allowed <= 0 }) {
 		return nil
 	}
 	for _, node := range k.recentlyCordoned() {
@@ -28,9 +28,9 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PDB) error {
 		if err != nil {
 			return fmt.Errorf("check for blocked drains: %w", err)
 		}
-		for i := range budgets {
-			if pods := budgets[i].blockedPods(list); pods > 0 {
-				budgets[i].Drains = append(budgets[i].Drains, fencing.Drain{Node: node, Budget: budgets[i].Key(), Pods: pods})
+		for i := range pdbs {
+			if pods := pdbs[i].blockedPods(list); pods > 0 {
+				pdbs[i].Drains = append(pdbs[i].Drains, fencing.Drain{Node: node, Budget: pdbs[i].Key(), Pods: pods})
 			}
 		}
 	}

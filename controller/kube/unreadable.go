@@ -27,7 +27,7 @@ func (e *UnreadableError) Error() string {
 // Unwrap returns the first object's error.
 func (e *UnreadableError) Unwrap() error { return e.Objects[0].Err }
 
-// SplitUnreadable returns the objects of an *UnreadableError and a nil error, so that they do not block
+// SplitUnreadable returns the objects of an *unreadableError and a nil error, so that they do not block
 // the readable ones. It passes other errors on.
 func SplitUnreadable(err error) ([]Unreadable, error) {
 	if e, ok := errors.AsType[*UnreadableError](err); ok {

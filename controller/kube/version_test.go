@@ -41,7 +41,7 @@ func TestServerSuffices(t *testing.T) {
 }
 
 // Kubernetes 1.26 and later export these metrics; 1.24 and 1.25 do not.
-func TestGateSaidOff(t *testing.T) {
+func TestGateDisabledInMetrics(t *testing.T) {
 	const others = "# TYPE kubernetes_feature_enabled gauge\nkubernetes_feature_enabled{name=\"NodeSwap\",stage=\"ALPHA\"} 0\n"
 	for text, want := range map[string]bool{
 		others: false,

@@ -143,15 +143,15 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 			continue
 		}
 		h := m.prober.Memory.Paths.Of(n.Name, w.Source)
-		wrong := h.ContradictedSince(kube.NodeFacts(n), lease)
-		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && wrong.IsZero() && !lease.Late(now, fencing.UnresponsiveAfter)
+		contradictedSince := h.ContradictedSince(kube.NodeFacts(n), lease)
+		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && contradictedSince.IsZero() && !lease.Late(now, fencing.UnresponsiveAfter)
 
 		p := status.ForSource(w.Source)
 		i := slices.IndexFunc(status.Providers, func(other v1alpha1.MachineProvider) bool { return other.Provider == p.Provider })
 		if i < 0 || p.Path != "" && p.Path != w.Path { // Of another path's record, only the identity still applies.
 			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
-		pass.set(&p.WrongSince, wrong, false) // An outdated contradiction would block the next leader's failover.
+		pass.set(&p.WrongSince, contradictedSince, false) // An outdated contradiction would block the next leader's failover.
 		pass.set(&p.TroubleSince, cmp.Or(h.TroubleAt, m.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
 		if i >= 0 {
 			status.Providers[i] = p

@@ -67,11 +67,11 @@ func TestDeletedBeforeWriteReturns(t *testing.T) {
 // onePath is a fleet in which every node has the same path.
 type onePath struct {
 	fleet.Fleet
-	way fleet.ManagementPath
+	path fleet.ManagementPath
 }
 
 func (f onePath) Assign(*corev1.Node) fleet.Assignment {
-	return fleet.Assignment{Managed: true, Paths: []fleet.ManagementPath{f.way}}
+	return fleet.Assignment{Managed: true, Paths: []fleet.ManagementPath{f.path}}
 }
 
 // A periodic check computes its status before it holds the node's lock. It must not undo what was stored meanwhile.
@@ -84,13 +84,13 @@ func TestPeriodicCheckKeepsNewerDistrust(t *testing.T) {
 		"a contradiction ended": {computed: v1alpha1.MachineProvider{WrongSince: since}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			way := fleet.ManagementPath{Source: fencing.Source{Provider: "bmcs", Path: "path"}, Driver: struct{ providers.Driver }{}}
-			way.Machine = func(context.Context) (providers.Machine, error) { return providers.Machine{}, nil }
+			path := fleet.ManagementPath{Source: fencing.Source{Provider: "bmcs", Path: "path"}, Driver: struct{ providers.Driver }{}}
+			path.Machine = func(context.Context) (providers.Machine, error) { return providers.Machine{}, nil }
 			status := func(p v1alpha1.MachineProvider) v1alpha1.FencingMachineStatus {
-				p.Provider, p.Path = way.Provider, way.Path
+				p.Provider, p.Path = path.Provider, path.Path
 				return v1alpha1.FencingMachineStatus{NodeUID: "node", Providers: []v1alpha1.MachineProvider{p}}
 			}
-			p := New(Prober{Clock: clock.New(time.Now), MachineClient: fake.NewSimpleDynamicClient(runtime.NewScheme()), Fleet: onePath{way: way},
+			p := New(Prober{Clock: clock.New(time.Now), MachineClient: fake.NewSimpleDynamicClient(runtime.NewScheme()), Fleet: onePath{path: path},
 				Memory: memory.New(func(string) (string, bool) { return "node", true }), Log: zap.NewNop()}, 1, 1)
 			p.Memory.Machines.Put("a", status(tc.current), nil)
 			p.Store.Note(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "node"}}, status(tc.computed))

@@ -49,8 +49,8 @@ func (b *Cases) Defer(dec fencing.Decision, records []journal.Decision, now time
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p := b.byNode[dec.Case.Node]
-	_, doubted := b.unconfirmed[dec.Case.Node]
-	if len(b.nearTaint) < crowd || doubted || p == nil || p.Stored == nil || len(p.Stored.Status.Timeline) == 0 || !onlyProgress(p.Case, dec) {
+	_, unconfirmed := b.unconfirmed[dec.Case.Node]
+	if len(b.nearTaint) < crowd || unconfirmed || p == nil || p.Stored == nil || len(p.Stored.Status.Timeline) == 0 || !onlyProgress(p.Case, dec) {
 		return false
 	}
 	d := &p.deferred

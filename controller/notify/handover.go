@@ -83,7 +83,7 @@ func (n *Notifier) Record() []byte {
 	return n.record.of(all)
 }
 
-// Resume loads the previous leader's record. Call it before Tell. An unreadable record counts as
+// Resume loads the previous leader's record. Call it before Notify. An unreadable record counts as
 // empty, which repeats notifications instead of losing them.
 func (n *Notifier) Resume(record []byte) {
 	all := unpack(record)
@@ -118,7 +118,7 @@ func (n *Notifier) resumeOutage(channel string, o *outage) {
 }
 
 // Settle resolves the alerts of cases and Nodes that no longer exist. Call it after all existing
-// cases have been passed to Tell.
+// cases have been passed to Notify.
 func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	now := n.s.Now()
 	n.mu.Lock()
@@ -316,7 +316,7 @@ func (w *worker) replay(v keyedView, now time.Time) {
 	w.previous.Lately = append(w.previous.Lately, deliveryID(v.Case, fencing.Reason(v.Reason), v.At))
 }
 
-// maxDeliveries bounds Lately. A new leader repeats the deliveries beyond it.
+// maxDeliveries bounds channelRecord.Recent. A new leader repeats the deliveries beyond it.
 const maxDeliveries = 200
 
 type delivery struct {

@@ -32,7 +32,7 @@ type outage struct {
 	message.ChannelOutage
 	// Lost counts the messages dropped during the outage.
 	Lost int `json:"lost,omitempty"`
-	// Told is set once the other channels have reported it. Said is the last call of
+	// Told is set once the other channels have reported it. ReportedAt is the last call of
 	// Settings.Trouble.
 	Told bool      `json:"told,omitempty"`
 	Said time.Time `json:"said,omitzero"`
@@ -71,7 +71,7 @@ func (s *health) lose(n int) {
 }
 
 // updateOutage starts or continues an outage, and reports whether Settings.Trouble is due.
-func updateOutage(t **outage, o message.ChannelOutage) (say bool) {
+func updateOutage(t **outage, o message.ChannelOutage) (report bool) {
 	if *t == nil {
 		*t = &outage{ChannelOutage: message.ChannelOutage{Since: o.Tried}}
 	}
@@ -84,15 +84,15 @@ func updateOutage(t **outage, o message.ChannelOutage) (say bool) {
 	return true
 }
 
-// fail starts or continues an outage. say is set if Settings.Trouble is due, and tell is set once, when the outage has lasted
-// for tellAfter.
-func (s *health) fail(o message.ChannelOutage, tellAfter time.Duration) (say, tell bool) {
+// fail starts or continues an outage. report is set if Settings.Trouble is due, and escalate is set once, when the outage has lasted
+// for escalateAfter.
+func (s *health) fail(o message.ChannelOutage, escalateAfter time.Duration) (report, escalate bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	say = updateOutage(&s.failing, o)
-	tell = !s.failing.Told && o.Tried.Sub(s.failing.Since) >= tellAfter
-	s.failing.Told = s.failing.Told || tell
-	return say, tell
+	report = updateOutage(&s.failing, o)
+	escalate = !s.failing.Told && o.Tried.Sub(s.failing.Since) >= escalateAfter
+	s.failing.Told = s.failing.Told || escalate
+	return report, escalate
 }
 
 // end ends the outage, and returns it. It returns nil if there was none.
@@ -118,12 +118,12 @@ func (w *worker) failed(err error) {
 		trust = trustInSystem
 	}
 	o := message.ChannelOutage{Channel: w.ch.Name, Tried: w.s.Now(), Answer: err.Error(), Remedy: remedy(w.ch.From, trust, err), Waiting: w.queue.length()}
-	say, tell := w.health.fail(o, notifyOthersAfter)
+	report, escalate := w.health.fail(o, notifyOthersAfter)
 	w.s.Log.Warn("failed to send a notification; will retry", zap.String("channel", w.ch.Name), zap.Error(err))
-	if say {
+	if report {
 		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are failing: %v; to test the channel, run: nodefence notify test %s --config FILE", w.ch.Name, err, w.ch.Name))
 	}
-	if tell {
+	if escalate {
 		w.notifyOthers(outageNotice(o))
 	}
 }
@@ -148,10 +148,10 @@ func (w *worker) missed(why string) {
 		Remedy: "At least one recipient is not receiving notifications. Check the recipients in " + credentialsSource(w.ch.From) + ".",
 	}
 	w.health.mu.Lock()
-	say := updateOutage(&w.health.partial, o)
+	report := updateOutage(&w.health.partial, o)
 	w.health.mu.Unlock()
 	w.s.Log.Warn("a notification did not reach every recipient", zap.String("channel", w.ch.Name), zap.String("why", why))
-	if say {
+	if report {
 		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are not reaching every recipient: %s", w.ch.Name, why))
 	}
 }

@@ -57,12 +57,12 @@ func (n *Notifier) SendHeartbeat(ctx context.Context) {
 
 func (n *Notifier) heartbeatFailed(h config.Heartbeat, err error) {
 	o := message.ChannelOutage{Channel: message.HeartbeatChannel, Tried: n.s.Now(), Answer: err.Error(), Remedy: remedy(h.From, trustInSystem, err)}
-	say, tell := n.heartbeat.fail(o, reportHeartbeatAfter)
+	report, escalate := n.heartbeat.fail(o, reportHeartbeatAfter)
 	n.s.Log.Warn("failed to report to the dead man's switch; retrying in a minute", zap.Error(err))
-	if say {
+	if report {
 		n.s.Trouble(false, fmt.Sprintf("heartbeats to the dead man's switch are failing: %v; to send one, run: nodefence notify test %s --config FILE", err, o.Channel))
 	}
-	if tell {
+	if escalate {
 		n.Notify(outageNotice(o))
 	}
 }

@@ -88,9 +88,9 @@ func TestRenamedCluster(t *testing.T) {
 	})
 }
 
-// TestRing checks that a test alert stays open so that a phone can ring, and is resolved even if the test is
+// TestTestAlertStaysOpen checks that a test alert stays open so that a phone can ring, and is resolved even if the test is
 // cancelled.
-func TestRing(t *testing.T) {
+func TestTestAlertStaysOpen(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		ctx, stop := context.WithCancel(t.Context())
 		result := make(chan error, 1)

@@ -50,15 +50,15 @@ func quotingNotices(text string) map[string][]message.Notice {
 		return message.OfDecision(dec)
 	}
 	entry := fencing.Entry{At: now, Severity: fencing.Warning, Message: text}
-	storm, ill, stuck := entry, entry, entry
-	storm.Reason, ill.Reason, stuck.Reason = fencing.ReasonStorm, fencing.ReasonIll, fencing.ReasonWorkloadsStuck
+	storm, degraded, stuck := entry, entry, entry
+	storm.Reason, degraded.Reason, stuck.Reason = fencing.ReasonStorm, fencing.ReasonIll, fencing.ReasonWorkloadsStuck
 	return map[string][]message.Notice{
 		"verdict":   ofCase("node-1", func(c *fencing.Case) { c.Verdict.Message = text }),
 		"hold":      ofCase("node-2", func(c *fencing.Case) { c.Hold.Message = text }),
 		"remedy":    ofCase("node-3", func(c *fencing.Case) { c.Hold.Remedy = "It says: " + strings.ReplaceAll(text, "\n", " ") }),
 		"owner":     ofCase("node-4", func(c *fencing.Case) { c.Disruption.Owners[0].Kind = text }),
 		"machine":   {message.OfMachine("node-5", "workers", fencing.Fenceability{Reason: fencing.ReasonRefused, Message: text}, now)},
-		"condition": {message.OfDegraded("node-6", "workers", ill)},
+		"condition": {message.OfDegraded("node-6", "workers", degraded)},
 		"storm":     {message.OfStorm(storm)},
 		"stuck":     {{Kind: message.Workload, Node: "node-7", Case: fencing.Case{Name: "node-7-1"}, Entry: stuck}},
 	}

@@ -36,7 +36,7 @@ func checkOwnerNotifications(t *testing.T, x *fakeInternet, s *serviceSpec, id s
 	now := time.Now()
 	dec := heldCase("node-1", now)
 	loss := lossOf("shop", dec, now)
-	tell := func(l message.Loss) {
+	notifyLoss := func(l message.Loss) {
 		t.Helper()
 		n, ok := message.OfWorkload([]message.Loss{l}, time.Now())
 		if !ok {
@@ -45,15 +45,15 @@ func checkOwnerNotifications(t *testing.T, x *fakeInternet, s *serviceSpec, id s
 		b.Notify(n)
 	}
 	b.Notify(message.OfDecision(dec)...)
-	tell(lossOf("blog", dec, now))
-	tell(loss)
+	notifyLoss(lossOf("blog", dec, now))
+	notifyLoss(loss)
 	await(t, "the need for manual action is reported", func() bool { return p.received("Failover needs") })
 	loss.ReleasedAt = now
 	loss.Case.Verdict = fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonProvedOff}
-	tell(loss)
+	notifyLoss(loss)
 	await(t, "the failover is reported", func() bool { return p.received("the machine is off") })
 	loss.RunsSince, loss.RunsOn = now.Add(time.Second), fencing.Names{Total: 1, First: []string{"node-2"}}
-	tell(loss)
+	notifyLoss(loss)
 	if s.alerts {
 		await(t, "the alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened == 1 })
 	} else {

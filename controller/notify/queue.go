@@ -59,7 +59,7 @@ type queue struct {
 	// added when it is queued, because a request may succeed although its response is lost.
 	open      map[string]map[string]message.View
 	delivered []delivery
-	// machines, unpaged, storm and ill become the fields of the same names in channelRecord.
+	// machines, unpaged, storm and degraded become the fields of the same names in channelRecord.
 	machines, ill map[string]fencing.Reason
 	unpaged       map[string]bool
 	storm         time.Time

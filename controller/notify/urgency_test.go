@@ -38,7 +38,7 @@ func TestHungNodeIsUrgentInPagerDuty(t *testing.T) {
 }
 
 // A test that rings the phone must show that an ordinary page would ring it too.
-func TestTrialAlertIsAsUrgentAsAPage(t *testing.T) {
+func TestTestAlertIsAsUrgentAsAPage(t *testing.T) {
 	page := sentField(t, pagerDuty(), "severity", pageAboutHungNode)
 	test := sentField(t, pagerDuty(), "severity", func(t *testing.T, v virtual) {
 		s := notify.Settings{Connect: func(*tls.Config) notify.Connection { return inMemory{v.x} }}

@@ -29,79 +29,79 @@ type measurement struct {
 	failed time.Time
 }
 
-// NewLatencyTracker returns a Pacer that calls note for each taint, and answered for each API response.
+// NewLatencyTracker returns a LatencyTracker that calls note for each taint, and answered for each API response.
 func NewLatencyTracker(now func() time.Time, note func(own time.Duration), answered func(took time.Duration)) *LatencyTracker {
 	return &LatencyTracker{now: now, note: note, answered: answered, due: map[string]time.Time{}, active: map[string]*measurement{}}
 }
 
 // Due records that a node has entered the queue.
-func (p *LatencyTracker) Due(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.due[node] = p.now()
-	if u := p.active[node]; u != nil && !u.failed.IsZero() {
-		u.waited += p.due[node].Sub(u.failed)
+func (t *LatencyTracker) Due(node string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.due[node] = t.now()
+	if u := t.active[node]; u != nil && !u.failed.IsZero() {
+		u.waited += t.due[node].Sub(u.failed)
 		u.failed = time.Time{}
 	}
 }
 
 // Refused records a failed reconcile. The back-off counts as a wait for the API server.
-func (p *LatencyTracker) Refused(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if u := p.active[node]; u != nil {
-		u.failed = p.now()
+func (t *LatencyTracker) Refused(node string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if u := t.active[node]; u != nil {
+		u.failed = t.now()
 	}
 }
 
 // Decided starts a measurement if the decision taints the node, and drops it if the case no longer
 // intends to.
-func (p *LatencyTracker) Decided(node string, dec fencing.Decision) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	u := p.active[node]
+func (t *LatencyTracker) Decided(node string, dec fencing.Decision) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	u := t.active[node]
 	switch taints := slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool { return a.Kind == fencing.ActionTaint }); {
 	case taints && (u == nil || u.caseName != dec.Case.Name):
-		p.active[node] = &measurement{caseName: dec.Case.Name, begun: p.due[node]}
+		t.active[node] = &measurement{caseName: dec.Case.Name, begun: t.due[node]}
 	case !taints && dec.Case.State != fencing.Tainting:
-		delete(p.active, node)
+		delete(t.active, node)
 	}
 }
 
 // Forbidden drops the measurement of a taint that the final safety check rejected.
-func (p *LatencyTracker) Forbidden(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.active, node)
+func (t *LatencyTracker) Forbidden(node string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.active, node)
 }
 
 // Reconciled records the end of a reconcile.
-func (p *LatencyTracker) Reconciled(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.due, node)
+func (t *LatencyTracker) Reconciled(node string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.due, node)
 }
 
 // TimeAPICall starts timing an API call for a node. Call answered when it returns.
-func (p *LatencyTracker) TimeAPICall(node string) (answered func()) {
-	begin := p.now()
+func (t *LatencyTracker) TimeAPICall(node string) (answered func()) {
+	begin := t.now()
 	return func() {
-		took := p.now().Sub(begin)
-		p.answered(took)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if u := p.active[node]; u != nil {
+		took := t.now().Sub(begin)
+		t.answered(took)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if u := t.active[node]; u != nil {
 			u.waited += took
 		}
 	}
 }
 
 // Tainted ends the measurement.
-func (p *LatencyTracker) Tainted(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if u := p.active[node]; u != nil && !u.begun.IsZero() {
-		p.note(max(0, p.now().Sub(u.begun)-u.waited))
+func (t *LatencyTracker) Tainted(node string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if u := t.active[node]; u != nil && !u.begun.IsZero() {
+		t.note(max(0, t.now().Sub(u.begun)-u.waited))
 	}
-	delete(p.active, node)
+	delete(t.active, node)
 }

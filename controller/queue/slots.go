@@ -19,7 +19,7 @@ const (
 	allLanes
 )
 
-// othersEvery reserves every nth slot for Others, so that their alerts are never starved (S14).
+// othersEvery reserves every nth slot for DefaultLane, so that its alerts are never starved (S14).
 const othersEvery = 4
 
 // maxDuringTaints bounds the other slots while nodes are being tainted. Nodes become NotReady in
@@ -39,11 +39,11 @@ type Slots struct {
 	taken   map[string]Lane
 	count   [allLanes]int
 	waiting [allLanes][]string
-	// since counts the slots assigned since Others last got one.
+	// since counts the slots assigned since DefaultLane last got one.
 	since int
 }
 
-// NewSlots returns the given number of slots for Others, and more for the urgent lanes. wake is
+// NewSlots returns the given number of slots for DefaultLane, and more for the urgent lanes. wake is
 // called for a waiting node that gets a slot.
 func NewSlots(others int, wake func(node string)) *Slots {
 	return &Slots{
@@ -52,7 +52,7 @@ func NewSlots(others int, wake func(node string)) *Slots {
 	}
 }
 
-// For each slot of Others, Releases has taintsEach, and ProgressLane and Others share restEach.
+// For each slot of DefaultLane, TaintLane has taintsEach, and ProgressLane and DefaultLane share restEach.
 const taintsEach, restEach = 4, 2
 
 // Workers returns how many workers can fill every slot and still leave some to make decisions.

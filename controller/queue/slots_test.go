@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// laneByName returns Releases for the prefix "off-", ProgressLane for the prefix "on-", and otherwise Others.
+// laneByName returns TaintLane for the prefix "off-", ProgressLane for the prefix "on-", and otherwise DefaultLane.
 func laneByName(node string) Lane {
 	switch {
 	case strings.HasPrefix(node, "off-"):

@@ -105,12 +105,12 @@ func (b *backlog) resume(kase fencing.Case, now time.Time) {
 }
 
 // releaseBacklog records the waiting Events until ctx ends.
-func (p *Reporter) releaseBacklog(ctx context.Context) {
+func (r *Reporter) releaseBacklog(ctx context.Context) {
 	for {
-		e, ok := p.backlog.first()
+		e, ok := r.backlog.first()
 		wait, filled := time.After(releaseEvery), (chan struct{})(nil)
 		if !ok {
-			wait, filled = nil, p.backlog.filled
+			wait, filled = nil, r.backlog.filled
 		}
 		select {
 		case <-ctx.Done():
@@ -120,14 +120,14 @@ func (p *Reporter) releaseBacklog(ctx context.Context) {
 		case <-wait:
 		}
 		// An entry from the future is one of a leader whose clock was ahead.
-		if p.Cases.Crowded() && p.Clock.Now().Sub(e.At).Abs() < maxEventDelay {
+		if r.Cases.Crowded() && r.Clock.Now().Sub(e.At).Abs() < maxEventDelay {
 			continue
 		}
-		if _, fc := p.Cases.Get(e.node); e.caseUID == "" && fc != nil && fc.Name == e.caseName {
+		if _, fc := r.Cases.Get(e.node); e.caseUID == "" && fc != nil && fc.Name == e.caseName {
 			e.caseUID = fc.UID
 		}
 		e.Message = "at " + e.At.UTC().Format(time.TimeOnly) + " UTC: " + e.Message // The Event's own time is later.
-		p.caseEvent(e.subject, e.Entry)
-		p.backlog.dropFirst()
+		r.caseEvent(e.subject, e.Entry)
+		r.backlog.dropFirst()
 	}
 }

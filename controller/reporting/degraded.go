@@ -10,12 +10,12 @@ import (
 )
 
 // Degraded reports a change in the state of a degraded node.
-func (p *Reporter) Degraded(node string, uid types.UID, group string, e fencing.Entry) {
-	p.Notifier.Notify(message.OfDegraded(node, group, e))
+func (r *Reporter) Degraded(node string, uid types.UID, group string, e fencing.Entry) {
+	r.Notifier.Notify(message.OfDegraded(node, group, e))
 	if e.Severity != fencing.Info {
 		e.Message += ". " + e.Reason.Remedy(node)
-		p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
+		r.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
 	}
-	p.Log.Log(level(e.Severity), e.Message, zap.String("node", node), zap.String("group", group), zap.String("reason", string(e.Reason)))
-	p.Event(&corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: node, UID: uid}, eventType(e.Severity), string(e.Reason), e.Message)
+	r.Log.Log(level(e.Severity), e.Message, zap.String("node", node), zap.String("group", group), zap.String("reason", string(e.Reason)))
+	r.Event(&corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: node, UID: uid}, eventType(e.Severity), string(e.Reason), e.Message)
 }

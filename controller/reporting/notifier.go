@@ -54,63 +54,63 @@ type sentRecord struct {
 
 // Resume loads the previous leader's record. On failure, notifications are repeated rather than
 // lost.
-func (p *Reporter) Resume(ctx context.Context) {
+func (r *Reporter) Resume(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
-	l, err := p.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
+	l, err := r.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
 	case err != nil:
-		p.Log.Warn("failed to read which notifications and Events were sent; some notifications may be repeated, and some Events may be missing", zap.Error(err))
+		r.Log.Warn("failed to read which notifications and Events were sent; some notifications may be repeated, and some Events may be missing", zap.Error(err))
 	default:
-		p.sent = sentRecord{told: l.Annotations[SentAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
-		p.backlog.resumeFrom, _ = time.Parse(time.RFC3339, p.sent.eventsFrom) // Anything else counts as none.
-		if r, ok := p.Notifier.(recorder); ok {
-			r.Resume([]byte(p.sent.told))
+		r.sent = sentRecord{told: l.Annotations[SentAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
+		r.backlog.resumeFrom, _ = time.Parse(time.RFC3339, r.sent.eventsFrom) // Anything else counts as none.
+		if rec, ok := r.Notifier.(recorder); ok {
+			rec.Resume([]byte(r.sent.told))
 		}
 	}
 }
 
 // Settle resolves the notifications about cases and Nodes that no longer exist.
-func (p *Reporter) Settle(isCase, isNode func(name string) bool) {
-	if r, ok := p.Notifier.(recorder); ok {
-		r.Settle(isCase, isNode)
+func (r *Reporter) Settle(isCase, isNode func(name string) bool) {
+	if rec, ok := r.Notifier.(recorder); ok {
+		rec.Settle(isCase, isNode)
 	}
 }
 
 // WarnedMachines returns the nodes for whose machines the previous leader left a warning open. Call it after Resume.
-func (p *Reporter) WarnedMachines() []string {
-	if r, ok := p.Notifier.(interface{ WarnedMachines() []string }); ok {
-		return r.WarnedMachines()
+func (r *Reporter) WarnedMachines() []string {
+	if rec, ok := r.Notifier.(interface{ WarnedMachines() []string }); ok {
+		return rec.WarnedMachines()
 	}
 	return nil
 }
 
 // Record stores the record of sent notifications and Events if it has changed.
-func (p *Reporter) Record(ctx context.Context) {
-	if p.Clock.Now().Before(p.sent.next) {
+func (r *Reporter) Record(ctx context.Context) {
+	if r.Clock.Now().Before(r.sent.next) {
 		return
 	}
-	now := p.sent
-	now.eventsFrom = p.backlog.oldest()
-	if r, ok := p.Notifier.(recorder); ok {
-		now.told = string(r.Record())
+	now := r.sent
+	now.eventsFrom = r.backlog.oldest()
+	if rec, ok := r.Notifier.(recorder); ok {
+		now.told = string(rec.Record())
 	}
-	if now == p.sent {
+	if now == r.sent {
 		return
 	}
-	p.sent.next = p.Clock.Now().Add(recordEvery)
+	r.sent.next = r.Clock.Now().Add(recordEvery)
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
-	if err := p.writeSent(ctx, now); err != nil {
-		p.RetryLog.Warn("failed to record which notifications and Events were sent; a new leader may repeat them", zap.Error(err))
+	if err := r.writeSent(ctx, now); err != nil {
+		r.RetryLog.Warn("failed to record which notifications and Events were sent; a new leader may repeat them", zap.Error(err))
 		return
 	}
-	p.sent.told, p.sent.eventsFrom = now.told, now.eventsFrom
+	r.sent.told, r.sent.eventsFrom = now.told, now.eventsFrom
 }
 
-func (p *Reporter) writeSent(ctx context.Context, sent sentRecord) error {
-	return term.ChangeLease(ctx, p.Leases, types.NamespacedName{Namespace: p.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
+func (r *Reporter) writeSent(ctx context.Context, sent sentRecord) error {
+	return term.ChangeLease(ctx, r.Leases, types.NamespacedName{Namespace: r.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
 		metav1.SetMetaDataAnnotation(&l.ObjectMeta, SentAnnotation, sent.told)
 		delete(l.Annotations, eventsFromAnnotation)
 		if sent.eventsFrom != "" {
@@ -120,12 +120,12 @@ func (p *Reporter) writeSent(ctx context.Context, sent sentRecord) error {
 }
 
 // New returns a Reporter. Without a Notifier, it reports only to the log, Events and metrics.
-func New(p Reporter) *Reporter {
-	if p.Notifier == nil {
-		p.Notifier = nopNotifier{}
+func New(r Reporter) *Reporter {
+	if r.Notifier == nil {
+		r.Notifier = nopNotifier{}
 	}
-	p.backlog = newBacklog()
-	return &p
+	r.backlog = newBacklog()
+	return &r
 }
 
 type nopNotifier struct{}
@@ -137,11 +137,11 @@ func (nopNotifier) Begin(context.Context) (wait func()) { return func() {} }
 func (nopNotifier) Notify(...message.Notice) {}
 
 // Begin sends notifications and the Events that had to wait, until ctx ends or end is called.
-func (p *Reporter) Begin(ctx context.Context) (end func()) {
+func (r *Reporter) Begin(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	wait := p.Notifier.Begin(ctx)
+	wait := r.Notifier.Begin(ctx)
 	var releasing sync.WaitGroup
-	releasing.Go(func() { p.releaseBacklog(ctx) })
+	releasing.Go(func() { r.releaseBacklog(ctx) })
 	return func() {
 		cancel()
 		wait()
@@ -150,7 +150,7 @@ func (p *Reporter) Begin(ctx context.Context) (end func()) {
 }
 
 // Resumed reports a case, open or closed, that the previous leader may not have reported.
-func (p *Reporter) Resumed(kase fencing.Case) {
-	p.Notifier.Notify(message.OfResumed(kase, p.Clock.Now())...)
-	p.backlog.resume(kase, p.Clock.Now())
+func (r *Reporter) Resumed(kase fencing.Case) {
+	r.Notifier.Notify(message.OfResumed(kase, r.Clock.Now())...)
+	r.backlog.resume(kase, r.Clock.Now())
 }

@@ -49,7 +49,7 @@ type answer map[string]Result
 
 // Result is the outcome of checking one management path. It has no identity or permission, and is never part of a proof.
 type Result struct {
-	// Reason, Message and Warning are those of a fencing.Readiness.
+	// Reason, Message and Warning are those of a fencing.Fenceability.
 	Reason  fencing.Reason `json:"reason,omitzero"`
 	Message string         `json:"message,omitzero"`
 	Warning bool           `json:"warning,omitzero"`

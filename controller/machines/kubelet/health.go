@@ -20,7 +20,7 @@ const memberGap = 10 * time.Minute
 
 // Health remembers the parts of fencing.HealthFacts that no object shows. The zero value is ready to use.
 type Health struct {
-	// AutoPowerOffs and BrokenPowerOffs hold the values of fencing.Case.SilentPowerOffAt and BrokenPowerOffAt.
+	// AutoPowerOffs and BrokenPowerOffs hold the values of fencing.Case.AutoPowerOffAt and BrokenPowerOffAt.
 	AutoPowerOffs, BrokenPowerOffs PowerOffs
 
 	mu    sync.Mutex

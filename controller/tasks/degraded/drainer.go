@@ -1,4 +1,4 @@
-// Package degraded reports, cordons and drains degraded nodes, as fencing.Illness.Treat decides. The
+// Package degraded reports, cordons and drains degraded nodes, as fencing.DegradedPolicy.Decide decides. The
 // reconcile loop never waits for it.
 //
 // This package is part of nodefence's implementation, and is not meant for other programs.
@@ -33,7 +33,7 @@ type Drainer struct {
 	// Rules and Budget return the current configuration. Run does nothing if Rules is nil.
 	Rules  func(*corev1.Node) fencing.DegradedPolicy
 	Budget func() fencing.Budget
-	// Storm, Lease and Orders return the controller's state.
+	// Storm, Lease and DetectorRequests return the controller's state.
 	Storm            func() bool
 	Lease            func(node string) fencing.LeaseFacts
 	DetectorRequests func(node string) []fencing.DetectorRequest
@@ -50,7 +50,7 @@ type nodeRecord struct {
 	group       string
 	onsets      map[onset]time.Time
 	unhealthyAt time.Time
-	// unattended is fencing.Illness.PowerOff.
+	// unattended is fencing.DegradedPolicy.PowerOff.
 	unattended bool
 	// sentFor is the resource version for which a cordon was sent. The patch can apply only while
 	// the Node has that version.

@@ -185,7 +185,7 @@ func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, wi
 }
 
 // managementOrders returns Cluster API's last polled requests for a node.
-func (b *Tracker) managementOrders(node string) (orders []fencing.DetectorRequest) {
+func (b *Tracker) managementOrders(node string) (requests []fencing.DetectorRequest) {
 	b.mu.Lock()
 	all := b.machineRequests
 	b.mu.Unlock()
@@ -197,7 +197,7 @@ func (b *Tracker) managementOrders(node string) (orders []fencing.DetectorReques
 		if at.After(a.firstRead) { // A fast clock must not make an old request look new.
 			at = a.firstRead
 		}
-		orders = append(orders, fencing.DetectorRequest{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})
+		requests = append(requests, fencing.DetectorRequest{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})
 	}
-	return orders
+	return requests
 }

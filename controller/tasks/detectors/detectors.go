@@ -89,7 +89,7 @@ func (b *Tracker) changed(o any) {
 	}
 }
 
-// updated queues the node only if the change affects its orders. Any change may have made a status
+// updated queues the node only if the change affects its requests. Any change may have made a status
 // update conflict, so that is repeated.
 func (b *Tracker) updated(was, is any) {
 	x, ok := was.(*unstructured.Unstructured)
@@ -185,18 +185,18 @@ func (b *Tracker) forNode(node string) []remediation {
 }
 
 // Requests returns the cached requests for a node.
-func (b *Tracker) Requests(node string) (orders []fencing.DetectorRequest) {
+func (b *Tracker) Requests(node string) (requests []fencing.DetectorRequest) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
-			orders = append(orders, b.order(r))
+			requests = append(requests, b.order(r))
 		}
 	}
-	return append(orders, b.managementOrders(node)...)
+	return append(requests, b.managementOrders(node)...)
 }
 
 // Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
 // Cluster API's are not read again; see validFor.
-func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.DetectorRequest) {
+func (b *Tracker) Live(ctx context.Context, node string) (requests []fencing.DetectorRequest) {
 	for _, r := range b.forNode(node) {
 		if !r.active() {
 			continue
@@ -207,10 +207,10 @@ func (b *Tracker) Live(ctx context.Context, node string) (orders []fencing.Detec
 			continue
 		}
 		if now := (remediation{u}); now.active() && now.node() == node {
-			orders = append(orders, b.order(now))
+			requests = append(requests, b.order(now))
 		}
 	}
-	return append(orders, b.managementOrders(node)...)
+	return append(requests, b.managementOrders(node)...)
 }
 
 // SetOutcome schedules a status update for the node's requests, if it has any. It does not block.

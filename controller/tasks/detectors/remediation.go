@@ -52,28 +52,28 @@ func (r remediation) hasFinalizer() bool { return slices.Contains(r.GetFinalizer
 // truncates to seconds.
 func (r remediation) createdAt() time.Time { return r.GetCreationTimestamp().Add(time.Second) }
 
-// order converts the request for n, which may be nil. ours maps API server time to the controller's
+// order converts the request for n, which may be nil. fromWallTime maps API server time to the controller's
 // clock.
 //
 // NodeHealthCheck runs one remediator at a time, under one Lease. It sets timedOutAnnotation before
 // it starts the next, unless the last one has succeeded (medik8s/node-healthcheck-operator dd444329,
 // internal/controller/nodehealthcheck_controller.go). After a success, its Lease may therefore
 // belong to another remediator (S8).
-func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fencing.DetectorRequest {
-	order := fencing.DetectorRequest{By: "FencingRemediation " + r.GetName(), At: ours(r.createdAt())}
+func (r remediation) order(n *corev1.Node, fromWallTime func(time.Time) time.Time) fencing.DetectorRequest {
+	request := fencing.DetectorRequest{By: "FencingRemediation " + r.GetName(), At: fromWallTime(r.createdAt())}
 	owners := r.GetOwnerReferences()
 	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, ownerkind.Of(&o)) })
 	if i < 0 {
-		return order
+		return request
 	}
 	owner, conditions := owners[i], r.conditions()
 	escalates := owner.Kind == nodeHealthCheck
-	order.By = owner.Kind + " " + owner.Name
+	request.By = owner.Kind + " " + owner.Name
 	if !escalates || !hasSucceeded(conditions) {
-		order.Holder = owner.Kind + "-" + owner.Name
+		request.Holder = owner.Kind + "-" + owner.Name
 	}
-	order.CurrentStep = escalates && !hasAnswer(conditions) && !claimedSince(n, r.createdAt())
-	return order
+	request.CurrentStep = escalates && !hasAnswer(conditions) && !claimedSince(n, r.createdAt())
+	return request
 }
 
 // claimedSince reports whether another controller has claimed n with a taint after the given time.

@@ -41,7 +41,7 @@ type Channels interface {
 // located is a driver whose servers are not simply the host in the machine's address.
 type located interface {
 	// Endpoints returns a URL or host for each server that a reading may connect to. It sends no request. m has only its
-	// address, unless the driver is providers.Keyed.
+	// address, unless the driver implements providers.DocumentCredentials.
 	Endpoints(ctx context.Context, m providers.Machine) []string
 }
 

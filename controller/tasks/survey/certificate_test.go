@@ -22,11 +22,11 @@ func TestCertificateIsRecordedOnlyWhileUntrusted(t *testing.T) {
 		t.Errorf("got the request %s, want only a handshake", r.URL)
 	}))
 	defer server.Close()
-	way := fleet.ManagementPath{Driver: certifiedDriver{}, Endpoint: server.Listener.Addr().String()}
+	path := fleet.ManagementPath{Driver: certifiedDriver{}, Endpoint: server.Listener.Addr().String()}
 	var record v1alpha1.MachineProvider
 	check := func(failure fencing.Failure) *v1alpha1.MachineCertificate {
 		r := fencing.Reading{Provider: "bmcs", Failure: failure}
-		found := finding{reading: r, untrusted: machines.UntrustedCertificate(t.Context(), fencing.Policy{ReadTimeout: time.Minute}, way, r)}
+		found := finding{reading: r, untrusted: machines.UntrustedCertificate(t.Context(), fencing.Policy{ReadTimeout: time.Minute}, path, r)}
 		record = learn(record, fencing.Expectation{}, found, time.Now())
 		return record.UntrustedCertificate
 	}

@@ -70,11 +70,11 @@ func (s *Survey) reportCoverage() {
 	for _, provider := range slices.Sorted(maps.Keys(s.coverage)) {
 		var count coverage.Count
 		var missing []string
-		news := false
+		unreported := false
 		for name, k := range s.nodes {
 			if w := &k.watchdog; w.provider == provider {
 				count.Add(w.status)
-				news = news || w.confirmed && !w.reported
+				unreported = unreported || w.confirmed && !w.reported
 				if !w.since.IsZero() {
 					missing = append(missing, name)
 				}
@@ -90,7 +90,7 @@ func (s *Survey) reportCoverage() {
 		case now.Sub(alert.sent) < remindEvery:
 		case len(missing) == 0:
 			delete(s.coverage, provider)
-		case news:
+		case unreported:
 			*alert = coverageAlert{open: true, sent: now}
 			for _, name := range missing {
 				s.nodes[name].watchdog.reported = true

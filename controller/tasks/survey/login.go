@@ -9,7 +9,7 @@ import (
 )
 
 // checkLogin adds to f whether a new leader could connect and log in. The result stays out of the path's record, because the
-// open session still works: a failed trial must neither pause the power watch nor lengthen a proof.
+// open session still works: a failed test login must neither pause the power watch nor lengthen a proof.
 func (s *Survey) checkLogin(ctx context.Context, p fencing.Policy, w fleet.ManagementPath, f *finding) {
 	if _, ok := w.Driver.(providers.LoginChecker); !ok || f.reading.Failed() {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// unrecordable reports whether the result would open a warning while the API server is away. The leader may then lose its
+// unrecordable reports whether the result would open a warning while the API server is unavailable. The leader may then lose its
 // Lease before it can record the warning, and no successor would resolve it.
 func (s *Survey) unrecordable(ctx context.Context, node string, result fencing.Fenceability) bool {
 	s.mu.Lock()

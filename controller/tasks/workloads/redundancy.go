@@ -65,7 +65,7 @@ func (a *Tracker) wantedReplicas(ctx context.Context, p *downWorkload) (n int, k
 	return p.Elsewhere + p.Pods.Total, !ownerkind.IsStatefulSet(p.Kind), nil
 }
 
-// redundant returns the next value of fencing.Outage.Redundant. A replica whose node has returned gets the usual time to start.
+// redundant returns the next value of fencing.WorkloadOutage.Redundant. A replica whose node has returned gets the usual time to start.
 func (s *scan) redundant(w *fencing.WorkloadOutage, found redundancy, now time.Time) bool {
 	if found != startsOnNode {
 		s.scheduledAt = time.Time{}

@@ -35,7 +35,7 @@ type Tracker struct {
 
 	querySlots   chan struct{}
 	volumeClaims *claimCache
-	// inquiries has the first query of each case, and refreshes the later ones.
+	// lookups has the first query of each case, and refreshes the later ones.
 	inquiries, refreshes *inquiries
 	outages              *outages
 }

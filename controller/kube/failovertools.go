@@ -20,7 +20,7 @@ const (
 
 func kueueMayDelete(p *corev1.Pod) bool { return p.Annotations[kueueAnnotation] == "true" }
 
-// removersOf returns fencing.Workloads.Removers for a node.
+// removersOf returns fencing.Workloads.FailoverTools for a node.
 func removersOf(n *corev1.Node, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment) (tools []string) {
 	if _, ok := n.Labels[harvesterLabel]; ok {
 		tools = append(tools, "Harvester")

@@ -49,19 +49,19 @@ func (k *Cluster) ReplicaCountsOf(ctx context.Context, namespace, name, failed s
 	if list.Continue != "" {
 		return ReplicaCounts{}, nil
 	}
-	peers := k.countReplicas(pod, list.Items)
+	counts := k.countReplicas(pod, list.Items)
 	host := tiedTo(pod)
 	onFailed := host == failed || host == cmp.Or(k.nodeOrEmpty(failed).Labels[corev1.LabelHostname], failed)
-	if peers.Running == 0 && onFailed && len(app) > 0 {
-		peers = k.countTied(pod, list.Items)
+	if counts.Running == 0 && onFailed && len(app) > 0 {
+		counts = k.countTied(pod, list.Items)
 	}
-	peers.Unschedulable = slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+	counts.Unschedulable = slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
 	})
-	return peers, nil
+	return counts, nil
 }
 
-func (k *Cluster) countReplicas(pod *corev1.Pod, all []corev1.Pod) (peers ReplicaCounts) {
+func (k *Cluster) countReplicas(pod *corev1.Pod, all []corev1.Pod) (counts ReplicaCounts) {
 	owner := OwnerOf(pod)
 	for i := range all {
 		p := &all[i]
@@ -70,12 +70,12 @@ func (k *Cluster) countReplicas(pod *corev1.Pod, all []corev1.Pod) (peers Replic
 		if OwnerOf(p) != owner || !sameRole || finished(p) || p.DeletionTimestamp != nil {
 			continue
 		}
-		peers.Total++
+		counts.Total++
 		if k.available(p) {
-			peers.Running++
+			counts.Running++
 		}
 	}
-	return peers
+	return counts
 }
 
 func (k *Cluster) countTied(pod *corev1.Pod, all []corev1.Pod) ReplicaCounts {
