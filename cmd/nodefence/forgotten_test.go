@@ -27,7 +27,7 @@ func TestStatusAndCheckListForgottenNodes(t *testing.T) {
 		}
 	}
 	const day = 24 * time.Hour
-	routes, _ := nightRoutes(t, true)
+	routes, _ := fixtureRoutes(t, true)
 	api := clitest.NewAPIServer(t, routes)
 	api.Set("/api/v1/nodes", clitest.List("v1", "Node",
 		node("broken", corev1.ConditionFalse, day),

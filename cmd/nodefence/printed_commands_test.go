@@ -16,12 +16,13 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // secondCluster returns flags that need quoting, and select the server instead of the current context.
-func secondCluster(t *testing.T, server string) inspect.ClusterFlags {
+func secondCluster(t *testing.T, server string) cmdline.Cluster {
 	t.Helper()
-	return inspect.ClusterFlags{Context: "Bob's lab", Kubeconfig: clitest.File(t, "kube config", fmt.Sprintf(`current-context: live
+	return cmdline.Cluster{Context: "Bob's lab", Kubeconfig: clitest.File(t, "kube config", fmt.Sprintf(`current-context: live
 clusters: [{name: a, cluster: {server: "http://127.0.0.1:1"}}, {name: b, cluster: {server: %q}}]
 contexts: [{name: live, context: {cluster: a}}, {name: "Bob's lab", context: {cluster: b}}]`, server))}
 }
@@ -46,7 +47,7 @@ func printedStages(t *testing.T, text string) (stages [][]string) {
 }
 
 // wantCommandsFor checks that each command in text parses, and selects the cluster on the same line if it can.
-func wantCommandsFor(t *testing.T, cluster inspect.ClusterFlags, text string) {
+func wantCommandsFor(t *testing.T, cluster cmdline.Cluster, text string) {
 	t.Helper()
 	for _, words := range printedStages(t, strings.ReplaceAll(text, "WHY", "checked")) {
 		want := []string{"--kubeconfig", cluster.Kubeconfig, "--context", cluster.Context}
@@ -72,7 +73,7 @@ func wantCommandsFor(t *testing.T, cluster inspect.ClusterFlags, text string) {
 }
 
 func TestPrintedCommandsAddressTheSelectedCluster(t *testing.T) {
-	routes, _ := nightRoutes(t, true)
+	routes, _ := fixtureRoutes(t, true)
 	refused := clitest.Text(`{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRequest", "metadata": {"name": "r"},
 		"status": {"answer": "Refused", "message": "only if it is off, run: nodefence confirm-off node-3 --force --reason WHY"}}`)
 	routes["POST "+fencingAPI+"fencingrequests"] = refused
@@ -107,7 +108,7 @@ func TestPrintedCommandsAddressTheSelectedCluster(t *testing.T) {
 }
 
 func TestErrorsAddressTheSelectedCluster(t *testing.T) {
-	kubeconfig, _ := nightServer(t, true)
+	kubeconfig, _ := fixtureServer(t, true)
 	t.Setenv("KUBECONFIG", kubeconfig)
 	for args, want := range map[string]string{
 		"explain absent --context c":     "kubectl get nodes --context c or nodefence history --context c",
@@ -121,7 +122,7 @@ func TestErrorsAddressTheSelectedCluster(t *testing.T) {
 }
 
 func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
-	cluster := inspect.ClusterFlags{Kubeconfig: strings.Repeat("/long", 20), Context: "Bob's lab"}
+	cluster := cmdline.Cluster{Kubeconfig: strings.Repeat("/long", 20), Context: "Bob's lab"}
 	var printed bytes.Buffer
 	out := cli.WithCluster(&printed, cluster)
 	for _, reason := range fencing.Reasons() {
@@ -135,7 +136,7 @@ func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
 func TestEveryClusterCommandIsRecognizedInText(t *testing.T) {
 	eachCommand(newRootCommand(), func(c *cobra.Command) {
 		text := c.CommandPath() + " --config FILE"
-		got := inspect.ClusterFlags{Context: "a"}.AddFlags(text)
+		got := cmdline.Cluster{Context: "a"}.AddFlags(text)
 		if accepts := c.Flag("context") != nil; accepts != (got != text) {
 			t.Errorf("got %q, want --context: %t", got, accepts)
 		}
@@ -157,7 +158,7 @@ func TestNoSuggestedCommandEndsInAPeriod(t *testing.T) {
 		texts = append(texts, reason.Remedy("node-1"))
 	}
 	eachCommand(newRootCommand(), func(c *cobra.Command) { texts = append(texts, c.Long) })
-	for _, text := range (inspect.ClusterFlags{Context: "staging"}).AddFlagsToEach(texts) {
+	for _, text := range (cmdline.Cluster{Context: "staging"}).AddFlagsToEach(texts) {
 		if strings.Contains(text, "context staging.") {
 			t.Errorf("got a period after a command in %q", text)
 		}

@@ -42,7 +42,7 @@ func TestReplaySaves(t *testing.T) {
 
 // TestReplayAll checks that replay without an argument compares the decisions of all cases.
 func TestReplayAll(t *testing.T) {
-	kubeconfig, _ := nightServer(t, true)
+	kubeconfig, _ := fixtureServer(t, true)
 	if out, _, err := run(t, "replay", "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "would now differ: 0 of ") {
 		t.Errorf("got error %v, want no differences\n%s", err, out)
 	}

@@ -12,7 +12,7 @@ import (
 
 // A drill that was killed leaves a node that looks Ready and uncordoned, but accepts no pods.
 func TestStatusNamesTheTaintOfAKilledDrill(t *testing.T) {
-	routes, _ := nightRoutes(t, true)
+	routes, _ := fixtureRoutes(t, true)
 	api := clitest.NewAPIServer(t, routes)
 	api.Set("/api/v1/nodes", clitest.List("v1", "Node", corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: "worker-7"},

@@ -19,11 +19,11 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
 )
 
-// withLeaderLeases returns a kubeconfig for nightServer with these Leases named nodefence. Listing them is forbidden if
+// withLeaderLeases returns a kubeconfig for fixtureServer with these Leases named nodefence. Listing them is forbidden if
 // leases is nil.
 func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 	t.Helper()
-	routes, _ := nightRoutes(t, true)
+	routes, _ := fixtureRoutes(t, true)
 	api := clitest.NewAPIServer(t, routes)
 	api.Set(fencingAPI+"fencingcases", clitest.Computed(func(r *http.Request) clitest.Response {
 		if strings.Contains(r.Header.Get("Accept"), "as=Table") { // status --namespace finds no case
@@ -101,7 +101,7 @@ func TestStatusStartsWithTheLeadersProblem(t *testing.T) {
 // TestStatusSelectsOpenCases checks that status requests only open cases, and falls back to all cases if the API server
 // does not support the field selector.
 func TestStatusSelectsOpenCases(t *testing.T) {
-	routes, _ := nightRoutes(t, true)
+	routes, _ := fixtureRoutes(t, true)
 	watchable := withWatches(routes, nil)
 	for _, selects := range []bool{true, false} {
 		for _, watch := range []bool{true, false} {

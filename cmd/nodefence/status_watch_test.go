@@ -66,7 +66,7 @@ func (p *syncBuffer) String() string {
 // TestWatch checks that status --watch shows each change, and exits without an error when it is interrupted.
 func TestWatch(t *testing.T) {
 	events := make(chan any)
-	routes, cases := nightRoutes(t, true)
+	routes, cases := fixtureRoutes(t, true)
 	kubeconfig := clitest.NewAPIServer(t, clitest.Routes{"*": withWatches(routes, events)}).Kubeconfig
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

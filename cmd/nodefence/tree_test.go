@@ -117,7 +117,7 @@ var offline = []string{"manifests", "providers", "simulate", "version", "watchdo
 
 func TestEveryClusterCommandHonoursContext(t *testing.T) {
 	args := validArgs(t)
-	kubeconfig, _ := nightServer(t, true)
+	kubeconfig, _ := fixtureServer(t, true)
 	eachCommand(newRootCommand(), func(c *cobra.Command) {
 		path := pathOf(c)
 		if c.HasSubCommands() || slices.Contains(offline, path) {
@@ -195,7 +195,7 @@ func sameInYAML(t *testing.T, args ...string) {
 }
 
 func TestYAMLMatchesJSON(t *testing.T) {
-	kubeconfig, _ := nightServer(t, true)
+	kubeconfig, _ := fixtureServer(t, true)
 	config := clitest.File(t, "nodefence.yaml", observing)
 	for _, line := range []string{
 		"version", "providers", "check --file-only " + config, "check --capture ../../providers/redfish/testdata/captures/ordinary.json",

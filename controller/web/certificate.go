@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// GetCertificate is the type of tls.Config.GetCertificate.
+// GetCertificate supplies the certificate for a TLS handshake.
 type GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
 // SelfSigned generates an unverifiable certificate. It protects tokens from eavesdropping, but not

@@ -136,7 +136,7 @@ func TestReviewFailsClosed(t *testing.T) {
 			s := serve(t, Options{Address: ":0", Pages: promhttp.HandlerFor(reg, promhttp.HandlerOpts{})})
 			hangs := strings.HasPrefix(name, "hangs")
 			if hangs {
-				reviewer(t, s).deadline = time.Second
+				reviewerOf(t, s).deadline = time.Second
 			}
 			var recovered atomic.Bool
 			s.api.misbehave = func(w http.ResponseWriter, r *http.Request, kind, token string) bool {
@@ -147,7 +147,7 @@ func TestReviewFailsClosed(t *testing.T) {
 				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.reviews.Load(), body)
 			}
 			recovered.Store(true)
-			reviewer(t, s).deadline = time.Minute
+			reviewerOf(t, s).deadline = time.Minute
 			status, metrics := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusOK || !strings.Contains(metrics, "rest_client_requests_total") {
 				t.Errorf("after recovery: got status %d, want 200 with the client metrics: %s", status, metrics)
@@ -164,7 +164,7 @@ func TestReviewFailsClosed(t *testing.T) {
 	}
 }
 
-func reviewer(t *testing.T, s *testSite) *Reviewer {
+func reviewerOf(t *testing.T, s *testSite) *Reviewer {
 	t.Helper()
 	g, ok := s.handler.(*Gate)
 	if !ok {
@@ -202,7 +202,7 @@ func TestNoAPIServer(t *testing.T) {
 func TestPermitIsCached(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	clock := clocktesting.NewFakeClock(time.Now())
-	reviewer(t, s).permits = cache.NewLRUExpireCacheWithClock(maxPermits, clock)
+	reviewerOf(t, s).permits = cache.NewLRUExpireCacheWithClock(maxPermits, clock)
 	expect := func(what string, status int, wantReviews int32) {
 		t.Helper()
 		before := s.api.reviews.Load()

@@ -95,7 +95,7 @@ type permit struct {
 	access
 }
 
-// NewReviewer returns a Reviewer with its own clients and rate limit, so that scrapes cannot delay
+// NewReviewer returns a reviewer with its own clients and rate limit, so that scrapes cannot delay
 // fencing.
 func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	cfg := rest.CopyConfig(cluster)
@@ -121,7 +121,7 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	}, nil
 }
 
-// Review checks whether the token's user may access a path. An error comes with NotAsked and never
+// Review checks whether the token's user may access a path. An error comes with notReviewed and never
 // contains the token.
 func (r *Reviewer) Review(ctx context.Context, token, verb, path string) (Answer, error) {
 	return r.review(ctx, token, access{verb: verb, path: path})

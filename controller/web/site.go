@@ -35,9 +35,9 @@ type Options struct {
 	// Local lists more paths that need no token on a loopback address. A trailing / matches a
 	// subtree.
 	Local []string
-	// Namespace sets Gate.Namespace.
+	// Namespace sets gate.Namespace.
 	Namespace func(path string) string
-	// Refuse sets Gate.Refuse.
+	// Refuse sets gate.Refuse.
 	Refuse func(w http.ResponseWriter, r *http.Request, status int, why string)
 	// Cluster is the API server that authorizes requests.
 	Cluster *rest.Config
@@ -49,23 +49,23 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	if (o.CertFile == "") != (o.KeyFile == "") {
 		return nil, errors.New("the TLS certificate and key must be set together; specify both files or neither")
 	}
-	reviewer, err := NewReviewer(o.Cluster)
+	r, err := NewReviewer(o.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	gate := &Gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: reviewer, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
+	g := &Gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
 	address, err := net.ResolveTCPAddr("tcp", o.Address)
 	if err != nil {
 		return nil, err
 	}
 	local := address.IP.IsLoopback()
 	if o.AnonymousMetrics {
-		gate.Open = append(gate.Open, "/metrics")
+		g.Open = append(g.Open, "/metrics")
 	}
 	if local {
-		gate.Local = append([]string{"/metrics"}, o.Local...)
+		g.Local = append([]string{"/metrics"}, o.Local...)
 	}
-	s := &Site{handler: gate, log: o.Log}
+	s := &Site{handler: g, log: o.Log}
 	switch {
 	case o.CertFile != "":
 		s.certificate, err = FromFiles(o.CertFile, o.KeyFile, o.Log)

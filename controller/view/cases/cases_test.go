@@ -46,9 +46,9 @@ func TestList(t *testing.T) {
 	}
 }
 
-// TestHitting checks that the selection of a namespace's cases is bounded, prefers open cases, and counts the omitted
+// TestAffecting checks that the selection of a namespace's cases is bounded, prefers open cases, and counts the omitted
 // ones.
-func TestHitting(t *testing.T) {
+func TestAffecting(t *testing.T) {
 	var rows []Row
 	add := func(n int, state, namespaces string) {
 		for range n {

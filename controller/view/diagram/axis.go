@@ -29,10 +29,10 @@ type segment struct {
 	cut        bool
 }
 
-// moments returns the sorted, distinct times in the picture.
-func (p Picture) moments() []time.Time {
+// moments returns the sorted, distinct times in the diagram.
+func (dia Picture) moments() []time.Time {
 	var all []time.Time
-	for _, l := range p.Lanes {
+	for _, l := range dia.Lanes {
 		for _, s := range l.Spans {
 			all = append(all, s.From, s.To)
 		}
@@ -40,8 +40,8 @@ func (p Picture) moments() []time.Time {
 			all = append(all, m.At)
 		}
 	}
-	if !p.Now.IsZero() && len(all) > 0 {
-		all = append(all, p.Now)
+	if !dia.Now.IsZero() && len(all) > 0 {
+		all = append(all, dia.Now)
 	}
 	slices.SortFunc(all, time.Time.Compare)
 	return slices.CompactFunc(all, time.Time.Equal)

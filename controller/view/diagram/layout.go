@@ -59,26 +59,26 @@ type tick struct {
 // cut is a position where the axis is compressed.
 type cut struct{ at float64 }
 
-// drawing is a positioned Picture.
+// drawing is a positioned Diagram.
 type drawing struct {
 	rows  []row
 	ticks []tick
 	cuts  []cut
 }
 
-func (p Picture) layOut(c canvas) drawing {
-	moments := p.moments()
+func (dia Picture) layOut(c canvas) drawing {
+	moments := dia.moments()
 	a := newAxis(moments)
-	d := drawing{ticks: c.ticks(a, moments, p.Now)}
+	out := drawing{ticks: c.ticks(a, moments, dia.Now)}
 	for _, part := range a.segments {
 		if part.cut {
-			d.cuts = append(d.cuts, cut{at: c.width * (float64(part.at) + float64(part.length)/2) / float64(a.length)})
+			out.cuts = append(out.cuts, cut{at: c.width * (float64(part.at) + float64(part.length)/2) / float64(a.length)})
 		}
 	}
-	for _, l := range p.Lanes {
-		d.rows = append(d.rows, c.row(a, l))
+	for _, l := range dia.Lanes {
+		out.rows = append(out.rows, c.row(a, l))
 	}
-	return d
+	return out
 }
 
 func (c canvas) row(a axis, l Lane) row {

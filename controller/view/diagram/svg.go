@@ -8,9 +8,9 @@ import (
 	"unicode"
 )
 
-// Style is the CSS that a page must include for SVG. Document embeds it.
+// Style is the CSS that a page must include for SVG. SVGFile embeds it.
 //
-//go:embed picture.css
+//go:embed diagram.css
 var Style string
 
 // Sizes in pixels. A drawing is laid out for one width and not scaled, so that its text matches the
@@ -48,29 +48,29 @@ func textWidth(s string) float64 {
 }
 
 // SVG returns an inline SVG element, width pixels wide. It needs Style and no script.
-func (p Picture) SVG(width int) string { return p.svg(width, 0) }
+func (dia Picture) SVG(width int) string { return dia.svg(width, 0) }
 
 // Document returns a standalone SVG file with a border.
-func (p Picture) Document(width int) string { return p.svg(width-2*border, border) }
+func (dia Picture) Document(width int) string { return dia.svg(width-2*border, border) }
 
 // border is in pixels.
 const border = 12
 
-func (p Picture) svg(width, around int) string {
-	if p.Empty() {
+func (dia Picture) svg(width, around int) string {
+	if dia.Empty() {
 		return ""
 	}
 	left := 0.0
 	lead := 22.0
 	if width >= narrowLayoutBelow {
 		lead = 0
-		for _, l := range p.Lanes {
+		for _, l := range dia.Lanes {
 			left = min(max(left, 1.1*textWidth(OneLine(l.Title))), float64(width)/4)
 		}
 		left += laneGap
 	}
 	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14, seconds: true}
-	d := p.layOut(c)
+	d := dia.layOut(c)
 	room := left - laneGap
 	if lead > 0 {
 		room = float64(width)
@@ -86,16 +86,16 @@ func (p Picture) svg(width, around int) string {
 		fmt.Fprintf(&s.below, `<path class="grid" d="M%s 20V%s"/><text class="soft" x="%s" y="14">%s</text>`, px(s.left+t.at), px(y), px(s.left+t.from), escape(t.label))
 	}
 	if lead == 0 {
-		fmt.Fprintf(&s.below, `<text class="soft" x="0" y="14">%s</text>`, escape(p.clock()))
+		fmt.Fprintf(&s.below, `<text class="soft" x="0" y="14">%s</text>`, escape(dia.clock()))
 	}
-	return head(p, width, int(y), around) + s.below.String() + s.bars.String() + s.labels.String() + "</svg>"
+	return head(dia, width, int(y), around) + s.below.String() + s.bars.String() + s.labels.String() + "</svg>"
 }
 
 // head returns the opening markup. A drawing with a border is standalone and embeds Style.
-func head(p Picture, width, height, around int) string {
+func head(dia Picture, width, height, around int) string {
 	whole := fmt.Sprintf(`x="-%d" y="-%d" width="%d" height="%d"`, around, around, width+2*around, height+2*around)
 	begin := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" class="picture" role="img" width="%d" height="%d" viewBox="-%d -%d %d %d" font-size="%d" aria-label="%s">`,
-		width+2*around, height+2*around, around, around, width+2*around, height+2*around, fontSize, escape(p.Title+". "+strings.Join(p.Says(), " ")))
+		width+2*around, height+2*around, around, around, width+2*around, height+2*around, fontSize, escape(dia.Title+". "+strings.Join(dia.Says(), " ")))
 	if around == 0 {
 		return begin
 	}

@@ -46,7 +46,7 @@ func workloadNamed(t *testing.T, s *Snapshot, name string, lost ...string) Workl
 
 func TestDowntime(t *testing.T) {
 	const rwo, rwx = corev1.ReadWriteOnce, corev1.ReadWriteMany
-	const away, fence = corev1.TaintNodeUnreachable, corev1.TaintNodeOutOfService
+	const unreachableKey, fence = corev1.TaintNodeUnreachable, corev1.TaintNodeOutOfService
 	type modes = []corev1.PersistentVolumeAccessMode
 	type changes = []func(*corev1.Pod)
 	nfs := corev1.PersistentVolumeSource{NFS: &corev1.NFSVolumeSource{}}
@@ -70,12 +70,12 @@ func TestDowntime(t *testing.T) {
 		"unknown volume":          {pod: changes{claims("other")}, unfenced: person, fenced: fenced},
 		"inline disk":             {pod: volume(corev1.VolumeSource{AzureDisk: &corev1.AzureDiskVolumeSource{}}), unfenced: person, fenced: fenced},
 		"ephemeral volume":        {pod: volume(corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}}), unfenced: after(350), fenced: fenced},
-		"first toleration counts": {pod: changes{tolerates(away, ptr.To[int64](600)), tolerates(away, ptr.To[int64](5))}, unfenced: after(650), fenced: fenced},
-		"negative toleration":     {pod: changes{tolerates(away, ptr.To[int64](-1))}, unfenced: after(50), fenced: fenced},
-		"huge toleration":         {pod: changes{tolerates(away, ptr.To[int64](math.MaxInt64))}, unfenced: after(50 + math.MaxInt32/2), fenced: fenced},
+		"first toleration counts": {pod: changes{tolerates(unreachableKey, ptr.To[int64](600)), tolerates(unreachableKey, ptr.To[int64](5))}, unfenced: after(650), fenced: fenced},
+		"negative toleration":     {pod: changes{tolerates(unreachableKey, ptr.To[int64](-1))}, unfenced: after(50), fenced: fenced},
+		"huge toleration":         {pod: changes{tolerates(unreachableKey, ptr.To[int64](math.MaxInt64))}, unfenced: after(50 + math.MaxInt32/2), fenced: fenced},
 		"another taint":           {pod: changes{tolerates(corev1.TaintNodeNotReady, nil)}, unfenced: after(350), fenced: fenced},
 		"every taint for an hour": {pod: changes{tolerates("", ptr.To[int64](3600))}, unfenced: after(3650), fenced: after(3670)},
-		"our taint for a while":   {pod: changes{tolerates(away, nil), tolerates(fence, ptr.To[int64](600)), tolerates("", nil)}, unfenced: person, fenced: after(670)},
+		"our taint for a while":   {pod: changes{tolerates(unreachableKey, nil), tolerates(fence, ptr.To[int64](600)), tolerates("", nil)}, unfenced: person, fenced: after(670)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newTestCluster(2)

@@ -92,9 +92,9 @@ func (l Loss) In(namespace string) Loss {
 }
 
 // Nodes returns the sorted names of the nodes whose labels match.
-func (s *Snapshot) Nodes(meant func(labels map[string]string) bool) (names []string) {
+func (s *Snapshot) Nodes(selects func(labels map[string]string) bool) (names []string) {
 	for i := range s.nodes {
-		if o := s.nodes[i].object; o != nil && meant(o.Labels) {
+		if o := s.nodes[i].object; o != nil && selects(o.Labels) {
 			names = append(names, o.Name)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Snapshot is a compact model of a cluster. It keeps a few hundred bytes per pod and none of the
-// original objects. Add objects in any order, but not after the first call of Lose or Each.
+// original objects. Add objects in any order, but not after the first call of Lose or LoseEach.
 type Snapshot struct {
 	nodes            []node
 	byName           map[string]int32

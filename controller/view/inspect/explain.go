@@ -30,7 +30,7 @@ type Explanation struct {
 	// IfItFailed describes what would happen if the node failed now.
 	IfItFailed []string `json:"ifItFailed"`
 	picture    diagram.Picture
-	// obsolete is true if the case closed without a taint. The page then shows the outcome instead of the last verdict's rules.
+	// obsolete is true if the case closed without a taint. The document then shows the outcome instead of the last verdict's rules.
 	obsolete bool
 }
 
@@ -181,21 +181,21 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 
 // Page formats the explanation.
 func (e Explanation) Page() Document {
-	page := Document{{Title: "Node " + e.Node, Picture: e.picture, Text: e.Answer}}
+	doc := Document{{Title: "Node " + e.Node, Picture: e.picture, Text: e.Answer}}
 	if len(e.Rules) > 0 && !e.obsolete {
-		p := Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
+		section := Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
 		for _, r := range e.Rules {
 			row := Row{Cells: []string{r.Rule, r.Name, "yes", r.Evidence}, Tone: Good}
 			if !r.Satisfied {
 				row.Cells[2] = "NO"
 				row.Tone = Alarming
 			}
-			p.Rows = append(p.Rows, row)
+			section.Rows = append(section.Rows, row)
 		}
-		page = append(page, p)
+		doc = append(doc, section)
 	}
 	if len(e.IfItFailed) > 0 {
-		page = append(page, Section{Title: "If the node failed now", Text: e.IfItFailed})
+		doc = append(doc, Section{Title: "If the node failed now", Text: e.IfItFailed})
 	}
-	return page
+	return doc
 }

@@ -28,10 +28,10 @@ func ImpactPage(l impact.Loss) Document {
 	if len(l.Workloads) == 0 {
 		return Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
-	page := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), message.Plural(len(l.Workloads), "workload"), message.Plural(l.Pods, "pod"))}}}
+	doc := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), message.Plural(len(l.Workloads), "workload"), message.Plural(l.Pods, "pod"))}}}
 	remedies := Section{Title: "Recommendations for workload owners"}
 	for _, f := range outcomeTitles {
-		p := Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
+		section := Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
 		for i := range l.Workloads {
 			w := &l.Workloads[i]
 			if w.Outcome != f.Outcome {
@@ -41,20 +41,20 @@ func ImpactPage(l impact.Loss) Document {
 			if w.Outcome == impact.Gone {
 				row.Tone = Alarming
 			}
-			p.Rows = append(p.Rows, row)
+			section.Rows = append(section.Rows, row)
 			remedies.addRemedies(w.Reasons)
 		}
-		if len(p.Rows) > 0 {
-			page = append(page, p)
+		if len(section.Rows) > 0 {
+			doc = append(doc, section)
 		}
 	}
 	if len(remedies.Rows) > 0 {
-		page = append(page, remedies)
+		doc = append(doc, remedies)
 	}
 	if text := bases(l); len(text) > 0 {
-		page = append(page, Section{Text: text})
+		doc = append(doc, Section{Text: text})
 	}
-	return page
+	return doc
 }
 
 // reasons formats a workload's reasons, each with the cause under which its remedy is listed.
@@ -74,10 +74,10 @@ func reasons(w *impact.Workload) string {
 }
 
 // addRemedies adds the remedies that are not listed yet.
-func (p *Section) addRemedies(reasons []impact.Reason) {
+func (sec *Section) addRemedies(reasons []impact.Reason) {
 	for _, r := range reasons {
-		if !slices.ContainsFunc(p.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
-			p.Rows = append(p.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
+		if !slices.ContainsFunc(sec.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
+			sec.Rows = append(sec.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
 		}
 	}
 }
@@ -128,7 +128,7 @@ func basis(r impact.Recovery) string {
 // EachPage formats the losses of single nodes. It only counts those whose pods all move without an
 // outage.
 func EachPage(losses []impact.Loss) Document {
-	p := Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
+	section := Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
 	var unjudged []string
 	for _, l := range losses {
@@ -149,19 +149,19 @@ func EachPage(losses []impact.Loss) Document {
 		if gone > 0 {
 			row.Tone = Alarming
 		}
-		p.Rows = append(p.Rows, row)
+		section.Rows = append(section.Rows, row)
 	}
-	page := Document{}
-	if len(p.Rows) > 0 {
-		page = append(page, p)
+	doc := Document{}
+	if len(section.Rows) > 0 {
+		doc = append(doc, section)
 	}
 	if len(unjudged) > 0 {
-		page = append(page, Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
+		doc = append(doc, Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
 	}
 	if harmless > 0 {
-		page = append(page, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", message.Plural(harmless, "node"))}})
+		doc = append(doc, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", message.Plural(harmless, "node"))}})
 	}
-	return page
+	return doc
 }
 
 // worst names the most affected workloads.

@@ -53,8 +53,8 @@ func shopCluster() *impact.Snapshot {
 	return s
 }
 
-// TestImpactPages compares the output of the impact analysis with golden files.
-func TestImpactPages(t *testing.T) {
+// TestImpactDocuments compares the output of the impact analysis with golden files.
+func TestImpactDocuments(t *testing.T) {
 	s := shopCluster()
 	loss, err := s.Lose("node-3")
 	if err != nil {
@@ -131,7 +131,7 @@ func TestRecoveries(t *testing.T) {
 	}
 }
 
-// TestUnjudgedIsNotPromised checks that neither page presents an uncertain move as certain.
+// TestUnjudgedIsNotPromised checks that neither document presents an uncertain move as certain.
 func TestUnjudgedIsNotPromised(t *testing.T) {
 	loss := impact.Loss{Nodes: []string{"node-1"}, Pods: 1, Workloads: []impact.Workload{{
 		Kind: "Deployment", Outcome: impact.Moves, Pods: 2, Lost: 1, Unjudged: 1, Down: &impact.Recovery{Seconds: 70, Basis: impact.Policy},

@@ -27,29 +27,29 @@ func wantGolden(t *testing.T, name, got string) {
 	golden.File(t, path, got)
 }
 
-// views returns all pages of a cluster and their JSON data, keyed by the names of their golden files.
-func views(c inspect.Cluster) (pages map[string]inspect.Document, data map[string]any) {
-	pages, data = map[string]inspect.Document{}, map[string]any{}
+// views returns all documents of a cluster and their JSON data, keyed by the names of their golden files.
+func views(c inspect.Cluster) (docs map[string]inspect.Document, data map[string]any) {
+	docs, data = map[string]inspect.Document{}, map[string]any{}
 	status, history := c.Status(), c.History(inspect.Filter{})
-	pages["status"], data["status"] = status.Page(viewtest.Now), status
-	pages["history"], data["history"] = inspect.HistoryPage(history), history
+	docs["status"], data["status"] = status.Page(viewtest.Now), status
+	docs["history"], data["history"] = inspect.HistoryPage(history), history
 	for _, n := range c.Nodes {
 		e, _ := c.Explain(n.Name) // The node exists.
-		pages["explain-"+n.Name], data["explain-"+n.Name] = e.Page(), e
+		docs["explain-"+n.Name], data["explain-"+n.Name] = e.Page(), e
 	}
 	for _, fc := range c.Cases {
 		r := inspect.ReportOf(fc)
-		pages["report-"+fc.Spec.NodeName], data["report-"+fc.Spec.NodeName] = r.Page().Illustrated(inspect.Picture(fc, viewtest.Now)), r
+		docs["report-"+fc.Spec.NodeName], data["report-"+fc.Spec.NodeName] = r.Page().Illustrated(inspect.Picture(fc, viewtest.Now)), r
 	}
-	return pages, data
+	return docs, data
 }
 
-// TestPages renders every view of the night fixture at 100 columns, and compares the output with golden files.
-func TestPages(t *testing.T) {
+// TestDocuments renders every view of the viewtest fixture at 100 columns, and compares the output with golden files.
+func TestDocuments(t *testing.T) {
 	c := viewtest.Cluster(t)
-	pages, data := views(c)
-	for name, page := range pages {
-		out := page.Text(inspect.Style{Width: width})
+	docs, data := views(c)
+	for name, doc := range docs {
+		out := doc.Text(inspect.Style{Width: width})
 		for _, line := range strings.Split(out, "\n") {
 			if text.StringWidth(line) > width {
 				t.Errorf("%s: wider than %d columns: %s", name, width, line)
@@ -63,7 +63,7 @@ func TestPages(t *testing.T) {
 		}
 	}
 	for _, node := range []string{"node-1", "node-6"} {
-		wantGolden(t, "report-"+node+".md", pages["report-"+node].Markdown())
+		wantGolden(t, "report-"+node+".md", docs["report-"+node].Markdown())
 	}
 	for _, name := range []string{"status", "history", "explain-node-3", "report-node-4"} {
 		out, err := json.MarshalIndent(data[name], "", "  ")
@@ -74,7 +74,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestNarrowTerminal checks that the status page fits into 80 columns.
+// TestNarrowTerminal checks that the status fits into 80 columns.
 func TestNarrowTerminal(t *testing.T) {
 	out := viewtest.Cluster(t).Status().Page(viewtest.Now).Text(inspect.Style{Width: 80})
 	for _, line := range strings.Split(out, "\n") {
@@ -86,8 +86,8 @@ func TestNarrowTerminal(t *testing.T) {
 
 // TestColours checks that a row that needs attention is red, and that colours do not shift the columns.
 func TestColours(t *testing.T) {
-	page := viewtest.Cluster(t).Status().Page(viewtest.Now)
-	plain, coloured := page.Text(inspect.Style{Width: width}), page.Text(inspect.Style{Width: width, Colour: true})
+	doc := viewtest.Cluster(t).Status().Page(viewtest.Now)
+	plain, coloured := doc.Text(inspect.Style{Width: width}), doc.Text(inspect.Style{Width: width, Colour: true})
 	if !strings.Contains(coloured, "\x1b[31mnode-3") {
 		t.Errorf("node-3 is not red:\n%s", coloured)
 	}
@@ -96,7 +96,7 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// TestEmptyCluster checks that an empty cluster produces neither an error nor a blank page.
+// TestEmptyCluster checks that an empty cluster produces neither an error nor a blank document.
 func TestEmptyCluster(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now}
 	wantGolden(t, "empty-status.txt", c.Status().Page(viewtest.Now).Text(inspect.Style{Width: width}))
@@ -112,7 +112,7 @@ func TestEmptyCluster(t *testing.T) {
 	}
 }
 
-// TestChannelsUnknown checks that the status page says so if the user may not read the delivery status of
+// TestChannelsUnknown checks that the status says so if the user may not read the delivery status of
 // notifications.
 func TestChannelsUnknown(t *testing.T) {
 	s := inspect.Cluster{Now: viewtest.Now, NoOutages: "you may not list the Lease"}.Status()
@@ -121,7 +121,7 @@ func TestChannelsUnknown(t *testing.T) {
 	}
 }
 
-// TestNotReadyNodeWithoutCase checks that the status page warns about a NotReady node that has no case.
+// TestNotReadyNodeWithoutCase checks that the status warns about a NotReady node that has no case.
 func TestNotReadyNodeWithoutCase(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
 	if out := c.Status().Page(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
@@ -183,10 +183,10 @@ func TestForeignObjects(t *testing.T) {
 		for name, damage := range damages {
 			fc := good.DeepCopy()
 			damage(fc)
-			pages, _ := views(inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: node}}, Cases: []*v1alpha1.FencingCase{fc}, Machines: []*v1alpha1.FencingMachine{{}}})
-			for which, page := range pages {
-				out := page.Text(inspect.Style{Width: width}) + page.Markdown()
-				if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(page.Markdown(), "<script") || strings.Contains(out, "\n# title") {
+			docs, _ := views(inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: node}}, Cases: []*v1alpha1.FencingCase{fc}, Machines: []*v1alpha1.FencingMachine{{}}})
+			for which, doc := range docs {
+				out := doc.Text(inspect.Style{Width: width}) + doc.Markdown()
+				if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(doc.Markdown(), "<script") || strings.Contains(out, "\n# title") {
 					t.Errorf("%s, %s: the output contains unescaped input:\n%s", name, which, out)
 				}
 			}
@@ -245,10 +245,10 @@ func TestNoNegativeDurations(t *testing.T) {
 	c := viewtest.Cluster(t)
 	c.Now = c.Now.Add(-time.Hour)
 	negative := regexp.MustCompile(`\s-\d[\d.]*(ms|s|m|h)|<invalid>`)
-	pages, _ := views(c)
-	pages["status"] = c.Status().Page(c.Now)
-	for name, page := range pages {
-		if out := page.Text(inspect.Style{Width: width}); negative.MatchString(out) {
+	docs, _ := views(c)
+	docs["status"] = c.Status().Page(c.Now)
+	for name, doc := range docs {
+		if out := doc.Text(inspect.Style{Width: width}); negative.MatchString(out) {
 			t.Errorf("%s has a negative duration:\n%s", name, out)
 		}
 	}

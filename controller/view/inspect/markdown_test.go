@@ -11,8 +11,8 @@ import (
 // link.
 func TestMarkdownEscapesLinks(t *testing.T) {
 	const wrote = `\[look here](https://example.com)`
-	page := inspect.Document{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
-	if out := page.Markdown(); strings.Count(out, `\\\[look here]`) != 3 {
+	doc := inspect.Document{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
+	if out := doc.Markdown(); strings.Count(out, `\\\[look here]`) != 3 {
 		t.Errorf("want the link escaped 3 times, got:\n%s", out)
 	}
 }

@@ -83,8 +83,8 @@ func TestBrokenNodeWithoutACase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []inspect.Document{c.Status().Page(c.Now), e.Page()} {
-		got := page.Text(inspect.Style{Width: 1000})
+	for _, doc := range []inspect.Document{c.Status().Page(c.Now), e.Page()} {
+		got := doc.Text(inspect.Style{Width: 1000})
 		if !strings.Contains(got, inspect.BrokenAdvice) || strings.Contains(got, "nodefence is running") || strings.Contains(got, "every node is Ready") {
 			t.Errorf("want only the wait for a case, got:\n%s", got)
 		}

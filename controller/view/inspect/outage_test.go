@@ -38,7 +38,7 @@ func taintedCase() *v1alpha1.FencingCase {
 	}
 }
 
-// TestOutages checks the pages that a namespace's owners see after a node failure.
+// TestOutages checks the documents that a namespace's owners see after a node failure.
 func TestOutages(t *testing.T) {
 	fc := taintedCase()
 	fc.Status.Taint.Provider = "bmc"

@@ -16,7 +16,7 @@ import (
 // Document is a view that can be rendered as text or Markdown.
 type Document []Section
 
-// Section is a section of a Page. Empty fields are omitted.
+// Section is one part of a Document. Empty fields are omitted.
 type Section struct {
 	Title string
 	// Picture appears above the text.
@@ -56,7 +56,7 @@ type Style struct {
 	Colour bool
 }
 
-// markdownWidth is the width of a picture in Markdown, in columns.
+// markdownWidth is the width of a diagram in Markdown, in columns.
 const markdownWidth = 100
 
 const (
@@ -66,21 +66,21 @@ const (
 	readableWidth = 30
 )
 
-// Illustrated returns a copy of the page with a picture in its first part.
-func (p Document) Illustrated(by diagram.Picture) Document {
-	if len(p) == 0 {
-		return Document{{Picture: by}}
+// Illustrated returns a copy of the document with a diagram in its first section.
+func (d Document) Illustrated(dia diagram.Picture) Document {
+	if len(d) == 0 {
+		return Document{{Picture: dia}}
 	}
-	p = slices.Clone(p)
-	p[0].Picture = by
-	return p
+	d = slices.Clone(d)
+	d[0].Picture = dia
+	return d
 }
 
-// SVG returns the page's first picture as an SVG file, or "" if it has none.
-func (p Document) SVG() string {
-	for _, part := range p {
-		if !part.Picture.Empty() {
-			return part.Picture.Document(svgWidth)
+// SVG returns the document's first diagram as an SVG file, or "" if it has none.
+func (d Document) SVG() string {
+	for _, section := range d {
+		if !section.Picture.Empty() {
+			return section.Picture.Document(svgWidth)
 		}
 	}
 	return ""
@@ -89,25 +89,25 @@ func (p Document) SVG() string {
 // svgWidth is in pixels.
 const svgWidth = 1000
 
-// Text renders the page for a terminal.
-func (p Document) Text(s Style) string {
+// Text renders the document for a terminal.
+func (d Document) Text(s Style) string {
 	if s.Colour {
 		text.EnableColors()
 	}
-	parts := make([]string, 0, len(p))
-	for _, part := range p {
+	parts := make([]string, 0, len(d))
+	for _, section := range d {
 		var b strings.Builder
-		if part.Title != "" {
-			fmt.Fprintln(&b, diagram.OneLine(part.Title)+":")
+		if section.Title != "" {
+			fmt.Fprintln(&b, diagram.OneLine(section.Title)+":")
 		}
-		if drawn := part.Picture.Text(s.Width, s.Colour); len(drawn) > 0 {
+		if drawn := section.Picture.Text(s.Width, s.Colour); len(drawn) > 0 {
 			fmt.Fprintln(&b, strings.Join(drawn, "\n")+"\n")
 		}
-		for _, t := range part.Text {
+		for _, t := range section.Text {
 			fmt.Fprintln(&b, trimLines(wrap(diagram.OneLine(t), s.Width)))
 		}
-		if len(part.Rows) > 0 {
-			fmt.Fprintln(&b, trimLines(part.table(s).Render()))
+		if len(section.Rows) > 0 {
+			fmt.Fprintln(&b, trimLines(section.table(s).Render()))
 		}
 		parts = append(parts, b.String())
 	}
@@ -129,23 +129,23 @@ func wrap(s string, width int) string {
 	return command + "\n" + wrap(after, width)
 }
 
-// Markdown renders the page as Markdown.
-func (p Document) Markdown() string {
+// Markdown renders the document as Markdown.
+func (d Document) Markdown() string {
 	var b strings.Builder
-	for i, part := range p {
-		if part.Title != "" {
-			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(part.Title))
+	for i, section := range d {
+		if section.Title != "" {
+			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(section.Title))
 		}
-		if drawn := part.Picture.Text(markdownWidth, false); len(drawn) > 0 {
+		if drawn := section.Picture.Text(markdownWidth, false); len(drawn) > 0 {
 			// A text block renders everywhere. Backticks are replaced so that no label can close
 			// it.
 			fmt.Fprintf(&b, "```text\n%s\n```\n\n", strings.ReplaceAll(strings.Join(drawn, "\n"), "`", "'"))
 		}
-		for _, t := range part.Text {
+		for _, t := range section.Text {
 			fmt.Fprintf(&b, "%s\n\n", markdown.Replace(diagram.OneLine(t)))
 		}
-		if len(part.Rows) > 0 {
-			t := part.table(Style{})
+		if len(section.Rows) > 0 {
+			t := section.table(Style{})
 			fmt.Fprintf(&b, "%s\n\n", t.RenderMarkdown())
 		}
 	}
@@ -156,7 +156,7 @@ func (p Document) Markdown() string {
 var markdown = strings.NewReplacer(`\`, `\\`, "<", "&lt;", "[", `\[`, "*", `\*`, "`", "\\`", "_", `\_`)
 
 // table lays out the rows. A zero width selects Markdown.
-func (p Section) table(s Style) table.Writer {
+func (sec Section) table(s Style) table.Writer {
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
@@ -178,15 +178,15 @@ func (p Section) table(s Style) table.Writer {
 		}
 		appendTo(row)
 	}
-	if len(p.Head) > 0 {
-		add(p.Head, Plain, func(r table.Row) { t.AppendHeader(r) })
+	if len(sec.Head) > 0 {
+		add(sec.Head, Plain, func(r table.Row) { t.AppendHeader(r) })
 	}
-	for _, r := range p.Rows {
+	for _, r := range sec.Rows {
 		add(r.Cells, r.Tone, func(r table.Row) { t.AppendRow(r) })
 	}
 	if s.Width > 0 {
-		configs := make([]table.ColumnConfig, 0, len(p.Head))
-		for i, w := range p.widths(s.Width) {
+		configs := make([]table.ColumnConfig, 0, len(sec.Head))
+		for i, w := range sec.widths(s.Width) {
 			configs = append(configs, table.ColumnConfig{Number: i + 1, WidthMax: w, WidthMaxEnforcer: wrap})
 		}
 		t.SetColumnConfigs(configs)
@@ -196,9 +196,9 @@ func (p Section) table(s Style) table.Writer {
 
 // widths returns the column widths, narrowing the widest columns until the table fits. A table stays too wide rather than
 // split a name, because users copy and search for names.
-func (p Section) widths(maxWidth int) []int {
+func (sec Section) widths(maxWidth int) []int {
 	var widths, minWidths []int
-	for _, row := range append([]Row{{Cells: p.Head}}, p.Rows...) {
+	for _, row := range append([]Row{{Cells: sec.Head}}, sec.Rows...) {
 		for i, c := range row.Cells {
 			if i == len(widths) {
 				widths, minWidths = append(widths, 1), append(minWidths, 1)

@@ -11,10 +11,10 @@ import (
 // StorageFencePage says, for each node, whether a storage fence would fail its workloads over. It is empty if no node's
 // group fences storage.
 func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Document {
-	p := Section{Title: "If no provider could report on the machine", Head: []string{"node", "storage fence", "details"}}
+	section := Section{Title: "If no provider could report on the machine", Head: []string{"node", "storage fence", "details"}}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		add := func(tone Tone, result, details string) {
-			p.Rows = append(p.Rows, Row{Cells: []string{node, result, details}, Tone: tone})
+			section.Rows = append(section.Rows, Row{Cells: []string{node, result, details}, Tone: tone})
 		}
 		switch s := byNode[node]; {
 		case s == nil:
@@ -31,8 +31,8 @@ func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Document {
 			add(Good, "fails over", "covered: "+strings.Join(s.Covered, ", "))
 		}
 	}
-	if len(p.Rows) == 0 {
+	if len(section.Rows) == 0 {
 		return nil
 	}
-	return Document{p}
+	return Document{section}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 )
 
-// TestWaitIsNotCountedAsProof checks that the milestones, the picture and the steps have the proof where the timeline has it.
+// TestWaitIsNotCountedAsProof checks that the milestones, the diagram and the steps have the proof where the timeline has it.
 func TestWaitIsNotCountedAsProof(t *testing.T) {
 	const paused, repaired = "node paused=by_me\nmachine loses-power\nrun 10m\nnode resumed\nrun 1m", "\nmachine on\nrun until=Closed"
 	for name, tt := range map[string]struct{ script, steps string }{

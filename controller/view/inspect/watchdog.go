@@ -46,14 +46,14 @@ func (s Status) watchdog() Document {
 
 // advice returns the section with the groups' advice, if any.
 func (s Status) advice() Document {
-	p := Section{Title: "Advice"}
+	section := Section{Title: "Advice"}
 	for _, g := range s.Groups {
 		if g.Advice != "" {
-			p.Text = append(p.Text, "Group "+g.Name+": "+g.Advice)
+			section.Text = append(section.Text, "Group "+g.Name+": "+g.Advice)
 		}
 	}
-	if p.Text == nil {
+	if section.Text == nil {
 		return nil
 	}
-	return Document{p}
+	return Document{section}
 }

@@ -101,12 +101,12 @@ type stranded struct {
 }
 
 // newTriage sorts the cases that were read in full.
-func newTriage(l *snapshot) triage {
+func newTriage(snap *snapshot) triage {
 	var all []inspect.Outage
 	complete := true
-	for _, row := range l.cases {
-		if fc := l.full[row.Name]; fc != nil {
-			all = append(all, inspect.DownOf(fc, l.at)...)
+	for _, row := range snap.cases {
+		if fc := snap.full[row.Name]; fc != nil {
+			all = append(all, inspect.DownOf(fc, snap.at)...)
 		} else if row.Open() {
 			complete = false
 		}
@@ -115,9 +115,9 @@ func newTriage(l *snapshot) triage {
 		inspect.MarkDegraded(all)
 	}
 	t := triage{Affected: countAffected(all)}
-	for _, row := range l.cases {
-		if fc := l.full[row.Name]; fc != nil {
-			t.add(fc, l, slices.DeleteFunc(slices.Clone(all), func(o inspect.Outage) bool { return o.Case != fc.Name }))
+	for _, row := range snap.cases {
+		if fc := snap.full[row.Name]; fc != nil {
+			t.add(fc, snap, slices.DeleteFunc(slices.Clone(all), func(o inspect.Outage) bool { return o.Case != fc.Name }))
 		}
 	}
 	for i := range t.Needs {
@@ -134,15 +134,15 @@ func newTriage(l *snapshot) triage {
 }
 
 // add sorts a case, given its workloads that are down.
-func (t *triage) add(fc *v1alpha1.FencingCase, l *snapshot, down []inspect.Outage) {
+func (t *triage) add(fc *v1alpha1.FencingCase, snap *snapshot, down []inspect.Outage) {
 	s := &fc.Status
 	why := inspect.AttentionOf(fc)
 	closed := s.State == fencing.Closed.String()
 	evacuated := why == "" && s.Taint != nil && s.Taint.EvacuatedAt != nil
 	if closed || evacuated {
-		down = t.takeStranded(down, l.at)
+		down = t.takeStranded(down, snap.at)
 	}
-	tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(s.OpenedAt), Next: l.coming[fc.Name], At: l.at, Down: down}
+	tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(s.OpenedAt), Next: snap.coming[fc.Name], At: snap.at, Down: down}
 	tr.MoreDown = cutTo(&tr.Down, maxDown)
 	switch {
 	case why != "":

@@ -17,9 +17,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// nightSite serves the pages for the night fixture. Each node ran a database, which is down until its node is
+// fixtureSite serves the pages for the viewtest fixture. Each node ran a database, which is down until its node is
 // evacuated. The database of node-6 cannot be scheduled elsewhere.
-func nightSite(t *testing.T) *site {
+func fixtureSite(t *testing.T) *site {
 	t.Helper()
 	c := viewtest.Cluster(t)
 	api := &apiServer{cases: c.Cases, machines: map[string]string{"node-8": "", "node-9": "no route. " + fencing.ReasonUnreachable.RemedyWhenHealthy("node-9")}}
@@ -58,7 +58,7 @@ func inOrder(t *testing.T, body string, wanted ...string) {
 // TestOverviewIsOrderedByUrgency checks that the overview starts with the nodes that need an operator, each with its command and affected
 // workloads, and then lists what can wait.
 func TestOverviewIsOrderedByUrgency(t *testing.T) {
-	_, body := nightSite(t).get(t, "/fleet")
+	_, body := fixtureSite(t).get(t, "/fleet")
 	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
 		"its machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
 		"provider is unreachable", "node-3", "shop statefulset/db-of-node-3", `<code class="command">nodefence confirm-off node-3 --reason WHY</code>`,
@@ -130,7 +130,7 @@ var (
 
 // TestNoRepeatedSentences checks that the overview repeats no sentence.
 func TestNoRepeatedSentences(t *testing.T) {
-	s := nightSite(t)
+	s := fixtureSite(t)
 	_, body := s.get(t, "/fleet")
 	seen := map[string]bool{}
 	for _, sentence := range stops.Split(html.UnescapeString(tags.ReplaceAllString(body, "")), -1) {
@@ -142,9 +142,9 @@ func TestNoRepeatedSentences(t *testing.T) {
 	}
 }
 
-// TestCasePicture checks that a case's page has its remedy before its picture, which comes in one version for each screen width, and that
-// text in the picture is escaped.
-func TestCasePicture(t *testing.T) {
+// TestCaseDiagram checks that a case's page has its remedy before its diagram, which comes in one version for each screen width, and that
+// text in the diagram is escaped.
+func TestCaseDiagram(t *testing.T) {
 	c := openCase("node-1")
 	c.Status.Witnesses[0].Provider = `<script>"`
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})

@@ -20,7 +20,7 @@ import (
 type fleetPage struct {
 	triage
 	At time.Time
-	// Nodes is the total. Heard lists the healthy nodes without a case.
+	// Nodes is the total. Healthy lists the healthy nodes without a case.
 	Nodes   int
 	Heard   []nodeView
 	Domains []domainView
@@ -146,9 +146,9 @@ func (f *fleetPage) Well() string {
 }
 
 // past summarises the closed cases that were read in full.
-func past(l *snapshot) []inspect.ClosedCase {
+func past(snap *snapshot) []inspect.ClosedCase {
 	var c inspect.Cluster
-	for _, fc := range l.full {
+	for _, fc := range snap.full {
 		c.Cases = append(c.Cases, fc)
 	}
 	return c.History(inspect.Filter{})

@@ -99,24 +99,24 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 		return fmt.Errorf("read the node: %w", err)
 	}
 	a := f.fleet(cl, cfg, given).Assign(n)
-	w, err := managementPath(a, node, f.provider)
+	path, err := managementPath(a, node, f.provider)
 	if err != nil {
 		return err
 	}
-	if err := rejectForeignUUID(ctx, cl, fleet.View(n), w.Expected.UUID); err != nil {
+	if err := rejectForeignUUID(ctx, cl, fleet.View(n), path.Expected.UUID); err != nil {
 		return err
 	}
-	options, err := captureOptions(cfg, w.Provider)
+	options, err := captureOptions(cfg, path.Provider)
 	if err != nil {
 		return err
 	}
 	call, cancel := context.WithTimeout(ctx, a.Policy.ReadTimeout)
 	defer cancel()
-	m, err := w.Resolve(call)
+	m, err := path.Resolve(call)
 	if err != nil {
 		return err
 	}
-	c, r := capture.Take(call, w.Driver, m, options)
+	c, r := capture.Take(call, path.Driver, m, options)
 	if len(c.Answers) == 0 {
 		return fmt.Errorf("no request was sent to the machine: %s", r.Failure.Message)
 	}
@@ -131,7 +131,7 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	var status error
 	if f.watch > 0 {
 		kubelet := func(ctx context.Context) (kubeletState, error) { return readKubelet(ctx, cl, node) }
-		report, err := machineWatch{a.Policy, m, w.Driver.Read, kubelet, out, errs}.run(ctx, r, f.watch)
+		report, err := machineWatch{a.Policy, m, path.Driver.Read, kubelet, out, errs}.run(ctx, r, f.watch)
 		if err != nil {
 			return fmt.Errorf("--watch: %w", err)
 		}
@@ -188,13 +188,13 @@ func managementPath(a fleet.Assignment, node, provider string) (fleet.Management
 	case !a.Managed || len(a.Paths) == 0:
 		return fleet.ManagementPath{}, fmt.Errorf("no group in the configuration selects node %s", node)
 	}
-	for _, w := range a.Paths {
+	for _, path := range a.Paths {
 		switch {
-		case provider != "" && w.Provider != provider:
-		case w.Unaddressed != "":
-			return w, errors.New(w.Unaddressed)
+		case provider != "" && path.Provider != provider:
+		case path.Unaddressed != "":
+			return path, errors.New(path.Unaddressed)
 		default:
-			return w, nil
+			return path, nil
 		}
 	}
 	return fleet.ManagementPath{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)

@@ -135,7 +135,7 @@ func (w machineWatch) poll(ctx context.Context, query func(context.Context) time
 
 // print writes the results, and returns the exit status.
 func (r *hardwareReport) print(out io.Writer) (status error) {
-	p := inspect.Section{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
+	section := inspect.Section{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
 	for _, m := range r.Settings {
 		measured := m.Longest.String()
 		if m.Result == notMeasured {
@@ -144,8 +144,8 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		if m.Result != longEnough {
 			status = cli.ExitStatus(cli.ExitFindings)
 		}
-		p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
+		section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Document{p}))
+	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Document{section}))
 	return status
 }

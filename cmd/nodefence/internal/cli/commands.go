@@ -9,17 +9,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // RepeatClusterFlags makes the commands that cmd suggests address the cluster that --kubeconfig and --context select. That
-// applies to its error, and to the text from Printf, PrintWrapped, PageText and ViewFlags.Show. Data, such as manifests, is unchanged.
+// applies to its error, and to the text from Printf, PrintWrapped, DocumentText and ViewFlags.Show. Data, such as manifests, is unchanged.
 func RepeatClusterFlags(cmd *cobra.Command) {
 	run := cmd.RunE
 	if run == nil || cmd.Flag("context") == nil {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cluster := inspect.ClusterFlags{Kubeconfig: cmd.Flag("kubeconfig").Value.String(), Context: cmd.Flag("context").Value.String()}
+		cluster := cmdline.Cluster{Kubeconfig: cmd.Flag("kubeconfig").Value.String(), Context: cmd.Flag("context").Value.String()}
 		cmd.SetOut(WithCluster(cmd.OutOrStdout(), cluster))
 		cmd.SetErr(WithCluster(cmd.ErrOrStderr(), cluster))
 		err := run(cmd, args)
@@ -44,16 +45,16 @@ func (e rewordedError) Unwrap() error { return e.cause }
 // clusterWriter is the output of a command, and the cluster that its text is about.
 type clusterWriter struct {
 	io.Writer
-	cluster inspect.ClusterFlags
+	cluster cmdline.Cluster
 }
 
 // WithCluster returns a writer to out, for which ClusterOf returns cluster.
-func WithCluster(out io.Writer, cluster inspect.ClusterFlags) io.Writer {
+func WithCluster(out io.Writer, cluster cmdline.Cluster) io.Writer {
 	return clusterWriter{out, cluster}
 }
 
 // ClusterOf returns the cluster that the commands printed to out must address.
-func ClusterOf(out io.Writer) inspect.ClusterFlags {
+func ClusterOf(out io.Writer) cmdline.Cluster {
 	w, _ := out.(clusterWriter)
 	return w.cluster
 }
@@ -63,20 +64,20 @@ func Printf(out io.Writer, format string, args ...any) {
 	fmt.Fprint(out, ClusterOf(out).AddFlags(fmt.Sprintf(format, args...)))
 }
 
-// PageText renders a page for out.
-func PageText(out io.Writer, page inspect.Document) string {
-	return withClusterFlags(out, page).Text(StyleOf(out))
+// PageText renders doc for out.
+func PageText(out io.Writer, doc inspect.Document) string {
+	return withClusterFlags(out, doc).Text(StyleOf(out))
 }
 
-func withClusterFlags(out io.Writer, page inspect.Document) inspect.Document {
-	page = slices.Clone(page)
-	for i := range page {
-		part := &page[i]
-		part.Text = ClusterOf(out).AddFlagsToEach(part.Text)
-		part.Rows = slices.Clone(part.Rows)
-		for j := range part.Rows {
-			part.Rows[j].Cells = ClusterOf(out).AddFlagsToEach(part.Rows[j].Cells)
+func withClusterFlags(out io.Writer, doc inspect.Document) inspect.Document {
+	doc = slices.Clone(doc)
+	for i := range doc {
+		section := &doc[i]
+		section.Text = ClusterOf(out).AddFlagsToEach(section.Text)
+		section.Rows = slices.Clone(section.Rows)
+		for j := range section.Rows {
+			section.Rows[j].Cells = ClusterOf(out).AddFlagsToEach(section.Rows[j].Cells)
 		}
 	}
-	return page
+	return doc
 }

@@ -89,20 +89,20 @@ func writeYAML(out io.Writer, data any) error {
 	return err
 }
 
-// Show writes data if the output format is structured, and page otherwise.
-func (f *ViewFlags) Show(out io.Writer, page inspect.Document, data any) error {
+// Show writes data if the output format is structured, and doc otherwise.
+func (f *ViewFlags) Show(out io.Writer, doc inspect.Document, data any) error {
 	var text string
 	switch f.Output {
 	case "json", "yaml":
 		return WriteData(out, f.Output, data)
 	case "markdown":
-		text = withClusterFlags(out, page).Markdown()
+		text = withClusterFlags(out, doc).Markdown()
 	case "svg":
-		if text = page.SVG(); text == "" {
+		if text = doc.SVG(); text == "" {
 			return errors.New("cannot draw the timeline: the case has no start time")
 		}
 	default:
-		text = PageText(out, page)
+		text = PageText(out, doc)
 	}
 	_, err := io.WriteString(out, text)
 	return err

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // TerminalInput returns in if it is a terminal, and nil otherwise. Piped input may be meant for a
@@ -67,7 +68,7 @@ func PrintWrapped(out io.Writer, format string, args ...any) {
 	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
 	width := StyleOf(out).Width
 	for utf8.RuneCountInString(text) > width {
-		before, command, after := inspect.CutCommand(text)
+		before, command, after := cmdline.Cut(text)
 		if command == "" {
 			break
 		}

@@ -169,14 +169,14 @@ func configuredPins(ctx context.Context, f pinFlags, cfg *config.Configuration, 
 		if group == nil {
 			continue
 		}
-		for _, w := range group.ManagementPaths() {
-			driver := w.Provider().Driver()
+		for _, path := range group.ManagementPaths() {
+			driver := path.Provider().Driver()
 			if _, ok := driver.(providers.TLSDriver); !ok {
-				fmt.Fprintf(errs, "node %s: the driver %s of provider %s has no certificates\n", view.Name, w.Provider().DriverName, w.Provider().Name)
+				fmt.Fprintf(errs, "node %s: the driver %s of provider %s has no certificates\n", view.Name, path.Provider().DriverName, path.Provider().Name)
 				continue
 			}
-			p := configuredPin(group, w, view)
-			p.onProvider = cfg.PinsOnProvider(w, view.Name)
+			p := configuredPin(group, path, view)
+			p.onProvider = cfg.PinsOnProvider(path, view.Name)
 			pins = append(pins, p)
 		}
 	}
@@ -187,16 +187,16 @@ func configuredPins(ctx context.Context, f pinFlags, cfg *config.Configuration, 
 	return pins, nil
 }
 
-func configuredPin(group *config.Group, w *config.ManagementPath, node config.NodeView) Pin {
-	entry, err := w.Entry(node)
+func configuredPin(group *config.Group, path *config.ManagementPath, node config.NodeView) Pin {
+	entry, err := path.Entry(node)
 	if err != nil {
-		return Pin{Node: node.Name, Group: group.Name, Provider: w.Provider().Name, Problem: err.Error()}
+		return Pin{Node: node.Name, Group: group.Name, Provider: path.Provider().Name, Problem: err.Error()}
 	}
-	p := newPin(w.Provider().Driver(), node.Name, entry)
+	p := newPin(path.Provider().Driver(), node.Name, entry)
 	p.Group = group.Name
-	p.Provider = w.Provider().Name
-	p.way = w
-	p.machine, err = w.Machine(node)
+	p.Provider = path.Provider().Name
+	p.way = path
+	p.machine, err = path.Machine(node)
 	if err != nil {
 		p.fail(err.Error())
 	}

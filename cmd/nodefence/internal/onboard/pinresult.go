@@ -40,7 +40,7 @@ type Pin struct {
 	handshakeFailed bool
 	// ssh is set if the endpoint has an SSH host key.
 	ssh providers.SSHDriver
-	// way and machine are set if the endpoint comes from a configuration.
+	// path and machine are set if the endpoint comes from a configuration.
 	way     *config.ManagementPath
 	machine providers.Machine
 	// onProvider is set if the fingerprint belongs in the provider's tls instead of Entry.
@@ -117,8 +117,8 @@ func (p *Pin) presents(chain []certificate) {
 }
 
 // pinnedFingerprints returns the fingerprints that the configuration accepts for a machine.
-func pinnedFingerprints(w *config.ManagementPath, m providers.Machine) []string {
-	pins := w.Provider().Trust().Pins(m.Pins()).List()
+func pinnedFingerprints(path *config.ManagementPath, m providers.Machine) []string {
+	pins := path.Provider().Trust().Pins(m.Pins()).List()
 	for i, pin := range pins {
 		pins[i] = normalised(pin)
 	}

@@ -13,7 +13,7 @@ import (
 // progressEvery is the shortest interval between progress lines when the output is not a terminal.
 const progressEvery = 10 * time.Second
 
-// initProgress reports how many machines init has read, and estimates the remaining time. Each account visits its
+// initProgress reports how many machines init has read, and estimates the remaining time. Each account reads its
 // machines one at a time and accounts run concurrently, so the slowest account determines the estimate.
 type initProgress struct {
 	out io.Writer
@@ -70,7 +70,7 @@ func (p *initProgress) remaining(now time.Time) (left time.Duration) {
 	return left.Round(time.Second)
 }
 
-// done records that an endpoint was read. It is safe for concurrent use. An endpoint with several machines is visited
+// done records that an endpoint was read. It is safe for concurrent use. An endpoint with several machines is read
 // twice, but counts once.
 func (p *initProgress) done(e *setup.Endpoint, now time.Time) {
 	p.mu.Lock()

@@ -21,7 +21,7 @@ func TestInitProgress(t *testing.T) {
 	for i, e := range endpoints[2:] {
 		p.done(e, began.Add(time.Duration(5*i+4)*time.Second))
 	}
-	p.done(endpoints[2], began.Add(time.Hour)) // a second visit does not count
+	p.done(endpoints[2], began.Add(time.Hour)) // a second reading does not count
 	p.stop()
 	const want = `reading 12 machines, one at a time per account; this takes at least 10s
 read 4 of 12 machines, about 40s left

@@ -14,7 +14,7 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-func TestVisitNamesTheSettingsForASlowBMC(t *testing.T) {
+func TestScanNamesTheSettingsForASlowBMC(t *testing.T) {
 	for want, quirk := range map[string]rf.Quirk{
 		"":                     rf.Slow(time.Second),
 		"proof.timeout to 15s": rf.Slow(2 * time.Second),

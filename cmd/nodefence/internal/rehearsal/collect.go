@@ -46,7 +46,7 @@ type Collected struct {
 	Paths       []PathReadings
 	// RenewedEvery is the interval between renewals of the node's Lease.
 	RenewedEvery time.Duration
-	// GracePeriod is as in Stage. GraceKnown is false if it is an assumed default.
+	// GracePeriod is as in Rehearser. GraceKnown is false if it is an assumed default.
 	GracePeriod time.Duration
 	GraceKnown  bool
 	// LeaderLost is how long another replica takes to become the leader, or zero if the leader runs
@@ -70,7 +70,7 @@ type PathReadings struct {
 	driver providers.Driver
 }
 
-// collector holds the state of one call of Look.
+// collector holds the state of one call of Collect.
 type collector struct {
 	Rehearser
 	clock  clock.Clock
@@ -84,13 +84,13 @@ type collector struct {
 
 // Collect collects the state of a healthy node and queries its machine as a proof would. It takes
 // about one heartbeat interval. An error explains why the node cannot be rehearsed.
-func (s Rehearser) Collect(ctx context.Context, node string) (Collected, error) {
+func (r Rehearser) Collect(ctx context.Context, node string) (Collected, error) {
 	now := clock.New(time.Now)
 	quiet := zap.NewNop()
-	col := &collector{Rehearser: s, clock: now, kube: kube.NewCluster(s.Client, s.Dynamic, now, quiet, quiet)}
+	col := &collector{Rehearser: r, clock: now, kube: kube.NewCluster(r.Client, r.Dynamic, now, quiet, quiet)}
 	col.memory = memory.New(col.kube.UID)
 	col.prober = machines.New(machines.Prober{
-		Clock: now, Kube: col.kube, Fleet: s.Fleet, Memory: col.memory, Log: quiet, RetryLog: quiet,
+		Clock: now, Kube: col.kube, Fleet: r.Fleet, Memory: col.memory, Log: quiet, RetryLog: quiet,
 		Wake: func(string) {}, ScheduleCheck: func(string, time.Duration) {},
 	}, 1, 1)
 	if err := bounded(ctx, func(ctx context.Context) error { return col.kube.LoadOnce(ctx, node) }); err != nil {
@@ -231,10 +231,10 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 	col.seen.Policy = a.Policy
 	col.seen.Paths = make([]PathReadings, len(a.Paths))
 	var probes sync.WaitGroup
-	for i, w := range a.Paths {
-		col.seen.Paths[i] = PathReadings{Source: w.Source, driver: w.Driver}
-		if w.Usable() {
-			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, w, &col.seen.Paths[i]) })
+	for i, path := range a.Paths {
+		col.seen.Paths[i] = PathReadings{Source: path.Source, driver: path.Driver}
+		if path.Usable() {
+			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, path, &col.seen.Paths[i]) })
 		}
 	}
 	err := col.awaitRenewal(ctx, n.Name)
@@ -248,9 +248,9 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 // offUnrefuted reports whether a provider reported Off and no later heartbeat has contradicted it
 // yet.
 func (col *collector) offUnrefuted(n *corev1.Node) bool {
-	for _, w := range col.seen.Paths {
-		heard := col.memory.Paths.Of(n.Name, w.Source)
-		if !heard.OffSince.IsZero() && heard.ContradictedSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
+	for _, path := range col.seen.Paths {
+		record := col.memory.Paths.Of(n.Name, path.Source)
+		if !record.OffSince.IsZero() && record.ContradictedSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
 			return true
 		}
 	}
@@ -259,9 +259,9 @@ func (col *collector) offUnrefuted(n *corev1.Node) bool {
 
 // readRepeatedly queries one management path at the policy's interval. The first query is a full
 // periodic check.
-func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.ManagementPath, into *PathReadings) {
+func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, path fleet.ManagementPath, into *PathReadings) {
 	read := func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-		r, into.Access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
+		r, into.Access = providers.Survey(ctx, path.Driver, m, path.NeedsPowerOff(p))
 		return r
 	}
 	next := time.NewTicker(p.ReadInterval)
@@ -269,11 +269,11 @@ func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fenc
 	readings := min(p.Readings, maxReadings)
 	for range readings {
 		reading, cancel := context.WithTimeout(ctx, p.ReadTimeout)
-		r := col.prober.TakeReading(reading, w, read)
+		r := col.prober.TakeReading(reading, path, read)
 		cancel()
 		into.Readings = append(into.Readings, r)
-		col.prober.RecordReading(n, p, w.Source, r)
-		read = w.Driver.Read
+		col.prober.RecordReading(n, p, path.Source, r)
+		read = path.Driver.Read
 		if len(into.Readings) == readings || r.Failure.Kind == fencing.Unauthorized {
 			return // many BMCs lock an account after a few failed logins
 		}

@@ -63,9 +63,9 @@ func hasSibling(pods []corev1.Pod, leader *corev1.Pod) bool {
 }
 
 // leaderlessFor returns how long the failure leaves nodefence without a leader.
-func (s *Collected) leaderlessFor() time.Duration {
-	if s.LeaderAlone {
-		return s.GracePeriod + restartedAfter
+func (c *Collected) leaderlessFor() time.Duration {
+	if c.LeaderAlone {
+		return c.GracePeriod + restartedAfter
 	}
-	return s.LeaderLost
+	return c.LeaderLost
 }

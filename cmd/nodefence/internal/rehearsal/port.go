@@ -19,6 +19,6 @@ func (col *collector) inspectPort(n *corev1.Node) {
 }
 
 // fencesSilentHost reports whether the simulated hang silences a port that nodefence probes.
-func (s *Collected) fencesSilentHost() bool {
-	return s.Policy.PowerOffWhenSilent && s.Policy.Mode == fencing.Fence && s.portProblem == ""
+func (c *Collected) fencesSilentHost() bool {
+	return c.Policy.PowerOffWhenSilent && c.Policy.Mode == fencing.Fence && c.portProblem == ""
 }

@@ -30,7 +30,7 @@ func (rec *recorder) record(in journal.Input, d fencing.Decision) {
 	rec.kase.Name = d.Case.Name
 	rec.kase.Spec, rec.kase.Status = v1alpha1.FromCase(d.Case)
 	if more, err := journal.Append(written, journal.Decision{Input: in, Outcome: journal.OutcomeOf(d)}); err == nil {
-		written = more // on an error, the picture merely shows less
+		written = more // on an error, the diagram merely shows less
 	}
 	rec.kase.Status.ZippedJournal = written
 }

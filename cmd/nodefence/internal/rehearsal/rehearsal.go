@@ -59,32 +59,32 @@ type Machine struct {
 }
 
 // Of simulates both failures from the collected data.
-func Of(seen Collected) (*Rehearsal, error) {
-	p := seen.policy()
+func Of(collected Collected) (*Rehearsal, error) {
+	p := collected.policy()
 	r := &Rehearsal{
-		Node: seen.Observation.Node.Name, Group: p.Group, Mode: seen.Policy.Mode.String(), Played: p.Mode.String(), At: seen.Observation.Now,
-		LeaseRenewedEvery: int(seen.RenewedEvery.Round(time.Second).Seconds()), Assumed: seen.assumed(), StorageFence: seen.storage, seen: &seen,
+		Node: collected.Observation.Node.Name, Group: p.Group, Mode: collected.Policy.Mode.String(), Played: p.Mode.String(), At: collected.Observation.Now,
+		LeaseRenewedEvery: int(collected.RenewedEvery.Round(time.Second).Seconds()), Assumed: collected.assumed(), StorageFence: collected.storage, seen: &collected,
 	}
 	for _, f := range []Failure{PowerLoss, Hang} {
-		s, err := seen.simulate(f)
+		s, err := collected.simulate(f)
 		if err != nil {
 			return nil, err
 		}
 		r.Stories = append(r.Stories, s)
 	}
 	r.Good = r.Stories[0].Released && (p.Mode != fencing.Fence || r.Stories[1].Released)
-	for _, w := range seen.Paths {
-		r.Machine = append(r.Machine, w.machine(p))
-		if _, newest := split(w.Readings); newest != nil {
-			if why := config.WhyLongWindow(p, w.Source, w.driver, *newest); why != "" {
+	for _, path := range collected.Paths {
+		r.Machine = append(r.Machine, path.machine(p))
+		if _, newest := split(path.Readings); newest != nil {
+			if why := config.WhyLongWindow(p, path.Source, path.driver, *newest); why != "" {
 				r.Warnings = append(r.Warnings, "The "+why+".")
 			}
 		}
 	}
-	if p.PowerOffWhenSilent && seen.portProblem != "" {
-		r.Warnings = append(r.Warnings, "powerOff.whenSilent has no effect on this node, because "+seen.portProblem+".")
+	if p.PowerOffWhenSilent && collected.portProblem != "" {
+		r.Warnings = append(r.Warnings, "powerOff.whenSilent has no effect on this node, because "+collected.portProblem+".")
 	}
-	if seen.LeaderAlone {
+	if collected.LeaderAlone {
 		r.Warnings = append(r.Warnings, "The only nodefence replica runs on this node. If the node fails, nothing is fenced until Kubernetes restarts that replica elsewhere. Run a second replica on another node.")
 	}
 	return r, nil
@@ -103,13 +103,13 @@ func (r *Rehearsal) Cost(s *impact.Snapshot) error {
 	return nil
 }
 
-func (w *PathReadings) machine(p fencing.Policy) Machine {
-	m := Machine{Provider: w.Provider, Readings: len(w.Readings), PowerOff: w.Access.PowerOff.String()}
-	if !w.Access.TrustedUntil.IsZero() {
-		m.TrustedUntil = &w.Access.TrustedUntil
+func (path *PathReadings) machine(p fencing.Policy) Machine {
+	m := Machine{Provider: path.Provider, Readings: len(path.Readings), PowerOff: path.Access.PowerOff.String()}
+	if !path.Access.TrustedUntil.IsZero() {
+		m.TrustedUntil = &path.Access.TrustedUntil
 	}
 	shown := fencing.Reading{}
-	for _, r := range w.Readings {
+	for _, r := range path.Readings {
 		m.Driver, m.Address = r.Driver, r.Address
 		m.Milliseconds = max(m.Milliseconds, r.AnsweredAt.Sub(r.AskedAt).Milliseconds(), 1)
 		if r.Failed() {
@@ -119,45 +119,45 @@ func (w *PathReadings) machine(p fencing.Policy) Machine {
 			shown = r
 		}
 	}
-	match, _ := w.Expected.Match(shown.Identity)
-	if len(w.Readings) > m.Failed {
+	match, _ := path.Expected.Match(shown.Identity)
+	if len(path.Readings) > m.Failed {
 		m.Power, m.Identity = shown.Summary(), match.String()
 	}
-	judged := fencing.JudgeFenceability(p, w.Source, shown, w.Access)
+	judged := fencing.JudgeFenceability(p, path.Source, shown, path.Access)
 	m.Reason, m.Message = judged.Reason, judged.Message
 	return m
 }
 
 // assumed lists the simulation's assumptions.
-func (s *Collected) assumed() []string {
+func (c *Collected) assumed() []string {
 	all := []string{
 		"The nodefence leader uses this configuration.",
 		"The machine fails just after the kubelet renews its Lease. This is the worst case, and failover is usually a few seconds faster.",
 		"The provider keeps responding as it did in this rehearsal, and reports Off as soon as the machine is off. A BMC that loses power together with its machine does neither.",
-		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within another %d s.", int(impact.PodDeletion(s.Policy.Fast).Seconds()), int(detachedAfter.Seconds())),
+		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within another %d s.", int(impact.PodDeletion(c.Policy.Fast).Seconds()), int(detachedAfter.Seconds())),
 	}
-	if s.fencesSilentHost() {
+	if c.fencesSilentHost() {
 		all = append(all, "The leader can reach the kubelets' ports, and the hang silences this one (powerOff.whenSilent). If only the kubelet stops, the usual waits apply.")
 	}
-	if s.policy().Mode == fencing.Fence {
+	if c.policy().Mode == fencing.Fence {
 		all = append(all, "A power-off takes 3 s. Add the rest to the time after a hang if your platform is slower; OpenStack waits 60 s for a hung guest.")
 	}
-	if !s.GraceKnown {
-		all = append(all, fmt.Sprintf("Kubernetes marks an unresponsive node NotReady after %s, the default of this version. If your kube-controller-manager uses another value, pass it with --grace-period.", s.GracePeriod))
+	if !c.GraceKnown {
+		all = append(all, fmt.Sprintf("Kubernetes marks an unresponsive node NotReady after %s, the default of this version. If your kube-controller-manager uses another value, pass it with --grace-period.", c.GracePeriod))
 	}
-	if s.Observation.Workloads.NothingToMove() {
+	if c.Observation.Workloads.NothingToMove() {
 		all = append(all, "A pod with a volume runs on the node. At present the node has nothing to fail over, so nodefence would take no action.")
 	}
-	for _, w := range s.Paths {
-		if w.Access.OfChassis && !w.ChassisOn {
-			all = append(all, w.Provider+": the chassis still reports On when the machine is off, which is known behaviour for this vendor.")
+	for _, path := range c.Paths {
+		if path.Access.OfChassis && !path.ChassisOn {
+			all = append(all, path.Provider+": the chassis still reports On when the machine is off, which is known behaviour for this vendor.")
 		}
-		if w.NeedsPowerOff(s.policy()) && w.Access.PowerOff == fencing.PermissionUnknown {
-			all = append(all, w.Provider+": the account has permission to power the machine off. This cannot be verified without powering it off.")
+		if path.NeedsPowerOff(c.policy()) && path.Access.PowerOff == fencing.PermissionUnknown {
+			all = append(all, path.Provider+": the account has permission to power the machine off. This cannot be verified without powering it off.")
 		}
 	}
-	if s.Unlearned != "" {
-		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+s.Unlearned)
+	if c.Unlearned != "" {
+		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+c.Unlearned)
 	}
 	return all
 }

@@ -35,9 +35,9 @@ func managementPath(provider string, power fencing.PowerState) PathReadings {
 }
 
 // observedNode returns the observations of a node that runs a database and has the given management paths.
-func observedNode(p fencing.Policy, ways ...PathReadings) Collected {
+func observedNode(p fencing.Policy, paths ...PathReadings) Collected {
 	p.Group = "workers"
-	s := Collected{Policy: p, Paths: ways, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
+	s := Collected{Policy: p, Paths: paths, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
 	s.Observation = fencing.Observation{
 		Now:     noon.Add(11 * time.Second),
 		Node:    fencing.NodeFacts{Name: "node-3", Exists: true, UID: "uid-3", Ready: fencing.ReadyTrue, BootID: "b", SystemUUID: uuid},
@@ -48,10 +48,10 @@ func observedNode(p fencing.Policy, ways ...PathReadings) Collected {
 			Volumes: []fencing.Volume{{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "shop/db-0", Running: true, Tolerates: 5 * time.Minute}}}},
 		},
 	}
-	for i := range ways {
-		w := &ways[i]
-		w.Earlier, w.Reading = split(w.Readings)
-		s.Observation.Sources = append(s.Observation.Sources, w.Source)
+	for i := range paths {
+		path := &paths[i]
+		path.Earlier, path.Reading = split(path.Readings)
+		s.Observation.Sources = append(s.Observation.Sources, path.Source)
 	}
 	return s
 }
@@ -62,7 +62,7 @@ func policyWith(change func(*fencing.Policy)) fencing.Policy {
 	return p
 }
 
-func TestPage(t *testing.T) {
+func TestDocument(t *testing.T) {
 	bmc := managementPath("bmcs", fencing.On)
 	bmc.Access = fencing.Access{PowerOff: fencing.Permitted, TrustedUntil: noon.AddDate(2, 0, 0)}
 	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), bmc))

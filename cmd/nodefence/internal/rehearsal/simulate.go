@@ -68,8 +68,8 @@ type Held struct {
 
 // policy returns the policy to simulate. It replaces Observe with Confirm, because Observe would
 // show no action.
-func (s *Collected) policy() fencing.Policy {
-	p := s.Policy
+func (c *Collected) policy() fencing.Policy {
+	p := c.Policy
 	if p.Mode == fencing.Observe {
 		p.Mode = fencing.Confirm
 	}
@@ -78,19 +78,19 @@ func (s *Collected) policy() fencing.Policy {
 }
 
 // initialState returns the scenario commands that recreate the observed state.
-func (s *Collected) initialState() (string, error) {
-	o := s.Observation
+func (c *Collected) initialState() (string, error) {
+	o := c.Observation
 	o.Sources = slices.Clone(o.Sources)
 	for i := range o.Sources {
 		src := &o.Sources[i]
-		src.Earlier, src.Reading = split(withoutRawOn(s.Paths[i].Readings))
+		src.Earlier, src.Reading = split(withoutRawOn(c.Paths[i].Readings))
 	}
 	if o.Workloads.NothingToMove() {
 		o.Workloads.Leaving = append(o.Workloads.Leaving, assumedPod)
 		o.Workloads.Attachments = append(o.Workloads.Attachments, assumedVolume)
 		o.Workloads.Volumes = append(o.Workloads.Volumes, fencing.Volume{Name: assumedVolume, Users: []fencing.VolumeUser{{Pod: assumedPod, Running: true, Tolerates: 5 * time.Minute}}})
 	}
-	return scenario.Given("The state that nodefence rehearse "+o.Node.Name+" observed, and what would happen if the node failed now.", journal.Input{Policy: s.policy(), Observation: atMidnight(o)})
+	return scenario.Given("The state that nodefence rehearse "+o.Node.Name+" observed, and what would happen if the node failed now.", journal.Input{Policy: c.policy(), Observation: atMidnight(o)})
 }
 
 // withoutRawOn drops the raw responses of On readings, because the simulated machine will be off.
@@ -114,54 +114,54 @@ const (
 var withoutPlaceholders = strings.NewReplacer(assumedPod, "a hypothetical pod", "volume "+assumedVolume, "a hypothetical volume", assumedVolume, "a hypothetical volume")
 
 // failureCommands returns the scenario commands that start a failure.
-func (s *Collected) failureCommands(f Failure) string {
-	pods := impact.PodDeletion(s.Policy.Fast)
+func (c *Collected) failureCommands(f Failure) string {
+	pods := impact.PodDeletion(c.Policy.Fast)
 	var b strings.Builder
-	fmt.Fprintf(&b, "live-on grace=%s renewed-every=%s pods-leave=%s volumes-leave=%s\n", s.GracePeriod, max(s.RenewedEvery.Round(time.Second), time.Second), pods, pods+detachedAfter)
-	for _, w := range s.Paths {
-		if w.Access.OfChassis && !w.ChassisOn {
-			fmt.Fprintf(&b, "also %s chassis=On\n", w.Provider)
+	fmt.Fprintf(&b, "live-on grace=%s renewed-every=%s pods-leave=%s volumes-leave=%s\n", c.GracePeriod, max(c.RenewedEvery.Round(time.Second), time.Second), pods, pods+detachedAfter)
+	for _, path := range c.Paths {
+		if path.Access.OfChassis && !path.ChassisOn {
+			fmt.Fprintf(&b, "also %s chassis=On\n", path.Provider)
 		}
 		// The simulation repeats the readings, so it holds the case for local disks by itself.
-		erasesDisks := slices.ContainsFunc(w.Readings, func(r fencing.Reading) bool { return r.Hints.LocalDisks != "" })
-		if w.NeedsPowerOff(s.policy()) && w.Access.PowerOff == fencing.Denied && !erasesDisks {
-			fmt.Fprintf(&b, "poweroff %s fails=%s why=%s\n", w.Provider, fencing.Forbidden, strings.Join(strings.Fields("the account lacks permission: "+w.Access.Account), "_"))
+		erasesDisks := slices.ContainsFunc(path.Readings, func(r fencing.Reading) bool { return r.Hints.LocalDisks != "" })
+		if path.NeedsPowerOff(c.policy()) && path.Access.PowerOff == fencing.Denied && !erasesDisks {
+			fmt.Fprintf(&b, "poweroff %s fails=%s why=%s\n", path.Provider, fencing.Forbidden, strings.Join(strings.Fields("the account lacks permission: "+path.Access.Account), "_"))
 		}
 	}
-	if f == Hang && s.fencesSilentHost() {
+	if f == Hang && c.fencesSilentHost() {
 		fmt.Fprintln(&b, "machine hangs")
 	} else {
 		fmt.Fprintln(&b, commands[f])
 	}
-	if back := s.leaderlessFor(); back > 0 {
-		if !s.LeaderAlone {
+	if back := c.leaderlessFor(); back > 0 {
+		if !c.LeaderAlone {
 			fmt.Fprintln(&b, "standby reads")
 		}
-		fmt.Fprintf(&b, "crash back=%s standby=%t\n", back, !s.LeaderAlone)
+		fmt.Fprintf(&b, "crash back=%s standby=%t\n", back, !c.LeaderAlone)
 	}
 	return b.String()
 }
 
 // maxDuration bounds a simulation without failover. It exceeds all timeouts of the policy.
-func (s *Collected) maxDuration() time.Duration {
-	p := &s.Policy
-	return 10*time.Minute + s.leaderlessFor() + s.GracePeriod + p.Hold + p.HoldDomain + p.PowerOffAfter + 2*p.StartWithin + time.Duration(p.PowerOffAttempts)*p.PowerOffRetry
+func (c *Collected) maxDuration() time.Duration {
+	p := &c.Policy
+	return 10*time.Minute + c.leaderlessFor() + c.GracePeriod + p.Hold + p.HoldDomain + p.PowerOffAfter + 2*p.StartWithin + time.Duration(p.PowerOffAttempts)*p.PowerOffRetry
 }
 
 // simulate runs one failure.
-func (s *Collected) simulate(f Failure) (Story, error) {
-	given, err := s.initialState()
+func (c *Collected) simulate(f Failure) (Story, error) {
+	given, err := c.initialState()
 	if err != nil {
 		return Story{}, err
 	}
 	w := scenario.New()
-	if _, err := w.Exec(given + s.failureCommands(f)); err != nil {
+	if _, err := w.Exec(given + c.failureCommands(f)); err != nil {
 		return Story{}, fmt.Errorf("run the scenario: %w", err)
 	}
-	rec := &recorder{seen: s, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
+	rec := &recorder{seen: c, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
 	rec.add("Failure", "%s", descriptions[f])
 	w.Watch(rec.record)
-	w.Pass(s.maxDuration(), rec.observe)
+	w.Pass(c.maxDuration(), rec.observe)
 	rec.end()
 	rec.story.picture = inspect.Picture(&rec.kase, rec.before.Now)
 	rec.story.picture.Now, rec.story.picture.Clock = time.Time{}, "elapsed"

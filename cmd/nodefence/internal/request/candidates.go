@@ -183,23 +183,23 @@ func reasonSentence(r fencing.Reason) string {
 
 // page returns the tables of eligible and skipped nodes.
 func (l candidates) page() inspect.Document {
-	var page inspect.Document
+	var doc inspect.Document
 	if len(l.eligible) > 0 {
-		p := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
+		section := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
 		for _, s := range l.eligible {
-			p.Rows = append(p.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
+			section.Rows = append(section.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
 		}
-		page = append(page, p)
+		doc = append(doc, section)
 	}
 	if len(l.skipped) > 0 {
-		p := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
+		section := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
 		for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
-			p.Rows = append(p.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(l.skipped[why])}})
+			section.Rows = append(section.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(l.skipped[why])}})
 		}
-		page = append(page, p)
+		doc = append(doc, section)
 	}
 	if l.leasesForbidden {
-		page = append(page, inspect.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
+		doc = append(doc, inspect.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
-	return page
+	return doc
 }

@@ -63,23 +63,23 @@ func (l *line) render(colour bool) string {
 	return b.String()
 }
 
-// Text draws the picture as lines of text, at most width columns wide and without trailing
+// Text draws the diagram as lines of text, at most width columns wide and without trailing
 // spaces.
-func (p Picture) Text(width int, colour bool) []string {
-	if p.Empty() {
+func (dia Picture) Text(width int, colour bool) []string {
+	if dia.Empty() {
 		return nil
 	}
-	titles := length(p.clock())
-	for _, l := range p.Lanes {
+	titles := length(dia.clock())
+	for _, l := range dia.Lanes {
 		titles = min(max(titles, length(OneLine(l.Title))), maxTitleWidth)
 	}
 	titles = max(min(titles, width-minAxisWidth-2), 0) + 2
 	axis := width - titles
 	c := canvas{width: float64(axis - 1), textWidth: func(s string) float64 { return float64(length(s)) }, sign: 2, gap: 1, edge: 3}
-	d := p.layOut(c)
+	d := dia.layOut(c)
 	head := newLine(width)
 	scale := newLine(width)
-	head.write(0, p.clock(), Plain)
+	head.write(0, dia.clock(), Plain)
 	scale.write(titles, strings.Repeat("─", axis), Plain)
 	for _, t := range d.ticks {
 		head.write(titles+int(t.from), t.label, Plain)

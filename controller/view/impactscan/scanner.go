@@ -50,8 +50,8 @@ type Watch struct {
 }
 
 // Run repeats the analysis until ctx ends.
-func (w Watch) Run(ctx context.Context) {
-	defer w.Metric.Reset()
+func (sc Watch) Run(ctx context.Context) {
+	defer sc.Metric.Reset()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	next := time.Time{}
@@ -60,46 +60,46 @@ func (w Watch) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			next = w.runIfDue(ctx, now, next)
+			next = sc.runIfDue(ctx, now, next)
 		}
 	}
 }
 
 // runIfDue runs the analysis if next has passed, and returns when it is next due.
-func (w Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
-	every := w.Every()
+func (sc Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
+	every := sc.Every()
 	if every == 0 {
-		w.Metric.Reset()
+		sc.Metric.Reset()
 		return time.Time{}
 	}
 	if next.IsZero() { // the previous leader may have run it recently
-		last, err := w.load(ctx)
+		last, err := sc.load(ctx)
 		if err != nil {
-			w.warn(err)
+			sc.warn(err)
 			return next
 		}
 		if next = last.At.Add(every); now.Before(next) {
-			w.Metric.WithLabelValues().Set(float64(last.Total))
+			sc.Metric.WithLabelValues().Set(float64(last.Total))
 		}
 	}
 	if now.Before(next) {
 		return next
 	}
-	found, err := w.analyze(ctx, now)
+	found, err := sc.analyze(ctx, now)
 	debug.FreeOSMemory() // the snapshot is large, and the next one is far off
 	if err == nil {
-		w.Metric.WithLabelValues().Set(float64(found.Total))
-		err = w.store(ctx, found)
+		sc.Metric.WithLabelValues().Set(float64(found.Total))
+		err = sc.store(ctx, found)
 	}
-	w.warn(err)
+	sc.warn(err)
 	return now.Add(every)
 }
 
 // analyze simulates the loss of each node, which takes seconds in the largest clusters.
-func (w Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
+func (sc Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, analysisTimeout)
 	defer cancel()
-	s, err := w.Read(ctx)
+	s, err := sc.Read(ctx)
 	if apierrors.IsForbidden(err) {
 		err = fmt.Errorf("permission denied; set the Helm value impact or, without Helm, run `nodefence manifests rbac/impact/impact.yaml | kubectl apply -f -`: %w", err)
 	}
@@ -116,16 +116,16 @@ func (w Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, erro
 	return found, nil
 }
 
-func (w Watch) warn(err error) {
+func (sc Watch) warn(err error) {
 	if err != nil {
-		w.Log.Warn("failed to determine which workloads would not survive the loss of one node", zap.Error(err))
+		sc.Log.Warn("failed to determine which workloads would not survive the loss of one node", zap.Error(err))
 	}
 }
 
-func (w Watch) load(ctx context.Context) (impact.Fragile, error) {
+func (sc Watch) load(ctx context.Context) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
-	l, err := w.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
+	l, err := sc.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return impact.Fragile{}, nil
 	}
@@ -144,8 +144,8 @@ func Noted(annotations map[string]string) (found impact.Fragile) {
 	return found
 }
 
-// store writes the result to Annotation.
-func (w Watch) store(ctx context.Context, found impact.Fragile) error {
+// store writes the result to the annotation.
+func (sc Watch) store(ctx context.Context, found impact.Fragile) error {
 	text, err := json.Marshal(found)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (w Watch) store(ctx context.Context, found impact.Fragile) error {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		return term.ChangeLease(ctx, w.Leases, types.NamespacedName{Name: kube.StormLease}, func(l *coordinationv1.Lease) {
+		return term.ChangeLease(ctx, sc.Leases, types.NamespacedName{Name: kube.StormLease}, func(l *coordinationv1.Lease) {
 			metav1.SetMetaDataAnnotation(&l.ObjectMeta, Annotation, string(text))
 		})
 	})

@@ -22,11 +22,11 @@ const maxReadingGap = time.Minute
 // workloads. It shows only what was stored. An open case extends to now.
 func Picture(fc *v1alpha1.FencingCase, now time.Time) diagram.Picture {
 	s := &fc.Status
-	p := diagram.Picture{Title: "Timeline of " + fc.Spec.NodeName}
+	dia := diagram.Picture{Title: "Timeline of " + fc.Spec.NodeName}
 	end := timeOf(s.ClosedAt)
 	if !closed(fc) {
 		end = now.UTC()
-		p.Now = end
+		dia.Now = end
 	}
 	if s.OpenedAt == nil || end.Before(timeOf(s.OpenedAt)) {
 		return diagram.Picture{}
@@ -34,11 +34,11 @@ func Picture(fc *v1alpha1.FencingCase, now time.Time) diagram.Picture {
 	decisions, _ := journal.Read(s.ZippedJournal) // a damaged journal yields its readable part
 	begin := startTime(s)
 	decisions = slices.DeleteFunc(decisions, func(d journal.Decision) bool { return d.Observation.Now.Before(begin) })
-	p.Lanes = append(p.Lanes, nodeLane(fc, decisions, end))
-	p.Lanes = append(p.Lanes, machineLanes(s, decisions, end)...)
-	p.Lanes = append(p.Lanes, actionsLane(fc, decisions, end))
-	p.Lanes = append(p.Lanes, workloadLanes(OutagesOf(fc), end)...)
-	return p
+	dia.Lanes = append(dia.Lanes, nodeLane(fc, decisions, end))
+	dia.Lanes = append(dia.Lanes, machineLanes(s, decisions, end)...)
+	dia.Lanes = append(dia.Lanes, actionsLane(fc, decisions, end))
+	dia.Lanes = append(dia.Lanes, workloadLanes(OutagesOf(fc), end)...)
+	return dia
 }
 
 // change is the start of a state.

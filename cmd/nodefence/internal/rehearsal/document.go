@@ -17,33 +17,33 @@ var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang
 
 // Page formats the rehearsal.
 func (r *Rehearsal) Page() inspect.Document {
-	page := inspect.Document{{Text: r.summary()}}
+	doc := inspect.Document{{Text: r.summary()}}
 	if len(r.Warnings) > 0 {
-		page = append(page, bullets("Warnings", inspect.Alarming, r.Warnings))
+		doc = append(doc, bullets("Warnings", inspect.Alarming, r.Warnings))
 	}
 	if problems := r.problemsPart(); len(problems.Rows) > 0 {
-		page = append(page, problems)
+		doc = append(doc, problems)
 	}
 	reported := map[fencing.Reason]bool{}
 	for i := range r.Machine {
 		reported[r.Machine[i].Reason] = true
 	}
 	for i := range r.Stories {
-		page = append(page, r.Stories[i].part(reported))
+		doc = append(doc, r.Stories[i].part(reported))
 	}
-	page = append(page, inspect.StorageFencePage(map[string]*v1alpha1.MachineStorage{r.Node: r.StorageFence})...)
+	doc = append(doc, inspect.StorageFencePage(map[string]*v1alpha1.MachineStorage{r.Node: r.StorageFence})...)
 	if r.Loss != nil {
-		page = append(page, inspect.ImpactPage(*r.Loss)...)
+		doc = append(doc, inspect.ImpactPage(*r.Loss)...)
 	}
-	return append(page, r.observedPart(), bullets("Assumptions", inspect.Plain, r.Assumed))
+	return append(doc, r.observedPart(), bullets("Assumptions", inspect.Plain, r.Assumed))
 }
 
 func bullets(title string, tone inspect.Tone, items []string) inspect.Section {
-	p := inspect.Section{Title: title}
+	section := inspect.Section{Title: title}
 	for _, item := range items {
-		p.Rows = append(p.Rows, inspect.Row{Cells: []string{"-", item}, Tone: tone})
+		section.Rows = append(section.Rows, inspect.Row{Cells: []string{"-", item}, Tone: tone})
 	}
-	return p
+	return section
 }
 
 // summary returns the opening sentences.
@@ -78,13 +78,13 @@ func (r *Rehearsal) summary() []string {
 
 // problemsPart lists the providers' problems with their remedies.
 func (r *Rehearsal) problemsPart() inspect.Section {
-	p := inspect.Section{Title: "Problems to fix before the node fails"}
+	section := inspect.Section{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
-			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.RemedyWhenHealthy(r.Node))}, Tone: inspect.Alarming})
+			section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.RemedyWhenHealthy(r.Node))}, Tone: inspect.Alarming})
 		}
 	}
-	return p
+	return section
 }
 
 func lower(sentence string) string {
@@ -93,16 +93,16 @@ func lower(sentence string) string {
 
 // part formats a story. It adds the hold's remedy unless its reason is in reported.
 func (s *Story) part(reported map[fencing.Reason]bool) inspect.Section {
-	p := inspect.Section{Title: titles[s.Failure], Picture: s.picture}
+	section := inspect.Section{Title: titles[s.Failure], Picture: s.picture}
 	add := func(tone inspect.Tone, cells ...string) {
-		p.Rows = append(p.Rows, inspect.Row{Cells: cells, Tone: tone})
+		section.Rows = append(section.Rows, inspect.Row{Cells: cells, Tone: tone})
 	}
 	tones := map[string]inspect.Tone{"Released": inspect.Good, "Held": inspect.Alarming}
 	for _, m := range s.Moments {
 		add(tones[m.Event], stamp(m.After), m.What)
 	}
 	if s.Held == nil || reported[s.Held.Reason] {
-		return p
+		return section
 	}
 	reported[s.Held.Reason] = true
 	add(inspect.Plain, "cause", s.Held.Message)
@@ -110,15 +110,15 @@ func (s *Story) part(reported map[fencing.Reason]bool) inspect.Section {
 	if s.Held.Detach != "" {
 		add(inspect.Plain, "note", s.Held.Detach)
 	}
-	return p
+	return section
 }
 
 // observedPart lists what was observed instead of assumed.
 func (r *Rehearsal) observedPart() inspect.Section {
 	o := &r.seen.Observation
-	p := inspect.Section{Title: "Observed in the cluster"}
+	section := inspect.Section{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
-		p.Rows = append(p.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
+		section.Rows = append(section.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
 	}
 	add("Lease", "renewed every %d s", r.LeaseRenewedEvery)
 	for i := range r.Machine {
@@ -134,7 +134,7 @@ func (r *Rehearsal) observedPart() inspect.Section {
 	if d := o.Cluster.Domain; d.Name != "" {
 		add("failure domain", "%s, with %s", d.Name, message.Plural(d.Nodes, "node"))
 	}
-	return p
+	return section
 }
 
 // summary describes a provider's readings in one line.

@@ -50,7 +50,7 @@ func newWorld() *world {
 // TestRefusals checks that a refused test leaves neither an order nor a cordon, and that the node stays cordoned if
 // the outcome of an order is unknown.
 func TestRefusals(t *testing.T) {
-	const ordered = "stays cordoned"
+	const requested = "stays cordoned"
 	mounts := func(w *world) {
 		w.pod.Spec.Volumes[0].VolumeSource = corev1.VolumeSource{NFS: &corev1.NFSVolumeSource{}}
 	}
@@ -58,8 +58,8 @@ func TestRefusals(t *testing.T) {
 		want   string
 		change func(*world)
 	}{
-		{ordered, func(*world) {}},
-		{ordered, func(w *world) { mounts(w); w.pod.Status.Phase = corev1.PodSucceeded }},
+		{requested, func(*world) {}},
+		{requested, func(w *world) { mounts(w); w.pod.Status.Phase = corev1.PodSucceeded }},
 		{"running on the node: shop/db-0", mounts},
 		{"running on the node: shop/db-0", func(w *world) { mounts(w); w.drain, w.pod.OwnerReferences = true, nil }},
 		{"did not finish (shop/db-0)", func(w *world) { mounts(w); w.drain = true }},
@@ -85,7 +85,7 @@ func TestRefusals(t *testing.T) {
 			_, err := Trial{Client: client, Node: "n1", Drain: w.drain, Progress: io.Discard}.Run(ctx)
 			n, _ := client.CoreV1().Nodes().Get(t.Context(), "n1", metav1.GetOptions{})
 			l, _ := client.CoordinationV1().Leases(protocol.Namespace).Get(t.Context(), w.leases[0].Name, metav1.GetOptions{})
-			proceeds := c.want == ordered
+			proceeds := c.want == requested
 			if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, ErrRefused) == proceeds || n.Spec.Unschedulable != proceeds || (l.Annotations[protocol.OrderKey] != "") != proceeds {
 				t.Errorf("want %q, got %v; cordoned: %t; Lease annotations: %v", c.want, err, n.Spec.Unschedulable, l.Annotations)
 			}

@@ -52,7 +52,7 @@ type Lane struct {
 
 // Picture is a timeline with several lanes.
 type Picture struct {
-	// Title describes the picture for screen readers.
+	// Title describes the diagram for screen readers.
 	Title string
 	Lanes []Lane
 	// Now is the time of viewing if the timeline is still running, or else zero.
@@ -61,17 +61,17 @@ type Picture struct {
 	Clock string
 }
 
-func (p Picture) clock() string { return cmp.Or(p.Clock, "UTC") }
+func (dia Picture) clock() string { return cmp.Or(dia.Clock, "UTC") }
 
 // Empty reports whether there is nothing to draw.
-func (p Picture) Empty() bool { return len(p.moments()) < 2 }
+func (dia Picture) Empty() bool { return len(dia.moments()) < 2 }
 
-// Says describes the picture in one sentence per lane.
-func (p Picture) Says() []string {
-	moments := p.moments()
+// Says describes the diagram in one sentence per lane.
+func (dia Picture) Says() []string {
+	moments := dia.moments()
 	second := func(t time.Time) string { return clock(t, moments[0], false) }
 	var all []string
-	for _, l := range p.Lanes {
+	for _, l := range dia.Lanes {
 		var parts []string
 		for _, s := range l.Spans {
 			parts = append(parts, s.Label+" from "+second(s.From)+" to "+second(s.To))

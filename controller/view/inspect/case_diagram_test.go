@@ -17,8 +17,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// pictureScenarios lists scenarios that are hard to draw, each with its caption.
-var pictureScenarios = []struct{ what, script string }{
+// diagramScenarios lists scenarios that are hard to draw, each with its caption.
+var diagramScenarios = []struct{ what, script string }{
 	{"The machine was off for a night.", "machine loses-power\nrun 9h\nmachine on\nrun until=Closed"},
 	{"The node has just stopped sending heartbeats, and is still Ready.", "machine loses-power\nrun 20s"},
 	{"The machine hangs and is powered off.", "policy mode=Fence\nkubelet stops\nrun until=Tainted\nrun 1m"},
@@ -54,13 +54,13 @@ func lastRecordedAt(fc *v1alpha1.FencingCase) time.Time {
 	return newest
 }
 
-// TestPictures compares the pictures with a golden file, so that a change to the drawing can be reviewed.
-func TestPictures(t *testing.T) {
+// TestDiagrams compares the diagrams with a golden file, so that a change to the drawing can be reviewed.
+func TestDiagrams(t *testing.T) {
 	var b strings.Builder
 	add := func(what string, fc *v1alpha1.FencingCase, now time.Time) {
 		fmt.Fprintf(&b, "%s\n\n%s\n\n\n", what, strings.Join(inspect.Picture(fc, now).Text(width, false), "\n"))
 	}
-	for _, p := range pictureScenarios {
+	for _, p := range diagramScenarios {
 		fc := viewtest.Play(t, "node-1", p.script)
 		add(p.what, fc, lastRecordedAt(fc))
 	}
@@ -83,8 +83,8 @@ func TestPictures(t *testing.T) {
 	wantGolden(t, "pictures.txt", b.String())
 }
 
-// TestPictureInDocs checks that the picture in the manual is up to date.
-func TestPictureInDocs(t *testing.T) {
+// TestDiagramInDocs checks that the diagram in the manual is up to date.
+func TestDiagramInDocs(t *testing.T) {
 	fc := viewtest.Play(t, "node-1", viewtest.Stories["node-1"])
 	elsewhere := names("node-2")
 	fc.Status.Workloads = []v1alpha1.WorkloadOutage{
@@ -93,9 +93,9 @@ func TestPictureInDocs(t *testing.T) {
 	wantGolden(t, "../../../../docs/images/case.svg", inspect.ReportOf(fc).Page().Illustrated(inspect.Picture(fc, viewtest.Now)).SVG())
 }
 
-// TestPictureOfEveryScenario draws every decision of every scenario. Spans must be in order, nothing may be in the
+// TestDiagramOfEveryScenario draws every decision of every scenario. Spans must be in order, nothing may be in the
 // future, and a machine is drawn as off only while its provider reported Off.
-func TestPictureOfEveryScenario(t *testing.T) {
+func TestDiagramOfEveryScenario(t *testing.T) {
 	files, err := filepath.Glob("../../../fencing/testdata/scenarios/*.txt")
 	if err != nil || len(files) < 100 {
 		t.Fatalf("got %d scenarios and error %v, want at least 100", len(files), err)
@@ -115,7 +115,7 @@ func TestPictureOfEveryScenario(t *testing.T) {
 			fc := &v1alpha1.FencingCase{}
 			fc.Spec, fc.Status = v1alpha1.FromCase(d.Case)
 			drawn++
-			checkPicture(t, filepath.Base(file), fc, in.Observation.Now)
+			checkDiagram(t, filepath.Base(file), fc, in.Observation.Now)
 		})
 		for _, s := range steps {
 			_, _ = w.Exec(s.Commands) // The scenario tests check the output.
@@ -126,7 +126,7 @@ func TestPictureOfEveryScenario(t *testing.T) {
 	}
 }
 
-func checkPicture(t *testing.T, script string, fc *v1alpha1.FencingCase, now time.Time) {
+func checkDiagram(t *testing.T, script string, fc *v1alpha1.FencingCase, now time.Time) {
 	t.Helper()
 	for _, l := range inspect.Picture(fc, now).Lanes {
 		last := time.Time{}

@@ -18,7 +18,7 @@ func at(seconds float64) time.Time {
 	return noon.Add(time.Duration(seconds * float64(time.Second)))
 }
 
-// outage returns the picture of a node that was down for the given number of seconds.
+// outage returns the diagram of a node that was down for the given number of seconds.
 func outage(until float64) Picture {
 	return Picture{Title: "What happened", Lanes: []Lane{
 		{Title: "node-1", Spans: []Span{{at(0), at(50), "silent", Lost}, {at(50), at(until), "not Ready", Lost}, {at(until), at(until + 30), "Ready", Well}}},
@@ -27,8 +27,8 @@ func outage(until float64) Picture {
 	}}
 }
 
-// TestLetters checks the text rendering of a 3-minute outage and a 9-hour outage.
-func TestLetters(t *testing.T) {
+// TestText checks the text rendering of a 3-minute outage and a 9-hour outage.
+func TestText(t *testing.T) {
 	for name, tt := range map[string]struct {
 		until float64
 		want  string
@@ -55,7 +55,7 @@ shop/db    ├ down ━━━━━━━━━━━━━━━━━━━━
 	}
 }
 
-// TestEmpty checks that a picture without a time range draws nothing.
+// TestEmpty checks that a diagram without a time range draws nothing.
 func TestEmpty(t *testing.T) {
 	for name, p := range map[string]Picture{
 		"nothing": {}, "only the current time": {Now: noon}, "an empty lane": {Lanes: []Lane{{Title: "node-1"}}, Now: noon},
@@ -67,8 +67,8 @@ func TestEmpty(t *testing.T) {
 	}
 }
 
-// TestArbitraryPictures checks that random pictures stay within their width, have no overlapping labels, and escape their text.
-func TestArbitraryPictures(t *testing.T) {
+// TestArbitraryDiagrams checks that random diagrams stay within their width, have no overlapping labels, and escape their text.
+func TestArbitraryDiagrams(t *testing.T) {
 	const trap = "</text><script>\x1b[2J\u202e&\n\xff"
 	label := []string{"silent", "", "a name that is so long that it has no room beside anything else, wherever it stands, and goes on", trap, "…", "é漢"}
 	for seed := range uint64(400) {
@@ -77,9 +77,9 @@ func TestArbitraryPictures(t *testing.T) {
 		moment := func() time.Time { // from a hundredth of a second to centuries
 			return noon.Add(time.Duration(r.Float64() * float64(uint64(1)<<(20+r.IntN(43)))))
 		}
-		p := Picture{Title: word()}
+		dia := Picture{Title: word()}
 		if r.IntN(2) == 0 {
-			p.Now = moment()
+			dia.Now = moment()
 		}
 		for range r.IntN(12) {
 			l := Lane{Title: word()}
@@ -93,22 +93,22 @@ func TestArbitraryPictures(t *testing.T) {
 			for r.IntN(5) > 0 {
 				l.Marks = append(l.Marks, Mark{moment(), word(), Tone(r.IntN(6))})
 			}
-			p.Lanes = append(p.Lanes, l)
+			dia.Lanes = append(dia.Lanes, l)
 		}
 		for _, width := range []int{40, 60, 100, 160} {
-			for _, line := range p.Text(width, false) {
+			for _, line := range dia.Text(width, false) {
 				if length(line) > width || strings.ContainsAny(line, "\x1b\u202e\n") {
 					t.Fatalf("seed %d: want at most %d columns and no control characters, got %q", seed, width, line)
 				}
 			}
 		}
-		for _, svg := range []string{p.SVG(350), p.Document(1000)} {
+		for _, svg := range []string{dia.SVG(350), dia.Document(1000)} {
 			if err := wellFormed(svg); err != nil {
 				t.Fatalf("seed %d: %v\n%s", seed, err, svg)
 			}
 		}
 		c := canvas{width: 300, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
-		for _, row := range p.layOut(c).rows {
+		for _, row := range dia.layOut(c).rows {
 			if err := checkLabels(c, row); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}

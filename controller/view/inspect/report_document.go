@@ -28,37 +28,37 @@ func (r Report) Page() Document {
 	if r.Problem != "" {
 		head.Text = append(head.Text, r.Problem)
 	}
-	page := Document{head, r.phasesPart(), r.timelinePart()}
-	for _, part := range []Section{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
-		if len(part.Rows)+len(part.Text) > 0 {
-			page = append(page, part)
+	doc := Document{head, r.phasesPart(), r.timelinePart()}
+	for _, section := range []Section{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
+		if len(section.Rows)+len(section.Text) > 0 {
+			doc = append(doc, section)
 		}
 	}
-	return append(page, r.policyParts()...)
+	return append(doc, r.policyParts()...)
 }
 
 func (r Report) phasesPart() Section {
-	p := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
+	section := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
-		p.Rows = append(p.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
+		section.Rows = append(section.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
 	}
-	return p
+	return section
 }
 
 func (r Report) timelinePart() Section {
-	p := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
+	section := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
 		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
 		if e.Severity != "Info" {
 			row.Tone = Alarming
 		}
-		p.Rows = append(p.Rows, row)
+		section.Rows = append(section.Rows, row)
 	}
-	return p
+	return section
 }
 
 func (r Report) workloadsPart() Section {
-	p := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
+	section := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
 	for _, w := range r.Workloads {
 		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
@@ -68,14 +68,14 @@ func (r Report) workloadsPart() Section {
 			row.Tone = Alarming
 			row.Cells[3] = "waiting for " + w.WaitsFor
 		}
-		p.Rows = append(p.Rows, row)
+		section.Rows = append(section.Rows, row)
 	}
-	return p
+	return section
 }
 
 // evidencePart merges consecutive equal readings into one row.
 func (r Report) evidencePart() Section {
-	p := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
+	section := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
 	for i := range r.Evidence {
 		e := &r.Evidence[i]
@@ -83,25 +83,25 @@ func (r Report) evidencePart() Section {
 		if e.Failure != nil {
 			answer = e.Failure.Kind + ": " + e.Failure.Message
 		}
-		said := []string{e.Provider, e.Said(), e.Identity, answer}
+		cells := []string{e.Provider, e.Said(), e.Identity, answer}
 		at := r.clock(e.AskedAt.Time)
-		if last := len(p.Rows) - 1; last >= 0 && slices.Equal(p.Rows[last].Cells[3:], said) {
+		if last := len(section.Rows) - 1; last >= 0 && slices.Equal(section.Rows[last].Cells[3:], cells) {
 			times++
-			p.Rows[last].Cells[1], p.Rows[last].Cells[2] = at, fmt.Sprint(times)
+			section.Rows[last].Cells[1], section.Rows[last].Cells[2] = at, fmt.Sprint(times)
 			continue
 		}
 		times = 1
-		p.Rows = append(p.Rows, Row{Cells: append([]string{at, at, "1"}, said...)})
+		section.Rows = append(section.Rows, Row{Cells: append([]string{at, at, "1"}, cells...)})
 	}
-	return p
+	return section
 }
 
 func (r Report) actionsPart() Section {
-	p := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
+	section := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Actions {
-		p.Rows = append(p.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
+		section.Rows = append(section.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
 	}
-	return p
+	return section
 }
 
 func (r Report) disruptionPart() Section {
@@ -132,10 +132,10 @@ func (r Report) disruptionPart() Section {
 
 // policyParts shows the first policy in full, then only the changes.
 func (r Report) policyParts() Document {
-	var page Document
+	var doc Document
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		p := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
+		section := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
 		names := slices.Sorted(maps.Keys(in.Policy))
 		for name := range before {
 			if _, still := in.Policy[name]; !still {
@@ -144,13 +144,13 @@ func (r Report) policyParts() Document {
 		}
 		for _, name := range names {
 			if in.Policy[name] != before[name] {
-				p.Rows = append(p.Rows, Row{Cells: []string{name, dash(in.Policy[name])}})
+				section.Rows = append(section.Rows, Row{Cells: []string{name, dash(in.Policy[name])}})
 			}
 		}
-		page = append(page, p)
+		doc = append(doc, section)
 		before = in.Policy
 	}
-	return page
+	return doc
 }
 
 func total(n *v1alpha1.Names) int32 {

@@ -16,19 +16,19 @@ const maxLanes = 8
 // Picture draws the outages. Like Outage, it reveals only the names of the nodes.
 func (o Outages) Picture() diagram.Picture {
 	all := slices.Concat(o.Down, o.Over)
-	p := diagram.Picture{Title: "Outages in " + o.Namespace}
+	dia := diagram.Picture{Title: "Outages in " + o.Namespace}
 	if len(o.Down) > 0 {
-		p.Now = o.AsOf
+		dia.Now = o.AsOf
 	}
 	seen := map[string]bool{}
 	for _, w := range all {
 		if !seen[w.Node] && len(seen) < maxLanes {
 			seen[w.Node] = true
-			p.Lanes = append(p.Lanes, lostNodeLane(w))
+			dia.Lanes = append(dia.Lanes, lostNodeLane(w))
 		}
 	}
-	p.Lanes = append(p.Lanes, workloadLanes(all, o.AsOf)...)
-	return p
+	dia.Lanes = append(dia.Lanes, workloadLanes(all, o.AsOf)...)
+	return dia
 }
 
 // lostNodeLane shows when a node failed and when it was proved off and tainted.
