@@ -2,9 +2,9 @@ package config
 
 import "testing"
 
-// TestSameAddress checks that different spellings of one address are equal, and that the addresses of different
+// TestCanonicalAddress checks that different spellings of one address are equal, and that the addresses of different
 // machines are not.
-func TestSameAddress(t *testing.T) {
+func TestCanonicalAddress(t *testing.T) {
 	for _, same := range [][]string{
 		{"10.0.0.5", "https://10.0.0.5", "HTTPS://10.0.0.5:443/", "10.0.0.5:623", "http://10.0.0.5:80", "::ffff:10.0.0.5", " 10.0.0.5 "},
 		{"bmc-1.example.com", "https://BMC-1.example.com./", "BMC-1.EXAMPLE.COM:443"},

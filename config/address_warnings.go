@@ -14,8 +14,8 @@ import (
 // remain usable.
 func (c *Configuration) AddressDoubts() (all []Problem) {
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].managementPaths {
-			all = append(all, w.warnings...)
+		for _, mp := range c.Groups[i].managementPaths {
+			all = append(all, mp.warnings...)
 		}
 	}
 	return all
@@ -25,36 +25,36 @@ func (c *Configuration) AddressDoubts() (all []Problem) {
 // numbers.
 func findAddressWarnings(c *Configuration, p *problems) {
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].managementPaths {
-			w.findAddressWarnings(func(path string, err error) {
+		for _, mp := range c.Groups[i].managementPaths {
+			mp.findAddressWarnings(func(path string, err error) {
 				if err != nil {
-					w.warnings = append(w.warnings, Problem{Path: path, Line: p.at(path), Message: err.Error()})
+					mp.warnings = append(mp.warnings, Problem{Path: path, Line: p.at(path), Message: err.Error()})
 				}
 			})
 		}
 	}
 }
 
-func (w *ManagementPath) findAddressWarnings(warn func(path string, err error)) {
-	a := w.addressing
+func (mp *ManagementPath) findAddressWarnings(warn func(path string, err error)) {
+	a := mp.addressing
 	fixed, _, varies := strings.Cut(a.Template, "{{")
 	scheme, _, isURL := strings.Cut(fixed, "://")
-	switch at := w.path + ".machine.template"; {
+	switch at := mp.path + ".machine.template"; {
 	case varies && isURL:
 		err := checkAddressSyntax(scheme + "://host")
 		// If a driver accepts a plain https URL, only the scheme can be the cause of this error.
-		if d, ok := w.provider.driver.(providers.Addressed); ok && err == nil && d.CheckAddress("https://host") == nil {
+		if d, ok := mp.provider.driver.(providers.Addressed); ok && err == nil && d.CheckAddress("https://host") == nil {
 			err = d.CheckAddress(scheme + "://host")
 		}
 		warn(at, err)
 	case !varies && fixed != "":
-		warn(at, w.checkUsable(strings.TrimSpace(fixed)))
+		warn(at, mp.checkUsable(strings.TrimSpace(fixed)))
 	}
 	owners := map[[2]string]string{}
 	for _, name := range slices.Sorted(maps.Keys(a.Nodes)) {
 		m := a.Nodes[name]
-		at := key(w.path+".machine.nodes", name)
-		warn(join(at, "address"), w.checkUsable(m.Address))
+		at := key(mp.path+".machine.nodes", name)
+		warn(join(at, "address"), mp.checkUsable(m.Address))
 		machine := [2]string{CanonicalAddress(m.Address), m.System}
 		if owners[machine] != "" && (m.System != "" || a.System == "") {
 			warn(at, fmt.Errorf("has the same address as %s, written differently; two nodes cannot share a machine", owners[machine]))
@@ -64,14 +64,14 @@ func (w *ManagementPath) findAddressWarnings(warn func(path string, err error)) 
 }
 
 // checkUsable returns an error if the path's driver cannot use the address.
-func (w *ManagementPath) checkUsable(address string) error {
-	if err := checkAddress(address, w.address.allowed); err != nil {
+func (mp *ManagementPath) checkUsable(address string) error {
+	if err := checkAddress(address, mp.address.allowed); err != nil {
 		return err
 	}
 	if strings.ContainsAny(address, "“”„‘’") {
 		return errors.New(`the address contains typographic quotes; use " instead`)
 	}
-	if d, ok := w.provider.driver.(providers.Addressed); ok {
+	if d, ok := mp.provider.driver.(providers.Addressed); ok {
 		return d.CheckAddress(address)
 	}
 	return nil

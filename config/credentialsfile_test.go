@@ -85,11 +85,11 @@ func TestPasswordsAsTyped(t *testing.T) {
 				}
 				continue
 			}
-			doubt := ""
+			warning := ""
 			if strings.HasPrefix(typed, want+" #") {
-				doubt = "the file " + name + ", line 2: the password may be cut off at a #, because a space followed by # starts a YAML comment; put the whole password in single quotes"
+				warning = "the file " + name + ", line 2: the password may be cut off at a #, because a space followed by # starts a YAML comment; put the whole password in single quotes"
 			}
-			if err != nil || got != (providers.Credentials{Username: "root", Password: want, Doubt: doubt}) {
+			if err != nil || got != (providers.Credentials{Username: "root", Password: want, Doubt: warning}) {
 				t.Errorf("%q: got %q, %v; want %q", typed, got.Password, err, want)
 			}
 		}

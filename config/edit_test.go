@@ -60,9 +60,9 @@ groups:
 		c, err := LoadOnWorkstation(tempFile(t, wrap(version("$1"))), stubRegistry())
 		noError(t, err)
 		var pins []Pin
-		for _, w := range c.Groups[0].ManagementPaths() {
+		for _, mp := range c.Groups[0].ManagementPaths() {
 			for _, node := range []string{"a", "b", "c", "d.example.com"} {
-				pins = append(pins, Pin{w, node, fingerprint})
+				pins = append(pins, Pin{mp, node, fingerprint})
 			}
 		}
 		got, err := c.WithPins(pins)

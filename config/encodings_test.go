@@ -79,10 +79,10 @@ func TestLatin1InCredentials(t *testing.T) {
 
 // The shell keeps the curly quotes of a copied kubectl create secret command.
 func TestCurlyQuotesInASecretExplainARejectedLogin(t *testing.T) {
-	for password, doubted := range map[string]bool{"‘s3cret’": true, "s3cret\u00a0": true, "s3’cret": false} {
+	for password, warns := range map[string]bool{"‘s3cret’": true, "s3cret\u00a0": true, "s3’cret": false} {
 		got, err := CredentialSource{Secret: &SecretReference{}}.credentials(t.Context(), secrets{data: keys(usernameKey, "root", passwordKey, password)}, "")
-		if err != nil || got.Password != password || strings.Contains(got.Doubt, "curly quote") != doubted || strings.Contains(got.Doubt, "cret’") {
-			t.Errorf("%q: got the doubt %q and error %v, want a doubt without the password: %t", password, got.Doubt, err, doubted)
+		if err != nil || got.Password != password || strings.Contains(got.Doubt, "curly quote") != warns || strings.Contains(got.Doubt, "cret’") {
+			t.Errorf("%q: got the doubt %q and error %v, want a doubt without the password: %t", password, got.Doubt, err, warns)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestChannelForNamespaces(t *testing.T) {
 			t.Errorf("%s: the general channel's Wants() = %t, want %t", name, got, c.everyone)
 		}
 		if team.Began(c.notice) != c.team {
-			t.Errorf("%s: the team's Began() = %t, want %t", name, !c.team, c.team)
+			t.Errorf("%s: the team's MayHaveNotified() = %t, want %t", name, !c.team, c.team)
 		}
 	}
 }

@@ -59,9 +59,9 @@ func TestProofDefaultsDependOnThePaths(t *testing.T) {
 	} {
 		g := groupOf(t, c.settings)
 		var unwatched []string
-		for _, w := range g.ManagementPaths() {
-			if w.Source().NeedsLongWindow(g.Policy(), fencing.Reading{}) {
-				unwatched = append(unwatched, w.Provider().Name)
+		for _, mp := range g.ManagementPaths() {
+			if mp.Source().NeedsLongWindow(g.Policy(), fencing.Reading{}) {
+				unwatched = append(unwatched, mp.Provider().Name)
 			}
 		}
 		if p := g.Policy(); p.Hold != c.hold || p.WatchEvery != c.watch || !slices.Equal(unwatched, c.unwatchedBMCs) {

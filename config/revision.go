@@ -8,9 +8,9 @@ import (
 
 // Revision identifies how the path reaches a node's machine. settings changes with the provider's settings, its CAs and the
 // node's entry. credentials is the same for all machines that read the same credentials. Neither contains a secret.
-func (w *ManagementPath) Revision(node NodeView) (settings, credentials string) {
-	entry, _ := w.Entry(node) // A missing entry is empty.
-	return w.provider.revision + hashOf(entry), w.name + hashOf(w.ProviderFor(node.Name).From)
+func (mp *ManagementPath) Revision(node NodeView) (settings, credentials string) {
+	entry, _ := mp.Entry(node) // A missing entry is empty.
+	return mp.provider.revision + hashOf(entry), mp.name + hashOf(mp.ProviderFor(node.Name).From)
 }
 
 // hashOf returns a hash of a part of the configuration.

@@ -10,14 +10,14 @@ import (
 
 // ProviderFor returns the path's provider with the credentials of the node's machine. Only the node's name selects
 // them, because a kubelet can change most other fields of its Node.
-func (w *ManagementPath) ProviderFor(node string) *Provider {
-	name := w.addressing.Nodes[node].SecretName
+func (mp *ManagementPath) ProviderFor(node string) *Provider {
+	name := mp.addressing.Nodes[node].SecretName
 	if name == "" {
-		return w.provider
+		return mp.provider
 	}
-	secret := *w.provider.From.Secret
+	secret := *mp.provider.From.Secret
 	secret.Name = name
-	p := *w.provider
+	p := *mp.provider
 	p.From.Secret = &secret
 	return &p
 }
@@ -37,9 +37,9 @@ func (c *Configuration) Accounts() []*Provider {
 		add(&c.Providers[i])
 	}
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].managementPaths {
-			for _, node := range slices.Sorted(maps.Keys(w.addressing.Nodes)) {
-				add(w.ProviderFor(node))
+		for _, mp := range c.Groups[i].managementPaths {
+			for _, node := range slices.Sorted(maps.Keys(mp.addressing.Nodes)) {
+				add(mp.ProviderFor(node))
 			}
 		}
 	}
@@ -72,18 +72,18 @@ func validateSecretNames(c *Configuration, p *problems) {
 	perMachine := map[*Provider]bool{}
 	shared := map[*Provider]bool{}
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].managementPaths {
-			shared[w.provider] = shared[w.provider] || len(w.addressing.Nodes) == 0
-			for node, m := range w.addressing.Nodes {
+		for _, mp := range c.Groups[i].managementPaths {
+			shared[mp.provider] = shared[mp.provider] || len(mp.addressing.Nodes) == 0
+			for node, m := range mp.addressing.Nodes {
 				if m.SecretName == "" {
-					shared[w.provider] = true
+					shared[mp.provider] = true
 					continue
 				}
-				perMachine[w.provider] = true
-				at := join(key(w.path+".machine.nodes", node), "secretName")
+				perMachine[mp.provider] = true
+				at := join(key(mp.path+".machine.nodes", node), "secretName")
 				validateSecretName(m.SecretName, at, p)
-				if w.provider != nil && w.provider.From.Secret == nil {
-					p.add(at, "requires that provider %s reads a Secret; give it `credentials: {secret: {}}`", w.name)
+				if mp.provider != nil && mp.provider.From.Secret == nil {
+					p.add(at, "requires that provider %s reads a Secret; give it `credentials: {secret: {}}`", mp.name)
 				}
 			}
 		}

@@ -94,7 +94,7 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 	return all, err
 }
 
-// Monitoring is the API group of the Prometheus Operator, and the NeededFor value of the alerts.
+// Monitoring is the API group of the Prometheus Operator, and the neededForAnnotation value of the alerts.
 const Monitoring = "monitoring.coreos.com"
 
 // optional reports whether the controller works without the object. Operators may have their own

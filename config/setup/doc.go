@@ -1,6 +1,6 @@
 // Package setup turns inventories into a configuration, for nodefence init.
 //
-// Gather merges inventory entries into endpoints, Visitor reads their machines, Match pairs the
+// Gather merges inventory entries into endpoints, Scanner reads their machines, Match pairs the
 // machines with Nodes, NewPlan groups the pairs, and Plan.Draft writes the file. The caller
 // supplies the accounts, and the certificates that the operator has accepted.
 //

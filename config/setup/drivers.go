@@ -26,7 +26,7 @@ type driverKey struct {
 	workarounds
 }
 
-// driverSet holds the drivers of one visit.
+// driverSet holds the drivers of one scan.
 type driverSet map[driverKey]providers.Driver
 
 func newDriverSet(registry providers.Registry, endpoints []*Endpoint) driverSet {

@@ -52,8 +52,8 @@ func TestAddressesWithOneIdentity(t *testing.T) {
 			for _, p := range pairs {
 				got += p.Machine.Address
 			}
-			for _, l := range Missing(nodes, nil, c.machines, pairs) {
-				why += l.Why
+			for _, u := range Missing(nodes, nil, c.machines, pairs) {
+				why += u.Why
 			}
 			if got != c.want || !strings.Contains(why, c.why) {
 				t.Errorf("%s: got address %q (%s), want %q (%s)", name, got, why, c.want, c.why)

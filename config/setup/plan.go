@@ -38,7 +38,7 @@ type Group struct {
 	// partOf is set if the group was split from another by role.
 	partOf *Group
 	role   role
-	// unattended and watchdog are set by Plan.Unattended and Plan.UseWatchdogs.
+	// unattended and watchdog are set by Plan.EnableUnattended and Plan.UseWatchdogs.
 	unattended, watchdog bool
 }
 
@@ -68,7 +68,7 @@ func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) P
 			continue
 		}
 		if !known || read[kind.driver] {
-			at := slices.IndexFunc(missing, func(l Unmatched) bool { return l.Name == n.Name })
+			at := slices.IndexFunc(missing, func(u Unmatched) bool { return u.Name == n.Name })
 			if at >= 0 {
 				p.Missing = append(p.Missing, missing[at])
 			}

@@ -171,11 +171,11 @@ func TestGather(t *testing.T) {
 		{Node: "node-0", Address: "10.0.0.10"}, {Node: "NODE-1.example.com", Address: "bmc-1.example.com:443"}, {Address: "https://BMC-1.example.com/"},
 		{Node: "mail", Address: "10.0.0.99"},
 	}
-	all, left := setup.Gather(rows, []setup.Node{node(0), node(1)})
-	if len(all) != 2 || left != 1 || len(all[1].Rows) != 2 {
-		t.Errorf("got %d endpoints and %d omitted, want 2 (the second with two rows) and 1", len(all), left)
+	all, omitted := setup.Gather(rows, []setup.Node{node(0), node(1)})
+	if len(all) != 2 || omitted != 1 || len(all[1].Rows) != 2 {
+		t.Errorf("got %d endpoints and %d omitted, want 2 (the second with two rows) and 1", len(all), omitted)
 	}
-	if all, left = setup.Gather(rows, []setup.Node{node(0), node(1), node(2)}); len(all) != 3 || left != 0 {
-		t.Errorf("with an unlisted node: got %d endpoints and %d omitted, want 3 and 0", len(all), left)
+	if all, omitted = setup.Gather(rows, []setup.Node{node(0), node(1), node(2)}); len(all) != 3 || omitted != 0 {
+		t.Errorf("with an unlisted node: got %d endpoints and %d omitted, want 3 and 0", len(all), omitted)
 	}
 }
