@@ -25,7 +25,7 @@ var ErrNoAnswer = errors.New("the response does not include the machine")
 // been sent, because the response could predate it. Each caller gets its own result and waits only
 // as long as its own context allows. The call continues while any caller is waiting.
 //
-// While a Budget delays a group's call, the group's next call keeps gathering until that call returns. Batches thus grow
+// While a RateLimiter delays a group's call, the group's next call keeps gathering until that call returns. Batches thus grow
 // as the rate limit tightens, instead of queueing.
 //
 // G is what the lookups of one call have in common, such as region and credentials. K identifies an
@@ -38,12 +38,12 @@ type Batch[G, K comparable, V any] struct {
 	ShouldSplit func(error) bool
 	// MaxKeys is the maximum number of keys in a call.
 	MaxKeys int
-	// Gather is how long the first Get waits for others. Zero means DefaultGather.
+	// Gather is how long the first Get waits for others. Zero means defaultGather.
 	Gather time.Duration
 
 	mu   sync.Mutex
 	open map[batchLane[G]]*batchCall[K, V]
-	// delayed is each group's latest running call that has waited for a Budget.
+	// delayed is each group's latest running call that has waited for a RateLimiter.
 	delayed map[batchLane[G]]*batchCall[K, V]
 }
 
@@ -53,7 +53,7 @@ type batchLane[G comparable] struct {
 	urgent bool
 }
 
-// onDelay is the context key of a func() that Budget.Take calls before it waits.
+// onDelay is the context key of a func() that RateLimiter.Take calls before it waits.
 type onDelay struct{}
 
 type onBatch struct{}

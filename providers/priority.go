@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
-// Priority says on whose behalf a machine is read. A Budget serves the highest one first.
+// Priority says on whose behalf a machine is read. A RateLimiter serves the highest one first.
 type Priority int
 
 // The priorities of the power watch, the periodic check and an open case. A call without WithPriority has the last.

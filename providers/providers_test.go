@@ -129,7 +129,7 @@ func TestClassifyNetwork(t *testing.T) {
 	}
 }
 
-func TestCleanRaw(t *testing.T) {
+func TestSanitize(t *testing.T) {
 	for in, want := range map[string]string{
 		"": "", "plain": "plain", "  two\t\n words \r\n": "two words", "a\x00b": "a?b", "\x1b[31mred": "?[31mred",
 		"bad\xff\xfeutf8": "bad??utf8", "ümläut": "ümläut", "\u202eright to left": "?right to left", "\u200bzero": "?zero", " \n ": "",
@@ -144,8 +144,8 @@ func TestCleanRaw(t *testing.T) {
 	}
 }
 
-// FuzzCleanRaw checks that Sanitize is idempotent and always returns one printable line of bounded length.
-func FuzzCleanRaw(f *testing.F) {
+// FuzzSanitize checks that Sanitize is idempotent and always returns one printable line of bounded length.
+func FuzzSanitize(f *testing.F) {
 	for _, s := range []string{"", "a b", "\xff", strings.Repeat("ü ", 400), "a\u2028b", "\x00\x1b[2J"} {
 		f.Add(s)
 	}

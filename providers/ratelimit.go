@@ -16,7 +16,7 @@ import (
 // RateLimiter keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is
 // better to send less than to be rejected.
 type RateLimiter struct {
-	// PerSecond is an account's sustained request rate, and Burst its bucket size. If PerSecond is zero, only Rest
+	// PerSecond is an account's sustained request rate, and Burst its bucket size. If PerSecond is zero, only PauseAccount
 	// delays requests.
 	PerSecond float64
 	Burst     int

@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
-// Only a case's requests queue for a Budget. The periodic check and the power watch take tokens that are already in the bucket,
+// Only a case's requests queue for a RateLimiter. The periodic check and the power watch take tokens that are already in the bucket,
 // so they are never ahead of a case.
 
 // reserved is the share of the bucket that a new reading leaves to more urgent ones. Its later requests may use that share,

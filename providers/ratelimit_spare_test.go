@@ -21,7 +21,7 @@ func takeAs(t *testing.T, b *providers.RateLimiter, caller priority.Caller) (tim
 	return time.Since(began), err
 }
 
-func TestBudgetServesTheMostUrgentFirst(t *testing.T) {
+func TestRateLimiterServesTheMostUrgentFirst(t *testing.T) {
 	for flood, urgent := range map[priority.Level]priority.Level{priority.Watch: priority.Check, priority.Check: priority.Case} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &providers.RateLimiter{PerSecond: 10, Burst: 20}

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-func TestBudget(t *testing.T) {
+func TestRateLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := providers.RateLimiter{PerSecond: 2, Burst: 3}
 		began := time.Now()
@@ -40,9 +40,9 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// TestBudgetExhausted checks that a call fails immediately if it would have to wait long, and that it then consumes no
+// TestRateLimiterExhausted checks that a call fails immediately if it would have to wait long, and that it then consumes no
 // token.
-func TestBudgetExhausted(t *testing.T) {
+func TestRateLimiterExhausted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := providers.RateLimiter{PerSecond: 0.5, Burst: 1}
 		if err := b.Take(t.Context(), "a"); err != nil {
@@ -63,7 +63,7 @@ func TestBudgetExhausted(t *testing.T) {
 }
 
 // In a large outage, many readings are rejected at the same time. If each cost a token, none would be sent again.
-func TestRejectedRequestsUseNoBudget(t *testing.T) {
+func TestRejectedRequestsUseNoTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &providers.RateLimiter{PerSecond: 0.125, Burst: 1}
 		for round := range 10 {
@@ -95,7 +95,7 @@ func (lateContext) Done() <-chan struct{} {
 	return nil
 }
 
-func TestBudgetAdmitsACallerThatWakesUpLate(t *testing.T) {
+func TestRateLimiterAdmitsACallerThatWakesUpLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &providers.RateLimiter{}
 		b.Rest("a", time.Second)

@@ -43,12 +43,12 @@ func TestCaptures(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.Driver, c.Options, c.Expected = "bmc", []byte(gofish), &capture.Expected{Serial: c.Expected.Serial}
-			right, command := *c.Right, c.Right.Command
-			right.Says, right.Command = "", ""
+			want, command := *c.Right, c.Right.Command
+			want.Says, want.Command = "", ""
 			if filepath.Base(name) == "no-session-service.json" { // bmclib needs the option, which the message gives.
-				right = capture.Want{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
+				want = capture.Want{Failure: fencing.NotFound, Says: "options: {basicAuth: true}"}
 			}
-			c.Right = &right
+			c.Right = &want
 			p := replay(t, c)
 			// The requests are for the service root, the login (possibly redirected), the collection, the system, the
 			// chassis and the logout.
@@ -62,7 +62,7 @@ func TestCaptures(t *testing.T) {
 				on.Body = bytes.ReplaceAll(on.Body, []byte(`"Off"`), []byte(`"On"`))
 				c.Answers[request] = on
 			}
-			right.Power, right.Command = fencing.On, command
+			want.Power, want.Command = fencing.On, command
 			replay(t, c)
 		})
 	}
@@ -74,8 +74,8 @@ func replay(t *testing.T, c *capture.Capture) capture.Played {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, wrong := range c.Right.Diff(p) {
-		t.Error(wrong)
+	for _, diff := range c.Right.Diff(p) {
+		t.Error(diff)
 	}
 	return p
 }

@@ -164,9 +164,9 @@ func (c *Capture) fill(under *Capture) {
 	if c.Answers == nil {
 		c.Answers = map[string]Answer{}
 	}
-	for question, a := range under.Answers {
-		if _, ok := c.Answers[question]; !ok {
-			c.Answers[question] = a
+	for request, a := range under.Answers {
+		if _, ok := c.Answers[request]; !ok {
+			c.Answers[request] = a
 		}
 	}
 }

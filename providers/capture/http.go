@@ -53,13 +53,13 @@ func serveHTTP(c *Capture) (endpoint, error) {
 
 // ServeHTTP responds to one request. A trailing slash is ignored unless the capture has both paths.
 func (e *httpEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	question := r.Method + " " + r.URL.EscapedPath()
+	request := r.Method + " " + r.URL.EscapedPath()
 	e.mu.Lock()
-	e.questions = append(e.questions, question)
+	e.questions = append(e.questions, request)
 	e.mu.Unlock()
-	a, ok := e.answers[question]
+	a, ok := e.answers[request]
 	if !ok {
-		a, ok = e.answers[strings.TrimSuffix(question, "/")]
+		a, ok = e.answers[strings.TrimSuffix(request, "/")]
 	}
 	switch {
 	case !ok && r.Method == http.MethodDelete:

@@ -38,8 +38,8 @@ type ipmiEndpoint struct {
 
 func serveIPMI(c *Capture) (endpoint, error) {
 	var guid [16]byte
-	for _, question := range []string{"Get System GUID (06 37)", loginGUID} {
-		if _, data, err := c.Answers[question].bytes(); err == nil && len(data) == len(guid) {
+	for _, request := range []string{"Get System GUID (06 37)", loginGUID} {
+		if _, data, err := c.Answers[request].bytes(); err == nil && len(data) == len(guid) {
 			guid = [16]byte(data)
 		}
 	}
@@ -76,11 +76,11 @@ func serveIPMI(c *Capture) (endpoint, error) {
 func (e *ipmiEndpoint) answer(c types.Command) func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
 	number := fmt.Sprintf("(%02x %02x)", uint8(c.NetFn), c.ID)
 	return func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
-		for question, a := range e.answers {
-			if !strings.HasSuffix(question, number) {
+		for request, a := range e.answers {
+			if !strings.HasSuffix(request, number) {
 				continue
 			}
-			e.note(question)
+			e.note(request)
 			code, data, err := a.bytes()
 			return data, code, err
 		}
@@ -97,10 +97,10 @@ func (a Answer) bytes() (types.CompletionCode, []byte, error) {
 	return types.CompletionCode(b[0]), b[1:], nil
 }
 
-func (e *ipmiEndpoint) note(question string) {
+func (e *ipmiEndpoint) note(request string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.questions = append(e.questions, question)
+	e.questions = append(e.questions, request)
 }
 
 // filteringConn drops the cipher suite proposals that the captured BMC ignored.
@@ -115,11 +115,11 @@ func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := h.UDPConn.ReadFrom(buf)
 		suite := proposedSuite(buf[:n])
-		question := fmt.Sprintf(openWithSuite, suite)
+		request := fmt.Sprintf(openWithSuite, suite)
 		if suite != 0 {
-			e.note(question)
+			e.note(request)
 		}
-		if err != nil || !e.answers[question].Silent {
+		if err != nil || !e.answers[request].Silent {
 			return n, from, err
 		}
 	}

@@ -71,7 +71,7 @@ func (q *queue) do(ctx context.Context, node string, work func(context.Context) 
 // await returns nil once c has a slot. A healthy node's reading waits for only a quarter of its time. If it began later it could
 // time out, which suggests a restart (S1).
 func (q *queue) await(ctx context.Context, c *call) error {
-	deadline, _ := ctx.Deadline() // providers.Bounded has set one.
+	deadline, _ := ctx.Deadline() // providers.WithDefaultTimeout has set one.
 	patience := time.After(time.Until(deadline) / 4)
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()

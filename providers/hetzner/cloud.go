@@ -38,8 +38,8 @@ type cloud struct {
 }
 
 func newCloud(endpoint string, transport *http.Transport, now func() time.Time) *cloud {
-	budget := &providers.RateLimiter{PerSecond: callsPerSecond, Burst: callBurst}
-	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: transport}
+	limiter := &providers.RateLimiter{PerSecond: callsPerSecond, Burst: callBurst}
+	return &cloud{endpoint: endpoint, now: now, budget: limiter, transport: transport}
 }
 
 // get sends a GET within the rate limit. It returns when the successful request was sent.

@@ -43,7 +43,7 @@ type api struct {
 	now      func() time.Time
 	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
-	// budget only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
+	// limiter only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
 	budget providers.RateLimiter
 
 	mu       sync.Mutex

@@ -31,8 +31,8 @@ func Captures(t *testing.T, driver string, factory providers.Factory, also func(
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, wrong := range c.Right.Diff(p) {
-				t.Error(wrong)
+			for _, diff := range c.Right.Diff(p) {
+				t.Error(diff)
 			}
 			if also != nil {
 				also(t, p)

@@ -21,10 +21,10 @@ func TestConfigured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	way := c.Groups[0].ManagementPaths()[0]
+	path := c.Groups[0].ManagementPaths()[0]
 	for _, name := range []string{"node-1", "192.0.2.7", "n.example.com"} {
-		m, err := way.Machine(config.NodeView{Name: name})
-		if s := way.Source(); err != nil || m.Address != name || !s.Watchdog || !s.ReadOnly {
+		m, err := path.Machine(config.NodeView{Name: name})
+		if s := path.Source(); err != nil || m.Address != name || !s.Watchdog || !s.ReadOnly {
 			t.Errorf("%s: got %v, %+v, %+v; want a read-only watchdog source at the node's name", name, err, m, s)
 		}
 	}

@@ -137,18 +137,18 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 	first := !proof.Watches(own)
 	proof.ObserveLease(own)
 	peers := proof.Wanted()
-	sights := make([]*protocol.LeaseSnapshot, len(peers))
+	snapshots := make([]*protocol.LeaseSnapshot, len(peers))
 	times := make([]time.Time, len(peers))
 	var reading sync.WaitGroup
 	for i, p := range peers {
-		reading.Go(func() { sights[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // an unreadable peer is not a witness
+		reading.Go(func() { snapshots[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // an unreadable peer is not a witness
 	}
 	reading.Wait()
 	renewals := map[string]protocol.Renewal{}
-	for i, sight := range sights {
-		if sight != nil {
-			proof.ObservePeer(peers[i], sight)
-			renewals[peers[i].Node] = protocol.Renewal{Statement: &sight.Statement, At: times[i]}
+	for i, snapshot := range snapshots {
+		if snapshot != nil {
+			proof.ObservePeer(peers[i], snapshot)
+			renewals[peers[i].Node] = protocol.Renewal{Statement: &snapshot.Statement, At: times[i]}
 		}
 	}
 	// Only the first reading of a renewal reads all peers. Later readings belong to a proof, which no forecast may block.

@@ -30,7 +30,7 @@ const (
 // waitLimit is the context key of a time.Time after which nothing waits for a rate limit.
 type waitLimit struct{}
 
-// Do calls send when the account's budget allows it. While a rate limit rejects the request, Do pauses the whole
+// Do calls send when the account's rate limit allows it. While a rate limit rejects the request, Do pauses the whole
 // account and calls send again. If the deadline does not allow that, it returns a throttled Problem. So it does after the first
 // rejection of the power watch.
 //
@@ -71,7 +71,7 @@ func Do(ctx context.Context, b *providers.RateLimiter, account string, send func
 	}
 }
 
-// Wait waits for the account's budget as Do does. It is for a further limit or request inside Do's send.
+// Wait waits for the account's rate limit as Do does. It is for a further limit or request inside Do's send.
 func Wait(ctx context.Context, b *providers.RateLimiter, account string) error {
 	wait, cancel := waitContext(ctx)
 	defer cancel()

@@ -61,7 +61,7 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// TestWaitingIsNoTimeout checks that an exhausted budget is reported as throttling for any deadline. A timeout would
+// TestWaitingIsNoTimeout checks that an exhausted rate limit is reported as throttling for any deadline. A timeout would
 // cause the long proof window.
 func TestWaitingIsNoTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -105,10 +105,10 @@ func TestPauseHoldsWaitingRequests(t *testing.T) {
 // TestBatchesGrowUnderALimit checks that 200 lookups spread over 10 seconds fit a limit of 1 call per second.
 func TestBatchesGrowUnderALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		budget := &providers.RateLimiter{PerSecond: 1, Burst: 1}
+		limiter := &providers.RateLimiter{PerSecond: 1, Burst: 1}
 		b := providers.Batch[string, int, time.Time]{MaxKeys: 1000, Call: func(ctx context.Context, group string, keys []int) (map[int]time.Time, error) {
 			sentAt := map[int]time.Time{}
-			return sentAt, throttle.Do(ctx, budget, group, func() error {
+			return sentAt, throttle.Do(ctx, limiter, group, func() error {
 				for _, k := range keys {
 					sentAt[k] = time.Now()
 				}
@@ -134,10 +134,10 @@ func TestBatchesGrowUnderALimit(t *testing.T) {
 // TestHangingCallDoesNotBlockTheNextBatch checks a delayed call that never returns.
 func TestHangingCallDoesNotBlockTheNextBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var budget providers.RateLimiter
-		budget.Rest("a", time.Second)
+		var limiter providers.RateLimiter
+		limiter.Rest("a", time.Second)
 		b := providers.Batch[string, string, bool]{MaxKeys: 10, Call: func(ctx context.Context, group string, keys []string) (map[string]bool, error) {
-			return map[string]bool{"next": true}, throttle.Do(ctx, &budget, group, func() error {
+			return map[string]bool{"next": true}, throttle.Do(ctx, &limiter, group, func() error {
 				if keys[0] == "hangs" {
 					<-ctx.Done()
 				}

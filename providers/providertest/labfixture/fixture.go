@@ -59,7 +59,7 @@ func StartFixture(t testing.TB, ids ...fencing.Identity) Fixture {
 	}}
 }
 
-// Read reads the target with the checks of Call. A failed reading must also be Unknown and explain itself.
+// Read reads the target with the checks of checkedCall. A failed reading must also be Unknown and explain itself.
 func (f *Fixture) Read() fencing.Reading {
 	f.T.Helper()
 	r := Call(f.T, f.Timeout, f.Target, f.Driver.Read)
@@ -69,7 +69,7 @@ func (f *Fixture) Read() fencing.Reading {
 	return r
 }
 
-// PowerOff powers the target off with the checks of Call.
+// PowerOff powers the target off with the checks of checkedCall.
 func (f *Fixture) PowerOff() error {
 	f.T.Helper()
 	return Call(f.T, f.Timeout, f.Target, f.Driver.PowerOff)

@@ -1,10 +1,10 @@
 // Package agent runs on a node, and feeds its hardware watchdog for as long as package protocol
 // permits.
 //
-// Six loops share one Agent. renew.go writes the Lease, keep.go drives the device, plea.go sends
-// and answers pleas (two loops), excuse.go watches pleading peers, and discovery.go finds peers and
-// inspects the machine. No loop waits for another, so a slow disk or API server does not delay a
-// feed.
+// Six loops share one Agent. renew.go writes the Lease, keep.go drives the device, excuse_requests.go
+// sends and answers excuse requests (two loops), excuse.go watches the peers that send them, and
+// discovery.go finds peers and inspects the machine. No loop waits for another, so a slow disk or API
+// server does not delay a feed.
 //
 // This package is part of nodefence's implementation, and is not meant for other programs.
 package agent
@@ -86,8 +86,8 @@ type Agent struct {
 	order   protocol.TestRequest
 	// why is the reason that the watchdog is not armed, or empty.
 	why string
-	// renewed is when the last acknowledged renewal was sent, troubled when a renewal was last overdue, and reached when a
-	// request last ended in anything but errUnreachable.
+	// renewedAt is when the last acknowledged renewal was sent, overdueAt when a renewal was last overdue, and reachedAt when
+	// a request last ended in anything but errUnreachable.
 	renewed, troubled, reached time.Duration
 	rounds                     map[nonce]*round
 	// pleaders are the nodes that have asked for an excuse since the observer last ran.

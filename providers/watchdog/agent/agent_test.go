@@ -14,7 +14,7 @@ import (
 
 var seeds = flag.Int("seeds", 8, "how many random runs TestSeeds makes")
 
-func (m *machine) order(boot string, lasts time.Duration) {
+func (m *machine) requestTest(boot string, lasts time.Duration) {
 	text, _ := json.Marshal(protocol.TestRequest{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
 	l := m.w.leases[m.name]
 	l.Metadata.Annotations[protocol.OrderKey] = string(text)
@@ -25,7 +25,7 @@ func (m *machine) order(boot string, lasts time.Duration) {
 func armed(t *testing.T, racks string, scenario func(*world)) {
 	simulate(t, racks, func(w *world) {
 		for _, m := range w.machines {
-			m.order(m.facts.BootID, time.Minute)
+			m.requestTest(m.facts.BootID, time.Minute)
 		}
 		w.advance(130 * time.Second)
 		for _, m := range w.machines {
@@ -271,8 +271,8 @@ func TestTrial(t *testing.T) {
 		"the disk stalls":           {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
 		"the disk is slow":          {meanwhile(func(m *machine) { m.stall = 1100 * time.Millisecond }), "", 1, 50 * time.Second},
 		"the agent restarts":        {meanwhile(func(m *machine) { m.kill(); m.boot() }), "exited before", 0, 0},
-		"an expired order":          {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
-		"order for another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
+		"an expired request":        {func(m *machine) { m.requestTest(m.facts.BootID, 0) }, "never tested", 0, 0},
+		"request for another boot":  {func(m *machine) { m.requestTest("earlier", time.Minute) }, "never tested", 0, 0},
 		"virtual":                   {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
 		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
 			m.resetAfter = 0
@@ -286,7 +286,7 @@ func TestTrial(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, "abc", func(w *world) {
 				m := w.machines[0]
-				m.order(m.facts.BootID, time.Minute)
+				m.requestTest(m.facts.BootID, time.Minute)
 				c.setUp(m)
 				w.advance(2 * time.Minute)
 				m.want(c.why, c.resets, 0)

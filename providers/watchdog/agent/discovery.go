@@ -17,9 +17,9 @@ import (
 const (
 	// lookEvery is how often the machine is inspected and the peers are greeted.
 	lookEvery = 10 * time.Second
-	// The longest intervals between choices of peers: chooseSeldom while all respond, and
-	// chooseAlone while there are too few. The first intervals are shorter, because other agents
-	// are still starting.
+	// The longest intervals between choices of peers: maxChooseInterval while all respond, and
+	// maxChooseIntervalFewPeers while there are too few. The first intervals are shorter, because
+	// other agents are still starting.
 	chooseSeldom = 15 * time.Minute
 	chooseAlone  = time.Minute
 	// A sample needs enoughCandidates in three failure domains, or else manyCandidates. Each lot is

@@ -20,17 +20,17 @@ const (
 	// know the controller's configuration.
 	maxUnhealthyPercent = 40
 	stormCooldown       = 5 * time.Minute
-	// maxPleaders bounds the requests that unauthenticated pleas can cause.
+	// maxPleaders bounds the API calls that unauthenticated excuse requests can cause.
 	maxPleaders = 4 * protocol.MaxPeers
 )
 
-// denial lists the nodes whose long pleas are denied. It expires, so that a stalled observer resets nobody.
+// denial lists the nodes whose long excuse requests are denied. It expires, so that a stalled observer resets nobody.
 type denial struct {
 	nodes []string
 	until time.Duration
 }
 
-// excuses reports whether to grant a plea, and has the observer watch its sender. The caller holds the lock.
+// excuses reports whether to grant an excuse, and has the observer watch the node. The caller holds the lock.
 func (a *Agent) excuses(kind byte, node string) bool {
 	if len(a.pleaders) < maxPleaders && !slices.Contains(a.pleaders, node) {
 		a.pleaders = append(a.pleaders, node)
@@ -39,7 +39,7 @@ func (a *Agent) excuses(kind byte, node string) bool {
 	return kind == plea || now-a.troubled < patience || now >= a.denied.until || !slices.Contains(a.denied.nodes, node)
 }
 
-// observer watches the Leases of the nodes that are pleading. It detects a missed renewal by a value that has not changed
+// observer watches the Leases of the nodes that request excuses. It detects a missed renewal by a value that has not changed
 // between two reads, so clocks need not agree.
 type observer struct {
 	*Agent
@@ -56,22 +56,22 @@ type heartbeat struct {
 	seen      time.Duration
 }
 
-// observe keeps Agent.denied up to date. It sends no request while nobody pleads, or while its own renewals are overdue.
+// observe keeps Agent.denied up to date. It makes no API call while nobody requests an excuse, or while its own renewals are overdue.
 func (a *Agent) observe(ctx context.Context) {
 	o := &observer{Agent: a}
 	period := max(lookEvery, 2*a.Interval) // every healthy agent renews in between
 	for pause(ctx, period) {
 		now := a.Machine.Uptime()
-		var pleaders, before []string
+		var requesters, before []string
 		a.locked(func() {
 			if now-a.troubled >= period {
-				pleaders = a.pleaders
+				requesters = a.pleaders
 			}
 			a.pleaders = nil
 			before = a.denied.nodes
 		})
 		bounded, cancel := context.WithTimeout(ctx, period)
-		nodes := o.resettable(bounded, pleaders)
+		nodes := o.resettable(bounded, requesters)
 		cancel()
 		a.locked(func() { a.denied = denial{nodes: nodes, until: now + 2*period} })
 		for _, node := range nodes {
@@ -82,12 +82,12 @@ func (a *Agent) observe(ctx context.Context) {
 	}
 }
 
-// resettable returns the pleaders whose reset can lead to a failover and is within the budget.
-func (o *observer) resettable(ctx context.Context, pleaders []string) (nodes []string) {
+// resettable returns the requesters whose reset can lead to a failover and is within the budget.
+func (o *observer) resettable(ctx context.Context, requesters []string) (nodes []string) {
 	previous := o.kubelets
 	o.kubelets = map[string]heartbeat{}
 	suspect := false
-	for _, node := range pleaders {
+	for _, node := range requesters {
 		asked := o.Machine.Uptime()
 		var kubelet lease
 		err := o.call(ctx, http.MethodGet, kubeletLeases+"/"+node, nil, &kubelet)

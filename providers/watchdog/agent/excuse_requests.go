@@ -20,8 +20,8 @@ import (
 // amplification. A response signs the whole request. An excuse allows a node that cannot reach the
 // API server to keep running.
 const (
-	// greeting asks whether the peer is there, and plea asks for an excuse. longPlea asks for one after the API server has been
-	// unreachable for longer than patience; only that can be denied.
+	// greeting asks whether the peer is there, and excuseRequest asks for an excuse. longExcuseRequest asks for one after the
+	// API server has been unreachable for longer than excuseGrace; only that can be denied.
 	greeting byte = iota + 1
 	plea
 	longPlea
@@ -39,7 +39,7 @@ const (
 	// patience is how long an agent that cannot reach the API server is excused unconditionally: it may have lost one of
 	// several servers, or be the last to reconnect after an outage. The proof does not depend on it.
 	patience = time.Minute
-	// answerWithin is the response timeout, and the interval between pleas.
+	// answerWithin is the response timeout, and the interval between excuse requests.
 	answerWithin = time.Second
 	// breather is a pause after each datagram, so that a flood cannot make this real-time process
 	// occupy a CPU.
@@ -76,7 +76,7 @@ func (a *Agent) requestExcuses(ctx context.Context) {
 	}
 }
 
-// ask sends a request, waits for answerWithin, and returns the peers that responded.
+// ask sends a request, waits for responseTimeout, and returns the peers that responded.
 func (a *Agent) ask(ctx context.Context, kind byte, peers []protocol.Peer) []protocol.Peer {
 	var id nonce
 	_, _ = rand.Read(id[:]) // it never fails

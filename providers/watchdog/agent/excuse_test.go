@@ -132,7 +132,7 @@ func TestDenialExpires(t *testing.T) {
 		defer w.mu.Lock()
 		a := &Agent{Settings: Settings{Machine: p}, denied: denial{nodes: []string{"x"}, until: p.Uptime() + time.Second}}
 		if a.grants(longPlea, "x") || !a.grants(plea, "x") || !a.grants(longPlea, "y") {
-			w.t.Error("only the long plea of x must be denied")
+			w.t.Error("only the long excuse request of x must be denied")
 		}
 		time.Sleep(2 * time.Second)
 		if !a.grants(longPlea, "x") {
@@ -142,7 +142,7 @@ func TestDenialExpires(t *testing.T) {
 			a.grants(plea, fmt.Sprint(i))
 		}
 		if len(a.pleaders) > maxPleaders {
-			w.t.Errorf("the agent tracks %d pleaders, want at most %d", len(a.pleaders), maxPleaders)
+			w.t.Errorf("the agent tracks %d requesters, want at most %d", len(a.pleaders), maxPleaders)
 		}
 	})
 }

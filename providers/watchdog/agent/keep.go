@@ -27,7 +27,7 @@ type keeper struct {
 	memory memory
 	// dog is nil while the device is not open.
 	dog host.Watchdog
-	// trouble is the device's last error, which applies until the uptime again.
+	// trouble is the device's last error, which applies until the uptime retryAt.
 	trouble string
 	again   time.Duration
 	starved bool
@@ -38,26 +38,26 @@ type keeper struct {
 // keep arms, feeds and disarms, until ctx has ended and the watchdog is stopped.
 func (k *keeper) keep(ctx context.Context) {
 	for ; ; k.wait(ctx) {
-		why, ordered := k.obstacle(ctx)
+		why, testRequested := k.obstacle(ctx)
 		if why != "" {
 			k.say(why)
 		}
-		var free, heard bool
+		var mayDisarm, mayFeed bool
 		k.locked(func() {
-			free = k.why != "" && k.permit.MayDisarm()
-			heard = k.permit.MayFeed(k.Machine.Uptime())
+			mayDisarm = k.why != "" && k.permit.MayDisarm()
+			mayFeed = k.permit.MayFeed(k.Machine.Uptime())
 		})
 		runs := k.dog != nil || k.memory.RunsIn == k.boot
 		switch {
-		case runs && free:
+		case runs && mayDisarm:
 			k.fail(k.disarm())
 		case k.dog != nil:
 			k.feed()
 		case !runs && ctx.Err() != nil:
 			return
-		case free && ordered:
+		case mayDisarm && testRequested:
 			k.try(ctx)
-		case free && heard && why == "":
+		case mayDisarm && mayFeed && why == "":
 			k.fail(k.arm())
 		}
 	}
@@ -72,9 +72,9 @@ func (k *keeper) wait(ctx context.Context) {
 	k.stopping = !pause(ctx, feedEvery)
 }
 
-// obstacle returns why the watchdog must not be armed, or "". ordered is set if the reason is a
-// test order.
-func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
+// obstacle returns why the watchdog must not be armed, or "". testRequested is set if the reason is a
+// test request.
+func (k *keeper) obstacle(ctx context.Context) (why string, testRequested bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	switch o := k.order; {

@@ -30,7 +30,7 @@ func (a *Agent) renew(ctx context.Context) {
 		case err == nil && failures > 1:
 			a.Log.Info("Lease renewals have resumed")
 		case err != nil && failures == 0:
-			next = time.After(0) // usually a test order has changed the Lease, or one API server of several has failed
+			next = time.After(0) // usually a test request has changed the Lease, or one API server of several has failed
 		case err != nil && failures%12 == 1:
 			a.Log.Warn("cannot renew the Lease", "error", err)
 		}
@@ -103,14 +103,14 @@ func (a *Agent) owners(ctx context.Context) []map[string]any {
 
 var errNoLease = errors.New("the response is not the Lease that the agent wrote; a proxy or a webhook is interfering")
 
-// successor builds a Lease that can replace only the stored one. It moves any test order from the
-// Lease to a.order.
+// successor builds a Lease that can replace only the stored one. It moves any test request from the
+// Lease to a.testRequest.
 func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var order protocol.TestRequest
-	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &order) == nil {
-		a.order = order
+	var request protocol.TestRequest
+	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &request) == nil {
+		a.order = request
 	}
 	before, _ := protocol.Parse(stored.Annotations[protocol.StatementKey]) // an invalid statement restarts the sequence
 	peers := a.permit.Peers(a.peers)

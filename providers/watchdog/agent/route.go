@@ -12,7 +12,7 @@ import (
 const (
 	// apiEndpoints is where the API servers publish their own addresses: the backends of the Service "kubernetes".
 	apiEndpoints = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes"
-	// maxFallbacks lets an agent try every address within patience.
+	// maxFallbacks lets an agent try every address within excuseGrace.
 	maxFallbacks = 8
 )
 

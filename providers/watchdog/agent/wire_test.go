@@ -71,17 +71,17 @@ func TestOnlyAStoredRenewalPermitsFeeding(t *testing.T) {
 	}
 }
 
-// TestOnlyThePeerExcuses checks that an excuse counts only if the peer's key has signed this exact plea.
+// TestOnlyThePeerExcuses checks that an excuse counts only if the peer's key has signed this exact request.
 func TestOnlyThePeerExcuses(t *testing.T) {
 	public, key, _ := ed25519.GenerateKey(nil)
 	_, other, _ := ed25519.GenerateKey(nil)
-	for name, sign := range map[string]func(question []byte) []byte{
-		"the peer":            func(q []byte) []byte { return ed25519.Sign(key, q) },
-		"another key":         func(q []byte) []byte { return ed25519.Sign(other, q) },
-		"a greeting":          func(q []byte) []byte { q[0] = greeting; return ed25519.Sign(key, q) },
-		"an earlier plea":     func(q []byte) []byte { q[1]++; return ed25519.Sign(key, q) },
-		"another node's plea": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
-		"no signature":        func([]byte) []byte { return nil },
+	for name, sign := range map[string]func(request []byte) []byte{
+		"the peer":               func(q []byte) []byte { return ed25519.Sign(key, q) },
+		"another key":            func(q []byte) []byte { return ed25519.Sign(other, q) },
+		"a greeting":             func(q []byte) []byte { q[0] = greeting; return ed25519.Sign(key, q) },
+		"an earlier request":     func(q []byte) []byte { q[1]++; return ed25519.Sign(key, q) },
+		"another node's request": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
+		"no signature":           func([]byte) []byte { return nil },
 	} {
 		simulate(t, "", func(w *world) {
 			wire := &echo{sign: sign, process: process{inbox: make(chan datagram, 2), closed: make(chan struct{})}}
@@ -96,7 +96,7 @@ func TestOnlyThePeerExcuses(t *testing.T) {
 	}
 }
 
-// echo is a socket that responds twice to each plea.
+// echo is a socket that responds twice to each excuse request.
 type echo struct {
 	process
 	sign func([]byte) []byte

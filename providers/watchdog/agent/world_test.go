@@ -114,7 +114,7 @@ func (w *world) advance(d time.Duration) {
 	}
 }
 
-func (w *world) sight(node string) *protocol.LeaseSnapshot {
+func (w *world) snapshot(node string) *protocol.LeaseSnapshot {
 	m := w.leases[node].Metadata
 	text := m.Annotations[protocol.StatementKey]
 	s, known := w.parsed[text]
@@ -125,7 +125,7 @@ func (w *world) sight(node string) *protocol.LeaseSnapshot {
 	return &protocol.LeaseSnapshot{AskedAt: time.Now(), AnsweredAt: time.Now(), UID: m.UID, ResourceVersion: m.ResourceVersion, Statement: s}
 }
 
-func (m *machine) storedStatement() *protocol.Statement { return &m.w.sight(m.name).Statement }
+func (m *machine) storedStatement() *protocol.Statement { return &m.w.snapshot(m.name).Statement }
 
 // heartbeat renews the kubelet's Lease every 10 seconds while the kubelet can reach the API server.
 func (m *machine) heartbeat() {
@@ -138,14 +138,14 @@ func (m *machine) heartbeat() {
 }
 
 func (m *machine) prove() {
-	own := m.w.sight(m.name)
+	own := m.w.snapshot(m.name)
 	if own.Statement.Uncovered(false) != "" {
 		return
 	}
 	before := m.proof.EndedBy()
 	m.proof.ObserveLease(own)
 	for _, p := range m.proof.Wanted() {
-		m.proof.ObservePeer(p, m.w.sight(p.Node))
+		m.proof.ObservePeer(p, m.w.snapshot(p.Node))
 	}
 	by := m.proof.EndedBy()
 	if by.IsZero() || by.Equal(before) {

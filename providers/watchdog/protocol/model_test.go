@@ -10,7 +10,7 @@ import (
 
 // This file is an exhaustive model of one agent, its peers, the store and the prover. Every message may reach each receiver
 // at any later time or never, which covers every network partition and every outage of the API server. Peers may grant or
-// deny any plea, which covers every policy for excusing: a fresh kubelet Lease, a storm, or an agent of an earlier version.
+// deny any request, which covers every policy for excusing: a fresh kubelet Lease, a storm, or an agent of an earlier version.
 // Time is in ticks of the prover's clock. A permit and the watchdog last one tick each. The machine's clocks may miss one
 // tick, or run ahead by any number.
 //
@@ -39,7 +39,7 @@ const (
 	isStored
 )
 
-// A peer's testimony is unread until the prover reads that peer after the bound. It then increases with each statement,
+// A peer's evidence is unread until the prover reads that peer after the bound. It then increases with each statement,
 // or becomes invalidated if the peer's ledger has changed.
 const (
 	unread      = 0
@@ -50,8 +50,8 @@ const none = -1
 
 type state struct {
 	dead, killed, stopped, lagged bool
-	// timer, permit, renewal and plea are the ticks that each has left, or none.
-	timer, permit, renewal, plea int8
+	// timer, permit, renewal and request are the ticks that each has left, or none.
+	timer, permit, renewal, request int8
 	// feeding means that the agent has checked its clock, but has not yet written to the device.
 	feeding                bool
 	stage                  uint8
@@ -61,14 +61,14 @@ type state struct {
 	failed statement
 	// maybeArmed means that an armed renewal has failed since the last answer.
 	maybeArmed bool
-	// granted are the peers that have granted the plea.
+	// granted are the peers that have granted the request.
 	granted uint8
 
 	// waited counts the prover's ticks since it read the Leases, or is none. excused are the peers that have granted an
 	// excuse since then. written are the peers with a statement in flight that shows no such excuse.
 	waited           int8
 	excused, written uint8
-	testimony        [4]uint8
+	evidence         [4]uint8
 }
 
 func (r rules) bound() int8 {
@@ -85,24 +85,24 @@ func one(b bool) int8 {
 
 func (r rules) proved(s state) bool {
 	n := int(one(r.fewerPeers))
-	for _, t := range s.testimony {
+	for _, t := range s.evidence {
 		n += int(one(t != invalidated && t > Renewals-uint8(one(r.fewerRenewals))))
 	}
 	return s.waited == r.bound() && n >= ToProve(bits.OnesCount8(s.stored.peers))
 }
 
 func (s *state) tick() {
-	s.permit, s.renewal, s.plea = max(s.permit-1, none), max(s.renewal-1, none), max(s.plea-1, none)
+	s.permit, s.renewal, s.request = max(s.permit-1, none), max(s.renewal-1, none), max(s.request-1, none)
 	if !s.stopped {
 		s.timer--
 	}
 	if s.timer < 0 {
-		*s = state{dead: true, stored: s.stored, waited: s.waited, excused: s.excused, written: s.written, testimony: s.testimony}
+		*s = state{dead: true, stored: s.stored, waited: s.waited, excused: s.excused, written: s.written, evidence: s.evidence}
 	}
 }
 
 func (s *state) forgetProof() {
-	s.waited, s.excused, s.written, s.testimony, s.lagged = none, 0, 0, [4]uint8{}, false
+	s.waited, s.excused, s.written, s.evidence, s.lagged = none, 0, 0, [4]uint8{}, false
 }
 
 // step explores the transition do if it is possible.
@@ -137,15 +137,15 @@ func (r rules) agent(s state, may step) {
 	may("renewal fails", r.retries && runs && s.stage != idle, fail)
 	may("renewal fails, but stays in flight", r.retries && runs && s.stage == inFlight, func(s *state) { s.failed = s.sent; fail(s) })
 	may("failed renewal is stored", s.failed != statement{}, func(s *state) { s.stored, s.failed = s.failed, statement{}; s.forgetProof() })
-	may("agent pleads", runs, func(s *state) { s.plea, s.granted = 1, 0 })
+	may("agent requests an excuse", runs, func(s *state) { s.request, s.granted = 1, 0 })
 	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
-	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.plea) })
+	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.request) })
 	may("agent checks the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
 	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.timer = false, 1 })
 	may("agent disarms", runs && (free || r.disarmsEarly && !s.sent.armed), func(s *state) { s.stopped, s.timer, s.feeding = true, 1, false })
 	may("agent arms", runs && free, func(s *state) { s.stopped = false })
 	may("agent is killed", runs, func(s *state) {
-		s.killed, s.timer, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
+		s.killed, s.timer, s.feeding, s.permit, s.request, s.renewal = true, 1, false, none, none, none
 	})
 	may("next agent reports disarmed, and opens the device", s.killed, func(s *state) {
 		s.stored.armed, s.failed, s.maybeArmed = false, statement{}, false
@@ -157,16 +157,16 @@ func (r rules) agent(s state, may step) {
 }
 
 func (r rules) peers(s state, may step) {
-	for i, t := range s.testimony {
+	for i, t := range s.evidence {
 		peer := uint8(1) << i
 		watched := s.waited != none && s.stored.peers&peer != 0 && t != invalidated && t <= Renewals
-		may("peer excuses", !s.dead && s.plea >= 0 && (s.sent.peers|s.answered.peers)&peer != 0, func(s *state) {
+		may("peer excuses", !s.dead && s.request >= 0 && (s.sent.peers|s.answered.peers)&peer != 0, func(s *state) {
 			s.granted |= peer
 			if watched {
 				s.excused |= peer
 			}
 		})
-		may("peer excuses for a fresh kubelet Lease, without its ledger", r.unrecordedExcuse && !s.dead && s.plea >= 0, func(s *state) { s.granted |= peer })
+		may("peer excuses for a fresh kubelet Lease, without its ledger", r.unrecordedExcuse && !s.dead && s.request >= 0, func(s *state) { s.granted |= peer })
 		may("peer restarts", watched, func(s *state) {
 			s.excused |= peer // another Run
 			if r.forgetsRun {
@@ -176,13 +176,13 @@ func (r rules) peers(s state, may step) {
 		// The peer sends its next statement immediately. That is the worst case, because it shows the fewest excuses.
 		may("peer's statement is stored", watched, func(s *state) {
 			if s.written&peer == 0 {
-				s.testimony[i] = invalidated
+				s.evidence[i] = invalidated
 			} else if t != unread {
-				s.testimony[i]++
+				s.evidence[i]++
 			}
 			s.written = s.written&^peer | peer&^s.excused
 		})
-		may("prover reads a peer", watched && t == unread && s.waited == r.bound(), func(s *state) { s.testimony[i]++ })
+		may("prover reads a peer", watched && t == unread && s.waited == r.bound(), func(s *state) { s.evidence[i]++ })
 	}
 }
 
@@ -201,7 +201,7 @@ func (r rules) search() (trace []string, states, proofs int) {
 		by   string
 	}
 	first := statement{true, r.peerSets[0]}
-	all := []visit{{state: state{timer: 1, permit: 1, renewal: none, plea: none, waited: none, stored: first, sent: first, answered: first}}}
+	all := []visit{{state: state{timer: 1, permit: 1, renewal: none, request: none, waited: none, stored: first, sent: first, answered: first}}}
 	seen := map[state]bool{all[0].state: true}
 	var next state
 	for i := 0; i < len(all); i++ {
@@ -220,7 +220,7 @@ func (r rules) search() (trace []string, states, proofs int) {
 			}
 			next = s
 			do(&next)
-			if next.plea == none {
+			if next.request == none {
 				next.granted = 0
 			}
 			if !seen[next] {

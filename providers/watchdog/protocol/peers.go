@@ -26,7 +26,7 @@ type Peer struct {
 // ToExcuse returns how many peers must excuse an agent: with the agent itself, a majority.
 func ToExcuse(peers int) int { return (peers + 1) / 2 }
 
-// ToProve returns how many peers must have granted no excuse, so that fewer than ToExcuse remain.
+// ToProve returns how many peers must have granted no excuse, so that fewer than neededToExcuse remain.
 func ToProve(peers int) int { return peers - ToExcuse(peers) + 1 }
 
 func distinct(peers []Peer) bool {

@@ -55,7 +55,7 @@ func (p *Permit) Asks() []Peer {
 	return all
 }
 
-// Excused records the peers that granted one plea. It reports whether they suffice for every
+// Excused records the peers that granted one request. It reports whether they suffice for every
 // statement that may be stored.
 func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 	enough := func(peers []Peer) bool {

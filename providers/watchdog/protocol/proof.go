@@ -14,7 +14,7 @@ type LeaseSnapshot struct {
 }
 
 // Proof is the controller's half of the protocol. A boot has ended if its agent got no Permit for a
-// span of Bound: its Lease did not change, and ToProve of its peers granted it no excuse. The zero
+// span of Bound: its Lease did not change, and neededToProve of its peers granted it no excuse. The zero
 // value is an empty proof.
 type Proof struct {
 	last   LeaseSnapshot
@@ -34,7 +34,7 @@ func (s span) covers(from time.Time, length time.Duration) bool {
 type peerEvidence struct {
 	span
 	entry entry
-	// waiting are the sights that the peer's later renewals have yet to confirm, oldest first.
+	// waiting are the snapshots that the peer's later renewals have yet to confirm, oldest first.
 	waiting []moment
 }
 
@@ -49,7 +49,7 @@ type moment struct {
 	sequence uint64
 }
 
-// Renewals is how many new statements guarantee one that was written after a sight. The first may
+// Renewals is how many new statements guarantee one that was written after a snapshot. The first may
 // have been in flight for any time. The second replaces the first, so its agent knew that the first
 // was stored.
 const Renewals = 2

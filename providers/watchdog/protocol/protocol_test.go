@@ -87,7 +87,7 @@ func TestPermit(t *testing.T) {
 	want("an armed statement may still be stored", !p.MayDisarm())
 	want("one change of peers at a time", len(p.Asks()) == 3)
 	want("old and new peers must excuse", !p.Excused(peers("a", "z"), 200) && !p.Excused(peers("c"), 200) && !p.MayFeed(200))
-	want("an excuse counts from the plea", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
+	want("an excuse counts from the request", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
 }
 
 // TestProof checks when a proof completes. The prover reads every second, and the peers renew every 5 seconds.
@@ -124,15 +124,15 @@ func TestProof(t *testing.T) {
 		var p Proof
 		at := never
 		for now := 0; now < 300 && at == never; now++ {
-			sight := func(self Peer) *LeaseSnapshot {
+			snapshot := func(self Peer) *LeaseSnapshot {
 				s := &LeaseSnapshot{AskedAt: time.Unix(int64(now), 0), AnsweredAt: time.Unix(int64(now), 0), UID: "1", ResourceVersion: "1", Statement: armed()}
 				s.Statement.Self, s.Statement.Sequence = self, uint64(now/5)
 				c.world(now, s)
 				return s
 			}
-			p.ObserveLease(sight(peers("x")[0]))
+			p.ObserveLease(snapshot(peers("x")[0]))
 			for _, peer := range p.Wanted() {
-				p.ObservePeer(peer, sight(peer))
+				p.ObservePeer(peer, snapshot(peer))
 			}
 			if !p.EndedBy().IsZero() {
 				at = now
@@ -189,8 +189,8 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// TestUnwitnessed has four peers, of which a proof needs three.
-func TestUnwitnessed(t *testing.T) {
+// TestWhyTooFewPeers has four peers, of which a proof needs three.
+func TestWhyTooFewPeers(t *testing.T) {
 	s := armed()
 	s.Peers = peers("a", "b", "c", "d")
 	own := Renewal{&s, time.Unix(1000, 0)}
