@@ -59,9 +59,9 @@ func TestClusterAPI(t *testing.T) {
 	}
 }
 
-// TestIllness checks that a degraded node is drained within the admission policies and PodDisruptionBudgets, across a
+// TestDrainOfDegradedNode checks that a degraded node is drained within the admission policies and PodDisruptionBudgets, across a
 // leader change.
-func TestIllness(t *testing.T) {
+func TestDrainOfDegradedNode(t *testing.T) {
 	t.Parallel()
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.IPMI, "node-3": story.IPMI}, story.Shortened())
 	must(t, story.DegradedNode(ctx, w, w.Nodes["node-1"], "db"))

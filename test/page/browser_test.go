@@ -133,13 +133,13 @@ func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 		}
 		return JSON.stringify({shown: shown.length, wrong});
 	})()`)
-	var picture struct {
+	var diagrams struct {
 		Shown int
 		Wrong []string
 	}
-	must(t, json.Unmarshal([]byte(found), &picture))
-	if len(picture.Wrong) > 0 || hasDiagram != (picture.Shown == 1) || !hasDiagram && picture.Shown > 0 {
-		t.Errorf("got %d diagrams with layout problems %q, want no problems and a single diagram: %t", picture.Shown, picture.Wrong, hasDiagram)
+	must(t, json.Unmarshal([]byte(found), &diagrams))
+	if len(diagrams.Wrong) > 0 || hasDiagram != (diagrams.Shown == 1) || !hasDiagram && diagrams.Shown > 0 {
+		t.Errorf("got %d diagrams with layout problems %q, want no problems and a single diagram: %t", diagrams.Shown, diagrams.Wrong, hasDiagram)
 	}
 }
 

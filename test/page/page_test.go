@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-var pictures = flag.String("pictures", "", "directory for a screenshot of each page")
+var screenshotDir = flag.String("pictures", "", "directory for a screenshot of each page")
 
 // screens are the emulated devices, in light and dark mode.
 var screens = []screen{
@@ -78,8 +78,8 @@ func TestPages(t *testing.T) {
 					b.checkWidth(t)
 					b.checkDiagram(t, p.hasDiagram)
 					b.checkAccessibility(t, axe)
-					if *pictures != "" && p.name != "no-page" {
-						b.screenshot(t, filepath.Join(*pictures, p.name+"-"+s.name+".png"))
+					if *screenshotDir != "" && p.name != "no-page" {
+						b.screenshot(t, filepath.Join(*screenshotDir, p.name+"-"+s.name+".png"))
 					}
 				})
 			}

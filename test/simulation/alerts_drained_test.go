@@ -37,7 +37,7 @@ func TestForcedDetachAfterADrain(t *testing.T) {
 	}
 }
 
-func TestChatHearsOnlyOfADrainedNodeThatIsLate(t *testing.T) {
+func TestChatIsNotifiedOnlyOfADrainedNodeThatIsLate(t *testing.T) {
 	t.Parallel()
 	for name, fail := range map[string]func(*product){
 		"it does not boot":        func(p *product) { p.drainVictim(detached); p.rebootUntilRepair() },

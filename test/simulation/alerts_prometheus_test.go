@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// A site that pages through the shipped rules must hear that no failover can work.
+// A site that pages through the shipped rules must be alerted that no failover can work.
 // TestRoutineOperationsFireNoPrometheusRule covers the other side.
 func TestPrometheusRuleReportsDeniedTaints(t *testing.T) {
 	t.Parallel()

@@ -301,13 +301,13 @@ func (w *world) hangManagement() {
 func TestManagementClusterIsUnreachable(t *testing.T) {
 	t.Parallel()
 	var took []time.Duration
-	for _, away := range []bool{false, true} {
+	for _, managementDown := range []bool{false, true} {
 		inWorld(t, func(w *world) {
 			requestRemediation := w.startManaged(ourMachine())
 			w.machine("node-1").set(unreachable)
 			w.hang("node-1")
 			w.run(2 * time.Minute)
-			if away {
+			if managementDown {
 				requestRemediation()
 				w.run(20 * time.Second)
 				w.hangManagement()
@@ -317,8 +317,8 @@ func TestManagementClusterIsUnreachable(t *testing.T) {
 			w.run(20 * time.Second)
 			w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 			w.run(5 * time.Minute)
-			if w.machine("node-1").state() != fencing.On || away != (w.logged("failed to read or update Cluster API") > 0) {
-				t.Fatalf("got the power state %s, want On, and a logged failure only if the management cluster is unreachable (%t)\n%s", w.machine("node-1").state(), away, w.describe())
+			if w.machine("node-1").state() != fencing.On || managementDown != (w.logged("failed to read or update Cluster API") > 0) {
+				t.Fatalf("got the power state %s, want On, and a logged failure only if the management cluster is unreachable (%t)\n%s", w.machine("node-1").state(), managementDown, w.describe())
 			}
 			if err := w.processes[0].stop(); err != nil {
 				t.Fatal(err)

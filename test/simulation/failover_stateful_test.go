@@ -57,14 +57,14 @@ func TestStatefulPodsLeaveAFullNodeFirst(t *testing.T) {
 		if p.pagerRings() || p.taintRenewals.Load() > 0 {
 			t.Errorf("got a page or %d renewals of the taint, want neither", p.taintRenewals.Load())
 		}
-		told := 0
+		followed := 0
 		for _, workload := range p.newestCase("node-1").Status.Workloads {
 			if workload.Name == "sql" || workload.Name == "wiki" {
-				told++
+				followed++
 			}
 		}
-		if told != 2 {
-			t.Errorf("the case follows %d of the 2 stateful workloads", told)
+		if followed != 2 {
+			t.Errorf("the case follows %d of the 2 stateful workloads", followed)
 		}
 	})
 }

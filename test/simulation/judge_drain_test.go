@@ -47,8 +47,8 @@ func (j *judge) hasAlert(r *nodeRecord, reason string) bool {
 	})
 }
 
-// countChat returns a function that judges the chat's messages about planned work on node-1, once that has ended. The chat may hear
-// once of a forced detach. It must hear of a node that is late, and may then hear of its return.
+// countChat returns a function that judges the chat's messages about planned work on node-1, once that has ended. The chat may get
+// one message about a forced detach. It must get one about a node that is late, and may then get one about its return.
 func (j *judge) countChat() (check func()) {
 	before, r := j.chatMessages.Load(), j.records["node-1"]
 	return func() {

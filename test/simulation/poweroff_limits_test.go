@@ -168,7 +168,7 @@ func TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd(t *testing.T) {
 	})
 }
 
-// The hourly limit ends after on-call has been told when the machine will be powered off. The judge checks that time.
+// The hourly limit ends after on-call has been notified of when the machine will be powered off. The judge checks that time.
 func TestEndOfTheLimitDoesNotAdvanceAnAnnouncedPowerOff(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{platform: onProxmox, mode: guideMode, size: 6}, func(p *product) {

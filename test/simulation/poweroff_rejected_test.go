@@ -36,7 +36,7 @@ func (w *world) expectAnswer(spec v1alpha1.FencingRequestSpec, want string) {
 	}
 }
 
-// expectOneFailedPowerOff checks that the operators were told once of the power-off, and warned once of its failure.
+// expectOneFailedPowerOff checks that the operators were notified once of the power-off, and warned once of its failure.
 func (w *world) expectOneFailedPowerOff(cause string) {
 	w.t.Helper()
 	if w.heldFor("node-1") != "PowerOffFailed" || !strings.Contains(w.holdMessage("node-1"), cause) {

@@ -567,9 +567,9 @@ func TestCaseFollowsARenamedProvider(t *testing.T) {
 		p.reload(strings.ReplaceAll(w.config, "bmcs", "idrac"))
 		w.disconnectBMCs("node-1")
 		w.run(20 * time.Second)
-		witnesses := w.newestCase("node-1").Status.Witnesses
-		if len(witnesses) != 1 || witnesses[0].Provider != "idrac" || !witnesses[0].Readings[0].AskedAt.Time.Before(renamed) {
-			t.Errorf("want one history for idrac with readings from before %s, got %+v", renamed, witnesses)
+		histories := w.newestCase("node-1").Status.Witnesses
+		if len(histories) != 1 || histories[0].Provider != "idrac" || !histories[0].Readings[0].AskedAt.Time.Before(renamed) {
+			t.Errorf("want one history for idrac with readings from before %s, got %+v", renamed, histories)
 		}
 	})
 }

@@ -229,7 +229,7 @@ func (c *chaos) checkRest() {
 // wasUnreachable reports whether the open case records that a provider did not respond to its last reading before the failure.
 func (c *chaos) wasUnreachable(node string) bool {
 	return slices.ContainsFunc(c.casesOf(node), func(fc *v1alpha1.FencingCase) bool {
-		return fc.Status.State != "Closed" && slices.ContainsFunc(fc.Status.Witnesses, func(w v1alpha1.Witness) bool { return w.AwayAt != nil })
+		return fc.Status.State != "Closed" && slices.ContainsFunc(fc.Status.Witnesses, func(history v1alpha1.Witness) bool { return history.AwayAt != nil })
 	})
 }
 
@@ -362,17 +362,17 @@ func (c *chaos) failWithLeader(h *host) {
 // bmcRestarts makes a BMC fail, and then report Off whatever the machine does. If nodefence can detect the restart, the false
 // readings outlast the short proof window, but not the long one. No taint is excused in either case (S1).
 func (c *chaos) bmcRestarts(h *host) {
-	const away, wrong = "its BMC restarts", "its BMC reports Off after its restart"
+	const restarting, falseOff = "its BMC restarts", "its BMC reports Off after its restart"
 	// storedWithin is how long a working leader may take to store a failed reading for its successor.
 	const storedWithin = 15 * time.Second
 	kind := []fencing.FailureKind{fencing.Unreachable, fencing.Busy, fencing.Failed}[c.random.IntN(3)]
-	c.injectFault(h, away, func(m *machine) { m.failure = fencing.Failure{Kind: kind, Message: "the BMC is starting"} })
+	c.injectFault(h, restarting, func(m *machine) { m.failure = fencing.Failure{Kind: kind, Message: "the BMC is starting"} })
 	began, readings := time.Now(), h.m.timesRead()
 	takes := c.between(30*time.Second, 90*time.Second)
 	readingFailed := false
 	c.later(takes-storedWithin, func() { readingFailed = h.m.timesRead() > readings })
 	c.later(takes, func() {
-		if h.bmcFault != away {
+		if h.bmcFault != restarting {
 			return
 		}
 		reportsUptime := c.chance(30)
@@ -381,8 +381,8 @@ func (c *chaos) bmcRestarts(h *host) {
 			lasts = c.between(35*time.Second, 110*time.Second)
 			c.reached[longFalseOff] = c.reached[longFalseOff] || h.unresponsive
 		}
-		c.logEvent(h.node, "%s, for %s; it reports its uptime: %t", wrong, lasts, reportsUptime)
-		c.reportPower(h, wrong, fencing.Off, lasts)
+		c.logEvent(h.node, "%s, for %s; it reports its uptime: %t", falseOff, lasts, reportsUptime)
+		c.reportPower(h, falseOff, fencing.Off, lasts)
 		if reportsUptime {
 			h.m.set(func(m *machine) { m.bmcStartedAt = time.Now() })
 		}

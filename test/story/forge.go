@@ -60,11 +60,11 @@ func (w *World) forgePowerOff(ctx context.Context, attacker dynamic.Interface, f
 			return err
 		}
 		now := time.Now().UTC().Format(metav1.RFC3339Micro)
-		order := map[string]any{
+		request := map[string]any{
 			"uid": "forged", "name": "poweroff-77", "action": "PowerOff", "requestedBy": "jane@example.com", "reason": "it hangs", "force": true,
 			"requestedAt": now, "grantedAt": now, "leaseRenewedAt": fc.Status.LeaseRenewedAt.UTC().Format(metav1.RFC3339Micro),
 		}
-		if err := unstructured.SetNestedSlice(u.Object, []any{order}, "status", "requests"); err != nil {
+		if err := unstructured.SetNestedSlice(u.Object, []any{request}, "status", "requests"); err != nil {
 			return err
 		}
 		_, err = cases.UpdateStatus(ctx, u, metav1.UpdateOptions{})

@@ -15,9 +15,9 @@ func (w *World) taintLatency(fc *v1alpha1.FencingCase, since time.Time) (time.Du
 		return 0, false
 	}
 	due := notReadyAt
-	for _, witness := range fc.Status.Witnesses {
-		for i := range witness.Readings {
-			r := &witness.Readings[i]
+	for _, history := range fc.Status.Witnesses {
+		for i := range history.Readings {
+			r := &history.Readings[i]
 			if r.AnsweredAt != nil && !r.AnsweredAt.After(fc.Status.Taint.IntendedAt.Time) && r.AnsweredAt.After(due) {
 				due = r.AnsweredAt.Time
 			}

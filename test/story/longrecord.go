@@ -105,11 +105,11 @@ func pastCase(i int, whole bool) *v1alpha1.FencingCase {
 		for n := range 15 {
 			s.Timeline = append(s.Timeline, v1alpha1.TimelineEntry{At: *at(time.Duration(n) * time.Second), Severity: "Info", Reason: "Verdict", Message: "the machine reads Off, not yet proved: " + rand.Text()})
 		}
-		witness := v1alpha1.Witness{Provider: "bmc"}
+		history := v1alpha1.Witness{Provider: "bmc"}
 		for n := range 20 {
-			witness.Readings = append(witness.Readings, v1alpha1.Reading{Provider: "bmc", Driver: "redfish", Address: "https://192.0.2.1", AskedAt: *at(time.Duration(n) * time.Second), Power: "Off", Identity: "Proved", Raw: `{"PowerState":"Off"}`})
+			history.Readings = append(history.Readings, v1alpha1.Reading{Provider: "bmc", Driver: "redfish", Address: "https://192.0.2.1", AskedAt: *at(time.Duration(n) * time.Second), Power: "Off", Identity: "Proved", Raw: `{"PowerState":"Off"}`})
 		}
-		s.Witnesses = []v1alpha1.Witness{witness}
+		s.Witnesses = []v1alpha1.Witness{history}
 	}
 	return &v1alpha1.FencingCase{
 		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase"},
