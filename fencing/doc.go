@@ -10,13 +10,13 @@
 //
 // Files are named by stage:
 //
-//	model_*                        the input, the stored case and all else that Decide and Check share
-//	evidence_*                     readings, heartbeats and what is recorded about them
-//	verdict*                       what the evidence proves about the machine
-//	guard_*                        cluster-wide limits: budget, storms, quorum, other controllers' claims
-//	decide*                        the state machine; start with advance in decide.go
-//	check*                         the final safety check; it needs only model_*
-//	reasons*                       the text, severity, rule and alert of each reason
+//	model_*     the input, the stored case and all else that Decide and Check share
+//	evidence_*  readings, heartbeats and what is recorded about them
+//	verdict*    what the evidence proves about the machine
+//	guard_*     cluster-wide limits: budget, storms, quorum, other controllers' claims
+//	decide*     the state machine; start with advance in decide.go
+//	check*      the final safety check; it needs only model_*
+//	reasons*    the text, severity, rule and alert of each reason
 //
 // A power loss goes through decide.go (the case opens), evidence_offproof.go (Off readings
 // accumulate), verdict.go (they become a proof), decide_suspected.go (nothing blocks the case),
@@ -25,15 +25,14 @@
 //
 // The rules for a taint are implemented twice:
 //
-//	    Decide                                                    Check
-//	S1  evidence_offproof.go (lacking, window), evidence_path.go  check_proof.go (whyNoProof), check_path.go
-//	S2  evidence_offproof.go (absorbReading), evidence_retry.go   check_proof.go (offStreak, excused)
-//	S3  evidence_source.go (accepts)                              check_proof.go (identityAccepted)
-//	S4  evidence_offproof.go (lacking), decide_taint.go           check.go (checkTaint), whyNoProof
+//	    Decide                                    Check
+//	S1  PathHistory.whyNoProof, evidence_path.go  checker.whyNoProof, check_path.go
+//	S2  Case.absorbReading, evidence_retry.go     checker.offStreak, checker.excused
+//	S3  Source.accepts                            checker.identityAccepted
+//	S4  PathHistory.whyNoProof, decide_taint.go   checker.checkTaint, checker.whyNoProof
 //
-// Apart from the state machine, explain.go lists the rules that apply to a case, readiness.go judges
-// healthy machines, disruption.go records the affected workloads, and degraded.go decides on draining
-// nodes that still run.
+// Outside the state machine, explain.go lists the rules that apply to a case, [JudgeFenceability]
+// judges healthy machines, and [DegradedPolicy] decides on draining nodes that still run.
 //
 // [Decide], [Check] and the types that they use are meant for other programs. The remaining names
 // serve the controller's implementation.
