@@ -10,9 +10,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// AddressDoubts returns a warning for each address that cannot work. These are not errors, because the other machines
+// AddressWarnings returns a warning for each address that cannot work. These are not errors, because the other machines
 // remain usable.
-func (c *Configuration) AddressDoubts() (all []Problem) {
+func (c *Configuration) AddressWarnings() (all []Problem) {
 	for i := range c.Groups {
 		for _, mp := range c.Groups[i].managementPaths {
 			all = append(all, mp.warnings...)

@@ -188,12 +188,12 @@ func (ch *Channel) Wants(n message.Notice) bool {
 		return ch.wantsGroup(n.Group) && ch.wantsEntry(n)
 	}
 	warns := n.Entry.Severity > fencing.Info && ch.wantsGroup(n.Group) && ch.wantsEntry(n)
-	return ch.wantsKind(n.Kind) && (ch.Began(n) || warns)
+	return ch.wantsKind(n.Kind) && (ch.MayHaveNotified(n) || warns)
 }
 
-// Began reports whether the channel may already have notified about the notice's case, storm or
+// MayHaveNotified reports whether the channel may already have notified about the notice's case, storm or
 // warning.
-func (ch *Channel) Began(n message.Notice) bool {
+func (ch *Channel) MayHaveNotified(n message.Notice) bool {
 	if isStuck(n) {
 		return ch.wantsStuck(n)
 	}
@@ -247,9 +247,9 @@ func (ch *Channel) wantsReason(r fencing.Reason) bool {
 // Text renders a notice with the channel's template.
 func (ch *Channel) Text(v message.View) (string, error) { return ch.template.Text(v) }
 
-// Doubt returns an error if the template is valid but fails for some notices. Those are sent with
+// CheckTemplate returns an error if the template is valid but fails for some notices. Those are sent with
 // the default template.
-func (ch *Channel) Doubt() error { return ch.template.Try(ch.Cluster) }
+func (ch *Channel) CheckTemplate() error { return ch.template.Try(ch.Cluster) }
 
 // Trust returns the TLS settings for verifying the endpoint.
 func (ch *Channel) Trust() providers.TLS { return ch.tls }

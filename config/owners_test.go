@@ -31,7 +31,7 @@ func TestChannelForNamespaces(t *testing.T) {
 		if got := everybody.Wants(c.notice); got != c.everyone {
 			t.Errorf("%s: the general channel's Wants() = %t, want %t", name, got, c.everyone)
 		}
-		if team.Began(c.notice) != c.team {
+		if team.MayHaveNotified(c.notice) != c.team {
 			t.Errorf("%s: the team's MayHaveNotified() = %t, want %t", name, !c.team, c.team)
 		}
 	}

@@ -22,11 +22,11 @@ func (c *Controller) observeStatefulPods(o *fencing.Observation, kase *fencing.C
 	node, taint := o.Node.Name, &o.Node.Taint
 	proceeds := o.Node.Paused == "" && p.Mode != fencing.Observe
 	if proceeds && taint.Deferred {
-		o.Deferral, o.Workloads.Stateful = c.deferrals.Observe(node, p.Fast && o.Node.NotReady(), o.Now)
+		o.Deferral, o.Workloads.Stateful = c.podDeleter.Observe(node, p.Fast && o.Node.NotReady(), o.Now)
 		return
 	}
 	if taint.Present || kase.State != fencing.Tainting {
-		c.deferrals.Forget(node)
+		c.podDeleter.Forget(node)
 	}
 	if p.Fast && o.Node.NotReady() && !taint.Present {
 		notReadyFor := c.notReadyFor(kase)
@@ -79,7 +79,7 @@ func (c *Controller) checkStatefulDeletion(ctx context.Context, node string) (ta
 // awaitsDeletions reports whether the node's taint must still wait for the deletion of terminating pods, and then queues the node
 // for later. Waiting here would hold a slot that another taint needs.
 func (c *Controller) awaitsDeletions(node string) bool {
-	wait := c.deferrals.TaintDelay(node)
+	wait := c.podDeleter.TaintDelay(node)
 	if wait > 0 {
 		c.queue.AddAfter(node, wait)
 	}

@@ -59,7 +59,7 @@ func (d *deletedNodes) set(entry deletedNode) {
 // off. Otherwise it returns nil. A case with a storage fence waits for an operator instead.
 func (d *deletedNodes) neededBy(kase *fencing.Case) *corev1.Node {
 	exposed := len(kase.Exposure.Running)+len(kase.Exposure.Released) > 0
-	if (!exposed && !kase.PoweredOff()) || kase.Storage.Stands() {
+	if (!exposed && !kase.PoweredOff()) || kase.Storage.MayBeInEffect() {
 		return nil
 	}
 	d.mu.Lock()

@@ -51,10 +51,10 @@ func (c *Controller) loadState(ctx context.Context) error {
 	const task = "start its work"
 	for !c.synced() {
 		if len(c.kube.Watches.Down()) == 0 { // Otherwise the self-check knows the cause.
-			c.failures.Note(task, ErrNotSynced, c.clock.Now())
+			c.failures.Note(task, errNotSynced, c.clock.Now())
 		}
 		if !clock.Sleep(ctx, time.Second) {
-			return errors.Join(ErrNotSynced, ctx.Err())
+			return errors.Join(errNotSynced, ctx.Err())
 		}
 	}
 	mayGiveUp := c.health.Record().Impaired.Message == "" // Otherwise the previous leader could not work either.

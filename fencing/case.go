@@ -66,7 +66,7 @@ func (c Case) ReportedOff() bool { return c.Open() && (c.readsOff() || c.Taint.o
 func (c Case) Explained(n NodeFacts) bool {
 	drained := c.heldEmpty() && (n.Draining() || !c.ShutdownAt.IsZero())
 	stillOff := !c.ProvedOffAt.IsZero() && c.Verdict.Reason == ReasonOffNotProved // A new leader repeats the proof.
-	taintedAsOff := c.Taint.on() && !c.Verdict.Kind.alive() && !c.Storage.Stands()
+	taintedAsOff := c.Taint.on() && !c.Verdict.Kind.alive() && !c.Storage.MayBeInEffect()
 	off := c.Verdict.Kind == VerdictOff || stillOff || taintedAsOff
 	return c.Open() && (off || drained)
 }

@@ -4,7 +4,7 @@ package fencing
 // condition (S4).
 func (k *checker) checkNotReady() {
 	n := k.o.Node
-	k.require(k.p.Fast && k.mode(Confirm), "S5", "the group's settings do not allow marking the node NotReady")
+	k.require(k.p.Fast && k.modeAllows(Confirm), "S5", "the group's settings do not allow marking the node NotReady")
 	k.require(k.c.State == Suspected, "S9", "the case is %s", k.c.State)
 	k.require(n.Ready == ReadyTrue, "S4", "the node's Ready condition is %s", n.Ready)
 	k.requireUntouched()

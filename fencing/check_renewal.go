@@ -3,7 +3,7 @@ package fencing
 // checkRenewal requires the case's taint on a node that is still down, and a pod that the taint should have deleted (S4, S10).
 func (k *checker) checkRenewal() {
 	c, n := &k.c, &k.o.Node
-	k.require(k.mode(Confirm), "S5", "mode %s does not allow renewing the taint", k.p.Mode)
+	k.require(k.modeAllows(Confirm), "S5", "mode %s does not allow renewing the taint", k.p.Mode)
 	k.require(n.Paused == "", "S5", "paused: %s", n.Paused)
 	k.require(!n.HostsController, "S8", "the leader is running on this node")
 	k.require(c.State == Tainted || c.State == Recovering, "S9", "the case is %s", c.State)

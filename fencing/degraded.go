@@ -91,7 +91,7 @@ func (c *HealthCounts) Count(group string, p DrainCandidate) {
 	c.nodes++
 	ours := p.Cordon == OurCordon || p.CordonSent
 	if ours {
-		c.Cordons(p.Node.Name)
+		c.AddCordon(p.Node.Name)
 	}
 	if ours || len(p.Symptoms) > 0 || p.Node.Cordoned || !p.Up(c.Now) {
 		c.unfit++
@@ -100,8 +100,8 @@ func (c *HealthCounts) Count(group string, p DrainCandidate) {
 	c.hasRoom[group] = true
 }
 
-// Cordons records that nodefence cordons a node. Call Count first.
-func (c *HealthCounts) Cordons(node string) { c.cordoned[node] = true }
+// AddCordon records that nodefence cordons a node. Call Count first.
+func (c *HealthCounts) AddCordon(node string) { c.cordoned[node] = true }
 
 // Up reports whether the node is Ready, untainted and sending heartbeats. Any other node is left to
 // its case.
@@ -157,7 +157,7 @@ func (i DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
 	case exempt != "":
 		return notDrained(sign, exempt)
 	}
-	if why := i.noDrain(p, c); why != "" {
+	if why := i.whyNoDrain(p, c); why != "" {
 		return notDrained(sign, why)
 	}
 	if p.Cordon == OurCordon {
@@ -195,8 +195,8 @@ func (i DegradedPolicy) whyExempt(p DrainCandidate) string {
 	return p.Node.Paused
 }
 
-// noDrain returns why a drain may neither start nor continue, or "".
-func (i DegradedPolicy) noDrain(p DrainCandidate, c HealthCounts) string {
+// whyNoDrain returns why a drain may neither start nor continue, or "".
+func (i DegradedPolicy) whyNoDrain(p DrainCandidate, c HealthCounts) string {
 	others := len(c.cordoned)
 	if c.cordoned[p.Node.Name] {
 		others--
@@ -243,8 +243,8 @@ func (r MovablePod) Evicted(cordonedAt time.Time) bool {
 	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(cordonLag))
 }
 
-// Left returns the drain's status, given the remaining pods and the time since the cordon (S14).
-func (c DrainDecision) Left(pods []string, after time.Duration) DrainDecision {
+// WithRemainingPods returns the drain's status, given the remaining pods and the time since the cordon (S14).
+func (c DrainDecision) WithRemainingPods(pods []string, after time.Duration) DrainDecision {
 	if len(pods) > 0 && after >= drainWithin {
 		c.Reason = ReasonIllDrainStuck
 		c.Message += "; " + listing("remaining pods", pods)

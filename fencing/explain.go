@@ -40,7 +40,7 @@ var rulesOfTaint = []taintRule{
 		}
 		return fmt.Sprintf("the mode is %s, and the node is not paused", p.Mode)
 	}},
-	{"S6", "no wider outage blocks it", func(_ Policy, c Case, o Observation) string { return whatOthersSay(c, o) }},
+	{"S6", "no wider outage blocks it", func(_ Policy, c Case, o Observation) string { return whyPathTrusted(c, o) }},
 	{"S8", "no other controller acts", func(Policy, Case, Observation) string { return "no claim by another controller blocks the case" }},
 	{"S10", "there is no foreign taint", func(Policy, Case, Observation) string { return "the node has no other out-of-service taint" }},
 	{"S11", "the evidence is consistent", func(_ Policy, c Case, _ Observation) string {
@@ -119,8 +119,8 @@ func objections(p Policy, c Case, o Observation) map[string][]string {
 	return against
 }
 
-// whatOthersSay returns why a faulty management path is ruled out, or "" if no Off reading needs that check.
-func whatOthersSay(c Case, o Observation) string {
+// whyPathTrusted returns why a faulty management path is ruled out, or "" if no Off reading needs that check.
+func whyPathTrusted(c Case, o Observation) string {
 	switch proof := c.Verdict.proof(); {
 	case proof == NoProof && (c.Hold.Reason == ReasonBudget || c.Hold.Reason == ReasonStorm):
 		return "storms and the budget limit only power-offs, so the node fails over if you power its machine off; " + c.Hold.Message

@@ -75,14 +75,14 @@ func (d *decider) queueIfOverBudget() (Reason, string) {
 	b := d.p.Budget
 	all := d.o.Cluster.Counts
 	domain := d.o.Cluster.Domain
-	why := d.withLive(all).full(b.MaxConcurrent, b.Limit(all.Nodes))
+	why := d.withLive(all).whyFull(b.MaxConcurrent, b.Limit(all.Nodes))
 	inDomain := ""
 	limit := b.PerDomain.MaxConcurrent
 	if limit == 0 {
 		limit = b.MaxConcurrent
 	}
 	if domain.Name != "" {
-		inDomain = d.withLive(domain.Counts).full(limit, b.PerDomain.Limit(domain.Nodes))
+		inDomain = d.withLive(domain.Counts).whyFull(limit, b.PerDomain.Limit(domain.Nodes))
 	}
 	if why == "" && inDomain != "" {
 		why = "in " + b.PerDomain.named(domain.Name) + ", " + inDomain
@@ -93,7 +93,7 @@ func (d *decider) queueIfOverBudget() (Reason, string) {
 	if d.c.InAction() {
 		return budgetReason(why), why // The case is already in action, so it must not block others from the queue too.
 	}
-	d.waiting = d.waitsNow(inDomain != "")
+	d.waiting = d.queueEntry(inDomain != "")
 	ahead, first := d.waiting.ahead(d.o.Cluster.Waiting, "")
 	var near int
 	var firstNear *BudgetWaiter
@@ -121,8 +121,8 @@ func budgetReason(why string) Reason {
 	return ReasonBudget
 }
 
-// full returns why no further case may act among these nodes, or "".
-func (c Counts) full(maxInAction, maxUnhealthy int) string {
+// whyFull returns why no further case may act among these nodes, or "".
+func (c Counts) whyFull(maxInAction, maxUnhealthy int) string {
 	switch unhealthy := c.unhealthy() + c.Fenced; {
 	case c.InAction >= maxInAction:
 		return fmt.Sprintf("the power-off budget is in use (%d in progress, %d allowed)", c.InAction, maxInAction)
@@ -135,8 +135,8 @@ func (c Counts) full(maxInAction, maxUnhealthy int) string {
 // named returns the domain's label selector.
 func (b DomainBudget) named(domain string) string { return b.Label + "=" + domain }
 
-// waitsNow returns this case's queue entry.
-func (d *decider) waitsNow(domainFull bool) BudgetWaiter {
+// queueEntry returns this case's queue entry.
+func (d *decider) queueEntry(domainFull bool) BudgetWaiter {
 	w := BudgetWaiter{Node: d.c.Node, Since: d.c.OpenedAt, Terminating: d.o.Workloads.Terminating, Volumes: len(d.o.Workloads.Attachments),
 		Domain: d.o.Cluster.Domain.Name, DomainFull: domainFull, SplitBrain: d.c.Exposure.splitBrain()}
 	for _, o := range d.c.Disruption.Owners {

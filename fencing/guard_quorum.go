@@ -13,11 +13,11 @@ func (d *decider) whyQuorumAtRisk() string {
 	if d.portSilent() && d.c.RestartedAt.IsZero() {
 		q.Announced = 0
 	}
-	return q.Forbids()
+	return q.WhyAtRisk()
 }
 
-// Forbids returns why the control plane cannot lose the machine (S7), or "".
-func (q QuorumFacts) Forbids() string {
+// WhyAtRisk returns why the control plane cannot lose the machine (S7), or "".
+func (q QuorumFacts) WhyAtRisk() string {
 	switch {
 	case q.Members == 0:
 		return "this is a control plane node, and the other control plane members are unknown"

@@ -34,7 +34,7 @@ func (c Case) withStorageFence(p Policy, o Observation, v Verdict) Verdict {
 func (c Case) storageFenced(p Policy, o *Observation) bool {
 	r := &c.Storage
 	switch {
-	case !r.Stands(), !r.LiftIntendedAt.IsZero(), r.NodeUID != o.Node.UID, r.BootID != o.Node.BootID:
+	case !r.MayBeInEffect(), !r.LiftIntendedAt.IsZero(), r.NodeUID != o.Node.UID, r.BootID != o.Node.BootID:
 		return false
 	case c.Taint.on():
 		return true // The volumes are moving. fenceLost watches over the fences from here on.
@@ -46,11 +46,11 @@ func (c Case) storageFenced(p Policy, o *Observation) bool {
 		return false
 	}
 	return !slices.ContainsFunc(covers.Targets, func(t StorageTarget) bool { return !r.has(t) }) &&
-		!slices.ContainsFunc(r.Fences, func(f IntendedFence) bool { return c.notInEffect(&o.Storage, f) != "" })
+		!slices.ContainsFunc(r.Fences, func(f IntendedFence) bool { return c.whyNotInEffect(&o.Storage, f) != "" })
 }
 
-// notInEffect says why an intended fence cannot be relied on, or returns "".
-func (c Case) notInEffect(s *StorageFacts, intended IntendedFence) string {
+// whyNotInEffect says why an intended fence cannot be relied on, or returns "".
+func (c Case) whyNotInEffect(s *StorageFacts, intended IntendedFence) string {
 	f, exists := s.fence(intended.Name)
 	why := ""
 	switch {
@@ -106,7 +106,7 @@ func (d *decider) fenceLost() string {
 		altered := exists && changed
 		missing := !exists && !accepted
 		if intended.Seen && (altered || missing) {
-			return d.c.notInEffect(s, intended) + " although the machine has not restarted, so it may be writing to volumes that have failed over"
+			return d.c.whyNotInEffect(s, intended) + " although the machine has not restarted, so it may be writing to volumes that have failed over"
 		}
 	}
 	return ""
@@ -131,8 +131,8 @@ func (s *StorageFacts) fence(name string) (StorageFence, bool) {
 	return s.Fences[i], true
 }
 
-// Stands reports whether a fence of nodefence's may be in effect.
-func (r *StorageRecord) Stands() bool { return len(r.Fences) > 0 && r.LiftedAt.IsZero() }
+// MayBeInEffect reports whether a fence of nodefence's may be in effect.
+func (r *StorageRecord) MayBeInEffect() bool { return len(r.Fences) > 0 && r.LiftedAt.IsZero() }
 
 // blockedByDriver reports whether the taint has made a CSI driver block the node, or is about to.
 func (r *StorageRecord) blockedByDriver() bool {

@@ -34,7 +34,7 @@ type PowerReport struct {
 func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context) (PowerReport, error)) fencing.Reading {
 	ctx, cancel := WithDefaultTimeout(ctx)
 	defer cancel()
-	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.Shown(m), AskedAt: f.Now()}
+	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.DisplayAddress(m), AskedAt: f.Now()}
 	said, err := query(ctx)
 	r.AnsweredAt = f.Now()
 	if err == nil {
@@ -71,11 +71,11 @@ func (f Adapter) Fail(m Machine, op string, err error) *Error {
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
 		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, because long messages are truncated
 	}
-	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
+	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.DisplayAddress(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
 }
 
-// Shown returns the machine's address in a form that is safe to display.
-func (f Adapter) Shown(m Machine) string {
+// DisplayAddress returns the machine's address in a form that is safe to display.
+func (f Adapter) DisplayAddress(m Machine) string {
 	if f.Address != nil && f.Address(m.Address) != nil {
 		return "(unusable address)"
 	}

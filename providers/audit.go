@@ -36,8 +36,8 @@ var Unverified = Weakness{
 	Remedy:  "replace tls.insecureSkipVerify with tls.caFile, or with the fingerprint that `nodefence pin` prints",
 }
 
-// Recorded is the weakness of a connection that may lack forward secrecy.
-var Recorded = Weakness{
+// noForwardSecrecy is the weakness of a connection that may lack forward secrecy.
+var noForwardSecrecy = Weakness{
 	Name:    "RecordedTraffic",
 	Message: "RSA key exchange is allowed: an attacker who records the traffic and later obtains the endpoint's key can read the password",
 	Remedy:  "update the BMC's firmware, and remove tls.allowRSAKeyExchange",
@@ -49,7 +49,7 @@ func (t TLS) Weaknesses(m Machine) (found []Weakness) {
 		found = append(found, Unverified)
 	}
 	if t.AllowRSAKeyExchange {
-		found = append(found, Recorded)
+		found = append(found, noForwardSecrecy)
 	}
 	return found
 }

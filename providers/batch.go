@@ -12,8 +12,8 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/priority"
 )
 
-// DefaultGather is how long the first Get of a batch waits for others.
-const DefaultGather = 50 * time.Millisecond
+// defaultGather is how long the first Get of a batch waits for others.
+const defaultGather = 50 * time.Millisecond
 
 // ErrNoAnswer is returned by Batch.Get for a key that the response lacks.
 var ErrNoAnswer = errors.New("the response does not include the machine")
@@ -116,7 +116,7 @@ func (b *Batch[G, K, V]) join(ctx context.Context, lane batchLane[G], key K) *ba
 		c = &batchCall[K, V]{done: make(chan struct{}), deadline: deadline}
 		// The first caller may leave before the others.
 		c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
-		c.send = time.AfterFunc(cmp.Or(b.Gather, DefaultGather), func() {
+		c.send = time.AfterFunc(cmp.Or(b.Gather, defaultGather), func() {
 			b.awaitDelayed(lane, c)
 			b.run(lane, c)
 		})

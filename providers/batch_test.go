@@ -139,7 +139,7 @@ func TestBatchDoesNotJoinACallInFlight(t *testing.T) {
 		b := newBatch(a)
 		var wg sync.WaitGroup
 		wg.Go(func() { getAll(t, b, "g", "a") })
-		time.Sleep(DefaultGather + time.Millisecond)
+		time.Sleep(defaultGather + time.Millisecond)
 		getAll(t, b, "g", "a")
 		wg.Wait()
 		if got := a.sortedCalls(); got != "g:a g:a" {

@@ -55,11 +55,11 @@ func ShownCertificates(ctx context.Context, endpoint string) ([]*x509.Certificat
 	if len(shown) > 0 {
 		return shown, nil
 	}
-	return nil, noCertificate(ctx, err)
+	return nil, explainNoCertificate(ctx, err)
 }
 
-// noCertificate explains why the endpoint presented no certificate.
-func noCertificate(ctx context.Context, err error) error {
+// explainNoCertificate explains why the endpoint presented no certificate.
+func explainNoCertificate(ctx context.Context, err error) error {
 	var noTLS tls.RecordHeaderError
 	var alert tls.AlertError
 	var op *net.OpError

@@ -15,7 +15,7 @@ import (
 // Some services compress without being asked to. HPE's iLO 5 does so for its static resources.
 func (h *HTTP) read(resp *http.Response) ([]byte, error) {
 	defer func() { _ = resp.Body.Close() }()
-	b, err := h.bounded(resp.Body)
+	b, err := h.readLimited(resp.Body)
 	packed := []byte{0x1f, 0x8b} // RFC 1952 section 2.3.1
 	if err != nil || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") || !bytes.HasPrefix(b, packed) {
 		return b, err
@@ -25,11 +25,11 @@ func (h *HTTP) read(resp *http.Response) ([]byte, error) {
 		return nil, fmt.Errorf("the response cannot be decompressed: %w", err)
 	}
 	resp.Header.Del("Content-Encoding") // for callers that forward the response
-	return h.bounded(unpacked)
+	return h.readLimited(unpacked)
 }
 
-// bounded reads r to the end, or fails at the size limit.
-func (h *HTTP) bounded(r io.Reader) ([]byte, error) {
+// readLimited reads r to the end, or fails at the size limit.
+func (h *HTTP) readLimited(r io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, h.maxBody+1))
 	if err == nil && int64(len(b)) > h.maxBody {
 		return b[:h.maxBody], fmt.Errorf("%w: more than %d bytes", ErrBodyTooLong, h.maxBody)

@@ -30,9 +30,9 @@ func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now f
 	return h
 }
 
-// Silent records that an endpoint timed out. It disables keep-alive, because some endpoints respond
+// RecordTimeout records that an endpoint timed out. It disables keep-alive, because some endpoints respond
 // only to the first request of a connection, or enables it again if a new connection timed out too.
-func (m *HTTPQuirks) Silent(endpoint string, h *HTTP) {
+func (m *HTTPQuirks) RecordTimeout(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !h.unanswered.Load() && !h.stalled.Load() {

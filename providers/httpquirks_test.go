@@ -146,7 +146,7 @@ func TestOneRequestForEachConnection(t *testing.T) {
 				_, err := h.Do(ctx, providers.Request{Method: http.MethodGet, URL: url})
 				cancel()
 				if err != nil {
-					quirks.Silent(url, h)
+					quirks.RecordTimeout(url, h)
 					return answered
 				}
 				answered++

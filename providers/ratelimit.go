@@ -32,14 +32,14 @@ type account struct {
 	waiting [priority.Case]atomic.Int32
 }
 
-// minPatience is how long Take waits if the context has no later deadline.
-const minPatience = time.Second
+// minWaitLimit is how long Take waits if the context has no later deadline.
+const minWaitLimit = time.Second
 
 // Take waits until the account may send a request. If that would outlast both the context's deadline and 1 second, it
 // immediately returns a *Problem of kind Busy with RetryAfter set. The controller's readings of healthy machines get only
 // spare capacity, and give up sooner.
 func (b *RateLimiter) Take(ctx context.Context, name string) error {
-	patience := minPatience
+	patience := minWaitLimit
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = max(patience, time.Until(deadline))
 	}
@@ -54,7 +54,7 @@ func (b *RateLimiter) Take(ctx context.Context, name string) error {
 			call.Paused(pause)
 		}
 		token, delay := b.reserve(name, limit)
-		err := awaitBudget(ctx, delay, limit)
+		err := awaitToken(ctx, delay, limit)
 		switch {
 		case err != nil:
 			if token != nil {
@@ -67,8 +67,8 @@ func (b *RateLimiter) Take(ctx context.Context, name string) error {
 	}
 }
 
-// awaitBudget sleeps for delay, unless that would end after limit.
-func awaitBudget(ctx context.Context, delay time.Duration, limit time.Time) error {
+// awaitToken sleeps for delay, unless that would end after limit.
+func awaitToken(ctx context.Context, delay time.Duration, limit time.Time) error {
 	switch {
 	case delay <= 0:
 		return nil
@@ -117,8 +117,8 @@ func (b *RateLimiter) pause(name string) time.Duration {
 	return time.Until(b.account(name).pausedUntil)
 }
 
-// Rest pauses the requests of a throttled account for d. It never shortens a pause.
-func (b *RateLimiter) Rest(name string, d time.Duration) {
+// PauseAccount pauses the requests of a throttled account for d. It never shortens a pause.
+func (b *RateLimiter) PauseAccount(name string, d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.account(name)

@@ -28,8 +28,8 @@ func TestRateLimiter(t *testing.T) {
 		if err := b.Take(t.Context(), "b"); err != nil || time.Since(began) != time.Second {
 			t.Errorf("another account was delayed or rejected: %v", err)
 		}
-		b.Rest("a", 10*time.Second)
-		b.Rest("a", time.Second) // does not shorten the pause
+		b.PauseAccount("a", 10*time.Second)
+		b.PauseAccount("a", time.Second) // does not shorten the pause
 		if p := providers.ProblemOf(b.Take(t.Context(), "a")); p.Kind != fencing.Busy || p.RetryAfter != 10*time.Second {
 			t.Errorf("during the pause: got %v, RetryAfter %s; want Busy, 10s", p, p.RetryAfter)
 		}
@@ -98,7 +98,7 @@ func (lateContext) Done() <-chan struct{} {
 func TestRateLimiterAdmitsACallerThatWakesUpLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &providers.RateLimiter{}
-		b.Rest("a", time.Second)
+		b.PauseAccount("a", time.Second)
 		if err := b.Take(lateContext{t.Context()}, "a"); err != nil {
 			t.Errorf("got %v after the pause, want no error", err)
 		}

@@ -12,9 +12,9 @@ import (
 
 // The headers of a signed message.
 const (
-	HeaderKey       = "Nodefence-Key"
+	headerKey       = "Nodefence-Key"
 	HeaderTime      = "Nodefence-Time"
-	HeaderNonce     = "Nodefence-Nonce"
+	headerNonce     = "Nodefence-Nonce"
 	HeaderSignature = "Nodefence-Signature"
 )
 
@@ -34,5 +34,5 @@ func Sign(key, what, at, nonce string, body []byte) string {
 // password is the key.
 func SignedHeader(c Credentials, what, nonce string, now time.Time, body []byte) http.Header {
 	at := strconv.FormatInt(now.Unix(), 10)
-	return http.Header{HeaderKey: {c.Username}, HeaderTime: {at}, HeaderNonce: {nonce}, HeaderSignature: {Sign(c.Password, what, at, nonce, body)}}
+	return http.Header{headerKey: {c.Username}, HeaderTime: {at}, headerNonce: {nonce}, HeaderSignature: {Sign(c.Password, what, at, nonce, body)}}
 }

@@ -128,7 +128,7 @@ func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
 	for _, reason := range fencing.Reasons() {
 		remedy, _, _ := strings.Cut(reason.Remedy("node-1"), "\n")
 		cli.PrintWrapped(out, "%s", remedy)
-		printed.WriteString(cli.PageText(out, inspect.Document{{Rows: []inspect.Row{{Cells: []string{"node-1", remedy}}}}}))
+		printed.WriteString(cli.DocumentText(out, inspect.Document{{Rows: []inspect.Row{{Cells: []string{"node-1", remedy}}}}}))
 	}
 	wantCommandsFor(t, cluster, printed.String())
 }

@@ -84,7 +84,7 @@ func TestOtherNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	scraper := all[len(all)-1]
-	scraper.Unstructured = &unstructured.Unstructured{Object: map[string]any{"kind": "ServiceAccount", "metadata": map[string]any{"name": "scraper", "annotations": map[string]any{NeededFor: "x"}}}}
+	scraper.Unstructured = &unstructured.Unstructured{Object: map[string]any{"kind": "ServiceAccount", "metadata": map[string]any{"name": "scraper", "annotations": map[string]any{neededForAnnotation: "x"}}}}
 	if got := ownAccount(append([]manifest{scraper}, all...)); got != "system:serviceaccount:fencing:nodefence" {
 		t.Errorf("the controller's account is %s, want system:serviceaccount:fencing:nodefence", got)
 	}
@@ -176,7 +176,7 @@ func TestOnlyTheStandbysLeaseIsOptional(t *testing.T) {
 	})
 	for name, want := range map[string]Status{"nodefence-standby": Weak, "nodefence": Missing, "nodefence-storm": Missing} {
 		lease := need{Account: "controller", Group: "coordination.k8s.io", Resource: "leases", Name: name, Verbs: []string{"update"}, role: "apply the Role", bound: true}
-		if got := (Cluster{Client: client}).permissions(t.Context(), []need{lease}); len(got) != 1 || got[0].Status != want || got[0].Remedy != lease.role {
+		if got := (Cluster{Client: client}).checkPermissions(t.Context(), []need{lease}); len(got) != 1 || got[0].Status != want || got[0].Remedy != lease.role {
 			t.Errorf("%s: got %+v, want one finding that is %s and has a remedy", name, got, want)
 		}
 	}

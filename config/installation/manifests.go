@@ -23,15 +23,15 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// NeededFor is the annotation that marks an optional object. Its value is the configuration field,
+// neededForAnnotation is the annotation that marks an optional object. Its value is the configuration field,
 // such as untaint.deleteNodeAfter, or the cluster feature that requires the object.
-const NeededFor = "nodefence.io/needed-for"
+const neededForAnnotation = "nodefence.io/needed-for"
 
 // DefaultNamespace is the namespace in the unmodified manifests.
 const DefaultNamespace = "nodefence"
 
-// In rewrites a manifest for another namespace, by the same rules as the Helm chart.
-func In(text []byte, namespace string) []byte {
+// InNamespace rewrites a manifest for another namespace, by the same rules as the Helm chart.
+func InNamespace(text []byte, namespace string) []byte {
 	return []byte(strings.NewReplacer(
 		"namespace: "+DefaultNamespace, "namespace: "+YAMLName(namespace),
 		"kubectl -n "+DefaultNamespace+" ", "kubectl -n "+namespace+" ",
@@ -65,7 +65,7 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 		if err != nil {
 			return err
 		}
-		for documents := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(In(text, namespace)), 4096); ; {
+		for documents := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(InNamespace(text, namespace)), 4096); ; {
 			var document runtime.RawExtension
 			if err := documents.Decode(&document); errors.Is(err, io.EOF) {
 				return nil
@@ -80,7 +80,7 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 			if len(m.Object) == 0 {
 				continue // Only comments.
 			}
-			feature := m.GetAnnotations()[NeededFor]
+			feature := m.GetAnnotations()[neededForAnnotation]
 			needed, known := features[feature]
 			if feature != "" && !known {
 				return fmt.Errorf("%s: %s %s is needed for %q, which is not a known feature", path, m.GetKind(), m.GetName(), feature)

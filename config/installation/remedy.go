@@ -9,8 +9,8 @@ import (
 // and reverts one that kubectl has changed.
 const helmUpgrade = "upgrade or sync the Helm release"
 
-// apply returns the command that applies this binary's version of the manifest's file, or the equivalent for Helm.
-func (m manifest) apply() string {
+// applyCommand returns the command that applies this binary's version of the manifest's file, or the equivalent for Helm.
+func (m manifest) applyCommand() string {
 	if m.helm {
 		return m.helmRemedy()
 	}
@@ -27,7 +27,7 @@ func (m manifest) helmRemedy() string {
 	switch {
 	case m.file == "rbac/owners.yaml":
 		value = "owners"
-	case m.GetAnnotations()[NeededFor] == "":
+	case m.GetAnnotations()[neededForAnnotation] == "":
 		return helmUpgrade + ", with the chart of this version of nodefence"
 	}
 	return fmt.Sprintf("set the value %s to true, then %s", value, helmUpgrade)

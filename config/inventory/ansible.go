@@ -31,12 +31,12 @@ func (r *fileReader) readAnsible(format string, inv *ansible.Inventory) error {
 		r.note("%s", note)
 	}
 	for _, invalid := range inv.Invalid {
-		r.add(entry{place: r.place(invalid.Line), problem: invalid.Reason})
+		r.add(entry{place: r.place(invalid.Line), skipReason: invalid.Reason})
 	}
 	// A group can have hundreds of variables and thousands of hosts, so each source is filtered only once.
 	relevant := map[*ansible.Vars][]variable{}
 	for _, h := range hosts {
-		if r.full() {
+		if r.overLimit() {
 			break
 		}
 		e := entry{place: r.place(h.Line)}
@@ -51,7 +51,7 @@ func (r *fileReader) readAnsible(format string, inv *ansible.Inventory) error {
 			}
 			for _, v := range relevant[source] {
 				if _, winner := h.Lookup(v.name); winner != source {
-					r.fields++ // overridden variables also cost time
+					r.fieldCount++ // overridden variables also cost time
 					continue
 				}
 				for _, f := range v.fields {
@@ -60,7 +60,7 @@ func (r *fileReader) readAnsible(format string, inv *ansible.Inventory) error {
 			}
 		}
 		if slices.ContainsFunc(e.fields, func(f field) bool { return f.role == roleAddress && strings.HasPrefix(f.value, "$ANSIBLE_VAULT") }) {
-			e.defect = "has an address that is encrypted with Ansible Vault"
+			e.noAddressReason = "has an address that is encrypted with Ansible Vault"
 		}
 		r.add(e)
 	}

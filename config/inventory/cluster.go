@@ -31,6 +31,6 @@ func OfNode(name string, annotated ...map[string]string) (Machine, bool) {
 // At returns the machine at an address from a source other than an inventory: a host, or a URL as in Metal3.
 func At(place, node, address string) (Machine, error) {
 	m := Machine{Place: place, Node: node}
-	_, err := m.locate(address)
+	_, err := m.parseAddress(address)
 	return m, err
 }

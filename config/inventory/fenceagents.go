@@ -59,7 +59,7 @@ func (r *fileReader) readFenceAgents(object, spec document.Node) {
 	for _, n := range nodes {
 		e := entry{place: r.place(int(n.Line))}
 		if !supported {
-			e.problem = "uses a fence agent for which init has no driver; cloud nodes need no inventory, and others can use the fenceagent driver"
+			e.skipReason = "uses a fence agent for which init has no driver; cloud nodes need no inventory, and others can use the fenceagent driver"
 		}
 		e.set(r.schemaKey(roleNode, "nodeparameters"), n.Key)
 		e.set(r.schemaKey(roleProtocol, "agent"), protocol)
@@ -76,7 +76,7 @@ func (r *fileReader) readFenceAgents(object, spec document.Node) {
 			hasAddress = hasAddress || option.role == roleAddress
 		}
 		if !hasAddress {
-			e.defect = "has no --ip parameter; init does not read parameters from Secrets"
+			e.noAddressReason = "has no --ip parameter; init does not read parameters from Secrets"
 		}
 		r.add(e)
 	}

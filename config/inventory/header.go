@@ -27,8 +27,8 @@ type score struct {
 // meaningOf is classify with the titles that --column adds.
 func (r *fileReader) meaningOf(title string) meaning {
 	m := classify(title)
-	if at := r.namedAt(title, 0); at >= 0 {
-		m.role, m.exact, m.saysAddress = r.named[at].role, true, true
+	if at := r.flagIndex(title, 0); at >= 0 {
+		m.role, m.exact, m.saysAddress = r.columnFlags[at].role, true, true
 	}
 	return m
 }
@@ -37,7 +37,7 @@ func (r *fileReader) meaningOf(title string) meaning {
 // row of data can also contain words such as "Redfish", "bmc" and "server".
 func (r *fileReader) headerAt(rows []row, i int, current *table) (header, bool) {
 	row := rows[i]
-	if row.problem != "" || row.hasLiteral() {
+	if row.skipReason != "" || row.hasLiteral() {
 		return header{}, false
 	}
 	h := header{titles: row.cells, lines: 1, aligned: row.aligned}
@@ -65,7 +65,7 @@ func (r *fileReader) headerAt(rows []row, i int, current *table) (header, bool) 
 			startsWithNode = startsWithNode || hasNode && filled == 1
 			hasOther = hasOther || m.role != roleAddress
 		}
-		if m.role == roleAddress && (known || !namesBMC(title) && !isDomainName(title)) {
+		if m.role == roleAddress && (known || !isBMCHostName(title) && !isDomainName(title)) {
 			exactAddress, saysAddress = exactAddress || known, saysAddress || known && m.saysAddress
 			h.addresses += countAddresses(below, at)
 		}
@@ -110,7 +110,7 @@ func (r *fileReader) joinTitles(upper, lower row) []string {
 			titles[i] = upper.cell(i)
 		case generic || classify(over).exact && classify(over+" "+title).role != roleUnknown:
 			titles[i] = strings.TrimSpace(over + " " + title)
-			joinsAddress = joinsAddress || generic && (r.meaningOf(titles[i]).role == roleAddress && classify(over).exact || r.namedAt(titles[i], 0) >= 0)
+			joinsAddress = joinsAddress || generic && (r.meaningOf(titles[i]).role == roleAddress && classify(over).exact || r.flagIndex(titles[i], 0) >= 0)
 		default:
 			titles[i] = title
 		}

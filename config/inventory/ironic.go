@@ -40,8 +40,8 @@ func (r *fileReader) readIronic(nodes []document.Node) {
 	r.format = "Ironic or Bifrost nodes"
 	for _, n := range nodes {
 		e := entry{place: r.place(int(n.Line))}
-		r.copy(&e, roleNode, n, "name")
-		r.copy(&e, roleNode, n, "Name") // openstack baremetal node list --long
+		r.copyField(&e, roleNode, n, "name")
+		r.copyField(&e, roleNode, n, "Name") // openstack baremetal node list --long
 		e.set(r.schemaKey(roleNode, ""), n.Key)
 		if n.Get("pm_addr").Text != "" {
 			r.format = "TripleO instackenv.json"
@@ -70,13 +70,13 @@ func (r *fileReader) readDriverInfo(e *entry, n document.Node) {
 		if n.Get(path+"_address").Text == "" {
 			continue
 		}
-		r.copy(e, roleAddress, n, path+"_address")
-		r.copy(e, rolePort, n, path+"_port")
-		r.copy(e, roleSystem, n, path+"_system_id")
-		r.copy(e, roleUser, n, path+"_username")
+		r.copyField(e, roleAddress, n, path+"_address")
+		r.copyField(e, rolePort, n, path+"_port")
+		r.copyField(e, roleSystem, n, path+"_system_id")
+		r.copyField(e, roleUser, n, path+"_username")
 		e.set(r.schemaKey(roleProtocol, path+"_address"), prefix)
 		if bridging := n.Get(path + "_bridging").Text; bridging == "single" || bridging == "dual" {
-			e.problem = "needs IPMI bridging, which init does not support"
+			e.skipReason = "needs IPMI bridging, which init does not support"
 		}
 		return
 	}
@@ -84,14 +84,14 @@ func (r *fileReader) readDriverInfo(e *entry, n document.Node) {
 
 // readPowerManagement reads TripleO's keys. pm_type is a hardware type such as ipmi, or a classic driver such as pxe_ipmitool.
 func (r *fileReader) readPowerManagement(e *entry, n document.Node) {
-	r.copy(e, roleAddress, n, "pm_addr")
-	r.copy(e, rolePort, n, "pm_port")
-	r.copy(e, roleSystem, n, "pm_system_id")
-	r.copy(e, roleUser, n, "pm_user")
+	r.copyField(e, roleAddress, n, "pm_addr")
+	r.copyField(e, rolePort, n, "pm_port")
+	r.copyField(e, roleSystem, n, "pm_system_id")
+	r.copyField(e, roleUser, n, "pm_user")
 	driver := strings.ToLower(cmp.Or(n.Get("pm_type").Text, "ipmi"))
 	at := slices.IndexFunc(ironicPrefixes, func(prefix string) bool { return strings.Contains(driver, prefix) })
 	if at < 0 {
-		e.problem = "has a pm_type that is not a BMC protocol"
+		e.skipReason = "has a pm_type that is not a BMC protocol"
 		return
 	}
 	e.set(r.schemaKey(roleProtocol, "pm_type"), ironicPrefixes[at])

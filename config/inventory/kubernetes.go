@@ -64,7 +64,7 @@ func (r *fileReader) readKubernetes(objects []document.Node) {
 		switch kind {
 		case "BareMetalHost":
 			e := r.metal3Host(o, "spec.bmc.address", "metadata.name")
-			r.copy(&e, roleSerial, o, "status.hardware.systemVendor.serialNumber")
+			r.copyField(&e, roleSerial, o, "status.hardware.systemVendor.serialNumber")
 			r.add(e)
 		case "SiteConfig":
 			for _, cluster := range o.Get("spec.clusters").Items {
@@ -101,8 +101,8 @@ func (r *fileReader) readKubernetes(objects []document.Node) {
 	}
 }
 
-// copy sets a field from a key that the format defines.
-func (r *fileReader) copy(e *entry, is role, from document.Node, path string) {
+// copyField sets a field from a key that the format defines.
+func (r *fileReader) copyField(e *entry, is role, from document.Node, path string) {
 	if value := from.Get(path).Text; value != "" {
 		e.set(r.schemaKey(is, path), value)
 	}
@@ -117,8 +117,8 @@ func (r *fileReader) addMetal3Hosts(hosts document.Node, addressPath, namePath s
 // metal3Host reads a host with a Metal3 BMC address. In Metal3, an address without a scheme means IPMI.
 func (r *fileReader) metal3Host(host document.Node, addressPath, namePath string) entry {
 	e := entry{place: r.place(int(host.Line))}
-	r.copy(&e, roleNode, host, namePath)
-	r.copy(&e, roleAddress, host, addressPath)
+	r.copyField(&e, roleNode, host, namePath)
+	r.copyField(&e, roleAddress, host, addressPath)
 	if !strings.Contains(host.Get(addressPath).Text, "://") {
 		e.set(r.schemaKey(roleProtocol, addressPath), "ipmi")
 	}

@@ -42,7 +42,7 @@ func (r *fileReader) listKey(path string) *column {
 	last := keys[len(keys)-1]
 	words, _ := splitTitle(last)
 	isOther := slices.ContainsFunc(words, func(word string) bool { return vocabulary[word] == otherWord || word == "dns" })
-	if !isOther || r.namedAt(path, 0) >= 0 {
+	if !isOther || r.flagIndex(path, 0) >= 0 {
 		m := meaning{role: roleOther}
 		if slices.ContainsFunc(keys, isBMCTitle) || mentionsBMC(last) {
 			m.subject = bmc

@@ -27,7 +27,7 @@ var networkWord = regexp.MustCompile(`(?i)[ _-](net|network|vlan)$`)
 // markOfTitle returns the mark that a label or a group gives to its entries.
 func markOfTitle(title string) mark {
 	const maxLabel = 32
-	if len(title) > maxLabel || !isBMCName(title) && !strings.EqualFold(withoutPunctuation.Replace(title), "outofband") {
+	if len(title) > maxLabel || !hasBMCWord(title) && !strings.EqualFold(withoutPunctuation.Replace(title), "outofband") {
 		return unmarked
 	}
 	switch m := classify(networkWord.ReplaceAllString(title, "")); {
@@ -39,8 +39,8 @@ func markOfTitle(title string) mark {
 	return bmcMark
 }
 
-// isBMCName reports whether a name has a word such as "ilo", and none for another device, as in oob-switch.
-func isBMCName(name string) (found bool) {
+// hasBMCWord reports whether a name has a word such as "ilo", and none for another device, as in oob-switch.
+func hasBMCWord(name string) (found bool) {
 	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) }) {
 		switch kind := vocabulary[word]; {
 		case kind == secretWord, slices.Contains(otherDevices, word):
@@ -58,7 +58,7 @@ var otherDevices = []string{"switch", "switches", "sw", "gateway", "gw", "router
 func hostOfBMC(name string) string {
 	short, _, _ := strings.Cut(name, ".")
 	parts := strings.Split(short, "-")
-	rest := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return isBMCName(part) && classify(part).exact })
+	rest := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return hasBMCWord(part) && classify(part).exact })
 	if host := strings.Join(rest, "-"); len(rest) < len(parts) && strings.ContainsFunc(host, unicode.IsLetter) {
 		return host
 	}
@@ -70,7 +70,7 @@ func (e entry) ownMark() mark {
 	found := e.mark
 	for _, f := range e.fields {
 		switch {
-		case f.role == roleNode && !f.untitled && isBMCName(f.value):
+		case f.role == roleNode && !f.untitled && hasBMCWord(f.value):
 			return bmcMark
 		case f.role == roleProtocol && !f.hasOtherType && driverOf(f, f.column) != "": // An entry without a protocol is a BMC too.
 		case f.role == roleProtocol || !f.role.isField():
@@ -91,13 +91,13 @@ func (r *fileReader) markEntries() {
 		e := &r.entries[i]
 		given := e.mark
 		e.mark = e.ownMark()
-		if e.problem == "" && (given != unmarked || slices.ContainsFunc(e.fields, func(f field) bool { return isLiteral(f.value) || isDomainName(f.value) })) {
-			r.marks, r.hasUnmarked = max(r.marks, e.mark), r.hasUnmarked || e.mark == unmarked
+		if e.skipReason == "" && (given != unmarked || slices.ContainsFunc(e.fields, func(f field) bool { return isLiteral(f.value) || isDomainName(f.value) })) {
+			r.clearestMark, r.hasUnmarked = max(r.clearestMark, e.mark), r.hasUnmarked || e.mark == unmarked
 		}
 	}
 }
 
-// isHostsOwn reports whether the marks show that c holds the address of e's operating system, or of another device.
-func (r *fileReader) isHostsOwn(e entry, c *column) bool {
-	return c.anyHost && e.mark == unmarked && (r.marks == bmcMark || r.marks == productMark && c.exact)
+// isNonBMCAddress reports whether the marks show that c holds the address of e's operating system, or of another device.
+func (r *fileReader) isNonBMCAddress(e entry, c *column) bool {
+	return c.anyHost && e.mark == unmarked && (r.clearestMark == bmcMark || r.clearestMark == productMark && c.exact)
 }

@@ -35,9 +35,9 @@ func (r *fileReader) readNetBox(documents []document.Node) {
 	}
 	for _, d := range netBoxDevices(documents) {
 		e := entry{place: r.place(int(d.Line))}
-		r.copy(&e, roleNode, d, "name")
-		r.copy(&e, roleVendor, d, "device_type.manufacturer.name")
-		r.copy(&e, roleModel, d, "device_type.model")
+		r.copyField(&e, roleNode, d, "name")
+		r.copyField(&e, roleVendor, d, "device_type.manufacturer.name")
+		r.copyField(&e, roleModel, d, "device_type.model")
 		for _, item := range d.Items {
 			switch item.Key {
 			case "custom_fields":

@@ -49,7 +49,7 @@ func (r *fileReader) readRecords(root document.Node) {
 		w.skipRoot = true
 		records, found = w.walk(root, position{root: true})
 	}
-	if !found && (!r.isNamed(roleAddress) || r.namedAt(valueTitle, 0) >= 0) {
+	if !found && (!r.hasFlagFor(roleAddress) || r.flagIndex(valueTitle, 0) >= 0) {
 		records = append(records, r.pairs(root)...)
 	}
 	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.line, b.line) })
@@ -131,7 +131,7 @@ func (w recordWalker) walk(n document.Node, at position) (records []record, foun
 	case !at.root && found && len(records) == 1 && self.has(roleNode) && !records[0].has(roleNode): // {name: …, lights: {bmc_ip: …}}
 		self.fields = append(self.fields, records[0].fields...)
 		return []record{self}, true
-	case !at.root && found && self.has(roleNode) && nameOnlyBMC(self, records): // {name: …, addresses: [{network: oob, ip: …}, …]}
+	case !at.root && found && self.has(roleNode) && nameSoleBMC(self, records): // {name: …, addresses: [{network: oob, ip: …}, …]}
 		return records, true
 	case !found && at.inList && !at.inMachine && self.has(roleNode):
 		return []record{self}, false
@@ -145,8 +145,8 @@ func (w recordWalker) walk(n document.Node, at position) (records []record, foun
 	return append(records, belowSiblings...), found
 }
 
-// nameOnlyBMC gives the name of parent to the only one of its records that is labelled as a BMC, and reports whether it did.
-func nameOnlyBMC(parent record, records []record) bool {
+// nameSoleBMC gives the name of parent to the only one of its records that is labelled as a BMC, and reports whether it did.
+func nameSoleBMC(parent record, records []record) bool {
 	labelled := func(rec record) bool { return rec.ownMark() != unmarked }
 	at := slices.IndexFunc(records, labelled)
 	if at < 0 || slices.ContainsFunc(records[at+1:], labelled) || records[at].has(roleNode) {
@@ -188,10 +188,10 @@ func (w recordWalker) record(n document.Node) record {
 		}
 	}
 	collect(n, "")
-	if name := n.Get("metadata.name").Text; name != "" && !w.isNamed(roleNode) {
+	if name := n.Get("metadata.name").Text; name != "" && !w.hasFlagFor(roleNode) {
 		rec.set(w.schemaKey(roleNode, "metadata.name"), name)
 	}
-	for _, named := range w.named {
+	for _, named := range w.columnFlags {
 		switch value := n.Get(named.title); {
 		case !strings.Contains(named.title, "."):
 		case value.Kind == document.List:
@@ -200,10 +200,10 @@ func (w recordWalker) record(n document.Node) record {
 			rec.set(w.key(named.title), value.Text)
 		}
 	}
-	if isLiteral(n.Key) || isQualifiedName(n.Key) || namesBMC(n.Key) {
+	if isLiteral(n.Key) || isQualifiedName(n.Key) || isBMCHostName(n.Key) {
 		w.nameTitle = keyTitle
-		if at := w.namedAt(keyTitle, 0); at >= 0 && w.named[at].role == roleAddress {
-			w.named[at].found = true
+		if at := w.flagIndex(keyTitle, 0); at >= 0 && w.columnFlags[at].role == roleAddress {
+			w.columnFlags[at].found = true
 			rec.set(w.schemaKey(roleAddress, keyTitle), n.Key)
 			return rec
 		}
@@ -222,18 +222,18 @@ func (w recordWalker) isAddressCollection(n document.Node) bool {
 	switch {
 	case !slices.ContainsFunc(n.Items, func(item document.Node) bool { return isLiteral(item.Text) || isQualifiedName(item.Text) }):
 		return false
-	case w.selects(n.Key):
+	case w.flagSelectsAddress(n.Key):
 		return true
-	case w.isNamed(roleAddress) && !w.selects(valueTitle):
+	case w.hasFlagFor(roleAddress) && !w.flagSelectsAddress(valueTitle):
 		return false
 	}
-	return w.collectionKey(n.Key) || w.isNameMap(n) && slices.ContainsFunc(n.Items, func(item document.Node) bool { return isBMCName(item.Key) })
+	return w.collectionKey(n.Key) || w.isNameMap(n) && slices.ContainsFunc(n.Items, func(item document.Node) bool { return hasBMCWord(item.Key) })
 }
 
-// selects reports whether --column names title as the address.
-func (r *fileReader) selects(title string) bool {
-	at := r.namedAt(title, 0)
-	return at >= 0 && r.named[at].role == roleAddress
+// flagSelectsAddress reports whether --column names title as the address.
+func (r *fileReader) flagSelectsAddress(title string) bool {
+	at := r.flagIndex(title, 0)
+	return at >= 0 && r.columnFlags[at].role == roleAddress
 }
 
 var (
@@ -244,7 +244,7 @@ var (
 
 // isNumberedBMC reports whether a key is a name such as ilo1 or node_1_bmc, unlike the title bmc_ipv4.
 func isNumberedBMC(key string) bool {
-	return strings.ContainsAny(key, "0123456789") && isBMCName(key) && classify(key).role == roleAddress && !classify(key).saysAddress
+	return strings.ContainsAny(key, "0123456789") && hasBMCWord(key) && classify(key).role == roleAddress && !classify(key).saysAddress
 }
 
 // isNameMap reports whether n maps several host names to addresses, and --column names none of them.
@@ -254,14 +254,14 @@ func (w recordWalker) isNameMap(n document.Node) bool {
 	}
 	names := 0
 	for _, item := range n.Items {
-		if item.Kind == document.Map || item.Kind == document.List || w.selects(item.Key) {
+		if item.Kind == document.Map || item.Kind == document.List || w.flagSelectsAddress(item.Key) {
 			return false
 		}
 		switch title := classify(item.Key); {
 		case title.role.isField() && title.exact && !isNumberedBMC(item.Key):
 			return false
 		case !isLiteral(item.Text) && !isQualifiedName(item.Text), title.role == roleOther:
-		case isNumberedBMC(item.Key), namesBMC(item.Key), numberedHost.MatchString(item.Key) && !nicName.MatchString(item.Key):
+		case isNumberedBMC(item.Key), isBMCHostName(item.Key), numberedHost.MatchString(item.Key) && !nicName.MatchString(item.Key):
 			names++
 		default:
 			return false
@@ -277,8 +277,8 @@ func (r *fileReader) pairs(n document.Node) (records []record) {
 	address.meaning, address.certain, address.untitled = meaning{role: roleAddress, subject: bmc}, false, true
 	address.anyHost = true
 	for _, title := range []string{valueTitle, n.Key} {
-		if r.selects(title) {
-			r.named[r.namedAt(title, 0)].found, address.certain = true, true
+		if r.flagSelectsAddress(title) {
+			r.columnFlags[r.flagIndex(title, 0)].found, address.certain = true, true
 		}
 	}
 	for _, item := range n.Items {
@@ -290,13 +290,13 @@ func (r *fileReader) pairs(n document.Node) (records []record) {
 		isSetting := title.role == roleSecret || (title.exact && title.role != roleUnknown || strings.Contains(item.Key, "_")) && !isNumberedBMC(item.Key)
 		if n.Kind == document.List || hostName.MatchString(item.Key) && !isSetting {
 			rec.set(address, item.Text)
-			if address.certain || isLiteral(item.Text) || isQualifiedName(item.Text) || namesBMC(item.Text) || isPlaceholder(item.Text) {
+			if address.certain || isLiteral(item.Text) || isQualifiedName(item.Text) || isBMCHostName(item.Text) || isPlaceholder(item.Text) {
 				rec.set(r.schemaKey(roleNode, ""), item.Key)
-			} else if hostName.MatchString(item.Text) && !r.isNamed(roleAddress) {
-				rec.defect = "has a value that could be a password; if all values are BMC addresses, add --column address=" + valueTitle
+			} else if hostName.MatchString(item.Text) && !r.hasFlagFor(roleAddress) {
+				rec.noAddressReason = "has a value that could be a password; if all values are BMC addresses, add --column address=" + valueTitle
 			}
 		} else {
-			rec.problem = "is a setting, not a machine"
+			rec.skipReason = "is a setting, not a machine"
 		}
 		records = append(records, rec)
 	}

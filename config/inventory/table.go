@@ -16,8 +16,8 @@ type row struct {
 	// aligned is the line itself, if its cells are separated by white space.
 	aligned    string
 	afterBlank bool
-	// problem is the reason to skip the row, if splitting has found one.
-	problem string
+	// skipReason is the reason to skip the row, if splitting has found one.
+	skipReason string
 }
 
 func (r row) cell(i int) string {
@@ -66,12 +66,12 @@ type table struct {
 	interrupted bool
 }
 
-// isInterrupted updates and returns t.interrupted for the next row.
-func (t *table) isInterrupted(next row) bool {
+// updateInterrupted updates and returns t.interrupted for the next row.
+func (t *table) updateInterrupted(next row) bool {
 	switch {
 	case slices.ContainsFunc(t.columns, func(c *column) bool {
 		value := next.value(c.number - 1)
-		return c.role == roleAddress && (isLiteral(value) || isQualifiedName(value) || namesBMC(value))
+		return c.role == roleAddress && (isLiteral(value) || isQualifiedName(value) || isBMCHostName(value))
 	}):
 		t.interrupted = false
 	case t.hasAddress && next.afterBlank && next.filled() > 1 && !strings.ContainsAny(strings.Join(next.cells, ""), "0123456789."):
@@ -85,10 +85,10 @@ func (t *table) isInterrupted(next row) bool {
 func (r *fileReader) readTables(rows []row, place func(number int) string, delimited bool) bool {
 	var t *table
 	var above []row
-	for i := 0; i < len(rows) && !r.full(); i++ {
+	for i := 0; i < len(rows) && !r.overLimit(); i++ {
 		if h, ok := r.headerAt(rows, i, t); ok {
 			for _, row := range above {
-				r.add(entry{place: place(row.number), problem: "is above the header row"})
+				r.add(entry{place: place(row.number), skipReason: "is above the header row"})
 			}
 			if t == nil || !slices.Equal(t.titles, h.titles) {
 				t = r.newTable(h)
@@ -99,23 +99,23 @@ func (r *fileReader) readTables(rows []row, place func(number int) string, delim
 		}
 		switch row := rows[i]; {
 		case row.isLocalEntry():
-			r.add(entry{place: place(row.number), problem: notMachine})
+			r.add(entry{place: place(row.number), skipReason: notMachine})
 		case t == nil:
 			if row.hasLiteral() {
 				above = append(above, row)
 			}
-		case row.problem != "":
-			r.add(entry{place: place(row.number), problem: row.problem})
+		case row.skipReason != "":
+			r.add(entry{place: place(row.number), skipReason: row.skipReason})
 		case row.isComment():
 			if row.filled() > 1 {
-				r.add(entry{place: place(row.number), problem: "is commented out"})
+				r.add(entry{place: place(row.number), skipReason: "is commented out"})
 			}
-		case t.isInterrupted(row):
-			r.add(entry{place: place(row.number), problem: "seems to belong to another table; if it is a machine, repeat the header row above it"})
+		case t.updateInterrupted(row):
+			r.add(entry{place: place(row.number), skipReason: "seems to belong to another table; if it is a machine, repeat the header row above it"})
 		case t.hasAddress || row.hasLiteral():
 			r.readRow(t, row, place(row.number), delimited)
 		case row.filled() > 1:
-			r.add(entry{place: place(row.number), problem: noAddress})
+			r.add(entry{place: place(row.number), skipReason: noAddress})
 		}
 	}
 	return t != nil
@@ -168,7 +168,7 @@ func (r *fileReader) readRow(t *table, row row, place string, delimited bool) {
 	switch {
 	case row.aligned != "" && len(row.cells) != len(t.titles):
 		if row.cells = cutBelow(t.aligned, t.titles, row.aligned); row.cells == nil {
-			r.add(entry{place: place, problem: "does not line up with the header row"})
+			r.add(entry{place: place, skipReason: "does not line up with the header row"})
 			return
 		}
 	case delimited && slices.ContainsFunc(row.cells[min(len(row.cells), len(t.titles)):], func(cell string) bool { return cell != "" }):
@@ -183,7 +183,7 @@ func (r *fileReader) readRow(t *table, row row, place string, delimited bool) {
 	}
 	added := false
 	for b := range t.blocks {
-		e := entry{place: place, defect: defect}
+		e := entry{place: place, noAddressReason: defect}
 		empty := true
 		for _, c := range t.block(b) {
 			value := row.cell(c.number - 1)

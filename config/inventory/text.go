@@ -143,7 +143,7 @@ func (l layout) cutAtStrayQuote(r *row) (swallowed []row) {
 		}
 		for _, line := range lines[1:] {
 			if number++; stray && strings.TrimSpace(line) != "" || hasAddress(line) || strings.Count(line, separator) >= max(1, width-1) {
-				swallowed = append(swallowed, row{number: number, problem: fmt.Sprintf("is inside a quoted cell that starts on line %d; check the quotes", r.number)})
+				swallowed = append(swallowed, row{number: number, skipReason: fmt.Sprintf("is inside a quoted cell that starts on line %d; check the quotes", r.number)})
 			}
 		}
 	}

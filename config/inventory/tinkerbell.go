@@ -13,15 +13,15 @@ func newTinkerbellIndex(objects []document.Node) tinkerbellIndex {
 	for _, o := range objects {
 		switch kindOf(o) {
 		case "Machine":
-			index.machines[qualifiedName(o, "metadata.name")] = o
+			index.machines[namespacedName(o, "metadata.name")] = o
 		case "Hardware":
-			index.referenced[qualifiedName(o, "spec.bmcRef.name")] = true
+			index.referenced[namespacedName(o, "spec.bmcRef.name")] = true
 		}
 	}
 	return index
 }
 
-func qualifiedName(object document.Node, namePath string) string {
+func namespacedName(object document.Node, namePath string) string {
 	return object.Get("metadata.namespace").Text + "/" + object.Get(namePath).Text
 }
 
@@ -30,15 +30,15 @@ func (r *fileReader) readTinkerbell(object document.Node, index tinkerbellIndex)
 	e := entry{place: r.place(int(object.Line))}
 	machine := object
 	if kindOf(object) == "Hardware" {
-		machine = index.machines[qualifiedName(object, "spec.bmcRef.name")]
+		machine = index.machines[namespacedName(object, "spec.bmcRef.name")]
 		if machine.Kind == document.Null && object.Get("spec.bmcRef.name").Text != "" {
-			e.problem = "refers to a Machine that is not in this file; export machines.bmc.tinkerbell.org together with the Hardware"
+			e.skipReason = "refers to a Machine that is not in this file; export machines.bmc.tinkerbell.org together with the Hardware"
 		}
-	} else if index.referenced[qualifiedName(object, "metadata.name")] {
+	} else if index.referenced[namespacedName(object, "metadata.name")] {
 		return
 	}
-	r.copy(&e, roleNode, object, "metadata.name")
-	r.copy(&e, roleAddress, machine, "spec.connection.host")
+	r.copyField(&e, roleNode, object, "metadata.name")
+	r.copyField(&e, roleAddress, machine, "spec.connection.host")
 	const options = "spec.connection.providerOptions"
 	order := machine.Get(options + ".preferredOrder").Items
 	hasRedfishPort := machine.Get(options+".redfish.port").Text != ""
@@ -54,7 +54,7 @@ func (r *fileReader) readTinkerbell(object document.Node, index tinkerbellIndex)
 		port = options + ".redfish.port"
 	}
 	if value := machine.Get(port).Text; value != ipmiPort && value != "0" { // defaults say nothing about the protocol
-		r.copy(&e, rolePort, machine, port)
+		r.copyField(&e, rolePort, machine, port)
 	}
 	r.add(e)
 }

@@ -88,7 +88,7 @@ var (
 func namesSetting(key string) bool {
 	title := classify(key)
 	switch {
-	case isNumberedBMC(key), namesBMC(key) && !title.saysAddress:
+	case isNumberedBMC(key), isBMCHostName(key) && !title.saysAddress:
 		return false
 	case title.exact, strings.EqualFold(key, "domain"):
 		return true

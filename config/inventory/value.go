@@ -24,7 +24,7 @@ var (
 
 	placeholders = []string{"", "n/a", "n.a.", "na", "none", "null", "nil", "tbd", "todo", "?", "x", "unknown", "#n/a", "#ref!", "#value!", "#name?", "dhcp", "auto", "pending",
 		textfile.Lost} // a dash or a no-break space in another encoding
-	answers        = map[string]bool{"yes": true, "y": true, "true": true, "enabled": true, "on": true, "no": false, "n": false, "false": false, "disabled": false, "off": false}
+	yesNoValues    = map[string]bool{"yes": true, "y": true, "true": true, "enabled": true, "on": true, "no": false, "n": false, "false": false, "disabled": false, "off": false}
 	privateDomains = []string{"lan", "local", "localdomain", "internal", "lab", "home", "corp", "test", "example", "intern", "private", "mgmt", "oob"}
 	publicDomains  = []string{"com", "net", "org", "edu", "gov", "mil", "int", "info", "biz", "cloud", "dev", "arpa"}
 )
@@ -41,8 +41,8 @@ func isPlaceholder(value string) bool {
 	return slices.Contains(placeholders, strings.Trim(strings.ToLower(value), "-:—–"))
 }
 
-func isAnswer(value string) bool {
-	_, ok := answers[strings.ToLower(value)]
+func isYesNo(value string) bool {
+	_, ok := yesNoValues[strings.ToLower(value)]
 	return ok
 }
 
@@ -108,8 +108,8 @@ func isQualifiedName(value string) bool {
 	return isDomainName(value) && domain == strings.ToLower(domain) && (public || slices.Contains(privateDomains, top))
 }
 
-// namesBMC reports whether a host name has a part such as "ilo" or "bmc07" next to other parts.
-func namesBMC(host string) bool {
+// isBMCHostName reports whether a host name has a part such as "ilo" or "bmc07" next to other parts.
+func isBMCHostName(host string) bool {
 	if !strings.ContainsAny(host, "-.") {
 		return false
 	}

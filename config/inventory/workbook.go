@@ -31,14 +31,14 @@ func (r *fileReader) readWorkbook(data []byte) error {
 	}
 	for _, s := range withoutHeader {
 		rows := rowsOf(s)
-		if !hasHeader && (len(r.named) > 0 || slices.ContainsFunc(rows, row.hasLiteral)) {
+		if !hasHeader && (len(r.columnFlags) > 0 || slices.ContainsFunc(rows, row.hasLiteral)) {
 			r.readPlain(rows, r.placeIn(s))
 			continue
 		}
 		r.note("the sheet %q has no header row with a BMC address column, so it was skipped", shorten(s.Name))
 		for _, row := range rows {
 			if row.hasLiteral() {
-				r.add(entry{place: r.placeIn(s)(row.number), problem: "is on a sheet without a header row"})
+				r.add(entry{place: r.placeIn(s)(row.number), skipReason: "is on a sheet without a header row"})
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestPrintedCommentsContainNoShellSyntax(t *testing.T) {
 	plan := setup.NewPlan([]setup.Node{{NodeView: config.NodeView{Name: "node-1", ProviderID: "hcloud://1"}}}, nil, nil)
 	names := setup.Names{Namespace: "nodefence", File: "nodefence.yaml"}
-	for _, line := range append(names.Next(plan), names.Test(plan)...) {
+	for _, line := range append(names.SetupCommands(plan), names.DrillCommands(plan)...) {
 		command, comment, found := strings.Cut(line, "#")
 		trailsCommand := found && command != ""
 		if trailsCommand || strings.ContainsAny(comment, "'\"`;&|<>()!$") {

@@ -43,7 +43,7 @@ func newDriverSet(registry providers.Registry, endpoints []*Endpoint) driverSet 
 	for _, name := range Drivers {
 		switch s := (providers.Settings{Name: name, Now: time.Now}); name {
 		case "libvirt":
-			add(pool(endpoints), workarounds{})
+			add(linkLibvirtHosts(endpoints), workarounds{})
 		case "redfish":
 			for _, w := range []workarounds{{}, {basicAuth: true}, {rsaKeyExchange: true}, {true, true}} {
 				add(s, w)
@@ -78,8 +78,8 @@ func (s driverSet) close() {
 	}
 }
 
-// describe returns a driver's failure. Without a configuration, it advises a flag instead of a setting.
-func (e *Endpoint) describe(driver string, f fencing.Failure) string {
+// describeFailure returns a driver's failure. Without a configuration, it advises a flag instead of a setting.
+func (e *Endpoint) describeFailure(driver string, f fencing.Failure) string {
 	if driver == "redfish" && e.Providers[driver] == nil {
 		f.Message = strings.Replace(f.Message, "set tls.allowRSAKeyExchange", "use --allow-rsa-key-exchange", 1)
 	}

@@ -16,18 +16,18 @@ import (
 // maxHosts is the limit of the driver's hosts option.
 const maxHosts = 64
 
-// certificate returns the fingerprint for a machine's entry. SSH keys go in the provider's options
+// tlsFingerprint returns the fingerprint for a machine's entry. SSH keys go in the provider's options
 // instead.
-func (e *Endpoint) certificate() string {
+func (e *Endpoint) tlsFingerprint() string {
 	if e.Driver == "libvirt" {
 		return ""
 	}
 	return e.Fingerprint
 }
 
-// pool links the hosts that share an account, and returns driver settings that pin the accepted
+// linkLibvirtHosts links the hosts that share an account, and returns driver settings that pin the accepted
 // keys.
-func pool(endpoints []*Endpoint) providers.Settings {
+func linkLibvirtHosts(endpoints []*Endpoint) providers.Settings {
 	keys := map[string]string{}
 	for _, e := range endpoints {
 		if e.Driver != "libvirt" {
@@ -45,7 +45,7 @@ func pool(endpoints []*Endpoint) providers.Settings {
 // dropIdleDuplicates keeps a domain that several hosts define where it runs, or else once. Two
 // running copies are both kept.
 func dropIdleDuplicates(found []Machine) []Machine {
-	idle := func(m Machine) bool { return m.By == "libvirt" && m.Power != fencing.On }
+	idle := func(m Machine) bool { return m.ReadBy == "libvirt" && m.Power != fencing.On }
 	kept := slices.DeleteFunc(slices.Clone(found), idle)
 	for _, m := range found {
 		same := func(k Machine) bool { return slices.Contains(m.pool, k.Endpoint) && k.Identity == m.Identity }
@@ -85,7 +85,7 @@ func (d *draft) libvirt(g Group) {
 		d.line(4, "hosts:")
 		for _, h := range hosts {
 			if h.Failed() {
-				d.comment(4, ChangeThis+": no machine can be proved off until this host can be read: %s", h.Unasked)
+				d.comment(4, ChangeThis+": no machine can be proved off until this host can be read: %s", h.WhyUnread)
 			}
 			d.line(4, "- %s", yamlString(h.Address))
 		}

@@ -18,8 +18,8 @@ func TestHostsOfOneCluster(t *testing.T) {
 	const first = `VM 100 node-1 on pve-1 is "running"`
 	for second, want := range map[string]int{first: 1, `VM 100 node-1 on spare-1 is "stopped"`: 0} {
 		pairs := Match(nodes, []Machine{
-			{Endpoint: &Endpoint{Fingerprint: "a"}, By: "proxmox", Identity: id, Raw: first},
-			{Endpoint: &Endpoint{Fingerprint: "b"}, By: "proxmox", Identity: id, Raw: second},
+			{Endpoint: &Endpoint{Fingerprint: "a"}, ReadBy: "proxmox", Identity: id, Raw: first},
+			{Endpoint: &Endpoint{Fingerprint: "b"}, ReadBy: "proxmox", Identity: id, Raw: second},
 		})
 		if len(pairs) != want {
 			t.Errorf("%s: got %d pairs, want %d", second, len(pairs), want)

@@ -23,8 +23,8 @@ type providerKind struct {
 	// secret names the driver's Secret. If it is empty, the driver finds its own credentials.
 	secret  string
 	options string
-	// unknown is set if template or options has an example address that the operator must replace.
-	unknown bool
+	// hasPlaceholder is set if template or options has an example address that the operator must replace.
+	hasPlaceholder bool
 }
 
 // kubeconfigSecret names the only Secret that holds no account.
@@ -38,12 +38,12 @@ var kinds = []providerKind{
 	{scheme: "azure://", driver: "azure", template: byProviderID},
 	{scheme: "gce://", driver: "gcp", template: byProviderID},
 	{scheme: "hcloud://", driver: "hetzner", template: byProviderID, secret: "hetzner"},
-	{scheme: "openstack://", driver: "openstack", template: byProviderID, secret: "openstack", options: "{authURL: https://keystone.example.com:5000/v3}", unknown: true},
-	{scheme: "vsphere://", driver: "vsphere", template: "vcenter.example.com", secret: "vcenter", unknown: true},
-	{scheme: "proxmox://", driver: "proxmox", template: "pve-1.example.com", secret: "proxmox", unknown: true},
-	{scheme: "nutanix://", driver: "nutanix", template: "prism.example.com", secret: "prism", unknown: true},
+	{scheme: "openstack://", driver: "openstack", template: byProviderID, secret: "openstack", options: "{authURL: https://keystone.example.com:5000/v3}", hasPlaceholder: true},
+	{scheme: "vsphere://", driver: "vsphere", template: "vcenter.example.com", secret: "vcenter", hasPlaceholder: true},
+	{scheme: "proxmox://", driver: "proxmox", template: "pve-1.example.com", secret: "proxmox", hasPlaceholder: true},
+	{scheme: "nutanix://", driver: "nutanix", template: "prism.example.com", secret: "prism", hasPlaceholder: true},
 	{scheme: "kubevirt://", driver: "kubevirt", template: "NAMESPACE/{{ .Name }}", secret: kubeconfigSecret},
-	{scheme: "harvester://", driver: "kubevirt", template: "default/{{ .Name }}", secret: kubeconfigSecret, unknown: true},
+	{scheme: "harvester://", driver: "kubevirt", template: "default/{{ .Name }}", secret: kubeconfigSecret, hasPlaceholder: true},
 	{scheme: "metal3://", driver: "metal3", template: byProviderID},
 	{scheme: "baremetalhost://", driver: "metal3", template: byProviderID, options: "{operatorLease: openshift-machine-api/baremetal-operator}"},
 	{scheme: "tinkerbell://", driver: "tinkerbell", template: byProviderID},
@@ -68,8 +68,8 @@ var machinelessKinds = []machinelessKind{
 
 func (k machinelessKind) matches(n Node) bool { return n.Labels[k.label] == k.value }
 
-// machineless returns why a Node has no machine to fence, or "".
-func machineless(n Node) string {
+// whyMachineless returns why a Node has no machine to fence, or "".
+func whyMachineless(n Node) string {
 	for _, kind := range machinelessKinds {
 		if kind.matches(n) {
 			return kind.why

@@ -53,8 +53,8 @@ func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) P
 	read := map[string]bool{}
 	for _, pair := range pairs {
 		m := pair.Machine
-		read[m.By] = true
-		g := p.group(m.By, m.Account, m.workarounds(m.By), pair.cluster[:min(len(pair.cluster), maxClusterPaths)])
+		read[m.ReadBy] = true
+		g := p.ensureGroup(m.ReadBy, m.Account, m.workarounds(m.ReadBy), pair.cluster[:min(len(pair.cluster), maxClusterPaths)])
 		g.Nodes = append(g.Nodes, pair.Node)
 		g.Pairs = append(g.Pairs, pair)
 		g.unverified = unverified
@@ -62,7 +62,7 @@ func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) P
 	var others []Node
 	for _, n := range unmatchedNodes(nodes, pairs) {
 		kind, known := kindOf(n)
-		if why := machineless(n); why != "" {
+		if why := whyMachineless(n); why != "" {
 			p.Machineless = append(p.Machineless, Unmatched{Name: n.Name, Why: why})
 			others = append(others, n)
 			continue
@@ -74,7 +74,7 @@ func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) P
 			}
 			continue
 		}
-		g := p.group(kind.driver, kind.secret, workarounds{}, nil)
+		g := p.ensureGroup(kind.driver, kind.secret, workarounds{}, nil)
 		g.kind = kind
 		if kind.scheme == "kubevirt://" && n.Namespace != "" {
 			g.kind.template = n.Namespace + "/{{ .Name }}"
@@ -85,12 +85,12 @@ func newPlan(nodes []Node, pairs []Pair, missing []Unmatched, unverified bool) P
 		return p
 	}
 	chooseSelectors(p.Groups, others)
-	p.name()
+	p.nameGroups()
 	p.probesPorts, p.roles = len(nodes)-len(p.Machineless) >= minProbedNodes, rolesOf(nodes)
 	return p
 }
 
-func (p *Plan) group(driver, secret string, w workarounds, cluster []*Endpoint) *Group {
+func (p *Plan) ensureGroup(driver, secret string, w workarounds, cluster []*Endpoint) *Group {
 	at := slices.IndexFunc(p.Groups, func(g Group) bool {
 		return g.Driver == driver && g.Secret == secret && g.workarounds == w && slices.Equal(g.cluster, cluster)
 	})
@@ -101,8 +101,8 @@ func (p *Plan) group(driver, secret string, w workarounds, cluster []*Endpoint) 
 	return &p.Groups[at]
 }
 
-// name names each group after its driver, and after whatever distinguishes it from the driver's other groups.
-func (p *Plan) name() {
+// nameGroups names each group after its driver, and after whatever distinguishes it from the driver's other groups.
+func (p *Plan) nameGroups() {
 	slices.SortStableFunc(p.Groups, func(a, b Group) int {
 		return cmp.Or(strings.Compare(a.Driver, b.Driver), strings.Compare(a.Secret, b.Secret))
 	})
@@ -151,7 +151,7 @@ func (p Plan) Secrets() []string {
 
 // oneEndpoint reports whether all of the group's machines are behind one hypervisor address.
 func (g Group) oneEndpoint() bool {
-	return len(g.Pairs) > 0 && g.Pairs[0].Machine.shared() && !slices.ContainsFunc(g.Pairs, func(p Pair) bool {
+	return len(g.Pairs) > 0 && g.Pairs[0].Machine.isHypervisor() && !slices.ContainsFunc(g.Pairs, func(p Pair) bool {
 		return p.Machine.Endpoint != g.Pairs[0].Machine.Endpoint
 	})
 }

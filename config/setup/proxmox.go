@@ -17,7 +17,7 @@ var leadingVMID = regexp.MustCompile(`^VM ([0-9]+) `)
 
 // vmID returns the VM ID at the start of the proxmox driver's evidence, or "".
 func (m Machine) vmID() string {
-	if found := leadingVMID.FindStringSubmatch(m.Raw); m.By == "proxmox" && found != nil {
+	if found := leadingVMID.FindStringSubmatch(m.Raw); m.ReadBy == "proxmox" && found != nil {
 		return found[1]
 	}
 	return ""

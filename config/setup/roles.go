@@ -69,7 +69,7 @@ func (p *Plan) splitByRole() {
 	}
 	var groups []Group
 	for _, g := range p.Groups {
-		if g.guests() {
+		if g.hasGuests() {
 			groups = append(groups, g.split(p.roles)...)
 		} else {
 			groups = append(groups, g)
@@ -96,7 +96,7 @@ func (g Group) split(roles []role) []Group {
 	return append(parts, empty...)
 }
 
-func (g Group) guests() bool { return slices.Contains(Hypervisors, g.Driver) }
+func (g Group) hasGuests() bool { return slices.Contains(Hypervisors, g.Driver) }
 
 func (g Group) pairsOf(r role) []Pair {
 	return slices.DeleteFunc(slices.Clone(g.Pairs), func(p Pair) bool { return !r.selects(p.Node) })

@@ -74,7 +74,7 @@ func draftOf(p setup.Plan) string {
 
 func unattendedDraftOf(t *testing.T, p setup.Plan) string {
 	t.Helper()
-	if _, err := p.Unattended(); err != nil {
+	if _, err := p.EnableUnattended(); err != nil {
 		t.Fatal(err)
 	}
 	return draftOf(p)

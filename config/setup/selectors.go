@@ -21,7 +21,7 @@ type selection struct {
 	except map[string][]string
 }
 
-const hostname = "kubernetes.io/hostname"
+const hostnameLabel = "kubernetes.io/hostname"
 
 // labelOrder ranks labels by how likely they are to classify future nodes correctly: first those
 // that a kubelet cannot set, then pools and types. The last ones separate groups only by chance.
@@ -109,9 +109,9 @@ func separate(groups [][]Node, others []Node) []selection {
 	}
 	out := make([]selection, len(groups))
 	for i, g := range groups {
-		out[i] = selection{label: hostname, byName: true}
+		out[i] = selection{label: hostnameLabel, byName: true}
 		for _, n := range g {
-			out[i].values = append(out[i].values, cmp.Or(n.Labels[hostname], n.Name))
+			out[i].values = append(out[i].values, cmp.Or(n.Labels[hostnameLabel], n.Name))
 		}
 		slices.Sort(out[i].values)
 	}
@@ -150,7 +150,7 @@ func selectByLabel(key string, groups [][]Node, others []Node) []selection {
 		}
 		slices.Sort(out[i].values)
 	}
-	if limit := max(len(groups), nodes/2); key == hostname || countValues(out) > limit {
+	if limit := max(len(groups), nodes/2); key == hostnameLabel || countValues(out) > limit {
 		return nil
 	}
 	return out

@@ -28,7 +28,7 @@ func node(i int, labels ...string) setup.Node {
 
 func machine(i int, by string) setup.Machine {
 	e := &setup.Endpoint{Address: fmt.Sprintf("10.0.0.%d", i), Account: "bmc", Fingerprint: strings.Repeat("0", 64)}
-	return setup.Machine{Endpoint: e, By: by, Identity: fencing.Identity{UUID: uuid(i)}}
+	return setup.Machine{Endpoint: e, ReadBy: by, Identity: fencing.Identity{UUID: uuid(i)}}
 }
 
 // TestGroups checks which selector separates nodes that need different drivers. The configuration must be valid, and

@@ -25,9 +25,9 @@ func NewUnverifiedPlan(nodes []Node, endpoints []*Endpoint) (Plan, []Unmatched) 
 			continue
 		}
 		e := listed[n.Name][0]
-		p := Pair{Node: n, Machine: Machine{Endpoint: e, By: cmp.Or(e.Driver, "redfish")}, Proof: "unverified", cluster: asCluster(listed[n.Name])}
+		p := Pair{Node: n, Machine: Machine{Endpoint: e, ReadBy: cmp.Or(e.Driver, "redfish")}, Proof: "unverified", cluster: asCluster(listed[n.Name])}
 		uniqueUUID := fencing.UsableUUID(n.SystemUUID) && uuids[fencing.UUIDKey(n.SystemUUID)] == 1
-		if serial := serialOf(p.Machine, n); !uniqueUUID && !e.shared() && provesMachine(serial) {
+		if serial := serialOf(p.Machine, n); !uniqueUUID && !e.isHypervisor() && provesMachine(serial) {
 			p.Serial = serial
 		}
 		pairs = append(pairs, p)
@@ -70,12 +70,12 @@ func listedAt(nodes []Node, endpoints []*Endpoint) (map[string][]*Endpoint, map[
 				}
 			}
 		}
-		if e.shared() && users[e] == 0 {
+		if e.isHypervisor() && users[e] == 0 {
 			hypervisors = append(hypervisors, e)
 		}
 	}
 	for _, n := range nodes {
-		if listed[n.Name] != nil || machineless(n) != "" {
+		if listed[n.Name] != nil || whyMachineless(n) != "" {
 			continue
 		}
 		for _, e := range hypervisors {
@@ -96,12 +96,12 @@ func whyUnpaired(at []*Endpoint, users map[*Endpoint]int) string {
 		return fmt.Sprintf("it may be at %s or at %s; list only one address under its name", at[0].Address, at[1].Address)
 	case at[0].Driver == "libvirt":
 		return "the SSH keys of libvirt hosts can be accepted only without --unverified"
-	case users[at[0]] > 1 && !at[0].shared():
+	case users[at[0]] > 1 && !at[0].isHypervisor():
 		return fmt.Sprintf("%s is listed for %d nodes; give each its own address or system", at[0].Address, users[at[0]])
 	}
 	for _, e := range at {
-		if e.Unasked != "" {
-			return e.Unasked
+		if e.WhyUnread != "" {
+			return e.WhyUnread
 		}
 	}
 	return ""

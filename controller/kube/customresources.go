@@ -125,7 +125,7 @@ func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, err
 		}
 	}
 	if len(unreadable) > 0 {
-		return all, &UnreadableError{unreadable}
+		return all, &unreadableError{unreadable}
 	}
 	return all, nil
 }
@@ -158,7 +158,7 @@ func (c ResourceClient[T, P]) Typed(u *unstructured.Unstructured, err error) (P,
 	}
 	var o T
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &o); err != nil {
-		return nil, &UnreadableError{[]Unreadable{{u, fmt.Errorf("decode %s %s: %w", c.kind, u.GetName(), err)}}}
+		return nil, &unreadableError{[]Unreadable{{u, fmt.Errorf("decode %s %s: %w", c.kind, u.GetName(), err)}}}
 	}
 	return &o, nil
 }

@@ -20,8 +20,8 @@ const (
 
 func kueueMayDelete(p *corev1.Pod) bool { return p.Annotations[kueueAnnotation] == "true" }
 
-// removersOf returns fencing.Workloads.FailoverTools for a node.
-func removersOf(n *corev1.Node, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment) (tools []string) {
+// failoverToolsOf returns fencing.Workloads.FailoverTools for a node.
+func failoverToolsOf(n *corev1.Node, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment) (tools []string) {
 	if _, ok := n.Labels[harvesterLabel]; ok {
 		tools = append(tools, "Harvester")
 	}

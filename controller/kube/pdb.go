@@ -16,16 +16,16 @@ import (
 // PodDisruptionBudgets change with every pod, so they are listed only while a case needs them.
 // These are the maximum ages of that list, normally and just after a node is lost.
 const (
-	budgetsFresh          = time.Minute
-	budgetsFreshAfterLoss = 10 * time.Second
+	pdbMaxAge          = time.Minute
+	pdbMaxAgeAfterLoss = 10 * time.Second
 )
 
 // PDBMaxAge returns the maximum age of the list for a case that was recorded that long ago.
 func PDBMaxAge(recorded time.Duration) time.Duration {
-	if recorded < budgetsFresh {
-		return budgetsFreshAfterLoss
+	if recorded < pdbMaxAge {
+		return pdbMaxAgeAfterLoss
 	}
-	return budgetsFresh
+	return pdbMaxAge
 }
 
 // PDBCache caches the PodDisruptionBudgets for all cases.
@@ -41,7 +41,7 @@ type PDBCache struct {
 	err     error
 }
 
-func newBudgetList() *PDBCache { return &PDBCache{reading: make(chan struct{}, 1)} }
+func newPDBCache() *PDBCache { return &PDBCache{reading: make(chan struct{}, 1)} }
 
 // PDB is one PodDisruptionBudget.
 type PDB struct {
@@ -102,7 +102,7 @@ func (k *Cluster) ReadPDBs(ctx context.Context, within time.Duration) ([]PDB, er
 	if err != nil {
 		err = fmt.Errorf("the PodDisruptionBudgets could not be read: %w", err)
 	} else {
-		all = slimBudgets(list.Items)
+		all = slimPDBs(list.Items)
 		err = k.findDrains(ctx, all)
 	}
 	l.mu.Lock()
@@ -113,7 +113,7 @@ func (k *Cluster) ReadPDBs(ctx context.Context, within time.Duration) ([]PDB, er
 	return all, err
 }
 
-func slimBudgets(items []policyv1.PodDisruptionBudget) []PDB {
+func slimPDBs(items []policyv1.PodDisruptionBudget) []PDB {
 	all := make([]PDB, 0, len(items))
 	for i := range items {
 		p := &items[i]

@@ -16,8 +16,8 @@ func attachmentNode(o any) ([]string, error) {
 	return nil, nil
 }
 
-// TrimMeta returns only an object's identity, version and deletion time.
-func TrimMeta(m metav1.ObjectMeta) metav1.ObjectMeta {
+// trimMeta returns only an object's identity, version and deletion time.
+func trimMeta(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, UID: m.UID, ResourceVersion: m.ResourceVersion, DeletionTimestamp: m.DeletionTimestamp}
 }
 
@@ -58,7 +58,7 @@ func trimAttachment(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
-	return &storagev1.VolumeAttachment{ObjectMeta: TrimMeta(va.ObjectMeta), Spec: va.Spec, Status: storagev1.VolumeAttachmentStatus{
+	return &storagev1.VolumeAttachment{ObjectMeta: trimMeta(va.ObjectMeta), Spec: va.Spec, Status: storagev1.VolumeAttachmentStatus{
 		AttachError: trimVolumeError(va.Status.AttachError), DetachError: trimVolumeError(va.Status.DetachError)}}, nil
 }
 
@@ -74,6 +74,6 @@ func trimClaim(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
-	return &coordinationv1.Lease{ObjectMeta: TrimMeta(l.ObjectMeta), Spec: coordinationv1.LeaseSpec{
+	return &coordinationv1.Lease{ObjectMeta: trimMeta(l.ObjectMeta), Spec: coordinationv1.LeaseSpec{
 		HolderIdentity: l.Spec.HolderIdentity, LeaseDurationSeconds: l.Spec.LeaseDurationSeconds, RenewTime: l.Spec.RenewTime, AcquireTime: l.Spec.AcquireTime}}, nil
 }

@@ -13,11 +13,11 @@ type Unreadable struct {
 	Err error
 }
 
-// UnreadableError lists the objects that did not decode. The others are returned with it.
-type UnreadableError struct{ Objects []Unreadable }
+// unreadableError lists the objects that did not decode. The others are returned with it.
+type unreadableError struct{ Objects []Unreadable }
 
 // Error describes the first object's error.
-func (e *UnreadableError) Error() string {
+func (e *unreadableError) Error() string {
 	if more := len(e.Objects) - 1; more > 0 {
 		return fmt.Sprintf("%v, and %d more cannot be read", e.Objects[0].Err, more)
 	}
@@ -25,12 +25,12 @@ func (e *UnreadableError) Error() string {
 }
 
 // Unwrap returns the first object's error.
-func (e *UnreadableError) Unwrap() error { return e.Objects[0].Err }
+func (e *unreadableError) Unwrap() error { return e.Objects[0].Err }
 
 // SplitUnreadable returns the objects of an *unreadableError and a nil error, so that they do not block
 // the readable ones. It passes other errors on.
 func SplitUnreadable(err error) ([]Unreadable, error) {
-	if e, ok := errors.AsType[*UnreadableError](err); ok {
+	if e, ok := errors.AsType[*unreadableError](err); ok {
 		return e.Objects, nil
 	}
 	return nil, err

@@ -124,7 +124,7 @@ func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.P
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
 	begin := a.Clock.Now()
-	r, deliver := a.askOrInspect(ctx, node, p, w, inspector)
+	r, deliver := a.readOrInspect(ctx, node, p, w, inspector)
 	if r.Failure.Throttled && skipped() {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}

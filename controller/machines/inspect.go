@@ -68,8 +68,8 @@ func (a *Prober) inspector(path pathOf) chan inspection {
 	return nil
 }
 
-// askOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
-func (a *Prober) askOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
+// readOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
+func (a *Prober) readOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
 	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
 	if inspector == nil {
 		return a.askAndTest(ctx, node, w), nil

@@ -152,7 +152,7 @@ func (m *Store) deleted(fm *machineStub) {
 	}
 	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		m.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
-		m.prober.Memory.Paths.BelieveChassis(fm.Name)
+		m.prober.Memory.Paths.ClearChassisOn(fm.Name)
 		m.prober.ScheduleCheck(fm.Name, 0)
 		m.prober.Wake(fm.Name)
 	}

@@ -43,7 +43,7 @@ type Bounded = sender.Bounded
 // responses, because most Shoutrrr services use it. Holders of the previous client keep it, so the
 // watches of a client for an API server without TLS are not cut off.
 func BoundDefaultClient() {
-	http.DefaultClient = &http.Client{Timeout: AttemptTimeout, Transport: Bounded{Most: 8 << 20}}
+	http.DefaultClient = &http.Client{Timeout: AttemptTimeout, Transport: Bounded{MaxBytes: 8 << 20}}
 }
 
 // destination is a channel's sender, and how to use it.

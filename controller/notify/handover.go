@@ -21,8 +21,8 @@ import (
 // channelRecord is what the next leader needs to know about a channel. Cases do not show what was
 // sent, and may be deleted while there is no leader.
 type channelRecord struct {
-	// Lately holds the IDs of recent deliveries.
-	Lately []string `json:"lately,omitempty"`
+	// Recent holds the IDs of recent deliveries.
+	Recent []string `json:"lately,omitempty"`
 	// Open maps each case with an open alert to its node.
 	Open map[string]string `json:"open,omitempty"`
 	// Queued has those of them with a page that is not delivered yet.
@@ -37,8 +37,8 @@ type channelRecord struct {
 	Unpaged map[string]bool `json:"unpaged,omitempty"`
 	// MachineAlerts replaces Machines for an Alertmanager.
 	MachineAlerts map[string]machineAlert `json:"machineAlerts,omitempty"`
-	// Ill maps each node that was reported as degraded to the reason.
-	Ill map[string]fencing.Reason `json:"ill,omitempty"`
+	// Degraded maps each node that was reported as degraded to the reason.
+	Degraded map[string]fencing.Reason `json:"ill,omitempty"`
 	// Storm is when the current storm was last reported.
 	Storm time.Time `json:"storm,omitzero"`
 	// Fails and Misses are the channel's health.
@@ -98,10 +98,10 @@ func (n *Notifier) Resume(record []byte) {
 			n.resumeOutage(name, before.Fails)
 			continue
 		}
-		if alerts := len(before.Open) + len(before.Machines) + len(before.Ill); alerts > 0 {
+		if alerts := len(before.Open) + len(before.Machines) + len(before.Degraded); alerts > 0 {
 			n.s.Log.Warn("a channel was removed from the configuration while there was no leader; if it was a pager, close its open alerts manually", zap.String("channel", name), zap.Int("alerts", alerts))
 		}
-		if before.Fails != nil && before.Fails.Told {
+		if before.Fails != nil && before.Fails.Escalated {
 			n.forget(name)
 		}
 	}
@@ -109,7 +109,7 @@ func (n *Notifier) Resume(record []byte) {
 
 // resumeOutage continues the warning about an outage, which would otherwise expire in Alertmanager. The caller holds n.mu.
 func (n *Notifier) resumeOutage(channel string, o *outage) {
-	if o == nil || !o.Told {
+	if o == nil || !o.Escalated {
 		return
 	}
 	notice := outageNotice(o.ChannelOutage)
@@ -155,7 +155,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 		if !clock.Sleep(term, settleAfter) {
 			return
 		}
-		n.settleIllness()
+		n.settleDegraded()
 		if stormy && !b.sawStorm() {
 			n.Notify(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 		}
@@ -196,14 +196,14 @@ func (n *Notifier) WarnedMachines() (nodes []string) {
 	return nodes
 }
 
-// settleIllness resolves the previous leader's alerts for nodes that are no longer degraded.
-func (n *Notifier) settleIllness() {
+// settleDegraded resolves the previous leader's alerts for nodes that are no longer degraded.
+func (n *Notifier) settleDegraded() {
 	over := fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonWell, Message: "it ended while nodefence had no leader"}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, w := range n.workers {
-		for node := range w.previous.Ill {
-			if !n.conditions.sawIllness(node) {
+		for node := range w.previous.Degraded {
+			if !n.conditions.sawDegraded(node) {
 				w.offer(message.OfDegraded(node, "", over), over.At)
 			}
 		}
@@ -305,7 +305,7 @@ func stillWarns(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
 	case isForecast(e):
 		return forecastEnd(kase, e).IsZero()
 	case e.Reason == fencing.ReasonStorageIntended:
-		return kase.Storage.Stands()
+		return kase.Storage.MayBeInEffect()
 	}
 	return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero()
 }
@@ -313,7 +313,7 @@ func stillWarns(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
 // replay queues a notice, and keeps the case's own notices from repeating it.
 func (w *worker) replay(v keyedView, now time.Time) {
 	w.push(v, false, now)
-	w.previous.Lately = append(w.previous.Lately, deliveryID(v.Case, fencing.Reason(v.Reason), v.At))
+	w.previous.Recent = append(w.previous.Recent, deliveryID(v.Case, fencing.Reason(v.Reason), v.At))
 }
 
 // maxDeliveries bounds channelRecord.Recent. A new leader repeats the deliveries beyond it.
@@ -341,9 +341,9 @@ func (q *queue) recordDelivery(it *item) {
 	case v.Kind == message.Storm:
 		q.storm = v.At
 	case v.Kind == message.Illness && v.Over:
-		delete(q.ill, v.Node)
+		delete(q.degraded, v.Node)
 	case v.Kind == message.Illness:
-		q.ill[v.Node] = fencing.Reason(v.Reason)
+		q.degraded[v.Node] = fencing.Reason(v.Reason)
 	case v.Kind == message.Machine && v.Over:
 		delete(q.machines, machineOf(v))
 		delete(q.unpaged, machineOf(v))
@@ -358,10 +358,10 @@ func (q *queue) record(now time.Time) channelRecord {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
-	s := channelRecord{Open: map[string]string{}, Critical: map[string]criticalRecord{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
+	s := channelRecord{Open: map[string]string{}, Critical: map[string]criticalRecord{}, Machines: maps.Clone(q.machines), Degraded: maps.Clone(q.degraded), Storm: q.storm}
 	s.Unpaged, s.Queued = maps.Clone(q.unpaged), map[string]bool{}
 	for _, d := range q.delivered {
-		s.Lately = append(s.Lately, d.id)
+		s.Recent = append(s.Recent, d.id)
 	}
 	for _, it := range q.items {
 		switch v := it.view; {
@@ -380,7 +380,7 @@ func (q *queue) resume(before channelRecord) {
 	defer q.mu.Unlock()
 	maps.Copy(q.machines, before.Machines)
 	maps.Copy(q.unpaged, before.Unpaged)
-	maps.Copy(q.ill, before.Ill)
+	maps.Copy(q.degraded, before.Degraded)
 	q.storm = before.Storm
 }
 
@@ -394,13 +394,13 @@ func (w *worker) sentBefore(n *message.Notice) bool {
 		return same && !escalated
 	}
 	if n.Kind == message.Illness {
-		same := w.previous.Ill[n.Node] == n.Entry.Reason
-		delete(w.previous.Ill, n.Node)
+		same := w.previous.Degraded[n.Node] == n.Entry.Reason
+		delete(w.previous.Degraded, n.Node)
 		return same
 	}
 	about := n.Case.Name
 	if n.Kind == message.Workload {
 		about = n.View("").Key
 	}
-	return n.Resumed && slices.Contains(w.previous.Lately, deliveryID(about, n.Entry.Reason, n.Entry.At))
+	return n.Resumed && slices.Contains(w.previous.Recent, deliveryID(about, n.Entry.Reason, n.Entry.At))
 }

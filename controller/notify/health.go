@@ -32,10 +32,10 @@ type outage struct {
 	message.ChannelOutage
 	// Lost counts the messages dropped during the outage.
 	Lost int `json:"lost,omitempty"`
-	// Told is set once the other channels have reported it. ReportedAt is the last call of
+	// Escalated is set once the other channels have reported it. ReportedAt is the last call of
 	// Settings.Trouble.
-	Told bool      `json:"told,omitempty"`
-	Said time.Time `json:"said,omitzero"`
+	Escalated  bool      `json:"told,omitempty"`
+	ReportedAt time.Time `json:"said,omitzero"`
 }
 
 // get returns copies.
@@ -77,10 +77,10 @@ func updateOutage(t **outage, o message.ChannelOutage) (report bool) {
 	}
 	o.Since = (*t).Since
 	(*t).ChannelOutage = o
-	if !(*t).Said.IsZero() && o.Tried.Sub((*t).Said) < reportEvery {
+	if !(*t).ReportedAt.IsZero() && o.Tried.Sub((*t).ReportedAt) < reportEvery {
 		return false
 	}
-	(*t).Said = o.Tried
+	(*t).ReportedAt = o.Tried
 	return true
 }
 
@@ -90,8 +90,8 @@ func (s *health) fail(o message.ChannelOutage, escalateAfter time.Duration) (rep
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	report = updateOutage(&s.failing, o)
-	escalate = !s.failing.Told && o.Tried.Sub(s.failing.Since) >= escalateAfter
-	s.failing.Told = s.failing.Told || escalate
+	escalate = !s.failing.Escalated && o.Tried.Sub(s.failing.Since) >= escalateAfter
+	s.failing.Escalated = s.failing.Escalated || escalate
 	return report, escalate
 }
 
@@ -136,7 +136,7 @@ func (w *worker) recovered() {
 	}
 	w.s.Log.Info("the notification channel has recovered", zap.String("channel", w.ch.Name))
 	w.s.Trouble(true, fmt.Sprintf("notifications to channel %q are working again", w.ch.Name))
-	if before.Told {
+	if before.Escalated {
 		w.notifyOthers(message.OfChannel(w.ch.Name, "", w.s.Now()))
 	}
 }

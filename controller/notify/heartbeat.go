@@ -33,7 +33,7 @@ func (n *Notifier) SendHeartbeat(ctx context.Context) {
 		h = n.s.Heartbeat()
 	}
 	if h == (config.Heartbeat{}) {
-		if before := n.heartbeat.end(); before != nil && before.Told {
+		if before := n.heartbeat.end(); before != nil && before.Escalated {
 			n.Notify(message.OfRemoved(message.HeartbeatChannel, n.s.Now()))
 		}
 		return
@@ -73,7 +73,7 @@ func (n *Notifier) heartbeatArrived() {
 		return
 	}
 	n.s.Trouble(true, "heartbeats to the dead man's switch are working again")
-	if before.Told {
+	if before.Escalated {
 		n.Notify(message.OfChannel(message.HeartbeatChannel, "", n.s.Now()))
 	}
 }

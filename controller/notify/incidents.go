@@ -68,7 +68,7 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 	}
 	ringing := slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool { return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero() })
 	warns := (blocked && hold.Reason != fencing.ReasonFlapping) || downAfterStorm(kase)
-	if !warns && !ringing && len(forecasts) == 0 && !kase.Storage.Stands() {
+	if !warns && !ringing && len(forecasts) == 0 && !kase.Storage.MayBeInEffect() {
 		w.queue.resolve(subject, subject, now)
 	}
 	if !blocked && slices.ContainsFunc(kase.Timeline, message.IsHold) { // A case may continue its predecessor's alert before its own first hold.

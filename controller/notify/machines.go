@@ -69,7 +69,7 @@ func (w *worker) failsToReport(name string) bool {
 	failing, _ := w.health.get()
 	w.queue.mu.Lock()
 	defer w.queue.mu.Unlock()
-	return w.ch.Kind != config.Alertmanager && failing != nil && failing.Told && w.queue.machines[name] == ""
+	return w.ch.Kind != config.Alertmanager && failing != nil && failing.Escalated && w.queue.machines[name] == ""
 }
 
 // warns reports whether a subject has an active warning.

@@ -60,15 +60,15 @@ type queue struct {
 	open      map[string]map[string]message.View
 	delivered []delivery
 	// machines, unpaged, storm and degraded become the fields of the same names in channelRecord.
-	machines, ill map[string]fencing.Reason
-	unpaged       map[string]bool
-	storm         time.Time
+	machines, degraded map[string]fencing.Reason
+	unpaged            map[string]bool
+	storm              time.Time
 }
 
 func newQueue() *queue {
 	return &queue{
 		urgent: make(chan struct{}, 1), open: map[string]map[string]message.View{},
-		machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{}, unpaged: map[string]bool{},
+		machines: map[string]fencing.Reason{}, degraded: map[string]fencing.Reason{}, unpaged: map[string]bool{},
 	}
 }
 

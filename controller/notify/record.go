@@ -38,7 +38,7 @@ func pack(all map[string]channelRecord) []byte {
 	for limit := 1 << 20; ; limit /= 2 {
 		for name, s := range all {
 			s.Open, s.Machines = firstKeys(s.Open, limit), firstKeys(s.Machines, limit)
-			s.Ill, s.Critical = firstKeys(s.Ill, limit), firstKeys(s.Critical, limit)
+			s.Degraded, s.Critical = firstKeys(s.Degraded, limit), firstKeys(s.Critical, limit)
 			s.MachineAlerts = firstKeys(s.MachineAlerts, limit)
 			s.Unpaged = firstKeys(s.Unpaged, limit)
 			s.Paged, s.Queued = firstKeys(s.Paged, limit), firstKeys(s.Queued, limit)

@@ -59,7 +59,7 @@ func TestStuckIsRoutedLikeAHold(t *testing.T) {
 		"another reason": {config.Channel{Reasons: []fencing.Reason{fencing.ReasonPoweredOn}}, false},
 		"owners":         {config.Channel{Namespaces: []string{"shop"}}, false},
 	} {
-		if tt.ch.Wants(warning) != tt.want || tt.ch.Wants(end) != tt.want || tt.ch.Began(end) != tt.want {
+		if tt.ch.Wants(warning) != tt.want || tt.ch.Wants(end) != tt.want || tt.ch.MayHaveNotified(end) != tt.want {
 			t.Errorf("%s: the channel's answers are not all %t", name, tt.want)
 		}
 	}

@@ -92,7 +92,7 @@ func useDefaultTransport(s *notify.Settings) {
 type overDefaultTransport struct{}
 
 func (overDefaultTransport) Do(ctx context.Context, r providers.Request) (providers.Response, error) {
-	return sender.Do(ctx, notify.Bounded{Next: http.DefaultTransport, Most: providers.DefaultMaxBody}, r)
+	return sender.Do(ctx, notify.Bounded{Next: http.DefaultTransport, MaxBytes: providers.DefaultMaxBody}, r)
 }
 
 func (overDefaultTransport) Close() {}

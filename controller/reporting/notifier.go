@@ -48,8 +48,8 @@ const (
 
 // sentRecord is the stored record, and the earliest time of the next write.
 type sentRecord struct {
-	told, eventsFrom string
-	next             time.Time
+	notified, eventsFrom string
+	next                 time.Time
 }
 
 // Resume loads the previous leader's record. On failure, notifications are repeated rather than
@@ -63,10 +63,10 @@ func (r *Reporter) Resume(ctx context.Context) {
 	case err != nil:
 		r.Log.Warn("failed to read which notifications and Events were sent; some notifications may be repeated, and some Events may be missing", zap.Error(err))
 	default:
-		r.sent = sentRecord{told: l.Annotations[SentAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
+		r.sent = sentRecord{notified: l.Annotations[SentAnnotation], eventsFrom: l.Annotations[eventsFromAnnotation]}
 		r.backlog.resumeFrom, _ = time.Parse(time.RFC3339, r.sent.eventsFrom) // Anything else counts as none.
 		if rec, ok := r.Notifier.(recorder); ok {
-			rec.Resume([]byte(r.sent.told))
+			rec.Resume([]byte(r.sent.notified))
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (r *Reporter) Record(ctx context.Context) {
 	now := r.sent
 	now.eventsFrom = r.backlog.oldest()
 	if rec, ok := r.Notifier.(recorder); ok {
-		now.told = string(rec.Record())
+		now.notified = string(rec.Record())
 	}
 	if now == r.sent {
 		return
@@ -106,12 +106,12 @@ func (r *Reporter) Record(ctx context.Context) {
 		r.RetryLog.Warn("failed to record which notifications and Events were sent; a new leader may repeat them", zap.Error(err))
 		return
 	}
-	r.sent.told, r.sent.eventsFrom = now.told, now.eventsFrom
+	r.sent.notified, r.sent.eventsFrom = now.notified, now.eventsFrom
 }
 
 func (r *Reporter) writeSent(ctx context.Context, sent sentRecord) error {
 	return term.ChangeLease(ctx, r.Leases, types.NamespacedName{Namespace: r.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
-		metav1.SetMetaDataAnnotation(&l.ObjectMeta, SentAnnotation, sent.told)
+		metav1.SetMetaDataAnnotation(&l.ObjectMeta, SentAnnotation, sent.notified)
 		delete(l.Annotations, eventsFromAnnotation)
 		if sent.eventsFrom != "" {
 			l.Annotations[eventsFromAnnotation] = sent.eventsFrom

@@ -12,12 +12,12 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// GetCertificate supplies the certificate for a TLS handshake.
-type GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+// certificateSource supplies the certificate for a TLS handshake.
+type certificateSource func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-// SelfSigned generates an unverifiable certificate. It protects tokens from eavesdropping, but not
+// selfSigned generates an unverifiable certificate. It protects tokens from eavesdropping, but not
 // from an impersonated server.
-func SelfSigned(host string) (GetCertificate, error) {
+func selfSigned(host string) (certificateSource, error) {
 	const longerThanAnyProcess = 10 * 365 * 24 * time.Hour
 	crt, key, err := cert.GenerateSelfSignedCertKeyWithOptions(cert.SelfSignedCertKeyOptions{Host: host, MaxAge: longerThanAnyProcess})
 	if err != nil {
@@ -45,9 +45,9 @@ type keyPairFiles struct {
 	lastError string
 }
 
-// FromFiles loads a certificate and key, and reloads them periodically. If a reload fails, the
+// certificateFromFiles loads a certificate and key, and reloads them periodically. If a reload fails, the
 // previous pair stays in use.
-func FromFiles(certificate, key string, log *zap.Logger) (GetCertificate, error) {
+func certificateFromFiles(certificate, key string, log *zap.Logger) (certificateSource, error) {
 	f := &keyPairFiles{certificate: certificate, key: key, log: log}
 	if err := f.load(time.Now()); err != nil {
 		return nil, err

@@ -114,7 +114,7 @@ func serve(t *testing.T, o Options) *testSite {
 	if s.Site, err = Listen(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if g, ok := s.handler.(*Gate); ok && g.Reviewer != nil {
+	if g, ok := s.handler.(*gate); ok && g.Reviewer != nil {
 		g.Reviewer.deadline = time.Minute
 	}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the certificate verifies nothing

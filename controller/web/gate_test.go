@@ -164,9 +164,9 @@ func TestReviewFailsClosed(t *testing.T) {
 	}
 }
 
-func reviewerOf(t *testing.T, s *testSite) *Reviewer {
+func reviewerOf(t *testing.T, s *testSite) *reviewer {
 	t.Helper()
-	g, ok := s.handler.(*Gate)
+	g, ok := s.handler.(*gate)
 	if !ok {
 		t.Fatalf("the handler is a %T, want a *Gate", s.handler)
 	}

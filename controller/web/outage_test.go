@@ -24,7 +24,7 @@ func TestMetricsStayReachableWhileReviewsFail(t *testing.T) {
 		}
 		return failing.Load() || revoked.Load()
 	}
-	r, err := NewReviewer(&rest.Config{Host: api.URL})
+	r, err := newReviewer(&rest.Config{Host: api.URL})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,15 +35,15 @@ func TestMetricsStayReachableWhileReviewsFail(t *testing.T) {
 		name             string
 		after            time.Duration
 		failing, revoked bool
-		want             Answer
+		want             reviewResult
 	}{
-		{"an unknown scraper in an outage", 0, true, false, NotAsked},
-		{"the first review", 0, false, false, Permitted},
-		{"a known scraper in an outage", 2 * permitTTL, true, false, Permitted},
-		{"after a long outage", scraperTTL, true, false, NotAsked},
-		{"the next review", 0, false, false, Permitted},
-		{"a revoked token", 2 * permitTTL, false, true, Unknown},
-		{"a revoked token in an outage", 0, true, true, NotAsked},
+		{"an unknown scraper in an outage", 0, true, false, notReviewed},
+		{"the first review", 0, false, false, permitted},
+		{"a known scraper in an outage", 2 * permitTTL, true, false, permitted},
+		{"after a long outage", scraperTTL, true, false, notReviewed},
+		{"the next review", 0, false, false, permitted},
+		{"a revoked token", 2 * permitTTL, false, true, unauthenticated},
+		{"a revoked token in an outage", 0, true, true, notReviewed},
 	} {
 		clock.Step(step.after)
 		failing.Store(step.failing)

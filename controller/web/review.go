@@ -60,23 +60,23 @@ func (q access) spec(user *authenticationv1.UserInfo) authorizationv1.SubjectAcc
 	return spec
 }
 
-// Answer is the result of a review.
-type Answer int
+// reviewResult is the result of a review.
+type reviewResult int
 
 // The results. The zero value denies access.
 const (
-	// NotAsked means that the review failed or was inconclusive.
-	NotAsked Answer = iota
-	// Unknown means that the token is not authenticated.
-	Unknown
-	// Forbidden means that the user lacks the permission.
-	Forbidden
-	// Permitted means that the user has the permission.
-	Permitted
+	// notReviewed means that the review failed or was inconclusive.
+	notReviewed reviewResult = iota
+	// unauthenticated means that the token is not authenticated.
+	unauthenticated
+	// forbidden means that the user lacks the permission.
+	forbidden
+	// permitted means that the user has the permission.
+	permitted
 )
 
-// Reviewer authenticates and authorizes tokens through the API server.
-type Reviewer struct {
+// reviewer authenticates and authorizes tokens through the API server.
+type reviewer struct {
 	tokens typedauthenticationv1.TokenReviewInterface
 	access typedauthorizationv1.SubjectAccessReviewInterface
 	// permits caches only successes, so a new permission applies immediately and invalid tokens
@@ -95,9 +95,9 @@ type permit struct {
 	access
 }
 
-// NewReviewer returns a reviewer with its own clients and rate limit, so that scrapes cannot delay
+// newReviewer returns a reviewer with its own clients and rate limit, so that scrapes cannot delay
 // fencing.
-func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
+func newReviewer(cluster *rest.Config) (*reviewer, error) {
 	cfg := rest.CopyConfig(cluster)
 	cfg.ContentType = runtime.ContentTypeJSON
 	cfg.QPS = -1
@@ -114,7 +114,7 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a client for access reviews: %w", err)
 	}
-	return &Reviewer{
+	return &reviewer{
 		tokens: authentication.TokenReviews(), access: authorization.SubjectAccessReviews(),
 		scrapers: cache.NewLRUExpireCache(maxPermits), permits: cache.NewLRUExpireCache(maxPermits), limit: flowcontrol.NewTokenBucketRateLimiter(reviewsPerSecond, reviewBurst),
 		deadline: reviewDeadline,
@@ -123,33 +123,33 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 
 // Review checks whether the token's user may access a path. An error comes with notReviewed and never
 // contains the token.
-func (r *Reviewer) Review(ctx context.Context, token, verb, path string) (Answer, error) {
+func (r *reviewer) Review(ctx context.Context, token, verb, path string) (reviewResult, error) {
 	return r.review(ctx, token, access{verb: verb, path: path})
 }
 
 // ReviewPods is like Review, for the permission to list pods in a namespace.
-func (r *Reviewer) ReviewPods(ctx context.Context, token, namespace string) (Answer, error) {
+func (r *reviewer) ReviewPods(ctx context.Context, token, namespace string) (reviewResult, error) {
 	return r.review(ctx, token, access{namespace: namespace})
 }
 
-func (r *Reviewer) review(ctx context.Context, token string, q access) (Answer, error) {
+func (r *reviewer) review(ctx context.Context, token string, q access) (reviewResult, error) {
 	key := permit{token: sha256.Sum256([]byte(token)), access: q}
 	if _, ok := r.permits.Get(key); ok {
-		return Permitted, nil
+		return permitted, nil
 	}
 	if !r.limit.TryAccept() {
-		return NotAsked, fmt.Errorf("rate limit exceeded: more than %d token reviews per second", reviewsPerSecond)
+		return notReviewed, fmt.Errorf("rate limit exceeded: more than %d token reviews per second", reviewsPerSecond)
 	}
-	answer, err := r.ask(ctx, token, q)
+	answer, err := r.requestReviews(ctx, token, q)
 	switch answer {
-	case Permitted:
+	case permitted:
 		r.permits.Add(key, true, permitTTL)
 		if q.path == "/metrics" {
 			r.scrapers.Add(key, true, scraperTTL)
 		}
-	case NotAsked:
+	case notReviewed:
 		if _, known := r.scrapers.Get(key); known && ctx.Err() == nil { // A client must not be able to cause the failure.
-			return Permitted, nil
+			return permitted, nil
 		}
 	default:
 		r.scrapers.Remove(key)
@@ -157,29 +157,29 @@ func (r *Reviewer) review(ctx context.Context, token string, q access) (Answer, 
 	return answer, err
 }
 
-// ask has the API server review the token and the permission.
-func (r *Reviewer) ask(ctx context.Context, token string, q access) (Answer, error) {
+// requestReviews has the API server review the token and the permission.
+func (r *reviewer) requestReviews(ctx context.Context, token string, q access) (reviewResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.deadline)
 	defer cancel()
 	user, err := r.authenticate(ctx, token)
 	if err != nil {
-		return NotAsked, err
+		return notReviewed, err
 	}
 	if user == nil {
-		return Unknown, nil
+		return unauthenticated, nil
 	}
 	allowed, err := r.authorize(ctx, user, q)
 	if err != nil {
-		return NotAsked, err
+		return notReviewed, err
 	}
 	if !allowed {
-		return Forbidden, nil
+		return forbidden, nil
 	}
-	return Permitted, nil
+	return permitted, nil
 }
 
 // authenticate returns the token's user, or nil if the token is invalid.
-func (r *Reviewer) authenticate(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
+func (r *reviewer) authenticate(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
 	review, err := r.tokens.Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	switch {
 	case err != nil:
@@ -193,7 +193,7 @@ func (r *Reviewer) authenticate(ctx context.Context, token string) (*authenticat
 }
 
 // authorize reports whether the user has the permission.
-func (r *Reviewer) authorize(ctx context.Context, user *authenticationv1.UserInfo, q access) (bool, error) {
+func (r *reviewer) authorize(ctx context.Context, user *authenticationv1.UserInfo, q access) (bool, error) {
 	sent := q.spec(user)
 	review, err := r.access.Create(ctx, &authorizationv1.SubjectAccessReview{Spec: sent}, metav1.CreateOptions{})
 	if err != nil {

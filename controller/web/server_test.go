@@ -49,7 +49,7 @@ func nameOf(t *testing.T, c *tls.Certificate) string {
 func TestCertificateIsReadAgain(t *testing.T) {
 	crt, key := filepath.Join(t.TempDir(), "tls.crt"), filepath.Join(t.TempDir(), "tls.key")
 	core, logs := observer.New(zap.InfoLevel)
-	if _, err := FromFiles(crt, key, zap.New(core)); err == nil {
+	if _, err := certificateFromFiles(crt, key, zap.New(core)); err == nil {
 		t.Error("got no error for missing files")
 	}
 	writeKeyPair(t, crt, key, "first")

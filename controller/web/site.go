@@ -17,7 +17,7 @@ import (
 type Site struct {
 	listener    net.Listener
 	handler     http.Handler
-	certificate GetCertificate // nil for plain HTTP
+	certificate certificateSource // nil for plain HTTP
 	log         *zap.Logger
 }
 
@@ -49,11 +49,11 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	if (o.CertFile == "") != (o.KeyFile == "") {
 		return nil, errors.New("the TLS certificate and key must be set together; specify both files or neither")
 	}
-	r, err := NewReviewer(o.Cluster)
+	r, err := newReviewer(o.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	g := &Gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
+	g := &gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
 	address, err := net.ResolveTCPAddr("tcp", o.Address)
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	s := &Site{handler: g, log: o.Log}
 	switch {
 	case o.CertFile != "":
-		s.certificate, err = FromFiles(o.CertFile, o.KeyFile, o.Log)
+		s.certificate, err = certificateFromFiles(o.CertFile, o.KeyFile, o.Log)
 	case !local:
 		s.certificate, err = selfSignedForHost()
 	}
@@ -78,12 +78,12 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	return s, s.open(ctx, address)
 }
 
-func selfSignedForHost() (GetCertificate, error) {
+func selfSignedForHost() (certificateSource, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return nil, fmt.Errorf("generate a certificate: %w", err)
 	}
-	return SelfSigned(host)
+	return selfSigned(host)
 }
 
 // ListenProfiles opens an address for pprof. It requires a loopback address, because profiles

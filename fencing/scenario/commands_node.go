@@ -84,7 +84,7 @@ func (w *World) cmdNode(a *args) {
 		}
 	}
 	if by := ""; a.string("ordered", &by) {
-		w.orders = append(w.orders, fencing.DetectorRequest{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
+		w.detectorRequests = append(w.detectorRequests, fencing.DetectorRequest{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
 	}
 	if a.string("renamed", &w.successor.Node) {
 		w.stopKubelet()
@@ -107,7 +107,7 @@ func (w *World) cmdNode(a *args) {
 	case "unclaimed":
 		w.node.Claims = nil
 	case "unordered":
-		w.orders = nil
+		w.detectorRequests = nil
 	case "shutting-down": // The kubelet terminates the pods, and reports NotReady meanwhile.
 		w.node.ShuttingDown = true
 		w.machine.ready = fencing.ReadyFalse

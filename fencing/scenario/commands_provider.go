@@ -96,7 +96,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	case "":
 	case "restarts": // Unreachable at first, then Off until it has read the real state.
 		b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "simulated failure"}
-		b.awakeSince, b.wakesUntil = w.now, w.now.Add(away+wakes)
+		b.upSince, b.wakesUntil = w.now, w.now.Add(away+wakes)
 		provider, until := b.provider, b.wakesUntil
 		w.at(w.now.Add(away), "the BMC is back", nil, func(w *World) {
 			if b := w.providerNamed(provider); !b.wakesUntil.After(until) { // Otherwise it is restarting again.

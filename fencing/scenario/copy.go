@@ -36,18 +36,18 @@ type Facts struct {
 	// Now is the simulated time.
 	Now time.Time
 	// Power is the machine's real power state. KubeletAlive is true while its kubelet runs.
-	Power  fencing.PowerState
-	Speaks bool
+	Power        fencing.PowerState
+	KubeletAlive bool
 	// Node is the Node object.
 	Node fencing.NodeFacts
 	// Case is the node's stored case.
 	Case fencing.Case
 	// Down is true while there is no leader.
 	Down bool
-	// TellsRestarts is true if a provider reports the machine's last reset time.
-	TellsRestarts bool
-	// Wrong lists the safety violations so far.
-	Wrong []string
+	// ReportsRestarts is true if a provider reports the machine's last reset time.
+	ReportsRestarts bool
+	// Violations lists the safety violations so far.
+	Violations []string
 }
 
 // Nodes returns the scenario's nodes, in the order in which they were added.
@@ -60,6 +60,6 @@ func (w *World) Pass(limit time.Duration, wanted func(Facts) bool) {
 
 // Facts returns the node's current state.
 func (w *World) Facts() Facts {
-	return Facts{Now: w.now, Power: w.machine.power, Speaks: w.machine.alive, Node: w.node, Case: w.ctl.stored, Down: w.ctl.down,
-		TellsRestarts: slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.lastReset }), Wrong: w.violations}
+	return Facts{Now: w.now, Power: w.machine.power, KubeletAlive: w.machine.alive, Node: w.node, Case: w.ctl.stored, Down: w.ctl.down,
+		ReportsRestarts: slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.lastReset }), Violations: w.violations}
 }

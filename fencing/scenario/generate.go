@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Draw generates a scenario from a seed: about half an hour of faults on one node, followed by
+// generate generates a scenario from a seed: about half an hour of faults on one node, followed by
 // their repair. The result is deterministic.
-func Draw(seed uint64) string {
+func generate(seed uint64) string {
 	d := &generator{random: rand.New(rand.NewPCG(seed, 1)), on: true, kubeletRunning: true}
 	d.addLine("# Generated from seed %d.", seed)
 	d.addLine("transcript verdicts=false")
@@ -104,7 +104,7 @@ func (d *generator) repairAll() {
 // and any safety violations, including a taint or case that remains after the repair.
 func Play(seed uint64) (file string, violations []string, err error) {
 	var out strings.Builder
-	steps, err := Parse(strings.NewReader(Draw(seed)))
+	steps, err := Parse(strings.NewReader(generate(seed)))
 	if err != nil {
 		return "", nil, err
 	}

@@ -53,8 +53,8 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 		w.violation("S5", "the node is %s while it is paused", what)
 	}
 	claimed := slices.ContainsFunc(w.node.Claims, func(cl fencing.Claim) bool {
-		asks := slices.ContainsFunc(w.orders, func(o fencing.DetectorRequest) bool { return o.Holder != "" && o.Holder == cl.Holder })
-		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.orders, func(o fencing.DetectorRequest) bool { return o.CurrentStep })
+		asks := slices.ContainsFunc(w.detectorRequests, func(o fencing.DetectorRequest) bool { return o.Holder != "" && o.Holder == cl.Holder })
+		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.detectorRequests, func(o fencing.DetectorRequest) bool { return o.CurrentStep })
 		// An autoscaler only deletes the machine, so it does not delay the failover of one that is proved off.
 		deletes := slices.Contains([]string{"cluster-autoscaler", "karpenter", "karpenter-before-v1"}, cl.By)
 		if deletes && c.State == fencing.Tainting && c.Verdict.Kind == fencing.VerdictOff && c.Verdict.Reason != fencing.ReasonConfirmedOff {

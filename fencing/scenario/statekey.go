@@ -124,7 +124,7 @@ func (k *keyMaker) ofMachine(w *World) {
 	}
 	if w.policy.PowerOffWhenBroken {
 		k.booleans(w.health.ReadyBootID == w.node.BootID)
-		k.times(w.trouble.EndedAt, w.liveStopAt)
+		k.times(w.lastUnhealthy.EndedAt, w.liveStopAt)
 	}
 	for _, b := range w.providers {
 		k.numbers(int(b.failure.Kind), len(b.forcedStates), int(b.powerOff.Kind), int(b.powerOn.Kind))
@@ -134,14 +134,14 @@ func (k *keyMaker) ofMachine(w *World) {
 		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.ReportsRestarts, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
 		k.booleans(b.record.Contradicted, b.record.OffSince.IsZero(), b.record.TroubleAt.IsZero(), b.record.Retry.Since.IsZero())
-		k.times(b.wakesUntil, b.awakeSince)
+		k.times(b.wakesUntil, b.upSince)
 	}
 }
 
 func (k *keyMaker) ofCluster(w *World) {
 	n := &w.node
 	c := &w.ctl
-	k.booleans(n.Exists, n.UID == c.stored.NodeUID, n.BootID == c.stored.BootID, n.Paused != "", n.Cordoned, n.ShuttingDown, len(n.Claims) > 0, len(w.orders) > 0,
+	k.booleans(n.Exists, n.UID == c.stored.NodeUID, n.BootID == c.stored.BootID, n.Paused != "", n.Cordoned, n.ShuttingDown, len(n.Claims) > 0, len(w.detectorRequests) > 0,
 		n.Taint.Present, n.Taint.Case == "", n.Taint.Case == c.stored.Name, n.Taint.Removed == "", w.lease.Exists, w.lease.RenewedAt.Equal(c.stored.LeaseRenewedAt),
 		w.work.Known, w.stuck, w.refuses, w.taintContested, c.down, c.fencing, c.powerOff != nil, c.powerOn != nil, c.written)
 	k.numbers(int(n.Ready), len(w.work.Leaving), len(w.work.Attachments), len(w.requests), int(c.crashOn), w.cluster.NotReady)

@@ -25,13 +25,13 @@ const renewBefore = 5 * time.Minute
 // regardless of deadlines, and some cache nothing, so login serializes them with a cancellable
 // lock.
 type login struct {
-	secret string
-	make   func(policy.ClientOptions) (azcore.TokenCredential, error)
-	opts   policy.ClientOptions
-	lock   chan struct{} // full while held; guards the fields below
-	cred   azcore.TokenCredential
-	net    *errorRecorder
-	token  azcore.AccessToken
+	secret        string
+	newCredential func(policy.ClientOptions) (azcore.TokenCredential, error)
+	opts          policy.ClientOptions
+	lock          chan struct{} // full while held; guards the fields below
+	cred          azcore.TokenCredential
+	net           *errorRecorder
+	token         azcore.AccessToken
 }
 
 // loginCache contains the login of each identity in use, by username.
@@ -50,10 +50,10 @@ func (l *loginCache) of(c providers.Credentials) *login {
 	if known := l.known[c.Username]; known != nil && known.secret == c.Password {
 		return known
 	}
-	made := &login{secret: c.Password, lock: make(chan struct{}, 1), net: &errorRecorder{to: l.send}, make: l.ambient}
+	made := &login{secret: c.Password, lock: make(chan struct{}, 1), net: &errorRecorder{to: l.send}, newCredential: l.ambient}
 	made.opts = clientOptions(l.opts, made.net)
 	if c.Username != "" {
-		made.make = func(o policy.ClientOptions) (azcore.TokenCredential, error) {
+		made.newCredential = func(o policy.ClientOptions) (azcore.TokenCredential, error) {
 			return azidentity.NewClientSecretCredential(l.opts.Tenant, c.Username, c.Password, &azidentity.ClientSecretCredentialOptions{
 				ClientOptions: o, DisableInstanceDiscovery: l.opts.Authority != "",
 			})
@@ -82,7 +82,7 @@ func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azc
 		return l.token, nil
 	}
 	if l.cred == nil {
-		cred, err := l.make(l.opts)
+		cred, err := l.newCredential(l.opts)
 		if err != nil {
 			return azcore.AccessToken{}, providers.Problemf(fencing.Misconfigured, "the Azure credentials cannot be used: %s", providers.WithoutSecrets(err.Error(), l.secret))
 		}
@@ -94,14 +94,14 @@ func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azc
 		if ctx.Err() != nil {
 			return azcore.AccessToken{}, ctx.Err()
 		}
-		return azcore.AccessToken{}, l.refused(err)
+		return azcore.AccessToken{}, l.explainError(err)
 	}
 	l.token = token
 	return token, nil
 }
 
-// refused converts a login error to a Problem.
-func (l *login) refused(err error) *providers.Problem {
+// explainError converts a login error to a Problem.
+func (l *login) explainError(err error) *providers.Problem {
 	var failed *azidentity.AuthenticationFailedError
 	switch {
 	case !errors.As(err, &failed):

@@ -24,7 +24,7 @@ func (s *session) adviceFor(kind fencing.FailureKind, err error) string {
 	if specific := redfishdoc.Advice([]byte(firstCause(err).Error())); specific != "" { // gofish's errors quote the response
 		return specific
 	}
-	if kind == fencing.NotFound && s.x.redfishDisabled() {
+	if kind == fencing.NotFound && s.proxy.redfishDisabled() {
 		return redfishdoc.EnableRedfish
 	}
 	return advice[kind]

@@ -31,8 +31,8 @@ type httpEndpoint struct {
 	address     string
 	fingerprint string
 
-	mu        sync.Mutex
-	questions []string
+	mu       sync.Mutex
+	requests []string
 }
 
 func serveHTTP(c *Capture) (endpoint, error) {
@@ -55,7 +55,7 @@ func serveHTTP(c *Capture) (endpoint, error) {
 func (e *httpEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	request := r.Method + " " + r.URL.EscapedPath()
 	e.mu.Lock()
-	e.questions = append(e.questions, request)
+	e.requests = append(e.requests, request)
 	e.mu.Unlock()
 	a, ok := e.answers[request]
 	if !ok {
@@ -106,7 +106,7 @@ func (e *httpEndpoint) machine() providers.Machine {
 func (e *httpEndpoint) asked() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.Clone(e.questions)
+	return slices.Clone(e.requests)
 }
 
 // Close stops the server immediately.

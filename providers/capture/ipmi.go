@@ -32,8 +32,8 @@ type ipmiEndpoint struct {
 	server  *server.Server
 	served  chan struct{}
 
-	mu        sync.Mutex
-	questions []string
+	mu       sync.Mutex
+	requests []string
 }
 
 func serveIPMI(c *Capture) (endpoint, error) {
@@ -80,7 +80,7 @@ func (e *ipmiEndpoint) answer(c types.Command) func(context.Context, *handlers.H
 			if !strings.HasSuffix(request, number) {
 				continue
 			}
-			e.note(request)
+			e.recordRequest(request)
 			code, data, err := a.bytes()
 			return data, code, err
 		}
@@ -97,10 +97,10 @@ func (a Answer) bytes() (types.CompletionCode, []byte, error) {
 	return types.CompletionCode(b[0]), b[1:], nil
 }
 
-func (e *ipmiEndpoint) note(request string) {
+func (e *ipmiEndpoint) recordRequest(request string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.questions = append(e.questions, request)
+	e.requests = append(e.requests, request)
 }
 
 // filteringConn drops the cipher suite proposals that the captured BMC ignored.
@@ -117,7 +117,7 @@ func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 		suite := proposedSuite(buf[:n])
 		request := fmt.Sprintf(openWithSuite, suite)
 		if suite != 0 {
-			e.note(request)
+			e.recordRequest(request)
 		}
 		if err != nil || !e.answers[request].Silent {
 			return n, from, err
@@ -142,7 +142,7 @@ func (e *ipmiEndpoint) machine() providers.Machine {
 func (e *ipmiEndpoint) asked() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.Clone(e.questions)
+	return slices.Clone(e.requests)
 }
 
 // Close stops the server.

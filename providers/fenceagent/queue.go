@@ -118,7 +118,7 @@ func (q *queue) giveUp(c *call) (skipped bool) {
 	if c.level == priority.Case || slices.Contains(q.running, c) {
 		return false
 	}
-	if q.free(c.level) > 0 {
+	if q.freeSlots(c.level) > 0 {
 		q.start(c)
 		return false
 	}
@@ -158,7 +158,7 @@ func (q *queue) dispatch() {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *call) bool { return !c.skippedAt.IsZero() && time.Since(c.skippedAt) > keepPlaceFor })
 	for level := priority.Case; level >= priority.Watch; level-- {
 		line := slices.DeleteFunc(slices.Clone(q.waiting), func(c *call) bool { return c.level != level })
-		served := min(len(line), q.free(level))
+		served := min(len(line), q.freeSlots(level))
 		for _, c := range line[:served] {
 			if c.skippedAt.IsZero() {
 				q.start(c)
@@ -170,8 +170,8 @@ func (q *queue) dispatch() {
 	}
 }
 
-// free returns the number of slots that calls of the level may take.
-func (q *queue) free(level priority.Level) int {
+// freeSlots returns the number of slots that calls of the level may take.
+func (q *queue) freeSlots(level priority.Level) int {
 	all, ofWatch := maxAgents-len(q.running), maxWatching
 	if level != priority.Watch {
 		return all

@@ -32,19 +32,19 @@ const (
 type cloud struct {
 	endpoint string
 	now      func() time.Time
-	budget   *providers.RateLimiter
+	limiter  *providers.RateLimiter
 	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 }
 
 func newCloud(endpoint string, transport *http.Transport, now func() time.Time) *cloud {
 	limiter := &providers.RateLimiter{PerSecond: callsPerSecond, Burst: callBurst}
-	return &cloud{endpoint: endpoint, now: now, budget: limiter, transport: transport}
+	return &cloud{endpoint: endpoint, now: now, limiter: limiter, transport: transport}
 }
 
 // get sends a GET within the rate limit. It returns when the successful request was sent.
 func (c *cloud) get(ctx context.Context, creds providers.Credentials, path string, into any) (resp *hcloud.Response, asked time.Time, err error) {
-	err = throttle.Do(ctx, c.budget, creds.Password, func() (err error) {
+	err = throttle.Do(ctx, c.limiter, creds.Password, func() (err error) {
 		resp, asked, err = c.call(ctx, creds, http.MethodGet, path, into)
 		return err
 	})

@@ -41,5 +41,5 @@ func (l *latency) roundTrip() time.Duration {
 	return slices.Min(l.recent)
 }
 
-// patience returns the least time to wait for a response.
-func (l *latency) patience() time.Duration { return l.roundTrip() * 5 / 4 }
+// minResponseWait returns the least time to wait for a response.
+func (l *latency) minResponseWait() time.Duration { return l.roundTrip() * 5 / 4 }

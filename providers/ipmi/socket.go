@@ -60,7 +60,7 @@ func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte,
 
 // firstWait returns the delay before the first retransmission.
 func (l *socket) firstWait() time.Duration {
-	return max(initialRetryWait, l.retryWait, l.latency.patience())
+	return max(initialRetryWait, l.retryWait, l.latency.minResponseWait())
 }
 
 // exchangeOnce is exchange for a packet that must not be repeated.

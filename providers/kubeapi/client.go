@@ -46,7 +46,7 @@ type Client struct {
 // reading is the state of one reading, whose requests are sequential. Its pauses are its own, because API Priority and
 // Fairness rejects single requests, not accounts.
 type reading struct {
-	budget providers.RateLimiter
+	limiter providers.RateLimiter
 	// askedAt is when the first successful request was sent.
 	askedAt time.Time
 }
@@ -59,7 +59,7 @@ func (c *Client) send(ctx context.Context, what string, call func() error) error
 	if c.reading == nil {
 		return Explain(what, call())
 	}
-	return throttle.Do(ctx, &c.reading.budget, "", func() error {
+	return throttle.Do(ctx, &c.reading.limiter, "", func() error {
 		sent := c.now()
 		err := call()
 		if err == nil && c.reading.askedAt.IsZero() {

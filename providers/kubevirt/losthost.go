@@ -39,8 +39,8 @@ type sighting struct {
 	target string
 }
 
-// sight returns what an instance on a responsive host node shows. Its status is only as recent as that node's heartbeat.
-func sight(v vm, i *vmi, host node, now time.Time) sighting {
+// newSighting returns what an instance on a responsive host node shows. Its status is only as recent as that node's heartbeat.
+func newSighting(v vm, i *vmi, host node, now time.Time) sighting {
 	s := sighting{
 		period:     period{timestamp(i.Metadata.CreationTimestamp), host.lastHeartbeat(now)},
 		machineUID: v.Metadata.UID, graceSeconds: ptr.Deref(i.Spec.GracePeriod, defaultGraceSeconds),

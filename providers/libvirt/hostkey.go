@@ -21,7 +21,7 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	switch {
 	case err != nil:
 		return "", "", err
-	case e.by != overSSH:
+	case e.transport != overSSH:
 		return "", "", errors.New("the address does not use SSH, so there is no host key")
 	}
 	ctx, cancel := providers.WithDefaultTimeout(ctx)

@@ -85,7 +85,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	}
 	for address, key := range o.HostKeys {
 		e, err := parseAddress(address, o.Socket)
-		if err != nil || e.by != overSSH || !keyForm.MatchString(key) {
+		if err != nil || e.transport != overSSH || !keyForm.MatchString(key) {
 			return o, errors.New("options.hostKeys: each entry must map an address such as qemu+ssh://kvm-1.example.com/system to the fingerprint that ssh-keygen -l prints, SHA256:…")
 		}
 	}
@@ -111,7 +111,7 @@ const (
 
 // endpoint is a parsed address.
 type endpoint struct {
-	by transport
+	transport transport
 	// host is host:port, or the socket's path.
 	host string
 	// uri is the URI that the daemon opens, such as qemu:///system.
@@ -145,31 +145,31 @@ func parseAddress(address, socket string) (endpoint, error) {
 	case u.RawQuery != "" || u.ForceQuery:
 		return endpoint{}, errors.New("the address has parameters (?…): use options.socket, keyFile and knownHostsFile instead")
 	}
-	e := endpoint{by: transport(scheme[2]), uri: scheme[1] + "://" + u.Path}
-	switch e.by {
+	e := endpoint{transport: transport(scheme[2]), uri: scheme[1] + "://" + u.Path}
+	switch e.transport {
 	case "":
-		e.by = overTLS
+		e.transport = overTLS
 		if u.Host == "" {
-			e.by = overUnix
+			e.transport = overUnix
 		}
 	case "libssh", "libssh2":
-		e.by = overSSH
+		e.transport = overSSH
 	case overTLS, overSSH, overUnix:
 	case "tcp":
 		return endpoint{}, errors.New("the address uses plain TCP, so an attacker on the network could report a running machine as off: use tls or ssh")
 	default:
 		return endpoint{}, fmt.Errorf("the address has a transport other than tls, ssh and unix: %w", errAddress)
 	}
-	if (e.by == overUnix) != (u.Host == "") {
+	if (e.transport == overUnix) != (u.Host == "") {
 		return endpoint{}, fmt.Errorf("the address must have a host for tls and ssh, and no host for a local socket: %w", errAddress)
 	}
 	e.host = socket
-	if e.by == overUnix {
+	if e.transport == overUnix {
 		return e, nil
 	}
 	if u.Hostname() == "" || strings.HasSuffix(u.Host, ":") {
 		return endpoint{}, fmt.Errorf("the address has no host, or an empty port: %w", errAddress)
 	}
-	e.host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), ports[e.by]))
+	e.host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), ports[e.transport]))
 	return e, nil
 }

@@ -189,7 +189,7 @@ func TestParseAddress(t *testing.T) {
 		"QEMU+ssh+x://kvm-1/system":          "not a libvirt URI",
 	} {
 		e, err := parseAddress(address, "/s")
-		got := string(e.by) + " " + e.host + " " + e.uri
+		got := string(e.transport) + " " + e.host + " " + e.uri
 		if err == nil && got != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
 			t.Errorf("%q: got %q, %v; want %q", address, got, err, want)
 		}

@@ -100,7 +100,7 @@ func (t *client) watch(ctx context.Context, begun reference) error {
 		case "SUCCEEDED":
 			return nil
 		case "FAILED", "CANCELED":
-			return providers.Problemf(fencing.Failed, "the task is %s: %s", a.Data.Status, providers.Sanitize(t.clean(cmp.Or(a.Data.Errors.String(), a.Data.Legacy))))
+			return providers.Problemf(fencing.Failed, "the task is %s: %s", a.Data.Status, providers.Sanitize(t.redact(cmp.Or(a.Data.Errors.String(), a.Data.Legacy))))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 func Gather(d providers.Driver, wait time.Duration) { d.(*driver).batch.Gather = wait }
 
 // Unpaced turns off the pacing of requests, for tests that make many readings of an API without limits.
-func Unpaced(d providers.Driver) { d.(*driver).budgets = &budgets{} }
+func Unpaced(d providers.Driver) { d.(*driver).limiters = &rateLimiters{} }
 
 // Sessions returns how many sessions the driver remembers.
 func Sessions(d providers.Driver) int {

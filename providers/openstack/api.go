@@ -44,7 +44,7 @@ type api struct {
 	// transport pools connections. It uses the environment's proxy, which cannot read TLS traffic.
 	transport *http.Transport
 	// limiter only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
-	budget providers.RateLimiter
+	limiter providers.RateLimiter
 
 	mu       sync.Mutex
 	sessions map[providers.Credentials]*sessionSlot
@@ -66,7 +66,7 @@ func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.Serv
 
 // read is do for queries, which it repeats while a rate limit rejects them.
 func (a *api) read(ctx context.Context, acc access, op string, call func(*gophercloud.ServiceClient) error) (asked time.Time, err error) {
-	err = throttle.Do(ctx, &a.budget, acc.account(), func() (err error) {
+	err = throttle.Do(ctx, &a.limiter, acc.account(), func() (err error) {
 		asked, err = a.do(ctx, acc, op, call)
 		return err
 	})
@@ -106,7 +106,7 @@ func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercl
 // servers queries servers by ID, and omits those that it does not find.
 func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string]server, error) {
 	// Log in first, so that a wrong secret is sent once and not for each server.
-	err := throttle.Do(ctx, &a.budget, acc.account(), func() error {
+	err := throttle.Do(ctx, &a.limiter, acc.account(), func() error {
 		_, err := a.session(ctx, acc.creds, nil)
 		return err
 	})

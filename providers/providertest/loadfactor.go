@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Patient scales the time limit d by the system's load per CPU, so that an overloaded machine does
+// scaleForLoad scales the time limit d by the system's load per CPU, so that an overloaded machine does
 // not fail a driver. On an idle machine it returns d. Prefer testing/synctest, which makes a test
 // independent of the host.
-func Patient(d time.Duration) time.Duration {
+func scaleForLoad(d time.Duration) time.Duration {
 	var lastMinute, unused float64
 	var running int
 	text, err := os.ReadFile("/proc/loadavg") // proc(5): three averages, then the runnable tasks

@@ -33,9 +33,9 @@ type transport interface {
 
 // client sends the requests of one driver call.
 type client struct {
-	http transport
-	who  access
-	now  func() time.Time
+	http   transport
+	access access
+	now    func() time.Time
 	// retries is set if requests wait out a rate limit. Commands leave it nil, and start over instead (S5).
 	retries *providers.RateLimiter
 }
@@ -47,7 +47,7 @@ func (d *driver) newClient(who access, retries *providers.RateLimiter, shared *p
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
 	connect := func() *providers.HTTP { return providers.NewHTTP(cfg, maxBody, d.adapter.Now, d.dial) }
-	api := &client{who: who, now: d.adapter.Now, retries: retries}
+	api := &client{access: who, now: d.adapter.Now, retries: retries}
 	if shared == nil {
 		api.http = connect()
 	} else {
@@ -63,7 +63,7 @@ func (api *client) request(ctx context.Context, method, path string, data any) (
 	if api.retries == nil {
 		return api.send(ctx, method, path, data)
 	}
-	err = throttle.Do(ctx, api.retries, api.who.host, func() error {
+	err = throttle.Do(ctx, api.retries, api.access.host, func() error {
 		a, err = api.send(ctx, method, path, data)
 		return err
 	})
@@ -72,9 +72,9 @@ func (api *client) request(ctx context.Context, method, path string, data any) (
 
 // send sends one request and decodes the response's data field into data.
 func (api *client) send(ctx context.Context, method, path string, data any) (providers.Response, error) {
-	r := providers.Request{Method: method, URL: "https://" + api.who.host + "/api2/json" + path, Header: http.Header{
+	r := providers.Request{Method: method, URL: "https://" + api.access.host + "/api2/json" + path, Header: http.Header{
 		// https://pve.proxmox.com/wiki/Proxmox_VE_API#API_Tokens
-		"Authorization": {"PVEAPIToken=" + api.who.creds.Username + "=" + api.who.creds.Password},
+		"Authorization": {"PVEAPIToken=" + api.access.creds.Username + "=" + api.access.creds.Password},
 	}}
 	what, _, _ := strings.Cut(path, "?")
 	a, err := api.http.Do(ctx, r)
@@ -102,7 +102,7 @@ func (api *client) send(ctx context.Context, method, path string, data any) (pro
 
 // redact removes the token's secret from the endpoint's message.
 func (api *client) redact(p *providers.Problem) *providers.Problem {
-	p.Text = providers.WithoutSecrets(p.Text, api.who.creds.Password)
+	p.Text = providers.WithoutSecrets(p.Text, api.access.creds.Password)
 	return p
 }
 

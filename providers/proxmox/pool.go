@@ -29,7 +29,7 @@ func (all *pools) join(who access, connect func() *providers.HTTP) *pool {
 	defer all.mu.Unlock()
 	p := all.open[who]
 	if p == nil {
-		p = &pool{owner: all, who: who, connect: connect, idle: make(chan *providers.HTTP, pooledConnections)}
+		p = &pool{owner: all, access: who, connect: connect, idle: make(chan *providers.HTTP, pooledConnections)}
 		if all.open == nil {
 			all.open = map[access]*pool{}
 		}
@@ -42,7 +42,7 @@ func (all *pools) join(who access, connect func() *providers.HTTP) *pool {
 // pool holds the connections to one endpoint. Each providers.HTTP serves one request at a time, so it is one connection.
 type pool struct {
 	owner   *pools
-	who     access
+	access  access
 	connect func() *providers.HTTP
 	idle    chan *providers.HTTP
 	// users counts the calls that have joined, and opened the connections so far. owner.mu guards both.
@@ -92,7 +92,7 @@ func (p *pool) Close() {
 	p.users--
 	last := p.users == 0
 	if last {
-		delete(p.owner.open, p.who)
+		delete(p.owner.open, p.access)
 	}
 	p.owner.mu.Unlock()
 	for last && len(p.idle) > 0 {

@@ -10,8 +10,8 @@ import (
 // nodeState is what a node does not share with its neighbours, the other nodes of its session. It has its own queue and
 // connection, so that the nodes of an enclosure do not wait for each other.
 type nodeState struct {
-	session *session
-	turns   *turns
+	session   *session
+	readQueue *readQueue
 
 	// driver.mu guards the following fields.
 
@@ -42,7 +42,7 @@ func (d *driver) enterNode(s *session, name string) *nodeState {
 	}
 	n := s.nodes[name]
 	if n == nil {
-		n = &nodeState{session: s, turns: newTurns()}
+		n = &nodeState{session: s, readQueue: newReadQueue()}
 		s.nodes[name] = n
 	}
 	n.calls++

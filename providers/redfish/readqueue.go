@@ -10,13 +10,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// handover is the pause before a queued reading. The controller cancels that reading once the earlier one has returned, and
+// handoverPause is the pause before a queued reading. The controller cancels that reading once the earlier one has returned, and
 // cancelling a request that was already sent would cost the BMC a TLS handshake.
-const handover = 10 * time.Millisecond
+const handoverPause = 10 * time.Millisecond
 
-// turns runs a machine's readings one at a time, because many BMCs cannot handle concurrent requests. One more reading may
+// readQueue runs a machine's readings one at a time, because many BMCs cannot handle concurrent requests. One more reading may
 // overtake a reading whose request is overdue, so that a lost request does not break a proof.
-type turns struct {
+type readQueue struct {
 	// regular and overtaking are full while they are taken.
 	regular, overtaking chan struct{}
 
@@ -27,15 +27,15 @@ type turns struct {
 	recent [4]time.Duration
 }
 
-func newTurns() *turns {
-	return &turns{regular: make(chan struct{}, 1), overtaking: make(chan struct{}, 1), sentAt: time.Now()}
+func newReadQueue() *readQueue {
+	return &readQueue{regular: make(chan struct{}, 1), overtaking: make(chan struct{}, 1), sentAt: time.Now()}
 }
 
 // overdueAfter returns how long a request may take before it is presumed lost, given the slowest recent response.
 func overdueAfter(slowest time.Duration) time.Duration { return max(time.Second, slowest*3/2) }
 
 // take waits for a turn. The reading must pass each response time to progress, and call done at its end.
-func (t *turns) take(ctx context.Context) (progress func(time.Duration), done func(), err error) {
+func (t *readQueue) take(ctx context.Context) (progress func(time.Duration), done func(), err error) {
 	for {
 		var overtaking chan struct{}
 		wait := t.untilOverdue()
@@ -50,7 +50,7 @@ func (t *turns) take(ctx context.Context) (progress func(time.Duration), done fu
 		case t.regular <- struct{}{}:
 			t.progress(0)
 			if queued {
-				time.Sleep(handover)
+				time.Sleep(handoverPause)
 			}
 			return t.progress, func() { t.progress(0); <-t.regular }, nil
 		case overtaking <- struct{}{}:
@@ -63,7 +63,7 @@ func (t *turns) take(ctx context.Context) (progress func(time.Duration), done fu
 }
 
 // progress records that the regular reading has advanced. took is the time of a response, or 0.
-func (t *turns) progress(took time.Duration) {
+func (t *readQueue) progress(took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sentAt = time.Now()
@@ -73,7 +73,7 @@ func (t *turns) progress(took time.Duration) {
 	}
 }
 
-func (t *turns) untilOverdue() time.Duration {
+func (t *readQueue) untilOverdue() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Until(t.sentAt.Add(overdueAfter(slices.Max(t.recent[:]))))

@@ -10,13 +10,13 @@ import (
 // started and begun to shut down.
 const maxUnobserved = 2 * time.Minute
 
-// forced records the machines whose forced power-off has completed, so that they cannot still be shutting down. It
+// forcedOffs records the machines whose forced power-off has completed, so that they cannot still be shutting down. It
 // forgets a machine that may have started again. Its time is that of the power-off, or of the last Off reading since.
-type forced struct{ lastSeen }
+type forcedOffs struct{ lastSeen }
 
 // stayedOff reports whether the machine has stayed off since a forced power-off. Call it for every Off reading, and for
 // no other.
-func (f *forced) stayedOff(bmc kubeapi.Name, now time.Time) bool {
+func (f *forcedOffs) stayedOff(bmc kubeapi.Name, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	seen, ok := f.at[bmc]

@@ -9,7 +9,7 @@ import (
 
 // TestForced checks that a forced power-off is remembered only while the machine is read regularly.
 func TestForced(t *testing.T) {
-	var f forced
+	var f forcedOffs
 	bmc, now := kubeapi.Name{Object: "a"}, time.Unix(1000, 0)
 	f.note(bmc, now)
 	for range 10 {

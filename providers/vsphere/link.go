@@ -31,8 +31,8 @@ type link struct {
 	// key is the session's ID.
 	key string
 	// legacy is set once vCenter has rejected pFailover as an unknown property.
-	legacy atomic.Bool
-	ran    *lastHosts
+	legacy    atomic.Bool
+	lastHosts *lastHosts
 }
 
 // dial prepares a link. It sends nothing.

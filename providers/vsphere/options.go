@@ -108,9 +108,9 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 	return who, "", providers.Problemf(fencing.Misconfigured, "cannot identify the virtual machine: the Node has no spec.providerID that begins with %s and no usable system UUID; set the machine's system", scheme)
 }
 
-// swapped reverses the byte order of a UUID's first three fields. Guests see that form since
+// swapByteOrder reverses the byte order of a UUID's first three fields. Guests see that form since
 // virtual hardware version 13.
-func swapped(uuid string) string {
+func swapByteOrder(uuid string) string {
 	reverse := func(s string) string {
 		var b strings.Builder
 		for i := len(s) - 2; i >= 0; i -= 2 {

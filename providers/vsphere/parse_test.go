@@ -59,7 +59,7 @@ func TestPower(t *testing.T) {
 	} {
 		v := vm{
 			state: types.VirtualMachinePowerState(c.state), connection: types.VirtualMachineConnectionState(c.connection),
-			host: host{connection: types.HostSystemConnectionState(c.host)}, matches: 1, doing: []string{"VirtualMachine.createSnapshot", c.doing},
+			host: host{connection: types.HostSystemConnectionState(c.host)}, matches: 1, activeTasks: []string{"VirtualMachine.createSnapshot", c.doing},
 		}
 		got, err := v.power()
 		if got != c.want || (err != nil) != (c.want == fencing.Unknown) {

@@ -40,7 +40,7 @@ type Driver struct {
 	// proofs has the proofs that no reading is using. old has those unread since the rotation at
 	// turned; the next rotation drops them.
 	proofs, old map[string]*protocol.Proof
-	turned      time.Time
+	rotatedAt   time.Time
 }
 
 // keptFor is longer than the reading interval of a case, and shorter than that of a healthy node.
@@ -109,7 +109,7 @@ func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	ctx, cancel := providers.WithDefaultTimeout(ctx)
 	defer cancel()
-	r := fencing.Reading{Provider: d.adapter.Provider, Driver: d.adapter.Driver, Address: d.adapter.Shown(m), AskedAt: d.adapter.Now()}
+	r := fencing.Reading{Provider: d.adapter.Provider, Driver: d.adapter.Driver, Address: d.adapter.DisplayAddress(m), AskedAt: d.adapter.Now()}
 	switch err := d.read(ctx, m, &r); {
 	case kubeapi.IsNotFound(err):
 		r.Watchdog.Uncovered = protocol.NoAgent
@@ -121,9 +121,9 @@ func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 }
 
 func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Reading) error {
-	proof := d.take(m.Address)
-	defer d.putBack(m.Address, proof)
-	own, renewed, err := d.look(ctx, m.Credentials, m.Address)
+	proof := d.takeProof(m.Address)
+	defer d.returnProof(m.Address, proof)
+	own, renewed, err := d.readLease(ctx, m.Credentials, m.Address)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 	times := make([]time.Time, len(peers))
 	var reading sync.WaitGroup
 	for i, p := range peers {
-		reading.Go(func() { snapshots[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // an unreadable peer is not a witness
+		reading.Go(func() { snapshots[i], times[i], _ = d.readLease(ctx, m.Credentials, p.Node) }) // an unreadable peer is not a witness
 	}
 	reading.Wait()
 	renewals := map[string]protocol.Renewal{}
@@ -163,8 +163,8 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 	return nil
 }
 
-// look reads and validates an agent's Lease.
-func (d *Driver) look(ctx context.Context, creds providers.Credentials, node string) (_ *protocol.LeaseSnapshot, renewed time.Time, _ error) {
+// readLease reads and validates an agent's Lease.
+func (d *Driver) readLease(ctx context.Context, creds providers.Credentials, node string) (_ *protocol.LeaseSnapshot, renewed time.Time, _ error) {
 	if err := checkName(node); err != nil {
 		return nil, renewed, err
 	}
@@ -183,9 +183,9 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	return &protocol.LeaseSnapshot{AskedAt: asked, AnsweredAt: d.adapter.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
-// take removes a node's proof for one reading's exclusive use. A concurrent reading starts a new
+// takeProof removes a node's proof for one reading's exclusive use. A concurrent reading starts a new
 // proof, which can only cost time.
-func (d *Driver) take(node string) *protocol.Proof {
+func (d *Driver) takeProof(node string) *protocol.Proof {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	proof := cmp.Or(d.proofs[node], d.old[node], &protocol.Proof{})
@@ -194,11 +194,11 @@ func (d *Driver) take(node string) *protocol.Proof {
 	return proof
 }
 
-func (d *Driver) putBack(node string, proof *protocol.Proof) {
+func (d *Driver) returnProof(node string, proof *protocol.Proof) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if now := d.adapter.Now(); d.proofs == nil || now.Sub(d.turned) > keptFor {
-		d.proofs, d.old, d.turned = map[string]*protocol.Proof{}, d.proofs, now
+	if now := d.adapter.Now(); d.proofs == nil || now.Sub(d.rotatedAt) > keptFor {
+		d.proofs, d.old, d.rotatedAt = map[string]*protocol.Proof{}, d.proofs, now
 	}
 	d.proofs[node] = proof
 }

@@ -8,7 +8,7 @@ var ofDetectors = []mutation{
 		{"fencing/check_poweroff.go", "return asks && k.c.Verdict.Kind == Running", "return asks"},
 	}},
 	{"S5", "a detector's request from before the case does not skip the grace period", []edit{
-		{"fencing/decide_detector.go", "d.o.lastOrderAt().After(d.c.failedAt())", "true"},
+		{"fencing/decide_detector.go", "d.o.lastDetectorRequestAt().After(d.c.failedAt())", "true"},
 		{"fencing/check_poweroff.go", "r.At.After(k.c.failedAt())", "!r.At.IsZero()"},
 	}},
 	{"S3", "a Machine must belong to the configured Cluster", []edit{{"controller/tasks/detectors/clusterapi_machine.go", "case m.cluster != cluster:", "case false:"}}},

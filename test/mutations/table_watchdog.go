@@ -15,14 +15,14 @@ const (
 // ofWatchdogs covers the rules for proving that a boot has ended, and those that prevent an unnecessary
 // watchdog reset.
 var ofWatchdogs = []mutation{
-	{"S17", "the bound includes three watchdog timeouts", []edit{{statementFile, "Timeouts = 3", "Timeouts = 2"}}},
+	{"S17", "the bound includes three watchdog timeouts", []edit{{statementFile, "timeoutsUntilReset = 3", "timeoutsUntilReset = 2"}}},
 	{"S17", "the bound uses the measured timeout if that is longer", []edit{{statementFile, "max(s.Timeout, s.Test.ResetWithin)", "s.Timeout"}}},
 	{"S17", "a virtual machine is not covered unless that is allowed", []edit{{statementFile, `s.Virtual != "" && !virtual`, "false"}}},
-	{"S17", "a proof needs two renewals from a peer after the bound", []edit{{endedFile, "Renewals = 2", "Renewals = 1"}}},
+	{"S17", "a proof needs two renewals from a peer after the bound", []edit{{endedFile, "confirmingRenewals = 2", "confirmingRenewals = 1"}}},
 	{"S17", "the agent feeds the watchdog only with a valid permit", []edit{{keepFile, "may = k.permit.MayFeed(k.Machine.Uptime())", "may = true"}}},
 	{"S17", "the agent disarms only after the API server has confirmed the change", []edit{{keepFile, " && k.permit.MayDisarm()", ""}}},
 	{"S17", "each excuse is recorded in the ledger", []edit{{pleaFile, "a.ledger.Excuse(node)", ""}}},
-	{"S17", "an excuse needs a valid signature", []edit{{pleaFile, " && ed25519.Verify(key, r.question, signature)", ""}}},
+	{"S17", "an excuse needs a valid signature", []edit{{pleaFile, " && ed25519.Verify(key, r.request, signature)", ""}}},
 	{"S17", "a failed renewal grants no permit", []edit{{renewFile, "next, &answer); err != nil {", "next, &answer); err != nil {\na.permit.Answered(armed, sent)"}}},
 	{"S17", "the watchdog must keep running during a reboot", []edit{{hostFile, " l.rebootObstacle(),", ""}}},
 	{"S17", "a virtual machine is detected without DMI", []edit{{hostFile, "|dummy-virt", ""}}},

@@ -29,7 +29,7 @@ const slowSimulations = `
 	TestBrokenNodeMustBeTheOnlyUnhealthyOne
 	TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd
 	TestCertificateThatExpires
-	TestChatHearsOnlyOfADrainedNodeThatIsLate
+	TestChatIsNotifiedOnlyOfADrainedNodeThatIsLate
 	TestCheckOfAnIdleCaseDelaysNoFailover
 	TestCommandOfAnOutagePageDoesTheWholeJob
 	TestCommonCauseIsOneMessageAlthoughChecksAreMinutesApart
@@ -260,12 +260,12 @@ const slowSimulations = `
 `
 
 const otherSlowTests = `
-	TestArbitraryPictures
+	TestArbitraryDiagrams
 	TestEveryDecisionReplays
 	TestExplainDurations
 	TestFaultySystemSparesItsNeighbours
 	TestNoTimerIsLost
-	TestPictureOfEveryScenario
+	TestDiagramOfEveryScenario
 	TestProblemsStayShort
 	TestScenarioFiles
 	TestSearch

@@ -75,7 +75,7 @@ func checkNodeLiveness(w *scenario.World) []string {
 	}
 	ours := back.Node.Taint.Present && back.Node.Taint.Case != ""
 	// nodefence cannot detect a restart that races with its power-off, unless the BMC reports restarts.
-	if again := back.Power == fencing.Off && !back.TellsRestarts; again {
+	if again := back.Power == fencing.Off && !back.ReportsRestarts; again {
 		ours = false
 		back.Case = fencing.Case{}
 	}
@@ -97,7 +97,7 @@ func checkNodeLiveness(w *scenario.World) []string {
 			violations = append(violations, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())
 		}
 	}
-	return append(violations, append(off.Wrong, back.Wrong...)...)
+	return append(violations, append(off.Violations, back.Violations...)...)
 }
 
 // runUntilRecovered resets the machine, and returns the state once its node is Ready and has neither a taint nor a case.
@@ -111,7 +111,7 @@ func runUntilRecovered(w *scenario.World, within time.Duration) scenario.Facts {
 func runUntil(w *scenario.World, commands string, within time.Duration, wanted func(scenario.Facts) bool) scenario.Facts {
 	w = w.Copy()
 	if _, err := w.Exec(commands); err != nil {
-		return scenario.Facts{Wrong: []string{err.Error()}}
+		return scenario.Facts{Violations: []string{err.Error()}}
 	}
 	if !wanted(w.Facts()) {
 		w.Pass(within, wanted)

@@ -18,7 +18,7 @@ type situation struct {
 
 func situationOf(s *state) situation {
 	f := s.world.Nodes()[s.node].Facts()
-	return situation{f.Case.State, f.Case.Verdict.Reason, f.Case.Hold.Reason, f.Power, f.Speaks, f.Node.Taint.Present, f.Down}
+	return situation{f.Case.State, f.Case.Verdict.Reason, f.Case.Hold.Reason, f.Power, f.KubeletAlive, f.Node.Taint.Present, f.Down}
 }
 
 // sample returns up to n random states, spread as evenly as possible over their situations.

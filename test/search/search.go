@@ -194,7 +194,7 @@ func factsOf(w *scenario.World) []scenario.Facts {
 func safetyViolations(w *scenario.World) []string {
 	var all []string
 	for _, n := range factsOf(w) {
-		all = append(all, n.Wrong...)
+		all = append(all, n.Violations...)
 	}
 	return all
 }

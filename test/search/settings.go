@@ -11,8 +11,8 @@ import (
 func isOff(f scenario.Facts) bool       { return f.Power == fencing.Off }
 func isOn(f scenario.Facts) bool        { return f.Power == fencing.On }
 func isSuspended(f scenario.Facts) bool { return f.Power == fencing.Suspended }
-func hasKubelet(f scenario.Facts) bool  { return f.Speaks }
-func hangs(f scenario.Facts) bool       { return isOn(f) && !f.Speaks }
+func hasKubelet(f scenario.Facts) bool  { return f.KubeletAlive }
+func hangs(f scenario.Facts) bool       { return isOn(f) && !f.KubeletAlive }
 func hasLeader(f scenario.Facts) bool   { return !f.Down }
 func hasCase(f scenario.Facts) bool     { return f.Case.Open() }
 func isTainted(f scenario.Facts) bool   { return f.Node.Taint.Present }
@@ -145,7 +145,7 @@ var powerSettings = []Setting{
 			{Commands: "ask Release", Enabled: hasCase},
 			{Commands: "ask Trust", Enabled: hasCase},
 			{Commands: "ask Retire", Enabled: hasCase},
-			{Commands: "workloads force-deleted", Enabled: func(f scenario.Facts) bool { return !f.Speaks }},
+			{Commands: "workloads force-deleted", Enabled: func(f scenario.Facts) bool { return !f.KubeletAlive }},
 			{Commands: "kubelet starts ready=False", Enabled: hangs},
 			{Commands: "node paused=by_otto"},
 		}),

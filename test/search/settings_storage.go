@@ -2,7 +2,7 @@ package search
 
 import "github.com/nodefence/nodefence/fencing/scenario"
 
-func isFenced(f scenario.Facts) bool { return f.Case.Storage.Stands() }
+func isFenced(f scenario.Facts) bool { return f.Case.Storage.MayBeInEffect() }
 
 // deadBMC starts a setting in which only a storage fence can fail the node over.
 const deadBMC = "policy storage-fence=rbd\nbmc fails=Unreachable\n"

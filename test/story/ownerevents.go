@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// expectEvents waits for a StatefulSet's RunsAgain Event, selecting Events as kubectl describe does. It checks that
+// expectEvents waits for a StatefulSet's runsAgain Event, selecting Events as kubectl describe does. It checks that
 // they describe the failover and reveal nothing about the BMCs.
 func (o *owner) expectEvents(ctx context.Context, app, from, to string) error {
 	w := o.w

@@ -116,7 +116,7 @@ func (f *Fencer) Observe(o *fencing.Observation, p *fencing.Policy, kase *fencin
 func mayNeedFence(kase *fencing.Case) bool {
 	v := kase.Verdict
 	untainted := kase.State == fencing.Suspected || kase.State == fencing.PoweringOffMachine || kase.State == fencing.Tainting
-	return untainted && (kase.Storage.Stands() || v.Kind == fencing.Unverifiable && v.Reason != fencing.ReasonNoReading && v.Reason != fencing.ReasonOffNotProved)
+	return untainted && (kase.Storage.MayBeInEffect() || v.Kind == fencing.Unverifiable && v.Reason != fencing.ReasonNoReading && v.Reason != fencing.ReasonOffNotProved)
 }
 
 func (f *Fencer) record(node string, i *inspection, result *fencing.StorageCoverage) {

@@ -86,7 +86,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.De
 		return d.evict(ctx, n, decision)
 	case fencing.SetCordon: // It counts against the budget even if the patch fails.
 		d.records[n.Name].sentFor = n.ResourceVersion
-		counts.Cordons(n.Name)
+		counts.AddCordon(n.Name)
 	}
 	return decision, d.Kube.PatchNode(kube.WithoutRateLimit(ctx), n.Name, kube.CordonPatch(n, decision.Do, d.Clock.Now()))
 }
@@ -109,7 +109,7 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, decision fencing.Dr
 		}
 	}
 	slices.Sort(left)
-	return decision.Left(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
+	return decision.WithRemainingPods(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
 }
 
 // report sends a new or overdue report, and drops the record of a recovered node.

@@ -184,8 +184,8 @@ func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, wi
 	return failed
 }
 
-// managementOrders returns Cluster API's last polled requests for a node.
-func (b *Tracker) managementOrders(node string) (requests []fencing.DetectorRequest) {
+// managementRequests returns Cluster API's last polled requests for a node.
+func (b *Tracker) managementRequests(node string) (requests []fencing.DetectorRequest) {
 	b.mu.Lock()
 	all := b.machineRequests
 	b.mu.Unlock()

@@ -112,12 +112,12 @@ func (b *Tracker) scheduleUpdate() {
 	}
 }
 
-func (b *Tracker) order(r remediation) fencing.DetectorRequest {
+func (b *Tracker) requestOf(r remediation) fencing.DetectorRequest {
 	var n *corev1.Node
 	if b.Node != nil {
 		n, _ = b.Node(r.node())
 	}
-	return r.order(n, b.Clock.FromWallTime)
+	return r.request(n, b.Clock.FromWallTime)
 }
 
 // Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
@@ -188,10 +188,10 @@ func (b *Tracker) forNode(node string) []remediation {
 func (b *Tracker) Requests(node string) (requests []fencing.DetectorRequest) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
-			requests = append(requests, b.order(r))
+			requests = append(requests, b.requestOf(r))
 		}
 	}
-	return append(requests, b.managementOrders(node)...)
+	return append(requests, b.managementRequests(node)...)
 }
 
 // Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
@@ -207,15 +207,15 @@ func (b *Tracker) Live(ctx context.Context, node string) (requests []fencing.Det
 			continue
 		}
 		if now := (remediation{u}); now.active() && now.node() == node {
-			requests = append(requests, b.order(now))
+			requests = append(requests, b.requestOf(now))
 		}
 	}
-	return append(requests, b.managementOrders(node)...)
+	return append(requests, b.managementRequests(node)...)
 }
 
 // SetOutcome schedules a status update for the node's requests, if it has any. It does not block.
 func (b *Tracker) SetOutcome(node string, outcome func() Outcome) {
-	wanted := len(b.forNode(node))+len(b.managementOrders(node)) > 0
+	wanted := len(b.forNode(node))+len(b.managementRequests(node)) > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !wanted {

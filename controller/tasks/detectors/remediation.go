@@ -52,14 +52,14 @@ func (r remediation) hasFinalizer() bool { return slices.Contains(r.GetFinalizer
 // truncates to seconds.
 func (r remediation) createdAt() time.Time { return r.GetCreationTimestamp().Add(time.Second) }
 
-// order converts the request for n, which may be nil. fromWallTime maps API server time to the controller's
+// request converts the request for n, which may be nil. fromWallTime maps API server time to the controller's
 // clock.
 //
 // NodeHealthCheck runs one remediator at a time, under one Lease. It sets timedOutAnnotation before
 // it starts the next, unless the last one has succeeded (medik8s/node-healthcheck-operator dd444329,
 // internal/controller/nodehealthcheck_controller.go). After a success, its Lease may therefore
 // belong to another remediator (S8).
-func (r remediation) order(n *corev1.Node, fromWallTime func(time.Time) time.Time) fencing.DetectorRequest {
+func (r remediation) request(n *corev1.Node, fromWallTime func(time.Time) time.Time) fencing.DetectorRequest {
 	request := fencing.DetectorRequest{By: "FencingRemediation " + r.GetName(), At: fromWallTime(r.createdAt())}
 	owners := r.GetOwnerReferences()
 	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, ownerkind.Of(&o)) })

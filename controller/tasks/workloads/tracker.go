@@ -36,14 +36,14 @@ type Tracker struct {
 	querySlots   chan struct{}
 	volumeClaims *claimCache
 	// lookups has the first query of each case, and refreshes the later ones.
-	inquiries, refreshes *inquiries
-	outages              *outages
+	lookups, refreshes *ownerLookups
+	outages            *outages
 }
 
 // New initialises and returns a.
 func New(a *Tracker) *Tracker {
-	a.querySlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newInquiries(), newOutages()
-	a.refreshes = newInquiries()
+	a.querySlots, a.volumeClaims, a.lookups, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newOwnerLookups(), newOutages()
+	a.refreshes = newOwnerLookups()
 	return a
 }
 

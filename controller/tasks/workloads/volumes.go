@@ -91,15 +91,15 @@ func (a *Tracker) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 		return
 	}
 	if o.Now.Sub(kase.NotReadySince) >= fencing.AskVolumesAfter {
-		a.Kube.AddVolumeUsers(o, kase.Exposure, a.bindings(o.Node.Name, o.Now))
+		a.Kube.AddVolumeUsers(o, kase.Exposure, a.attachedPVs(o.Node.Name, o.Now))
 	} else if len(kase.Exposure.Running) > 0 {
 		a.Kube.AddVolumeUsers(o, kase.Exposure, nil)
 	}
 	a.dropAwaitedPods(o)
 }
 
-// bindings returns the node's attached volumes, or nil until all of them have been read.
-func (a *Tracker) bindings(node string, now time.Time) map[string]kube.PVInfo {
+// attachedPVs returns the node's attached volumes, or nil until all of them have been read.
+func (a *Tracker) attachedPVs(node string, now time.Time) map[string]kube.PVInfo {
 	attachments, err := a.Kube.AttachmentsOn(node)
 	if err != nil {
 		return nil

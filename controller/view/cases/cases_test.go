@@ -60,7 +60,7 @@ func TestAffecting(t *testing.T) {
 	add(5, "Closed", "bank,shopping")
 	add(100, "Closed", "")
 	add(7, "Closed", "a,shop")
-	chosen, more := Hitting(rows, "shop")
+	chosen, more := Affecting(rows, "shop")
 	if len(chosen) != maxOpen+maxUnlabelled+7 || more != 3 {
 		t.Errorf("got %d selected and %d omitted, want %d and 3", len(chosen), more, maxOpen+maxUnlabelled+7)
 	}

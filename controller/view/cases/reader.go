@@ -59,9 +59,9 @@ func bodyOf(result rest.Result) ([]byte, error) {
 	return result.Raw()
 }
 
-// Each reads the rows' cases in full, in order. A deleted or undecodable case is nil and does not
+// GetEach reads the rows' cases in full, in order. A deleted or undecodable case is nil and does not
 // fail the others.
-func (r *Reader) Each(ctx context.Context, rows []Row) ([]*v1alpha1.FencingCase, error) {
+func (r *Reader) GetEach(ctx context.Context, rows []Row) ([]*v1alpha1.FencingCase, error) {
 	read := make([]*v1alpha1.FencingCase, len(rows))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrentGets)

@@ -30,7 +30,7 @@ type segment struct {
 }
 
 // moments returns the sorted, distinct times in the diagram.
-func (dia Picture) moments() []time.Time {
+func (dia Diagram) moments() []time.Time {
 	var all []time.Time
 	for _, l := range dia.Lanes {
 		for _, s := range l.Spans {

@@ -14,20 +14,20 @@ type Tone uint8
 const (
 	// Plain is neutral.
 	Plain Tone = iota
-	// Well is a healthy state.
-	Well
+	// Healthy is a healthy state.
+	Healthy
 	// Lost is a failed state.
 	Lost
 	// Off is a machine without power.
 	Off
 	// Unclear is an unknown state.
 	Unclear
-	// Waits is a state that waits for an operator.
-	Waits
+	// Waiting is a state that waits for an operator.
+	Waiting
 )
 
 // tones has the CSS class of each tone.
-var tones = map[Tone]string{Plain: "plain", Well: "well", Lost: "lost", Off: "off", Unclear: "unclear", Waits: "waits"}
+var tones = map[Tone]string{Plain: "plain", Healthy: "well", Lost: "lost", Off: "off", Unclear: "unclear", Waiting: "waits"}
 
 // Span is a state with a duration.
 type Span struct {
@@ -50,8 +50,8 @@ type Lane struct {
 	Marks []Mark
 }
 
-// Picture is a timeline with several lanes.
-type Picture struct {
+// Diagram is a timeline with several lanes.
+type Diagram struct {
 	// Title describes the diagram for screen readers.
 	Title string
 	Lanes []Lane
@@ -61,13 +61,13 @@ type Picture struct {
 	Clock string
 }
 
-func (dia Picture) clock() string { return cmp.Or(dia.Clock, "UTC") }
+func (dia Diagram) clock() string { return cmp.Or(dia.Clock, "UTC") }
 
 // Empty reports whether there is nothing to draw.
-func (dia Picture) Empty() bool { return len(dia.moments()) < 2 }
+func (dia Diagram) Empty() bool { return len(dia.moments()) < 2 }
 
-// Says describes the diagram in one sentence per lane.
-func (dia Picture) Says() []string {
+// Describe describes the diagram in one sentence per lane.
+func (dia Diagram) Describe() []string {
 	moments := dia.moments()
 	second := func(t time.Time) string { return clock(t, moments[0], false) }
 	var all []string

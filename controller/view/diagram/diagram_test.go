@@ -19,11 +19,11 @@ func at(seconds float64) time.Time {
 }
 
 // outage returns the diagram of a node that was down for the given number of seconds.
-func outage(until float64) Picture {
-	return Picture{Title: "What happened", Lanes: []Lane{
-		{Title: "node-1", Spans: []Span{{at(0), at(50), "silent", Lost}, {at(50), at(until), "not Ready", Lost}, {at(until), at(until + 30), "Ready", Well}}},
+func outage(until float64) Diagram {
+	return Diagram{Title: "What happened", Lanes: []Lane{
+		{Title: "node-1", Spans: []Span{{at(0), at(50), "silent", Lost}, {at(50), at(until), "not Ready", Lost}, {at(until), at(until + 30), "Ready", Healthy}}},
 		{Title: "nodefence", Marks: []Mark{{at(15), "case opened", Plain}, {at(50.2), "proved off", Off}, {at(50.4), "tainted", Off}, {at(until + 30), "case closed", Plain}}},
-		{Title: "shop/db", Spans: []Span{{at(0), at(62), "down", Lost}}, Marks: []Mark{{at(62), "runs on node-2", Well}}},
+		{Title: "shop/db", Spans: []Span{{at(0), at(62), "down", Lost}}, Marks: []Mark{{at(62), "runs on node-2", Healthy}}},
 	}}
 }
 
@@ -57,11 +57,11 @@ shop/db    ├ down ━━━━━━━━━━━━━━━━━━━━
 
 // TestEmpty checks that a diagram without a time range draws nothing.
 func TestEmpty(t *testing.T) {
-	for name, p := range map[string]Picture{
+	for name, p := range map[string]Diagram{
 		"nothing": {}, "only the current time": {Now: noon}, "an empty lane": {Lanes: []Lane{{Title: "node-1"}}, Now: noon},
 		"one moment": {Lanes: []Lane{{Marks: []Mark{{At: noon}}}}, Now: noon},
 	} {
-		if !p.Empty() || len(p.Text(100, true)) > 0 || p.SVG(1000) != "" || strings.TrimSpace(p.Document(1000)) != "" {
+		if !p.Empty() || len(p.Text(100, true)) > 0 || p.SVG(1000) != "" || strings.TrimSpace(p.SVGFile(1000)) != "" {
 			t.Errorf("%s: got a drawing, want none", name)
 		}
 	}
@@ -77,7 +77,7 @@ func TestArbitraryDiagrams(t *testing.T) {
 		moment := func() time.Time { // from a hundredth of a second to centuries
 			return noon.Add(time.Duration(r.Float64() * float64(uint64(1)<<(20+r.IntN(43)))))
 		}
-		dia := Picture{Title: word()}
+		dia := Diagram{Title: word()}
 		if r.IntN(2) == 0 {
 			dia.Now = moment()
 		}
@@ -102,7 +102,7 @@ func TestArbitraryDiagrams(t *testing.T) {
 				}
 			}
 		}
-		for _, svg := range []string{dia.SVG(350), dia.Document(1000)} {
+		for _, svg := range []string{dia.SVG(350), dia.SVGFile(1000)} {
 			if err := wellFormed(svg); err != nil {
 				t.Fatalf("seed %d: %v\n%s", seed, err, svg)
 			}

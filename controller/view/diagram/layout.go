@@ -66,7 +66,7 @@ type drawing struct {
 	cuts  []cut
 }
 
-func (dia Picture) layOut(c canvas) drawing {
+func (dia Diagram) layOut(c canvas) drawing {
 	moments := dia.moments()
 	a := newAxis(moments)
 	out := drawing{ticks: c.ticks(a, moments, dia.Now)}

@@ -48,15 +48,15 @@ func textWidth(s string) float64 {
 }
 
 // SVG returns an inline SVG element, width pixels wide. It needs Style and no script.
-func (dia Picture) SVG(width int) string { return dia.svg(width, 0) }
+func (dia Diagram) SVG(width int) string { return dia.svg(width, 0) }
 
-// Document returns a standalone SVG file with a border.
-func (dia Picture) Document(width int) string { return dia.svg(width-2*border, border) }
+// SVGFile returns a standalone SVG file with a border.
+func (dia Diagram) SVGFile(width int) string { return dia.svg(width-2*border, border) }
 
 // border is in pixels.
 const border = 12
 
-func (dia Picture) svg(width, around int) string {
+func (dia Diagram) svg(width, around int) string {
 	if dia.Empty() {
 		return ""
 	}
@@ -92,10 +92,10 @@ func (dia Picture) svg(width, around int) string {
 }
 
 // head returns the opening markup. A drawing with a border is standalone and embeds Style.
-func head(dia Picture, width, height, around int) string {
+func head(dia Diagram, width, height, around int) string {
 	whole := fmt.Sprintf(`x="-%d" y="-%d" width="%d" height="%d"`, around, around, width+2*around, height+2*around)
 	begin := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" class="picture" role="img" width="%d" height="%d" viewBox="-%d -%d %d %d" font-size="%d" aria-label="%s">`,
-		width+2*around, height+2*around, around, around, width+2*around, height+2*around, fontSize, escape(dia.Title+". "+strings.Join(dia.Says(), " ")))
+		width+2*around, height+2*around, around, around, width+2*around, height+2*around, fontSize, escape(dia.Title+". "+strings.Join(dia.Describe(), " ")))
 	if around == 0 {
 		return begin
 	}

@@ -15,24 +15,24 @@ const (
 )
 
 // lineRunes distinguishes tones without colour.
-var lineRunes = map[Tone]rune{Plain: '─', Well: '─', Lost: '━', Off: '═', Unclear: '╌', Waits: '┅'}
+var lineRunes = map[Tone]rune{Plain: '─', Healthy: '─', Lost: '━', Off: '═', Unclear: '╌', Waiting: '┅'}
 
-var colours = map[Tone]text.Color{Well: text.FgGreen, Lost: text.FgRed, Off: text.FgCyan, Unclear: text.FgYellow, Waits: text.FgYellow}
+var colours = map[Tone]text.Color{Healthy: text.FgGreen, Lost: text.FgRed, Off: text.FgCyan, Unclear: text.FgYellow, Waiting: text.FgYellow}
 
 // line is a row of characters with their tones.
 type line struct {
-	letters []rune
-	tones   []Tone
+	runes []rune
+	tones []Tone
 }
 
 func newLine(width int) *line {
-	return &line{letters: slices.Repeat([]rune{' '}, width), tones: make([]Tone, width)}
+	return &line{runes: slices.Repeat([]rune{' '}, width), tones: make([]Tone, width)}
 }
 
 func (l *line) write(at int, label string, t Tone) {
 	for _, r := range label {
-		if at >= 0 && at < len(l.letters) {
-			l.letters[at] = r
+		if at >= 0 && at < len(l.runes) {
+			l.runes[at] = r
 			l.tones[at] = t
 		}
 		at++
@@ -40,12 +40,12 @@ func (l *line) write(at int, label string, t Tone) {
 }
 
 func (l *line) render(colour bool) string {
-	end := len(l.letters)
-	for end > 0 && l.letters[end-1] == ' ' {
+	end := len(l.runes)
+	for end > 0 && l.runes[end-1] == ' ' {
 		end--
 	}
 	if !colour {
-		return string(l.letters[:end])
+		return string(l.runes[:end])
 	}
 	var b strings.Builder
 	for from := 0; from < end; {
@@ -53,7 +53,7 @@ func (l *line) render(colour bool) string {
 		for to < end && l.tones[to] == l.tones[from] {
 			to++
 		}
-		label := string(l.letters[from:to])
+		label := string(l.runes[from:to])
 		if c, ok := colours[l.tones[from]]; ok {
 			label = c.EscapeSeq() + label + text.Reset.EscapeSeq()
 		}
@@ -65,7 +65,7 @@ func (l *line) render(colour bool) string {
 
 // Text draws the diagram as lines of text, at most width columns wide and without trailing
 // spaces.
-func (dia Picture) Text(width int, colour bool) []string {
+func (dia Diagram) Text(width int, colour bool) []string {
 	if dia.Empty() {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (dia Picture) Text(width int, colour bool) []string {
 	out := []string{head.render(colour), scale.render(colour)}
 	for _, r := range d.rows {
 		r.title = c.shorten(r.title, float64(titles-2))
-		for _, l := range r.letters(titles, width, d.cuts) {
+		for _, l := range r.textLines(titles, width, d.cuts) {
 			out = append(out, l.render(colour))
 		}
 	}
@@ -100,7 +100,7 @@ func (dia Picture) Text(width int, colour bool) []string {
 
 func length(s string) int { return len([]rune(s)) }
 
-func (r row) letters(titles, width int, cuts []cut) []*line {
+func (r row) textLines(titles, width int, cuts []cut) []*line {
 	all := make([]*line, 0, r.lines)
 	for range r.lines {
 		all = append(all, newLine(width))

@@ -37,7 +37,7 @@ func (a *affected) addLost(sim *simulation, p *pod) {
 		return
 	}
 	down := sim.downtime(p)
-	if a.down == nil || down.Basis == Person || a.down.Basis != Person && down.Seconds > a.down.Seconds {
+	if a.down == nil || down.Basis == NeedsOperator || a.down.Basis != NeedsOperator && down.Seconds > a.down.Seconds {
 		a.down = &down
 	}
 }
@@ -45,7 +45,7 @@ func (a *affected) addLost(sim *simulation, p *pod) {
 // addDisplaced counts a pod that is preempted on a surviving node.
 func (a *affected) addDisplaced(p *pod) {
 	a.lostPods = append(a.lostPods, p)
-	a.addReason(&Reason{Cause: Displaced, Estimated: true})
+	a.addReason(&Reason{Cause: displacedPod, Estimated: true})
 	if p.immovable != "" {
 		a.addStuck(&Reason{Cause: p.immovable})
 	}
@@ -99,10 +99,10 @@ func (a *affected) result() (Workload, bool) {
 	}
 	few := pods >= 3 && lost < pods && 2*(pods-lost) <= pods && !generatesPodNames(a.Owner)
 	if few {
-		a.reasons = append(a.reasons, Reason{Cause: Majority, Pods: lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-lost, pods)})
+		a.reasons = append(a.reasons, Reason{Cause: majority, Pods: lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-lost, pods)})
 	}
 	if a.onLostNodes == pods && w.Outcome == Interrupted {
-		a.reasons = append(a.reasons, Reason{Cause: AllTogether, Pods: lost})
+		a.reasons = append(a.reasons, Reason{Cause: allTogether, Pods: lost})
 	}
 	for i := range a.reasons {
 		a.reasons[i].fillText()
@@ -111,12 +111,12 @@ func (a *affected) result() (Workload, bool) {
 	return w, a.Kind != "StaticPod" || few || lost == pods
 }
 
-// addBrokenBudgets adds a reason for each PodDisruptionBudget that the loss violates.
-func (s *Snapshot) addBrokenBudgets(all affectedSet) {
-	lost := map[*budget]int{}
-	covering := map[*affected][]*budget{}
+// addViolatedPDBs adds a reason for each PodDisruptionBudget that the loss violates.
+func (s *Snapshot) addViolatedPDBs(all affectedSet) {
+	lost := map[*disruptionBudget]int{}
+	covering := map[*affected][]*disruptionBudget{}
 	for _, h := range all {
-		for _, b := range s.budgets[s.pods[h.pods[0]].template.namespace] {
+		for _, b := range s.pdbs[s.pods[h.pods[0]].template.namespace] {
 			if n := b.countCovered(h.lostPods); n > 0 {
 				lost[b] += n
 				covering[h] = append(covering[h], b)
@@ -126,7 +126,7 @@ func (s *Snapshot) addBrokenBudgets(all affectedSet) {
 	for h, budgets := range covering {
 		for _, b := range budgets {
 			if left := max(0, b.healthy-lost[b]); left < b.desired {
-				h.reasons = append(h.reasons, Reason{Cause: Budget, Pods: lost[b], detail: fmt.Sprintf("%s requires %d healthy pods but would have %d", b.name, b.desired, left)})
+				h.reasons = append(h.reasons, Reason{Cause: violatedPDB, Pods: lost[b], detail: fmt.Sprintf("%s requires %d healthy pods but would have %d", b.name, b.desired, left)})
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (s *Snapshot) addBrokenBudgets(all affectedSet) {
 
 // countCovered returns how many of the pods the budget selects. A workload's pods can have different budgets, as a
 // database's primary and its standbys do.
-func (b *budget) countCovered(pods []*pod) (n int) {
+func (b *disruptionBudget) countCovered(pods []*pod) (n int) {
 	for _, p := range pods {
 		if b.selector.Matches(p.template.labels) {
 			n++

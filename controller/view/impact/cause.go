@@ -24,10 +24,10 @@ const (
 	PodAffinity     Cause = "PodAffinity"
 	PodAntiAffinity Cause = "PodAntiAffinity"
 	TopologySpread  Cause = "TopologySpread"
-	Room            Cause = "Room"
-	BarePod         Cause = "BarePod"
-	StaticPod       Cause = "StaticPod"
-	StaysOnNode     Cause = "StaysOnNode"
+	NoCapacity      Cause = "Room"
+	barePod         Cause = "BarePod"
+	staticPod       Cause = "StaticPod"
+	staysOnNode     Cause = "StaysOnNode"
 	attachLimit     Cause = "AttachLimit"
 	noRestart       Cause = "RunStrategy"
 	bareInstance    Cause = "BareInstance"
@@ -35,10 +35,10 @@ const (
 
 // Causes that apply even if the pods are rescheduled.
 const (
-	AllTogether Cause = "AllTogether"
-	Majority    Cause = "Majority"
-	Budget      Cause = "Budget"
-	Displaced   Cause = "Displaced"
+	allTogether  Cause = "AllTogether"
+	majority     Cause = "Majority"
+	violatedPDB  Cause = "Budget"
+	displacedPod Cause = "Displaced"
 )
 
 // Causes that the model cannot evaluate. See Workload.Unjudged.
@@ -55,7 +55,7 @@ const daemon Cause = "DaemonSet"
 
 // evictable reports whether the pod is deleted from a lost node, so that it no longer counts for
 // affinity and spread.
-func (c Cause) evictable() bool { return c != StaticPod && c != StaysOnNode }
+func (c Cause) evictable() bool { return c != staticPod && c != staysOnNode }
 
 // texts has each cause's message, a format for Reason.detail, and its remedy.
 var texts = map[Cause]struct{ means, remedy string }{
@@ -67,17 +67,17 @@ var texts = map[Cause]struct{ means, remedy string }{
 	PodAffinity:     {"its pod affinity requires pods that run on no other node%s", "Make the pod affinity preferred instead of required."},
 	PodAntiAffinity: {"its pod anti-affinity excludes every other node%s", "Make the pod anti-affinity preferred instead of required, or keep one more node than there are replicas."},
 	TopologySpread:  {"its topology spread constraint allows no other node, because the failed node still counts as empty%s", "Set nodeTaintsPolicy: Honor, a larger maxSkew, or whenUnsatisfiable: ScheduleAnyway."},
-	Room:            {"no other eligible node has capacity for %s", "Reduce its resource requests to what it uses, raise its priority, or add a node."},
-	BarePod:         {"no controller recreates it%s", "Manage the pod with a Deployment, StatefulSet or Job."},
-	StaticPod:       {"it is a static pod of the failed node%s", "Run another instance on a different node."},
-	StaysOnNode:     {"it tolerates the out-of-service taint, so it is not evicted%s", "Tolerate only the taints that it needs, instead of all taints."},
+	NoCapacity:      {"no other eligible node has capacity for %s", "Reduce its resource requests to what it uses, raise its priority, or add a node."},
+	barePod:         {"no controller recreates it%s", "Manage the pod with a Deployment, StatefulSet or Job."},
+	staticPod:       {"it is a static pod of the failed node%s", "Run another instance on a different node."},
+	staysOnNode:     {"it tolerates the out-of-service taint, so it is not evicted%s", "Tolerate only the taints that it needs, instead of all taints."},
 	attachLimit:     {"every other eligible node has reached its limit of attached volumes%s", "Add a node, or use nodes that can attach more volumes."},
 	noRestart:       {"its runStrategy does not restart it, so it stays down even after power is restored%s", "Set spec.runStrategy of the VirtualMachine to Always or RerunOnFailure."},
 	bareInstance:    {"no VirtualMachine restarts this instance, so it stays down even after power is restored%s", "Manage it with a VirtualMachine whose runStrategy is Always or RerunOnFailure."},
-	AllTogether:     {"it loses all its pods at the same time%s", "Run at least 2 replicas on different nodes (topologySpreadConstraints)."},
-	Majority:        {"if it needs a quorum, it loses it: %s pods remain", "Spread its pods so that no single failure stops half of them."},
-	Displaced:       {"higher-priority pods preempt it on another node%s", "Give it a higher priority, or add a node."},
-	Budget:          {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A PodDisruptionBudget cannot prevent a power loss."},
+	allTogether:     {"it loses all its pods at the same time%s", "Run at least 2 replicas on different nodes (topologySpreadConstraints)."},
+	majority:        {"if it needs a quorum, it loses it: %s pods remain", "Spread its pods so that no single failure stops half of them."},
+	displacedPod:    {"higher-priority pods preempt it on another node%s", "Give it a higher priority, or add a node."},
+	violatedPDB:     {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A PodDisruptionBudget cannot prevent a power loss."},
 
 	unknownDevices:     {"cannot judge whether another node has the devices that it claims%s", "Check that another node has matching free devices: kubectl get resourceslices"},
 	unknownAttachLimit: {"cannot judge whether another node can attach its volumes, because the CSINodes were not read%s", "Allow listing csinodes, as the role nodefence-impact does."},
@@ -111,15 +111,15 @@ func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	case "DaemonSet":
 		return daemon
 	case "Node":
-		return StaticPod
+		return staticPod
 	case "Pod":
 		if p.Labels["kubevirt.io"] == "hotplug-disk" { // it only attaches volumes for a virt-launcher pod
 			return daemon
 		}
-		return BarePod
+		return barePod
 	}
 	if toleratedFor(p.Spec.Tolerations, &outOfService, 0) == forever {
-		return StaysOnNode
+		return staysOnNode
 	}
 	return ""
 }

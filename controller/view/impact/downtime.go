@@ -34,8 +34,8 @@ const (
 	Documented Basis = "Documented"
 	// Kubernetes means that the pod's tolerations determine when Kubernetes evicts it.
 	Kubernetes Basis = "Kubernetes"
-	// Person means that nodefence would not taint the node, and Kubernetes waits for an operator.
-	Person Basis = "Person"
+	// NeedsOperator means that nodefence would not taint the node, and Kubernetes waits for an operator.
+	NeedsOperator Basis = "Person"
 )
 
 var (
@@ -67,12 +67,12 @@ func (sim *simulation) downtime(p *pod) Recovery {
 	tolerated := toleratedFor(p.template.spec.Tolerations, &unreachable, int(DefaultToleration.Seconds()))
 	evicts := tolerated != forever && !sim.evictionPaused[nodetopology.GetZoneKey(n)]
 	evicted := int(NotReadyAfter.Seconds()) + tolerated
-	fenced, isFenced := sim.s.released[n.Name]
+	fenced, isFenced := sim.s.recoveries[n.Name]
 	if !isFenced {
 		// Without the taint, the old pod stays Terminating and never counts as finished, so it keeps
 		// its name and its volumes (pkg/volume/util, IsPodTerminated).
 		if !evicts || !generatesPodNames(p.workload.Owner) || slices.ContainsFunc(p.claims, sim.s.exclusive) {
-			return Recovery{Basis: Person}
+			return Recovery{Basis: NeedsOperator}
 		}
 		return Recovery{Seconds: evicted, Basis: Kubernetes}
 	}

@@ -75,7 +75,7 @@ func (w *testCluster) snapshot() *Snapshot {
 		s.AddVolume(v)
 	}
 	for _, b := range w.budgets {
-		s.AddBudget(b)
+		s.AddPDB(b)
 	}
 	return s
 }

@@ -53,7 +53,7 @@ func TestDowntime(t *testing.T) {
 	volume := func(v corev1.VolumeSource) changes {
 		return changes{func(p *corev1.Pod) { p.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: v}} }}
 	}
-	person, fenced := Recovery{Basis: Person}, Recovery{Basis: Policy, Seconds: 70}
+	person, fenced := Recovery{Basis: NeedsOperator}, Recovery{Basis: Policy, Seconds: 70}
 	after := func(seconds int) Recovery { return Recovery{Basis: Kubernetes, Seconds: seconds} }
 	for name, c := range map[string]struct {
 		source           corev1.PersistentVolumeSource
@@ -88,7 +88,7 @@ func TestDowntime(t *testing.T) {
 				t.Errorf("without nodefence: %+v, want %+v", got, c.unfenced)
 			}
 			s := w.snapshot()
-			s.Release("a", fenced)
+			s.SetRecovery("a", fenced)
 			if got := workloadNamed(t, s, "x", "a").Down; got == nil || *got != c.fenced {
 				t.Errorf("with nodefence: %+v, want %+v", got, c.fenced)
 			}
@@ -98,7 +98,7 @@ func TestDowntime(t *testing.T) {
 
 // Zone 2 has the nodes c to g. Kubernetes evicts nothing there if at least three fail, but not all.
 func TestEvictionsPauseInADisruptedZone(t *testing.T) {
-	for lost, want := range map[string]Basis{"cd": Kubernetes, "acd": Kubernetes, "cde": Person, "cdef": Person, "cdefg": Kubernetes} {
+	for lost, want := range map[string]Basis{"cd": Kubernetes, "acd": Kubernetes, "cde": NeedsOperator, "cdef": NeedsOperator, "cdefg": Kubernetes} {
 		w := newTestCluster(7)
 		w.run("Deployment", "x", "c")
 		if got := workloadNamed(t, w.snapshot(), "x", strings.Split(lost, "")...).Down; got.Basis != want {

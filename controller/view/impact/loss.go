@@ -37,7 +37,7 @@ type Loss struct {
 
 // Workload is the impact on one controller's pods.
 type Workload struct {
-	// Kind is the controller's kind, Pod for an unmanaged pod, or StaticPod.
+	// Kind is the controller's kind, Pod for an unmanaged pod, or staticPod.
 	Kind      string  `json:"kind"`
 	Namespace string  `json:"namespace"`
 	Name      string  `json:"name"`
@@ -102,8 +102,8 @@ func (s *Snapshot) Nodes(selects func(labels map[string]string) bool) (names []s
 	return names
 }
 
-// Each yields the loss of each node on its own.
-func (s *Snapshot) Each() iter.Seq[Loss] {
+// LoseEach yields the loss of each node on its own.
+func (s *Snapshot) LoseEach() iter.Seq[Loss] {
 	return func(yield func(Loss) bool) {
 		for _, name := range s.Nodes(func(map[string]string) bool { return true }) {
 			if !yield(s.lose(name)) {
@@ -160,7 +160,7 @@ func (s *Snapshot) lose(names ...string) Loss {
 	for p, why := range stuck {
 		all.of(p).addStuck(why)
 	}
-	s.addBrokenBudgets(all)
+	s.addViolatedPDBs(all)
 	loss := Loss{Nodes: slices.Sorted(slices.Values(names)), Workloads: []Workload{}}
 	for _, h := range all {
 		if w, counts := h.result(); counts {

@@ -51,7 +51,7 @@ func (sim *simulation) preempt(p *pod, roomless nodeSet) bool {
 func (sim *simulation) victimsOn(n int32, of *template) *victims {
 	var lower []int32
 	for _, at := range sim.s.nodes[n].pods {
-		if other := &sim.s.pods[at]; priority(other.template) < priority(of) && other.immovable != daemon && other.immovable != StaticPod && !sim.displaced[at] {
+		if other := &sim.s.pods[at]; priority(other.template) < priority(of) && other.immovable != daemon && other.immovable != staticPod && !sim.displaced[at] {
 			lower = append(lower, at)
 		}
 	}

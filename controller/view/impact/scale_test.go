@@ -83,7 +83,7 @@ func TestScale(t *testing.T) {
 			begin = cpuTime(t)
 			workloads := 0
 			gone := 0
-			for loss := range s.Each() {
+			for loss := range s.LoseEach() {
 				workloads += len(loss.Workloads)
 				gone += loss.Count(Fewer)
 			}

@@ -45,7 +45,7 @@ func (sim *simulation) place(p *pod) *Reason {
 		search = slices.Clone(open)
 		search.and(sim.s.matching(p.template.fitting))
 		if search.empty() && priority(p.template) <= sim.s.minPriority {
-			return &Reason{Cause: Room, detail: sim.s.describe(p.template.requests)}
+			return &Reason{Cause: NoCapacity, detail: sim.s.describe(p.template.requests)}
 		}
 	}
 	checks := sim.checks(p)
@@ -67,7 +67,7 @@ func (sim *simulation) place(p *pod) *Reason {
 	})
 	if best < 0 {
 		why, left := sim.explain(p, open, checks)
-		if why.Cause == Room && sim.preempt(p, left) {
+		if why.Cause == NoCapacity && sim.preempt(p, left) {
 			return nil
 		}
 		return why
@@ -130,7 +130,7 @@ func (sim *simulation) checks(p *pod) []check {
 	if len(rules.spread) > 0 {
 		checks = append(checks, check{TopologySpread, sim.spreadCheck(p.template)})
 	}
-	return append(checks, check{Room, func(n int32) bool { return fits(sim.freeOn(n), p.template.requests) }})
+	return append(checks, check{NoCapacity, func(n int32) bool { return fits(sim.freeOn(n), p.template.requests) }})
 }
 
 // explain returns the first check that leaves no node, and the nodes that passed the earlier
@@ -151,7 +151,7 @@ func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, n
 		}
 		// The scheduler may preempt pods to free an attachment, which the model does not.
 		why := &Reason{Cause: c.cause, Estimated: c.cause == attachLimit}
-		if c.cause == Room {
+		if c.cause == NoCapacity {
 			why.detail = sim.s.describe(p.template.requests)
 			why.Estimated = !sim.lost.has(p.node) // the pod was preempted
 			left.each(0, func(n int32) bool {
@@ -161,7 +161,7 @@ func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, n
 		}
 		return why, left
 	}
-	return &Reason{Cause: Room}, left // not reached, because every node failed some check
+	return &Reason{Cause: NoCapacity}, left // not reached, because every node failed some check
 }
 
 func fits(free []int64, requests []amount) bool {

@@ -24,12 +24,12 @@ type Snapshot struct {
 	workloads        map[fencing.Owner]*workload
 	volumes          map[string]*volume // by the bound claim, as NAMESPACE/NAME
 	volumeTopologies map[string]*volumeTopology
-	budgets          map[string][]*budget // by namespace
+	pdbs             map[string][]*disruptionBudget // by namespace
 	// namespaces holds the labels that namespace selectors match.
 	namespaces map[string]labels.Set
 	columns    map[corev1.ResourceName]int
 	resources  []corev1.ResourceName
-	released   map[string]Recovery
+	recoveries map[string]Recovery
 	terms      termIndex
 	topologies map[string]*topology
 	filters    map[string]*nodeFilter
@@ -48,9 +48,9 @@ type Snapshot struct {
 func NewSnapshot() *Snapshot {
 	s := &Snapshot{
 		byName: map[string]int32{}, demands: map[string]*demand{}, templates: map[string]*template{}, workloads: map[fencing.Owner]*workload{},
-		budgets: map[string][]*budget{}, volumes: map[string]*volume{}, volumeTopologies: map[string]*volumeTopology{}, namespaces: map[string]labels.Set{},
+		pdbs: map[string][]*disruptionBudget{}, volumes: map[string]*volume{}, volumeTopologies: map[string]*volumeTopology{}, namespaces: map[string]labels.Set{},
 		instances: map[string]instance{},
-		columns:   map[corev1.ResourceName]int{}, released: map[string]Recovery{}, topologies: map[string]*topology{}, filters: map[string]*nodeFilter{}, scopes: map[scopeKey]*scope{}, minPriority: math.MaxInt32,
+		columns:   map[corev1.ResourceName]int{}, recoveries: map[string]Recovery{}, topologies: map[string]*topology{}, filters: map[string]*nodeFilter{}, scopes: map[scopeKey]*scope{}, minPriority: math.MaxInt32,
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods} {
 		s.column(name)
@@ -131,20 +131,20 @@ func (s *Snapshot) node(name string) int32 {
 // AddNamespace adds a namespace's labels.
 func (s *Snapshot) AddNamespace(n *corev1.Namespace) { s.namespaces[n.Name] = n.Labels }
 
-// Release records that nodefence would taint the node after a power loss, and how long failover
+// SetRecovery records that nodefence would taint the node after a power loss, and how long failover
 // takes.
-func (s *Snapshot) Release(node string, r Recovery) { s.released[node] = r }
+func (s *Snapshot) SetRecovery(node string, r Recovery) { s.recoveries[node] = r }
 
-// budget is a PodDisruptionBudget.
-type budget struct {
+// disruptionBudget is a PodDisruptionBudget.
+type disruptionBudget struct {
 	name             string
 	selector         labels.Selector
 	healthy, desired int
 }
 
-// AddBudget adds a PodDisruptionBudget.
-func (s *Snapshot) AddBudget(b *policyv1.PodDisruptionBudget) {
-	s.budgets[b.Namespace] = append(s.budgets[b.Namespace], &budget{b.Name, selectorOf(b.Spec.Selector), int(b.Status.CurrentHealthy), int(b.Status.DesiredHealthy)})
+// AddPDB adds a PodDisruptionBudget.
+func (s *Snapshot) AddPDB(b *policyv1.PodDisruptionBudget) {
+	s.pdbs[b.Namespace] = append(s.pdbs[b.Namespace], &disruptionBudget{b.Name, selectorOf(b.Spec.Selector), int(b.Status.CurrentHealthy), int(b.Status.DesiredHealthy)})
 }
 
 // pod is a pod that is bound to a node and has not finished.

@@ -26,8 +26,8 @@ import (
 	"github.com/nodefence/nodefence/controller/view/impact"
 )
 
-// Annotation holds the result. It is on kube.StormLease, which the leader may write.
-const Annotation = "nodefence.io/fragile"
+// annotation holds the result. It is on kube.StormLease, which the leader may write.
+const annotation = "nodefence.io/fragile"
 
 const (
 	// pollEvery is how often to check whether an analysis is due or the configuration has changed.
@@ -36,8 +36,8 @@ const (
 	analysisTimeout = 5 * time.Minute
 )
 
-// Watch runs the analysis on the leader.
-type Watch struct {
+// Scanner runs the analysis on the leader.
+type Scanner struct {
 	// Every returns the configured interval. Zero disables the analysis.
 	Every func() time.Duration
 	// Read takes a snapshot of the cluster.
@@ -50,7 +50,7 @@ type Watch struct {
 }
 
 // Run repeats the analysis until ctx ends.
-func (sc Watch) Run(ctx context.Context) {
+func (sc Scanner) Run(ctx context.Context) {
 	defer sc.Metric.Reset()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -66,7 +66,7 @@ func (sc Watch) Run(ctx context.Context) {
 }
 
 // runIfDue runs the analysis if next has passed, and returns when it is next due.
-func (sc Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
+func (sc Scanner) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 	every := sc.Every()
 	if every == 0 {
 		sc.Metric.Reset()
@@ -96,7 +96,7 @@ func (sc Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 }
 
 // analyze simulates the loss of each node, which takes seconds in the largest clusters.
-func (sc Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
+func (sc Scanner) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, analysisTimeout)
 	defer cancel()
 	s, err := sc.Read(ctx)
@@ -107,7 +107,7 @@ func (sc Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, err
 		return impact.Fragile{}, err
 	}
 	found := impact.Fragile{At: now.UTC()}
-	for loss := range s.Each() {
+	for loss := range s.LoseEach() {
 		found.Add(loss)
 		if ctx.Err() != nil {
 			return found, ctx.Err()
@@ -116,13 +116,13 @@ func (sc Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, err
 	return found, nil
 }
 
-func (sc Watch) warn(err error) {
+func (sc Scanner) warn(err error) {
 	if err != nil {
 		sc.Log.Warn("failed to determine which workloads would not survive the loss of one node", zap.Error(err))
 	}
 }
 
-func (sc Watch) load(ctx context.Context) (impact.Fragile, error) {
+func (sc Scanner) load(ctx context.Context) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	l, err := sc.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
@@ -132,20 +132,20 @@ func (sc Watch) load(ctx context.Context) (impact.Fragile, error) {
 	if err != nil {
 		return impact.Fragile{}, fmt.Errorf("read the previous impact analysis: %w", err)
 	}
-	return Noted(l.Annotations), nil
+	return StoredResult(l.Annotations), nil
 }
 
-// Noted returns the stored result. If that is unreadable, it returns the zero value, so the
+// StoredResult returns the stored result. If that is unreadable, it returns the zero value, so the
 // analysis runs again.
-func Noted(annotations map[string]string) (found impact.Fragile) {
-	if json.Unmarshal([]byte(annotations[Annotation]), &found) != nil {
+func StoredResult(annotations map[string]string) (found impact.Fragile) {
+	if json.Unmarshal([]byte(annotations[annotation]), &found) != nil {
 		return impact.Fragile{}
 	}
 	return found
 }
 
 // store writes the result to the annotation.
-func (sc Watch) store(ctx context.Context, found impact.Fragile) error {
+func (sc Scanner) store(ctx context.Context, found impact.Fragile) error {
 	text, err := json.Marshal(found)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (sc Watch) store(ctx context.Context, found impact.Fragile) error {
 	defer cancel()
 	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		return term.ChangeLease(ctx, sc.Leases, types.NamespacedName{Name: kube.StormLease}, func(l *coordinationv1.Lease) {
-			metav1.SetMetaDataAnnotation(&l.ObjectMeta, Annotation, string(text))
+			metav1.SetMetaDataAnnotation(&l.ObjectMeta, annotation, string(text))
 		})
 	})
 	if err != nil {

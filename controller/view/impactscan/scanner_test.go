@@ -35,7 +35,7 @@ func TestWatch(t *testing.T) {
 		lead := func(during time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), during)
 			defer cancel()
-			Watch{
+			Scanner{
 				Every: func() time.Duration { return every }, Leases: leases, Metric: metric, Log: zap.NewNop(),
 				Read: func(context.Context) (*impact.Snapshot, error) { reads++; return twoNodes(), nil },
 			}.Run(ctx)
@@ -60,7 +60,7 @@ func TestWatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := Noted(l.Annotations)
+		found := StoredResult(l.Annotations)
 		if found.Total != 1 || found.First[0].Name != "Pod default/alone" || found.First[0].Node != "a" || found.First[0].Why == "" || found.First[0].Remedy == "" {
 			t.Errorf("stored %+v, want only the bare pod on node a, with a cause and a remedy", found)
 		}
@@ -74,7 +74,7 @@ func TestLeaderExportsMetric(t *testing.T) {
 		for range 2 {
 			metric := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fragile"}, nil)
 			ctx, cancel := context.WithCancel(t.Context())
-			go Watch{
+			go Scanner{
 				Every: func() time.Duration { return time.Hour }, Leases: leases, Metric: metric, Log: zap.NewNop(),
 				Read: func(context.Context) (*impact.Snapshot, error) { return twoNodes(), nil },
 			}.Run(ctx)
@@ -103,7 +103,7 @@ func TestFailure(t *testing.T) {
 				core, logs := observer.New(zap.WarnLevel)
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Minute)
 				defer cancel()
-				Watch{
+				Scanner{
 					Every: func() time.Duration { return 20 * time.Minute }, Leases: kubetest.New(t).CoordinationV1().Leases("nodefence"),
 					Metric: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fragile"}, nil), Log: zap.New(core),
 					Read: func(context.Context) (*impact.Snapshot, error) { return nil, c.err },

@@ -58,7 +58,7 @@ func ReadSnapshot(ctx context.Context, client kube.API) (*impact.Snapshot, error
 	reading.Go(func() error {
 		return kube.EachPage(ctx, "poddisruptionbudgets", client.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll), &mu, func(l *policyv1.PodDisruptionBudgetList) {
 			for i := range l.Items {
-				s.AddBudget(&l.Items[i])
+				s.AddPDB(&l.Items[i])
 			}
 		})
 	})

@@ -18,18 +18,18 @@ import (
 // longer gap, the machine's state is unknown.
 const maxReadingGap = time.Minute
 
-// Picture draws a case with lanes for the node, each provider, nodefence's actions and the
+// CaseDiagram draws a case with lanes for the node, each provider, nodefence's actions and the
 // workloads. It shows only what was stored. An open case extends to now.
-func Picture(fc *v1alpha1.FencingCase, now time.Time) diagram.Picture {
+func CaseDiagram(fc *v1alpha1.FencingCase, now time.Time) diagram.Diagram {
 	s := &fc.Status
-	dia := diagram.Picture{Title: "Timeline of " + fc.Spec.NodeName}
+	dia := diagram.Diagram{Title: "Timeline of " + fc.Spec.NodeName}
 	end := timeOf(s.ClosedAt)
 	if !closed(fc) {
 		end = now.UTC()
 		dia.Now = end
 	}
 	if s.OpenedAt == nil || end.Before(timeOf(s.OpenedAt)) {
-		return diagram.Picture{}
+		return diagram.Diagram{}
 	}
 	decisions, _ := journal.Read(s.ZippedJournal) // a damaged journal yields its readable part
 	begin := startTime(s)
@@ -97,19 +97,19 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 		case fencing.ReasonNodeNotReady, fencing.ReasonRelapsed:
 			add(e.At.UTC(), "NotReady", diagram.Lost)
 		case fencing.ReasonNodeReady:
-			add(e.At.UTC(), "Ready", diagram.Well)
+			add(e.At.UTC(), "Ready", diagram.Healthy)
 		case fencing.ReasonClosedRecovered, fencing.ReasonClosedRestarted, fencing.ReasonOutlived:
-			lane.Marks = []diagram.Mark{{At: e.At.UTC(), Label: "recovered", Tone: diagram.Well}}
+			lane.Marks = []diagram.Mark{{At: e.At.UTC(), Label: "recovered", Tone: diagram.Healthy}}
 		}
 	}
 	add(timeOf(s.NotReadySince), "NotReady", diagram.Lost)
-	add(timeOf(s.ReadySince), "Ready", diagram.Well)
+	add(timeOf(s.ReadySince), "Ready", diagram.Healthy)
 	for i := range decisions {
 		add(decisions[i].Case.NotReadySince, "NotReady", diagram.Lost)
-		add(decisions[i].Case.ReadySince, "Ready", diagram.Well)
+		add(decisions[i].Case.ReadySince, "Ready", diagram.Healthy)
 	}
 	lane.Spans = spans(dropInitialReady(changes), end)
-	if last := len(lane.Spans) - 1; last >= 0 && lane.Spans[last].Tone == diagram.Well {
+	if last := len(lane.Spans) - 1; last >= 0 && lane.Spans[last].Tone == diagram.Healthy {
 		lane.Marks = nil
 	}
 	return lane
@@ -122,14 +122,14 @@ func dropInitialReady(changes []change) []change {
 	lost := false
 	return slices.DeleteFunc(changes, func(c change) bool {
 		lost = lost || c.label == "NotReady"
-		return c.tone == diagram.Well && !lost
+		return c.tone == diagram.Healthy && !lost
 	})
 }
 
 // machineLanes shows each provider's stored readings. A span runs from the first to the last equal
 // reading, and the time between differing readings stays blank.
 func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, end time.Time) []diagram.Lane {
-	earlier := recorded(decisions)
+	earlier := journalReadings(decisions)
 	lanes := make([]diagram.Lane, 0, len(s.Witnesses))
 	for i := range s.Witnesses {
 		w := &s.Witnesses[i]
@@ -170,8 +170,8 @@ func unchanged(s *v1alpha1.FencingCaseStatus, w *v1alpha1.Witness, from, to time
 	return len(s.Witnesses) == 1 && len(s.Timeline) < fencing.MaxTimeline && !slices.ContainsFunc(s.Timeline, changed)
 }
 
-// recorded returns the readings in the journal, because the case itself keeps only the latest.
-func recorded(decisions []journal.Decision) map[string][]v1alpha1.Reading {
+// journalReadings returns the readings in the journal, because the case itself keeps only the latest.
+func journalReadings(decisions []journal.Decision) map[string][]v1alpha1.Reading {
 	readings := map[string][]v1alpha1.Reading{}
 	for i := range decisions {
 		_, s := v1alpha1.FromCase(decisions[i].Case)
@@ -243,8 +243,8 @@ func actionsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end tim
 		}
 		add(t.AppliedAt, "tainted", diagram.Off)
 		add(t.EvacuatedAt, "evacuated", diagram.Plain)
-		add(t.WithdrawnAt, "taint withdrawn", diagram.Waits)
-		add(t.RemovedAt, "taint removed", diagram.Well)
+		add(t.WithdrawnAt, "taint withdrawn", diagram.Waiting)
+		add(t.RemovedAt, "taint removed", diagram.Healthy)
 	}
 	if p := s.PowerOn; p != nil {
 		add(p.EndedAt, powerLabel("on", p.Failure), diagram.Plain)
@@ -269,20 +269,20 @@ func holds(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time
 	for i := range decisions { // the timeline omits a hold that soon recurs
 		c := change{decisions[i].Observation.Now, goesOn, diagram.Plain}
 		if held := decisions[i].Outcome.Held; held != "" {
-			c = change{c.at, "held: " + string(held), diagram.Waits}
+			c = change{c.at, "held: " + string(held), diagram.Waiting}
 		}
 		changes = append(changes, c)
 	}
 	for _, e := range s.Timeline {
 		switch {
 		case strings.HasPrefix(e.Message, fencing.HeldPrefix):
-			changes = append(changes, change{e.At.UTC(), "held: " + e.Why(), diagram.Waits})
+			changes = append(changes, change{e.At.UTC(), "held: " + e.Why(), diagram.Waiting})
 		case e.Why() == string(fencing.ReasonReleased):
 			changes = append(changes, change{e.At.UTC(), goesOn, diagram.Plain})
 		}
 	}
 	if h := s.Hold; h != nil {
-		changes = append(changes, change{timeOf(h.Since), "held: " + h.Why(), diagram.Waits})
+		changes = append(changes, change{timeOf(h.Since), "held: " + h.Why(), diagram.Waiting})
 	}
 	all := slices.DeleteFunc(spans(changes, end), func(s diagram.Span) bool { return s.Label == goesOn })
 	if p := s.PowerOff; p != nil && p.Failure == nil { // See HoldOf.

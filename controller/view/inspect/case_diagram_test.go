@@ -58,7 +58,7 @@ func lastRecordedAt(fc *v1alpha1.FencingCase) time.Time {
 func TestDiagrams(t *testing.T) {
 	var b strings.Builder
 	add := func(what string, fc *v1alpha1.FencingCase, now time.Time) {
-		fmt.Fprintf(&b, "%s\n\n%s\n\n\n", what, strings.Join(inspect.Picture(fc, now).Text(width, false), "\n"))
+		fmt.Fprintf(&b, "%s\n\n%s\n\n\n", what, strings.Join(inspect.CaseDiagram(fc, now).Text(width, false), "\n"))
 	}
 	for _, p := range diagramScenarios {
 		fc := viewtest.Play(t, "node-1", p.script)
@@ -90,7 +90,7 @@ func TestDiagramInDocs(t *testing.T) {
 	fc.Status.Workloads = []v1alpha1.WorkloadOutage{
 		{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: names("db-0"), DownSince: after(0), RunsSince: after(69), RunsOn: &elsewhere},
 	}
-	wantGolden(t, "../../../../docs/images/case.svg", inspect.ReportOf(fc).Page().Illustrated(inspect.Picture(fc, viewtest.Now)).SVG())
+	wantGolden(t, "../../../../docs/images/case.svg", inspect.ReportOf(fc).Document().WithDiagram(inspect.CaseDiagram(fc, viewtest.Now)).SVG())
 }
 
 // TestDiagramOfEveryScenario draws every decision of every scenario. Spans must be in order, nothing may be in the
@@ -128,7 +128,7 @@ func TestDiagramOfEveryScenario(t *testing.T) {
 
 func checkDiagram(t *testing.T, script string, fc *v1alpha1.FencingCase, now time.Time) {
 	t.Helper()
-	for _, l := range inspect.Picture(fc, now).Lanes {
+	for _, l := range inspect.CaseDiagram(fc, now).Lanes {
 		last := time.Time{}
 		for _, s := range l.Spans {
 			if s.From.Before(last) || s.To.Before(s.From) || s.To.After(now) {

@@ -29,7 +29,7 @@ type Explanation struct {
 	Rules []Rule `json:"rules"`
 	// IfItFailed describes what would happen if the node failed now.
 	IfItFailed []string `json:"ifItFailed"`
-	picture    diagram.Picture
+	diagram    diagram.Diagram
 	// obsolete is true if the case closed without a taint. The document then shows the outcome instead of the last verdict's rules.
 	obsolete bool
 }
@@ -54,7 +54,7 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 	}
 	if fc != nil {
 		e.Case, e.Answer = fc.Name, summary(fc, c.Now)
-		e.picture = Picture(fc, c.Now)
+		e.diagram = CaseDiagram(fc, c.Now)
 		e.addRules(fc)
 	} else {
 		e.Answer = []string{"The node is not fenced. nodefence has no stored case for it."}
@@ -179,9 +179,9 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	return steps
 }
 
-// Page formats the explanation.
-func (e Explanation) Page() Document {
-	doc := Document{{Title: "Node " + e.Node, Picture: e.picture, Text: e.Answer}}
+// Document formats the explanation.
+func (e Explanation) Document() Document {
+	doc := Document{{Title: "Node " + e.Node, Diagram: e.diagram, Text: e.Answer}}
 	if len(e.Rules) > 0 && !e.obsolete {
 		section := Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
 		for _, r := range e.Rules {

@@ -23,8 +23,8 @@ var outcomeTitles = []struct {
 	{impact.Moves, "Fewer pods until rescheduled"},
 }
 
-// ImpactPage formats a loss.
-func ImpactPage(l impact.Loss) Document {
+// ImpactDocument formats a loss.
+func ImpactDocument(l impact.Loss) Document {
 	if len(l.Workloads) == 0 {
 		return Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
@@ -119,15 +119,15 @@ func basis(r impact.Recovery) string {
 		return took + " is calculated from the policy of the nodes' group. It excludes the time that the pods take to start."
 	case impact.Kubernetes:
 		return took + " is the time that Kubernetes takes on its own, because nodefence would not fence these nodes or the pods tolerate its taint."
-	case impact.Person:
+	case impact.NeedsOperator:
 		return "Unknown downtime: nodefence would not fence these nodes, so Kubernetes waits until an operator confirms that the machine is off."
 	}
 	return took + " is the expected time with the default settings (see docs/performance.md)."
 }
 
-// EachPage formats the losses of single nodes. It only counts those whose pods all move without an
+// EachLossDocument formats the losses of single nodes. It only counts those whose pods all move without an
 // outage.
-func EachPage(losses []impact.Loss) Document {
+func EachLossDocument(losses []impact.Loss) Document {
 	section := Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
 	var unjudged []string

@@ -47,9 +47,9 @@ func shopCluster() *impact.Snapshot {
 	s.AddVolume(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "local-7"}, Spec: corev1.PersistentVolumeSpec{
 		ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data-db-0"}, NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{
 			NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{"node-3"}}}}}}}}})
-	s.AddBudget(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
+	s.AddPDB(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
 		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}, Status: policyv1.PodDisruptionBudgetStatus{CurrentHealthy: 2, DesiredHealthy: 2}})
-	s.Release("node-3", impact.Recovery{Seconds: 64, Basis: impact.Measured, Cases: 4})
+	s.SetRecovery("node-3", impact.Recovery{Seconds: 64, Basis: impact.Measured, Cases: 4})
 	return s
 }
 
@@ -61,8 +61,8 @@ func TestImpactDocuments(t *testing.T) {
 		t.Fatal(err)
 	}
 	style := inspect.Style{Width: width}
-	wantGolden(t, "impact.txt", inspect.ImpactPage(loss).Text(style))
-	wantGolden(t, "impact-other.txt", inspect.ImpactPage(loss.In("other")).Text(style))
+	wantGolden(t, "impact.txt", inspect.ImpactDocument(loss).Text(style))
+	wantGolden(t, "impact-other.txt", inspect.ImpactDocument(loss.In("other")).Text(style))
 	body, err := json.MarshalIndent(loss, "", "  ")
 	if err != nil {
 		t.Fatal(err)
@@ -72,9 +72,9 @@ func TestImpactDocuments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantGolden(t, "impact-two.txt", inspect.ImpactPage(both).Text(style))
-	each := slices.SortedFunc(s.Each(), impact.Loss.Compare)
-	wantGolden(t, "impact-each.txt", inspect.EachPage(each).Text(style))
+	wantGolden(t, "impact-two.txt", inspect.ImpactDocument(both).Text(style))
+	each := slices.SortedFunc(s.LoseEach(), impact.Loss.Compare)
+	wantGolden(t, "impact-each.txt", inspect.EachLossDocument(each).Text(style))
 }
 
 // TestRecoveries checks that the expected downtime comes from the cluster's past cases, otherwise from the policy, and
@@ -137,10 +137,10 @@ func TestUnjudgedIsNotPromised(t *testing.T) {
 		Kind: "Deployment", Outcome: impact.Moves, Pods: 2, Lost: 1, Unjudged: 1, Down: &impact.Recovery{Seconds: 70, Basis: impact.Policy},
 	}}}
 	style := inspect.Style{Width: 200}
-	if text := inspect.ImpactPage(loss).Text(style); !strings.Contains(text, "about 70s at best") {
+	if text := inspect.ImpactDocument(loss).Text(style); !strings.Contains(text, "about 70s at best") {
 		t.Errorf("want the downtime qualified with \"at best\", got:\n%s", text)
 	}
-	if text := inspect.EachPage([]impact.Loss{loss}).Text(style); !strings.Contains(text, "Cannot judge") || strings.Contains(text, "Not listed") {
+	if text := inspect.EachLossDocument([]impact.Loss{loss}).Text(style); !strings.Contains(text, "Cannot judge") || strings.Contains(text, "Not listed") {
 		t.Errorf("want the workload listed under \"Cannot judge\", got:\n%s", text)
 	}
 }

@@ -31,15 +31,15 @@ func wantGolden(t *testing.T, name, got string) {
 func views(c inspect.Cluster) (docs map[string]inspect.Document, data map[string]any) {
 	docs, data = map[string]inspect.Document{}, map[string]any{}
 	status, history := c.Status(), c.History(inspect.Filter{})
-	docs["status"], data["status"] = status.Page(viewtest.Now), status
-	docs["history"], data["history"] = inspect.HistoryPage(history), history
+	docs["status"], data["status"] = status.Document(viewtest.Now), status
+	docs["history"], data["history"] = inspect.HistoryDocument(history), history
 	for _, n := range c.Nodes {
 		e, _ := c.Explain(n.Name) // The node exists.
-		docs["explain-"+n.Name], data["explain-"+n.Name] = e.Page(), e
+		docs["explain-"+n.Name], data["explain-"+n.Name] = e.Document(), e
 	}
 	for _, fc := range c.Cases {
 		r := inspect.ReportOf(fc)
-		docs["report-"+fc.Spec.NodeName], data["report-"+fc.Spec.NodeName] = r.Page().Illustrated(inspect.Picture(fc, viewtest.Now)), r
+		docs["report-"+fc.Spec.NodeName], data["report-"+fc.Spec.NodeName] = r.Document().WithDiagram(inspect.CaseDiagram(fc, viewtest.Now)), r
 	}
 	return docs, data
 }
@@ -76,7 +76,7 @@ func TestDocuments(t *testing.T) {
 
 // TestNarrowTerminal checks that the status fits into 80 columns.
 func TestNarrowTerminal(t *testing.T) {
-	out := viewtest.Cluster(t).Status().Page(viewtest.Now).Text(inspect.Style{Width: 80})
+	out := viewtest.Cluster(t).Status().Document(viewtest.Now).Text(inspect.Style{Width: 80})
 	for _, line := range strings.Split(out, "\n") {
 		if text.StringWidth(line) > 80 {
 			t.Errorf("wider than 80 columns: %s", line)
@@ -86,7 +86,7 @@ func TestNarrowTerminal(t *testing.T) {
 
 // TestColours checks that a row that needs attention is red, and that colours do not shift the columns.
 func TestColours(t *testing.T) {
-	doc := viewtest.Cluster(t).Status().Page(viewtest.Now)
+	doc := viewtest.Cluster(t).Status().Document(viewtest.Now)
 	plain, coloured := doc.Text(inspect.Style{Width: width}), doc.Text(inspect.Style{Width: width, Colour: true})
 	if !strings.Contains(coloured, "\x1b[31mnode-3") {
 		t.Errorf("node-3 is not red:\n%s", coloured)
@@ -99,8 +99,8 @@ func TestColours(t *testing.T) {
 // TestEmptyCluster checks that an empty cluster produces neither an error nor a blank document.
 func TestEmptyCluster(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now}
-	wantGolden(t, "empty-status.txt", c.Status().Page(viewtest.Now).Text(inspect.Style{Width: width}))
-	wantGolden(t, "empty-history.txt", inspect.HistoryPage(c.History(inspect.Filter{})).Text(inspect.Style{Width: width}))
+	wantGolden(t, "empty-status.txt", c.Status().Document(viewtest.Now).Text(inspect.Style{Width: width}))
+	wantGolden(t, "empty-history.txt", inspect.HistoryDocument(c.History(inspect.Filter{})).Text(inspect.Style{Width: width}))
 	e, err := c.Explain("node-1")
 	if err == nil || !strings.Contains(err.Error(), `there is no node "node-1"`) {
 		t.Errorf("got %+v and error %v, want an error for the missing node", e, err)
@@ -115,8 +115,8 @@ func TestEmptyCluster(t *testing.T) {
 // TestChannelsUnknown checks that the status says so if the user may not read the delivery status of
 // notifications.
 func TestChannelsUnknown(t *testing.T) {
-	s := inspect.Cluster{Now: viewtest.Now, NoOutages: "you may not list the Lease"}.Status()
-	if out := s.Page(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
+	s := inspect.Cluster{Now: viewtest.Now, OutagesError: "you may not list the Lease"}.Status()
+	if out := s.Document(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
 		t.Errorf("want the delivery status shown as unknown, got:\n%s", out)
 	}
 }
@@ -124,7 +124,7 @@ func TestChannelsUnknown(t *testing.T) {
 // TestNotReadyNodeWithoutCase checks that the status warns about a NotReady node that has no case.
 func TestNotReadyNodeWithoutCase(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
-	if out := c.Status().Page(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
+	if out := c.Status().Document(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
 		t.Errorf("want a warning about the NotReady node, got:\n%s", out)
 	}
 }
@@ -202,7 +202,7 @@ func TestClosedCaseShowsOutcome(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out := e.Page().Text(inspect.Style{Width: 1000})
+		out := e.Document().Text(inspect.Style{Width: 1000})
 		if !strings.Contains(out, want) || strings.Contains(out, "..") || strings.Contains(out, " NO ") {
 			t.Errorf("%s: want %q and no unmet rule:\n%s", node, want, out)
 		}
@@ -246,7 +246,7 @@ func TestNoNegativeDurations(t *testing.T) {
 	c.Now = c.Now.Add(-time.Hour)
 	negative := regexp.MustCompile(`\s-\d[\d.]*(ms|s|m|h)|<invalid>`)
 	docs, _ := views(c)
-	docs["status"] = c.Status().Page(c.Now)
+	docs["status"] = c.Status().Document(c.Now)
 	for name, doc := range docs {
 		if out := doc.Text(inspect.Style{Width: width}); negative.MatchString(out) {
 			t.Errorf("%s has a negative duration:\n%s", name, out)

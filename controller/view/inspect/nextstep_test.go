@@ -83,7 +83,7 @@ func TestBrokenNodeWithoutACase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, doc := range []inspect.Document{c.Status().Page(c.Now), e.Page()} {
+	for _, doc := range []inspect.Document{c.Status().Document(c.Now), e.Document()} {
 		got := doc.Text(inspect.Style{Width: 1000})
 		if !strings.Contains(got, inspect.BrokenAdvice) || strings.Contains(got, "nodefence is running") || strings.Contains(got, "every node is Ready") {
 			t.Errorf("want only the wait for a case, got:\n%s", got)

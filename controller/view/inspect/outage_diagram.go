@@ -13,10 +13,10 @@ import (
 // maxLanes limits the node lanes and the workload lanes.
 const maxLanes = 8
 
-// Picture draws the outages. Like Outage, it reveals only the names of the nodes.
-func (o Outages) Picture() diagram.Picture {
+// Diagram draws the outages. Like Outage, it reveals only the names of the nodes.
+func (o Outages) Diagram() diagram.Diagram {
 	all := slices.Concat(o.Down, o.Over)
-	dia := diagram.Picture{Title: "Outages in " + o.Namespace}
+	dia := diagram.Diagram{Title: "Outages in " + o.Namespace}
 	if len(o.Down) > 0 {
 		dia.Now = o.AsOf
 	}
@@ -79,7 +79,7 @@ func workloadLane(o Outage, end time.Time) diagram.Lane {
 		if len(o.RunsOn) > 0 {
 			label = "runs on " + strings.Join(o.RunsOn, ", ")
 		}
-		lane.Marks = []diagram.Mark{{At: until, Label: label, Tone: diagram.Well}}
+		lane.Marks = []diagram.Mark{{At: until, Label: label, Tone: diagram.Healthy}}
 	}
 	if (o.Down || o.RunsSince != nil) && o.DownSince.Before(until) {
 		lane.Spans = []diagram.Span{{From: o.DownSince, To: until, Label: "affected", Tone: diagram.Lost}}

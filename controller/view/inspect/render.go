@@ -19,8 +19,8 @@ type Document []Section
 // Section is one part of a Document. Empty fields are omitted.
 type Section struct {
 	Title string
-	// Picture appears above the text.
-	Picture diagram.Picture
+	// Diagram appears above the text.
+	Diagram diagram.Diagram
 	Text    []string
 	Head    []string
 	Rows    []Row
@@ -66,21 +66,21 @@ const (
 	readableWidth = 30
 )
 
-// Illustrated returns a copy of the document with a diagram in its first section.
-func (d Document) Illustrated(dia diagram.Picture) Document {
+// WithDiagram returns a copy of the document with a diagram in its first section.
+func (d Document) WithDiagram(dia diagram.Diagram) Document {
 	if len(d) == 0 {
-		return Document{{Picture: dia}}
+		return Document{{Diagram: dia}}
 	}
 	d = slices.Clone(d)
-	d[0].Picture = dia
+	d[0].Diagram = dia
 	return d
 }
 
 // SVG returns the document's first diagram as an SVG file, or "" if it has none.
 func (d Document) SVG() string {
 	for _, section := range d {
-		if !section.Picture.Empty() {
-			return section.Picture.Document(svgWidth)
+		if !section.Diagram.Empty() {
+			return section.Diagram.SVGFile(svgWidth)
 		}
 	}
 	return ""
@@ -100,7 +100,7 @@ func (d Document) Text(s Style) string {
 		if section.Title != "" {
 			fmt.Fprintln(&b, diagram.OneLine(section.Title)+":")
 		}
-		if drawn := section.Picture.Text(s.Width, s.Colour); len(drawn) > 0 {
+		if drawn := section.Diagram.Text(s.Width, s.Colour); len(drawn) > 0 {
 			fmt.Fprintln(&b, strings.Join(drawn, "\n")+"\n")
 		}
 		for _, t := range section.Text {
@@ -136,7 +136,7 @@ func (d Document) Markdown() string {
 		if section.Title != "" {
 			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(section.Title))
 		}
-		if drawn := section.Picture.Text(markdownWidth, false); len(drawn) > 0 {
+		if drawn := section.Diagram.Text(markdownWidth, false); len(drawn) > 0 {
 			// A text block renders everywhere. Backticks are replaced so that no label can close
 			// it.
 			fmt.Fprintf(&b, "```text\n%s\n```\n\n", strings.ReplaceAll(strings.Join(drawn, "\n"), "`", "'"))

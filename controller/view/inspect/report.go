@@ -191,22 +191,22 @@ func (r *Report) addPolicies(stored []byte) {
 	}
 	for _, d := range decisions {
 		in := PolicyInForce{From: d.Observation.Now, Policy: map[string]string{}}
-		fields(reflect.ValueOf(d.Policy), "", in.Policy)
+		flattenFields(reflect.ValueOf(d.Policy), "", in.Policy)
 		if last := len(r.Policies) - 1; last < 0 || !maps.Equal(in.Policy, r.Policies[last].Policy) {
 			r.Policies = append(r.Policies, in)
 		}
 	}
 }
 
-// fields adds the fields of a struct to into, keyed by dotted path. It omits zero values, except those of switches and
+// flattenFields adds the fields of a struct to into, keyed by dotted path. It omits zero values, except those of switches and
 // enumerations, such as the mode Observe.
-func fields(v reflect.Value, path string, into map[string]string) {
+func flattenFields(v reflect.Value, path string, into map[string]string) {
 	for i := range v.NumField() {
 		name := path + v.Type().Field(i).Name
 		field := v.Field(i)
 		switch {
 		case field.Kind() == reflect.Struct:
-			fields(field, name+".", into)
+			flattenFields(field, name+".", into)
 		case !field.IsZero(), field.Kind() == reflect.Bool, field.Kind() == reflect.Uint8:
 			into[name] = fmt.Sprint(field.Interface())
 		}

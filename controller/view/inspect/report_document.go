@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
-// Page formats the report.
-func (r Report) Page() Document {
+// Document formats the report.
+func (r Report) Document() Document {
 	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
 		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
 	if h := r.Hold; h != nil {
@@ -28,16 +28,16 @@ func (r Report) Page() Document {
 	if r.Problem != "" {
 		head.Text = append(head.Text, r.Problem)
 	}
-	doc := Document{head, r.phasesPart(), r.timelinePart()}
-	for _, section := range []Section{r.workloadsPart(), r.evidencePart(), r.actionsPart(), r.disruptionPart()} {
+	doc := Document{head, r.phasesSection(), r.timelineSection()}
+	for _, section := range []Section{r.workloadsSection(), r.evidenceSection(), r.actionsSection(), r.disruptionSection()} {
 		if len(section.Rows)+len(section.Text) > 0 {
 			doc = append(doc, section)
 		}
 	}
-	return append(doc, r.policyParts()...)
+	return append(doc, r.policySections()...)
 }
 
-func (r Report) phasesPart() Section {
+func (r Report) phasesSection() Section {
 	section := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
 		section.Rows = append(section.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
@@ -45,7 +45,7 @@ func (r Report) phasesPart() Section {
 	return section
 }
 
-func (r Report) timelinePart() Section {
+func (r Report) timelineSection() Section {
 	section := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
 		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
@@ -57,7 +57,7 @@ func (r Report) timelinePart() Section {
 	return section
 }
 
-func (r Report) workloadsPart() Section {
+func (r Report) workloadsSection() Section {
 	section := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
 	for _, w := range r.Workloads {
 		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
@@ -73,8 +73,8 @@ func (r Report) workloadsPart() Section {
 	return section
 }
 
-// evidencePart merges consecutive equal readings into one row.
-func (r Report) evidencePart() Section {
+// evidenceSection merges consecutive equal readings into one row.
+func (r Report) evidenceSection() Section {
 	section := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
 	for i := range r.Evidence {
@@ -96,7 +96,7 @@ func (r Report) evidencePart() Section {
 	return section
 }
 
-func (r Report) actionsPart() Section {
+func (r Report) actionsSection() Section {
 	section := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Actions {
 		section.Rows = append(section.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
@@ -104,7 +104,7 @@ func (r Report) actionsPart() Section {
 	return section
 }
 
-func (r Report) disruptionPart() Section {
+func (r Report) disruptionSection() Section {
 	p, d := Section{Title: "Disruption"}, r.Disruption
 	if d == nil {
 		return p
@@ -130,8 +130,8 @@ func (r Report) disruptionPart() Section {
 	return p
 }
 
-// policyParts shows the first policy in full, then only the changes.
-func (r Report) policyParts() Document {
+// policySections shows the first policy in full, then only the changes.
+func (r Report) policySections() Document {
 	var doc Document
 	before := map[string]string{}
 	for _, in := range r.Policies {

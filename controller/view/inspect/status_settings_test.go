@@ -25,7 +25,7 @@ func TestStatusNamesAMissingSetting(t *testing.T) {
 			}}
 			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
 		}
-		if got := c.Status().Page(c.Now).Text(inspect.Style{Width: 120}); !strings.Contains(got, "ignoreChassis") {
+		if got := c.Status().Document(c.Now).Text(inspect.Style{Width: 120}); !strings.Contains(got, "ignoreChassis") {
 			t.Errorf("Fenceable is %s: got a status without the setting:\n%s", fenceable, got)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// StorageFencePage says, for each node, whether a storage fence would fail its workloads over. It is empty if no node's
+// StorageFenceDocument says, for each node, whether a storage fence would fail its workloads over. It is empty if no node's
 // group fences storage.
-func StorageFencePage(byNode map[string]*v1alpha1.MachineStorage) Document {
+func StorageFenceDocument(byNode map[string]*v1alpha1.MachineStorage) Document {
 	section := Section{Title: "If no provider could report on the machine", Head: []string{"node", "storage fence", "details"}}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		add := func(tone Tone, result, details string) {

@@ -61,7 +61,7 @@ func TestEveryKindOfProofIsNamed(t *testing.T) {
 		if got := outages[0].Proof; got != want.value || got == "" {
 			t.Errorf("%q: got the proof %q, want %q", name, got, want.value)
 		}
-		got := inspect.ReportOf(fc).Page().Text(style) + inspect.OutagesIn("shop", lastHeartbeat.Add(time.Hour), outages).ReportPage().Text(style)
+		got := inspect.ReportOf(fc).Document().Text(style) + inspect.OutagesIn("shop", lastHeartbeat.Add(time.Hour), outages).ReportDocument().Text(style)
 		for _, phrase := range []string{"the machine was " + want.label, "proof by " + want.by, "node-1 was " + want.label} {
 			if !strings.Contains(got, phrase) {
 				t.Errorf("%q: want %q, got:\n%s", name, phrase, got)

@@ -36,7 +36,7 @@ func TestWaitIsNotCountedAsProof(t *testing.T) {
 			if !slices.ContainsFunc(r.Phases, func(p inspect.Phase) bool { return p.What == "the machine was proved off" && p.At.Equal(proved) }) {
 				t.Errorf("got the milestones %v, want the proof at %s", r.Phases, proved)
 			}
-			if got, want := strings.Join(inspect.Picture(fc, viewtest.Now).Says(), " "), "proved off at "+strings.TrimSuffix(proved.UTC().Format(time.TimeOnly), ":00"); !strings.Contains(got, want) {
+			if got, want := strings.Join(inspect.CaseDiagram(fc, viewtest.Now).Describe(), " "), "proved off at "+strings.TrimSuffix(proved.UTC().Format(time.TimeOnly), ":00"); !strings.Contains(got, want) {
 				t.Errorf("the picture says %q, want %q", got, want)
 			}
 			var steps []string
@@ -75,7 +75,7 @@ func TestStepsAddUpToTheDowntime(t *testing.T) {
 func TestReportHasOneOrigin(t *testing.T) {
 	for node, script := range viewtest.Stories {
 		r := inspect.ReportOf(viewtest.Play(t, node, script))
-		if got := r.Page().Markdown(); !strings.Contains(got, "count from the start of the failure, at 12:00:00") {
+		if got := r.Document().Markdown(); !strings.Contains(got, "count from the start of the failure, at 12:00:00") {
 			t.Errorf("%s: the report does not state its origin:\n%s", node, got)
 		}
 		for _, p := range r.Phases {
@@ -112,7 +112,7 @@ func TestTimeFromAnotherDayHasItsDate(t *testing.T) {
 	if err != nil || !strings.Contains(e.Answer[0], "tainted it at 2 Jan 00:01:") {
 		t.Errorf("got %q and error %v, want the date of the taint", e.Answer, err)
 	}
-	if got := inspect.ReportOf(fc).Page().Markdown(); !strings.Contains(got, "2026-01-01 23:58") || !strings.Contains(got, "| 2 Jan 00:01:") {
+	if got := inspect.ReportOf(fc).Document().Markdown(); !strings.Contains(got, "2026-01-01 23:58") || !strings.Contains(got, "| 2 Jan 00:01:") {
 		t.Errorf("want a date on the times after midnight, got:\n%s", got)
 	}
 }

@@ -25,7 +25,7 @@ func viewsOfCase(t *testing.T, fc *v1alpha1.FencingCase) map[string]string {
 		t.Fatal(err)
 	}
 	wide := inspect.Style{Width: 1000}
-	views := map[string]string{"status": c.Status().Page(c.Now).Text(wide), "explain": e.Page().Text(wide)}
+	views := map[string]string{"status": c.Status().Document(c.Now).Text(wide), "explain": e.Document().Text(wide)}
 	kase, err := fc.ToCase()
 	if err != nil {
 		t.Fatal(err)

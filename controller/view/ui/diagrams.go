@@ -12,7 +12,7 @@ var widths = []int{1080, 700, 340}
 // pictures holds one rendering per width, or none for an empty diagram.
 type pictures struct{ Pictures []template.HTML }
 
-func draw(dia diagram.Picture) pictures {
+func draw(dia diagram.Diagram) pictures {
 	var all pictures
 	if dia.Empty() {
 		return all

@@ -18,15 +18,15 @@ var templates = func() map[string]*template.Template {
 	pages := map[string]*template.Template{}
 	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
-			"counted": countedInTemplate, "is": isOrAre, "label": Condition.label, "unnamed": unnamed, "readings": readings, "machine": machineTime, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
+			"counted": countedInTemplate, "is": isOrAre, "label": nodeCondition.label, "unnamed": unnamed, "readings": readings, "machine": datetimeAttribute, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
 			"endSentence": cmdline.EndSentence,
 		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/"+name+".html"))
 	}
 	return pages
 }()
 
-// machineTime formats a time for a datetime attribute.
-func machineTime(t any) string { return moment(t).UTC().Format(time.RFC3339) }
+// datetimeAttribute formats a time for a datetime attribute.
+func datetimeAttribute(t any) string { return moment(t).UTC().Format(time.RFC3339) }
 
 // clock formats a time for display, with its date unless that is today. It uses UTC, as cases and logs do.
 func clock(t any) string { return inspect.Clock(moment(t), time.Now()) }

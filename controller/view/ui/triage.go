@@ -142,7 +142,7 @@ func (t *triage) add(fc *v1alpha1.FencingCase, snap *snapshot, down []inspect.Ou
 	if closed || evacuated {
 		down = t.takeStranded(down, snap.at)
 	}
-	tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(s.OpenedAt), Next: snap.coming[fc.Name], At: snap.at, Down: down}
+	tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(s.OpenedAt), Next: snap.nextSteps[fc.Name], At: snap.at, Down: down}
 	tr.MoreDown = cutTo(&tr.Down, maxDown)
 	switch {
 	case why != "":
@@ -170,7 +170,7 @@ func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSumma
 	}
 	tr.Power, tr.Ready = inspect.PowerOf(fc), fc.Status.ReadySince != nil
 	r := inspect.RemedyFor(fc, tr.At)
-	tr.Next = besides(r, tr.Next)
+	tr.Next = stepNotInRemedy(r, tr.Next)
 	if strings.Contains(r.Command, tr.Node) {
 		tr.Command = r.Command
 		r.Command = ""

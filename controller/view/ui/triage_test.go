@@ -88,7 +88,7 @@ func TestEvacuatedWorkloads(t *testing.T) {
 			fc.Status.State = "Closed"
 			fc.Status.ClosedAt = left
 		}
-		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.NextStep{fc.Name: inspect.NextStepOf(fc)}}
+		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, nextSteps: map[string]inspect.NextStep{fc.Name: inspect.NextStepOf(fc)}}
 		l.cases = []cases.Row{{Name: fc.Name, Columns: map[string]string{"State": fc.Status.State}}}
 		p := pages{nodes: func() []Node { return nil }}
 		var f frame

@@ -22,7 +22,7 @@ type fleetPage struct {
 	At time.Time
 	// Nodes is the total. Healthy lists the healthy nodes without a case.
 	Nodes   int
-	Heard   []nodeView
+	Healthy []nodeView
 	Domains []domainView
 	// Silent counts the unresponsive nodes without a case. Overdue is set if one of them is NotReady, and so should have a case.
 	Silent  int
@@ -96,9 +96,9 @@ func (f *fleetPage) headline() string {
 	case len(f.Outages) > 0:
 		return "Notifications are failing"
 	case len(f.Weak) > 0:
-		return message.Plural(members(f.Weak), "node") + " cannot be fenced"
+		return message.Plural(countNodes(f.Weak), "node") + " cannot be fenced"
 	case len(f.Warned) > 0:
-		return message.Plural(members(f.Warned), "machine") + " with a warning"
+		return message.Plural(countNodes(f.Warned), "machine") + " with a warning"
 	case len(f.Works)+f.MoreOpen.count() > 0:
 		return "nodefence is handling " + message.Plural(len(f.Works)+f.MoreOpen.count(), "node")
 	case f.Broken > 0:
@@ -109,7 +109,7 @@ func (f *fleetPage) headline() string {
 	return "No action needed now"
 }
 
-func members(groups []unfenceableGroup) (n int) {
+func countNodes(groups []unfenceableGroup) (n int) {
 	for _, g := range groups {
 		n += len(g.Nodes) + g.More
 	}
@@ -123,7 +123,7 @@ func (f *fleetPage) addUngrouped(n nodeView) {
 		return
 	}
 	f.Ungrouped = append(f.Ungrouped, n)
-	f.Heard = append(f.Heard, n)
+	f.Healthy = append(f.Healthy, n)
 }
 
 // FirstUngrouped returns the nodes of Ungrouped that the overview names.
@@ -134,15 +134,15 @@ func (*fleetPage) BrokenAdvice() string { return inspect.BrokenAdvice }
 
 // Well summarises the healthy nodes.
 func (f *fleetPage) Well() string {
-	parts := countConditions(f.Heard)
-	if len(f.Heard) == f.Nodes && len(parts) == 1 && parts[0].Condition == Fenceable {
+	parts := countConditions(f.Healthy)
+	if len(f.Healthy) == f.Nodes && len(parts) == 1 && parts[0].Condition == fenceable {
 		return fmt.Sprintf("All nodes (%d) are healthy and could be fenced if they failed.", f.Nodes)
 	}
 	words := make([]string, 0, len(parts))
 	for _, p := range parts {
 		words = append(words, fmt.Sprintf("%d %s", p.Count, p.Condition.label()))
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Heard), message.Plural(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
+	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Healthy), message.Plural(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
 }
 
 // past summarises the closed cases that were read in full.
@@ -157,8 +157,8 @@ func past(snap *snapshot) []inspect.ClosedCase {
 // nodesPage is the data of nodes.html.
 type nodesPage struct {
 	Text       string
-	Condition  Condition
-	Conditions []Condition
+	Condition  nodeCondition
+	Conditions []nodeCondition
 	Nodes      []nodeView
 	Total      int
 	// More counts the matches that are not listed.

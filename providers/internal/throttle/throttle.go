@@ -55,7 +55,7 @@ func Do(ctx context.Context, b *providers.RateLimiter, account string, send func
 		if !p.Throttled {
 			// Other failures, such as 503, must reach the case, because the endpoint may have restarted (S1).
 			if p.Kind == fencing.Busy && p.RetryAfter > 0 {
-				b.Rest(account, p.RetryAfter)
+				b.PauseAccount(account, p.RetryAfter)
 			}
 			return err
 		}
@@ -63,7 +63,7 @@ func Do(ctx context.Context, b *providers.RateLimiter, account string, send func
 			return p
 		}
 		p.RetryAfter = pause(p, attempt)
-		b.Rest(account, p.RetryAfter)
+		b.PauseAccount(account, p.RetryAfter)
 		if priority.Of(ctx) == priority.Watch {
 			return p
 		}

@@ -68,7 +68,7 @@ func TestWaitingIsNoTimeout(t *testing.T) {
 		for timeout := 100 * ms; timeout < 10*time.Second; timeout += 300 * ms {
 			for pause := 100 * ms; pause < 10*time.Second; pause += 200 * ms {
 				var b providers.RateLimiter
-				b.Rest("a", pause)
+				b.PauseAccount("a", pause)
 				ctx := within(t, timeout)
 				err := throttle.Wait(ctx, &b, "a")
 				if ctx.Err() != nil || err != nil && (!providers.ProblemOf(err).Throttled || pause < timeout-time.Second) {
@@ -84,7 +84,7 @@ func TestWaitingIsNoTimeout(t *testing.T) {
 func TestPauseHoldsWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, began := &providers.RateLimiter{PerSecond: 1, Burst: 1}, time.Now()
-		time.AfterFunc(100*ms, func() { b.Rest("a", 3900*ms) })
+		time.AfterFunc(100*ms, func() { b.PauseAccount("a", 3900*ms) })
 		sentAt := make([]time.Duration, 3)
 		var wg sync.WaitGroup
 		for i := range sentAt {
@@ -135,7 +135,7 @@ func TestBatchesGrowUnderALimit(t *testing.T) {
 func TestHangingCallDoesNotBlockTheNextBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var limiter providers.RateLimiter
-		limiter.Rest("a", time.Second)
+		limiter.PauseAccount("a", time.Second)
 		b := providers.Batch[string, string, bool]{MaxKeys: 10, Call: func(ctx context.Context, group string, keys []string) (map[string]bool, error) {
 			return map[string]bool{"next": true}, throttle.Do(ctx, &limiter, group, func() error {
 				if keys[0] == "hangs" {

@@ -15,9 +15,9 @@ import (
 // slack is generous, because it only has to catch a call that ignores its deadline.
 const slack = 10 * time.Second
 
-// Call calls a driver's method with a deadline. It checks that the call returns in time, and that
+// checkedCall calls a driver's method with a deadline. It checks that the call returns in time, and that
 // no printed form of its result contains "cAnArY", which marks the tests' passwords.
-func Call[T any](t testing.TB, timeout time.Duration, m providers.Machine, method func(context.Context, providers.Machine) T) T {
+func checkedCall[T any](t testing.TB, timeout time.Duration, m providers.Machine, method func(context.Context, providers.Machine) T) T {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()

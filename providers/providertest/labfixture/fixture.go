@@ -62,7 +62,7 @@ func StartFixture(t testing.TB, ids ...fencing.Identity) Fixture {
 // Read reads the target with the checks of checkedCall. A failed reading must also be Unknown and explain itself.
 func (f *Fixture) Read() fencing.Reading {
 	f.T.Helper()
-	r := Call(f.T, f.Timeout, f.Target, f.Driver.Read)
+	r := checkedCall(f.T, f.Timeout, f.Target, f.Driver.Read)
 	if r.Failed() && (r.Power != fencing.Unknown || len(r.Failure.Message) < 20) {
 		f.T.Errorf("got %v with failure %v (%q), want Unknown with a descriptive message", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
@@ -72,7 +72,7 @@ func (f *Fixture) Read() fencing.Reading {
 // PowerOff powers the target off with the checks of checkedCall.
 func (f *Fixture) PowerOff() error {
 	f.T.Helper()
-	return Call(f.T, f.Timeout, f.Target, f.Driver.PowerOff)
+	return checkedCall(f.T, f.Timeout, f.Target, f.Driver.PowerOff)
 }
 
 // Commands counts the power commands that the BMC has received.

@@ -70,8 +70,8 @@ type Agent struct {
 	Settings
 	key  ed25519.PrivateKey
 	self protocol.Peer
-	// news triggers an immediate renewal.
-	news chan struct{}
+	// renewTrigger triggers an immediate renewal.
+	renewTrigger chan struct{}
 
 	mu     sync.Mutex
 	permit protocol.Permit
@@ -79,20 +79,20 @@ type Agent struct {
 	facts  host.Facts
 	node   metadata
 	peers  []protocol.Peer
-	// chosen is set after the first search for peers.
-	chosen  bool
-	caution string
-	test    protocol.Test
-	order   protocol.TestRequest
-	// why is the reason that the watchdog is not armed, or empty.
-	why string
+	// peersChosen is set after the first search for peers.
+	peersChosen bool
+	caution     string
+	test        protocol.Test
+	testRequest protocol.TestRequest
+	// whyDisarmed is the reason that the watchdog is not armed, or empty.
+	whyDisarmed string
 	// renewedAt is when the last acknowledged renewal was sent, overdueAt when a renewal was last overdue, and reachedAt when
 	// a request last ended in anything but errUnreachable.
-	renewed, troubled, reached time.Duration
-	rounds                     map[nonce]*round
-	// pleaders are the nodes that have asked for an excuse since the observer last ran.
-	pleaders []string
-	denied   denial
+	renewedAt, overdueAt, reachedAt time.Duration
+	rounds                          map[nonce]*round
+	// requesters are the nodes that have asked for an excuse since the observer last ran.
+	requesters []string
+	denied     denial
 }
 
 // memory is the agent's persistent state.
@@ -113,11 +113,11 @@ func Run(ctx context.Context, s Settings) error {
 	defer answering.Wait()
 	defer s.Socket.Close()
 	a := &Agent{
-		Settings: s, news: make(chan struct{}, 1), facts: s.Machine.Inspect(), why: starting,
+		Settings: s, renewTrigger: make(chan struct{}, 1), facts: s.Machine.Inspect(), whyDisarmed: starting,
 		permit: protocol.Permit{Limit: 2 * s.Interval}, ledger: protocol.Ledger{Run: rand.Text()}, rounds: map[nonce]*round{},
 	}
 	k := &keeper{Agent: a, boot: a.facts.BootID}
-	if err := k.remember(); err != nil {
+	if err := k.loadState(); err != nil {
 		return fmt.Errorf("node %s: %w", s.Node, err)
 	}
 	// Machines cloned from one image share a seed.
@@ -128,8 +128,8 @@ func Run(ctx context.Context, s Settings) error {
 	working, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer loops.Wait()
 	defer stop()
-	answering.Go(a.answer)
-	for _, loop := range []func(context.Context){a.renew, a.requestExcuses, a.observe, a.look} {
+	answering.Go(a.serve)
+	for _, loop := range []func(context.Context){a.renew, a.requestExcuses, a.observe, a.discover} {
 		loops.Go(func() { loop(working) })
 	}
 	k.keep(ctx)

@@ -17,7 +17,7 @@ var seeds = flag.Int("seeds", 8, "how many random runs TestSeeds makes")
 func (m *machine) requestTest(boot string, lasts time.Duration) {
 	text, _ := json.Marshal(protocol.TestRequest{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
 	l := m.w.leases[m.name]
-	l.Metadata.Annotations[protocol.OrderKey] = string(text)
+	l.Metadata.Annotations[protocol.TestRequestKey] = string(text)
 	m.w.store(l)
 }
 

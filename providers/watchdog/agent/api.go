@@ -106,7 +106,7 @@ var (
 func (a *Agent) call(ctx context.Context, method, path string, body *lease, answer any) error {
 	err := a.API.call(ctx, method, path, body, answer)
 	if !errors.Is(err, errUnreachable) {
-		a.locked(func() { a.reached = a.Machine.Uptime() })
+		a.locked(func() { a.reachedAt = a.Machine.Uptime() })
 	}
 	return err
 }

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// lookEvery is how often the machine is inspected and the peers are greeted.
-	lookEvery = 10 * time.Second
+	// discoverEvery is how often the machine is inspected and the peers are greeted.
+	discoverEvery = 10 * time.Second
 	// The longest intervals between choices of peers: maxChooseInterval while all respond, and
 	// maxChooseIntervalFewPeers while there are too few. The first intervals are shorter, because
 	// other agents are still starting.
-	chooseSeldom = 15 * time.Minute
-	chooseAlone  = time.Minute
+	maxChooseInterval         = 15 * time.Minute
+	maxChooseIntervalFewPeers = time.Minute
 	// A sample needs enoughCandidates in three failure domains, or else manyCandidates. Each lot is
 	// four times the previous one.
 	enoughCandidates = 2 * protocol.MaxPeers
@@ -42,12 +42,12 @@ func lots(node string) iter.Seq2[string, string] {
 	}
 }
 
-// look periodically refreshes the machine's facts and the peers.
-func (a *Agent) look(ctx context.Context) {
+// discover periodically refreshes the machine's facts and the peers.
+func (a *Agent) discover(ctx context.Context) {
 	var peers []protocol.Peer
 	var due, wait time.Duration
 	failed := false
-	for more := true; more; more = pause(ctx, lookEvery) {
+	for more := true; more; more = pause(ctx, discoverEvery) {
 		facts := a.Machine.Inspect()
 		a.locked(func() { a.facts = facts })
 		if len(a.greet(ctx, peers)) < len(peers) {
@@ -70,11 +70,11 @@ func (a *Agent) look(ctx context.Context) {
 			a.Log.Warn("cannot read the API servers' own addresses, so the fallback addresses are missing or out of date", "error", err)
 		}
 		peers = chosen
-		a.locked(func() { a.peers, a.caution, a.chosen = chosen, caution, true })
+		a.locked(func() { a.peers, a.caution, a.peersChosen = chosen, caution, true })
 		due = a.Machine.Uptime() + wait
-		wait = min(wait*3/2+lookEvery, chooseSeldom)
+		wait = min(wait*3/2+discoverEvery, maxChooseInterval)
 		if len(peers) < protocol.MinPeers {
-			wait = min(wait, chooseAlone)
+			wait = min(wait, maxChooseIntervalFewPeers)
 		}
 	}
 }

@@ -20,8 +20,8 @@ const (
 	// know the controller's configuration.
 	maxUnhealthyPercent = 40
 	stormCooldown       = 5 * time.Minute
-	// maxPleaders bounds the API calls that unauthenticated excuse requests can cause.
-	maxPleaders = 4 * protocol.MaxPeers
+	// maxRequesters bounds the API calls that unauthenticated excuse requests can cause.
+	maxRequesters = 4 * protocol.MaxPeers
 )
 
 // denial lists the nodes whose long excuse requests are denied. It expires, so that a stalled observer resets nobody.
@@ -32,11 +32,11 @@ type denial struct {
 
 // excuses reports whether to grant an excuse, and has the observer watch the node. The caller holds the lock.
 func (a *Agent) excuses(kind byte, node string) bool {
-	if len(a.pleaders) < maxPleaders && !slices.Contains(a.pleaders, node) {
-		a.pleaders = append(a.pleaders, node)
+	if len(a.requesters) < maxRequesters && !slices.Contains(a.requesters, node) {
+		a.requesters = append(a.requesters, node)
 	}
 	now := a.Machine.Uptime()
-	return kind == plea || now-a.troubled < patience || now >= a.denied.until || !slices.Contains(a.denied.nodes, node)
+	return kind == excuseRequest || now-a.overdueAt < excuseGrace || now >= a.denied.until || !slices.Contains(a.denied.nodes, node)
 }
 
 // observer watches the Leases of the nodes that request excuses. It detects a missed renewal by a value that has not changed
@@ -59,15 +59,15 @@ type heartbeat struct {
 // observe keeps Agent.denied up to date. It makes no API call while nobody requests an excuse, or while its own renewals are overdue.
 func (a *Agent) observe(ctx context.Context) {
 	o := &observer{Agent: a}
-	period := max(lookEvery, 2*a.Interval) // every healthy agent renews in between
+	period := max(discoverEvery, 2*a.Interval) // every healthy agent renews in between
 	for pause(ctx, period) {
 		now := a.Machine.Uptime()
 		var requesters, before []string
 		a.locked(func() {
-			if now-a.troubled >= period {
-				requesters = a.pleaders
+			if now-a.overdueAt >= period {
+				requesters = a.requesters
 			}
-			a.pleaders = nil
+			a.requesters = nil
 			before = a.denied.nodes
 		})
 		bounded, cancel := context.WithTimeout(ctx, period)

@@ -23,8 +23,8 @@ const (
 	// greeting asks whether the peer is there, and excuseRequest asks for an excuse. longExcuseRequest asks for one after the
 	// API server has been unreachable for longer than excuseGrace; only that can be denied.
 	greeting byte = iota + 1
-	plea
-	longPlea
+	excuseRequest
+	longExcuseRequest
 	granted
 
 	signatureAt = 1 + len(nonce{})
@@ -36,19 +36,19 @@ type nonce [16]byte
 var nodeName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
 
 const (
-	// patience is how long an agent that cannot reach the API server is excused unconditionally: it may have lost one of
+	// excuseGrace is how long an agent that cannot reach the API server is excused unconditionally: it may have lost one of
 	// several servers, or be the last to reconnect after an outage. The proof does not depend on it.
-	patience = time.Minute
-	// answerWithin is the response timeout, and the interval between excuse requests.
-	answerWithin = time.Second
-	// breather is a pause after each datagram, so that a flood cannot make this real-time process
+	excuseGrace = time.Minute
+	// responseTimeout is the response timeout, and the interval between excuse requests.
+	responseTimeout = time.Second
+	// datagramPause is a pause after each datagram, so that a flood cannot make this real-time process
 	// occupy a CPU.
-	breather = 100 * time.Microsecond
+	datagramPause = 100 * time.Microsecond
 )
 
 // round is one request to several peers.
 type round struct {
-	question        []byte
+	request         []byte
 	asked, answered []protocol.Peer
 }
 
@@ -56,16 +56,16 @@ type round struct {
 func (a *Agent) requestExcuses(ctx context.Context) {
 	for ctx.Err() == nil {
 		sent := a.Machine.Uptime()
-		kind := plea
+		kind := excuseRequest
 		var peers []protocol.Peer
 		a.locked(func() {
-			if sent-a.reached > patience {
-				kind = longPlea
+			if sent-a.reachedAt > excuseGrace {
+				kind = longExcuseRequest
 			}
-			if sent-a.renewed > a.Interval+answerWithin {
-				a.troubled = sent
-				if a.why == "" || !a.permit.MayDisarm() {
-					peers = a.permit.Asks()
+			if sent-a.renewedAt > a.Interval+responseTimeout {
+				a.overdueAt = sent
+				if a.whyDisarmed == "" || !a.permit.MayDisarm() {
+					peers = a.permit.PeersToAsk()
 				}
 			}
 		})
@@ -80,23 +80,23 @@ func (a *Agent) requestExcuses(ctx context.Context) {
 func (a *Agent) ask(ctx context.Context, kind byte, peers []protocol.Peer) []protocol.Peer {
 	var id nonce
 	_, _ = rand.Read(id[:]) // it never fails
-	r := &round{question: slices.Concat([]byte{kind}, id[:], make([]byte, ed25519.SignatureSize), []byte(a.Node)), asked: peers}
+	r := &round{request: slices.Concat([]byte{kind}, id[:], make([]byte, ed25519.SignatureSize), []byte(a.Node)), asked: peers}
 	a.locked(func() { a.rounds[id] = r })
 	for _, p := range peers {
 		to, err := netip.ParseAddrPort(p.Address)
 		if err == nil {
-			_, _ = a.Socket.WriteToUDPAddrPort(r.question, to) // an error is like a lost datagram
+			_, _ = a.Socket.WriteToUDPAddrPort(r.request, to) // an error is like a lost datagram
 		}
 	}
-	pause(ctx, answerWithin)
+	pause(ctx, responseTimeout)
 	a.locked(func() { delete(a.rounds, id) })
 	return r.answered
 }
 
-// answer reads the socket until it is closed.
-func (a *Agent) answer() {
+// serve reads the socket until it is closed.
+func (a *Agent) serve() {
 	buffer := make([]byte, 512)
-	for ; ; time.Sleep(breather) {
+	for ; ; time.Sleep(datagramPause) {
 		n, from, err := a.Socket.ReadFromUDPAddrPort(buffer)
 		if errors.Is(err, net.ErrClosed) {
 			return
@@ -118,7 +118,7 @@ func (a *Agent) answer() {
 func (a *Agent) grants(kind byte, node string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if (kind == plea || kind == longPlea) && a.excuses(kind, node) {
+	if (kind == excuseRequest || kind == longExcuseRequest) && a.excuses(kind, node) {
 		a.ledger.Excuse(node)
 		return true
 	}
@@ -138,7 +138,7 @@ func (a *Agent) handleResponse(id nonce, node string, signature []byte) {
 			continue
 		}
 		key, _ := base64.StdEncoding.DecodeString(p.Key)
-		if len(key) == ed25519.PublicKeySize && ed25519.Verify(key, r.question, signature) {
+		if len(key) == ed25519.PublicKeySize && ed25519.Verify(key, r.request, signature) {
 			r.answered = append(r.answered, p)
 		}
 	}

@@ -131,18 +131,18 @@ func TestDenialExpires(t *testing.T) {
 		w.mu.Unlock()
 		defer w.mu.Lock()
 		a := &Agent{Settings: Settings{Machine: p}, denied: denial{nodes: []string{"x"}, until: p.Uptime() + time.Second}}
-		if a.grants(longPlea, "x") || !a.grants(plea, "x") || !a.grants(longPlea, "y") {
+		if a.grants(longExcuseRequest, "x") || !a.grants(excuseRequest, "x") || !a.grants(longExcuseRequest, "y") {
 			w.t.Error("only the long excuse request of x must be denied")
 		}
 		time.Sleep(2 * time.Second)
-		if !a.grants(longPlea, "x") {
+		if !a.grants(longExcuseRequest, "x") {
 			w.t.Error("the denial has not expired")
 		}
 		for i := range 1000 {
-			a.grants(plea, fmt.Sprint(i))
+			a.grants(excuseRequest, fmt.Sprint(i))
 		}
-		if len(a.pleaders) > maxPleaders {
-			w.t.Errorf("the agent tracks %d requesters, want at most %d", len(a.pleaders), maxPleaders)
+		if len(a.requesters) > maxRequesters {
+			w.t.Errorf("the agent tracks %d requesters, want at most %d", len(a.requesters), maxRequesters)
 		}
 	})
 }

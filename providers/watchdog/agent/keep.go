@@ -14,8 +14,8 @@ import (
 const (
 	// feedEvery is a tenth of the shortest timeout.
 	feedEvery = 500 * time.Millisecond
-	// armAgain is the delay before retrying a device that failed.
-	armAgain = 30 * time.Second
+	// armRetryDelay is the delay before retrying a device that failed.
+	armRetryDelay = 30 * time.Second
 
 	starting = "the agent is looking for its peers"
 )
@@ -25,12 +25,12 @@ type keeper struct {
 	*Agent
 	boot   string
 	memory memory
-	// dog is nil while the device is not open.
-	dog host.Watchdog
-	// trouble is the device's last error, which applies until the uptime retryAt.
-	trouble string
-	again   time.Duration
-	starved bool
+	// device is nil while the device is not open.
+	device host.Watchdog
+	// deviceError is the device's last error, which applies until the uptime retryAt.
+	deviceError    string
+	retryAt        time.Duration
+	feedingStopped bool
 	// stopping is set once wait has seen the context end.
 	stopping bool
 }
@@ -40,25 +40,25 @@ func (k *keeper) keep(ctx context.Context) {
 	for ; ; k.wait(ctx) {
 		why, testRequested := k.obstacle(ctx)
 		if why != "" {
-			k.say(why)
+			k.publishReason(why)
 		}
 		var mayDisarm, mayFeed bool
 		k.locked(func() {
-			mayDisarm = k.why != "" && k.permit.MayDisarm()
+			mayDisarm = k.whyDisarmed != "" && k.permit.MayDisarm()
 			mayFeed = k.permit.MayFeed(k.Machine.Uptime())
 		})
-		runs := k.dog != nil || k.memory.RunsIn == k.boot
+		runs := k.device != nil || k.memory.RunsIn == k.boot
 		switch {
 		case runs && mayDisarm:
-			k.fail(k.disarm())
-		case k.dog != nil:
+			k.recordError(k.disarm())
+		case k.device != nil:
 			k.feed()
 		case !runs && ctx.Err() != nil:
 			return
 		case mayDisarm && testRequested:
-			k.try(ctx)
+			k.runResetTest(ctx)
 		case mayDisarm && mayFeed && why == "":
-			k.fail(k.arm())
+			k.recordError(k.arm())
 		}
 	}
 }
@@ -77,31 +77,31 @@ func (k *keeper) wait(ctx context.Context) {
 func (k *keeper) obstacle(ctx context.Context) (why string, testRequested bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	switch o := k.order; {
+	switch o := k.testRequest; {
 	case ctx.Err() != nil:
 		return "the agent is shutting down", false
 	case o.ID != "" && o.ID != k.test.ID && o.BootID == k.boot && time.Now().Before(o.Until):
 		return "the watchdog is being tested", true
-	case k.Machine.Uptime() < k.again:
-		return k.trouble, false
-	case !k.chosen:
+	case k.Machine.Uptime() < k.retryAt:
+		return k.deviceError, false
+	case !k.peersChosen:
 		return starting, false
 	}
-	return cmp.Or(k.unsuited(), k.statement(k.peers).Unfit(k.AllowVirtual)), false
+	return cmp.Or(k.whyUnsuited(), k.statement(k.peers).Unfit(k.AllowVirtual)), false
 }
 
-// unsuited returns an obstacle that no test can remove, or "". a.mu must be held.
-func (a *Agent) unsuited() string {
+// whyUnsuited returns an obstacle that no test can remove, or "". a.mu must be held.
+func (a *Agent) whyUnsuited() string {
 	if a.facts.Virtual != "" && !a.AllowVirtual {
 		return protocol.IsVirtual
 	}
 	return a.facts.Obstacle
 }
 
-// say publishes in the Lease why the watchdog is not armed. An empty why declares it armed.
-func (k *keeper) say(why string) {
+// publishReason publishes in the Lease why the watchdog is not armed. An empty why declares it armed.
+func (k *keeper) publishReason(why string) {
 	var before string
-	k.locked(func() { before, k.why = k.why, why })
+	k.locked(func() { before, k.whyDisarmed = k.whyDisarmed, why })
 	if why == before {
 		return
 	}
@@ -113,10 +113,10 @@ func (k *keeper) say(why string) {
 	}
 }
 
-func (k *keeper) fail(err error) {
+func (k *keeper) recordError(err error) {
 	if err != nil {
-		k.trouble = err.Error()
-		k.again = k.Machine.Uptime() + armAgain
+		k.deviceError = err.Error()
+		k.retryAt = k.Machine.Uptime() + armRetryDelay
 	}
 }
 
@@ -124,11 +124,11 @@ func (k *keeper) feed() {
 	var may bool
 	k.locked(func() { may = k.permit.MayFeed(k.Machine.Uptime()) })
 	if may {
-		k.fail(k.dog.Feed())
-	} else if !k.starved {
+		k.recordError(k.device.Feed())
+	} else if !k.feedingStopped {
 		k.Log.Error("neither the API server nor enough peers are responding; the agent has stopped feeding the watchdog, which will reset the machine")
 	}
-	k.starved = !may
+	k.feedingStopped = !may
 }
 
 // open starts the watchdog. It saves that fact first, because the next agent must stop the watchdog
@@ -137,7 +137,7 @@ func (k *keeper) open() (err error) {
 	k.memory.RunsIn = k.boot
 	err = k.Machine.Save(k.memory)
 	if err == nil {
-		k.dog, err = k.Machine.Open()
+		k.device, err = k.Machine.Open()
 	}
 	if err != nil {
 		k.memory.RunsIn = ""
@@ -150,22 +150,22 @@ func (k *keeper) arm() error {
 	if err := k.open(); err != nil {
 		return err
 	}
-	if is, was := k.dog.Identity(), k.memory.Test.Identity; is != was {
+	if is, was := k.device.Identity(), k.memory.Test.Identity; is != was {
 		return fmt.Errorf("the device is %q, but the tested device was %q; to test it, which resets the machine, run: nodefence watchdog test %s", is, was, k.Node)
 	}
-	k.say("")
+	k.publishReason("")
 	return nil
 }
 
 // disarm stops the watchdog, even if a previous agent started it.
 func (k *keeper) disarm() (err error) {
-	if k.dog == nil {
-		k.dog, err = k.Machine.Open()
+	if k.device == nil {
+		k.device, err = k.Machine.Open()
 	}
 	if err == nil {
-		err = k.dog.Disarm()
+		err = k.device.Disarm()
 	}
-	k.dog = nil
+	k.device = nil
 	k.memory.RunsIn = ""
 	return errors.Join(err, k.Machine.Save(k.memory))
 }

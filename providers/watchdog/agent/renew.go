@@ -41,7 +41,7 @@ func (a *Agent) renew(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-a.news:
+		case <-a.renewTrigger:
 		case <-next:
 		}
 	}
@@ -49,7 +49,7 @@ func (a *Agent) renew(ctx context.Context) {
 
 func (a *Agent) renewNow() {
 	select {
-	case a.news <- struct{}{}:
+	case a.renewTrigger <- struct{}{}:
 	default:
 	}
 }
@@ -71,7 +71,7 @@ func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 		}
 	}
 	sent := a.Machine.Uptime()
-	next, armed, err := a.successor(&stored.Metadata)
+	next, armed, err := a.nextLease(&stored.Metadata)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 	}
 	a.locked(func() {
 		a.permit.Answered(armed, sent)
-		a.renewed = sent
+		a.renewedAt = sent
 	})
 	return &answer, nil
 }
@@ -103,21 +103,21 @@ func (a *Agent) owners(ctx context.Context) []map[string]any {
 
 var errNoLease = errors.New("the response is not the Lease that the agent wrote; a proxy or a webhook is interfering")
 
-// successor builds a Lease that can replace only the stored one. It moves any test request from the
+// nextLease builds a Lease that can replace only the stored one. It moves any test request from the
 // Lease to a.testRequest.
-func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {
+func (a *Agent) nextLease(stored *metadata) (next *lease, armed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var request protocol.TestRequest
-	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &request) == nil {
-		a.order = request
+	if json.Unmarshal([]byte(stored.Annotations[protocol.TestRequestKey]), &request) == nil {
+		a.testRequest = request
 	}
 	before, _ := protocol.Parse(stored.Annotations[protocol.StatementKey]) // an invalid statement restarts the sequence
 	peers := a.permit.Peers(a.peers)
 	s := a.statement(peers)
 	s.Sequence = before.Sequence + 1
 	// A create has no precondition, and could arrive after the watchdog was stopped.
-	s.Armed = a.why == "" && stored.ResourceVersion != ""
+	s.Armed = a.whyDisarmed == "" && stored.ResourceVersion != ""
 	a.permit.Sending(s.Armed, peers)
 
 	text, err := json.Marshal(s)
@@ -136,8 +136,8 @@ func (a *Agent) statement(peers []protocol.Peer) *protocol.Statement {
 	f := &a.facts
 	s := &protocol.Statement{
 		Version: protocol.Version, BootID: f.BootID, SystemUUID: f.SystemUUID, Self: a.self, Domain: a.node.Labels[a.DomainLabel], Ledger: a.ledger,
-		Why: a.why, Limit: protocol.Seconds(a.permit.Limit.Seconds()), Device: f.Device, Timeout: protocol.Seconds(f.Timeout.Seconds()),
-		Virtual: f.Virtual, Settings: f.Settings, Test: a.test, Unsuited: a.unsuited() != "", Caution: a.caution,
+		Why: a.whyDisarmed, Limit: protocol.Seconds(a.permit.Limit.Seconds()), Device: f.Device, Timeout: protocol.Seconds(f.Timeout.Seconds()),
+		Virtual: f.Virtual, Settings: f.Settings, Test: a.test, Unsuited: a.whyUnsuited() != "", Caution: a.caution,
 	}
 	for _, p := range peers {
 		s.Peers = append(s.Peers, protocol.Peer{Node: p.Node, Key: p.Key})

@@ -87,8 +87,8 @@ func TestOnlyThePeerExcuses(t *testing.T) {
 			wire := &echo{sign: sign, process: process{inbox: make(chan datagram, 2), closed: make(chan struct{})}}
 			defer wire.Close()
 			a := &Agent{Settings: Settings{Node: "n", Socket: wire}, rounds: map[nonce]*round{}}
-			go a.answer()
-			by := a.ask(context.Background(), plea, []protocol.Peer{{Node: "peer", Address: "[::1]:1", Key: base64.StdEncoding.EncodeToString(public)}})
+			go a.serve()
+			by := a.ask(context.Background(), excuseRequest, []protocol.Peer{{Node: "peer", Address: "[::1]:1", Key: base64.StdEncoding.EncodeToString(public)}})
 			if len(by) > 1 || (len(by) == 1) != (name == "the peer") {
 				w.t.Errorf("%s: excused by %v, want one excuse for a valid signature and none otherwise", name, by)
 			}

@@ -104,8 +104,8 @@ func (l *Linux) virtual() string {
 	return ""
 }
 
-// class returns the device's sysfs directory. Legacy drivers have none.
-func (l *Linux) class() string {
+// sysfsDir returns the device's sysfs directory. Legacy drivers have none.
+func (l *Linux) sysfsDir() string {
 	name := filepath.Base(l.Device)
 	if name == "watchdog" {
 		name = "watchdog0"
@@ -130,7 +130,7 @@ func (l *Linux) settings(commandLine string) string {
 		"proc/sys/kernel/osrelease", "proc/sys/kernel/version", commandLineFile,
 		"sys/class/dmi/id/product_uuid", "sys/class/dmi/id/board_serial", "sys/class/dmi/id/bios_*", "sys/class/dmi/id/ec_firmware_release",
 		"sys/class/firmware-attributes/*/attributes/*[Ww]atch[Dd]og*/current_value",
-		l.class() + "identity", l.class() + "device/driver/module/parameters/*",
+		l.sysfsDir() + "identity", l.sysfsDir() + "device/driver/module/parameters/*",
 	} {
 		for _, name := range l.glob(pattern) {
 			switch base := filepath.Base(name); {
@@ -156,10 +156,10 @@ func (l *Linux) deviceObstacle() string {
 	switch {
 	case err != nil:
 		return l.Device + " does not exist; load the machine's watchdog driver, make sure that it loads at every boot, then restart the agent"
-	case l.read(l.class()+"nowayout") == "1":
+	case l.read(l.sysfsDir()+"nowayout") == "1":
 		return "the watchdog cannot be stopped, so each agent upgrade would reset the machine; load its driver with nowayout=0"
 	}
-	return protocol.Unreliable(l.read(l.class() + "identity"))
+	return protocol.Unreliable(l.read(l.sysfsDir() + "identity"))
 }
 
 // rebootObstacle checks that the watchdog keeps running during reboot(2). By default, the kernel lets drivers such as

@@ -20,8 +20,8 @@ var (
 	// or NBD disk.
 	remoteDisk = regexp.MustCompile(`/(session\d+|rport-[^/]+|nvme-fabrics|(rbd|drbd|nbd)\d+)(/|$)`)
 	// A static pod's UID is a hash, and the only kind without hyphens.
-	ofStaticPod = regexp.MustCompile(`/pods/([0-9a-f]{32})/volume`)
-	ofKubelet   = regexp.MustCompile(`/pods/[-0-9a-f]{36}/volume|/plugins/kubernetes\.io/|/kubelet/plugins/`)
+	staticPodMount = regexp.MustCompile(`/pods/([0-9a-f]{32})/volume`)
+	kubeletMount   = regexp.MustCompile(`/pods/[-0-9a-f]{36}/volume|/plugins/kubernetes\.io/|/kubelet/plugins/`)
 )
 
 // storageObstacle names the writers that would use shared storage after a reset, or returns "".
@@ -37,7 +37,7 @@ func (l *Linux) storageObstacle() string {
 	for line := range strings.Lines(fstab) {
 		f := append(strings.Fields(line), "defaults")
 		if len(f) >= 4 && !strings.HasPrefix(f[0], "#") && !hasOption(f[3], "ro") && (sharedFilesystem.MatchString(f[2]) || hasOption(f[3], "_netdev")) {
-			writers = append(writers, l.writer(f[1])...)
+			writers = append(writers, l.mountOwner(f[1])...)
 		}
 	}
 	if len(writers) == 0 {
@@ -67,19 +67,19 @@ func (l *Linux) mountedShared() (writers []string, err error) {
 			return nil, fmt.Errorf("%s has a line that is not a mount entry", file.Name())
 		}
 		device, point, options := m[2], m[4], m[5]
-		if !hasOption(options, "ro") && !ofKubelet.MatchString(point) && (sharedFilesystem.MatchString(f[0]) || l.onRemoteDisk(device, f[1])) {
-			writers = append(writers, l.writer(point)...)
+		if !hasOption(options, "ro") && !kubeletMount.MatchString(point) && (sharedFilesystem.MatchString(f[0]) || l.onRemoteDisk(device, f[1])) {
+			writers = append(writers, l.mountOwner(point)...)
 		}
 	}
 	return writers, lines.Err()
 }
 
-// writer names the owner of a mount point, unless it is in Unshared.
-func (l *Linux) writer(point string) []string {
+// mountOwner names the owner of a mount point, unless it is in Unshared.
+func (l *Linux) mountOwner(point string) []string {
 	if slices.Contains(l.Unshared, point) {
 		return nil
 	}
-	uid := ofStaticPod.FindStringSubmatch(point)
+	uid := staticPodMount.FindStringSubmatch(point)
 	if uid == nil {
 		return []string{"the host at " + point}
 	}
@@ -94,20 +94,20 @@ func (l *Linux) writer(point string) []string {
 // numbers, as btrfs does.
 func (l *Linux) onRemoteDisk(number, source string) bool {
 	if !strings.HasPrefix(number, "0:") {
-		return remote(filepath.Join(l.Root, "sys/dev/block", number), maxDeviceDepth)
+		return isRemoteDevice(filepath.Join(l.Root, "sys/dev/block", number), maxDeviceDepth)
 	}
 	if !strings.HasPrefix(source, "/dev/") {
 		return false
 	}
 	device, _ := hostFS(l.Root).resolve(source)
-	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(device, source))), maxDeviceDepth)
+	return isRemoteDevice(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(device, source))), maxDeviceDepth)
 }
 
 // maxDeviceDepth bounds a stack of devices, such as encryption on LVM on RAID on multipath.
 const maxDeviceDepth = 8
 
-// remote reports whether a block device in sysfs, or any device below it, is outside the machine.
-func remote(device string, depth int) bool {
+// isRemoteDevice reports whether a block device in sysfs, or any device below it, is outside the machine.
+func isRemoteDevice(device string, depth int) bool {
 	place, err := filepath.EvalSymlinks(device)
 	if err != nil || depth == 0 {
 		return false
@@ -126,5 +126,5 @@ func remote(device string, depth int) bool {
 			parts = append(parts, filepath.Dir(transport))
 		}
 	}
-	return slices.ContainsFunc(parts, func(part string) bool { return remote(part, depth-1) })
+	return slices.ContainsFunc(parts, func(part string) bool { return isRemoteDevice(part, depth-1) })
 }

@@ -73,7 +73,7 @@ type state struct {
 
 func (r rules) bound() int8 {
 	// A span of one tick may touch two.
-	return 1 + Timeouts + 1 + 1 - one(r.fewerTimeouts) - one(r.noMargin)
+	return 1 + timeoutsUntilReset + 1 + 1 - one(r.fewerTimeouts) - one(r.noMargin)
 }
 
 func one(b bool) int8 {
@@ -86,9 +86,9 @@ func one(b bool) int8 {
 func (r rules) proved(s state) bool {
 	n := int(one(r.fewerPeers))
 	for _, t := range s.evidence {
-		n += int(one(t != invalidated && t > Renewals-uint8(one(r.fewerRenewals))))
+		n += int(one(t != invalidated && t > confirmingRenewals-uint8(one(r.fewerRenewals))))
 	}
-	return s.waited == r.bound() && n >= ToProve(bits.OnesCount8(s.stored.peers))
+	return s.waited == r.bound() && n >= neededToProve(bits.OnesCount8(s.stored.peers))
 }
 
 func (s *state) tick() {
@@ -138,7 +138,9 @@ func (r rules) agent(s state, may step) {
 	may("renewal fails, but stays in flight", r.retries && runs && s.stage == inFlight, func(s *state) { s.failed = s.sent; fail(s) })
 	may("failed renewal is stored", s.failed != statement{}, func(s *state) { s.stored, s.failed = s.failed, statement{}; s.forgetProof() })
 	may("agent requests an excuse", runs, func(s *state) { s.request, s.granted = 1, 0 })
-	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
+	enough := func(peers uint8) bool {
+		return bits.OnesCount8(s.granted&peers) >= neededToExcuse(bits.OnesCount8(peers))
+	}
 	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.request) })
 	may("agent checks the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
 	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.timer = false, 1 })
@@ -159,7 +161,7 @@ func (r rules) agent(s state, may step) {
 func (r rules) peers(s state, may step) {
 	for i, t := range s.evidence {
 		peer := uint8(1) << i
-		watched := s.waited != none && s.stored.peers&peer != 0 && t != invalidated && t <= Renewals
+		watched := s.waited != none && s.stored.peers&peer != 0 && t != invalidated && t <= confirmingRenewals
 		may("peer excuses", !s.dead && s.request >= 0 && (s.sent.peers|s.answered.peers)&peer != 0, func(s *state) {
 			s.granted |= peer
 			if watched {

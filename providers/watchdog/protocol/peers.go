@@ -23,11 +23,11 @@ type Peer struct {
 	Key string `json:"key"`
 }
 
-// ToExcuse returns how many peers must excuse an agent: with the agent itself, a majority.
-func ToExcuse(peers int) int { return (peers + 1) / 2 }
+// neededToExcuse returns how many peers must excuse an agent: with the agent itself, a majority.
+func neededToExcuse(peers int) int { return (peers + 1) / 2 }
 
-// ToProve returns how many peers must have granted no excuse, so that fewer than neededToExcuse remain.
-func ToProve(peers int) int { return peers - ToExcuse(peers) + 1 }
+// neededToProve returns how many peers must have granted no excuse, so that fewer than neededToExcuse remain.
+func neededToProve(peers int) int { return peers - neededToExcuse(peers) + 1 }
 
 func distinct(peers []Peer) bool {
 	seen := map[string]bool{}
@@ -55,17 +55,17 @@ func Choose(node, domain string, others []Statement) (peers []Peer, caution stri
 	}
 	for name, lost := range taken {
 		rest := len(peers) - int(lost)
-		if name != domain && rest < ToExcuse(len(peers)) {
-			return peers, "the machine will be reset if the API server and the failure domain of most of its peers fail together" + spread
+		if name != domain && rest < neededToExcuse(len(peers)) {
+			return peers, "the machine will be reset if the API server and the failure domain of most of its peers fail together" + spreadAdvice
 		}
 	}
-	if len(peers)-int(taken[domain]) < ToProve(len(peers)) {
-		return peers, "the node may not be fenced if its whole failure domain fails" + spread
+	if len(peers)-int(taken[domain]) < neededToProve(len(peers)) {
+		return peers, "the node may not be fenced if its whole failure domain fails" + spreadAdvice
 	}
 	return peers, ""
 }
 
-const spread = "; use a --domain-label that has at least three values"
+const spreadAdvice = "; use a --domain-label that has at least three values"
 
 // Ledger records an agent's excuses. It changes before each excuse is sent, and never repeats an
 // earlier value.

@@ -44,8 +44,8 @@ func (p *Permit) Answered(armed bool, sent time.Duration) {
 	p.until = max(p.until, sent+p.Limit)
 }
 
-// Asks returns the peers to ask for an excuse.
-func (p *Permit) Asks() []Peer {
+// PeersToAsk returns the peers to ask for an excuse.
+func (p *Permit) PeersToAsk() []Peer {
 	all := slices.Clone(p.answered)
 	for _, peer := range p.sent {
 		if !slices.Contains(all, peer) {
@@ -60,7 +60,7 @@ func (p *Permit) Asks() []Peer {
 func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 	enough := func(peers []Peer) bool {
 		granted := slices.DeleteFunc(slices.Clone(peers), func(peer Peer) bool { return !slices.Contains(by, peer) })
-		return len(granted) >= ToExcuse(len(peers))
+		return len(granted) >= neededToExcuse(len(peers))
 	}
 	if p.until == 0 || !enough(p.answered) || !enough(p.sent) {
 		return false

@@ -49,10 +49,10 @@ type moment struct {
 	sequence uint64
 }
 
-// Renewals is how many new statements guarantee one that was written after a snapshot. The first may
+// confirmingRenewals is how many new statements guarantee one that was written after a snapshot. The first may
 // have been in flight for any time. The second replaces the first, so its agent knew that the first
 // was stored.
-const Renewals = 2
+const confirmingRenewals = 2
 
 // ObserveLease records the node's own Lease, whose statement must not be Uncovered. A changed Lease restarts
 // the proof.
@@ -94,7 +94,7 @@ func (p *Proof) ObservePeer(peer Peer, s *LeaseSnapshot) {
 		t = &peerEvidence{span: span{from: s.AnsweredAt}, entry: now}
 		p.peers[peer.Node] = t
 	}
-	for len(t.waiting) > 0 && said.Sequence >= t.waiting[0].sequence+Renewals {
+	for len(t.waiting) > 0 && said.Sequence >= t.waiting[0].sequence+confirmingRenewals {
 		t.to = t.waiting[0].at
 		t.waiting = t.waiting[1:]
 	}
@@ -107,7 +107,7 @@ func (p *Proof) ObservePeer(peer Peer, s *LeaseSnapshot) {
 
 func (p *Proof) conclude() {
 	from, witnesses := p.best()
-	if p.ended.IsZero() && witnesses >= ToProve(len(p.last.Statement.Peers)) {
+	if p.ended.IsZero() && witnesses >= neededToProve(len(p.last.Statement.Peers)) {
 		p.ended = from.Add(p.last.Statement.Bound())
 	}
 }
@@ -144,5 +144,5 @@ func (p *Proof) String() string {
 	}
 	_, witnesses := p.best()
 	return fmt.Sprintf("the agent's Lease was unchanged for %s, and %d of its %d peers confirmed that they did not excuse it during that time (%d are needed)",
-		s.Bound(), witnesses, len(s.Peers), ToProve(len(s.Peers)))
+		s.Bound(), witnesses, len(s.Peers), neededToProve(len(s.Peers)))
 }

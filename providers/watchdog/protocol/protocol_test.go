@@ -85,7 +85,7 @@ func TestPermit(t *testing.T) {
 	p.Sending(true, peers("b", "c"))
 	p.Sending(false, p.Peers(peers("d", "e")))
 	want("an armed statement may still be stored", !p.MayDisarm())
-	want("one change of peers at a time", len(p.Asks()) == 3)
+	want("one change of peers at a time", len(p.PeersToAsk()) == 3)
 	want("old and new peers must excuse", !p.Excused(peers("a", "z"), 200) && !p.Excused(peers("c"), 200) && !p.MayFeed(200))
 	want("an excuse counts from the request", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
 }
@@ -179,9 +179,9 @@ func TestChoose(t *testing.T) {
 			in[p.Node[:1]]++
 		}
 		n := len(chosen)
-		good := in["0"] < ToExcuse(n) && n-in["0"] >= ToProve(n)
+		good := in["0"] < neededToExcuse(n) && n-in["0"] >= neededToProve(n)
 		for _, lost := range in {
-			good = good && n-lost >= ToExcuse(n)
+			good = good && n-lost >= neededToExcuse(n)
 		}
 		if n != min(len(all)-1, MaxPeers) || good != (caution == "") || good != (c.caution == "") || !strings.Contains(caution, c.caution) {
 			t.Errorf("racks %v: got peers in %v and the caution %q, want %d peers and %q", c.racks, in, caution, min(len(all)-1, MaxPeers), c.caution)

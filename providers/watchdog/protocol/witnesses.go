@@ -26,9 +26,9 @@ func (r Renewal) WhyTooFewPeers(renewals map[string]Renewal) string {
 			absent = append(absent, p.Node)
 		}
 	}
-	if len(peers)-len(absent) >= ToProve(len(peers)) {
+	if len(peers)-len(absent) >= neededToProve(len(peers)) {
 		return ""
 	}
 	return fmt.Sprintf("a proof needs %d of its %d peers, but these are not renewing their Leases, or their clocks are behind: %s",
-		ToProve(len(peers)), len(peers), strings.Join(absent, ", "))
+		neededToProve(len(peers)), len(peers), strings.Join(absent, ", "))
 }

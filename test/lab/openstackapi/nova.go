@@ -30,8 +30,8 @@ type Server struct {
 	Evacuated time.Time
 	// Next is the state after the next read.
 	Next *Server
-	// Told modifies the server's resource before it is sent, to simulate a degraded cloud.
-	Told func(map[string]any)
+	// ModifyResource modifies the server's resource before it is sent, to simulate a degraded cloud.
+	ModifyResource func(map[string]any)
 
 	// stopQueued is set while a stop is waiting for a host that is down.
 	stopQueued bool
@@ -181,8 +181,8 @@ func (s *Server) observe(who Credential) map[string]any {
 	if who.Admin {
 		out["host_status"] = host
 	}
-	if s.Told != nil {
-		s.Told(out)
+	if s.ModifyResource != nil {
+		s.ModifyResource(out)
 	}
 	if s.Next != nil && (host == "UP" || strings.HasPrefix(s.Task, "rebuild")) { // The new host executes an evacuation.
 		*s = *s.Next

@@ -209,7 +209,7 @@ func rejectForeignUUID(ctx context.Context, cl *cli.Cluster, node config.NodeVie
 	if err != nil {
 		return fmt.Errorf("list the nodes: %w", err)
 	}
-	return node.RejectForeignUUID(expected, cli.UUIDsOf(nodes.Items).Elsewhere)
+	return node.RejectForeignUUID(expected, cli.UUIDsOf(nodes.Items).UsedByOtherNode)
 }
 
 // captureOptions returns a provider's options, or an error if its driver does not support capture.

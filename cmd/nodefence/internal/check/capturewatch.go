@@ -146,6 +146,6 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		}
 		section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", cli.PageText(out, inspect.Document{section}))
+	fmt.Fprintf(out, "\n%s\n", cli.DocumentText(out, inspect.Document{section}))
 	return status
 }

@@ -18,7 +18,7 @@ func warnAboutForgotten(ctx context.Context, cl *cli.Cluster, nodes []corev1.Nod
 	defer cancel()
 	var forgotten []string
 	for i := range nodes {
-		if !cli.LongGone(&nodes[i], time.Now()) {
+		if !cli.IsForgotten(&nodes[i], time.Now()) {
 			continue
 		}
 		empty, err := kube.LiveEmpty(ctx, cl.API, nodes[i].Name)

@@ -28,7 +28,7 @@ func pagingFindings(ctx context.Context, cfg *config.Configuration, api kube.API
 	for i := range cfg.Notifications {
 		routes = append(routes, routeOf(ctx, &cfg.Notifications[i], secrets, inside))
 	}
-	return []installation.Finding{pagerFinding(cfg.Groups, routes), switchFinding(ctx, cfg.Heartbeat, secrets, inside), lostProtectionFinding(cfg.Groups, routes)}
+	return []installation.Finding{pagerFinding(cfg.Groups, routes), heartbeatFinding(ctx, cfg.Heartbeat, secrets, inside), lostProtectionFinding(cfg.Groups, routes)}
 }
 
 // warnIfUnpaged calls warn if no channel would page for a group that fences. Without secrets, a channel that has its URL in a
@@ -166,7 +166,7 @@ func lostProtectionFinding(groups []config.Group, routes []route) installation.F
 	return f
 }
 
-func switchFinding(ctx context.Context, h config.Heartbeat, secrets config.SecretGetter, inside hostSet) installation.Finding {
+func heartbeatFinding(ctx context.Context, h config.Heartbeat, secrets config.SecretGetter, inside hostSet) installation.Finding {
 	f := installation.Finding{Status: installation.Weak, What: "dead man's switch", Remedy: "set heartbeat to the URL of a dead man's switch outside the cluster (docs/notifications.md)"}
 	switch u, err := h.Endpoint(ctx, secrets); {
 	case err != nil:

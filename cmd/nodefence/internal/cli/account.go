@@ -107,9 +107,9 @@ func ReadAccounts(ctx context.Context, flags []string, errs io.Writer) (Accounts
 	return given, nil
 }
 
-// For returns the accounts as Secrets in the namespace, with the keys that the configuration reads. All other Secrets
+// AsSecrets returns the accounts as Secrets in the namespace, with the keys that the configuration reads. All other Secrets
 // come from fallback.
-func (a Accounts) For(cfg *config.Configuration, namespace string, fallback config.SecretGetter) AccountSecrets {
+func (a Accounts) AsSecrets(cfg *config.Configuration, namespace string, fallback config.SecretGetter) AccountSecrets {
 	secrets := AccountSecrets{Data: map[types.NamespacedName]map[string][]byte{}, fallback: fallback}
 	add := func(s *config.SecretReference) {
 		if s == nil || s.Namespace != namespace {

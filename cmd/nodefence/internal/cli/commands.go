@@ -64,8 +64,8 @@ func Printf(out io.Writer, format string, args ...any) {
 	fmt.Fprint(out, ClusterOf(out).AddFlags(fmt.Sprintf(format, args...)))
 }
 
-// PageText renders doc for out.
-func PageText(out io.Writer, doc inspect.Document) string {
+// DocumentText renders doc for out.
+func DocumentText(out io.Writer, doc inspect.Document) string {
 	return withClusterFlags(out, doc).Text(StyleOf(out))
 }
 

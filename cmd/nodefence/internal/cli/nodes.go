@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// LongGone reports whether the Node is forgotten (S6), provided that it has nothing to fail over.
-func LongGone(n *corev1.Node, now time.Time) bool {
+// IsForgotten reports whether the Node is forgotten (S6), provided that it has nothing to fail over.
+func IsForgotten(n *corev1.Node, now time.Time) bool {
 	f := kube.NodeFacts(n)
 	return !f.UnknownSince.IsZero() && now.Sub(f.UnknownSince) >= fencing.ForgottenAfter && !f.Taint.Present
 }

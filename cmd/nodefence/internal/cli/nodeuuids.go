@@ -27,7 +27,7 @@ func (u NodeUUIDs) Add(node, uuid string) {
 	}
 }
 
-// Elsewhere reports whether another Node has the UUID.
-func (u NodeUUIDs) Elsewhere(node, uuid string) bool {
+// UsedByOtherNode reports whether another Node has the UUID.
+func (u NodeUUIDs) UsedByOtherNode(node, uuid string) bool {
 	return slices.ContainsFunc(u[fencing.UUIDKey(uuid)], func(name string) bool { return name != node })
 }

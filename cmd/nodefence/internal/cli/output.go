@@ -102,7 +102,7 @@ func (f *ViewFlags) Show(out io.Writer, doc inspect.Document, data any) error {
 			return errors.New("cannot draw the timeline: the case has no start time")
 		}
 	default:
-		text = PageText(out, doc)
+		text = DocumentText(out, doc)
 	}
 	_, err := io.WriteString(out, text)
 	return err

@@ -94,7 +94,7 @@ func (e *exercise) play(t *testing.T) (r *result, progress string) {
 	began, renewedAt := w.Facts().Now, w.Facts().Now
 	observe := func() *observation {
 		facts := w.Facts()
-		if facts.Speaks {
+		if facts.KubeletAlive {
 			renewedAt = facts.Now
 		}
 		o := &observation{now: facts.Now, node: facts.Node, renewedAt: renewedAt, kase: facts.Case}
@@ -320,7 +320,7 @@ func TestPageShowsTheVerdictAndTheTimes(t *testing.T) {
 		"bmc fails=Unauthorized\n" + losesPower: {"Failed: power-loss", "Cause: CredentialsRefused", "To do: Correct the credentials"},
 	} {
 		r, _ := (&exercise{fault: powerLoss, does: does}).play(t)
-		text := r.page().Text(inspect.Style{Width: 100})
+		text := r.document().Text(inspect.Style{Width: 100})
 		t.Log("\n" + text)
 		for _, want := range wanted {
 			if !strings.Contains(text, want) {

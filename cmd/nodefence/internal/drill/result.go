@@ -68,7 +68,7 @@ func newResult(s *situation, f *forecast) *result {
 	return r
 }
 
-func (r *result) page() inspect.Document {
+func (r *result) document() inspect.Document {
 	title := fmt.Sprintf("%s: %s of %s in %s mode", r.Verdict, r.Fault, r.Node, r.Mode)
 	summary := inspect.Section{Title: title, Text: []string{"Result: " + r.Message + "."}}
 	if r.Cause != "" {

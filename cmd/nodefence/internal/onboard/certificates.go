@@ -39,7 +39,7 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 	var fetched []*setup.Endpoint
 	var pins []Pin
 	for _, e := range endpoints {
-		if e.Unasked != "" || e.Driver == "ipmi" || e.PlainHTTP() {
+		if e.WhyUnread != "" || e.Driver == "ipmi" || e.PlainHTTP() {
 			continue
 		}
 		fetched = append(fetched, e)
@@ -56,7 +56,7 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 	for i := range pins {
 		shown[i] = shownCertificate{pins[i], fetched[i]}
 		if pins[i].Problem != "" && !fetched[i].IPMI {
-			fetched[i].Unasked = "it presents no " + shown[i].what() + ": " + pins[i].Problem
+			fetched[i].WhyUnread = "it presents no " + shown[i].what() + ": " + pins[i].Problem
 		}
 	}
 	return shown
@@ -232,7 +232,7 @@ func (a accepted) accept(shown []shownCertificate) {
 		case a.has(s.endpoint.Address, s.Certificates[0].Fingerprint):
 			s.endpoint.Fingerprint = s.Certificates[0].Fingerprint
 		default:
-			s.endpoint.Unasked = NotAccepted
+			s.endpoint.WhyUnread = NotAccepted
 		}
 	}
 }

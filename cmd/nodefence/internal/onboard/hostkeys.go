@@ -59,7 +59,7 @@ func (i *initRun) changedHosts(pinned accepted) (changes []setup.Change) {
 			changes = append(changes, setup.Change{Kind: setup.Certificate,
 				What: fmt.Sprintf("%s presents an SSH key that differs from options.hostKeys. Verify the new key before you configure it: %s", e.Address, shown)})
 		case e.Failed():
-			changes = append(changes, setup.Change{Kind: setup.Unread, What: e.Address + ": " + e.Unasked})
+			changes = append(changes, setup.Change{Kind: setup.Unread, What: e.Address + ": " + e.WhyUnread})
 		}
 	}
 	return changes

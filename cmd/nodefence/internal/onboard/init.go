@@ -261,18 +261,18 @@ func (i *initRun) run(ctx context.Context) error {
 	if err := i.acceptCertificates(ctx, nil); err != nil {
 		return err
 	}
-	machines := i.visit(ctx)
+	machines := i.scan(ctx)
 	pairs := setup.Match(i.cluster.nodes, machines)
 	missing := setup.Missing(i.cluster.nodes, i.endpoints, machines, pairs)
 	plan := setup.NewPlan(i.cluster.nodes, pairs, missing)
-	return i.finish(ctx, plan, i.strays(machines, pairs))
+	return i.finish(ctx, plan, i.unmatchedAddresses(machines, pairs))
 }
 
 // gather sets the endpoints for rows and for the machines that the cluster lists. It returns the
 // number of rows that belong to other clusters.
 func (i *initRun) gather(rows []inventory.Machine) (left int) {
 	i.endpoints, left = setup.Gather(i.withoutNodeAddresses(slices.Concat(rows, i.cluster.rows)), i.cluster.nodes)
-	setup.Assign(i.endpoints, i.accountList)
+	setup.AssignAccounts(i.endpoints, i.accountList)
 	for _, e := range i.endpoints {
 		e.BasicAuth = i.basicAuth
 		e.RSAKeyExchange = i.rsaKeyExchange
@@ -352,7 +352,7 @@ func (i *initRun) readAccounts(ctx context.Context) error {
 // acceptCertificates fetches the certificates and has the operator accept those that are not in
 // known.
 func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error {
-	if !slices.ContainsFunc(i.endpoints, func(e *setup.Endpoint) bool { return e.Unasked == "" }) {
+	if !slices.ContainsFunc(i.endpoints, func(e *setup.Endpoint) bool { return e.WhyUnread == "" }) {
 		return nil
 	}
 	timeout := 10 * time.Second
@@ -410,7 +410,7 @@ func (i *initRun) requestAcceptance(ctx context.Context, open []shownCertificate
 	if in := cli.TerminalInput(i.in); in != nil {
 		ipmiOnly := 0
 		for _, e := range i.endpoints {
-			if e.Unasked == "" && e.IPMI && i.shown[e] == "" {
+			if e.WhyUnread == "" && e.IPMI && i.shown[e] == "" {
 				ipmiOnly++
 			}
 		}

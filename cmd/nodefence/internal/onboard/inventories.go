@@ -136,7 +136,7 @@ func (i *initRun) printInventories(reports []inventoryReport) error {
 		}
 	} else {
 		for _, r := range reports {
-			fmt.Fprintf(i.out, "%s\n%s\n", r.summary(), r.page().Text(cli.StyleOf(i.out)))
+			fmt.Fprintf(i.out, "%s\n%s\n", r.summary(), r.document().Text(cli.StyleOf(i.out)))
 		}
 	}
 	if slices.ContainsFunc(reports, func(r inventoryReport) bool { return len(r.Skipped) > 0 }) {
@@ -145,7 +145,7 @@ func (i *initRun) printInventories(reports []inventoryReport) error {
 	return nil
 }
 
-func (r inventoryReport) page() inspect.Document {
+func (r inventoryReport) document() inspect.Document {
 	machines := inspect.Section{Title: fmt.Sprintf("Machines (%d)", len(r.Machines)), Head: []string{"entry", "node", "address", "protocol"}}
 	for _, m := range r.Machines {
 		machines.Rows = append(machines.Rows, inspect.Row{Cells: []string{r.within(m.Place), cli.OrDash(m.Node), m.Address + m.System, strings.Join(m.Protocols, ", ")}})

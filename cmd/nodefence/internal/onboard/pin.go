@@ -195,7 +195,7 @@ func configuredPin(group *config.Group, path *config.ManagementPath, node config
 	p := newPin(path.Provider().Driver(), node.Name, entry)
 	p.Group = group.Name
 	p.Provider = path.Provider().Name
-	p.way = path
+	p.path = path
 	p.machine, err = path.Machine(node)
 	if err != nil {
 		p.fail(err.Error())

@@ -41,7 +41,7 @@ type Pin struct {
 	// ssh is set if the endpoint has an SSH host key.
 	ssh providers.SSHDriver
 	// path and machine are set if the endpoint comes from a configuration.
-	way     *config.ManagementPath
+	path    *config.ManagementPath
 	machine providers.Machine
 	// onProvider is set if the fingerprint belongs in the provider's tls instead of Entry.
 	onProvider bool
@@ -93,7 +93,7 @@ func (p *Pin) fetch(ctx context.Context) {
 	for _, c := range shown {
 		chain = append(chain, describe(c))
 	}
-	p.presents(chain)
+	p.setCertificates(chain)
 }
 
 func (p *Pin) fail(problem string) {
@@ -101,14 +101,14 @@ func (p *Pin) fail(problem string) {
 	p.Entry = nil
 }
 
-// presents sets the certificates, and compares the first with the configuration.
-func (p *Pin) presents(chain []certificate) {
+// setCertificates sets the certificates, and compares the first with the configuration.
+func (p *Pin) setCertificates(chain []certificate) {
 	p.Certificates = chain
 	p.Entry.Fingerprint = chain[0].Fingerprint
-	if p.way == nil {
+	if p.path == nil {
 		return
 	}
-	switch pinned := pinnedFingerprints(p.way, p.machine); {
+	switch pinned := pinnedFingerprints(p.path, p.machine); {
 	case slices.Contains(pinned, p.Entry.Fingerprint):
 		p.Known = "same"
 	case len(pinned) > 0:

@@ -58,7 +58,7 @@ func (f pinFlags) writePins(ctx context.Context, cfg *config.Configuration, pins
 			status = cli.ExitStatus(cli.ExitFindings)
 			continue
 		}
-		chosen = append(chosen, config.Pin{Path: p.way, Node: p.Node, Fingerprint: p.Entry.Fingerprint})
+		chosen = append(chosen, config.Pin{Path: p.path, Node: p.Node, Fingerprint: p.Entry.Fingerprint})
 		toAdd = append(toAdd, p)
 	}
 	if len(chosen) == 0 {

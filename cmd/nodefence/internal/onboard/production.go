@@ -44,7 +44,7 @@ func (f *initFlags) checkURLs(ctx context.Context) error {
 // addSettings applies --unattended and --watchdog to the plan.
 func (i *initRun) addSettings(plan *setup.Plan) error {
 	if i.unattended {
-		omitted, err := plan.Unattended()
+		omitted, err := plan.EnableUnattended()
 		if err != nil {
 			return fmt.Errorf("--unattended: %w", err)
 		}

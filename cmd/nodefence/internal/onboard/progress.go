@@ -40,7 +40,7 @@ func startProgress(out io.Writer, endpoints []*setup.Endpoint, pause time.Durati
 	p := &initProgress{out: out, pause: pause, began: now, printed: now, read: map[*setup.Endpoint]bool{}, accounts: map[string]*accountProgress{}}
 	_, p.live = cli.Terminal(out)
 	for _, e := range endpoints {
-		if e.Unasked != "" {
+		if e.WhyUnread != "" {
 			continue
 		}
 		a := p.accounts[e.Account]

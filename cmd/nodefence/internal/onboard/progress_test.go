@@ -9,7 +9,7 @@ import (
 )
 
 func TestInitProgress(t *testing.T) {
-	endpoints := []*setup.Endpoint{{Account: "small"}, {Account: "small", Unasked: NotAccepted}}
+	endpoints := []*setup.Endpoint{{Account: "small"}, {Account: "small", WhyUnread: NotAccepted}}
 	for range 11 {
 		endpoints = append(endpoints, &setup.Endpoint{Account: "large"})
 	}

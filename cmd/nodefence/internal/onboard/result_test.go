@@ -39,7 +39,7 @@ func TestScanNamesTheSettingsForASlowBMC(t *testing.T) {
 			}
 			i.credentials = map[string]providers.Credentials{"bmc": {Username: "admin", Password: "adminpass"}}
 			i.endpoints = []*setup.Endpoint{{Address: b.Addr(), Fingerprint: b.Fingerprint(), Account: "bmc"}}
-			i.visit(t.Context())
+			i.scan(t.Context())
 			if got := errs.String(); !strings.Contains(got, want) || strings.Contains(got, "warning") != (want != "") {
 				t.Errorf("got %q, want %q", got, want)
 			}

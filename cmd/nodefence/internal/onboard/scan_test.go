@@ -29,7 +29,7 @@ func TestScanListsDevicesThatFailTheHandshake(t *testing.T) {
 	if err := i.acceptCertificates(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	got := i.strays(nil, nil)
+	got := i.unmatchedAddresses(nil, nil)
 	if len(got) != 2 || !strings.Contains(got[0].Why, "TLS 1.1 or older") || !strings.Contains(got[1].Why, "does not use TLS") {
 		t.Errorf("got %v, want the cause for both devices, and nothing for the unused address", got)
 	}

@@ -23,7 +23,7 @@ func TestEstimateSize(t *testing.T) {
 				Rows: []inventory.Machine{{Node: n.Name}},
 			}
 			nodes, endpoints = append(nodes, n), append(endpoints, e)
-			pairs = append(pairs, setup.Pair{Node: n, Machine: setup.Machine{Endpoint: e, By: "redfish"}})
+			pairs = append(pairs, setup.Pair{Node: n, Machine: setup.Machine{Endpoint: e, ReadBy: "redfish"}})
 		}
 		actual := len(setup.NewPlan(nodes, pairs, nil).Draft(setup.Names{Namespace: "nodefence", File: "nodefence.yaml"}))
 		if estimate := estimateSize(nodes, endpoints); estimate < actual || estimate > actual*11/10 {

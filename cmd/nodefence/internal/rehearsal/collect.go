@@ -53,8 +53,8 @@ type Collected struct {
 	// on another node. LeaderAlone is set if there is no other replica.
 	LeaderLost  time.Duration
 	LeaderAlone bool
-	// Unlearned is why the FencingMachines could not be read, if so.
-	Unlearned string
+	// MachineStoreError is why the FencingMachines could not be read, if so.
+	MachineStoreError string
 
 	storage *v1alpha1.MachineStorage
 	// portProblem, if not empty, says why powerOff.whenSilent cannot apply.
@@ -78,8 +78,8 @@ type collector struct {
 	memory *memory.Memory
 	prober *machines.Prober
 	// open has the open cases by node.
-	open map[string]fencing.Case
-	seen Collected
+	open      map[string]fencing.Case
+	collected Collected
 }
 
 // Collect collects the state of a healthy node and queries its machine as a proof would. It takes
@@ -94,35 +94,35 @@ func (r Rehearser) Collect(ctx context.Context, node string) (Collected, error) 
 		Wake: func(string) {}, ScheduleCheck: func(string, time.Duration) {},
 	}, 1, 1)
 	if err := bounded(ctx, func(ctx context.Context) error { return col.kube.LoadOnce(ctx, node) }); err != nil {
-		return col.seen, err
+		return col.collected, err
 	}
 	n, there := col.kube.Node(node)
 	if !there {
-		return col.seen, col.noSuchNode(node)
+		return col.collected, col.noSuchNode(node)
 	}
 	if err := bounded(ctx, col.readCluster); err != nil {
-		return col.seen, err
+		return col.collected, err
 	}
 	if err := col.checkHealthy(n); err != nil {
-		return col.seen, err
+		return col.collected, err
 	}
 	if err := bounded(ctx, func(ctx context.Context) error { return col.readLeader(ctx, node) }); err != nil {
-		return col.seen, err
+		return col.collected, err
 	}
 	a := col.prober.Assign(n, fencing.Case{})
 	switch {
 	case !a.Managed:
-		return col.seen, fmt.Errorf("no group of the configuration selects node %s, so nodefence would ignore it; add a group, or change a group's selector to match the node's labels", node)
+		return col.collected, fmt.Errorf("no group of the configuration selects node %s, so nodefence would ignore it; add a group, or change a group's selector to match the node's labels", node)
 	case a.Problem != "":
-		return col.seen, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
+		return col.collected, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
 	}
 	if err := col.probe(ctx, n, a); err != nil {
-		return col.seen, err
+		return col.collected, err
 	}
 	col.inspectStorage(ctx, n, a.Policy)
 	col.inspectPort(n)
 	err := bounded(ctx, func(ctx context.Context) error { return col.observe(ctx, n, a) })
-	return col.seen, err
+	return col.collected, err
 }
 
 // apiTimeout bounds each group of API calls.
@@ -165,7 +165,7 @@ func (col *collector) readCluster(ctx context.Context) error {
 	}
 	known, err := kube.NewMachineClient(col.Dynamic).List(ctx)
 	if _, err = kube.SplitUnreadable(err); err != nil {
-		col.seen.Unlearned = err.Error()
+		col.collected.MachineStoreError = err.Error()
 	}
 	for _, fm := range known {
 		col.memory.Machines.Add(fm)
@@ -228,13 +228,13 @@ func (col *collector) checkHealthy(n *corev1.Node) error {
 
 // probe queries all management paths concurrently, and measures the heartbeat interval meanwhile.
 func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
-	col.seen.Policy = a.Policy
-	col.seen.Paths = make([]PathReadings, len(a.Paths))
+	col.collected.Policy = a.Policy
+	col.collected.Paths = make([]PathReadings, len(a.Paths))
 	var probes sync.WaitGroup
 	for i, path := range a.Paths {
-		col.seen.Paths[i] = PathReadings{Source: path.Source, driver: path.Driver}
+		col.collected.Paths[i] = PathReadings{Source: path.Source, driver: path.Driver}
 		if path.Usable() {
-			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, path, &col.seen.Paths[i]) })
+			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, path, &col.collected.Paths[i]) })
 		}
 	}
 	err := col.awaitRenewal(ctx, n.Name)
@@ -248,7 +248,7 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 // offUnrefuted reports whether a provider reported Off and no later heartbeat has contradicted it
 // yet.
 func (col *collector) offUnrefuted(n *corev1.Node) bool {
-	for _, path := range col.seen.Paths {
+	for _, path := range col.collected.Paths {
 		record := col.memory.Paths.Of(n.Name, path.Source)
 		if !record.OffSince.IsZero() && record.ContradictedSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
 			return true
@@ -313,10 +313,10 @@ func (col *collector) awaitRenewal(ctx context.Context, node string) error {
 		now := col.clock.Now()
 		col.memory.Renewals.Observe(node, f, now)
 		if f.RenewedAt.After(before.RenewedAt) {
-			col.seen.RenewedEvery = f.RenewedAt.Sub(before.RenewedAt)
+			col.collected.RenewedEvery = f.RenewedAt.Sub(before.RenewedAt)
 			return nil
 		}
-		if before.Late(now, max(fencing.UnresponsiveAfter, col.seen.Policy.SuspectAfter)) {
+		if before.Late(now, max(fencing.UnresponsiveAfter, col.collected.Policy.SuspectAfter)) {
 			return fmt.Errorf("node %s has just become unresponsive: its Lease was not renewed within %s", node, now.Sub(before.SeenAt).Round(time.Second))
 		}
 	}

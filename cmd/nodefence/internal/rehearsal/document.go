@@ -15,13 +15,13 @@ import (
 
 var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
 
-// Page formats the rehearsal.
-func (r *Rehearsal) Page() inspect.Document {
+// Document formats the rehearsal.
+func (r *Rehearsal) Document() inspect.Document {
 	doc := inspect.Document{{Text: r.summary()}}
 	if len(r.Warnings) > 0 {
 		doc = append(doc, bullets("Warnings", inspect.Alarming, r.Warnings))
 	}
-	if problems := r.problemsPart(); len(problems.Rows) > 0 {
+	if problems := r.problemsSection(); len(problems.Rows) > 0 {
 		doc = append(doc, problems)
 	}
 	reported := map[fencing.Reason]bool{}
@@ -29,13 +29,13 @@ func (r *Rehearsal) Page() inspect.Document {
 		reported[r.Machine[i].Reason] = true
 	}
 	for i := range r.Stories {
-		doc = append(doc, r.Stories[i].part(reported))
+		doc = append(doc, r.Stories[i].section(reported))
 	}
-	doc = append(doc, inspect.StorageFencePage(map[string]*v1alpha1.MachineStorage{r.Node: r.StorageFence})...)
+	doc = append(doc, inspect.StorageFenceDocument(map[string]*v1alpha1.MachineStorage{r.Node: r.StorageFence})...)
 	if r.Loss != nil {
-		doc = append(doc, inspect.ImpactPage(*r.Loss)...)
+		doc = append(doc, inspect.ImpactDocument(*r.Loss)...)
 	}
-	return append(doc, r.observedPart(), bullets("Assumptions", inspect.Plain, r.Assumed))
+	return append(doc, r.observedSection(), bullets("Assumptions", inspect.Plain, r.Assumed))
 }
 
 func bullets(title string, tone inspect.Tone, items []string) inspect.Section {
@@ -76,8 +76,8 @@ func (r *Rehearsal) summary() []string {
 	return text
 }
 
-// problemsPart lists the providers' problems with their remedies.
-func (r *Rehearsal) problemsPart() inspect.Section {
+// problemsSection lists the providers' problems with their remedies.
+func (r *Rehearsal) problemsSection() inspect.Section {
 	section := inspect.Section{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
@@ -91,9 +91,9 @@ func lower(sentence string) string {
 	return strings.ToLower(sentence[:min(1, len(sentence))]) + sentence[min(1, len(sentence)):]
 }
 
-// part formats a story. It adds the hold's remedy unless its reason is in reported.
-func (s *Story) part(reported map[fencing.Reason]bool) inspect.Section {
-	section := inspect.Section{Title: titles[s.Failure], Picture: s.picture}
+// section formats a story. It adds the hold's remedy unless its reason is in reported.
+func (s *Story) section(reported map[fencing.Reason]bool) inspect.Section {
+	section := inspect.Section{Title: titles[s.Failure], Diagram: s.diagram}
 	add := func(tone inspect.Tone, cells ...string) {
 		section.Rows = append(section.Rows, inspect.Row{Cells: cells, Tone: tone})
 	}
@@ -113,9 +113,9 @@ func (s *Story) part(reported map[fencing.Reason]bool) inspect.Section {
 	return section
 }
 
-// observedPart lists what was observed instead of assumed.
-func (r *Rehearsal) observedPart() inspect.Section {
-	o := &r.seen.Observation
+// observedSection lists what was observed instead of assumed.
+func (r *Rehearsal) observedSection() inspect.Section {
+	o := &r.collected.Observation
 	section := inspect.Section{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
 		section.Rows = append(section.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
@@ -125,8 +125,8 @@ func (r *Rehearsal) observedPart() inspect.Section {
 		add(r.Machine[i].Provider, "%s", r.Machine[i].summary())
 	}
 	add("workloads", "%s and %s would have to leave the node", message.Plural(len(o.Workloads.Leaving), "pod"), message.Plural(len(o.Workloads.Attachments), "volume"))
-	if r.seen.GraceKnown {
-		add("Kubernetes", "marks an unresponsive node NotReady after %s", r.seen.GracePeriod)
+	if r.collected.GraceKnown {
+		add("Kubernetes", "marks an unresponsive node NotReady after %s", r.collected.GracePeriod)
 	}
 	if silent := o.Cluster.NotReady + o.Cluster.Late; silent > 0 {
 		add("cluster", "%d of %d nodes currently unresponsive", silent, o.Cluster.Nodes)

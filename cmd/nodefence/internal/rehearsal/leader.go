@@ -39,8 +39,8 @@ func (col *collector) readLeader(ctx context.Context, node string) error {
 		if leader.Spec.NodeName != node || !isProcessOf(holder, leader.Name) {
 			continue
 		}
-		col.seen.LeaderLost = time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second + settings.RetryPeriod
-		col.seen.LeaderAlone = !hasSibling(pods.Items, leader)
+		col.collected.LeaderLost = time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second + settings.RetryPeriod
+		col.collected.LeaderAlone = !hasSibling(pods.Items, leader)
 	}
 	return nil
 }

@@ -38,13 +38,13 @@ func (col *collector) observe(ctx context.Context, n *corev1.Node, a fleet.Assig
 	col.addControlPlane(&o)
 	col.prober.Neighbours.AddTo(&o)
 	for i := range o.Sources {
-		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.seen.Paths[i].Readings)
-		col.seen.Paths[i].Source = o.Sources[i]
+		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.collected.Paths[i].Readings)
+		col.collected.Paths[i].Source = o.Sources[i]
 	}
-	col.seen.Observation = o
-	col.seen.GracePeriod, col.seen.GraceKnown = col.GracePeriod, true
+	col.collected.Observation = o
+	col.collected.GracePeriod, col.collected.GraceKnown = col.GracePeriod, true
 	if col.GracePeriod == 0 {
-		col.seen.GracePeriod, col.seen.GraceKnown = col.kube.GracePeriod(ctx, col.Server)
+		col.collected.GracePeriod, col.collected.GraceKnown = col.kube.GracePeriod(ctx, col.Server)
 	}
 	return nil
 }

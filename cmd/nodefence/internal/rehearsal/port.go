@@ -12,9 +12,9 @@ func (col *collector) inspectPort(n *corev1.Node) {
 	_, err := col.prober.Ports.Usable(n)
 	switch checked := col.prober.Ports.Checked(n); {
 	case err != nil:
-		col.seen.portProblem = err.Error()
+		col.collected.portProblem = err.Error()
 	case checked != nil && checked.Address == "":
-		col.seen.portProblem = "the periodic check of its kubelet's port has failed"
+		col.collected.portProblem = "the periodic check of its kubelet's port has failed"
 	}
 }
 

@@ -16,10 +16,10 @@ import (
 
 // recorder builds a Story from the changes in a scenario.
 type recorder struct {
-	seen   *Collected
-	story  Story
-	began  time.Time
-	before scenario.Facts
+	collected *Collected
+	story     Story
+	began     time.Time
+	before    scenario.Facts
 	// kase is the node's case as the controller would store it.
 	kase v1alpha1.FencingCase
 }
@@ -91,7 +91,7 @@ func (rec *recorder) observe(f scenario.Facts) (over bool) {
 func (rec *recorder) final() bool {
 	c := &rec.before.Case
 	known := !c.NotReadySince.IsZero() && rec.before.Now.Sub(c.NotReadySince) > fencing.AskVolumesAfter
-	return c.Held() && c.Hold.Reason != fencing.ReasonNothingLeaving && known && rec.story.Failure == Hang && rec.seen.policy().Mode != fencing.Fence
+	return c.Held() && c.Hold.Reason != fencing.ReasonNothingLeaving && known && rec.story.Failure == Hang && rec.collected.policy().Mode != fencing.Fence
 }
 
 // end records the result.
@@ -124,7 +124,7 @@ const maxNamedPods = 3
 
 // evacuationMessage describes the evacuation, naming the pods with volumes first. It does not know whether they can run elsewhere.
 func (rec *recorder) evacuationMessage() string {
-	w := &rec.seen.Observation.Workloads
+	w := &rec.collected.Observation.Workloads
 	if w.NothingToMove() {
 		return "the node is evacuated, and no longer blocks any workload"
 	}

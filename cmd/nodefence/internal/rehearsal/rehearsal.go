@@ -34,7 +34,7 @@ type Rehearsal struct {
 	// StorageFence says whether a storage fence covers the node, if its group fences storage.
 	StorageFence *v1alpha1.MachineStorage `json:"storageFence,omitempty"`
 
-	seen *Collected
+	collected *Collected
 }
 
 // Machine summarises one provider's readings.
@@ -63,7 +63,7 @@ func Of(collected Collected) (*Rehearsal, error) {
 	p := collected.policy()
 	r := &Rehearsal{
 		Node: collected.Observation.Node.Name, Group: p.Group, Mode: collected.Policy.Mode.String(), Played: p.Mode.String(), At: collected.Observation.Now,
-		LeaseRenewedEvery: int(collected.RenewedEvery.Round(time.Second).Seconds()), Assumed: collected.assumed(), StorageFence: collected.storage, seen: &collected,
+		LeaseRenewedEvery: int(collected.RenewedEvery.Round(time.Second).Seconds()), Assumed: collected.assumed(), StorageFence: collected.storage, collected: &collected,
 	}
 	for _, f := range []Failure{PowerLoss, Hang} {
 		s, err := collected.simulate(f)
@@ -90,10 +90,10 @@ func Of(collected Collected) (*Rehearsal, error) {
 	return r, nil
 }
 
-// Cost sets Loss from a snapshot of the cluster.
-func (r *Rehearsal) Cost(s *impact.Snapshot) error {
+// EstimateLoss sets Loss from a snapshot of the cluster.
+func (r *Rehearsal) EstimateLoss(s *impact.Snapshot) error {
 	if power := &r.Stories[0]; power.Released {
-		s.Release(r.Node, impact.Recovery{Seconds: power.ReleasedAfter, Basis: impact.Policy})
+		s.SetRecovery(r.Node, impact.Recovery{Seconds: power.ReleasedAfter, Basis: impact.Policy})
 	}
 	loss, err := s.Lose(r.Node)
 	if err != nil {
@@ -156,8 +156,8 @@ func (c *Collected) assumed() []string {
 			all = append(all, path.Provider+": the account has permission to power the machine off. This cannot be verified without powering it off.")
 		}
 	}
-	if c.Unlearned != "" {
-		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+c.Unlearned)
+	if c.MachineStoreError != "" {
+		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+c.MachineStoreError)
 	}
 	return all
 }

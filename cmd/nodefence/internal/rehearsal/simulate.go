@@ -44,7 +44,7 @@ type Story struct {
 	// Held is what blocks failover otherwise.
 	Held *Held `json:"held,omitempty"`
 
-	picture diagram.Picture
+	diagram diagram.Diagram
 }
 
 // Moment is an event in a Story.
@@ -158,13 +158,13 @@ func (c *Collected) simulate(f Failure) (Story, error) {
 	if _, err := w.Exec(given + c.failureCommands(f)); err != nil {
 		return Story{}, fmt.Errorf("run the scenario: %w", err)
 	}
-	rec := &recorder{seen: c, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
+	rec := &recorder{collected: c, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
 	rec.add("Failure", "%s", descriptions[f])
 	w.Watch(rec.record)
 	w.Pass(c.maxDuration(), rec.observe)
 	rec.end()
-	rec.story.picture = inspect.Picture(&rec.kase, rec.before.Now)
-	rec.story.picture.Now, rec.story.picture.Clock = time.Time{}, "elapsed"
+	rec.story.diagram = inspect.CaseDiagram(&rec.kase, rec.before.Now)
+	rec.story.diagram.Now, rec.story.diagram.Clock = time.Time{}, "elapsed"
 	return rec.story, nil
 }
 
@@ -174,7 +174,7 @@ const scenarioMargin = 6 * time.Minute
 
 // Scenario returns both failures as a file for nodefence simulate.
 func (r *Rehearsal) Scenario() (string, error) {
-	given, err := r.seen.initialState()
+	given, err := r.collected.initialState()
 	if err != nil {
 		return "", err
 	}
@@ -183,7 +183,7 @@ func (r *Rehearsal) Scenario() (string, error) {
 	for i := range r.Stories {
 		s := &r.Stories[i]
 		last := time.Duration(s.Moments[len(s.Moments)-1].After) * time.Second
-		fmt.Fprintf(&commands, "%srun %s\nshow\n----\n\n", r.seen.failureCommands(s.Failure), (last + scenarioMargin).Truncate(time.Minute))
+		fmt.Fprintf(&commands, "%srun %s\nshow\n----\n\n", r.collected.failureCommands(s.Failure), (last + scenarioMargin).Truncate(time.Minute))
 	}
 	var played strings.Builder
 	_, err = scenario.Run(strings.NewReader(commands.String()), &played)

@@ -15,7 +15,7 @@ import (
 // inspectStorage makes the periodic check's inspection of storage fencing, if the group uses it.
 func (col *collector) inspectStorage(ctx context.Context, n *corev1.Node, p fencing.Policy) {
 	in := storagefence.Inspector{Clock: col.clock, Kube: col.kube, Memory: col.memory}
-	col.seen.storage, _ = in.Survey(ctx, n, p)
+	col.collected.storage, _ = in.Survey(ctx, n, p)
 }
 
 // StorageProblems returns why nodefence would refuse to fence a node's client addresses, by node name. It omits the nodes

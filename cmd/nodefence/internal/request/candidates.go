@@ -181,8 +181,8 @@ func reasonSentence(r fencing.Reason) string {
 	return cmp.Or(words.Sentence, string(r), "-")
 }
 
-// page returns the tables of eligible and skipped nodes.
-func (l candidates) page() inspect.Document {
+// document returns the tables of eligible and skipped nodes.
+func (l candidates) document() inspect.Document {
 	var doc inspect.Document
 	if len(l.eligible) > 0 {
 		section := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}

@@ -110,7 +110,7 @@ func confirmMany(ctx context.Context, f confirmFlags, which nodeSelection, in io
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(errs, cli.PageText(errs, found.page()))
+	fmt.Fprintln(errs, cli.DocumentText(errs, found.document()))
 	if len(found.eligible) == 0 {
 		return errors.New("none of these nodes can be confirmed off; no request was submitted")
 	}

@@ -103,7 +103,7 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 			return err
 		}
 	}
-	if err := f.Show(out, inspect.ReplayPage(replayed), replayed); err != nil {
+	if err := f.Show(out, inspect.ReplayDocument(replayed), replayed); err != nil {
 		return err
 	}
 	return replayStatus(replayed)

@@ -85,7 +85,7 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 		}
 		replayed = append(replayed, inspect.Replay(fc.Name, decisions)...)
 	}
-	if err := f.Show(out, inspect.ReplayAllPage(replayed, leftOut), replayed); err != nil {
+	if err := f.Show(out, inspect.ReplayAllDocument(replayed, leftOut), replayed); err != nil {
 		return err
 	}
 	return replayStatus(replayed)

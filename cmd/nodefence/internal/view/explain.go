@@ -27,7 +27,7 @@ healthy node, it shows what would happen if the node failed now.` + cli.ViewExit
 			cluster := cli.ClusterOf(cmd.OutOrStdout())
 			e.Answer = cluster.AddFlagsToEach(e.Answer)
 			e.IfItFailed = cluster.AddFlagsToEach(e.IfItFailed)
-			return f.Show(cmd.OutOrStdout(), e.Page(), e)
+			return f.Show(cmd.OutOrStdout(), e.Document(), e)
 		},
 		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
 	}

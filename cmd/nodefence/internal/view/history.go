@@ -37,7 +37,7 @@ section of the configuration sets how long cases are retained.` + namespaceHelp 
 					only.Since = o.AsOf.Add(-since)
 				}
 				o = o.Only(only)
-				return f.Show(cmd.OutOrStdout(), o.HistoryPage(), o)
+				return f.Show(cmd.OutOrStdout(), o.HistoryDocument(), o)
 			}
 			c, err := loadCluster(cmd.Context(), &f.ViewFlags, cmd.ErrOrStderr(), readHistory)
 			if err != nil {
@@ -47,7 +47,7 @@ section of the configuration sets how long cases are retained.` + namespaceHelp 
 				filter.Since = c.Now.Add(-since)
 			}
 			past := c.History(filter)
-			return f.Show(cmd.OutOrStdout(), inspect.HistoryPage(past), past)
+			return f.Show(cmd.OutOrStdout(), inspect.HistoryDocument(past), past)
 		},
 	}
 	f.add(cmd, cli.TableFormats...)

@@ -28,7 +28,7 @@ func (f *namespaceFlags) report(ctx context.Context, name string, out, errs io.W
 		if len(o.Down)+len(o.Over) == 0 {
 			return fmt.Errorf("no workload in namespace %s was affected by a case or node named %s; to list outages, run: nodefence history --namespace %s", o.Namespace, name, o.Namespace)
 		}
-		return f.Show(out, o.ReportPage(), o)
+		return f.Show(out, o.ReportDocument(), o)
 	}
 	if err := f.Validate(); err != nil {
 		return err
@@ -38,7 +38,7 @@ func (f *namespaceFlags) report(ctx context.Context, name string, out, errs io.W
 		return suggestServer(err)
 	}
 	r := inspect.ReportOf(fc)
-	return f.Show(out, r.Page().Illustrated(inspect.Picture(fc, time.Now())), r)
+	return f.Show(out, r.Document().WithDiagram(inspect.CaseDiagram(fc, time.Now())), r)
 }
 
 // findCase returns the case with the given name, or else the latest case of the node with that name.

@@ -83,14 +83,14 @@ the namespace nodefence-watchdog.` + cli.ViewExitHelp,
 				return fmt.Errorf("list the agents' Leases: %w", err)
 			}
 			all := statusOfAgents(leases.Items, time.Now())
-			return f.Show(cmd.OutOrStdout(), agentsPage(all), all)
+			return f.Show(cmd.OutOrStdout(), agentsDocument(all), all)
 		},
 	}
 	f.AddFlags(cmd, cli.TableFormats...)
 	return cmd
 }
 
-func agentsPage(all []agentStatus) inspect.Document {
+func agentsDocument(all []agentStatus) inspect.Document {
 	if len(all) == 0 {
 		return inspect.Document{{Text: []string{"No watchdog agent has run yet. To install the agents, set the Helm value watchdog.enabled or, without Helm, run: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"}}}
 	}

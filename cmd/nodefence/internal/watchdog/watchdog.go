@@ -47,7 +47,7 @@ after the machine has passed this test: nodefence watchdog test NODE`,
 
 func newTestCommand() *cobra.Command {
 	var a cli.Access
-	var t resettest.Trial
+	var t resettest.Runner
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: "test NODE", Short: "Reset a node's machine with its watchdog, and measure the reset time", Args: cli.OneArg,

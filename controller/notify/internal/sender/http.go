@@ -26,8 +26,8 @@ const (
 type Bounded struct {
 	// Next makes the requests. The default is http.DefaultTransport, which uses the environment's proxy.
 	Next http.RoundTripper
-	// Most is the maximum size of a response body in bytes. The default is 64 KiB.
-	Most int64
+	// MaxBytes is the maximum size of a response body in bytes. The default is 64 KiB.
+	MaxBytes int64
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -40,7 +40,7 @@ func (b Bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp.Body = http.MaxBytesReader(nil, resp.Body, cmp.Or(b.Most, maxResponse))
+	resp.Body = http.MaxBytesReader(nil, resp.Body, cmp.Or(b.MaxBytes, maxResponse))
 	return resp, nil
 }
 

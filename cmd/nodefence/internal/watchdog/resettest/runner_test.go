@@ -82,11 +82,11 @@ func TestRefusals(t *testing.T) {
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
-			_, err := Trial{Client: client, Node: "n1", Drain: w.drain, Progress: io.Discard}.Run(ctx)
+			_, err := Runner{Client: client, Node: "n1", Drain: w.drain, Progress: io.Discard}.Run(ctx)
 			n, _ := client.CoreV1().Nodes().Get(t.Context(), "n1", metav1.GetOptions{})
 			l, _ := client.CoordinationV1().Leases(protocol.Namespace).Get(t.Context(), w.leases[0].Name, metav1.GetOptions{})
 			proceeds := c.want == requested
-			if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, ErrRefused) == proceeds || n.Spec.Unschedulable != proceeds || (l.Annotations[protocol.OrderKey] != "") != proceeds {
+			if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, ErrRefused) == proceeds || n.Spec.Unschedulable != proceeds || (l.Annotations[protocol.TestRequestKey] != "") != proceeds {
 				t.Errorf("want %q, got %v; cordoned: %t; Lease annotations: %v", c.want, err, n.Spec.Unschedulable, l.Annotations)
 			}
 		})
@@ -105,7 +105,7 @@ func TestUnsuitedMachineIsNotDrained(t *testing.T) {
 		client := kubetest.New(t, &w.nodes[0], &w.nodes[1], &w.nodes[2], &w.leases[0], &w.leases[1], &w.leases[2], &w.pod)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
-		_, err = Trial{Client: client, Node: "n1", Drain: true, Progress: io.Discard}.Run(ctx)
+		_, err = Runner{Client: client, Node: "n1", Drain: true, Progress: io.Discard}.Run(ctx)
 		if !errors.Is(err, ErrRefused) || !strings.HasSuffix(err.Error(), protocol.Unreliable("iamt_wdt")) {
 			t.Errorf("got %v, want a refusal with the agent's whole advice", err)
 		}
