@@ -146,7 +146,7 @@ func TestUnattendedSettingsSpareClouds(t *testing.T) {
 	r.must(err)
 	for i := range cfg.Groups {
 		g := &cfg.Groups[i]
-		if want := g.Name != "hetzner"; g.Policy().PowerOffWhenSilent != want || !strings.Contains(got, "local disks: hetzner") {
+		if want := g.Name != "hetzner"; g.Policy().PowerOffWhenSilent != want || !strings.Contains(got, "replace a stopped instance: hetzner") {
 			t.Errorf("group %s: want whenSilent: %t, and a note about the cloud, in %s", g.Name, want, got)
 		}
 	}
