@@ -35,7 +35,7 @@ func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now f
 func (m *HTTPQuirks) RecordTimeout(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !h.unanswered.Load() && !h.stalled.Load() {
+	if h.unanswered.Load() == 0 {
 		delete(m.noKeepAliveUntil, endpoint) // a new connection timed out too
 		return
 	}
