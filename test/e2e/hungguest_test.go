@@ -163,12 +163,11 @@ func (g *guestCluster) followFailover(ctx context.Context, t *testing.T, bootTim
 	}
 }
 
-// TestHungGuest follows a hang from nodefence init to the machine's return.
+// TestHungGuest follows a hang from nodefence init --unattended to the machine's return.
 func TestHungGuest(t *testing.T) {
 	t.Parallel()
 	ctx, g := startGuests(t)
-	g.runInTerminal(ctx, t, g.block(t, "2. Generate the values", 0), "yes\n")
-	g.run(ctx, t, "grep '^ *powerOff: {whenSilent: true, recover: PowerOn}' values.yaml")
+	g.runInTerminal(ctx, t, strings.Replace(g.block(t, "2. Generate the values", 0), " --helm", " --unattended --helm", 1), "yes\n")
 	defer g.deployInFenceMode(ctx, t)()
 	g.hang(ctx, t)
 	g.followFailover(ctx, t, 0, "powerOff.whenSilent")
