@@ -131,11 +131,11 @@ func TestCheckStaleMounts(t *testing.T) {
 
 func TestContradictionAsksForARestartFirst(t *testing.T) {
 	for setup, want := range map[string]string{
-		"":                  "Restart the node's machine",
-		"workloads stuck; ": "Cordon the node and restart its machine",
+		"":                "Restart the node's machine",
+		"workloads stuck": "Cordon the node and restart its machine",
 	} {
 		var remedy string
-		watchScenario(t, setup+wrongConfirmation, func(_ journal.Input, d fencing.Decision) {
+		watchScenario(t, setup+"\n"+wrongConfirmation, func(_ journal.Input, d fencing.Decision) {
 			if remedy == "" && d.Case.State == fencing.Distrusted {
 				remedy = d.Case.Remedy(fencing.ReasonContradiction)
 			}
