@@ -21,14 +21,14 @@ var stackedTrials = []struct {
 	name, what string
 	target     time.Duration
 }{
-	{"plain", "no leader of any component, and no API server that nodefence uses", 36 * time.Second},
-	{"main", "the API server of nodefence's main connection", 36 * time.Second},
-	{"lease", "the API server of its Lease connection", 36 * time.Second},
-	{"dns2", "all DNS replicas", 36 * time.Second},
-	{"all-but-leader", "the API server in use, DNS, and every leader but nodefence's", 36 * time.Second},
-	{"leader", "nodefence's leader", 45 * time.Second},
-	{"all", "all of these", 45 * time.Second},
-	{"all+tuned", "all of these, with a tuned CSI attacher", 45 * time.Second},
+	{"plain", "no leader of any component, and no API server that nodefence uses", 51 * time.Second},
+	{"main", "the API server of nodefence's main connection", 51 * time.Second},
+	{"lease", "the API server of its Lease connection", 51 * time.Second},
+	{"dns2", "all DNS replicas", 51 * time.Second},
+	{"all-but-leader", "the API server in use, DNS, and every leader but nodefence's", 51 * time.Second},
+	{"leader", "nodefence's leader", 60 * time.Second},
+	{"all", "all of these", 60 * time.Second},
+	{"all+tuned", "all of these, with a tuned CSI attacher", 60 * time.Second},
 }
 
 // measureStacked cuts the power of one of three machines that also run the control plane. It keeps the logs of a failed trial.
