@@ -97,6 +97,9 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	if r.before.online { // The host may have returned since the last probe.
 		unanswered = silence
 	}
+	// What the host does after the command is beyond nodefence's control. It may also have died since the last completed probe.
+	commandAt := time.Now().Add(-j.slowPowerOff())
+	answeredProbe := r.online.within(2*probeLag+j.slowPowerOff()) && min(r.online.length(), commandAt.Sub(r.online.from)) >= probeLag
 	switch {
 	case j.mode == confirmMode || j.onlyConfirm:
 		wrong("in Confirm mode")
@@ -113,7 +116,7 @@ func (j *judge) judgePowerOff(r *nodeRecord) {
 	case j.has(runsRKE2) && r.before.online && silence < rke2Protects:
 		wrong("during a restart of RKE2")
 	case silence >= j.bootWait(r.name)-clockSlack && !j.visiblyBooting(r, silence):
-	case r.online.within(2*probeLag) && r.online.length() >= probeLag: // The host may also have died since the last completed probe.
+	case answeredProbe:
 		j.judgeBrokenShortcut(r, silence)
 	case !j.powersOffSilent(r.name), r.cordoned.lasts(clockSlack), unanswered < silentWait-clockSlack:
 		wrong("before its wait had passed")

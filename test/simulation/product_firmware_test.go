@@ -67,10 +67,13 @@ func (p *product) unwatchedFor(node string) time.Duration {
 	return 0
 }
 
-// slowPowerOff returns the time that the site's imperfections add between a power-off command and the loss of power.
+// slowPowerOff returns the time that the site's BMCs need from a power-off command to the loss of power.
 func (s site) slowPowerOff() time.Duration {
-	if s.has(proLiant) {
+	switch {
+	case s.has(proLiant):
 		return redfishbmc.ProLiantPowerOff
+	case s.platform == onOpenBMC:
+		return redfishbmc.ButtonOverride
 	}
 	return 0
 }
