@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -270,5 +271,37 @@ func TestUnreadableLeftoverCountsAgainAfter15Minutes(t *testing.T) {
 		p.setVolumePhase("old", corev1.VolumeBound)
 		p.wantPagesAfter(9 * time.Minute) // The last read can be 5 minutes old.
 		p.await(12*time.Minute, "a page", func() bool { return p.pagedAbout("node-1", "Paused") })
+	})
+}
+
+// Each decision about a node with a leftover may wait for the API server. A reading that arrives meanwhile is not from the future.
+func TestSlowVolumeReadsKeepTheProof(t *testing.T) {
+	latencies := map[string]time.Duration{"1 s": time.Second, "2 s": 2 * time.Second, "4 s": 4 * time.Second}
+	eachOf(t, neglectedSite, latencies, func(p *product, latency time.Duration) {
+		for name, v := range leftoverVolumes {
+			p.addStuckVolume("node-1", name, v)
+		}
+		p.repeat(time.Second, func() bool { // Each change causes a decision.
+			p.changeNode("node-1", func(n *corev1.Node) { n.Annotations["example.com/seen"] = time.Now().String() })
+			return true
+		})
+		p.callLatency = func(c call) time.Duration {
+			if c.resource == "persistentvolumes" {
+				return latency
+			}
+			return 0
+		}
+		p.deniesTaints = true // The readings continue for as long as the taint is missing.
+		p.losePower()
+		p.run(4 * time.Minute)
+		var verdicts []string
+		for _, e := range p.newestCase("node-1").Status.Timeline {
+			if e.Reason == "Verdict" {
+				verdicts = append(verdicts, e.Message)
+			}
+		}
+		if proved := slices.IndexFunc(verdicts, func(v string) bool { return strings.HasPrefix(v, "Off") }); proved < 0 || proved != len(verdicts)-1 {
+			p.t.Errorf("got the verdicts %q, want none after the proof", verdicts)
+		}
 	})
 }
