@@ -9,7 +9,7 @@ import (
 
 // These replace the values of DefaultPolicy in a group that reads a BMC (S1).
 const (
-	// BMCHold is the default of Policy.Hold. Real servers have stayed off for 39 seconds of a cold reboot.
+	// BMCHold is the default of Policy.Hold. Real servers have stayed off for 37 seconds of a cold reboot.
 	BMCHold = 45 * time.Second
 	// BMCWatchEvery is the default of Policy.WatchEvery if the readings need no new login. It shows a restart of the BMC.
 	BMCWatchEvery = 5 * time.Second
