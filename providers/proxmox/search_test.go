@@ -69,6 +69,7 @@ func TestVMIDWithARunningCopy(t *testing.T) {
 }
 
 // The cluster's list gives QEMU's run state as the status. A copy in any of those states can resume, unless only a backup has started it.
+// So can a hibernated one, which is listed as stopped.
 func TestOnlyAStoppedCopyIsHarmless(t *testing.T) {
 	for _, x := range []struct {
 		status, qmp, lock string
@@ -77,6 +78,7 @@ func TestOnlyAStoppedCopyIsHarmless(t *testing.T) {
 		{"running", "paused", "", true}, {"running", "io-error", "", true}, {"running", "suspended", "", true},
 		{"running", "prelaunch", "", true}, {"running", "running", "backup", true}, {"running", "paused", "backup", true},
 		{"running", "prelaunch", "backup", false}, {"stopped", "", "backup", false},
+		{"stopped", "", "suspended", true}, {"stopped", "", "suspending", true},
 	} {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			s, d, m := startCluster(t, pveapi.VM{Status: "running"})
