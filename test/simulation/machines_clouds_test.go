@@ -131,6 +131,9 @@ func TestFormerServerOfANodeIsNotPoweredOff(t *testing.T) {
 				}
 				w.hang("node-1")
 				cloud.expectUntouched(w, 8*time.Minute)
+				// The former server now registers under another name, without its provider ID.
+				w.changeNode("node-6", func(n *corev1.Node) { n.Status.NodeInfo.SystemUUID = uuidOf("node-1") })
+				cloud.expectUntouched(w, 8*time.Minute)
 			})
 		})
 	}
