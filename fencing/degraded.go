@@ -105,8 +105,8 @@ func (c *HealthCounts) AddCordon(node string) { c.cordoned[node] = true }
 
 // Up reports whether the node is Ready, untainted and sending heartbeats. Any other node is left to
 // its case.
-func (p DrainCandidate) Up(now time.Time) bool {
-	return p.Node.Ready == ReadyTrue && !p.Node.Taint.Present && p.Lease.Exists && !p.Lease.Late(now, UnresponsiveAfter)
+func (c DrainCandidate) Up(now time.Time) bool {
+	return c.Node.Ready == ReadyTrue && !c.Node.Taint.Present && c.Lease.Exists && !c.Lease.Late(now, UnresponsiveAfter)
 }
 
 // DrainAction is an action on a degraded node.
@@ -135,29 +135,29 @@ type DrainDecision struct {
 
 // Decide decides what to do about one node. Its state is stored on the Node, so every leader decides
 // the same.
-func (i DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
+func (d DegradedPolicy) Decide(p DrainCandidate, c HealthCounts) DrainDecision {
 	sign := p.sign(c.Now)
-	well := len(i.Signs) == 0 || (len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnhealthyAt) >= i.WellFor)
-	exempt := i.whyExempt(p)
+	well := len(d.Signs) == 0 || (len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnhealthyAt) >= d.WellFor)
+	exempt := d.whyExempt(p)
 	switch {
 	case p.Cordon.Marked() && exempt != "":
 		return DrainDecision{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + exempt}
-	case p.Cordon.Marked() && (well || !i.Drain):
+	case p.Cordon.Marked() && (well || !d.Drain):
 		return DrainDecision{Do: EndCordon}
 	case well:
 		return DrainDecision{Reason: ReasonWell, Message: "the node has none of the conditions in its group's illness.signs"}
 	case p.Cordon == LiftedCordon:
 		return DrainDecision{Do: YieldCordon}
 	case sign == "" && p.Cordon == OurCordon:
-		return DrainDecision{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", i.WellFor)}
+		return DrainDecision{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", d.WellFor)}
 	case sign == "":
 		return DrainDecision{}
-	case i.PowerOff && p.Cordon == OurCordon && !p.Up(c.Now): // Its case reports it.
+	case d.PowerOff && p.Cordon == OurCordon && !p.Up(c.Now): // Its case reports it.
 		return DrainDecision{}
 	case exempt != "":
 		return notDrained(sign, exempt)
 	}
-	if why := i.whyNoDrain(p, c); why != "" {
+	if why := d.whyNoDrain(p, c); why != "" {
 		return notDrained(sign, why)
 	}
 	if p.Cordon == OurCordon {
@@ -171,8 +171,8 @@ func notDrained(sign, why string) DrainDecision {
 }
 
 // sign describes the first symptom that has lasted long enough, or returns "".
-func (p DrainCandidate) sign(now time.Time) string {
-	for _, s := range p.Symptoms {
+func (c DrainCandidate) sign(now time.Time) string {
+	for _, s := range c.Symptoms {
 		if now.Sub(s.Since) >= s.For {
 			return fmt.Sprintf("%s has been %s for %s or longer", s.Condition, s.Status, s.For)
 		}
@@ -182,13 +182,13 @@ func (p DrainCandidate) sign(now time.Time) string {
 
 // whyExempt returns why the node must not be changed at all, or "". A claimant may rely on the
 // node's cordon (S8).
-func (i DegradedPolicy) whyExempt(p DrainCandidate) string {
-	if i.Mode == Observe {
+func (d DegradedPolicy) whyExempt(p DrainCandidate) string {
+	if d.Mode == Observe {
 		return "the mode is Observe"
 	}
 	o := Observation{DetectorRequests: p.DetectorRequests}
 	for _, c := range p.Node.Claims {
-		if o.foreign(c) && !slices.Contains(i.IgnoreClaims, c.By) {
+		if o.foreign(c) && !slices.Contains(d.IgnoreClaims, c.By) {
 			return c.By + " claims the node: " + c.Sign
 		}
 	}
@@ -196,13 +196,13 @@ func (i DegradedPolicy) whyExempt(p DrainCandidate) string {
 }
 
 // whyNoDrain returns why a drain may neither start nor continue, or "".
-func (i DegradedPolicy) whyNoDrain(p DrainCandidate, c HealthCounts) string {
+func (d DegradedPolicy) whyNoDrain(p DrainCandidate, c HealthCounts) string {
 	others := len(c.cordoned)
 	if c.cordoned[p.Node.Name] {
 		others--
 	}
 	switch {
-	case !i.Drain:
+	case !d.Drain:
 		return "the group does not set illness.drain"
 	case p.Cordon == OthersCordon:
 		return "someone else has cordoned the node"
@@ -214,9 +214,9 @@ func (i DegradedPolicy) whyNoDrain(p DrainCandidate, c HealthCounts) string {
 		return "too many nodes are unresponsive (a storm)"
 	case c.unfit > c.Budget.Limit(c.nodes):
 		return "more nodes are degraded, unresponsive or cordoned than budget.maxUnhealthy allows"
-	case !c.hasRoom[i.Group]:
+	case !c.hasRoom[d.Group]:
 		return "no other node in the group is healthy and schedulable"
-	case others >= i.MaxNodes:
+	case others >= d.MaxNodes:
 		return "nodefence has already cordoned as many nodes as illness.maxNodes allows"
 	}
 	return ""
@@ -239,15 +239,15 @@ type MovablePod struct {
 
 // Evicted reports whether to evict the pod. A pod without an owner would be lost, and one that was
 // scheduled despite the cordon would come back.
-func (r MovablePod) Evicted(cordonedAt time.Time) bool {
-	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(cordonLag))
+func (p MovablePod) Evicted(cordonedAt time.Time) bool {
+	return p.Owned && !p.Leaving && p.CreatedAt.Before(cordonedAt.Add(cordonLag))
 }
 
 // WithRemainingPods returns the drain's status, given the remaining pods and the time since the cordon (S14).
-func (c DrainDecision) WithRemainingPods(pods []string, after time.Duration) DrainDecision {
+func (d DrainDecision) WithRemainingPods(pods []string, after time.Duration) DrainDecision {
 	if len(pods) > 0 && after >= drainWithin {
-		c.Reason = ReasonIllDrainStuck
-		c.Message += "; " + listing("remaining pods", pods)
+		d.Reason = ReasonIllDrainStuck
+		d.Message += "; " + listing("remaining pods", pods)
 	}
-	return c
+	return d
 }

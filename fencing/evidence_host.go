@@ -26,8 +26,8 @@ func (o *Observation) hostAnswers() bool {
 }
 
 // hostRefutes reports whether the host has answered during the path's streak.
-func (w *PathHistory) hostRefutes(o *Observation, s Source) bool {
-	return s.Physical() && w.Streak.Count > 0 && o.Port.AnsweredAt.After(w.Streak.First)
+func (ph *PathHistory) hostRefutes(o *Observation, s Source) bool {
+	return s.Physical() && ph.Streak.Count > 0 && o.Port.AnsweredAt.After(ph.Streak.First)
 }
 
 // watchHost keeps the probes of an answering host going, even if the readings have backed off. The controller probes after each

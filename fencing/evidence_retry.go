@@ -15,22 +15,22 @@ const (
 	retryEvery      = time.Second
 )
 
-func (t Retry) pending() bool { return !t.Since.IsZero() }
+func (r Retry) pending() bool { return !r.Since.IsZero() }
 
 // Overdue reports whether it is too late to excuse the failures, or the clock was set back.
-func (t Retry) Overdue(now time.Time) bool {
-	return t.pending() && (now.After(t.Until) || now.Before(t.Since))
+func (r Retry) Overdue(now time.Time) bool {
+	return r.pending() && (now.After(r.Until) || now.Before(r.Since))
 }
 
 // Due returns when to read the path next, given when the last reading began and when the next is regularly due.
-func (t Retry) Due(last, regular time.Time) time.Time {
+func (r Retry) Due(last, regular time.Time) time.Time {
 	switch {
-	case !t.pending():
+	case !r.pending():
 		return regular
-	case last.Equal(t.Since):
+	case last.Equal(r.Since):
 		return earliest(regular, last.Add(firstRetryAfter))
 	}
-	return earliest(regular, t.Since.Add(last.Sub(t.Since).Truncate(retryEvery)+retryEvery))
+	return earliest(regular, r.Since.Add(last.Sub(r.Since).Truncate(retryEvery)+retryEvery))
 }
 
 // conclusive reports whether the reading shows a provider that knows the power state of the node's machine.
@@ -39,18 +39,18 @@ func (e Evidence) conclusive(p Policy, s Source) bool {
 }
 
 // TroubleAfter returns when the path had trouble that is established once r is known, or zero. It affects every path to the
-// same BMC. h must not include r yet.
-func (h PathRecord) TroubleAfter(p Policy, s Source, r Reading) time.Time {
-	_, trouble := h.retryAfter(p, s, s.evidence(r, nil))
+// same BMC. pr must not include r yet.
+func (pr PathRecord) TroubleAfter(p Policy, s Source, r Reading) time.Time {
+	_, trouble := pr.retryAfter(p, s, s.evidence(r, nil))
 	return trouble
 }
 
 // retryAfter returns the state of the retry after a reading, and when the path had trouble that is not excused.
-func (h PathRecord) retryAfter(p Policy, s Source, e Evidence) (_ Retry, trouble time.Time) {
-	t := h.Retry
-	if !t.pending() && e.lost() && h.Power != Unknown {
+func (pr PathRecord) retryAfter(p Policy, s Source, e Evidence) (_ Retry, trouble time.Time) {
+	t := pr.Retry
+	if !t.pending() && e.lost() && pr.Power != Unknown {
 		// Without a recent answer before it, the failure may be the end of a long outage.
-		t = Retry{Since: e.AskedAt, Until: earliest(e.AskedAt.Add(min(excusedWithin, p.Freshness)), h.AskedAt.Add(shortestRestart))}
+		t = Retry{Since: e.AskedAt, Until: earliest(e.AskedAt.Add(min(excusedWithin, p.Freshness)), pr.AskedAt.Add(shortestRestart))}
 	}
 	switch {
 	case !t.pending(), t.Overdue(e.AnsweredAt):

@@ -20,29 +20,29 @@ func newTakeover() *takeover {
 }
 
 // readOff replaces the standby's readings with Off readings between two seconds.
-func (k *takeover) readOff(from, to float64) {
-	k.o.Sources[0].Standby = nil
+func (t *takeover) readOff(from, to float64) {
+	t.o.Sources[0].Standby = nil
 	for _, r := range offReadings(from, to) {
-		k.o.Sources[0].Standby = append(k.o.Sources[0].Standby, &r)
+		t.o.Sources[0].Standby = append(t.o.Sources[0].Standby, &r)
 	}
 }
 
 // stored sets the previous leader's case. Its readings are dated long before the standby's, as by a clock that is behind.
-func (k *takeover) stored(readings ...fencing.Reading) {
-	k.c = feed(policy(), fencing.Case{}, readings...).TakenOver()
+func (t *takeover) stored(readings ...fencing.Reading) {
+	t.c = feed(policy(), fencing.Case{}, readings...).TakenOver()
 }
 
 // addPath adds a second path to the same BMC, with one reading by the standby.
-func (k *takeover) addPath(r fencing.Reading) {
+func (t *takeover) addPath(r fencing.Reading) {
 	r.Provider = "ipmi"
-	k.o.Sources[0].Host = "bmc-1"
-	k.o.Sources = append(k.o.Sources, fencing.Source{Provider: "ipmi", Host: "bmc-1", Expected: k.o.Sources[0].Expected, Standby: []*fencing.Reading{&r}})
+	t.o.Sources[0].Host = "bmc-1"
+	t.o.Sources = append(t.o.Sources, fencing.Source{Provider: "ipmi", Host: "bmc-1", Expected: t.o.Sources[0].Expected, Standby: []*fencing.Reading{&r}})
 }
 
 // decide returns the second decision. Only the first has the standby's readings.
-func (k *takeover) decide() (fencing.Decision, fencing.Observation) {
-	first := fencing.Decide(policy(), k.c, k.o)
-	o := k.o
+func (t *takeover) decide() (fencing.Decision, fencing.Observation) {
+	first := fencing.Decide(policy(), t.c, t.o)
+	o := t.o
 	o.Now, o.Sources = at(141.1), slices.Clone(o.Sources)
 	for i := range o.Sources {
 		o.Sources[i].Standby = nil

@@ -32,14 +32,14 @@ type history struct {
 }
 
 // reportsPower reports whether the reading shows power for a machine whose identity is proved.
-func (r observed) reportsPower(source fencing.Source) bool {
-	match, _ := source.Expected.Match(r.Identity)
-	return r.Power != fencing.Off && r.Power != fencing.Unknown && r.Failure.Kind == fencing.NoFailure && match == fencing.IdentityProved && !source.Supply
+func (o observed) reportsPower(source fencing.Source) bool {
+	match, _ := source.Expected.Match(o.Identity)
+	return o.Power != fencing.Off && o.Power != fencing.Unknown && o.Failure.Kind == fencing.NoFailure && match == fencing.IdentityProved && !source.Supply
 }
 
 // vetoed reports whether the reading has a conflict, other than from a chassis that is known to always report On.
-func (r observed) vetoed(source fencing.Source) bool {
-	return r.Hints.Conflict != "" && !(r.Hints.ChassisOn && source.ChassisOn)
+func (o observed) vetoed(source fencing.Source) bool {
+	return o.Hints.Conflict != "" && !(o.Hints.ChassisOn && source.ChassisOn)
 }
 
 // hasSensedPower reports whether a BMC has certainly sensed its machine's power state since the BMC started. Either it has
@@ -112,8 +112,8 @@ func (h *history) mayHavePowerSince(o fencing.Observation, t time.Time) bool {
 
 // counts reports whether the request is of the given kind and still valid. It expires after 15 minutes, or with the
 // next heartbeat.
-func (w grant) counts(kind fencing.RequestKind, o fencing.Observation) bool {
-	return !w.void && w.Kind == kind && o.Now.Sub(w.At) <= 15*time.Minute && w.lease.Equal(o.Lease.RenewedAt)
+func (g grant) counts(kind fencing.RequestKind, o fencing.Observation) bool {
+	return !g.void && g.Kind == kind && o.Now.Sub(g.At) <= 15*time.Minute && g.lease.Equal(o.Lease.RenewedAt)
 }
 
 // overrides reports what the valid requests permit: exceeding the mode, bypassing the cluster's guards, and treating the

@@ -78,23 +78,23 @@ type bound struct {
 	ok    bool
 }
 
-func (c bound) try(t *testing.T, i int) {
+func (b bound) try(t *testing.T, i int) {
 	t.Helper()
 	p := fencing.DefaultPolicy()
-	c.set(&p)
+	b.set(&p)
 	errs := p.Validate()
-	if c.ok {
+	if b.ok {
 		if len(errs) > 0 {
 			t.Errorf("case %d: got the errors %v, want none", i, errs)
 		}
 		return
 	}
 	for _, e := range errs {
-		if e.Field == c.field && strings.HasPrefix(e.Error(), c.field+": ") && e.Problem != "" {
+		if e.Field == b.field && strings.HasPrefix(e.Error(), b.field+": ") && e.Problem != "" {
 			return
 		}
 	}
-	t.Errorf("case %d: want an error for %s, got %v", i, c.field, errs)
+	t.Errorf("case %d: want an error for %s, got %v", i, b.field, errs)
 }
 
 func TestBudgetLimit(t *testing.T) {

@@ -31,12 +31,12 @@ type PowerReport struct {
 }
 
 // Read converts the result of query into a reading. query gets a context with a deadline.
-func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context) (PowerReport, error)) fencing.Reading {
+func (a Adapter) Read(ctx context.Context, m Machine, query func(context.Context) (PowerReport, error)) fencing.Reading {
 	ctx, cancel := WithDefaultTimeout(ctx)
 	defer cancel()
-	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.DisplayAddress(m), AskedAt: f.Now()}
+	r := fencing.Reading{Provider: a.Provider, Driver: a.Driver, Address: a.DisplayAddress(m), AskedAt: a.Now()}
 	said, err := query(ctx)
-	r.AnsweredAt = f.Now()
+	r.AnsweredAt = a.Now()
 	if err == nil {
 		if !said.AskedAt.IsZero() {
 			r.AskedAt = said.AskedAt
@@ -50,33 +50,33 @@ func (f Adapter) Read(ctx context.Context, m Machine, query func(context.Context
 		}
 	}
 	if err != nil {
-		r.Power, r.Failure = fencing.Unknown, f.Fail(m, "read power state", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, a.Fail(m, "read power state", err).Failure()
 	}
 	return r
 }
 
 // Command runs a power command with a deadline, and converts its failure into an *Error.
-func (f Adapter) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
+func (a Adapter) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
 	ctx, cancel := WithDefaultTimeout(ctx)
 	defer cancel()
 	if err := run(ctx); err != nil {
-		return f.Fail(m, op, err)
+		return a.Fail(m, op, err)
 	}
 	return nil
 }
 
 // Fail wraps err in an Error that names the operation and the machine.
-func (f Adapter) Fail(m Machine, op string, err error) *Error {
+func (a Adapter) Fail(m Machine, op string, err error) *Error {
 	p := ProblemOf(err)
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
 		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, because long messages are truncated
 	}
-	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.DisplayAddress(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
+	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: a.DisplayAddress(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
 }
 
 // DisplayAddress returns the machine's address in a form that is safe to display.
-func (f Adapter) DisplayAddress(m Machine) string {
-	if f.Address != nil && f.Address(m.Address) != nil {
+func (a Adapter) DisplayAddress(m Machine) string {
+	if a.Address != nil && a.Address(m.Address) != nil {
 		return "(unusable address)"
 	}
 	return Sanitize(m.Address)

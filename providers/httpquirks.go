@@ -22,27 +22,27 @@ type HTTPQuirks struct {
 const noKeepAliveFor = time.Hour
 
 // HTTP is like NewHTTP, but applies the endpoint's workarounds.
-func (m *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time, dial hosts.DialFunc) *HTTP {
+func (q *HTTPQuirks) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time, dial hosts.DialFunc) *HTTP {
 	h := NewHTTP(cfg, maxBody, now, dial)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h.pool.shared().DisableKeepAlives = now().Before(m.noKeepAliveUntil[endpoint])
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	h.pool.shared().DisableKeepAlives = now().Before(q.noKeepAliveUntil[endpoint])
 	return h
 }
 
 // RecordTimeout records that an endpoint timed out. It disables keep-alive, because some endpoints respond
 // only to the first request of a connection, or enables it again if a new connection timed out too.
-func (m *HTTPQuirks) RecordTimeout(endpoint string, h *HTTP) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (q *HTTPQuirks) RecordTimeout(endpoint string, h *HTTP) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	if h.unanswered.Load() == 0 {
-		delete(m.noKeepAliveUntil, endpoint) // a new connection timed out too
+		delete(q.noKeepAliveUntil, endpoint) // a new connection timed out too
 		return
 	}
-	if m.noKeepAliveUntil == nil {
-		m.noKeepAliveUntil = map[string]time.Time{}
+	if q.noKeepAliveUntil == nil {
+		q.noKeepAliveUntil = map[string]time.Time{}
 	}
-	m.noKeepAliveUntil[endpoint] = h.now().Add(noKeepAliveFor)
+	q.noKeepAliveUntil[endpoint] = h.now().Add(noKeepAliveFor)
 }
 
 // http2SettingsFrame matches how net/http quotes the first HTTP/2 frame (RFC 9113 sections 3.4 and

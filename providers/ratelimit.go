@@ -38,22 +38,22 @@ const minWaitLimit = time.Second
 // Take waits until the account may send a request. If that would outlast both the context's deadline and 1 second, it
 // immediately returns a *Problem of kind Busy with RetryAfter set. The controller's readings of healthy machines get only
 // spare capacity, and give up sooner.
-func (b *RateLimiter) Take(ctx context.Context, name string) error {
+func (l *RateLimiter) Take(ctx context.Context, name string) error {
 	patience := minWaitLimit
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = max(patience, time.Until(deadline))
 	}
 	limit := time.Now().Add(patience)
 	call := priority.CallOf(ctx)
-	taken, err := b.takeSpare(ctx, call, name, limit)
+	taken, err := l.takeSpare(ctx, call, name, limit)
 	if taken || err != nil {
 		return err
 	}
 	for {
-		if pause := b.pause(name); pause > 0 {
+		if pause := l.pause(name); pause > 0 {
 			call.Paused(pause)
 		}
-		token, delay := b.reserve(name, limit)
+		token, delay := l.reserve(name, limit)
 		err := awaitToken(ctx, delay, limit)
 		switch {
 		case err != nil:
@@ -61,7 +61,7 @@ func (b *RateLimiter) Take(ctx context.Context, name string) error {
 				token.Cancel()
 			}
 			return err
-		case token != nil && b.pause(name) <= 0: // a pause may have begun during the wait
+		case token != nil && l.pause(name) <= 0: // a pause may have begun during the wait
 			return nil
 		}
 	}
@@ -94,10 +94,10 @@ func rateLimited(retryAfter time.Duration) *Problem {
 
 // reserve returns a token and the time until it is valid. During a pause it returns no token and the rest of the
 // pause, so that the waiting requests are paced when it ends. Nor does it return a token that would become valid after limit.
-func (b *RateLimiter) reserve(name string, limit time.Time) (*rate.Reservation, time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	a := b.account(name)
+func (l *RateLimiter) reserve(name string, limit time.Time) (*rate.Reservation, time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := l.account(name)
 	if pause := time.Until(a.pausedUntil); pause > 0 {
 		return nil, pause
 	}
@@ -111,38 +111,38 @@ func (b *RateLimiter) reserve(name string, limit time.Time) (*rate.Reservation, 
 }
 
 // pause returns the time until the end of the account's last pause.
-func (b *RateLimiter) pause(name string) time.Duration {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return time.Until(b.account(name).pausedUntil)
+func (l *RateLimiter) pause(name string) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Until(l.account(name).pausedUntil)
 }
 
 // PauseAccount pauses the requests of a throttled account for d. It never shortens a pause.
-func (b *RateLimiter) PauseAccount(name string, d time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	a := b.account(name)
+func (l *RateLimiter) PauseAccount(name string, d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := l.account(name)
 	if until := time.Now().Add(d); until.After(a.pausedUntil) {
 		a.pausedUntil = until
 	}
 }
 
-// account returns the named account, and creates it if necessary. b.mu must be held.
-func (b *RateLimiter) account(name string) *account {
-	if a := b.accounts[name]; a != nil {
+// account returns the named account, and creates it if necessary. l.mu must be held.
+func (l *RateLimiter) account(name string) *account {
+	if a := l.accounts[name]; a != nil {
 		return a
 	}
-	if b.accounts == nil {
-		b.accounts = map[string]*account{}
+	if l.accounts == nil {
+		l.accounts = map[string]*account{}
 	}
 	// Names come and go with machines and tokens. An account with a full bucket and no pause is the same as a new one.
-	maps.DeleteFunc(b.accounts, func(_ string, a *account) bool {
-		return time.Now().After(a.pausedUntil) && (b.PerSecond == 0 || a.calls.Tokens() >= float64(b.Burst))
+	maps.DeleteFunc(l.accounts, func(_ string, a *account) bool {
+		return time.Now().After(a.pausedUntil) && (l.PerSecond == 0 || a.calls.Tokens() >= float64(l.Burst))
 	})
-	limit := rate.Limit(b.PerSecond)
-	if b.PerSecond == 0 {
+	limit := rate.Limit(l.PerSecond)
+	if l.PerSecond == 0 {
 		limit = rate.Inf
 	}
-	b.accounts[name] = &account{calls: rate.NewLimiter(limit, b.Burst)}
-	return b.accounts[name]
+	l.accounts[name] = &account{calls: rate.NewLimiter(limit, l.Burst)}
+	return l.accounts[name]
 }

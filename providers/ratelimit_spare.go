@@ -21,29 +21,29 @@ const minPoll, maxPoll = 10 * time.Millisecond, 250 * time.Millisecond
 
 // takeSpare waits until limit for a token that no more urgent request needs. It returns neither a token nor an error if the
 // call is a case's, or becomes one.
-func (b *RateLimiter) takeSpare(ctx context.Context, call *priority.Call, name string, limit time.Time) (taken bool, err error) {
+func (l *RateLimiter) takeSpare(ctx context.Context, call *priority.Call, name string, limit time.Time) (taken bool, err error) {
 	level := call.Level()
-	if level == priority.Case || b.PerSecond == 0 {
+	if level == priority.Case || l.PerSecond == 0 {
 		return false, nil
 	}
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(limit) {
 		limit = deadline
 	}
 	share := 0.0
-	_, admitted := call.Admitted.Load(b)
+	_, admitted := call.Admitted.Load(l)
 	if !admitted {
 		share = reserved[level]
 		limit = limit.Add(-time.Until(limit) / 2) // A reading that began later could time out, which suggests a restart (S1).
 	}
-	backlog, leave := b.joinSpare(name, level)
+	backlog, leave := l.joinSpare(name, level)
 	defer leave()
 	hopeless := !admitted && backlog > time.Until(limit)
 	for call.Level() != priority.Case {
-		delay, paused := b.trySpare(name, share)
+		delay, paused := l.trySpare(name, share)
 		tooLate := max(delay, minPoll) >= time.Until(limit)
 		switch {
 		case delay == 0:
-			call.Admitted.Store(b, true)
+			call.Admitted.Store(l, true)
 			return true, nil
 		case tooLate && paused:
 			return false, rateLimited(delay)
@@ -63,29 +63,29 @@ func (b *RateLimiter) takeSpare(ctx context.Context, call *priority.Call, name s
 }
 
 // joinSpare counts a waiting request, and returns how long the account needs for the others of its level.
-func (b *RateLimiter) joinSpare(name string, level priority.Level) (backlog time.Duration, leave func()) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	waiting := &b.account(name).waiting[level]
-	return b.refillTime(float64(waiting.Add(1) - 1)), func() { waiting.Add(-1) }
+func (l *RateLimiter) joinSpare(name string, level priority.Level) (backlog time.Duration, leave func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	waiting := &l.account(name).waiting[level]
+	return l.refillTime(float64(waiting.Add(1) - 1)), func() { waiting.Add(-1) }
 }
 
 // trySpare takes a token and returns zero if that leaves the given share of the others. Otherwise it returns the shortest
 // possible wait, and whether a pause causes it.
-func (b *RateLimiter) trySpare(name string, share float64) (delay time.Duration, paused bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	a := b.account(name)
+func (l *RateLimiter) trySpare(name string, share float64) (delay time.Duration, paused bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := l.account(name)
 	if pause := time.Until(a.pausedUntil); pause > 0 {
 		return pause, true
 	}
-	delay = max(0, b.refillTime(1+share*float64(b.Burst-1)-a.calls.Tokens()))
+	delay = max(0, l.refillTime(1+share*float64(l.Burst-1)-a.calls.Tokens()))
 	if delay == 0 {
 		a.calls.Reserve()
 	}
 	return delay, false
 }
 
-func (b *RateLimiter) refillTime(tokens float64) time.Duration {
-	return time.Duration(tokens / b.PerSecond * float64(time.Second))
+func (l *RateLimiter) refillTime(tokens float64) time.Duration {
+	return time.Duration(tokens / l.PerSecond * float64(time.Second))
 }

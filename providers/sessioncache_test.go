@@ -35,22 +35,22 @@ func newCacheFixture(keep time.Duration) *cacheFixture {
 }
 
 // state returns the ended sessions and the number of cached keys.
-func (r *cacheFixture) state() (ended map[int]time.Duration, keys int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.kept.mu.Lock()
-	defer r.kept.mu.Unlock()
-	return maps.Clone(r.ended), len(r.kept.slots)
+func (f *cacheFixture) state() (ended map[int]time.Duration, keys int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.kept.mu.Lock()
+	defer f.kept.mu.Unlock()
+	return maps.Clone(f.ended), len(f.kept.slots)
 }
 
 // use occupies the key's session for the given time, and opens one if none is cached.
-func (r *cacheFixture) use(ctx context.Context, key string, duration time.Duration) (n int, err error) {
-	err = r.kept.Use(ctx, key, func(open int) int {
+func (f *cacheFixture) use(ctx context.Context, key string, duration time.Duration) (n int, err error) {
+	err = f.kept.Use(ctx, key, func(open int) int {
 		if n = open; n == 0 {
-			r.mu.Lock()
-			r.opened++
-			n = r.opened
-			r.mu.Unlock()
+			f.mu.Lock()
+			f.opened++
+			n = f.opened
+			f.mu.Unlock()
 		}
 		time.Sleep(duration)
 		return n

@@ -62,9 +62,9 @@ func newNonBlockingWriter(out io.Writer) io.Writer {
 	return l
 }
 
-func (l nonBlockingWriter) Write(line []byte) (int, error) {
+func (w nonBlockingWriter) Write(line []byte) (int, error) {
 	select {
-	case l <- bytes.Clone(line):
+	case w <- bytes.Clone(line):
 	default:
 	}
 	return len(line), nil

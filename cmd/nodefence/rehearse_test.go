@@ -92,7 +92,7 @@ func newRehearsalCluster(t *testing.T, mode string, quirks ...rf.Quirk) *rehears
 	return h
 }
 
-func (h *rehearsalCluster) routes() clitest.Routes {
+func (c *rehearsalCluster) routes() clitest.Routes {
 	const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 	claim := &corev1.ObjectReference{Namespace: "shop", Name: "data-db-0"}
 	volume := corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{ClaimRef: claim}}
@@ -101,7 +101,7 @@ func (h *rehearsalCluster) routes() clitest.Routes {
 	manager := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-controller-manager-node-2"}}
 	manager.Spec.Containers = []corev1.Container{{Command: []string{"kube-controller-manager", "--node-monitor-grace-period=1m40s"}}}
 	var replicas corev1.PodList
-	for i, n := range h.nodes {
+	for i, n := range c.nodes {
 		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "nodefence", Name: fmt.Sprintf("nodefence-%d", i+1), GenerateName: "nodefence-"}}
 		p.Spec.NodeName = n.Name
 		p.Status.Phase = corev1.PodRunning
@@ -110,10 +110,10 @@ func (h *rehearsalCluster) routes() clitest.Routes {
 	return clitest.Routes{
 		"/api/v1/namespaces/kube-system/pods/" + manager.Name: clitest.JSON(&manager),
 
-		"/api/v1/nodes":                             clitest.List("v1", "Node", &h.nodes[0], &h.nodes[1]),
-		"/api/v1/nodes/node-1":                      clitest.JSON(&h.nodes[0]),
-		leases:                                      clitest.Computed(h.nodeLeases),
-		leases + "/*":                               clitest.Computed(h.nodeLeases),
+		"/api/v1/nodes":                             clitest.List("v1", "Node", &c.nodes[0], &c.nodes[1]),
+		"/api/v1/nodes/node-1":                      clitest.JSON(&c.nodes[0]),
+		leases:                                      clitest.Computed(c.nodeLeases),
+		leases + "/*":                               clitest.Computed(c.nodeLeases),
 		"/api/v1/namespaces":                        clitest.EmptyList("v1", "Namespace"),
 		"/api/v1/namespaces/nodefence/pods":         clitest.JSON(&replicas),
 		"/api/v1/pods":                              clitest.List("v1", "Pod", database()),
@@ -126,19 +126,19 @@ func (h *rehearsalCluster) routes() clitest.Routes {
 }
 
 // nodeLeases serves one kubelet's Lease, or the list of both.
-func (h *rehearsalCluster) nodeLeases(r *http.Request) clitest.Response {
+func (c *rehearsalCluster) nodeLeases(r *http.Request) clitest.Response {
 	lease := func(name string, at time.Time) coordinationv1.Lease {
 		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}, LeaseDurationSeconds: new(int32(40))}}
 	}
-	newest := h.renewed.Add(time.Minute)
-	if !h.unresponsive {
-		h.renewed = h.renewed.Add(10 * time.Second)
-		newest = h.renewed
+	newest := c.renewed.Add(time.Minute)
+	if !c.unresponsive {
+		c.renewed = c.renewed.Add(10 * time.Second)
+		newest = c.renewed
 	}
 	if name := path.Base(r.URL.Path); name != "leases" {
-		return clitest.JSON(new(lease(name, h.renewed)))
+		return clitest.JSON(new(lease(name, c.renewed)))
 	}
-	return clitest.List("coordination.k8s.io/v1", "Lease", lease("node-1", h.renewed), lease("node-2", newest))
+	return clitest.List("coordination.k8s.io/v1", "Lease", lease("node-1", c.renewed), lease("node-2", newest))
 }
 
 // database returns a StatefulSet's pod with a volume.
@@ -153,17 +153,17 @@ func database() *corev1.Pod {
 
 // rehearse runs the command, and checks that it changed nothing on the BMC. The API server itself fails the test on any
 // write.
-func (h *rehearsalCluster) rehearse(t *testing.T, args ...string) (out, errs string, err error) {
+func (c *rehearsalCluster) rehearse(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()
-	out, errs, err = run(t, slices.Concat([]string{"rehearse", "--config", h.config, "--kubeconfig", h.kubeconfig}, args)...)
-	for _, r := range h.bmc.Requests() {
+	out, errs, err = run(t, slices.Concat([]string{"rehearse", "--config", c.config, "--kubeconfig", c.kubeconfig}, args)...)
+	for _, r := range c.bmc.Requests() {
 		session := strings.Contains(r.Path, "/Sessions") // to log in and out
 		if r.Method != http.MethodGet && !session {
 			t.Errorf("the BMC was sent %s %s", r.Method, r.Path)
 		}
 	}
-	if h.machine.Power().String() != "On" {
-		t.Errorf("the machine is %s, want On", h.machine.Power())
+	if c.machine.Power().String() != "On" {
+		t.Errorf("the machine is %s, want On", c.machine.Power())
 	}
 	return out, errs, err
 }

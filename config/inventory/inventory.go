@@ -102,11 +102,11 @@ type Reader struct {
 
 // Read reads an inventory. name is the file's name, for messages. If the file is ambiguous or lists no machine, the
 // error says how to proceed.
-func (o Reader) Read(name string, data []byte) (List, error) {
+func (rd Reader) Read(name string, data []byte) (List, error) {
 	if len(data) > MaxSize {
 		return List{}, fmt.Errorf("%s has more than %d bytes", name, MaxSize)
 	}
-	r, err := newFileReader(name, o)
+	r, err := newFileReader(name, rd)
 	if err != nil {
 		return List{}, err
 	}

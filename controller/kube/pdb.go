@@ -56,31 +56,31 @@ type PDB struct {
 func (b PDB) Key() string { return b.namespace + "/" + b.name }
 
 // Get returns the cached PDBs, and whether their age is below within.
-func (l *PDBCache) Get(now time.Time, within time.Duration) (all []PDB, fresh bool, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.all, !l.readAt.IsZero() && now.Sub(l.readAt) < within, l.err
+func (pc *PDBCache) Get(now time.Time, within time.Duration) (all []PDB, fresh bool, err error) {
+	pc.mu.Lock()
+	defer pc.mu.Unlock()
+	return pc.all, !pc.readAt.IsZero() && now.Sub(pc.readAt) < within, pc.err
 }
 
 // Begin reports whether the caller should refresh the list. It is true once per within.
-func (l *PDBCache) Begin(now time.Time, within time.Duration) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now.Sub(l.begunAt) < within {
+func (pc *PDBCache) Begin(now time.Time, within time.Duration) bool {
+	pc.mu.Lock()
+	defer pc.mu.Unlock()
+	if now.Sub(pc.begunAt) < within {
 		return false
 	}
-	l.begunAt = now
+	pc.begunAt = now
 	return true
 }
 
 // Drop empties the cache.
-func (l *PDBCache) Drop() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.readAt = time.Time{}
-	l.begunAt = time.Time{}
-	l.all = nil
-	l.err = nil
+func (pc *PDBCache) Drop() {
+	pc.mu.Lock()
+	defer pc.mu.Unlock()
+	pc.readAt = time.Time{}
+	pc.begunAt = time.Time{}
+	pc.all = nil
+	pc.err = nil
 }
 
 // ReadPDBs returns the PodDisruptionBudgets, listing them again unless their age is below

@@ -50,8 +50,8 @@ type attempt struct {
 }
 
 // level returns the urgency of a reading that began at the given level.
-func (t *attempt) level(initial providers.Priority) providers.Priority {
-	if t.optional.Err() != nil {
+func (a *attempt) level(initial providers.Priority) providers.Priority {
+	if a.optional.Err() != nil {
 		return providers.CasePriority
 	}
 	return initial
@@ -74,27 +74,27 @@ func (c *capacity) yielding(provider string) bool {
 	return known && time.Now().Before(until.(time.Time))
 }
 
-func (a *Prober) hasCase(node string) bool {
-	kase, _ := a.Memory.Cases.Get(node)
+func (pr *Prober) hasCase(node string) bool {
+	kase, _ := pr.Memory.Cases.Get(node)
 	return kase.Open()
 }
 
 // beginAttempt waits until the limits on concurrent queries allow a reading.
-func (a *Prober) beginAttempt(ctx context.Context, path pathOf, address string) (_ *attempt, end func()) {
+func (pr *Prober) beginAttempt(ctx context.Context, path pathOf, address string) (_ *attempt, end func()) {
 	t := &attempt{}
 	t.optional, t.promote = context.WithCancel(ctx)
-	a.capacity.running.Store(path, t)
+	pr.capacity.running.Store(path, t)
 	leaveOuter := func() {}
-	if a.hasCase(path.node) {
+	if pr.hasCase(path.node) {
 		t.promote()
 	} else {
-		leaveOuter = a.capacity.gate.Enter(t.optional, address)
+		leaveOuter = pr.capacity.gate.Enter(t.optional, address)
 	}
-	leave := a.gate.Enter(ctx, address)
+	leave := pr.gate.Enter(ctx, address)
 	return t, func() {
 		leave()
 		leaveOuter()
-		a.capacity.running.CompareAndDelete(path, t)
+		pr.capacity.running.CompareAndDelete(path, t)
 		t.promote()
 	}
 }
@@ -108,28 +108,28 @@ type outcome struct {
 }
 
 // query takes a reading with the priority of whoever needs it.
-func (a *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.ManagementPath) (fencing.Reading, outcome) {
+func (pr *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.ManagementPath) (fencing.Reading, outcome) {
 	level := providers.WatchPriority
-	inspector := a.inspector(pathOf{node, w.Provider})
+	inspector := pr.inspector(pathOf{node, w.Provider})
 	if inspector != nil {
 		level = providers.CheckPriority
 	}
 	current := func() providers.Priority { return t.level(level) }
 	ctx, skipped := providers.WithPriority(ctx, current, func(pause time.Duration) {
 		if current() == providers.CasePriority {
-			a.capacity.yield(w.Provider, pause)
+			pr.capacity.yield(w.Provider, pause)
 		}
 	})
-	if current() == providers.WatchPriority && a.capacity.yielding(w.Provider) {
+	if current() == providers.WatchPriority && pr.capacity.yielding(w.Provider) {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
-	begin := a.Clock.Now()
-	r, deliver := a.readOrInspect(ctx, node, p, w, inspector)
+	begin := pr.Clock.Now()
+	r, deliver := pr.readOrInspect(ctx, node, p, w, inspector)
 	if r.Failure.Throttled && skipped() {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
 	if !r.Failed() || !errors.Is(ctx.Err(), context.Canceled) {
-		a.Metrics.ObserveReading(r, a.Clock.Now().Sub(begin))
+		pr.Metrics.ObserveReading(r, pr.Clock.Now().Sub(begin))
 	}
 	if r.Failure.Throttled && current() == providers.WatchPriority { // The periodic check reports an endpoint that keeps rejecting.
 		return fencing.Reading{}, outcome{skipFor: max(untilTick(max(skipTick, p.WatchEvery)), min(r.Failure.RetryAfter, maxSkip))}
@@ -144,30 +144,30 @@ func untilTick(d time.Duration) time.Duration {
 }
 
 // postpone ends a skipped reading, and queues the node when it may be read again.
-func (a *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath, wait time.Duration) {
+func (pr *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath, wait time.Duration) {
 	path := pathOf{node, w.Provider}
-	a.capacity.postponed.Store(path, true)
-	a.Memory.Mailbox.EndReadings(node, w.Provider, nil)
-	if a.hasCase(node) {
-		a.Wake(node)
+	pr.capacity.postponed.Store(path, true)
+	pr.Memory.Mailbox.EndReadings(node, w.Provider, nil)
+	if pr.hasCase(node) {
+		pr.Wake(node)
 	}
-	a.warnIfBehind(node, p, w)
-	a.Background(func(ctx context.Context) {
+	pr.warnIfBehind(node, p, w)
+	pr.Background(func(ctx context.Context) {
 		clock.Sleep(ctx, wait)
-		a.capacity.postponed.Delete(path)
-		a.Wake(node)
+		pr.capacity.postponed.Delete(path)
+		pr.Wake(node)
 	})
 }
 
 // warnIfBehind logs, once an hour, that the power watch has missed a whole interval.
-func (a *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.ManagementPath) {
-	last := a.Memory.Paths.Of(node, w.Source).AskedAt
-	if last.IsZero() || a.Clock.Now().Sub(last) <= 2*p.WatchEvery {
+func (pr *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.ManagementPath) {
+	last := pr.Memory.Paths.Of(node, w.Source).AskedAt
+	if last.IsZero() || pr.Clock.Now().Sub(last) <= 2*p.WatchEvery {
 		return
 	}
-	hourly, _ := a.capacity.warnings.LoadOrStore(w.Provider, &rate.Sometimes{Interval: time.Hour})
+	hourly, _ := pr.capacity.warnings.LoadOrStore(w.Provider, &rate.Sometimes{Interval: time.Hour})
 	hourly.(*rate.Sometimes).Do(func() {
-		a.Log.Warn("a rate limit slows the power watch, so a proof may start only when the node's Lease is late; raise proof.watch or the limit",
+		pr.Log.Warn("a rate limit slows the power watch, so a proof may start only when the node's Lease is late; raise proof.watch or the limit",
 			zap.String("provider", w.Provider))
 	})
 }

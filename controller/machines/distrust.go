@@ -30,36 +30,36 @@ func distrusts(p v1alpha1.MachineProvider) bool { return p.WrongSince != nil || 
 
 // NoteCase updates the paths' records after a decision. Only a case finds that a watchdog agent contradicts a path, or that
 // an operator trusts it again.
-func (a *Prober) NoteCase(before, after *fencing.Case) {
+func (pr *Prober) NoteCase(before, after *fencing.Case) {
 	found := slices.ContainsFunc(after.Histories, func(w fencing.PathHistory) bool {
 		old := before.History(w.Provider)
 		return old != nil && old.ContradictedSince.IsZero() && !w.ContradictedSince.IsZero()
 	})
 	trusted := before.State == fencing.Distrusted && after.State != fencing.Distrusted
 	if found && !trusted {
-		a.Memory.Paths.Resume(*after)
+		pr.Memory.Paths.Resume(*after)
 	}
 	if found || trusted {
-		a.Store.syncDistrust(after.Node)
+		pr.Store.syncDistrust(after.Node)
 	}
 }
 
 // syncDistrust brings the stored contradictions and trouble of a node's paths up to date, in the background.
-func (m *Store) syncDistrust(node string) {
-	if m.prober.Background == nil {
+func (st *Store) syncDistrust(node string) {
+	if st.prober.Background == nil {
 		return // A rehearsal has no term, and stores nothing.
 	}
-	m.mu.Lock()
-	_, running := m.syncing[node]
-	m.syncing[node] = true
-	m.mu.Unlock()
+	st.mu.Lock()
+	_, running := st.syncing[node]
+	st.syncing[node] = true
+	st.mu.Unlock()
 	if !running {
-		m.prober.Background(func(ctx context.Context) { m.followDistrust(ctx, node) })
+		st.prober.Background(func(ctx context.Context) { st.followDistrust(ctx, node) })
 	}
 }
 
 // followDistrust stores the node's records until they are settled or the term ends.
-func (m *Store) followDistrust(ctx context.Context, node string) {
+func (st *Store) followDistrust(ctx context.Context, node string) {
 	var added time.Time
 	for wait := distrustEvery; ; {
 		select {
@@ -68,7 +68,7 @@ func (m *Store) followDistrust(ctx context.Context, node string) {
 		case <-time.After(wait):
 		}
 		keep := time.Since(added) < distrustKeptFor
-		pass := m.storeDistrust(ctx, node, keep)
+		pass := st.storeDistrust(ctx, node, keep)
 		if pass.added {
 			added = time.Now()
 		}
@@ -77,21 +77,21 @@ func (m *Store) followDistrust(ctx context.Context, node string) {
 			continue
 		}
 		wait = distrustEvery
-		if !keep && !pass.added && !pass.unsettled && m.endSync(node) {
+		if !keep && !pass.added && !pass.unsettled && st.endSync(node) {
 			return
 		}
 	}
 }
 
 // endSync reports whether followDistrust may end, because no record has changed since the last call.
-func (m *Store) endSync(node string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.syncing[node] {
-		m.syncing[node] = false
+func (st *Store) endSync(node string) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.syncing[node] {
+		st.syncing[node] = false
 		return false
 	}
-	delete(m.syncing, node)
+	delete(st.syncing, node)
 	return true
 }
 
@@ -109,40 +109,40 @@ func (d *distrustPass) set(entry **metav1.Time, since time.Time, keep bool) {
 }
 
 // storeDistrust writes the entries that the FencingMachine lacks, and clears the outdated ones. With keep, trouble stays.
-func (m *Store) storeDistrust(ctx context.Context, node string, keep bool) distrustPass {
-	defer m.lock(node)()
-	n, there := m.prober.Kube.Node(node)
-	known, stored := m.prober.Memory.Machines.Get(node)
-	if !there || m.suspended() {
+func (st *Store) storeDistrust(ctx context.Context, node string, keep bool) distrustPass {
+	defer st.lock(node)()
+	n, there := st.prober.Kube.Node(node)
+	known, stored := st.prober.Memory.Machines.Get(node)
+	if !there || st.suspended() {
 		return distrustPass{}
 	}
 	var written v1alpha1.FencingMachineStatus
 	if stored != nil {
 		written = stored.Status
 	}
-	_, pass := m.withDistrust(n, written, keep)
+	_, pass := st.withDistrust(n, written, keep)
 	if pass.added || pass.cleared {
-		status, _ := m.withDistrust(n, known, keep)
-		m.put(ctx, n, status)
-		_, stored = m.prober.Memory.Machines.Get(node)
+		status, _ := st.withDistrust(n, known, keep)
+		st.put(ctx, n, status)
+		_, stored = st.prober.Memory.Machines.Get(node)
 		pass.failed = stored == nil || !sameMachine(stored.Status, status)
 	}
 	return pass
 }
 
 // withDistrust returns status with the current contradictions and trouble of the node's paths.
-func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatus, keep bool) (_ v1alpha1.FencingMachineStatus, pass distrustPass) {
-	a := m.prober.Fleet.Assign(n)
+func (st *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatus, keep bool) (_ v1alpha1.FencingMachineStatus, pass distrustPass) {
+	a := st.prober.Fleet.Assign(n)
 	if status.NodeUID != string(n.UID) {
 		status = v1alpha1.FencingMachineStatus{NodeUID: string(n.UID), Group: a.Policy.Group, Mode: a.Policy.Mode.String()}
 	}
 	status.Providers = slices.Clone(status.Providers)
-	now, lease := m.prober.Clock.Now(), m.prober.Memory.Renewals.Get(n.Name)
+	now, lease := st.prober.Clock.Now(), st.prober.Memory.Renewals.Get(n.Name)
 	for _, w := range a.Paths {
 		if w.Watchdog || !w.Usable() {
 			continue
 		}
-		h := m.prober.Memory.Paths.Of(n.Name, w.Source)
+		h := st.prober.Memory.Paths.Of(n.Name, w.Source)
 		contradictedSince := h.ContradictedSince(kube.NodeFacts(n), lease)
 		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && contradictedSince.IsZero() && !lease.Late(now, fencing.UnresponsiveAfter)
 
@@ -152,7 +152,7 @@ func (m *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatu
 			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
 		pass.set(&p.WrongSince, contradictedSince, false) // An outdated contradiction would block the next leader's failover.
-		pass.set(&p.TroubleSince, cmp.Or(h.TroubleAt, m.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
+		pass.set(&p.TroubleSince, cmp.Or(h.TroubleAt, st.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
 		if i >= 0 {
 			status.Providers[i] = p
 		} else if distrusts(p) {
@@ -174,10 +174,10 @@ func withTroubleOf(current, status v1alpha1.FencingMachineStatus) v1alpha1.Fenci
 }
 
 // overdueRetry returns when a request to the source's BMC failed that can no longer be excused, or zero.
-func (m *Store) overdueRetry(node string, sources []fencing.Source, s fencing.Source) time.Time {
+func (st *Store) overdueRetry(node string, sources []fencing.Source, s fencing.Source) time.Time {
 	for _, other := range sources {
-		retry := m.prober.Memory.Paths.Of(node, other).Retry
-		if (other.Provider == s.Provider || s.SameBMC(other)) && retry.Overdue(m.prober.Clock.Now()) {
+		retry := st.prober.Memory.Paths.Of(node, other).Retry
+		if (other.Provider == s.Provider || s.SameBMC(other)) && retry.Overdue(st.prober.Clock.Now()) {
 			return retry.Since
 		}
 	}

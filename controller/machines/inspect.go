@@ -27,60 +27,60 @@ type inspection struct {
 
 // Inspect returns the next reading by the power watch or an idle case, with the account's access. ok is false if a case needs the
 // machine, the path changes or ctx ends first.
-func (a *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
+func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
 	key, result := pathOf{n.Name, w.Provider}, make(chan inspection, 1)
-	a.inspections.Store(key, result)
-	defer a.inspections.CompareAndDelete(key, result)
+	pr.inspections.Store(key, result)
+	defer pr.inspections.CompareAndDelete(key, result)
 	for {
 		select {
 		case <-ctx.Done():
 			return fencing.Reading{}, fencing.Access{}, false
 		case found := <-result:
-			_, ok = a.unchanged(n, w)
+			_, ok = pr.unchanged(n, w)
 			return found.reading, found.access, ok
 		case <-time.After(maxWatchWait):
 		}
-		assignment, ok := a.unchanged(n, w)
+		assignment, ok := pr.unchanged(n, w)
 		if !ok {
 			return fencing.Reading{}, fencing.Access{}, false
 		}
-		a.startReading(n.Name, assignment, w.Provider)
+		pr.startReading(n.Name, assignment, w.Provider)
 	}
 }
 
 // unchanged returns the node's assignment if it has no busy case, and w still leads to its machine (S3).
-func (a *Prober) unchanged(before *corev1.Node, w fleet.ManagementPath) (fleet.Assignment, bool) {
-	n, there := a.Kube.Node(before.Name)
-	if a.Memory.Cases.Busy(before.Name) || !there || n.UID != before.UID {
+func (pr *Prober) unchanged(before *corev1.Node, w fleet.ManagementPath) (fleet.Assignment, bool) {
+	n, there := pr.Kube.Node(before.Name)
+	if pr.Memory.Cases.Busy(before.Name) || !there || n.UID != before.UID {
 		return fleet.Assignment{}, false
 	}
-	assignment := a.Assign(n, fencing.Case{})
+	assignment := pr.Assign(n, fencing.Case{})
 	current, _ := assignment.Path(w.Provider)
 	return assignment, current.Usable() && current.Path == w.Path
 }
 
 // inspector returns the channel on which Inspect is waiting for the path's next reading, or nil. Inspect never extends a busy case's
 // reading, because that takes longer.
-func (a *Prober) inspector(path pathOf) chan inspection {
-	if result, waiting := a.inspections.Load(path); waiting && !a.Memory.Cases.Busy(path.node) {
+func (pr *Prober) inspector(path pathOf) chan inspection {
+	if result, waiting := pr.inspections.Load(path); waiting && !pr.Memory.Cases.Busy(path.node) {
 		return result.(chan inspection)
 	}
 	return nil
 }
 
 // readOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
-func (a *Prober) readOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
-	ctx = providers.OnBatch(ctx, func() { a.batching.Store(w.Provider, true) })
+func (pr *Prober) readOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
+	ctx = providers.OnBatch(ctx, func() { pr.batching.Store(w.Provider, true) })
 	if inspector == nil {
-		return a.askAndTest(ctx, node, w), nil
+		return pr.askAndTest(ctx, node, w), nil
 	}
 	var found inspection
-	found.reading = a.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	found.reading = pr.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	})
 	return found.reading, func() {
-		if a.inspections.CompareAndDelete(pathOf{node, w.Provider}, inspector) {
+		if pr.inspections.CompareAndDelete(pathOf{node, w.Provider}, inspector) {
 			inspector <- found
 		}
 	}

@@ -10,17 +10,17 @@ import (
 const cachedPause = time.Second
 
 // pause delays the path's next reading.
-func (a *Prober) pause(path pathOf) {
+func (pr *Prober) pause(path pathOf) {
 	over := make(chan struct{})
-	a.pauses.Store(path, over)
+	pr.pauses.Store(path, over)
 	time.AfterFunc(cachedPause, func() {
-		a.pauses.CompareAndDelete(path, over)
+		pr.pauses.CompareAndDelete(path, over)
 		close(over)
 	})
 }
 
-func (a *Prober) awaitPause(ctx context.Context, path pathOf) {
-	if over, paused := a.pauses.Load(path); paused {
+func (pr *Prober) awaitPause(ctx context.Context, path pathOf) {
+	if over, paused := pr.pauses.Load(path); paused {
 		select {
 		case <-ctx.Done():
 		case <-over.(chan struct{}):

@@ -33,14 +33,14 @@ type permission struct {
 }
 
 // AddPermissions adds the denied power-offs to the observation's sources, and starts the tests that are due.
-func (a *Prober) AddPermissions(o *fencing.Observation, kase *fencing.Case, assignment fleet.Assignment) {
-	for _, provider := range a.updatePermissions(o, kase, assignment.Policy.Mode) {
-		a.Read(o.Node.Name, assignment, provider)
+func (pr *Prober) AddPermissions(o *fencing.Observation, kase *fencing.Case, assignment fleet.Assignment) {
+	for _, provider := range pr.updatePermissions(o, kase, assignment.Policy.Mode) {
+		pr.Read(o.Node.Name, assignment, provider)
 	}
 }
 
-func (a *Prober) updatePermissions(o *fencing.Observation, kase *fencing.Case, mode fencing.Mode) (due []string) {
-	node, all := o.Node.Name, a.permissions
+func (pr *Prober) updatePermissions(o *fencing.Observation, kase *fencing.Case, mode fencing.Mode) (due []string) {
+	node, all := o.Node.Name, pr.permissions
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if kase.State != fencing.Suspected && kase.State != fencing.PoweringOffMachine {
@@ -58,7 +58,7 @@ func (a *Prober) updatePermissions(o *fencing.Observation, kase *fencing.Case, m
 		}
 		p := all.byNode[node][s.Provider]
 		if p == nil {
-			p = &permission{deniedAt: a.deniedInSurvey(node, s)}
+			p = &permission{deniedAt: pr.deniedInSurvey(node, s)}
 			all.byNode[node][s.Provider] = p
 		}
 		if mode == fencing.Confirm && p.caseName != kase.Name && mayAdvisePowerOff(kase) {
@@ -83,8 +83,8 @@ func mayAdvisePowerOff(c *fencing.Case) bool {
 }
 
 // deniedInSurvey returns the time of the last periodic check if that found the power-off denied, or zero.
-func (a *Prober) deniedInSurvey(node string, s *fencing.Source) time.Time {
-	known, _ := a.Memory.Machines.Get(node)
+func (pr *Prober) deniedInSurvey(node string, s *fencing.Source) time.Time {
+	known, _ := pr.Memory.Machines.Get(node)
 	if known.CheckedAt == nil || known.ForSource(*s).PowerOff != fencing.Denied.String() {
 		return time.Time{}
 	}
@@ -92,20 +92,20 @@ func (a *Prober) deniedInSurvey(node string, s *fencing.Source) time.Time {
 }
 
 // askAndTest takes a reading, which also tests the permission to power off if that is due.
-func (a *Prober) askAndTest(ctx context.Context, node string, w fleet.ManagementPath) fencing.Reading {
-	p := a.permissions.begin(node, w.Provider)
+func (pr *Prober) askAndTest(ctx context.Context, node string, w fleet.ManagementPath) fencing.Reading {
+	p := pr.permissions.begin(node, w.Provider)
 	if p == nil {
-		return a.TakeReading(ctx, w, w.Driver.Read)
+		return pr.TakeReading(ctx, w, w.Driver.Read)
 	}
 	var access fencing.Access
-	r := a.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	r := pr.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, access = providers.Inspect(ctx, w.Driver, m, true)
 		return r
 	})
-	a.permissions.mu.Lock()
-	defer a.permissions.mu.Unlock()
+	pr.permissions.mu.Lock()
+	defer pr.permissions.mu.Unlock()
 	if access.PowerOff == fencing.Denied {
-		p.deniedAt, p.deniedWhy = a.Clock.Now(), providers.Sanitize(access.Account)
+		p.deniedAt, p.deniedWhy = pr.Clock.Now(), providers.Sanitize(access.Account)
 	} else if !r.Failed() {
 		p.deniedAt, p.deniedWhy = time.Time{}, ""
 	}

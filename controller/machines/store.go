@@ -64,16 +64,16 @@ func newStore(c *Prober) *Store {
 }
 
 // Load reads the stored machines, and watches for deletions until ctx ends.
-func (m *Store) Load(ctx context.Context) (wait func(), err error) {
-	watch := dynamicinformer.NewFilteredDynamicInformer(m.prober.MachineClient, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
+func (st *Store) Load(ctx context.Context) (wait func(), err error) {
+	watch := dynamicinformer.NewFilteredDynamicInformer(st.prober.MachineClient, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
 	synced, enough := context.WithTimeout(ctx, loadTimeout)
 	defer enough()
 	for _, step := range []func() error{
-		func() error { return watch.SetTransform(m.trim) },
-		func() error { return kube.Handle(watch, func(*machineStub) {}, m.deleted) },
+		func() error { return watch.SetTransform(st.trim) },
+		func() error { return kube.Handle(watch, func(*machineStub) {}, st.deleted) },
 		func() error {
 			return watch.SetWatchErrorHandlerWithContext(func(ctx context.Context, r *cache.Reflector, err error) {
-				if m.refused(err) {
+				if st.refused(err) {
 					enough()
 					return
 				}
@@ -88,29 +88,29 @@ func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	var done sync.WaitGroup
 	done.Go(func() { watch.RunWithContext(ctx) })
 	if !cache.WaitForCacheSync(synced.Done(), watch.HasSynced) {
-		m.prober.Log.Warn("recorded machine identities are not loaded yet; using only the Nodes' own identifiers until they are")
+		st.prober.Log.Warn("recorded machine identities are not loaded yet; using only the Nodes' own identifiers until they are")
 	}
 	return done.Wait, nil
 }
 
 // trim adds a watched object to memory and returns a stub, so that the cache holds no second copy.
 // An unreadable object is treated as empty.
-func (m *Store) trim(o any) (any, error) {
+func (st *Store) trim(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
 		return o, nil
 	}
-	if m.prober.Memory.Machines.Knows(u.GetName()) { // usually this leader's own write
+	if st.prober.Memory.Machines.Knows(u.GetName()) { // usually this leader's own write
 		return &machineStub{u.GetName(), u.GetResourceVersion(), u.GetUID()}, nil
 	}
-	fm, err := m.client.Typed(u, nil)
+	fm, err := st.client.Typed(u, nil)
 	if err != nil {
-		m.prober.Log.Warn("a FencingMachine is unreadable; nodefence will record the machine again", zap.String("node", u.GetName()), zap.Error(err))
+		st.prober.Log.Warn("a FencingMachine is unreadable; nodefence will record the machine again", zap.String("node", u.GetName()), zap.Error(err))
 		fm = &v1alpha1.FencingMachine{}
 	}
 	fm.ObjectMeta = metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion(), OwnerReferences: u.GetOwnerReferences()}
-	if _, gone := m.gone.Load(fm.UID); !gone {
-		m.prober.Memory.Machines.Add(fm)
+	if _, gone := st.gone.Load(fm.UID); !gone {
+		st.prober.Memory.Machines.Add(fm)
 	}
 	return stubOf(fm), nil
 }
@@ -131,110 +131,110 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 }
 
 // distrustOutlivesNode reports whether the stored FencingMachine distrusts a path, and its Node has since been recreated.
-func (m *Store) distrustOutlivesNode(node string) bool {
-	_, stored := m.prober.Memory.Machines.Get(node)
+func (st *Store) distrustOutlivesNode(node string) bool {
+	_, stored := st.prober.Memory.Machines.Get(node)
 	if stored == nil || !slices.ContainsFunc(stored.Status.Providers, distrusts) {
 		return false
 	}
-	n, there := m.prober.Kube.Node(node)
+	n, there := st.prober.Kube.Node(node)
 	return there && ownedByAnother(stored, n)
 }
 
 // deleted forgets a machine and reads it again immediately. Operators delete the object after
 // replacing hardware.
-func (m *Store) deleted(fm *machineStub) {
-	m.gone.Delete(fm.UID)
-	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
-	if m.distrustOutlivesNode(fm.Name) {
+func (st *Store) deleted(fm *machineStub) {
+	st.gone.Delete(fm.UID)
+	st.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
+	if st.distrustOutlivesNode(fm.Name) {
 		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
-		m.prober.Memory.Paths.Change(fm.Name, func(map[string]memory.PathState) {})
-		defer m.syncDistrust(fm.Name)
+		st.prober.Memory.Paths.Change(fm.Name, func(map[string]memory.PathState) {})
+		defer st.syncDistrust(fm.Name)
 	}
-	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
-		m.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
-		m.prober.Memory.Paths.ClearChassisOn(fm.Name)
-		m.prober.ScheduleCheck(fm.Name, 0)
-		m.prober.Wake(fm.Name)
+	if st.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
+		st.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
+		st.prober.Memory.Paths.ClearChassisOn(fm.Name)
+		st.prober.ScheduleCheck(fm.Name, 0)
+		st.prober.Wake(fm.Name)
 	}
 }
 
 // Note records the result of a periodic check, and stores it if it has changed.
-func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
-	defer m.lock(n.Name)()
-	before, _ := m.prober.Memory.Machines.Get(n.Name)
+func (st *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
+	defer st.lock(n.Name)()
+	before, _ := st.prober.Memory.Machines.Get(n.Name)
 	if slices.ContainsFunc(before.Providers, distrusts) || slices.ContainsFunc(status.Providers, distrusts) {
 		// The paths' records may have changed since status was computed.
-		status, _ = m.withDistrust(n, withTroubleOf(before, status), true)
-		defer m.syncDistrust(n.Name)
+		status, _ = st.withDistrust(n, withTroubleOf(before, status), true)
+		defer st.syncDistrust(n.Name)
 	}
-	m.put(ctx, n, status)
+	st.put(ctx, n, status)
 }
 
 // lock waits until nothing else is changing the node's record.
-func (m *Store) lock(node string) (unlock func()) {
+func (st *Store) lock(node string) (unlock func()) {
 	done := make(chan struct{})
 	for {
-		holder, taken := m.locks.LoadOrStore(node, done)
+		holder, taken := st.locks.LoadOrStore(node, done)
 		if !taken {
-			return func() { m.locks.Delete(node); close(done) }
+			return func() { st.locks.Delete(node); close(done) }
 		}
 		<-holder.(chan struct{})
 	}
 }
 
 // put replaces a machine's record, and stores it if it has changed. The caller holds the node's lock.
-func (m *Store) put(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
-	_, stored := m.prober.Memory.Machines.Get(n.Name)
-	m.prober.Memory.Machines.Put(n.Name, status, stored)
+func (st *Store) put(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
+	_, stored := st.prober.Memory.Machines.Get(n.Name)
+	st.prober.Memory.Machines.Put(n.Name, status, stored)
 	// The object of an earlier Node is about to be garbage collected, so it is overwritten only with what cannot wait.
 	ofEarlierNode := stored != nil && ownedByAnother(stored, n) && stored.Status.NodeUID != status.NodeUID
-	if ofEarlierNode && !slices.ContainsFunc(status.Providers, distrusts) || m.suspended() {
+	if ofEarlierNode && !slices.ContainsFunc(status.Providers, distrusts) || st.suspended() {
 		return
 	}
 	if stored != nil && sameMachine(stored.Status, status) {
 		// The time of the check alone is stored only if that delays nothing else.
-		if stored.Status.CheckedAt.Equal(status.CheckedAt) || m.prober.Memory.Cases.Crowded() || !m.limiter.TryAccept() {
+		if stored.Status.CheckedAt.Equal(status.CheckedAt) || st.prober.Memory.Cases.Crowded() || !st.limiter.TryAccept() {
 			return
 		}
-	} else if m.limiter.Wait(ctx) != nil {
+	} else if st.limiter.Wait(ctx) != nil {
 		return // The term has ended.
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
-	m.writing.Store(n.Name, types.UID(""))
-	defer m.writing.Delete(n.Name)
-	updated, err := m.store(ctx, n, stored, status)
+	st.writing.Store(n.Name, types.UID(""))
+	defer st.writing.Delete(n.Name)
+	updated, err := st.store(ctx, n, stored, status)
 	switch {
 	case err == nil:
 		updated.ManagedFields = nil // The API server keeps them if an update omits them.
-		m.prober.Memory.Machines.Put(n.Name, updated.Status, updated)
-		if deleted, _ := m.writing.Load(n.Name); deleted == updated.UID && updated.UID != "" {
-			m.deleted(stubOf(updated))
+		st.prober.Memory.Machines.Put(n.Name, updated.Status, updated)
+		if deleted, _ := st.writing.Load(n.Name); deleted == updated.UID && updated.UID != "" {
+			st.deleted(stubOf(updated))
 		}
 		return
 	case stored != nil && apierrors.IsNotFound(err):
-		m.deleted(stubOf(stored))
-		m.gone.Store(stored.UID, true) // Do not learn it again from a late watch event.
+		st.deleted(stubOf(stored))
+		st.gone.Store(stored.UID, true) // Do not learn it again from a late watch event.
 		return
 	}
-	m.prober.Metrics.MachineStoreErrors.Inc()
-	if !m.refused(err) {
-		m.prober.RetryLog.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
+	st.prober.Metrics.MachineStoreErrors.Inc()
+	if !st.refused(err) {
+		st.prober.RetryLog.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
 	}
 }
 
 // store writes the object and returns it as stored. If another leader wrote first, it returns that
 // leader's version.
-func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.FencingMachine, status v1alpha1.FencingMachineStatus) (*v1alpha1.FencingMachine, error) {
+func (st *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.FencingMachine, status v1alpha1.FencingMachineStatus) (*v1alpha1.FencingMachine, error) {
 	if stored == nil {
 		var err error
-		stored, err = m.client.Create(ctx, &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{
+		stored, err = st.client.Create(ctx, &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{
 			Name: n.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}},
 		}})
 		if err == nil {
 			term.Wrote(ctx, stored) // This saves a read for each of thousands of machines.
 		} else if apierrors.IsAlreadyExists(err) {
-			stored, err = m.client.Get(ctx, n.Name)
+			stored, err = st.client.Get(ctx, n.Name)
 		}
 		if err != nil || stored.Status.NodeUID != "" {
 			return stored, err
@@ -242,32 +242,32 @@ func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.Fenc
 	}
 	next := stored.DeepCopy()
 	next.Status = status
-	updated, err := m.client.UpdateStatus(ctx, next)
+	updated, err := st.client.UpdateStatus(ctx, next)
 	if apierrors.IsConflict(err) {
-		return m.client.Get(ctx, n.Name)
+		return st.client.Get(ctx, n.Name)
 	}
 	return updated, err
 }
 
 // refused reports whether the CRD is missing or forbidden. If so, it suspends writes, and warns the
 // first time.
-func (m *Store) refused(err error) bool {
+func (st *Store) refused(err error) bool {
 	if !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.suspendedUntil.IsZero() {
-		m.prober.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; upgrade the Helm release or, without Helm, upgrade all of nodefence's manifests", zap.Error(err))
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.suspendedUntil.IsZero() {
+		st.prober.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; upgrade the Helm release or, without Helm, upgrade all of nodefence's manifests", zap.Error(err))
 	}
-	m.suspendedUntil = m.prober.Clock.Now().Add(machineRetry)
+	st.suspendedUntil = st.prober.Clock.Now().Add(machineRetry)
 	return true
 }
 
-func (m *Store) suspended() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.prober.Clock.Now().Before(m.suspendedUntil)
+func (st *Store) suspended() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.prober.Clock.Now().Before(st.suspendedUntil)
 }
 
 // sameMachine reports whether two statuses differ only in timestamps and messages.

@@ -70,8 +70,8 @@ type onePath struct {
 	path fleet.ManagementPath
 }
 
-func (f onePath) Assign(*corev1.Node) fleet.Assignment {
-	return fleet.Assignment{Managed: true, Paths: []fleet.ManagementPath{f.path}}
+func (p onePath) Assign(*corev1.Node) fleet.Assignment {
+	return fleet.Assignment{Managed: true, Paths: []fleet.ManagementPath{p.path}}
 }
 
 // A periodic check computes its status before it holds the node's lock. It must not undo what was stored meanwhile.

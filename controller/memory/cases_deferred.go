@@ -26,17 +26,17 @@ type Deferred struct {
 }
 
 // Crowded reports whether so many cases are approaching their taint that other requests should wait.
-func (b *Cases) Crowded() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.nearTaint) >= crowd
+func (cs *Cases) Crowded() bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return len(cs.nearTaint) >= crowd
 }
 
 // Deferred returns what the next write of the node's case must add.
-func (b *Cases) Deferred(node string) Deferred {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if p := b.byNode[node]; p != nil {
+func (cs *Cases) Deferred(node string) Deferred {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if p := cs.byNode[node]; p != nil {
 		return p.deferred
 	}
 	return Deferred{}
@@ -45,12 +45,12 @@ func (b *Cases) Deferred(node string) Deferred {
 // Defer keeps a decision in memory until the case's next write, usually that of the intent to taint, and reports whether
 // it did. It does so only in a large outage, and only for the progress of a proof. If the leader crashes first, the next
 // one observes the same progress again. records is the decision's part of the journal.
-func (b *Cases) Defer(dec fencing.Decision, records []journal.Decision, now time.Time) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	p := b.byNode[dec.Case.Node]
-	_, unconfirmed := b.unconfirmed[dec.Case.Node]
-	if len(b.nearTaint) < crowd || unconfirmed || p == nil || p.Stored == nil || len(p.Stored.Status.Timeline) == 0 || !onlyProgress(p.Case, dec) {
+func (cs *Cases) Defer(dec fencing.Decision, records []journal.Decision, now time.Time) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	p := cs.byNode[dec.Case.Node]
+	_, unconfirmed := cs.unconfirmed[dec.Case.Node]
+	if len(cs.nearTaint) < crowd || unconfirmed || p == nil || p.Stored == nil || len(p.Stored.Status.Timeline) == 0 || !onlyProgress(p.Case, dec) {
 		return false
 	}
 	d := &p.deferred

@@ -21,10 +21,10 @@ func channelTo(t *testing.T, x *fakeInternet, s *serviceSpec, id string) string 
 }
 
 // countAbout counts the messages that report a problem with a node. Updates of one alert count once.
-func (p *fakeService) countAbout(node string) int {
+func (s *fakeService) countAbout(node string) int {
 	seen, n := map[string]bool{}, 0
-	for _, g := range p.all() {
-		if strings.Contains(g.text, node+":") && !strings.Contains(g.text, "is back") && !g.resolves && (!p.spec.alerts || !seen[g.key]) {
+	for _, g := range s.all() {
+		if strings.Contains(g.text, node+":") && !strings.Contains(g.text, "is back") && !g.resolves && (!s.spec.alerts || !seen[g.key]) {
 			seen[g.key] = true
 			n++
 		}

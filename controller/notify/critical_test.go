@@ -34,8 +34,8 @@ func escalate(dec fencing.Decision, reason fencing.Reason) fencing.Decision {
 	return fencing.Decision{Case: kase, Entries: []fencing.Entry{entry}, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: alert}}}
 }
 
-func (b *testNotifier) decided(dec fencing.Decision) fencing.Decision {
-	b.Notify(message.OfDecision(dec)...)
+func (n *testNotifier) decided(dec fencing.Decision) fencing.Decision {
+	n.Notify(message.OfDecision(dec)...)
 	return dec
 }
 
@@ -54,9 +54,9 @@ func (v virtual) takeOver(t *testing.T, record []byte, cases ...fencing.Case) *t
 }
 
 // pages counts the notifications that lead with the node and the reason.
-func (p *fakeService) pages(node string, reason fencing.Reason) (n int) {
+func (s *fakeService) pages(node string, reason fencing.Reason) (n int) {
 	text, _ := reason.Text()
-	for _, got := range p.notifications() {
+	for _, got := range s.notifications() {
 		if strings.Contains(got, node+": "+text.Sentence[:min(50, len(text.Sentence))]) {
 			n++
 		}
@@ -64,16 +64,16 @@ func (p *fakeService) pages(node string, reason fencing.Reason) (n int) {
 	return n
 }
 
-func (p *fakeService) wantPages(t *testing.T, reason fencing.Reason, want int) {
+func (s *fakeService) wantPages(t *testing.T, reason fencing.Reason, want int) {
 	t.Helper()
-	if n := p.pages("node-1", reason); n != want {
-		t.Errorf("%s notified %d times, want %d: %.2000q", reason, n, want, strings.Join(p.notifications(), "\n"))
+	if n := s.pages("node-1", reason); n != want {
+		t.Errorf("%s notified %d times, want %d: %.2000q", reason, n, want, strings.Join(s.notifications(), "\n"))
 	}
 }
 
-func (p *fakeService) wantAllResolved(t *testing.T) {
+func (s *fakeService) wantAllResolved(t *testing.T) {
 	t.Helper()
-	if open, _ := p.open(); p.spec.alerts && len(open) > 0 {
+	if open, _ := s.open(); s.spec.alerts && len(open) > 0 {
 		t.Errorf("still open: %v", open)
 	}
 }

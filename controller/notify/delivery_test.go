@@ -23,12 +23,12 @@ type behindProxy struct {
 	refused int
 }
 
-func (a *behindProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *behindProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if len(body) > 1<<20 {
-		a.refused++
+		p.refused++
 		w.WriteHeader(http.StatusRequestEntityTooLarge)
 		return
 	}
@@ -38,15 +38,15 @@ func (a *behindProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = json.Unmarshal(body, &alerts)
 	for _, x := range alerts {
-		a.active[x.Labels["node"]] = x.EndsAt.IsZero()
+		p.active[x.Labels["node"]] = x.EndsAt.IsZero()
 	}
 }
 
-func (a *behindProxy) count() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (p *behindProxy) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	n := 0
-	for _, active := range a.active {
+	for _, active := range p.active {
 		if active {
 			n++
 		}

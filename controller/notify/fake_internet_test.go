@@ -56,28 +56,28 @@ type fakeService struct {
 
 type limiter interface{ Allow() bool }
 
-func (p *fakeService) behave(behaviour string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.behaviour = behaviour
+func (s *fakeService) behave(behaviour string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.behaviour = behaviour
 }
 
-func (p *fakeService) requestTimes() []time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return append([]time.Time(nil), p.asked...)
+func (s *fakeService) requestTimes() []time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return append([]time.Time(nil), s.asked...)
 }
 
-func (p *fakeService) all() []delivery {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return append([]delivery(nil), p.got...)
+func (s *fakeService) all() []delivery {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return append([]delivery(nil), s.got...)
 }
 
 // open returns the unresolved alerts, and the total number of alerts that were opened.
-func (p *fakeService) open() (open map[string]bool, opened int) {
+func (s *fakeService) open() (open map[string]bool, opened int) {
 	open = map[string]bool{}
-	for _, g := range p.all() {
+	for _, g := range s.all() {
 		if g.resolves {
 			delete(open, g.key)
 		} else if !open[g.key] {
@@ -87,44 +87,44 @@ func (p *fakeService) open() (open map[string]bool, opened int) {
 	return open, opened
 }
 
-func (p *fakeService) serve(w http.ResponseWriter, r *http.Request) {
+func (s *fakeService) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	p.mu.Lock()
-	p.asked = append(p.asked, time.Now())
-	behaviour := p.behaviour
-	if behaviour == accepts && !strings.Contains(r.URL.Path, "/join/") && slices.ContainsFunc(p.limiters, func(l limiter) bool { return !l.Allow() }) {
+	s.mu.Lock()
+	s.asked = append(s.asked, time.Now())
+	behaviour := s.behaviour
+	if behaviour == accepts && !strings.Contains(r.URL.Path, "/join/") && slices.ContainsFunc(s.limiters, func(l limiter) bool { return !l.Allow() }) {
 		behaviour = rateLimits
-		if p.spec.noRetryAfter {
+		if s.spec.noRetryAfter {
 			behaviour = rateLimitsWithoutDelay
 		}
 	}
 	if behaviour == accepts || behaviour == acceptsAndHangs {
-		taken := p.spec.handle(w, r, body)
-		if p.got = append(p.got, taken...); len(taken) > 0 {
-			p.bodies = append(p.bodies, readable(r, body))
+		taken := s.spec.handle(w, r, body)
+		if s.got = append(s.got, taken...); len(taken) > 0 {
+			s.bodies = append(s.bodies, readable(r, body))
 		}
 	}
-	p.mu.Unlock()
+	s.mu.Unlock()
 	switch behaviour {
 	case rejectsPermanently:
-		p.spec.refuse(w)
+		s.spec.refuse(w)
 	case rateLimits:
-		p.spec.limit(w)
+		s.spec.limit(w)
 	case rateLimitsWithoutDelay:
 		w.WriteHeader(http.StatusTooManyRequests)
 	case returns500:
 		http.Error(w, "<html>500</html>", http.StatusInternalServerError)
 	case errorWith200:
-		p.spec.errorAs200(w)
+		s.spec.errorAs200(w)
 	case hangs, acceptsAndHangs:
 		<-r.Context().Done()
 	case respondsEndlessly:
 		for n := 0; ; {
 			some, err := w.Write(make([]byte, 32<<10))
 			if n += some; err != nil {
-				p.mu.Lock()
-				p.written = max(p.written, n)
-				p.mu.Unlock()
+				s.mu.Lock()
+				s.written = max(s.written, n)
+				s.mu.Unlock()
 				return
 			}
 		}
@@ -148,16 +148,16 @@ type fakeInternet struct {
 	plain *httptest.Server
 }
 
-func (x *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	where := strings.ToLower(r.Host + r.URL.String())
-	x.mu.Lock()
+	f.mu.Lock()
 	var meant *fakeService
-	for id, p := range x.fakes {
+	for id, p := range f.fakes {
 		if strings.Contains(where, id) {
 			meant = p
 		}
 	}
-	x.mu.Unlock()
+	f.mu.Unlock()
 	if meant == nil {
 		http.Error(w, "no fake service has this address", http.StatusTeapot)
 		return
@@ -165,11 +165,11 @@ func (x *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	meant.serve(w, r)
 }
 
-func (x *fakeInternet) addService(id string, s *serviceSpec) *fakeService {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+func (f *fakeInternet) addService(id string, s *serviceSpec) *fakeService {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	p := &fakeService{spec: s, behaviour: accepts}
-	x.fakes[strings.ToLower(id)] = p
+	f.fakes[strings.ToLower(id)] = p
 	return p
 }
 

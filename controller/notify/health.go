@@ -39,10 +39,10 @@ type outage struct {
 }
 
 // get returns copies.
-func (s *health) get() (failing, partial *outage) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return copied(s.failing), copied(s.partial)
+func (h *health) get() (failing, partial *outage) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return copied(h.failing), copied(h.partial)
 }
 
 func copied(t *outage) *outage {
@@ -54,19 +54,19 @@ func copied(t *outage) *outage {
 }
 
 // set stores copies, because the caller keeps reading its own without the lock.
-func (s *health) set(failing, partial *outage) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.failing = copied(failing)
-	s.partial = copied(partial)
+func (h *health) set(failing, partial *outage) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.failing = copied(failing)
+	h.partial = copied(partial)
 }
 
 // lose counts dropped messages towards the current outage.
-func (s *health) lose(n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failing != nil {
-		s.failing.Lost += n
+func (h *health) lose(n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.failing != nil {
+		h.failing.Lost += n
 	}
 }
 
@@ -86,21 +86,21 @@ func updateOutage(t **outage, o message.ChannelOutage) (report bool) {
 
 // fail starts or continues an outage. report is set if Settings.Trouble is due, and escalate is set once, when the outage has lasted
 // for escalateAfter.
-func (s *health) fail(o message.ChannelOutage, escalateAfter time.Duration) (report, escalate bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	report = updateOutage(&s.failing, o)
-	escalate = !s.failing.Escalated && o.Tried.Sub(s.failing.Since) >= escalateAfter
-	s.failing.Escalated = s.failing.Escalated || escalate
+func (h *health) fail(o message.ChannelOutage, escalateAfter time.Duration) (report, escalate bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	report = updateOutage(&h.failing, o)
+	escalate = !h.failing.Escalated && o.Tried.Sub(h.failing.Since) >= escalateAfter
+	h.failing.Escalated = h.failing.Escalated || escalate
 	return report, escalate
 }
 
 // end ends the outage, and returns it. It returns nil if there was none.
-func (s *health) end() *outage {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	before := s.failing
-	s.failing = nil
+func (h *health) end() *outage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	before := h.failing
+	h.failing = nil
 	return before
 }
 

@@ -22,14 +22,14 @@ type offsetClock struct {
 	by time.Duration
 }
 
-func (a *offsetClock) forward(by time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.by += by
+func (c *offsetClock) forward(by time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.by += by
 }
 
-func (a *offsetClock) use(s *notify.Settings) {
-	s.Now = func() time.Time { a.mu.Lock(); defer a.mu.Unlock(); return time.Now().Add(a.by) }
+func (c *offsetClock) use(s *notify.Settings) {
+	s.Now = func() time.Time { c.mu.Lock(); defer c.mu.Unlock(); return time.Now().Add(c.by) }
 }
 
 // awaitOutage waits until exactly one channel outage is recorded, and returns it.

@@ -43,11 +43,11 @@ func eachServiceInRealTime(t *testing.T, wanted func(*serviceSpec) bool, test fu
 }
 
 // awaitResolved waits until no alert is open, and checks that exactly want alerts were opened.
-func (p *fakeService) awaitResolved(t *testing.T, want int) {
+func (s *fakeService) awaitResolved(t *testing.T, want int) {
 	t.Helper()
-	await(t, "every alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened >= want })
-	if _, opened := p.open(); opened != want {
-		t.Errorf("%d alerts were opened, want %d: %v", opened, want, p.all())
+	await(t, "every alert is resolved", func() bool { open, opened := s.open(); return len(open) == 0 && opened >= want })
+	if _, opened := s.open(); opened != want {
+		t.Errorf("%d alerts were opened, want %d: %v", opened, want, s.all())
 	}
 }
 

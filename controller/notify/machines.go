@@ -21,11 +21,11 @@ type machineAlert struct {
 }
 
 // machineAlerts returns the alerts about machines that may be open, by subject.Name.
-func (b *conditions) machineAlerts() map[string]machineAlert {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (cs *conditions) machineAlerts() map[string]machineAlert {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 	open := map[string]machineAlert{}
-	for _, all := range b.about {
+	for _, all := range cs.about {
 		for i := range all {
 			if c := &all[i]; c.notice.Kind == message.Machine && c.until.IsZero() {
 				open[subject.Name(c.notice.Node, c.notice.Provider, c.notice.Entry.Reason)] = machineAlert{c.notice.Entry.Reason, c.notice.Group, c.since, c.notice.Entry.Severity == fencing.Info}
@@ -36,15 +36,15 @@ func (b *conditions) machineAlerts() map[string]machineAlert {
 }
 
 // inherit continues the previous leader's alerts.
-func (b *conditions) inherit(alerts map[string]machineAlert) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (cs *conditions) inherit(alerts map[string]machineAlert) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 	for name, a := range alerts {
 		n := subject.Notice(name, a.Group, a.Reason, a.Since)
 		if a.Info {
 			n.Entry.Severity = fencing.Info
 		}
-		b.about["machine/"+name] = []condition{{name: machineAlertName(n.Provider, a.Reason), notice: n, since: a.Since}}
+		cs.about["machine/"+name] = []condition{{name: machineAlertName(n.Provider, a.Reason), notice: n, since: a.Since}}
 	}
 }
 
@@ -73,8 +73,8 @@ func (w *worker) failsToReport(name string) bool {
 }
 
 // warns reports whether a subject has an active warning.
-func (b *conditions) warns(key string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.ContainsFunc(b.about[key], func(c condition) bool { return c.until.IsZero() && c.notice.Entry.Severity > fencing.Info })
+func (cs *conditions) warns(key string) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return slices.ContainsFunc(cs.about[key], func(c condition) bool { return c.until.IsZero() && c.notice.Entry.Severity > fencing.Info })
 }

@@ -65,19 +65,19 @@ func quotingNotices(text string) map[string][]message.Notice {
 }
 
 // receivedText returns the accepted requests from the given one on, with their JSON strings decoded.
-func (p *fakeService) receivedText(from int) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"`).ReplaceAllStringFunc(strings.Join(p.bodies[from:], "\n"), func(quoted string) string {
+func (s *fakeService) receivedText(from int) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"`).ReplaceAllStringFunc(strings.Join(s.bodies[from:], "\n"), func(quoted string) string {
 		_ = json.Unmarshal([]byte(quoted), &quoted) // Anything else is not JSON, and stays as it is.
 		return "\n" + quoted
 	})
 }
 
-func (p *fakeService) acceptedRequests() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.bodies)
+func (s *fakeService) acceptedRequests() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.bodies)
 }
 
 // servicesWithMarkup adds the services that have markup, but no fake of their own.

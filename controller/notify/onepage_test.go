@@ -10,9 +10,9 @@ import (
 
 func keepsAlerts(s *serviceSpec) bool { return s.alerts }
 
-func (p *fakeService) wantOpen(t *testing.T, when string, want int) {
+func (s *fakeService) wantOpen(t *testing.T, when string, want int) {
 	t.Helper()
-	if open, _ := p.open(); len(open) != want {
+	if open, _ := s.open(); len(open) != want {
 		t.Errorf("%s: got the open alerts %v, want %d", when, open, want)
 	}
 }

@@ -67,8 +67,8 @@ func checkOwnerNotifications(t *testing.T, x *fakeInternet, s *serviceSpec, id s
 }
 
 // received reports whether the service has accepted a message that contains words.
-func (p *fakeService) received(words string) bool {
-	for _, g := range p.all() {
+func (s *fakeService) received(words string) bool {
+	for _, g := range s.all() {
 		if strings.Contains(g.text, words) {
 			return true
 		}

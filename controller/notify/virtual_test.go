@@ -161,20 +161,20 @@ func advance(d time.Duration) {
 
 // notifications returns the texts that would notify a user. A service that tracks alerts notifies only when an alert
 // opens.
-func (p *fakeService) notifications() (texts []string) {
+func (s *fakeService) notifications() (texts []string) {
 	open := map[string]bool{}
-	for _, g := range p.all() {
+	for _, g := range s.all() {
 		if !g.resolves && !open[g.key] {
 			texts = append(texts, g.text)
 		}
-		open[g.key] = p.spec.alerts && !g.resolves
+		open[g.key] = s.spec.alerts && !g.resolves
 	}
 	return texts
 }
 
 // requests returns the bodies of all accepted requests.
-func (p *fakeService) requests() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return strings.Join(p.bodies, "\n")
+func (s *fakeService) requests() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(s.bodies, "\n")
 }

@@ -33,20 +33,20 @@ type inOrder struct {
 func (*inOrder) Touch(string) {}
 
 // Push adds a node.
-func (q *inOrder) Push(node string) {
-	q.due(node)
-	q.nodes = append(q.nodes, node)
+func (o *inOrder) Push(node string) {
+	o.due(node)
+	o.nodes = append(o.nodes, node)
 }
 
 // Len returns the number of nodes.
-func (q *inOrder) Len() int { return len(q.nodes) }
+func (o *inOrder) Len() int { return len(o.nodes) }
 
 // Pop removes and returns the first node.
-func (q *inOrder) Pop() string {
-	node := q.nodes[0]
-	q.nodes = q.nodes[1:]
-	if len(q.nodes) == 0 {
-		q.nodes = nil // Free the backing array.
+func (o *inOrder) Pop() string {
+	node := o.nodes[0]
+	o.nodes = o.nodes[1:]
+	if len(o.nodes) == 0 {
+		o.nodes = nil // Free the backing array.
 	}
 	return node
 }

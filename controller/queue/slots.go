@@ -56,101 +56,101 @@ func NewSlots(others int, wake func(node string)) *Slots {
 const taintsEach, restEach = 4, 2
 
 // Workers returns how many workers can fill every slot and still leave some to make decisions.
-func (p *Slots) Workers() int {
-	if p.maxOthers == 1 {
+func (s *Slots) Workers() int {
+	if s.maxOthers == 1 {
 		return 1 // strictly sequential
 	}
-	return (taintsEach + restEach + 1) * p.maxOthers
+	return (taintsEach + restEach + 1) * s.maxOthers
 }
 
 // Enter reports whether the node has a slot. If not, the node is woken when it gets one, and must
 // then be decided again from fresh state.
-func (p *Slots) Enter(node string, in Lane) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if _, has := p.taken[node]; has {
+func (s *Slots) Enter(node string, in Lane) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, has := s.taken[node]; has {
 		return true
 	}
-	p.wait(node, in)
-	for _, other := range p.assign() {
+	s.wait(node, in)
+	for _, other := range s.assign() {
 		if other != node {
-			p.wake(other)
+			s.wake(other)
 		}
 	}
-	_, has := p.taken[node]
+	_, has := s.taken[node]
 	return has
 }
 
 // Leave frees the node's slot. Call it after every reconcile, unless Enter returned false.
-func (p *Slots) Leave(node string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if in, has := p.taken[node]; has {
-		p.count[in]--
-		delete(p.taken, node)
+func (s *Slots) Leave(node string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if in, has := s.taken[node]; has {
+		s.count[in]--
+		delete(s.taken, node)
 	}
-	for _, other := range p.assign() {
-		p.wake(other)
+	for _, other := range s.assign() {
+		s.wake(other)
 	}
 }
 
 // Answered records the latency of an API call.
-func (p *Slots) Answered(took time.Duration) {
-	p.taints.answered(took)
-	p.rest.answered(took)
+func (s *Slots) Answered(took time.Duration) {
+	s.taints.answered(took)
+	s.rest.answered(took)
 }
 
 // wait adds a node to a lane. A node that is already in that lane keeps its position.
-func (p *Slots) wait(node string, in Lane) {
-	if slices.Contains(p.waiting[in], node) {
+func (s *Slots) wait(node string, in Lane) {
+	if slices.Contains(s.waiting[in], node) {
 		return
 	}
-	for l := range p.waiting {
-		p.waiting[l] = slices.DeleteFunc(p.waiting[l], func(n string) bool { return n == node })
+	for l := range s.waiting {
+		s.waiting[l] = slices.DeleteFunc(s.waiting[l], func(n string) bool { return n == node })
 	}
-	p.waiting[in] = append(p.waiting[in], node)
+	s.waiting[in] = append(s.waiting[in], node)
 }
 
 // assign hands out the free slots and returns the nodes that got one.
-func (p *Slots) assign() (nodes []string) {
-	for next := p.next(); next != allLanes; next = p.next() {
-		node := p.waiting[next][0]
-		p.waiting[next] = p.waiting[next][1:]
-		p.taken[node] = next
-		p.count[next]++
+func (s *Slots) assign() (nodes []string) {
+	for next := s.next(); next != allLanes; next = s.next() {
+		node := s.waiting[next][0]
+		s.waiting[next] = s.waiting[next][1:]
+		s.taken[node] = next
+		s.count[next]++
 		nodes = append(nodes, node)
 	}
 	return nodes
 }
 
 // next returns the lane to serve, or allLanes if none can be served.
-func (p *Slots) next() Lane {
-	others := p.mayEnter(DefaultLane)
+func (s *Slots) next() Lane {
+	others := s.mayEnter(DefaultLane)
 	for l := TaintLane; l < DefaultLane; l++ {
-		if p.mayEnter(l) && !(others && p.since >= othersEvery-1) {
-			p.since++
+		if s.mayEnter(l) && !(others && s.since >= othersEvery-1) {
+			s.since++
 			return l
 		}
 	}
 	if !others {
 		return allLanes
 	}
-	p.since = 0
+	s.since = 0
 	return DefaultLane
 }
 
 // mayEnter reports whether a lane has both a waiting node and a free slot.
-func (p *Slots) mayEnter(in Lane) bool {
-	rest := p.count[ProgressLane] + p.count[DefaultLane]
+func (s *Slots) mayEnter(in Lane) bool {
+	rest := s.count[ProgressLane] + s.count[DefaultLane]
 	switch {
-	case len(p.waiting[in]) == 0, len(p.taken) >= p.Workers():
+	case len(s.waiting[in]) == 0, len(s.taken) >= s.Workers():
 		return false
 	case in == TaintLane:
-		return p.count[TaintLane] < p.taints.allowed()
-	case in == DefaultLane && p.count[DefaultLane] >= p.maxOthers:
+		return s.count[TaintLane] < s.taints.allowed()
+	case in == DefaultLane && s.count[DefaultLane] >= s.maxOthers:
 		return false
-	case p.count[TaintLane] > 0:
+	case s.count[TaintLane] > 0:
 		return rest < maxDuringTaints
 	}
-	return rest < p.rest.allowed()
+	return rest < s.rest.allowed()
 }

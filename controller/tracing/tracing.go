@@ -118,7 +118,7 @@ type caseKey struct{}
 // ids derives a root span's IDs from the case's name, and gives other spans random IDs.
 type ids struct{}
 
-func (g ids) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
+func (i ids) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 	name, _ := ctx.Value(caseKey{}).(string)
 	return idsOf(name)
 }

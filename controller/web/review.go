@@ -40,23 +40,23 @@ const (
 type access struct{ verb, path, namespace string }
 
 // String describes the permission.
-func (q access) String() string {
-	if q.namespace != "" {
-		return "list pods in namespace " + q.namespace
+func (a access) String() string {
+	if a.namespace != "" {
+		return "list pods in namespace " + a.namespace
 	}
-	return q.verb + " " + q.path
+	return a.verb + " " + a.path
 }
 
-func (q access) spec(user *authenticationv1.UserInfo) authorizationv1.SubjectAccessReviewSpec {
+func (a access) spec(user *authenticationv1.UserInfo) authorizationv1.SubjectAccessReviewSpec {
 	spec := authorizationv1.SubjectAccessReviewSpec{User: user.Username, UID: user.UID, Groups: user.Groups, Extra: make(map[string]authorizationv1.ExtraValue, len(user.Extra))}
 	for k, v := range user.Extra {
 		spec.Extra[k] = authorizationv1.ExtraValue(v)
 	}
-	if q.namespace != "" {
-		spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Verb: "list", Resource: "pods", Version: "v1", Namespace: q.namespace}
+	if a.namespace != "" {
+		spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Verb: "list", Resource: "pods", Version: "v1", Namespace: a.namespace}
 		return spec
 	}
-	spec.NonResourceAttributes = &authorizationv1.NonResourceAttributes{Verb: q.verb, Path: q.path}
+	spec.NonResourceAttributes = &authorizationv1.NonResourceAttributes{Verb: a.verb, Path: a.path}
 	return spec
 }
 

@@ -36,17 +36,17 @@ type generator struct {
 	on, kubeletRunning, asleep bool
 }
 
-func (d *generator) addLine(format string, args ...any) { fmt.Fprintf(&d.text, format+"\n", args...) }
+func (g *generator) addLine(format string, args ...any) { fmt.Fprintf(&g.text, format+"\n", args...) }
 
-func (d *generator) pick(from ...string) string { return from[d.random.IntN(len(from))] }
+func (g *generator) pick(from ...string) string { return from[g.random.IntN(len(from))] }
 
 // incident adds one random event.
-func (d *generator) incident() {
-	if d.random.IntN(2) == 0 {
-		d.machine()
+func (g *generator) incident() {
+	if g.random.IntN(2) == 0 {
+		g.machine()
 		return
 	}
-	d.addLine("%s", d.pick(
+	g.addLine("%s", g.pick(
 		"bmc ok", "bmc ok", "bmc fails=TimedOut", "bmc fails=Unreachable", "bmc fails=Busy retry-after=20s", "bmc flap=true", "bmc latency=7s",
 		"bmc says=Off", "bmc conflict=the_chassis_is_On", "bmc uuid=11111111-2222-3333-4444-555555555555",
 		"poweroff ignored=true", "poweroff ignored=false", "poweroff fails=Forbidden", "poweroff takes=25s",
@@ -59,45 +59,45 @@ func (d *generator) incident() {
 }
 
 // machine adds an event of the machine or its operating system.
-func (d *generator) machine() {
+func (g *generator) machine() {
 	switch {
-	case d.asleep:
-		d.addLine("machine resume")
-		d.asleep = false
-		d.kubeletRunning = true
-	case !d.on:
-		d.addLine("machine on boot=%s", d.pick("20s", "60s", "4m"))
-		d.on = true
-		d.kubeletRunning = true
-	case !d.kubeletRunning && d.random.IntN(2) == 0:
-		d.addLine("kubelet starts")
-		d.kubeletRunning = true
+	case g.asleep:
+		g.addLine("machine resume")
+		g.asleep = false
+		g.kubeletRunning = true
+	case !g.on:
+		g.addLine("machine on boot=%s", g.pick("20s", "60s", "4m"))
+		g.on = true
+		g.kubeletRunning = true
+	case !g.kubeletRunning && g.random.IntN(2) == 0:
+		g.addLine("kubelet starts")
+		g.kubeletRunning = true
 	default:
-		switch d.random.IntN(6) {
+		switch g.random.IntN(6) {
 		case 0, 1:
-			d.addLine("machine loses-power")
-			d.on = false
+			g.addLine("machine loses-power")
+			g.on = false
 		case 2:
-			d.addLine("machine reset boot=%s", d.pick("30s", "90s"))
-			d.kubeletRunning = true
+			g.addLine("machine reset boot=%s", g.pick("30s", "90s"))
+			g.kubeletRunning = true
 		case 3:
-			d.addLine("machine cycle off=%s boot=40s\nrun 2m", d.pick("3s", "12s", "25s"))
-			d.kubeletRunning = true
+			g.addLine("machine cycle off=%s boot=40s\nrun 2m", g.pick("3s", "12s", "25s"))
+			g.kubeletRunning = true
 		case 4:
-			d.addLine("machine suspend")
-			d.asleep = true
+			g.addLine("machine suspend")
+			g.asleep = true
 		default:
-			d.addLine("kubelet stops")
-			d.kubeletRunning = false
+			g.addLine("kubelet stops")
+			g.kubeletRunning = false
 		}
 	}
 }
 
 // repairAll ends every fault, restarts the machine, and has an operator trust it again.
-func (d *generator) repairAll() {
-	d.addLine("# All faults are repaired.")
-	d.addLine("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")
-	d.addLine("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
+func (g *generator) repairAll() {
+	g.addLine("# All faults are repaired.")
+	g.addLine("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")
+	g.addLine("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
 }
 
 // Play runs the scenario that generate returns for seed. It returns the file with its transcript,

@@ -68,24 +68,24 @@ type launchTimes struct {
 
 // markStale records the launch time, and sets the power to Unknown if the response predates the
 // latest launch. Termination is final.
-func (s *launchTimes) markStale(i instance) instance {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == nil {
-		s.last = map[string]time.Time{}
+func (t *launchTimes) markStale(i instance) instance {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.last == nil {
+		t.last = map[string]time.Time{}
 	}
 	if i.state == string(types.InstanceStateNameTerminated) {
-		delete(s.last, i.id)
+		delete(t.last, i.id)
 		return i
 	}
 	if i.launched.IsZero() {
 		return i
 	}
-	if last := s.last[i.id]; i.launched.Before(last) {
+	if last := t.last[i.id]; i.launched.Before(last) {
 		i.power = fencing.Unknown
 		i.outdated = last
 		return i
 	}
-	s.last[i.id] = i.launched
+	t.last[i.id] = i.launched
 	return i
 }

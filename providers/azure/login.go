@@ -137,8 +137,8 @@ type errorRecorder struct {
 }
 
 // Do sends one request.
-func (w *errorRecorder) Do(r *http.Request) (*http.Response, error) {
-	resp, err := w.to.Do(r)
-	w.err = err
+func (e *errorRecorder) Do(r *http.Request) (*http.Response, error) {
+	resp, err := e.to.Do(r)
+	e.err = err
 	return resp, err
 }

@@ -110,10 +110,10 @@ type filteringConn struct {
 }
 
 // ReadFrom returns the next packet that is not dropped.
-func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
-	e := h.e
+func (c filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
+	e := c.e
 	for {
-		n, from, err := h.UDPConn.ReadFrom(buf)
+		n, from, err := c.UDPConn.ReadFrom(buf)
 		suite := proposedSuite(buf[:n])
 		request := fmt.Sprintf(openWithSuite, suite)
 		if suite != 0 {

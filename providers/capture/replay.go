@@ -87,26 +87,26 @@ func open(c *Capture) (endpoint, error) {
 }
 
 // Diff returns the differences between p and the correct result.
-func (r Want) Diff(p Played) (wrong []string) {
+func (w Want) Diff(p Played) (wrong []string) {
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	got := p.Reading
-	if got.Power != r.Power {
-		add("the power state is %v, expected %v", got.Power, r.Power)
+	if got.Power != w.Power {
+		add("the power state is %v, expected %v", got.Power, w.Power)
 	}
-	if p.Match != r.Identity {
-		add("the identity is %v, expected %v", p.Match, r.Identity)
+	if p.Match != w.Identity {
+		add("the identity is %v, expected %v", p.Match, w.Identity)
 	}
-	if got.Failure.Kind != r.Failure {
-		add("the failure is %v, expected %v: %s", got.Failure.Kind, r.Failure, got.Failure.Message)
+	if got.Failure.Kind != w.Failure {
+		add("the failure is %v, expected %v: %s", got.Failure.Kind, w.Failure, got.Failure.Message)
 	}
-	if (got.Hints.Conflict != "") != r.Conflict {
+	if (got.Hints.Conflict != "") != w.Conflict {
 		add("the conflict is %q", got.Hints.Conflict)
 	}
-	if !strings.Contains(got.Failure.Message+got.Hints.Conflict, r.Says) {
-		add("the message does not contain %s: %s", r.Says, got.Failure.Message+got.Hints.Conflict)
+	if !strings.Contains(got.Failure.Message+got.Hints.Conflict, w.Says) {
+		add("the message does not contain %s: %s", w.Says, got.Failure.Message+got.Hints.Conflict)
 	}
-	if r.Command != "" && (p.PowerOff != nil || !slices.Contains(p.Asked, r.Command)) {
-		add("the power-off did not send %s: %v", r.Command, p.PowerOff)
+	if w.Command != "" && (p.PowerOff != nil || !slices.Contains(p.Asked, w.Command)) {
+		add("the power-off did not send %s: %v", w.Command, p.PowerOff)
 	}
 	return wrong
 }

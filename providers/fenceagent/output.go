@@ -70,13 +70,13 @@ type limitedBuffer struct {
 }
 
 // Write never fails, so that output does not interrupt the agent.
-func (h *limitedBuffer) Write(p []byte) (int, error) {
-	if room := maxKeptOutput - h.text.Len(); room > 0 {
-		h.text.Write(p[:min(room, len(p))])
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if room := maxKeptOutput - b.text.Len(); room > 0 {
+		b.text.Write(p[:min(room, len(p))])
 	}
-	h.total += len(p)
-	if h.total > maxOutput {
-		h.full()
+	b.total += len(p)
+	if b.total > maxOutput {
+		b.full()
 	}
 	return len(p), nil
 }

@@ -20,8 +20,8 @@ type processTree struct {
 }
 
 // kill kills the whole tree. A survivor could switch a machine long after the decision has changed.
-func (f *processTree) kill(leader *os.Process) error {
-	f.killMarked()
+func (t *processTree) kill(leader *os.Process) error {
+	t.killMarked()
 	return syscall.Kill(-leader.Pid, syscall.SIGKILL)
 }
 
@@ -29,9 +29,9 @@ func (f *processTree) kill(leader *os.Process) error {
 const reapWait = 250 * time.Millisecond
 
 // reap kills the tree's leftover processes, and collects them together with any that had already ended.
-func (f *processTree) reap() {
-	f.killMarked()
-	for end := time.Now().Add(reapWait); slices.ContainsFunc(f.dead, isRunning) && time.Now().Before(end); {
+func (t *processTree) reap() {
+	t.killMarked()
+	for end := time.Now().Add(reapWait); slices.ContainsFunc(t.dead, isRunning) && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 	children.collectOrphans()
@@ -39,18 +39,18 @@ func (f *processTree) reap() {
 
 // killMarked kills the marked processes, repeatedly because they may start others. Without /proc,
 // only the process group is killed.
-func (f *processTree) killMarked() {
+func (t *processTree) killMarked() {
 	for range 10 {
 		found := false
 		files, _ := filepath.Glob("/proc/[0-9]*/environ")
 		for _, file := range files {
 			env, err := os.ReadFile(file)
-			if err != nil || !bytes.Contains(env, []byte(f.mark)) {
+			if err != nil || !bytes.Contains(env, []byte(t.mark)) {
 				continue
 			}
 			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 			if err == nil && syscall.Kill(pid, syscall.SIGKILL) == nil {
-				f.dead = append(f.dead, pid)
+				t.dead = append(t.dead, pid)
 				found = true
 			}
 		}

@@ -45,11 +45,11 @@ type location struct {
 }
 
 // String returns the provider ID.
-func (p location) String() string {
-	if p.dedicated {
-		return fmt.Sprintf("hrobot://%d", p.id)
+func (l location) String() string {
+	if l.dedicated {
+		return fmt.Sprintf("hrobot://%d", l.id)
 	}
-	return fmt.Sprintf("hcloud://%d", p.id)
+	return fmt.Sprintf("hcloud://%d", l.id)
 }
 
 // addressForm matches the provider IDs of

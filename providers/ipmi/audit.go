@@ -73,8 +73,8 @@ func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.We
 	return found, nil
 }
 
-func (l *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
-	authCapabilities, err := l.authCapabilities(ctx)
+func (sock *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
+	authCapabilities, err := sock.authCapabilities(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +82,8 @@ func (l *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
 	if !authCapabilities.v20 {
 		return found, nil
 	}
-	suites, suitesErr := l.suites(ctx) // first, because VirtualBMC ignores it after an Open Session
-	open, zeroErr := l.acceptsCipherZero(ctx)
+	suites, suitesErr := sock.suites(ctx) // first, because VirtualBMC ignores it after an Open Session
+	open, zeroErr := sock.acceptsCipherZero(ctx)
 	if open {
 		found = append(found, weakCipherZero)
 	}
@@ -94,11 +94,11 @@ func (l *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
 }
 
 // weaknesses returns the weaknesses that the capabilities reveal.
-func (d authCapabilities) weaknesses() (found []providers.Weakness) {
+func (c authCapabilities) weaknesses() (found []providers.Weakness) {
 	for _, w := range []struct {
 		is       bool
 		weakness providers.Weakness
-	}{{!d.v20, weakOldProtocol}, {d.anonymous, weakAnonymous}, {d.nullName, weakNullUser}, {d.none, weakNoAuthentication}} {
+	}{{!c.v20, weakOldProtocol}, {c.anonymous, weakAnonymous}, {c.nullName, weakNullUser}, {c.none, weakNoAuthentication}} {
 		if w.is {
 			found = append(found, w.weakness)
 		}
@@ -116,13 +116,13 @@ func suiteWeakness(listed []byte) (providers.Weakness, bool) {
 
 // authCapabilities merges the Channel Authentication Capabilities (section 22.13) of all privilege
 // levels, because each level enables its own authentication types.
-func (l *socket) authCapabilities(ctx context.Context) (all authCapabilities, err error) {
+func (sock *socket) authCapabilities(ctx context.Context) (all authCapabilities, err error) {
 	const thisChannel, extended = 0x0e, 0x80
 	for _, level := range []types.PrivilegeLevel{types.PrivilegeLevelUser, types.PrivilegeLevelOperator, types.PrivilegeLevelAdministrator} {
-		code, data, err := l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel | extended, byte(level)})
+		code, data, err := sock.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel | extended, byte(level)})
 		if err == nil && code != codeOK {
 			// A BMC older than IPMI 2.0 may reject the extended bit.
-			code, data, err = l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel, byte(level)})
+			code, data, err = sock.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel, byte(level)})
 		}
 		if err != nil {
 			return authCapabilities{}, err
@@ -141,11 +141,11 @@ func (l *socket) authCapabilities(ctx context.Context) (all authCapabilities, er
 
 // suites returns the IDs of the Channel Cipher Suites (section 22.15), which arrive 16 bytes at a
 // time.
-func (l *socket) suites(ctx context.Context) ([]byte, error) {
+func (sock *socket) suites(ctx context.Context) ([]byte, error) {
 	const thisChannel, payloadIPMI, bySuite, maxChunks, chunk = 0x0e, 0x00, 0x80, 0x40, 16
 	var records []byte
 	for i := range byte(maxChunks) {
-		code, data, err := l.sendSessionless(ctx, cmdCipherSuites, []byte{thisChannel, payloadIPMI, bySuite | i})
+		code, data, err := sock.sendSessionless(ctx, cmdCipherSuites, []byte{thisChannel, payloadIPMI, bySuite | i})
 		switch {
 		case err != nil:
 			return nil, err
@@ -166,10 +166,10 @@ func (l *socket) suites(ctx context.Context) ([]byte, error) {
 
 // acceptsCipherZero reports whether the BMC accepts a proposal for cipher suite 0. The probe only
 // reserves a session ID (section 13.18), which it immediately cancels (section 13.22).
-func (l *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
+func (sock *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	s := &session{socket: l}
+	s := &session{socket: sock}
 	s.keys.suite = suite{0, types.AuthAlg_None, types.IntegrityAlg_None, types.CryptAlg_None}
 	err := s.request(ctx)
 	switch {
@@ -184,11 +184,11 @@ func (l *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
 
 // sendSessionless sends one command outside any session. The response is unauthenticated, so it may
 // be reported but proves nothing.
-func (l *socket) sendSessionless(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
+func (sock *socket) sendSessionless(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var rqSeq uint8
-	err = l.exchange(ctx, c.name, func() ([]byte, error) {
+	err = sock.exchange(ctx, c.name, func() ([]byte, error) {
 		rqSeq++
 		return sessionlessPacket(c.request(rqSeq, data)), nil
 	}, func(pkt []byte) error {

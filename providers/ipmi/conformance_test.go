@@ -70,20 +70,20 @@ func fixtureOf(m *lab.Machine, r *relay, d providers.Driver) *fixture {
 }
 
 // injectFault injects a network fault, and reports whether the relay can simulate it.
-func (b *fixture) injectFault(c providertest.Capability) bool {
+func (f *fixture) injectFault(c providertest.Capability) bool {
 	switch c {
 	case providertest.Healthy:
-		b.relay.set(false, nil)
+		f.relay.set(false, nil)
 	case providertest.Hangs:
-		b.relay.set(true, nil)
+		f.relay.set(true, nil)
 	case providertest.HangsLater:
-		b.relay.set(false, dropSessionPackets)
+		f.relay.set(false, dropSessionPackets)
 	case providertest.Garbage:
-		b.relay.set(false, noise)
+		f.relay.set(false, noise)
 	case providertest.Truncated:
-		b.relay.set(false, truncate)
+		f.relay.set(false, truncate)
 	case providertest.Closed:
-		b.relay.close()
+		f.relay.close()
 	default:
 		return false
 	}

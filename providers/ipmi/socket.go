@@ -44,67 +44,67 @@ func dial(ctx context.Context, with hosts.DialFunc, address string) (*socket, er
 	return &socket{conn: conn, latency: &latency{}}, nil
 }
 
-func (l *socket) close() { _ = l.conn.Close() }
+func (sock *socket) close() { _ = sock.conn.Close() }
 
 // interruptRead makes a blocked read return.
-func (l *socket) interruptRead() { _ = l.conn.SetReadDeadline(time.Unix(1, 0)) }
+func (sock *socket) interruptRead() { _ = sock.conn.SetReadDeadline(time.Unix(1, 0)) }
 
 // send writes pkt once, without waiting for a response.
-func (l *socket) send(pkt []byte) { _, _ = l.conn.Write(pkt) }
+func (sock *socket) send(pkt []byte) { _, _ = sock.conn.Write(pkt) }
 
 // exchange sends the packets that next returns, retransmitting until accept returns a result or ctx
 // ends. It skips datagrams for which accept returns errUnrelated, because anyone can send those.
-func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte, error), accept func(pkt []byte) error) error {
-	return l.exchangeAfter(ctx, what, l.firstWait(), next, accept)
+func (sock *socket) exchange(ctx context.Context, what string, next func() ([]byte, error), accept func(pkt []byte) error) error {
+	return sock.exchangeAfter(ctx, what, sock.firstWait(), next, accept)
 }
 
 // firstWait returns the delay before the first retransmission.
-func (l *socket) firstWait() time.Duration {
-	return max(initialRetryWait, l.retryWait, l.latency.minResponseWait())
+func (sock *socket) firstWait() time.Duration {
+	return max(initialRetryWait, sock.retryWait, sock.latency.minResponseWait())
 }
 
 // exchangeOnce is exchange for a packet that must not be repeated.
-func (l *socket) exchangeOnce(ctx context.Context, what string, pkt []byte, accept func(pkt []byte) error) error {
+func (sock *socket) exchangeOnce(ctx context.Context, what string, pkt []byte, accept func(pkt []byte) error) error {
 	const never = 24 * time.Hour
-	return l.exchangeAfter(ctx, what, never, func() ([]byte, error) { return pkt, nil }, accept)
+	return sock.exchangeAfter(ctx, what, never, func() ([]byte, error) { return pkt, nil }, accept)
 }
 
 // exchangeAfter is exchange with the given delay before the first retransmission.
-func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.Duration, next func() ([]byte, error), accept func(pkt []byte) error) error {
+func (sock *socket) exchangeAfter(ctx context.Context, what string, firstWait time.Duration, next func() ([]byte, error), accept func(pkt []byte) error) error {
 	// Register on ctx itself: if its parent interrupted the read, ctx might not have ended yet.
-	defer context.AfterFunc(ctx, l.interruptRead)()
+	defer context.AfterFunc(ctx, sock.interruptRead)()
 	buf := make([]byte, maxDatagram)
 	var lastIgnored error
 	ignored := 0
 	begin := time.Now()
 	for wait, sent := firstWait, 1; ; wait, sent = wait*3/2, sent+1 {
 		if contextErr(ctx) != nil {
-			return l.timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
+			return sock.timeoutProblem(ctx, what, sent-1, ignored, lastIgnored)
 		}
 		pkt, err := next()
 		if err != nil {
 			return providers.Problemf(fencing.Failed, "%s: %v", what, err)
 		}
-		if _, err := l.conn.Write(pkt); err != nil {
-			return l.socketProblem(ctx, what, err)
+		if _, err := sock.conn.Write(pkt); err != nil {
+			return sock.socketProblem(ctx, what, err)
 		}
 		again := time.Now().Add(wait)
 		for time.Now().Before(again) {
-			if err := l.setDeadline(ctx, again); err != nil {
-				return l.timeoutProblem(ctx, what, sent, ignored, lastIgnored)
+			if err := sock.setDeadline(ctx, again); err != nil {
+				return sock.timeoutProblem(ctx, what, sent, ignored, lastIgnored)
 			}
-			n, err := l.conn.Read(buf)
+			n, err := sock.conn.Read(buf)
 			var timeout net.Error
 			if errors.As(err, &timeout) && timeout.Timeout() {
 				continue // possibly interrupted by the end of an earlier exchange
 			}
 			if err != nil {
-				return l.socketProblem(ctx, what, err)
+				return sock.socketProblem(ctx, what, err)
 			}
 			err = accept(buf[:n])
 			if !errors.Is(err, errUnrelated) {
-				l.retryWait = max(l.retryWait, time.Since(begin)*5/4)
-				l.latency.record(time.Since(begin))
+				sock.retryWait = max(sock.retryWait, time.Since(begin)*5/4)
+				sock.latency.record(time.Since(begin))
 				return err
 			}
 			if !errors.Is(err, errLate) {
@@ -117,11 +117,11 @@ func (l *socket) exchangeAfter(ctx context.Context, what string, firstWait time.
 
 // setDeadline sets the read deadline. It checks ctx afterwards, because it may have overwritten the
 // deadline that interruptRead set.
-func (l *socket) setDeadline(ctx context.Context, t time.Time) error {
+func (sock *socket) setDeadline(ctx context.Context, t time.Time) error {
 	if d, ok := ctx.Deadline(); ok && d.Before(t) {
 		t = d
 	}
-	if err := l.conn.SetReadDeadline(t); err != nil {
+	if err := sock.conn.SetReadDeadline(t); err != nil {
 		return err
 	}
 	return contextErr(ctx)
@@ -137,10 +137,10 @@ func contextErr(ctx context.Context) error {
 }
 
 // socketProblem classifies a socket error.
-func (l *socket) socketProblem(ctx context.Context, what string, err error) error {
+func (sock *socket) socketProblem(ctx context.Context, what string, err error) error {
 	switch {
 	case contextErr(ctx) != nil:
-		return l.timeoutProblem(ctx, what, 1, 0, nil)
+		return sock.timeoutProblem(ctx, what, 1, 0, nil)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return providers.Problemf(fencing.Unreachable, "%s: nothing is listening on the BMC's port; check the address and port, and that IPMI over LAN is enabled: %v", what, err).CausedBy(err)
 	}
@@ -152,9 +152,9 @@ func (l *socket) socketProblem(ctx context.Context, what string, err error) erro
 }
 
 // timeoutProblem describes a request that got no valid response in time.
-func (l *socket) timeoutProblem(ctx context.Context, what string, sent, ignored int, lastIgnored error) error {
+func (sock *socket) timeoutProblem(ctx context.Context, what string, sent, ignored int, lastIgnored error) error {
 	advice := "check that the BMC has power and a network connection, and that IPMI over LAN is enabled"
-	if l.loggedIn {
+	if sock.loggedIn {
 		advice = "the login succeeded, so check the network, and restart the BMC if this persists"
 	}
 	p := providers.Problemf(fencing.TimedOut, "%s: no response in time after %d attempts; %s", what, sent, advice)

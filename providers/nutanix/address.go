@@ -54,32 +54,32 @@ func parseSystem(system string) (selector, error) {
 
 // filter returns the OData filter for the machine. Some guests see their UUID with the first three
 // fields byte-swapped.
-func (w selector) filter() string {
-	if w.name != "" {
-		return "name eq '" + strings.ReplaceAll(w.name, "'", "''") + "'"
+func (s selector) filter() string {
+	if s.name != "" {
+		return "name eq '" + strings.ReplaceAll(s.name, "'", "''") + "'"
 	}
-	swapped := w.id
+	swapped := s.id
 	slices.Reverse(swapped[0:4])
 	slices.Reverse(swapped[4:6])
 	slices.Reverse(swapped[6:8])
-	return fmt.Sprintf("extId eq '%s' or extId eq '%s'", w.id, swapped)
+	return fmt.Sprintf("extId eq '%s' or extId eq '%s'", s.id, swapped)
 }
 
 // matches returns the selected machines. It does not rely on the server's filtering.
-func (w selector) matches(all []vm) []vm {
+func (s selector) matches(all []vm) []vm {
 	return slices.DeleteFunc(slices.Clone(all), func(v vm) bool {
-		if w.name != "" {
-			return v.Name != w.name
+		if s.name != "" {
+			return v.Name != s.name
 		}
-		return !fencing.SameUUID(v.ID, w.id.String())
+		return !fencing.SameUUID(v.ID, s.id.String())
 	})
 }
 
-func (w selector) String() string {
-	if w.name != "" {
-		return fmt.Sprintf("the name %q", w.name)
+func (s selector) String() string {
+	if s.name != "" {
+		return fmt.Sprintf("the name %q", s.name)
 	}
-	return "the UUID " + w.id.String()
+	return "the UUID " + s.id.String()
 }
 
 // locate validates the machine's address, selector and credentials.

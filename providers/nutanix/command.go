@@ -61,8 +61,8 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 
 // send sends a command. The API requires the machine's ETag, which lists omit, and a request ID for
 // deduplication.
-func (t *client) send(ctx context.Context, v vm, action string) error {
-	now, err := t.vm(ctx, vmsPath, v.ID)
+func (api *client) send(ctx context.Context, v vm, action string) error {
+	now, err := api.vm(ctx, vmsPath, v.ID)
 	switch {
 	case err != nil:
 		p := providers.ProblemOf(err)
@@ -72,18 +72,18 @@ func (t *client) send(ctx context.Context, v vm, action string) error {
 		return providers.Refusedf(fencing.Malformed, "nothing was sent: Prism Central returned no ETag for %s; check whether a proxy is in between", v.Name)
 	}
 	path := vmsPath + "/" + url.PathEscape(v.ID) + "/$actions/" + action
-	begun, err := call[reference](ctx, t, action, http.MethodPost, path, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
+	begun, err := call[reference](ctx, api, action, http.MethodPost, path, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
 	switch {
 	case err != nil:
 		return err
 	case begun.Data.ID == "":
 		return malformed(action)
 	}
-	return t.watch(ctx, begun.Data)
+	return api.watch(ctx, begun.Data)
 }
 
 // watch briefly polls the task, because only the task reports that the cluster rejected a command.
-func (t *client) watch(ctx context.Context, begun reference) error {
+func (api *client) watch(ctx context.Context, begun reference) error {
 	ctx, cancel := context.WithTimeout(ctx, taskWatchTimeout)
 	defer cancel()
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
@@ -92,7 +92,7 @@ func (t *client) watch(ctx context.Context, begun reference) error {
 			return nil // accepted; readings show the result
 		case <-time.After(wait):
 		}
-		a, err := get[task](ctx, t, "read the task", tasksPath+"/"+url.PathEscape(begun.ID))
+		a, err := get[task](ctx, api, "read the task", tasksPath+"/"+url.PathEscape(begun.ID))
 		if err != nil {
 			return nil //nolint:nilerr // accepted; readings show the result
 		}
@@ -100,7 +100,7 @@ func (t *client) watch(ctx context.Context, begun reference) error {
 		case "SUCCEEDED":
 			return nil
 		case "FAILED", "CANCELED":
-			return providers.Problemf(fencing.Failed, "the task is %s: %s", a.Data.Status, providers.Sanitize(t.redact(cmp.Or(a.Data.Errors.String(), a.Data.Legacy))))
+			return providers.Problemf(fencing.Failed, "the task is %s: %s", a.Data.Status, providers.Sanitize(api.redact(cmp.Or(a.Data.Errors.String(), a.Data.Legacy))))
 		}
 	}
 }

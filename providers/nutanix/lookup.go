@@ -19,9 +19,9 @@ var activeTasks = []string{
 
 // lookup finds the machines and their clusters. It verifies those that are OFF, or all if survey is
 // set.
-func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[selector]vmStatus, error) {
-	t.askedAt = time.Time{}
-	vms, err := t.find(ctx, all)
+func (api *client) lookup(ctx context.Context, all []selector, survey bool) (map[selector]vmStatus, error) {
+	api.askedAt = time.Time{}
+	vms, err := api.find(ctx, all)
 	if err != nil {
 		return nil, err
 	}
@@ -34,19 +34,19 @@ func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[s
 			toVerify = append(toVerify, s)
 		}
 	}
-	if err := t.verifyOff(ctx, toVerify); err != nil {
+	if err := api.verifyOff(ctx, toVerify); err != nil {
 		for _, s := range toVerify {
 			s.err = err
 		}
 	}
-	clusters := t.clusters(ctx, statuses)
+	clusters := api.clusters(ctx, statuses)
 	found := map[selector]vmStatus{}
 	for i, s := range statuses {
 		s.clusters = clusters
 		s.err = cmp.Or(s.err, s.throttled())
-		s.askedAt = t.askedAt
-		s.answeredAt = t.now()
-		s.trustedUntil = t.trustedUntil
+		s.askedAt = api.askedAt
+		s.answeredAt = api.now()
+		s.trustedUntil = api.trustedUntil
 		found[all[i]] = s
 	}
 	return found, nil
@@ -65,16 +65,16 @@ func (s vmStatus) throttled() error {
 
 // find reads a few machines by UUID, which has a higher rate limit than a list. A list finds all others, and those
 // whose guest reports a byte-swapped UUID.
-func (t *client) find(ctx context.Context, all []selector) ([]vm, error) {
+func (api *client) find(ctx context.Context, all []selector) ([]vm, error) {
 	if len(all) > maxSingleGets || slices.ContainsFunc(all, func(w selector) bool { return w.name != "" }) {
-		return t.vms(ctx, all)
+		return api.vms(ctx, all)
 	}
 	var found []vm
 	for _, w := range all {
-		e, err := t.vm(ctx, vmsPath, w.id.String())
+		e, err := api.vm(ctx, vmsPath, w.id.String())
 		switch kind := providers.KindOf(err); {
 		case kind == fencing.NotFound, kind == fencing.Forbidden && len(all) > 1: // one hidden machine must not fail the others
-			return t.vms(ctx, all)
+			return api.vms(ctx, all)
 		case err != nil:
 			return nil, err
 		}
@@ -84,9 +84,9 @@ func (t *client) find(ctx context.Context, all []selector) ([]vm, error) {
 }
 
 // vm reads one machine below path, which selects the API version.
-func (t *client) vm(ctx context.Context, path, id string) (envelope[vm], error) {
+func (api *client) vm(ctx context.Context, path, id string) (envelope[vm], error) {
 	const op = "read the virtual machine"
-	e, err := get[vm](ctx, t, op, path+"/"+url.PathEscape(id))
+	e, err := get[vm](ctx, api, op, path+"/"+url.PathEscape(id))
 	if err == nil && !strings.EqualFold(e.Data.ID, id) {
 		err = malformed(op)
 	}
@@ -95,11 +95,11 @@ func (t *client) vm(ctx context.Context, path, id string) (envelope[vm], error) 
 
 // identify returns the machine's identity. If neither of its UUIDs is the Node's provider ID, it looks for the custom
 // attribute that preserves the provider ID across a failover. Without that attribute, the identity is a mismatch.
-func (t *client) identify(ctx context.Context, v vm, expected fencing.Expectation) (fencing.Identity, error) {
+func (api *client) identify(ctx context.Context, v vm, expected fencing.Expectation) (fencing.Identity, error) {
 	if !v.needsAttributes(expected) {
 		return v.identity(expected), nil
 	}
-	e, err := t.vm(ctx, vmsPathWithAttributes, v.ID)
+	e, err := api.vm(ctx, vmsPathWithAttributes, v.ID)
 	if err == nil {
 		v.Attributes = e.Data.Attributes
 	} else if p := providers.ProblemOf(err); !rejectsVersion(p) {
@@ -112,21 +112,21 @@ func (t *client) identify(ctx context.Context, v vm, expected fencing.Expectatio
 // the pause after it say nothing about that.
 func rejectsVersion(p *providers.Problem) bool { return p.Refused && !p.Throttled && p.RetryAfter == 0 }
 
-func (t *client) vms(ctx context.Context, all []selector) ([]vm, error) {
+func (api *client) vms(ctx context.Context, all []selector) ([]vm, error) {
 	var filters []string
 	for _, w := range all {
 		filters = append(filters, w.filter())
 	}
-	return list[vm](ctx, t, "list virtual machines", vmsPath, filters...)
+	return list[vm](ctx, api, "list virtual machines", vmsPath, filters...)
 }
 
 // verifyOff lists the active tasks and then the machines again, because a task that has just
 // finished may have started one. It lists them by name, which also finds their copies.
-func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
+func (api *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 	if len(all) == 0 {
 		return nil
 	}
-	tasks, err := list[task](ctx, t, "list tasks", tasksPath, activeTasks...)
+	tasks, err := list[task](ctx, api, "list tasks", tasksPath, activeTasks...)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 	for _, s := range all {
 		names = append(names, selector{name: s.Name})
 	}
-	vms, err := t.vms(ctx, names)
+	vms, err := api.vms(ctx, names)
 	if err != nil {
 		return err
 	}
@@ -154,26 +154,26 @@ func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 
 // clusters reads the cluster of each machine and of its copies. One unreadable cluster does not
 // affect the others.
-func (t *client) clusters(ctx context.Context, all []vmStatus) map[string]cluster {
+func (api *client) clusters(ctx context.Context, all []vmStatus) map[string]cluster {
 	found := map[string]cluster{}
 	for _, s := range all {
 		for _, v := range append([]vm{s.vm}, s.namesakes...) {
 			_, asked := found[v.Cluster.ID]
 			if !asked && s.err == nil {
-				found[v.Cluster.ID] = t.cluster(ctx, v.Cluster.ID)
+				found[v.Cluster.ID] = api.cluster(ctx, v.Cluster.ID)
 			}
 		}
 	}
 	return found
 }
 
-func (t *client) cluster(ctx context.Context, id string) cluster {
+func (api *client) cluster(ctx context.Context, id string) cluster {
 	const op = "read the machine's cluster"
 	if id == "" {
 		return cluster{err: malformed(op)}
 	}
 	path := clustersPath + "/" + url.PathEscape(id)
-	a, err := get[cluster](ctx, t, op, path)
+	a, err := get[cluster](ctx, api, op, path)
 	c := a.Data
 	switch {
 	case err != nil:
@@ -181,7 +181,7 @@ func (t *client) cluster(ctx context.Context, id string) cluster {
 	case c.ID != id:
 		c.err = malformed(op)
 	case c.Config.Available:
-		c.hosts, c.err = list[host](ctx, t, "list hosts", path+"/hosts")
+		c.hosts, c.err = list[host](ctx, api, "list hosts", path+"/hosts")
 	}
 	return c
 }

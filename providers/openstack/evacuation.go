@@ -39,19 +39,19 @@ type lastHealthy struct {
 	at map[string]time.Time
 }
 
-func (w *lastHealthy) note(id string, at time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.at == nil {
-		w.at = map[string]time.Time{}
+func (h *lastHealthy) note(id string, at time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.at == nil {
+		h.at = map[string]time.Time{}
 	}
-	w.at[id] = at
+	h.at[id] = at
 }
 
-func (w *lastHealthy) last(id string) time.Time {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.at[id]
+func (h *lastHealthy) last(id string) time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.at[id]
 }
 
 // recentEvacuation finds an evacuation from which the Node is not known to have recovered.

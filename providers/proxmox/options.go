@@ -65,12 +65,12 @@ func parseSystem(system, nodeUUID string) (selector, error) {
 	return selector{}, errors.New("`system` must be the VM ID, name or UUID of a virtual machine")
 }
 
-func (w selector) String() string {
+func (s selector) String() string {
 	switch {
-	case w.vmid != 0:
-		return fmt.Sprintf("the VM ID %d", w.vmid)
-	case w.name != "":
-		return fmt.Sprintf("the name %q", w.name)
+	case s.vmid != 0:
+		return fmt.Sprintf("the VM ID %d", s.vmid)
+	case s.name != "":
+		return fmt.Sprintf("the name %q", s.name)
 	}
-	return "the UUID " + w.uuid
+	return "the UUID " + s.uuid
 }

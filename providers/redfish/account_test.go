@@ -11,13 +11,13 @@ import (
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-func (s *fixture) survey(powerOff bool) (fencing.Reading, fencing.Access) {
-	s.T.Helper()
-	ctx, cancel := context.WithTimeout(s.T.Context(), s.Timeout)
+func (f *fixture) survey(powerOff bool) (fencing.Reading, fencing.Access) {
+	f.T.Helper()
+	ctx, cancel := context.WithTimeout(f.T.Context(), f.Timeout)
 	defer cancel()
-	r, a := providers.Survey(ctx, s.Driver, s.Target, powerOff)
+	r, a := providers.Survey(ctx, f.Driver, f.Target, powerOff)
 	if r.Failed() || r.Power != fencing.On {
-		s.T.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
+		f.T.Errorf("got %v, failure %v (%s); want On", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
 	return r, a
 }

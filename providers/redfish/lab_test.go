@@ -34,24 +34,24 @@ func newFixture(t testing.TB, options string, ids ...fencing.Identity) *fixture 
 }
 
 // logIns counts the attempts to open a session.
-func (s *fixture) logIns() int {
-	return labfixture.Count(s.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
+func (f *fixture) logIns() int {
+	return labfixture.Count(f.BMC, func(r rf.Request) bool { return r.Method == http.MethodPost && strings.HasSuffix(r.Path, "/Sessions") })
 }
 
 // close closes the driver and checks that no session is left open.
-func (s *fixture) close() {
-	s.T.Helper()
-	if err := s.Driver.(io.Closer).Close(); err != nil {
-		s.T.Errorf("Close: %v", err)
+func (f *fixture) close() {
+	f.T.Helper()
+	if err := f.Driver.(io.Closer).Close(); err != nil {
+		f.T.Errorf("Close: %v", err)
 	}
-	s.noSessions()
+	f.noSessions()
 }
 
 // noSessions checks that all sessions are closed within a few seconds.
-func (s *fixture) noSessions() {
-	s.T.Helper()
-	if !eventually(func() bool { return s.OpenSessions() == 0 }) {
-		s.T.Errorf("%d sessions are left open", s.OpenSessions())
+func (f *fixture) noSessions() {
+	f.T.Helper()
+	if !eventually(func() bool { return f.OpenSessions() == 0 }) {
+		f.T.Errorf("%d sessions are left open", f.OpenSessions())
 	}
 }
 

@@ -35,26 +35,26 @@ func newReadQueue() *readQueue {
 func overdueAfter(slowest time.Duration) time.Duration { return max(time.Second, slowest*3/2) }
 
 // take waits for a turn. The reading must pass each response time to progress, and call done at its end.
-func (t *readQueue) take(ctx context.Context) (progress func(time.Duration), done func(), err error) {
+func (q *readQueue) take(ctx context.Context) (progress func(time.Duration), done func(), err error) {
 	for {
 		var overtaking chan struct{}
-		wait := t.untilOverdue()
+		wait := q.untilOverdue()
 		if wait <= 0 {
 			wait = time.Second
-			if len(t.regular) > 0 {
-				overtaking = t.overtaking
+			if len(q.regular) > 0 {
+				overtaking = q.overtaking
 			}
 		}
-		queued := len(t.regular) > 0 && overtaking == nil
+		queued := len(q.regular) > 0 && overtaking == nil
 		select {
-		case t.regular <- struct{}{}:
-			t.progress(0)
+		case q.regular <- struct{}{}:
+			q.progress(0)
 			if queued {
 				time.Sleep(handoverPause)
 			}
-			return t.progress, func() { t.progress(0); <-t.regular }, nil
+			return q.progress, func() { q.progress(0); <-q.regular }, nil
 		case overtaking <- struct{}{}:
-			return nil, func() { <-t.overtaking }, nil
+			return nil, func() { <-q.overtaking }, nil
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return nil, nil, providers.Refusedf(fencing.TimedOut, "nothing was sent: timed out waiting for an earlier request to the same endpoint")
@@ -63,18 +63,18 @@ func (t *readQueue) take(ctx context.Context) (progress func(time.Duration), don
 }
 
 // progress records that the regular reading has advanced. took is the time of a response, or 0.
-func (t *readQueue) progress(took time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.sentAt = time.Now()
+func (q *readQueue) progress(took time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.sentAt = time.Now()
 	if took > 0 {
-		copy(t.recent[1:], t.recent[:])
-		t.recent[0] = took
+		copy(q.recent[1:], q.recent[:])
+		q.recent[0] = took
 	}
 }
 
-func (t *readQueue) untilOverdue() time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return time.Until(t.sentAt.Add(overdueAfter(slices.Max(t.recent[:]))))
+func (q *readQueue) untilOverdue() time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return time.Until(q.sentAt.Add(overdueAfter(slices.Max(q.recent[:]))))
 }

@@ -19,8 +19,8 @@ import (
 )
 
 // since returns the requests after the first n, each as its method and last path segment.
-func (s *fixture) since(n int) (got []string) {
-	for _, r := range s.Requests()[n:] {
+func (f *fixture) since(n int) (got []string) {
+	for _, r := range f.Requests()[n:] {
 		got = append(got, r.Method+" "+r.Path[strings.LastIndexByte(r.Path, '/')+1:])
 	}
 	return got
@@ -256,9 +256,9 @@ func TestFaultsInAKeptSession(t *testing.T) {
 }
 
 // logOuts counts the sessions that the driver tried to close, regardless of the response.
-func (s *fixture) logOuts() int {
+func (f *fixture) logOuts() int {
 	left := map[string]bool{}
-	for _, r := range s.Requests() {
+	for _, r := range f.Requests() {
 		if r.Method == http.MethodDelete {
 			left[r.Path] = true
 		}

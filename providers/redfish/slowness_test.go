@@ -45,8 +45,8 @@ func inVirtualTime(t *testing.T, options string, test func(*testing.T, *virtualF
 	})
 }
 
-func (s *virtualFixture) newVirtualDriver(options string) providers.Driver {
-	return newFrom(s.T, providers.Settings{Name: "rack-1", Options: []byte(options), TLS: providers.TLS{CA: s.CAPEM()}, Now: time.Now, Dial: s.network.Dial})
+func (f *virtualFixture) newVirtualDriver(options string) providers.Driver {
+	return newFrom(f.T, providers.Settings{Name: "rack-1", Options: []byte(options), TLS: providers.TLS{CA: f.CAPEM()}, Now: time.Now, Dial: f.network.Dial})
 }
 
 func TestSlowCrossCheckContradictsAFalseOff(t *testing.T) {

@@ -57,17 +57,17 @@ func newStaticDriver(t *testing.T, keep string, now func() time.Time) providers.
 	})
 }
 
-func (h *staticBMC) serve(w http.ResponseWriter, r *http.Request) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (b *staticBMC) serve(w http.ResponseWriter, r *http.Request) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if r.Method == http.MethodPost {
 		body, _ := io.ReadAll(r.Body)
-		h.actions = append(h.actions, r.URL.Path+" "+r.Header.Get("If-Match")+" "+string(body))
-		w.WriteHeader(h.action(r))
+		b.actions = append(b.actions, r.URL.Path+" "+r.Header.Get("If-Match")+" "+string(body))
+		w.WriteHeader(b.action(r))
 		return
 	}
-	h.gets = append(h.gets, r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:])
-	page, ok := h.pages[r.URL.Path]
+	b.gets = append(b.gets, r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:])
+	page, ok := b.pages[r.URL.Path]
 	if !ok {
 		w.WriteHeader(http.StatusNotFound)
 		return

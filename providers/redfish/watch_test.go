@@ -11,9 +11,9 @@ import (
 )
 
 // watch takes a reading for the power watch, 5 seconds after the last.
-func (s *virtualFixture) watch() fencing.Reading {
+func (f *virtualFixture) watch() fencing.Reading {
 	time.Sleep(5 * time.Second)
-	return s.Driver.Read(priority.With(s.T.Context(), priority.Watch), s.Target)
+	return f.Driver.Read(priority.With(f.T.Context(), priority.Watch), f.Target)
 }
 
 func TestWatchSkipsCrossChecksOnlyForAnOn(t *testing.T) {

@@ -97,9 +97,9 @@ type soapTransport struct {
 type repeatable struct{}
 
 // RoundTrip sends one request and bounds the response.
-func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body == nil {
-		return w.transport.RoundTrip(r)
+		return t.transport.RoundTrip(r)
 	}
 	body, err := io.ReadAll(r.Body)
 	_ = r.Body.Close()
@@ -115,18 +115,18 @@ func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		// http.Transport).
 		r.Header["Idempotency-Key"] = nil
 	}
-	resp, err := w.transport.RoundTrip(r)
+	resp, err := t.transport.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
-	w.tls.Store(resp.TLS)
+	t.tls.Store(resp.TLS)
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusInternalServerError { // SOAP uses only these two
 		_ = resp.Body.Close()
-		return nil, &statusError{resp.StatusCode, resp.Header.Get("Location"), providers.RetryAfter(resp.Header, w.now())}
+		return nil, &statusError{resp.StatusCode, resp.Header.Get("Location"), providers.RetryAfter(resp.Header, t.now())}
 	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)
 	return resp, nil
 }
 
 // CloseIdleConnections is called through http.Client.
-func (w *soapTransport) CloseIdleConnections() { w.transport.CloseIdleConnections() }
+func (t *soapTransport) CloseIdleConnections() { t.transport.CloseIdleConnections() }

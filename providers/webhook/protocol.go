@@ -101,15 +101,15 @@ var states = map[string]fencing.PowerState{
 	"On": fencing.On, "Off": fencing.Off, "PoweringOn": fencing.PoweringOn, "PoweringOff": fencing.PoweringOff, "Suspended": fencing.Suspended,
 }
 
-func (a responseBody) state() (fencing.PowerState, error) {
-	power, ok := states[a.Power]
+func (b responseBody) state() (fencing.PowerState, error) {
+	power, ok := states[b.Power]
 	switch {
-	case !a.hasAge():
+	case !b.hasAge():
 		return fencing.Unknown, malformed("the response has no valid ageSeconds: set it to 0 if the machine was just queried")
-	case a.Power == "Unknown":
+	case b.Power == "Unknown":
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "the endpoint reports the state as Unknown")
 	case !ok:
-		return fencing.Unknown, malformed("the response has the state %q, which is not one of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.Sanitize(a.Power))
+		return fencing.Unknown, malformed("the response has the state %q, which is not one of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.Sanitize(b.Power))
 	}
 	return power, nil
 }
@@ -117,29 +117,29 @@ func (a responseBody) state() (fencing.PowerState, error) {
 // maxAge bounds ageSeconds. A proof needs far fresher states.
 const maxAge = 24 * time.Hour
 
-func (a responseBody) hasAge() bool {
-	return a.AgeSeconds != nil && *a.AgeSeconds >= 0 && *a.AgeSeconds <= maxAge.Seconds()
+func (b responseBody) hasAge() bool {
+	return b.AgeSeconds != nil && *b.AgeSeconds >= 0 && *b.AgeSeconds <= maxAge.Seconds()
 }
 
-func (a responseBody) age() time.Duration {
-	if !a.hasAge() {
+func (b responseBody) age() time.Duration {
+	if !b.hasAge() {
 		return 0 // state rejects it
 	}
-	return time.Duration(*a.AgeSeconds * float64(time.Second))
+	return time.Duration(*b.AgeSeconds * float64(time.Second))
 }
 
-func (a responseBody) identity() fencing.Identity {
-	if a.Identity == nil {
+func (b responseBody) identity() fencing.Identity {
+	if b.Identity == nil {
 		return fencing.Identity{}
 	}
-	return fencing.Identity{UUID: providers.Sanitize(a.Identity.UUID), Serial: providers.Sanitize(a.Identity.Serial), InstanceID: providers.Sanitize(a.Identity.InstanceID)}
+	return fencing.Identity{UUID: providers.Sanitize(b.Identity.UUID), Serial: providers.Sanitize(b.Identity.Serial), InstanceID: providers.Sanitize(b.Identity.InstanceID)}
 }
 
-func (a responseBody) permission() (fencing.Permission, string) {
+func (b responseBody) permission() (fencing.Permission, string) {
 	switch {
-	case a.MayPowerOff == nil:
+	case b.MayPowerOff == nil:
 		return fencing.PermissionUnknown, ""
-	case *a.MayPowerOff:
+	case *b.MayPowerOff:
 		return fencing.Permitted, "the endpoint lets this key power the machine off"
 	}
 	return fencing.Denied, "the endpoint does not let this key power the machine off"

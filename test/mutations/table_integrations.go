@@ -20,7 +20,7 @@ var ofIntegrations = []mutation{
 	{"S2", "a lost Redfish session makes every node at that address reread the uptime", []edit{{"providers/redfish/session.go", "d.suspectRestart(c.base)", "_ = c.base"}}},
 	{"S2", "a cross-check is repeated if a neighbour ends its Redfish session", []edit{{"providers/redfish/call.go", "case d.endedByAnother(n.session, c):", "case false:"}}},
 	{"S2", "a chassis that reports On is excused only after the uptime check", []edit{{"providers/redfish/crosscheck.go", "err == nil && r.Hints.ChassisOn", "r.Hints.ChassisOn"}}},
-	{"S2", "a driver remembers a chassis that contradicted an Off", []edit{{"providers/internal/crosscheck/chassis.go", "m.open[key] = against[0]", ""}}},
+	{"S2", "a driver remembers a chassis that contradicted an Off", []edit{{"providers/internal/crosscheck/chassis.go", "cs.open[key] = against[0]", ""}}},
 	{"S2", "bmclib's power state must agree with the strict parser", []edit{{"providers/bmc/session.go", "case system.Power != a.power:", "case false:"}}},
 	{"S2", "a request is retried only after a rate limit", []edit{{throttleFile, "if !p.Throttled {", "if p.Kind != fencing.Busy {"}}},
 	{"S5", "a power command is repeated only if it was certainly not executed", []edit{{throttleFile, "!p.Throttled || !p.Refused ||", "!p.Throttled ||"}}},

@@ -57,35 +57,35 @@ type deletion struct {
 
 // halfDone reports whether the pod is between the two writes of a forced deletion. The first sets its grace period to 0, and the
 // second removes it. So does any other write, such as the status patch that precedes Kubernetes' deletion by name.
-func (x *deletion) halfDone() bool { return withoutGrace(x.pod) && len(x.pod.Finalizers) == 0 }
+func (d *deletion) halfDone() bool { return withoutGrace(d.pod) && len(d.pod.Finalizers) == 0 }
 
 // needsPatch reports whether to finish the deletion with a status patch. The webhooks have admitted the deletion already, and one that
 // fails open would need its whole timeout again. A Failed pod may be the garbage collector's, whose second write does not check the UID.
-func (x *deletion) needsPatch() bool {
-	return x.halfDone() && !x.patched && x.pod.Status.Phase != corev1.PodFailed
+func (d *deletion) needsPatch() bool {
+	return d.halfDone() && !d.patched && d.pod.Status.Phase != corev1.PodFailed
 }
 
 func withoutGrace(p *corev1.Pod) bool {
 	return p.DeletionGracePeriodSeconds != nil && *p.DeletionGracePeriodSeconds == 0
 }
 
-func (x *deletion) unfinished() bool { return !x.gone && !x.accepted }
+func (d *deletion) unfinished() bool { return !d.gone && !d.accepted }
 
 // open reports whether another request may be sent.
-func (x *deletion) open() bool { return x.unfinished() && !x.refused && !x.leftAlone }
+func (d *deletion) open() bool { return d.unfinished() && !d.refused && !d.leftAlone }
 
 // active reports whether a request is under way, or may follow.
-func (x *deletion) active() bool { return x.open() || len(x.requests) > 0 }
+func (d *deletion) active() bool { return d.open() || len(d.requests) > 0 }
 
 // pending reports whether the deletion is unsent, unanswered or half done.
-func (x *deletion) pending() bool {
+func (d *deletion) pending() bool {
 	switch {
-	case !x.unfinished(), x.refused, x.latecomer:
+	case !d.unfinished(), d.refused, d.latecomer:
 		return false
-	case len(x.requests) > 0, x.halfDone():
+	case len(d.requests) > 0, d.halfDone():
 		return true
 	}
-	return !x.leftAlone && !x.rejected
+	return !d.leftAlone && !d.rejected
 }
 
 func (p *progress) any(is func(*deletion) bool) bool { return slices.ContainsFunc(p.deletions, is) }

@@ -69,10 +69,10 @@ func (f *Failures) NoteWatches(down map[string]error, now time.Time) {
 }
 
 // lasted returns how long the task has failed, on the scale of reportAfter.
-func (x failure) lasted() time.Duration {
-	lasted := x.last.Sub(x.first) - (flappingAfter - reportAfter)
-	if !x.unbroken.IsZero() {
-		lasted = max(lasted, x.last.Sub(x.unbroken))
+func (f failure) lasted() time.Duration {
+	lasted := f.last.Sub(f.first) - (flappingAfter - reportAfter)
+	if !f.unbroken.IsZero() {
+		lasted = max(lasted, f.last.Sub(f.unbroken))
 	}
 	return lasted
 }

@@ -107,6 +107,6 @@ type publishingLeases struct {
 }
 
 // Update acquires, renews or releases the Lease.
-func (c publishingLeases) Update(ctx context.Context, l *coordinationv1.Lease, opts metav1.UpdateOptions) (*coordinationv1.Lease, error) {
-	return c.LeaseInterface.Update(ctx, c.publisher.annotate(l), opts)
+func (p publishingLeases) Update(ctx context.Context, l *coordinationv1.Lease, opts metav1.UpdateOptions) (*coordinationv1.Lease, error) {
+	return p.LeaseInterface.Update(ctx, p.publisher.annotate(l), opts)
 }

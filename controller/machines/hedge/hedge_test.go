@@ -66,15 +66,15 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func (s response) read(ctx context.Context, p fencing.Policy) fencing.Reading {
+func (resp response) read(ctx context.Context, p fencing.Policy) fencing.Reading {
 	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 	defer cancel()
 	r := fencing.Reading{AskedAt: time.Now()}
 	select {
 	case <-ctx.Done():
 		r.Failure.Kind = fencing.TimedOut
-	case <-time.After(time.Duration(s.seconds) * time.Second):
-		r.Power, r.Failure.Kind = s.power, s.failure
+	case <-time.After(time.Duration(resp.seconds) * time.Second):
+		r.Power, r.Failure.Kind = resp.power, resp.failure
 	}
 	r.AnsweredAt = time.Now()
 	return r

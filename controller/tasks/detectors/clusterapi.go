@@ -90,27 +90,27 @@ type machineRequest struct {
 }
 
 // pollManagement reads and updates the management cluster's requests until ctx ends.
-func (b *Tracker) pollManagement(ctx context.Context) {
+func (t *Tracker) pollManagement(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	var warned time.Time
 	for round := 0; ; round++ {
-		all, err := b.readManagement(ctx)
-		b.mu.Lock()
-		before := b.machineRequests
-		b.machineRequests = all
-		b.mu.Unlock()
+		all, err := t.readManagement(ctx)
+		t.mu.Lock()
+		before := t.machineRequests
+		t.machineRequests = all
+		t.mu.Unlock()
 		for _, some := range [][]machineRequest{before, all} {
 			for _, a := range some {
-				if b.mismatch(a) == "" {
-					b.Wake(a.machine.node)
+				if t.mismatch(a) == "" {
+					t.Wake(a.machine.node)
 				}
 			}
 		}
-		err = errors.Join(err, b.updateManagement(ctx, all, round%int(messageEvery/pollEvery) == 0))
-		if err != nil && ctx.Err() == nil && b.Clock.Now().Sub(warned) >= warnEvery {
-			warned = b.Clock.Now()
-			b.RetryLog.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
+		err = errors.Join(err, t.updateManagement(ctx, all, round%int(messageEvery/pollEvery) == 0))
+		if err != nil && ctx.Err() == nil && t.Clock.Now().Sub(warned) >= warnEvery {
+			warned = t.Clock.Now()
+			t.RetryLog.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -121,18 +121,18 @@ func (b *Tracker) pollManagement(ctx context.Context) {
 }
 
 // readManagement returns the requests that it could read, and the first error. It needs no lock,
-// because its only caller is the only writer of b.machineRequests.
-func (b *Tracker) readManagement(ctx context.Context) (all []machineRequest, failed error) {
+// because its only caller is the only writer of t.machineRequests.
+func (t *Tracker) readManagement(ctx context.Context) (all []machineRequest, failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
-	m := b.Management
+	m := t.Management
 	list, err := m.remediations().List(ctx, metav1.ListOptions{LabelSelector: clusterLabel + "=" + m.Cluster, Limit: maxRequests})
 	if err != nil {
-		return b.machineRequests, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // They expire after validFor.
+		return t.machineRequests, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // They expire after validFor.
 	}
-	now := b.Clock.Now()
+	now := t.Clock.Now()
 	known := map[string]machineRequest{}
-	for _, a := range b.machineRequests {
+	for _, a := range t.machineRequests {
 		known[string(a.GetUID())] = a
 	}
 	for i := range list.Items[:min(len(list.Items), maxRequests)] {
@@ -143,7 +143,7 @@ func (b *Tracker) readManagement(ctx context.Context) (all []machineRequest, fai
 		}
 		was := known[string(r.GetUID())]
 		a := machineRequest{remediation: r, machine: was.machine, firstRead: cmp.Or(was.firstRead, now), lastRead: now}
-		if b.mismatch(a) != "" { // A Machine that has matched its Node is not read again.
+		if t.mismatch(a) != "" { // A Machine that has matched its Node is not read again.
 			a.machine, err = m.machine(ctx, owner)
 			if err != nil {
 				failed = cmp.Or(failed, err)
@@ -155,28 +155,28 @@ func (b *Tracker) readManagement(ctx context.Context) (all []machineRequest, fai
 	return all, failed
 }
 
-func (b *Tracker) mismatch(a machineRequest) string {
-	n, _ := b.Node(a.machine.node)
-	return a.machine.mismatch(b.Management.Cluster, n)
+func (t *Tracker) mismatch(a machineRequest) string {
+	n, _ := t.Node(a.machine.node)
+	return a.machine.mismatch(t.Management.Cluster, n)
 }
 
-func (b *Tracker) fresh(a machineRequest) bool { return b.Clock.Now().Sub(a.lastRead) < validFor }
+func (t *Tracker) fresh(a machineRequest) bool { return t.Clock.Now().Sub(a.lastRead) < validFor }
 
 // updateManagement writes the conditions. It sets no finalizer, which would be stuck if the cluster
 // were deleted with nodefence in it.
-func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
+func (t *Tracker) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	for _, a := range all {
-		to, update := b.outcome(a.machine.node)
-		if why := b.mismatch(a); why != "" {
+		to, update := t.outcome(a.machine.node)
+		if why := t.mismatch(a); why != "" {
 			to = Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: why}
 			update = len(a.conditions()) == 0 // Do not overwrite the nodefence of the Machine's own cluster.
 		}
-		if !update || !b.fresh(a) {
+		if !update || !t.fresh(a) {
 			continue
 		}
-		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, withMessages)
+		err := t.setConditions(ctx, t.Management.remediations(), a.remediation, to, withMessages)
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			failed = cmp.Or(failed, fmt.Errorf("update the FencingRemediation %s: %w", a.GetName(), err))
 		}
@@ -185,15 +185,15 @@ func (b *Tracker) updateManagement(ctx context.Context, all []machineRequest, wi
 }
 
 // managementRequests returns Cluster API's last polled requests for a node.
-func (b *Tracker) managementRequests(node string) (requests []fencing.DetectorRequest) {
-	b.mu.Lock()
-	all := b.machineRequests
-	b.mu.Unlock()
+func (t *Tracker) managementRequests(node string) (requests []fencing.DetectorRequest) {
+	t.mu.Lock()
+	all := t.machineRequests
+	t.mu.Unlock()
 	for _, a := range all {
-		if a.machine.node != node || !b.fresh(a) || b.mismatch(a) != "" {
+		if a.machine.node != node || !t.fresh(a) || t.mismatch(a) != "" {
 			continue
 		}
-		at := b.Clock.FromWallTime(a.createdAt())
+		at := t.Clock.FromWallTime(a.createdAt())
 		if at.After(a.firstRead) { // A fast clock must not make an old request look new.
 			at = a.firstRead
 		}

@@ -83,15 +83,15 @@ func byNode(o any) ([]string, error) {
 	return nil, nil
 }
 
-func (b *Tracker) changed(o any) {
+func (t *Tracker) changed(o any) {
 	if u, ok := o.(*unstructured.Unstructured); ok && (remediation{u}).node() != "" {
-		b.Wake(remediation{u}.node())
+		t.Wake(remediation{u}.node())
 	}
 }
 
 // updated queues the node only if the change affects its requests. Any change may have made a status
 // update conflict, so that is repeated.
-func (b *Tracker) updated(was, is any) {
+func (t *Tracker) updated(was, is any) {
 	x, ok := was.(*unstructured.Unstructured)
 	y, too := is.(*unstructured.Unstructured)
 	if !ok || !too {
@@ -99,35 +99,35 @@ func (b *Tracker) updated(was, is any) {
 	}
 	before, after := remediation{x}, remediation{y}
 	if before.active() != after.active() || before.node() != after.node() || hasAnswer(before.conditions()) != hasAnswer(after.conditions()) {
-		b.changed(was)
-		b.changed(is)
+		t.changed(was)
+		t.changed(is)
 	}
-	b.scheduleUpdate()
+	t.scheduleUpdate()
 }
 
-func (b *Tracker) scheduleUpdate() {
+func (t *Tracker) scheduleUpdate() {
 	select {
-	case b.dirty <- struct{}{}:
+	case t.dirty <- struct{}{}:
 	default: // already signalled
 	}
 }
 
-func (b *Tracker) requestOf(r remediation) fencing.DetectorRequest {
+func (t *Tracker) requestOf(r remediation) fencing.DetectorRequest {
 	var n *corev1.Node
-	if b.Node != nil {
-		n, _ = b.Node(r.node())
+	if t.Node != nil {
+		n, _ = t.Node(r.node())
 	}
-	return r.request(n, b.Clock.FromWallTime)
+	return r.request(n, t.Clock.FromWallTime)
 }
 
 // Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
 // ended waits for the watches to stop.
-func (b *Tracker) Begin(ctx context.Context) (ended func()) {
+func (t *Tracker) Begin(ctx context.Context) (ended func()) {
 	known := make(chan struct{})
 	var running sync.WaitGroup
-	running.Go(func() { b.run(ctx, sync.OnceFunc(func() { close(known) })) })
-	if b.Management != nil {
-		running.Go(func() { b.pollManagement(ctx) })
+	running.Go(func() { t.run(ctx, sync.OnceFunc(func() { close(known) })) })
+	if t.Management != nil {
+		running.Go(func() { t.pollManagement(ctx) })
 	}
 	select {
 	case <-known:
@@ -138,9 +138,9 @@ func (b *Tracker) Begin(ctx context.Context) (ended func()) {
 }
 
 // run starts the watch once the CRD exists and is readable. Few installations have it.
-func (b *Tracker) run(ctx context.Context, known func()) {
+func (t *Tracker) run(ctx context.Context, known func()) {
 	for {
-		_, err := b.remediations().List(ctx, metav1.ListOptions{Limit: 1})
+		_, err := t.remediations().List(ctx, metav1.ListOptions{Limit: 1})
 		if err == nil {
 			break
 		}
@@ -149,7 +149,7 @@ func (b *Tracker) run(ctx context.Context, known func()) {
 			retryAfter = crdCheckEvery
 			known()
 		} else {
-			b.RetryLog.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
+			t.RetryLog.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -158,21 +158,21 @@ func (b *Tracker) run(ctx context.Context, known func()) {
 		}
 	}
 	var running sync.WaitGroup
-	running.Go(func() { b.informer.RunWithContext(ctx) })
+	running.Go(func() { t.informer.RunWithContext(ctx) })
 	defer running.Wait()
-	if !cache.WaitForCacheSync(ctx.Done(), b.informer.HasSynced) {
+	if !cache.WaitForCacheSync(ctx.Done(), t.informer.HasSynced) {
 		return
 	}
 	known()
-	b.updateAll(ctx)
+	t.updateAll(ctx)
 }
 
-func (b *Tracker) remediations() dynamic.ResourceInterface {
-	return b.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(b.Namespace)
+func (t *Tracker) remediations() dynamic.ResourceInterface {
+	return t.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(t.Namespace)
 }
 
-func (b *Tracker) forNode(node string) []remediation {
-	all, err := kube.ByNode[*unstructured.Unstructured](b.informer.GetIndexer(), node)
+func (t *Tracker) forNode(node string) []remediation {
+	all, err := kube.ByNode[*unstructured.Unstructured](t.informer.GetIndexer(), node)
 	if err != nil {
 		return nil // New always adds the index.
 	}
@@ -185,50 +185,50 @@ func (b *Tracker) forNode(node string) []remediation {
 }
 
 // Requests returns the cached requests for a node.
-func (b *Tracker) Requests(node string) (requests []fencing.DetectorRequest) {
-	for _, r := range b.forNode(node) {
+func (t *Tracker) Requests(node string) (requests []fencing.DetectorRequest) {
+	for _, r := range t.forNode(node) {
 		if r.active() {
-			requests = append(requests, b.requestOf(r))
+			requests = append(requests, t.requestOf(r))
 		}
 	}
-	return append(requests, b.managementRequests(node)...)
+	return append(requests, t.managementRequests(node)...)
 }
 
 // Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
 // Cluster API's are not read again; see validFor.
-func (b *Tracker) Live(ctx context.Context, node string) (requests []fencing.DetectorRequest) {
-	for _, r := range b.forNode(node) {
+func (t *Tracker) Live(ctx context.Context, node string) (requests []fencing.DetectorRequest) {
+	for _, r := range t.forNode(node) {
 		if !r.active() {
 			continue
 		}
-		u, err := b.remediations().Get(ctx, r.GetName(), metav1.GetOptions{})
+		u, err := t.remediations().Get(ctx, r.GetName(), metav1.GetOptions{})
 		if err != nil {
-			b.RetryLog.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+			t.RetryLog.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 			continue
 		}
 		if now := (remediation{u}); now.active() && now.node() == node {
-			requests = append(requests, b.requestOf(now))
+			requests = append(requests, t.requestOf(now))
 		}
 	}
-	return append(requests, b.managementRequests(node)...)
+	return append(requests, t.managementRequests(node)...)
 }
 
 // SetOutcome schedules a status update for the node's requests, if it has any. It does not block.
-func (b *Tracker) SetOutcome(node string, outcome func() Outcome) {
-	wanted := len(b.forNode(node))+len(b.managementRequests(node)) > 0
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (t *Tracker) SetOutcome(node string, outcome func() Outcome) {
+	wanted := len(t.forNode(node))+len(t.managementRequests(node)) > 0
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if !wanted {
-		delete(b.outcomes, node)
+		delete(t.outcomes, node)
 		return
 	}
-	b.outcomes[node] = outcome()
-	b.scheduleUpdate()
+	t.outcomes[node] = outcome()
+	t.scheduleUpdate()
 }
 
-func (b *Tracker) outcome(node string) (to Outcome, known bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	to, known = b.outcomes[node]
+func (t *Tracker) outcome(node string) (to Outcome, known bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	to, known = t.outcomes[node]
 	return to, known
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // updateAll writes outcomes to the resources until ctx ends.
-func (b *Tracker) updateAll(ctx context.Context) {
+func (t *Tracker) updateAll(ctx context.Context) {
 	tick := time.NewTicker(messageEvery)
 	defer tick.Stop()
 	for {
@@ -28,63 +28,63 @@ func (b *Tracker) updateAll(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-b.dirty:
+		case <-t.dirty:
 		case <-tick.C:
 			withMessages = true
 		}
-		for _, o := range b.informer.GetStore().List() {
+		for _, o := range t.informer.GetStore().List() {
 			if u, ok := o.(*unstructured.Unstructured); ok {
-				b.updateOne(ctx, remediation{u}, withMessages)
+				t.updateOne(ctx, remediation{u}, withMessages)
 			}
 		}
 	}
 }
 
 // updateOne updates one resource. It skips a change of messages alone unless withMessages is set.
-func (b *Tracker) updateOne(ctx context.Context, r remediation, withMessages bool) {
-	to, known := b.outcome(r.node())
+func (t *Tracker) updateOne(ctx context.Context, r remediation, withMessages bool) {
+	to, known := t.outcome(r.node())
 	if !known {
 		return // The node has not been reconciled yet.
 	}
 	var err error
 	switch {
 	case r.GetDeletionTimestamp() != nil:
-		if r.hasFinalizer() && !b.awaitsUntaint(r.node(), to) {
-			err = b.setFinalizers(ctx, r, slices.DeleteFunc(slices.Clone(r.GetFinalizers()), func(f string) bool { return f == finalizer }))
+		if r.hasFinalizer() && !t.awaitsUntaint(r.node(), to) {
+			err = t.setFinalizers(ctx, r, slices.DeleteFunc(slices.Clone(r.GetFinalizers()), func(f string) bool { return f == finalizer }))
 		}
 	case !r.hasFinalizer(): // The conditions follow when the watch delivers this change.
-		err = b.setFinalizers(ctx, r, append(slices.Clone(r.GetFinalizers()), finalizer))
+		err = t.setFinalizers(ctx, r, append(slices.Clone(r.GetFinalizers()), finalizer))
 	default:
 		if r.timedOut() && !to.refuted {
 			to = timedOutOutcome
 		}
-		err = b.setConditions(ctx, b.remediations(), r, to, withMessages)
+		err = t.setConditions(ctx, t.remediations(), r, to, withMessages)
 	}
 	// A conflict or a missing resource only means that the cache is behind.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-		b.RetryLog.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+		t.RetryLog.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 	}
 }
 
 // awaitsUntaint reports whether the node is Ready but still has nodefence's taint. It reads the cached Node, because a
 // detector deletes its resource as soon as the node is Ready, which may be before the next reconcile has ended.
-func (b *Tracker) awaitsUntaint(node string, to Outcome) bool {
-	if b.Node != nil {
-		n, exists := b.Node(node)
+func (t *Tracker) awaitsUntaint(node string, to Outcome) bool {
+	if t.Node != nil {
+		n, exists := t.Node(node)
 		to.ready = exists && kube.ReadyStatus(n) == fencing.ReadyTrue
 	}
 	return to.tainted && to.ready
 }
 
 // setFinalizers replaces the finalizers, unless the resource has changed.
-func (b *Tracker) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
-	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
+func (t *Tracker) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
+	return patch(ctx, t.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
 
 // setConditions writes the outcome, unless the resource has changed: a stale copy may lack an answer.
-func (b *Tracker) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
+func (t *Tracker) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
 	has := r.conditions()
-	next := to.conditions(has, metav1.NewTime(b.Clock.Now()))
+	next := to.conditions(has, metav1.NewTime(t.Clock.Now()))
 	if reflect.DeepEqual(has, next) || !withMessages && equalExceptMessages(has, next) {
 		return nil
 	}

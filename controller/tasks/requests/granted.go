@@ -12,9 +12,9 @@ import (
 )
 
 // Withdrawn returns the IDs of the case's granted requests that have been deleted.
-func (b *Cache) Withdrawn(kase fencing.Case) (ids []string) {
+func (c *Cache) Withdrawn(kase fencing.Case) (ids []string) {
 	for _, w := range kase.Authorizations() {
-		if r, there := kube.Lookup[*v1alpha1.FencingRequest](b.GetStore(), w.Name); !there || string(r.UID) != w.ID {
+		if r, there := kube.Lookup[*v1alpha1.FencingRequest](c.GetStore(), w.Name); !there || string(r.UID) != w.ID {
 			ids = append(ids, w.ID)
 		}
 	}
@@ -24,9 +24,9 @@ func (b *Cache) Withdrawn(kase fencing.Case) (ids []string) {
 // Granted reads the case's granted requests from the API server (S4). The case alone is no
 // evidence: nodefence's token can write its status, but a user can make a request only in their own
 // name.
-func (b *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
+func (c *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
 	for _, w := range kase.Authorizations() {
-		r, err := kube.NewRequestClient(b.Kube.Dynamic).Get(ctx, w.Name)
+		r, err := kube.NewRequestClient(c.Kube.Dynamic).Get(ctx, w.Name)
 		if apierrors.IsNotFound(err) {
 			continue
 		}
@@ -34,7 +34,7 @@ func (b *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing
 			return nil, fmt.Errorf("read request %s of %s about node %s: %w", w.Name, w.By, kase.Node, err)
 		}
 		if q, err := r.ToRequest(); err == nil && r.Spec.NodeName == kase.Node {
-			q.At = b.Clock.FromWallTime(q.At)
+			q.At = c.Clock.FromWallTime(q.At)
 			asked = append(asked, q)
 		}
 	}

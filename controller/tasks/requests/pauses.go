@@ -57,16 +57,16 @@ func PausedBy(n *corev1.Node, requests []*v1alpha1.FencingRequest, group string,
 }
 
 // Pause returns the node's pause from the cached requests.
-func (b *Cache) Pause(node, group string) Pause {
+func (c *Cache) Pause(node, group string) Pause {
 	var all []*v1alpha1.FencingRequest
 	for _, key := range []string{node, everyNode} {
-		some, err := kube.ByNode[*v1alpha1.FencingRequest](b.GetIndexer(), key)
+		some, err := kube.ByNode[*v1alpha1.FencingRequest](c.GetIndexer(), key)
 		if err != nil {
 			return Pause{why: "nodefence cannot tell whether the node is paused: " + err.Error()}
 		}
 		all = append(all, some...)
 	}
-	return Longest(all, node, group, b.Clock.Now(), b.Clock.FromWallTime)
+	return Longest(all, node, group, c.Clock.Now(), c.Clock.FromWallTime)
 }
 
 // Pauses lists the pause requests, including expired ones. The API server filters them, so that
@@ -82,36 +82,36 @@ func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingReques
 
 // AnswerPauses grants new pauses, or refuses those that name an unknown group. A pause applies
 // even before it is answered.
-func (b *Cache) AnswerPauses(ctx context.Context) {
-	for _, o := range b.GetStore().List() {
+func (c *Cache) AnswerPauses(ctx context.Context) {
+	for _, o := range c.GetStore().List() {
 		r, ok := o.(*v1alpha1.FencingRequest)
-		if !ok || r.Spec.Action != v1alpha1.Pause || b.wasAnswered(r) {
+		if !ok || r.Spec.Action != v1alpha1.Pause || c.wasAnswered(r) {
 			continue
 		}
-		if err := b.answerOne(ctx, r.DeepCopy(), b.judgePause(&r.Spec)); err != nil {
-			b.RetryLog.Warn("failed to respond to a pause request; retrying", zap.String("request", r.Name), zap.Error(err))
+		if err := c.answerOne(ctx, r.DeepCopy(), c.judgePause(&r.Spec)); err != nil {
+			c.RetryLog.Warn("failed to respond to a pause request; retrying", zap.String("request", r.Name), zap.Error(err))
 		}
 	}
 }
 
-func (b *Cache) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
+func (c *Cache) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 	until := s.Until.UTC().Format(time.RFC3339)
 	if s.NodeName != "" {
-		if _, there := b.Kube.Node(s.NodeName); !there {
+		if _, there := c.Kube.Node(s.NodeName); !there {
 			return fencing.Answer{Granted: true, Message: "there is no node with that name yet; if one joins, it is paused until " + until}
 		}
 	}
-	if s.Group != "" && !b.Fleet.HasGroup(s.Group) {
+	if s.Group != "" && !c.Fleet.HasGroup(s.Group) {
 		return fencing.Answer{Message: "the configuration has no group with that name; run nodefence resume, or the pause will apply if you add that group"}
 	}
 	return fencing.Answer{Granted: true, Message: scope(s) + " is paused until " + until}
 }
 
 // SetPause adds a pause to f. The Node's annotation takes precedence over the request.
-func (b *Cache) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
+func (c *Cache) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 	f.Paused = asked.why
 	f.PausedUntil = asked.until
-	if noted := annotatedPause(n, b.Clock.Now(), b.Clock.FromWallTime); noted.why != "" {
+	if noted := annotatedPause(n, c.Clock.Now(), c.Clock.FromWallTime); noted.why != "" {
 		f.Paused = noted.why
 		f.PausedUntil = noted.until
 	}
@@ -146,8 +146,8 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 
 // watchAnnotatedPauses alerts if a new pause annotation is void because of an expired end time. The
 // operator may be about to work on the machine.
-func (b *Cache) watchAnnotatedPauses() error {
-	_, err := b.Kube.Nodes.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
+func (c *Cache) watchAnnotatedPauses() error {
+	_, err := c.Kube.Nodes.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
 		was, ok := before.(*corev1.Node)
 		n, also := after.(*corev1.Node)
 		if !ok || !also {
@@ -155,13 +155,13 @@ func (b *Cache) watchAnnotatedPauses() error {
 		}
 		old, paused := was.Annotations[kube.PausedAnnotation]
 		value, pauses := n.Annotations[kube.PausedAnnotation]
-		if !pauses || paused && old == value || annotatedPause(n, b.Clock.Now(), b.Clock.FromWallTime).why != "" {
+		if !pauses || paused && old == value || annotatedPause(n, c.Clock.Now(), c.Clock.FromWallTime).why != "" {
 			return
 		}
 		message := fmt.Sprintf("%s is %q, but %s is %s, which is in the past, so nodefence can still fence the node. %s", kube.PausedAnnotation, value, kube.PausedUntilAnnotation, n.Annotations[kube.PausedUntilAnnotation], fencing.ReasonPauseVoid.Remedy(n.Name))
-		b.Log.Warn("ALERT: the node is not paused: "+message, zap.String("node", n.Name))
+		c.Log.Warn("ALERT: the node is not paused: "+message, zap.String("node", n.Name))
 		ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}
-		b.Reporter.Event(ref, corev1.EventTypeWarning, string(fencing.ReasonPauseVoid), message)
+		c.Reporter.Event(ref, corev1.EventTypeWarning, string(fencing.ReasonPauseVoid), message)
 	}})
 	return err
 }

@@ -33,8 +33,8 @@ func readPartial(u kube.Unreadable) *v1alpha1.FencingRequest {
 	return r
 }
 
-func (b *Cache) reportUnreadable(u kube.Unreadable) {
-	b.RetryLog.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
+func (c *Cache) reportUnreadable(u kube.Unreadable) {
+	c.RetryLog.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingRequest", Name: u.GetName(), UID: u.GetUID()}
-	b.Reporter.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())
+	c.Reporter.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())
 }

@@ -89,8 +89,8 @@ func (s *Survey) joinObstacle(node string, k *surveyed, p subject.Problem, uncon
 }
 
 // has reports whether the machine counts towards the problem.
-func (k *surveyed) has(p subject.Problem) bool {
-	return p == k.problem || p == k.outage || p == k.obstacle
+func (s *surveyed) has(p subject.Problem) bool {
+	return p == s.problem || p == s.outage || p == s.obstacle
 }
 
 // leaveProblems removes a node that is no longer checked from its providers' alerts. The caller holds mu.

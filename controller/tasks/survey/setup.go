@@ -35,19 +35,19 @@ func gradeOf(r fencing.Fenceability) grade {
 	return unfenceable
 }
 
-// noteGrade adds a result to k.best, and sets k.muted.
-func (k *surveyed) noteGrade(a fleet.Assignment, r fencing.Fenceability) {
+// noteGrade adds a result to s.best, and sets s.muted.
+func (s *surveyed) noteGrade(a fleet.Assignment, r fencing.Fenceability) {
 	got := gradeOf(r)
-	k.best = max(k.best, got)
+	s.best = max(s.best, got)
 	if got == faultless {
 		return
 	}
 	observing := len(a.Paths) > 0 && a.Policy.Mode == fencing.Observe // Without a usable group, that mode is only a fallback.
-	muted := observing && got == k.best && !k.open()
-	if k.muted && !muted { // Confirming the problem again gives the other machines time to join its alert.
-		k.alertState = alertState{unavailableSince: k.unavailableSince}
+	muted := observing && got == s.best && !s.open()
+	if s.muted && !muted { // Confirming the problem again gives the other machines time to join its alert.
+		s.alertState = alertState{unavailableSince: s.unavailableSince}
 	}
-	k.muted = muted
+	s.muted = muted
 }
 
 // storedGrade returns the best result that the node's FencingMachine shows evidence of.

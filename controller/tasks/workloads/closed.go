@@ -29,38 +29,38 @@ const (
 
 // Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
 // only now.
-func (a *Tracker) Close(node string, closed *v1alpha1.FencingCase) {
-	a.Forget(node)
+func (t *Tracker) Close(node string, closed *v1alpha1.FencingCase) {
+	t.Forget(node)
 	if kase, err := closed.ToCase(); err == nil {
-		a.outages.close(closed, kase, a.orphans(kase), a.Clock.Now())
+		t.outages.close(closed, kase, t.orphans(kase), t.Clock.Now())
 	}
 }
 
 // Reopen resumes tracking a case that another leader closed, if that is recent or the case still
 // needs attention.
-func (a *Tracker) Reopen(closed *v1alpha1.FencingCase) {
+func (t *Tracker) Reopen(closed *v1alpha1.FencingCase) {
 	kase, err := closed.ToCase()
 	if err != nil {
 		return
 	}
-	now := a.Clock.Now()
+	now := t.Clock.Now()
 	if now.Sub(kase.ClosedAt) < followClosed || slices.ContainsFunc(closed.Status.ToOutages(), needsAttention) {
-		a.outages.resume(closed)
+		t.outages.resume(closed)
 	}
-	a.outages.close(closed, kase, a.orphans(kase), now)
+	t.outages.close(closed, kase, t.orphans(kase), now)
 }
 
 // Retain returns the closed cases that must not be pruned, because they still need attention. It
 // stops tracking those that no longer exist, so deleting a closed case dismisses its alerts.
-func (a *Tracker) Retain(exists func(caseName string) bool) map[string]bool {
-	a.outages.mu.Lock()
-	defer a.outages.mu.Unlock()
+func (t *Tracker) Retain(exists func(caseName string) bool) map[string]bool {
+	t.outages.mu.Lock()
+	defer t.outages.mu.Unlock()
 	needed := map[string]bool{}
-	for name, o := range a.outages.cases {
+	for name, o := range t.outages.cases {
 		switch {
 		case o.closed == nil:
-		case !exists(name) && a.Clock.Now().Sub(o.kase.ClosedAt) > reportWithin: // A new case may not be cached yet.
-			delete(a.outages.cases, name)
+		case !exists(name) && t.Clock.Now().Sub(o.kase.ClosedAt) > reportWithin: // A new case may not be cached yet.
+			delete(t.outages.cases, name)
 		case o.needsAttention():
 			needed[name] = true
 		}
@@ -69,45 +69,45 @@ func (a *Tracker) Retain(exists func(caseName string) bool) map[string]bool {
 }
 
 // close records that a case has closed.
-func (b *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.WorkloadOutage, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.cases[kase.Name] == nil && len(orphans) > 0 {
-		b.cases[kase.Name] = newOutage(kase.Name, kase.Node, nil, 0)
+func (outs *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.WorkloadOutage, now time.Time) {
+	outs.mu.Lock()
+	defer outs.mu.Unlock()
+	if outs.cases[kase.Name] == nil && len(orphans) > 0 {
+		outs.cases[kase.Name] = newOutage(kase.Name, kase.Node, nil, 0)
 	}
-	if o := b.cases[kase.Name]; o != nil {
+	if o := outs.cases[kase.Name]; o != nil {
 		kase.Histories = nil // This saves memory.
 		o.closed, o.kase, o.orphans, o.activeAt = closed, kase, orphans, now
 	}
 }
 
 // refreshOrphans updates the orphans of each closed case. It holds no lock while it reads their volumes.
-func (a *Tracker) refreshOrphans() {
+func (t *Tracker) refreshOrphans() {
 	closed := map[*outage]fencing.Case{}
-	a.outages.mu.Lock()
-	for _, o := range a.outages.cases {
+	t.outages.mu.Lock()
+	for _, o := range t.outages.cases {
 		if o.closed != nil {
 			closed[o] = o.kase
 		}
 	}
-	a.outages.mu.Unlock()
+	t.outages.mu.Unlock()
 	for o, kase := range closed {
-		orphans := a.orphans(kase)
-		a.outages.mu.Lock()
+		orphans := t.orphans(kase)
+		t.outages.mu.Lock()
 		o.orphans = orphans
-		a.outages.mu.Unlock()
+		t.outages.mu.Unlock()
 	}
 }
 
 // orphans returns the awaited attachments that remain after a case closed because its Node was deleted.
-func (a *Tracker) orphans(kase fencing.Case) (all []fencing.WorkloadOutage) {
+func (t *Tracker) orphans(kase fencing.Case) (all []fencing.WorkloadOutage) {
 	last := len(kase.Timeline) - 1
-	if last < 0 || kase.Timeline[last].Reason != fencing.ReasonClosedNodeDeleted || a.Kube.Exists(kase.Node) {
+	if last < 0 || kase.Timeline[last].Reason != fencing.ReasonClosedNodeDeleted || t.Kube.Exists(kase.Node) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), orphansDeadline)
 	defer cancel()
-	for _, va := range a.Kube.AwaitedAttachments(ctx, kase.Node, cmp.Or(kase.NotReadySince, kase.OpenedAt)) {
+	for _, va := range t.Kube.AwaitedAttachments(ctx, kase.Node, cmp.Or(kase.NotReadySince, kase.OpenedAt)) {
 		why := "its volume " + kube.VolumeName(va) + " to detach from the deleted node"
 		if e := va.Status.DetachError; e != nil {
 			why += ": " + quote(e.Message)
@@ -137,10 +137,10 @@ func (o *outage) finished(now time.Time) bool {
 }
 
 // dueClosed returns the closed cases that need another write.
-func (b *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, o := range b.cases {
+func (outs *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
+	outs.mu.Lock()
+	defer outs.mu.Unlock()
+	for _, o := range outs.cases {
 		if o.closed != nil && o.dirty && !now.Before(o.due) {
 			o.dirty, o.due = false, now.Add(completeEvery)
 			next := o.closed.DeepCopy()
@@ -153,22 +153,22 @@ func (b *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
 
 // complete writes the workloads of a closed case. After a conflict, such as with the case's
 // reduction to a summary, the next write starts from the stored version.
-func (a *Tracker) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
-	client := kube.NewCaseClient(a.Kube.Dynamic)
+func (t *Tracker) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
+	client := kube.NewCaseClient(t.Kube.Dynamic)
 	stored, err := client.UpdateStatus(ctx, fc)
 	written := err == nil
 	if apierrors.IsConflict(err) {
 		stored, err = client.Get(ctx, fc.Name)
 	}
-	a.outages.mu.Lock()
-	defer a.outages.mu.Unlock()
-	switch o := a.outages.cases[fc.Name]; {
+	t.outages.mu.Lock()
+	defer t.outages.mu.Unlock()
+	switch o := t.outages.cases[fc.Name]; {
 	case o == nil || o.closed == nil:
 	case apierrors.IsNotFound(err):
-		delete(a.outages.cases, fc.Name)
+		delete(t.outages.cases, fc.Name)
 	case err != nil:
 		o.dirty = true
-		a.RetryLog.Warn("failed to store the outcome for a node's workloads after its case closed; retrying", zap.String("node", o.node), zap.String("case", fc.Name), zap.Error(err))
+		t.RetryLog.Warn("failed to store the outcome for a node's workloads after its case closed; retrying", zap.String("node", o.node), zap.String("case", fc.Name), zap.Error(err))
 	case stored.Status.State == fencing.Closed.String():
 		o.closed, o.dirty = stored, o.dirty || !written
 	}

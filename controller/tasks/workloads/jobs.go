@@ -14,15 +14,15 @@ import (
 
 // dropAwaitedPods removes from o.Workloads.Replaceable the pods whose Job waits until they have failed. The Jobs are read
 // once per case, in the background, and no pod counts until then.
-func (a *Tracker) dropAwaitedPods(o *fencing.Observation) {
+func (t *Tracker) dropAwaitedPods(o *fencing.Observation) {
 	w, node := &o.Workloads, o.Node.Name
 	due := func(u fencing.VolumeUser) bool { return w.VolumesKnown || !u.DeletedAt.IsZero() }
 	if !slices.ContainsFunc(w.Replaceable, due) {
 		return
 	}
-	found := &a.volumeClaims.of(node).awaited
+	found := &t.volumeClaims.of(node).awaited
 	if found.begun.CompareAndSwap(false, true) {
-		a.query(node, func(ctx context.Context) { found.pods.Store(new(a.readAwaitedPods(ctx, node))) })
+		t.query(node, func(ctx context.Context) { found.pods.Store(new(t.readAwaitedPods(ctx, node))) })
 	}
 	awaited := found.pods.Load()
 	w.Replaceable = slices.DeleteFunc(w.Replaceable, func(u fencing.VolumeUser) bool { return awaited == nil || slices.Contains(*awaited, u.Pod) })
@@ -36,8 +36,8 @@ type awaitedPods struct {
 
 // readAwaitedPods returns those pods. The permission to read Jobs is optional, and an unreadable Job is assumed to
 // replace its pods immediately, which is the default.
-func (a *Tracker) readAwaitedPods(ctx context.Context, node string) (names []string) {
-	pods, err := a.Kube.LivePods(ctx, node, "0")
+func (t *Tracker) readAwaitedPods(ctx context.Context, node string) (names []string) {
+	pods, err := t.Kube.LivePods(ctx, node, "0")
 	if err != nil {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (a *Tracker) readAwaitedPods(ctx context.Context, node string) (names []str
 		if ownerkind.Of(by) != "Job" || !pod.Moves {
 			continue
 		}
-		job, err := a.readOwner(ctx, by.Kind, pod.Namespace, by.Name)
+		job, err := t.readOwner(ctx, by.Kind, pod.Namespace, by.Name)
 		if err == nil && job.Spec.PodReplacementPolicy == string(batchv1.Failed) {
 			names = append(names, pod.Namespace+"/"+pod.Name)
 		}

@@ -20,36 +20,36 @@ const virtualMachine, instance = "VirtualMachine", "VirtualMachineInstance"
 
 // withVirtualMachines replaces each instance with its VirtualMachine, which outlives it. An instance
 // that cannot be looked up is tracked by its launcher pods instead.
-func (a *Tracker) withVirtualMachines(ctx context.Context, lost []fencing.WorkloadOutage) []fencing.WorkloadOutage {
+func (t *Tracker) withVirtualMachines(ctx context.Context, lost []fencing.WorkloadOutage) []fencing.WorkloadOutage {
 	for i := range lost {
 		if lost[i].Kind != instance {
 			continue
 		}
-		if err := a.findVirtualMachine(ctx, &lost[i]); err != nil && !apierrors.IsNotFound(err) {
-			a.RetryLog.Warn("failed to look up a virtual machine, so only its launcher pod is tracked; config/rbac/owners.yaml has the required permissions", zap.Error(err))
+		if err := t.findVirtualMachine(ctx, &lost[i]); err != nil && !apierrors.IsNotFound(err) {
+			t.RetryLog.Warn("failed to look up a virtual machine, so only its launcher pod is tracked; config/rbac/owners.yaml has the required permissions", zap.Error(err))
 		}
 	}
 	return lost
 }
 
 // runsElsewhere reports whether the workload is a guest on another node. Its pod on this one is then the other end of a live migration.
-func (a *Tracker) runsElsewhere(ctx context.Context, w *fencing.WorkloadOutage, node string) bool {
+func (t *Tracker) runsElsewhere(ctx context.Context, w *fencing.WorkloadOutage, node string) bool {
 	if w.Kind != instance {
 		return false
 	}
-	vmi, err := a.readOwner(ctx, instance, w.Namespace, w.Name)
+	vmi, err := t.readOwner(ctx, instance, w.Namespace, w.Name)
 	return err == nil && vmi.Status.Phase == "Running" && vmi.Status.NodeName != "" && vmi.Status.NodeName != node
 }
 
-func (a *Tracker) findVirtualMachine(ctx context.Context, w *fencing.WorkloadOutage) error {
-	vm, err := a.readOwner(ctx, virtualMachine, w.Namespace, w.Name)
+func (t *Tracker) findVirtualMachine(ctx context.Context, w *fencing.WorkloadOutage) error {
+	vm, err := t.readOwner(ctx, virtualMachine, w.Namespace, w.Name)
 	if err == nil {
 		w.Kind, w.UID, w.StaysDown = virtualMachine, string(vm.UID), vm.staysDown()
 	}
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
-	vmi, err := a.readOwner(ctx, instance, w.Namespace, w.Name)
+	vmi, err := t.readOwner(ctx, instance, w.Namespace, w.Name)
 	if err == nil && metav1.GetControllerOfNoCopy(vmi) == nil {
 		w.StaysDown = "no VirtualMachine manages it"
 	}
@@ -76,8 +76,8 @@ func (o *owner) stopped() bool {
 
 // diagnoseInstance reports whether a VirtualMachine's instance is running. The launcher pod does not
 // show that: it can be Ready before the guest starts, and unready while the guest runs.
-func (a *Tracker) diagnoseInstance(ctx context.Context, p *downWorkload) (diagnosis, error) {
-	vmi, err := a.readOwner(ctx, instance, p.Namespace, p.Name)
+func (t *Tracker) diagnoseInstance(ctx context.Context, p *downWorkload) (diagnosis, error) {
+	vmi, err := t.readOwner(ctx, instance, p.Namespace, p.Name)
 	switch {
 	case apierrors.IsForbidden(err) && len(p.scan.On) > 0:
 		return diagnosis{runsOn: p.scan.On[0]}, nil // The launcher pod is the best evidence left.

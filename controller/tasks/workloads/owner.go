@@ -59,8 +59,8 @@ type ownerCondition struct {
 	Message string `json:"message"`
 }
 
-func (a *Tracker) readOwner(ctx context.Context, kind, namespace, name string) (*owner, error) {
-	u, err := a.Kube.Dynamic.Resource(ownerResources[kind]).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
+func (t *Tracker) readOwner(ctx context.Context, kind, namespace, name string) (*owner, error) {
+	u, err := t.Kube.Dynamic.Resource(ownerResources[kind]).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 	o := &owner{}
 	if err == nil {
 		err = runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, o)
@@ -105,14 +105,14 @@ func (o *owner) wanted(w *fencing.WorkloadOutage) (n int) {
 
 // diagnoseOwner explains a workload that lacks pods, although none is waiting to start. If its
 // controller cannot be read, nothing is known: the workload may simply have been deleted.
-func (a *Tracker) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis, error) {
+func (t *Tracker) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis, error) {
 	if _, known := ownerResources[p.Kind]; !known || p.Kind == instance && p.StaysDown == "" { // Its controller deletes a failed instance.
 		return diagnosis{}, nil
 	}
-	if n, there := a.Kube.Node(p.Node); !p.scan.Left && there && !kube.IsReady(n) {
+	if n, there := t.Kube.Node(p.Node); !p.scan.Left && there && !kube.IsReady(n) {
 		return diagnosis{}, nil // The node has failed again, and its new case covers these pods.
 	}
-	o, err := a.readOwner(ctx, p.Kind, p.Namespace, p.Name)
+	o, err := t.readOwner(ctx, p.Kind, p.Namespace, p.Name)
 	switch {
 	case apierrors.IsNotFound(err):
 		return diagnosis{unwanted: true}, nil

@@ -27,19 +27,19 @@ const (
 // unreplicated lists the kinds, of any API group, whose pods do not stand in for each other.
 var unreplicated = []string{"Pod", "Job", virtualMachine, instance}
 
-func (a *Tracker) redundancyOf(ctx context.Context, p *downWorkload) (redundancy, error) {
+func (t *Tracker) redundancyOf(ctx context.Context, p *downWorkload) (redundancy, error) {
 	if p.scan.Waiting == "" || slices.Contains(unreplicated, ownerkind.WithoutGroup(p.Kind)) {
 		return notRedundant, nil
 	}
-	if !p.Redundant && !a.Kube.Unscheduled(p.Namespace, p.scan.Waiting) {
+	if !p.Redundant && !t.Kube.Unscheduled(p.Namespace, p.scan.Waiting) {
 		return notRedundant, nil
 	}
-	peers, err := a.Kube.ReplicaCountsOf(ctx, p.Namespace, p.scan.Waiting, p.Node)
+	peers, err := t.Kube.ReplicaCountsOf(ctx, p.Namespace, p.scan.Waiting, p.Node)
 	if err != nil || 2*peers.Running <= peers.Total {
 		return notRedundant, err
 	}
 	if !peers.Tied {
-		wanted, known, err := a.wantedReplicas(ctx, p)
+		wanted, known, err := t.wantedReplicas(ctx, p)
 		if !known || 2*peers.Running <= wanted {
 			return notRedundant, err
 		}
@@ -52,9 +52,9 @@ func (a *Tracker) redundancyOf(ctx context.Context, p *downWorkload) (redundancy
 
 // wantedReplicas includes the replicas that have no pod. Without the controller, it relies on the count at the failure, which
 // omits a StatefulSet's other pods.
-func (a *Tracker) wantedReplicas(ctx context.Context, p *downWorkload) (n int, known bool, err error) {
+func (t *Tracker) wantedReplicas(ctx context.Context, p *downWorkload) (n int, known bool, err error) {
 	if _, readable := ownerResources[p.Kind]; readable {
-		o, err := a.readOwner(ctx, p.Kind, p.Namespace, p.Name)
+		o, err := t.readOwner(ctx, p.Kind, p.Namespace, p.Name)
 		if err == nil {
 			return ptr.Deref(o.Spec.Replicas, 1), true, nil
 		}

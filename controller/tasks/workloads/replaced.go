@@ -34,11 +34,11 @@ type replacedResult struct {
 }
 
 // markReplacedPods completes the unchecked pods in o.Health.Stopping, as far as the queries in the background have got.
-func (a *Tracker) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
+func (t *Tracker) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
 	if o.Node.Ready != fencing.ReadyTrue || !slices.ContainsFunc(o.Health.Stopping, func(p fencing.StoppingPod) bool { return p.Unchecked }) {
 		return
 	}
-	state := &a.volumeClaims.of(o.Node.Name).replaced
+	state := &t.volumeClaims.of(o.Node.Name).replaced
 	found := ptr.Deref(state.latest.Load(), replacedResult{})
 	completeAt := map[string]time.Time{}
 	for i := range o.Health.Stopping {
@@ -54,12 +54,12 @@ func (a *Tracker) markReplacedPods(o *fencing.Observation, kase *fencing.Case) {
 	if o.Now.Sub(found.at).Abs() < recheckReplacedAfter || !state.inFlight.CompareAndSwap(false, true) {
 		return
 	}
-	a.query(o.Node.Name, func(ctx context.Context) {
+	t.query(o.Node.Name, func(ctx context.Context) {
 		defer state.inFlight.Store(false)
 		for pod, before := range completeAt {
-			completeAt[pod] = a.lastComplete(ctx, pod, before)
+			completeAt[pod] = t.lastComplete(ctx, pod, before)
 		}
-		state.latest.Store(&replacedResult{a.Clock.Now(), completeAt})
+		state.latest.Store(&replacedResult{t.Clock.Now(), completeAt})
 	})
 }
 
@@ -71,14 +71,14 @@ func foundHarmless(kase *fencing.Case, p *fencing.StoppingPod) bool {
 
 // lastComplete returns the pod's next entry in replacedResult.completeAt. A workload without a Ready replica gets no time. Even one
 // that was scaled to zero may have to free its volume for another pod.
-func (a *Tracker) lastComplete(ctx context.Context, pod string, before time.Time) time.Time {
-	workload, ready := a.Kube.ReadyReplicas(pod)
+func (t *Tracker) lastComplete(ctx context.Context, pod string, before time.Time) time.Time {
+	workload, ready := t.Kube.ReadyReplicas(pod)
 	if ready == 0 {
 		return time.Time{}
 	}
 	namespace, name, _ := strings.Cut(workload.Name, "/")
-	o, err := a.readOwner(ctx, workload.Kind, namespace, name)
-	switch now := a.Clock.Now(); {
+	o, err := t.readOwner(ctx, workload.Kind, namespace, name)
+	switch now := t.Clock.Now(); {
 	case err == nil && ready >= ptr.Deref(o.Spec.Replicas, 1):
 		return now
 	case now.Sub(before).Abs() < staysReplacedFor:

@@ -48,12 +48,12 @@ func New(a *Tracker) *Tracker {
 }
 
 // query runs ask in the background when a slot is free, then queues the node.
-func (a *Tracker) query(node string, ask func(context.Context)) {
-	a.Background(func(ctx context.Context) {
-		defer a.Wake(node)
+func (t *Tracker) query(node string, ask func(context.Context)) {
+	t.Background(func(ctx context.Context) {
+		defer t.Wake(node)
 		select {
-		case a.querySlots <- struct{}{}:
-			defer func() { <-a.querySlots }()
+		case t.querySlots <- struct{}{}:
+			defer func() { <-t.querySlots }()
 		case <-ctx.Done():
 		}
 		ctx, cancel := context.WithTimeout(ctx, queryDeadline)

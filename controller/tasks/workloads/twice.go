@@ -9,8 +9,8 @@ import (
 )
 
 // unresponsive reports whether no kubelet can confirm that the pods of an open case's node have stopped.
-func (a *Tracker) unresponsive(o *outage) bool {
-	n, there := a.Kube.Node(o.node)
+func (t *Tracker) unresponsive(o *outage) bool {
+	n, there := t.Kube.Node(o.node)
 	return o.closed == nil && there && kube.ReadyStatus(n) == fencing.ReadyUnknown
 }
 

@@ -35,21 +35,21 @@ type boundVolumes struct {
 
 func newClaimCache() *claimCache { return &claimCache{nodes: map[string]*boundVolumes{}} }
 
-func (b *claimCache) of(node string) *boundVolumes {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.nodes[node] == nil {
-		b.nodes[node] = &boundVolumes{claims: map[string]kube.PVInfo{}}
+func (c *claimCache) of(node string) *boundVolumes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.nodes[node] == nil {
+		c.nodes[node] = &boundVolumes{claims: map[string]kube.PVInfo{}}
 	}
-	return b.nodes[node]
+	return c.nodes[node]
 }
 
 // get returns the volumes' claims, whether all have been queried, and the volumes that the caller
 // must query now.
-func (b *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]kube.PVInfo, known bool, ask []string) {
-	n := b.of(node)
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (c *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]kube.PVInfo, known bool, ask []string) {
+	n := c.of(node)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	bound = make(map[string]kube.PVInfo, len(volumes))
 	known = true
 	for _, v := range volumes {
@@ -67,40 +67,40 @@ func (b *claimCache) get(node string, volumes []string, now time.Time) (bound ma
 	return bound, known, ask
 }
 
-func (b *claimCache) put(node string, found map[string]kube.PVInfo, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if n := b.nodes[node]; n != nil {
+func (c *claimCache) put(node string, found map[string]kube.PVInfo, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n := c.nodes[node]; n != nil {
 		n.inFlight = false
 		n.asked = now
 		maps.Copy(n.claims, found)
 	}
 }
 
-func (b *claimCache) forget(node string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	delete(b.nodes, node)
+func (c *claimCache) forget(node string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.nodes, node)
 }
 
 // AddVolumes adds to o the pods of a NotReady node that Kubernetes replaces by itself (S18) and, after a while, its
 // attached volumes and their users (S16). On a Ready node, it marks the stopping pods that have been replaced.
-func (a *Tracker) AddVolumes(o *fencing.Observation, kase fencing.Case) {
-	a.markReplacedPods(o, &kase)
+func (t *Tracker) AddVolumes(o *fencing.Observation, kase fencing.Case) {
+	t.markReplacedPods(o, &kase)
 	if !o.Workloads.Known || !o.Node.NotReady() || kase.NotReadySince.IsZero() {
 		return
 	}
 	if o.Now.Sub(kase.NotReadySince) >= fencing.AskVolumesAfter {
-		a.Kube.AddVolumeUsers(o, kase.Exposure, a.attachedPVs(o.Node.Name, o.Now))
+		t.Kube.AddVolumeUsers(o, kase.Exposure, t.attachedPVs(o.Node.Name, o.Now))
 	} else if len(kase.Exposure.Running) > 0 {
-		a.Kube.AddVolumeUsers(o, kase.Exposure, nil)
+		t.Kube.AddVolumeUsers(o, kase.Exposure, nil)
 	}
-	a.dropAwaitedPods(o)
+	t.dropAwaitedPods(o)
 }
 
 // attachedPVs returns the node's attached volumes, or nil until all of them have been read.
-func (a *Tracker) attachedPVs(node string, now time.Time) map[string]kube.PVInfo {
-	attachments, err := a.Kube.AttachmentsOn(node)
+func (t *Tracker) attachedPVs(node string, now time.Time) map[string]kube.PVInfo {
+	attachments, err := t.Kube.AttachmentsOn(node)
 	if err != nil {
 		return nil
 	}
@@ -109,9 +109,9 @@ func (a *Tracker) attachedPVs(node string, now time.Time) map[string]kube.PVInfo
 		names = append(names, kube.VolumeName(va))
 	}
 	slices.Sort(names)
-	bound, known, ask := a.volumeClaims.get(node, names, now)
+	bound, known, ask := t.volumeClaims.get(node, names, now)
 	if len(ask) > 0 {
-		a.query(node, func(ctx context.Context) { a.volumeClaims.put(node, a.readClaims(ctx, node, ask), a.Clock.Now()) })
+		t.query(node, func(ctx context.Context) { t.volumeClaims.put(node, t.readClaims(ctx, node, ask), t.Clock.Now()) })
 	}
 	if !known {
 		return nil
@@ -121,13 +121,13 @@ func (a *Tracker) attachedPVs(node string, now time.Time) map[string]kube.PVInfo
 
 // readClaims reads the volumes' claims. A failure yields no claim, and the case reports the volume's
 // users as unknown.
-func (a *Tracker) readClaims(ctx context.Context, node string, volumes []string) map[string]kube.PVInfo {
+func (t *Tracker) readClaims(ctx context.Context, node string, volumes []string) map[string]kube.PVInfo {
 	found := map[string]kube.PVInfo{}
 	for _, v := range volumes {
-		claim, err := a.Kube.ReadPV(ctx, v)
+		claim, err := t.Kube.ReadPV(ctx, v)
 		found[v] = claim
 		if err != nil && !apierrors.IsNotFound(err) {
-			a.RetryLog.Warn("failed to determine which pods use a volume", zap.String("node", node), zap.Error(err))
+			t.RetryLog.Warn("failed to determine which pods use a volume", zap.String("node", node), zap.Error(err))
 		}
 	}
 	return found

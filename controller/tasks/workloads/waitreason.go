@@ -57,8 +57,8 @@ type diagnosis struct {
 }
 
 // launched reports whether a virtual machine has a launcher pod that may be running it.
-func (p *downWorkload) launched() bool {
-	return p.Kind == virtualMachine && (p.scan.Running > 0 || p.scan.Waiting != "")
+func (w *downWorkload) launched() bool {
+	return w.Kind == virtualMachine && (w.scan.Running > 0 || w.scan.Waiting != "")
 }
 
 // startsLate reports whether a pod has only just begun to wait, so long after the failover that a wait reason would page
@@ -70,10 +70,10 @@ func (o *outage) startsLate(p *downWorkload, now time.Time) bool {
 }
 
 // dueQueries returns the workloads to query now, those that have waited longest first.
-func (a *Tracker) dueQueries(now time.Time) (due []downWorkload) {
-	a.outages.mu.Lock()
-	defer a.outages.mu.Unlock()
-	for name, o := range a.outages.cases {
+func (t *Tracker) dueQueries(now time.Time) (due []downWorkload) {
+	t.outages.mu.Lock()
+	defer t.outages.mu.Unlock()
+	for name, o := range t.outages.cases {
 		for _, w := range o.workloads {
 			s := o.scans[w.Key()]
 			if s == nil || !w.EndedAt().IsZero() || now.Sub(s.askedAt) < min(s.askedAt.Sub(s.changedAt), waitReasonEvery) && !s.askedAt.IsZero() {
@@ -99,17 +99,17 @@ func (a *Tracker) dueQueries(now time.Time) (due []downWorkload) {
 	})
 	due = due[:min(len(due), maxWaitReasons)]
 	for i := range due {
-		a.outages.cases[due[i].Case].scans[due[i].Key()].askedAt = now
+		t.outages.cases[due[i].Case].scans[due[i].Key()].askedAt = now
 	}
 	return due
 }
 
 // terminatingPod returns the first of the workload's old pods that is being deleted, or "".
-func (a *Tracker) terminatingPod(p *downWorkload) (name string) {
+func (t *Tracker) terminatingPod(p *downWorkload) (name string) {
 	if p.scan.Left {
 		return ""
 	}
-	pods, _ := a.Kube.PodsOn(p.Node) // It fails only without the index.
+	pods, _ := t.Kube.PodsOn(p.Node) // It fails only without the index.
 	for _, pod := range pods {
 		if pod.DeletionTimestamp != nil && pod.Namespace == p.Namespace && slices.Contains(p.Pods.First, pod.Name) && (name == "" || pod.Name < name) {
 			name = pod.Name
@@ -119,44 +119,44 @@ func (a *Tracker) terminatingPod(p *downWorkload) (name string) {
 }
 
 // diagnoseDue queries the workloads that are due, unless the last queries are still running.
-func (a *Tracker) diagnoseDue(now time.Time) {
-	if a.outages.diagnosing.Load() {
+func (t *Tracker) diagnoseDue(now time.Time) {
+	if t.outages.diagnosing.Load() {
 		return
 	}
-	due := a.dueQueries(now)
+	due := t.dueQueries(now)
 	if len(due) == 0 {
 		return
 	}
-	a.outages.diagnosing.Store(true)
-	a.query(due[0].Node, func(ctx context.Context) {
-		defer a.outages.diagnosing.Store(false)
+	t.outages.diagnosing.Store(true)
+	t.query(due[0].Node, func(ctx context.Context) {
+		defer t.outages.diagnosing.Store(false)
 		for i := range due {
-			found, err := a.diagnose(ctx, &due[i])
+			found, err := t.diagnose(ctx, &due[i])
 			if err != nil {
-				a.RetryLog.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", due[i].Node), zap.Error(err))
+				t.RetryLog.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", due[i].Node), zap.Error(err))
 				continue
 			}
-			a.outages.explain(&due[i], found, a.Clock.Now())
+			t.outages.explain(&due[i], found, t.Clock.Now())
 		}
 	})
 }
 
 // diagnose finds out what the cache omits.
-func (a *Tracker) diagnose(ctx context.Context, p *downWorkload) (found diagnosis, err error) {
+func (t *Tracker) diagnose(ctx context.Context, p *downWorkload) (found diagnosis, err error) {
 	if p.launched() {
-		if found, err = a.diagnoseInstance(ctx, p); err != nil || found.runsOn != "" || p.scan.Waiting == "" {
+		if found, err = t.diagnoseInstance(ctx, p); err != nil || found.runsOn != "" || p.scan.Waiting == "" {
 			return found, err
 		}
 	}
-	if pod := cmp.Or(p.scan.Waiting, a.terminatingPod(p)); pod != "" {
-		found.waitsFor, err = a.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node)
+	if pod := cmp.Or(p.scan.Waiting, t.terminatingPod(p)); pod != "" {
+		found.waitsFor, err = t.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node)
 		if err != nil {
 			return found, err
 		}
-		found.redundancy, err = a.redundancyOf(ctx, p)
-		recentCount := a.Clock.Now().Sub(cmp.Or(p.scan.answeredAt, p.scan.changedAt)) < message.StuckAfter
+		found.redundancy, err = t.redundancyOf(ctx, p)
+		recentCount := t.Clock.Now().Sub(cmp.Or(p.scan.answeredAt, p.scan.changedAt)) < message.StuckAfter
 		if err != nil && (!p.Redundant || !recentCount) {
-			a.RetryLog.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
+			t.RetryLog.Warn("failed to count a workload's replicas, so it counts as down", zap.String("node", p.Node), zap.Error(err))
 			err = nil
 		}
 		return found, err
@@ -164,14 +164,14 @@ func (a *Tracker) diagnose(ctx context.Context, p *downWorkload) (found diagnosi
 	if !p.free {
 		return diagnosis{}, nil
 	}
-	return a.diagnoseOwner(ctx, p)
+	return t.diagnoseOwner(ctx, p)
 }
 
 // explain records a diagnosis, unless the workload's pods have changed meanwhile.
-func (b *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	o, at := b.find(p.Lost)
+func (outs *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
+	outs.mu.Lock()
+	defer outs.mu.Unlock()
+	o, at := outs.find(p.Lost)
 	if o == nil || !o.workloads[at].EndedAt().IsZero() {
 		return
 	}

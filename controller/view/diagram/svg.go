@@ -110,23 +110,23 @@ type layers struct {
 }
 
 // draw adds a lane at height y.
-func (s *layers) draw(r row, y float64, cuts []cut) {
+func (l *layers) draw(r row, y float64, cuts []cut) {
 	for _, b := range r.bars {
-		at := s.left + b.from
-		fmt.Fprintf(&s.bars, `<g class="%s"><title>%s</title><rect x="%s" y="%s" width="%s" height="%d" rx="3"/></g>`,
+		at := l.left + b.from
+		fmt.Fprintf(&l.bars, `<g class="%s"><title>%s</title><rect x="%s" y="%s" width="%s" height="%d" rx="3"/></g>`,
 			tones[b.tone], escape(b.fullLabel), px(at), px(y), px(max(minBarWidth, b.to-b.from-1)), barHeight)
 		for _, c := range cuts {
 			if b.from < c.at-10 && c.at+10 < b.to {
-				x := s.left + c.at
-				fmt.Fprintf(&s.bars, `<path class="cut" d="M%s %sl6 -%dM%s %sl6 -%d"/>`, px(x-5), px(y+barHeight), barHeight, px(x), px(y+barHeight), barHeight)
+				x := l.left + c.at
+				fmt.Fprintf(&l.bars, `<path class="cut" d="M%s %sl6 -%dM%s %sl6 -%d"/>`, px(x-5), px(y+barHeight), barHeight, px(x), px(y+barHeight), barHeight)
 			}
 		}
 		if b.label != "" {
-			fmt.Fprintf(&s.labels, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.label))
+			fmt.Fprintf(&l.labels, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.label))
 		}
 	}
 	for _, f := range r.flags {
-		at := s.left + f.at
+		at := l.left + f.at
 		top := y + float64(f.row*lineHeight)
 		side := 1.0
 		anchor := "start"
@@ -135,11 +135,11 @@ func (s *layers) draw(r row, y float64, cuts []cut) {
 			anchor = "end"
 		}
 		if f.ofBar {
-			fmt.Fprintf(&s.bars, `<path class="lead" d="M%s %sV%sh%s"/>`, px(at+1), px(y+barHeight), px(top+middle), px(side*6))
+			fmt.Fprintf(&l.bars, `<path class="lead" d="M%s %sV%sh%s"/>`, px(at+1), px(y+barHeight), px(top+middle), px(side*6))
 		} else {
-			fmt.Fprintf(&s.bars, `<g class="%s"><circle cx="%s" cy="%s" r="5"/></g>`, tones[f.tone], px(at), px(top+middle))
+			fmt.Fprintf(&l.bars, `<g class="%s"><circle cx="%s" cy="%s" r="5"/></g>`, tones[f.tone], px(at), px(top+middle))
 		}
-		fmt.Fprintf(&s.labels, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.label))
+		fmt.Fprintf(&l.labels, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.label))
 	}
 }
 

@@ -42,7 +42,7 @@ func newTestCluster(nodes int) *testCluster {
 }
 
 // run adds a workload with one pod for each letter in nodes. The pods have the label app=name.
-func (w *testCluster) run(kind, name, nodes string, change ...func(*corev1.Pod)) {
+func (tc *testCluster) run(kind, name, nodes string, change ...func(*corev1.Pod)) {
 	for i, at := range strings.Split(nodes, "") {
 		p := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("%s-%d", name, i), Labels: map[string]string{"app": name}},
@@ -55,26 +55,26 @@ func (w *testCluster) run(kind, name, nodes string, change ...func(*corev1.Pod))
 		for _, c := range change {
 			c(p)
 		}
-		w.pods = append(w.pods, p)
+		tc.pods = append(tc.pods, p)
 	}
 }
 
-func (w *testCluster) snapshot() *Snapshot {
+func (tc *testCluster) snapshot() *Snapshot {
 	s := NewSnapshot()
-	for _, p := range w.pods { // before the nodes: the order does not matter
+	for _, p := range tc.pods { // before the nodes: the order does not matter
 		owner := fencing.Owner{Kind: "Pod", Name: p.Namespace + "/" + p.Name}
 		if o := metav1.GetControllerOf(p); o != nil {
 			owner = fencing.Owner{Kind: o.Kind, Name: p.Namespace + "/" + o.Name}
 		}
 		s.AddPod(p, owner)
 	}
-	for _, n := range w.nodes {
+	for _, n := range tc.nodes {
 		s.AddNode(n)
 	}
-	for _, v := range w.volumes {
+	for _, v := range tc.volumes {
 		s.AddVolume(v)
 	}
-	for _, b := range w.budgets {
+	for _, b := range tc.budgets {
 		s.AddPDB(b)
 	}
 	return s
@@ -122,8 +122,8 @@ func claims(name string) func(*corev1.Pod) {
 }
 
 // disk adds a volume that only nodes with the label key=value can access.
-func (w *testCluster) disk(claim, key, value string) {
-	w.volumes = append(w.volumes, &corev1.PersistentVolume{
+func (tc *testCluster) disk(claim, key, value string) {
+	tc.volumes = append(tc.volumes, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim},
 		Spec: corev1.PersistentVolumeSpec{
 			ClaimRef: &corev1.ObjectReference{Namespace: "default", Name: claim},

@@ -19,10 +19,10 @@ func tolerates(key string, seconds *int64) func(*corev1.Pod) {
 }
 
 // networkVolume adds a bound volume that every node can access.
-func (w *testCluster) networkVolume(claim string, source corev1.PersistentVolumeSource, modes ...corev1.PersistentVolumeAccessMode) {
+func (tc *testCluster) networkVolume(claim string, source corev1.PersistentVolumeSource, modes ...corev1.PersistentVolumeAccessMode) {
 	v := diskOf("pv-"+claim, "", claim, corev1.VolumeBound)
 	v.Spec.NodeAffinity, v.Spec.AccessModes, v.Spec.PersistentVolumeSource = nil, modes, source
-	w.volumes = append(w.volumes, v)
+	tc.volumes = append(tc.volumes, v)
 }
 
 func csi(driver string) corev1.PersistentVolumeSource {

@@ -101,70 +101,70 @@ type termIndex struct {
 type label struct{ key, value string }
 
 // build indexes the terms of all templates.
-func (r *termIndex) build(s *Snapshot) {
-	*r = termIndex{terms: map[string]*term{}, templates: map[label][]*template{}, antiAffinity: map[label][]*term{}}
+func (idx *termIndex) build(s *Snapshot) {
+	*idx = termIndex{terms: map[string]*term{}, templates: map[label][]*template{}, antiAffinity: map[label][]*term{}}
 	keys := map[string]bool{}
 	for _, t := range s.templates {
-		r.all = append(r.all, t)
-		t.rules = r.read(s, t)
+		idx.all = append(idx.all, t)
+		t.rules = idx.read(s, t)
 		for _, terms := range [][]*term{t.rules.affinity, t.rules.antiAffinity} {
 			for _, one := range terms {
-				r.markKey(one, keys)
+				idx.markKey(one, keys)
 			}
 		}
 		for _, one := range t.rules.spread {
-			r.markKey(one.term, keys)
+			idx.markKey(one.term, keys)
 		}
 		for _, one := range t.rules.antiAffinity {
 			if len(one.owners) == 0 {
-				r.addAntiAffinity(one)
+				idx.addAntiAffinity(one)
 			}
 			one.owners = append(one.owners, t)
 		}
 	}
-	for _, t := range r.all {
+	for _, t := range idx.all {
 		for key, value := range t.labels {
 			if keys[key] {
-				r.templates[label{key, value}] = append(r.templates[label{key, value}], t)
+				idx.templates[label{key, value}] = append(idx.templates[label{key, value}], t)
 			}
 		}
 	}
 }
 
-func (r *termIndex) read(s *Snapshot, t *template) *podRules {
+func (idx *termIndex) read(s *Snapshot, t *template) *podRules {
 	found := &podRules{}
 	if a := t.spec.Affinity; a != nil && a.PodAffinity != nil {
-		found.affinity = r.termsOf(s, t, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+		found.affinity = idx.termsOf(s, t, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 	}
 	if a := t.spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		found.antiAffinity = r.termsOf(s, t, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+		found.antiAffinity = idx.termsOf(s, t, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 	}
 	for i := range t.spec.TopologySpreadConstraints {
 		if c := &t.spec.TopologySpreadConstraints[i]; c.WhenUnsatisfiable == corev1.DoNotSchedule {
-			found.spread = append(found.spread, r.spreadOf(s, t, c))
+			found.spread = append(found.spread, idx.spreadOf(s, t, c))
 		}
 	}
 	return found
 }
 
-func (r *termIndex) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTerm) []*term {
+func (idx *termIndex) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTerm) []*term {
 	terms := make([]*term, 0, len(all))
 	for i := range all {
-		terms = append(terms, r.term(s, t, &all[i]))
+		terms = append(terms, idx.term(s, t, &all[i]))
 	}
 	return terms
 }
 
 // term returns the shared term for a rule.
-func (r *termIndex) term(s *Snapshot, t *template, of *corev1.PodAffinityTerm) *term {
+func (idx *termIndex) term(s *Snapshot, t *template, of *corev1.PodAffinityTerm) *term {
 	key := t.namespace + "\x00" + fingerprint(of)
-	if r.terms[key] == nil {
-		r.terms[key] = s.newTerm(t.namespace, of)
+	if idx.terms[key] == nil {
+		idx.terms[key] = s.newTerm(t.namespace, of)
 	}
-	return r.terms[key]
+	return idx.terms[key]
 }
 
-func (r *termIndex) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadConstraint) spread {
+func (idx *termIndex) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadConstraint) spread {
 	about := c.LabelSelector.DeepCopy()
 	for _, key := range c.MatchLabelKeys {
 		if value, ok := t.labels[key]; ok && about != nil {
@@ -172,7 +172,7 @@ func (r *termIndex) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadC
 		}
 	}
 	one := spread{
-		term:    r.term(s, t, &corev1.PodAffinityTerm{LabelSelector: about, TopologyKey: c.TopologyKey}),
+		term:    idx.term(s, t, &corev1.PodAffinityTerm{LabelSelector: about, TopologyKey: c.TopologyKey}),
 		maxSkew: int(c.MaxSkew), minDomains: 1,
 		honorAffinity: c.NodeAffinityPolicy == nil || *c.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor,
 		ignoreTaints:  c.NodeTaintsPolicy == nil || *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyIgnore,
@@ -203,13 +203,13 @@ func (*termIndex) markKey(t *term, keys map[string]bool) {
 }
 
 // addAntiAffinity indexes an anti-affinity term by the labels that it selects.
-func (r *termIndex) addAntiAffinity(t *term) {
+func (idx *termIndex) addAntiAffinity(t *term) {
 	key, values := indexKey(t.selector)
 	if key == "" {
-		r.unindexed = append(r.unindexed, t)
+		idx.unindexed = append(idx.unindexed, t)
 	}
 	for _, value := range values {
-		r.antiAffinity[label{key, value}] = append(r.antiAffinity[label{key, value}], t)
+		idx.antiAffinity[label{key, value}] = append(idx.antiAffinity[label{key, value}], t)
 	}
 }
 

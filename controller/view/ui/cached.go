@@ -10,10 +10,10 @@ type lock chan struct{}
 
 func newLock() lock { return make(lock, 1) }
 
-func (p lock) acquire(ctx context.Context) (release func(), err error) {
+func (l lock) acquire(ctx context.Context) (release func(), err error) {
 	select {
-	case p <- struct{}{}:
-		return func() { <-p }, nil
+	case l <- struct{}{}:
+		return func() { <-l }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

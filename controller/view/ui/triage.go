@@ -51,14 +51,14 @@ type attentionGroup struct {
 }
 
 // Key identifies the group across refreshes.
-func (n attentionGroup) Key() string { return n.reason }
+func (g attentionGroup) Key() string { return g.reason }
 
 // Critical reports whether the reason is critical.
-func (n attentionGroup) Critical() bool { return n.severity == fencing.Critical }
+func (g attentionGroup) Critical() bool { return g.severity == fencing.Critical }
 
 // Outage returns a sentence that says which of the group's nodes are down, or "" if none is.
-func (n attentionGroup) Outage() string {
-	down := slices.DeleteFunc(slices.Clone(n.Nodes), func(c caseSummary) bool { return c.Ready })
+func (g attentionGroup) Outage() string {
+	down := slices.DeleteFunc(slices.Clone(g.Nodes), func(c caseSummary) bool { return c.Ready })
 	switch len(down) {
 	case 0:
 		return ""

@@ -26,7 +26,7 @@ type steadyConn struct {
 	available int
 }
 
-func (a steadyConn) Read(p []byte) (int, error) { return min(a.available, len(p)), nil }
+func (c steadyConn) Read(p []byte) (int, error) { return min(c.available, len(p)), nil }
 
 // TestBatchingConn checks that small reads are delayed to form batches, and that a large response is read without delay.
 func TestBatchingConn(t *testing.T) {

@@ -60,43 +60,43 @@ type observer struct {
 
 // observe reads effects before their causes: the pod, then the Node, then the case. An effect is therefore never seen
 // without its cause.
-func (w *observer) observe(ctx context.Context) (o observation, err error) {
+func (ob *observer) observe(ctx context.Context) (o observation, err error) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	pod, err := w.pod(ctx, w.canary.pod)
+	pod, err := ob.pod(ctx, ob.canary.pod)
 	if err != nil {
 		return o, err
 	}
-	o.canary, o.canaryDetail = w.stateOf(ctx, pod)
-	if err := w.readNode(ctx, &o); err != nil {
+	o.canary, o.canaryDetail = ob.stateOf(ctx, pod)
+	if err := ob.readNode(ctx, &o); err != nil {
 		return o, err
 	}
-	if err := w.readCase(ctx); err != nil {
+	if err := ob.readCase(ctx); err != nil {
 		return o, err
 	}
-	o.now, o.kase = time.Now(), w.lastCase
-	if w.readsPages {
-		err = w.readPages(ctx, &o)
+	o.now, o.kase = time.Now(), ob.lastCase
+	if ob.readsPages {
+		err = ob.readPages(ctx, &o)
 	}
 	return o, err
 }
 
-func (w *observer) readNode(ctx context.Context, o *observation) error {
-	n, err := w.api.CoreV1().Nodes().Get(ctx, w.node, metav1.GetOptions{})
+func (ob *observer) readNode(ctx context.Context, o *observation) error {
+	n, err := ob.api.CoreV1().Nodes().Get(ctx, ob.node, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	lease, err := w.nodeLease(ctx)
+	lease, err := ob.nodeLease(ctx)
 	o.node, o.renewedAt = kube.NodeFacts(n), lease.RenewedAt
 	return err
 }
 
 // readPages reads the leader's record of its deliveries.
-func (w *observer) readPages(ctx context.Context, o *observation) error {
-	lease, err := w.api.CoordinationV1().Leases(w.namespace).Get(ctx, kube.StormLease, metav1.GetOptions{})
+func (ob *observer) readPages(ctx context.Context, o *observation) error {
+	lease, err := ob.api.CoordinationV1().Leases(ob.namespace).Get(ctx, kube.StormLease, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
@@ -109,8 +109,8 @@ func (w *observer) readPages(ctx context.Context, o *observation) error {
 	return nil
 }
 
-func (w *observer) stateOf(ctx context.Context, pod *corev1.Pod) (canaryState, string) {
-	original := pod != nil && pod.UID == w.canary.uid
+func (ob *observer) stateOf(ctx context.Context, pod *corev1.Pod) (canaryState, string) {
+	original := pod != nil && pod.UID == ob.canary.uid
 	switch {
 	case original && isRunning(pod):
 		return canaryRunning, ""
@@ -119,15 +119,15 @@ func (w *observer) stateOf(ctx context.Context, pod *corev1.Pod) (canaryState, s
 	case isRunning(pod):
 		return canaryMoved, pod.Spec.NodeName
 	}
-	return canaryLeft, w.whyNotRunning(ctx, pod)
+	return canaryLeft, ob.whyNotRunning(ctx, pod)
 }
 
 // readCase follows an open case until it has closed, and otherwise looks for a new one.
-func (w *observer) readCase(ctx context.Context) error {
-	if w.lastCase.Open() {
-		stored, err := kube.NewCaseClient(w.dynamic).Get(ctx, w.lastCase.Name)
+func (ob *observer) readCase(ctx context.Context) error {
+	if ob.lastCase.Open() {
+		stored, err := kube.NewCaseClient(ob.dynamic).Get(ctx, ob.lastCase.Name)
 		if apierrors.IsNotFound(err) {
-			w.lastCase = fencing.Case{}
+			ob.lastCase = fencing.Case{}
 			return nil
 		}
 		if err != nil {
@@ -135,14 +135,14 @@ func (w *observer) readCase(ctx context.Context) error {
 		}
 		c, err := stored.ToCase()
 		if err == nil {
-			w.lastCase = c
+			ob.lastCase = c
 		}
 		return err
 	}
-	cases, err := w.listCases(ctx, openCases)
+	cases, err := ob.listCases(ctx, openCases)
 	for i := range cases {
-		if c := &cases[i]; c.Node == w.node && c.Open() {
-			w.lastCase = *c
+		if c := &cases[i]; c.Node == ob.node && c.Open() {
+			ob.lastCase = *c
 		}
 	}
 	return err

@@ -73,16 +73,16 @@ func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error)
 }
 
 // list returns a resource's objects. If the cluster does not serve its version, list tries the older versions.
-func (s *clusterInventory) list(ctx context.Context, what schema.GroupVersionResource, older ...string) []unstructured.Unstructured {
-	all, err := s.cl.Dynamic.Resource(what).List(ctx, metav1.ListOptions{})
+func (c *clusterInventory) list(ctx context.Context, what schema.GroupVersionResource, older ...string) []unstructured.Unstructured {
+	all, err := c.cl.Dynamic.Resource(what).List(ctx, metav1.ListOptions{})
 	switch {
 	case err == nil:
 		return all.Items
 	case !apierrors.IsNotFound(err): // NotFound means that the resource is not installed
-		s.notes = append(s.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
+		c.notes = append(c.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
 	case len(older) > 0:
 		what.Version = older[0]
-		return s.list(ctx, what, older[1:]...)
+		return c.list(ctx, what, older[1:]...)
 	}
 	return nil
 }
@@ -94,31 +94,31 @@ func text(u unstructured.Unstructured, path ...string) string {
 
 // indexMachine records the Node of a Cluster API or OpenShift Machine, and of its infrastructure
 // object.
-func (s *clusterInventory) indexMachine(m unstructured.Unstructured) {
+func (c *clusterInventory) indexMachine(m unstructured.Unstructured) {
 	node := text(m, "status", "nodeRef", "name")
 	if node == "" {
 		return
 	}
-	s.byConsumer["Machine/"+m.GetNamespace()+"/"+m.GetName()] = node
+	c.byConsumer["Machine/"+m.GetNamespace()+"/"+m.GetName()] = node
 	if kind := text(m, "spec", "infrastructureRef", "kind"); kind != "" {
-		s.byConsumer[kind+"/"+m.GetNamespace()+"/"+text(m, "spec", "infrastructureRef", "name")] = node
+		c.byConsumer[kind+"/"+m.GetNamespace()+"/"+text(m, "spec", "infrastructureRef", "name")] = node
 	}
 }
 
 // ownerOf returns the Node whose provider ID names the object, as in
 // metal3://NAMESPACE/HOST/MACHINE.
-func (s *clusterInventory) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
-	for i, n := range s.nodes {
+func (c *clusterInventory) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
+	for i, n := range c.nodes {
 		for _, scheme := range schemes {
 			if rest, ok := strings.CutPrefix(n.ProviderID, scheme); ok && strings.HasPrefix(strings.TrimPrefix(rest, "/")+"/", u.GetNamespace()+"/"+u.GetName()+"/") {
-				return &s.nodes[i]
+				return &c.nodes[i]
 			}
 		}
 	}
 	return nil
 }
 
-func (s *clusterInventory) bareMetalHost(host unstructured.Unstructured) {
+func (c *clusterInventory) bareMetalHost(host unstructured.Unstructured) {
 	address := text(host, "spec", "bmc", "address")
 	if address == "" {
 		return
@@ -127,18 +127,18 @@ func (s *clusterInventory) bareMetalHost(host unstructured.Unstructured) {
 	serial := text(host, "status", "hardware", "systemVendor", "serialNumber")
 	name := host.GetName()
 	consumer := text(host, "spec", "consumerRef", "kind") + "/" + text(host, "spec", "consumerRef", "namespace") + "/" + text(host, "spec", "consumerRef", "name")
-	if n := s.byConsumer[consumer]; n != "" {
+	if n := c.byConsumer[consumer]; n != "" {
 		name = n
 	}
-	if n := s.ownerOf([]string{"metal3://", "baremetalhost://"}, host); n != nil {
+	if n := c.ownerOf([]string{"metal3://", "baremetalhost://"}, host); n != nil {
 		name = n.Name
 		n.Serial = serial
 	}
-	s.add(place, name, address, serial)
+	c.add(place, name, address, serial)
 }
 
 // tinkerbell adds the BMC of each Hardware object.
-func (s *clusterInventory) tinkerbell(hardware, machines []unstructured.Unstructured) {
+func (c *clusterInventory) tinkerbell(hardware, machines []unstructured.Unstructured) {
 	hosts := map[string]string{}
 	for _, m := range machines {
 		hosts[m.GetNamespace()+"/"+m.GetName()] = text(m, "spec", "connection", "host")
@@ -149,19 +149,19 @@ func (s *clusterInventory) tinkerbell(hardware, machines []unstructured.Unstruct
 			continue
 		}
 		name := h.GetName()
-		if n := s.ownerOf([]string{"tinkerbell://"}, h); n != nil {
+		if n := c.ownerOf([]string{"tinkerbell://"}, h); n != nil {
 			name = n.Name
 		}
-		s.add("Hardware "+h.GetNamespace()+"/"+h.GetName(), name, host, "")
+		c.add("Hardware "+h.GetNamespace()+"/"+h.GetName(), name, host, "")
 	}
 }
 
-func (s *clusterInventory) add(place, node, address, serial string) {
+func (c *clusterInventory) add(place, node, address, serial string) {
 	m, err := inventory.At(place, node, address)
 	if err != nil {
-		s.notes = append(s.notes, fmt.Sprintf("%s: %v", place, err))
+		c.notes = append(c.notes, fmt.Sprintf("%s: %v", place, err))
 		return
 	}
 	m.Serial = serial
-	s.rows = append(s.rows, m)
+	c.rows = append(c.rows, m)
 }

@@ -36,12 +36,12 @@ type confirmation struct {
 type tally struct{ granted, refused, pending, notSubmitted int }
 
 // String returns a summary, such as "2 granted, 1 refused".
-func (n tally) String() string {
-	parts := []string{fmt.Sprintf("%d granted", n.granted)}
+func (t tally) String() string {
+	parts := []string{fmt.Sprintf("%d granted", t.granted)}
 	for _, p := range []struct {
 		n    int
 		what string
-	}{{n.refused, "refused"}, {n.pending, "pending"}, {n.notSubmitted, "not submitted"}} {
+	}{{t.refused, "refused"}, {t.pending, "pending"}, {t.notSubmitted, "not submitted"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.what))
 		}
@@ -144,7 +144,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirm
 }
 
 // record prints and counts the new responses.
-func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []confirmation, out io.Writer) {
+func (t *tally) record(requests []*v1alpha1.FencingRequest, confirmations []confirmation, out io.Writer) {
 	responses := map[string]v1alpha1.FencingRequestStatus{}
 	for _, r := range requests {
 		responses[r.Name] = r.Status
@@ -156,12 +156,12 @@ func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []conf
 			continue
 		}
 		w.responded = true
-		n.pending--
+		t.pending--
 		cli.Printf(out, "%s: %s: %s\n", w.node, strings.ToLower(a.Answer), cli.Printable(a.Message))
 		if a.Answer == v1alpha1.RequestGranted {
-			n.granted++
+			t.granted++
 		} else {
-			n.refused++
+			t.refused++
 		}
 	}
 }

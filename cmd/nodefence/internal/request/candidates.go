@@ -44,8 +44,8 @@ type candidates struct {
 	leasesForbidden bool
 }
 
-func (l candidates) countSkipped() (n int) {
-	for _, names := range l.skipped {
+func (c candidates) countSkipped() (n int) {
+	for _, names := range c.skipped {
 		n += len(names)
 	}
 	return n
@@ -182,23 +182,23 @@ func reasonSentence(r fencing.Reason) string {
 }
 
 // document returns the tables of eligible and skipped nodes.
-func (l candidates) document() inspect.Document {
+func (c candidates) document() inspect.Document {
 	var doc inspect.Document
-	if len(l.eligible) > 0 {
+	if len(c.eligible) > 0 {
 		section := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
-		for _, s := range l.eligible {
+		for _, s := range c.eligible {
 			section.Rows = append(section.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
 		}
 		doc = append(doc, section)
 	}
-	if len(l.skipped) > 0 {
-		section := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
-		for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
-			section.Rows = append(section.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(l.skipped[why])}})
+	if len(c.skipped) > 0 {
+		section := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", c.countSkipped()), Head: []string{"why", "nodes"}}
+		for _, why := range slices.Sorted(maps.Keys(c.skipped)) {
+			section.Rows = append(section.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(c.skipped[why])}})
 		}
 		doc = append(doc, section)
 	}
-	if l.leasesForbidden {
+	if c.leasesForbidden {
 		doc = append(doc, inspect.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
 	return doc

@@ -25,9 +25,9 @@ type terminalInput struct {
 	before func()
 }
 
-func (p terminalInput) Read(b []byte) (int, error) {
-	p.before()
-	return p.Reader.Read(b)
+func (in terminalInput) Read(b []byte) (int, error) {
+	in.before()
+	return in.Reader.Read(b)
 }
 
 // confirmAtTerminal runs confirm-off for rack r12, with in as the terminal.
