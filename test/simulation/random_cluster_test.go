@@ -165,6 +165,7 @@ func (c *chaos) tick() {
 	for _, h := range c.hosts {
 		c.schedule(h)
 		c.updatePort(h)
+		c.restartForStaleMounts(h)
 		if h.m.takeStart() {
 			c.logEvent(h.node, "boots after a power-on by nodefence")
 			c.powerOn(h)
