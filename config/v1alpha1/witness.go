@@ -51,6 +51,9 @@ type Witness struct {
 	// True once that has lasted long enough to conclude that the chassis always reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
+	// True if the chassis last reported On, so that it must confirm an Off.
+	// +optional
+	ChassisPowered bool `json:"chassisPowered,omitempty"`
 	// When an Off reading first had a conflict. Cleared when the source of the conflict agrees with an Off.
 	// +optional
 	ConflictSince *metav1.MicroTime `json:"conflictSince,omitempty"`
@@ -172,6 +175,9 @@ type Reading struct {
 	// True if an Off reading was not compared with the chassis.
 	// +optional
 	ChassisUnread bool `json:"chassisUnread,omitempty"`
+	// True if the system and its chassis both have power.
+	// +optional
+	ChassisPowered bool `json:"chassisPowered,omitempty"`
 	// True if the provider updates lastReset only late in a boot.
 	// +optional
 	ResetLags bool `json:"resetLags,omitempty"`

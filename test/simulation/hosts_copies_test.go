@@ -9,6 +9,7 @@ import (
 	"github.com/vmware/govmomi/vim25/mo"
 	"github.com/vmware/govmomi/vim25/types"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/lab/pveapi"
 )
 
@@ -73,6 +74,20 @@ func TestNewLeaderTakesNoCopyForAnInaccessibleGuest(t *testing.T) {
 			p.t.Error("got a taint, while the node's machine is running")
 		}
 		p.awaitAlertThatSays(time.Second, "look for an inaccessible machine")
+	})
+}
+
+// The copy is older than the record, so no reading of the machine has ever succeeded.
+func TestCopyIsRecordedByAFailedReading(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onVSphere, mode: guideMode, followsManual: true}, func(p *product) {
+		p.addStoppedCopy()
+		p.remove(v1alpha1.FencingMachines, "", "node-1")
+		p.changeLeader()
+		p.await(20*time.Minute, "the copy reported again", func() bool { return p.fenceable("node-1") == "False SeveralMachines" })
+		p.loseDatastore()
+		p.changeLeader()
+		expectUntaintedFor(p, 8*time.Minute)
 	})
 }
 

@@ -203,13 +203,31 @@ func TestOneBMCUnderTwoNames(t *testing.T) {
 func TestChassisThatDisappearsProvesNoPowerOff(t *testing.T) {
 	t.Parallel()
 	withInitAndMinimal(t, site{platform: onOpenBMC, mode: fenceMode}, func(p *product) {
-		s := p.servers["node-1"]
-		s.bmc.buttonIgnored, s.isolated = true, true
-		p.setFirmwareFaults("node-1")
-		p.run(2 * time.Minute)
-		p.setFirmwareFaults("node-1", inventoryDown...)
+		p.loseChassisOfIsolatedNode()
 		expectUntaintedFor(p, 10*time.Minute)
 	})
+}
+
+// The leader that sends the power-off has never read the chassis. Only the case shows that there is one.
+func TestNewLeaderKnowsOfTheChassis(t *testing.T) {
+	t.Parallel()
+	withInitAndMinimal(t, site{platform: onOpenBMC, mode: fenceMode}, func(p *product) {
+		p.loseChassisOfIsolatedNode()
+		p.changeLeader()
+		expectUntaintedFor(p, 10*time.Minute)
+		if got := p.heldFor("node-1"); got != "WitnessesDisagree" {
+			p.t.Errorf("got the hold %q, want WitnessesDisagree", got)
+		}
+	})
+}
+
+// loseChassisOfIsolatedNode cuts off a machine that ignores its power button, and hides its chassis during the wait for a boot.
+func (p *product) loseChassisOfIsolatedNode() {
+	s := p.servers["node-1"]
+	s.bmc.buttonIgnored, s.isolated = true, true
+	p.setFirmwareFaults("node-1")
+	p.run(2 * time.Minute)
+	p.setFirmwareFaults("node-1", inventoryDown...)
 }
 
 // The firmware hides its chassis while the machine is off. The page must name the chassis and both ways out.
