@@ -35,7 +35,6 @@ const slowSimulations = `
 	TestCommonCauseIsOneMessageAlthoughChecksAreMinutesApart
 	TestCompletedDrainAnnouncesAReboot
 	TestContradictedBMCIsNotTrusted
-	TestControlPlaneGuestMayBootSlowlyAfterABlackout
 	TestCordonedForgottenNodesDoNotEnlargeTheBudget
 	TestDeadBMCOfTheLeadersNodeIsReported
 	TestDeferralIsBounded

@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -168,9 +169,13 @@ func TestLeaderRefusesToConfirmItsOwnMachineOff(t *testing.T) {
 	withProduct(t, failingLeaderSite(onIPMI, confirmMode), func(p *product) {
 		p.stopKubelet()
 		p.run(30 * time.Second)
-		p.confirmFirstNode()
+		request := p.confirmFirstNode()
 		if p.until(2*time.Minute, func() bool { return p.tainted("node-1") }) {
 			t.Error("got a taint on the machine that was running the leader, want the confirmation refused")
+		}
+		// The host also answers on its kubelet's port, but a firewall could hide that.
+		if got := p.requestStatus(request).Message; !strings.Contains(got, "leader is running on this node") {
+			t.Errorf("got the answer %q, want one that names the leader", got)
 		}
 	})
 }
