@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"io/fs"
 	"os"
@@ -48,22 +47,6 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-// alignKeys pads compact JSON with spaces, so that each key begins at a multiple of 3 bytes. Helm compresses the base64 of
-// a chart's files, in which repeated text looks the same only at such distances.
-func alignKeys(t *testing.T, compact []byte) string {
-	t.Helper()
-	var lines bytes.Buffer
-	noError(t, json.Indent(&lines, compact, "", ""))
-	var out []byte
-	for line := range strings.SplitSeq(lines.String(), "\n") {
-		for strings.HasPrefix(line, `"`) && len(out)%3 != 0 {
-			out = append(out, ' ')
-		}
-		out = append(out, line...)
-	}
-	return string(out)
-}
-
 // generatedFiles returns the content of each generated file, by its path.
 func generatedFiles(t *testing.T) map[string]string {
 	t.Helper()
@@ -84,7 +67,7 @@ func generatedFiles(t *testing.T) map[string]string {
 			if strings.HasPrefix(name, "crd/") {
 				compact, err := yaml.YAMLToJSON([]byte(text))
 				noError(t, err)
-				text = alignKeys(t, compact) + "\n"
+				text = string(compact) + "\n"
 			}
 			files["chart/generated/"+name] = "# Generated. Do not edit.\n" + text
 		}

@@ -1,19 +1,12 @@
-{{- /* Fails if Helm or a ConfigMap cannot store the configuration. Takes (list $ TEXT). */}}
+{{- /* Fails if a ConfigMap cannot store the configuration. Takes (list $ TEXT). */}}
 {{- define "nodefence.validateText" -}}
 {{- $values := (first .).Values }}{{ $text := last . }}
-{{- $compressed := include "nodefence.isCompressed" $text }}
 {{- $size := len $text }}
 {{- range $values.files }}
 {{- $size = add $size (len .) }}
 {{- end }}
-{{- if and $compressed (gt (int $size) 460000) }}
-{{- fail (printf "the compressed config and files have %d bytes, but the limit with Helm is 460000, because Helm stores them twice in one Secret; install with nodefence manifests instead" $size) }}
-{{- end }}
-{{- if and $compressed (get $values "configCheck") (gt (int $size) 300000) }}
-{{- fail "configCheck stores a third copy of the configuration, which is too large for that; disable it" }}
-{{- end }}
 {{- if gt (int $size) 1048576 }}
-{{- fail (printf "config and files have %d bytes, but a ConfigMap holds at most 1048576; run gzip -nc nodefence.yaml | base64 > nodefence.b64, and pass --set-file config=nodefence.b64" $size) }}
+{{- fail (printf "config and files have %d bytes, but a ConfigMap holds at most 1048576; install with nodefence manifests, which compresses the file (docs/deployment.md#large-configurations)" $size) }}
 {{- end }}
 {{- if contains "\x00" $text }}{{ fail "config is not UTF-8 text: save it as UTF-8" }}{{ end }}
 {{- end }}
