@@ -21,15 +21,18 @@ import (
 // Now is the time of viewing, after all scenarios have run.
 var Now = time.Date(2026, 1, 1, 12, 30, 0, 0, time.UTC)
 
+// withBMC gives a scenario the defaults for BMCs, because the documentation publishes the views of this fixture.
+const withBMC = "driver redfish\n"
+
 // Stories has each node's scenario.
 var Stories = map[string]string{
-	"node-1": "machine loses-power\nrun 3m\nmachine on\nrun until=Closed",
-	"node-2": "policy mode=Fence\nkubelet stops\nrun 8m",
-	"node-3": "bmc fails=Unreachable\nmachine loses-power\nrun 5m",
-	"node-4": "machine reset boot=80s\nrun until=Suspected\nrun until=Closed",
-	"node-5": "kubelet stops\nrun 70s",
-	"node-6": "bmc fails=Unreachable\nmachine loses-power\nrun 2m\nask ConfirmOff by=jane why=the_rack_has_no_power\nrun 1m",
-	"node-7": "policy mode=Observe\nmachine loses-power\nrun 2m",
+	"node-1": withBMC + "machine loses-power\nrun 3m\nmachine on\nrun until=Closed",
+	"node-2": withBMC + "policy mode=Fence\nkubelet stops\nrun 8m",
+	"node-3": withBMC + "bmc fails=Unreachable\nmachine loses-power\nrun 5m",
+	"node-4": withBMC + "machine reset boot=80s\nrun until=Suspected\nrun until=Closed",
+	"node-5": withBMC + "kubelet stops\nrun 70s",
+	"node-6": withBMC + "bmc fails=Unreachable\nmachine loses-power\nrun 2m\nask ConfirmOff by=jane why=the_rack_has_no_power\nrun 1m",
+	"node-7": withBMC + "policy mode=Observe\nmachine loses-power\nrun 2m",
 }
 
 // Play runs a scenario and returns its last case as the controller would store it.

@@ -65,7 +65,10 @@ func policyWith(change func(*fencing.Policy)) fencing.Policy {
 func TestDocument(t *testing.T) {
 	bmc := managementPath("bmcs", fencing.On)
 	bmc.Access = fencing.Access{PowerOff: fencing.Permitted, TrustedUntil: noon.AddDate(2, 0, 0)}
-	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), bmc))
+	bmc.BMC = true // The documentation publishes this sample, so it has the defaults for BMCs.
+	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) {
+		p.Mode, p.Hold, p.WatchEvery = fencing.Fence, fencing.BMCHold, fencing.BMCWatchEvery
+	}), bmc))
 	if err != nil {
 		t.Fatal(err)
 	}
