@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,22 @@ const (
 	// maxVolumeReads and maxPodEvents bound what is read to explain one pod.
 	maxVolumeReads, maxPodEvents = 16, 100
 )
+
+// The waits of a pod that is starting normally.
+const (
+	waitsForNode       = "a node to be scheduled on"
+	waitsForContainers = "its containers to become ready"
+	waitsForDetach     = "its volumes to detach from "
+)
+
+// routineWait matches the results of WaitsFor that a normal start passes through. A Multi-Attach warning outlasts the detach
+// that resolves it, and a probe fails until its container is ready.
+var routineWait = regexp.MustCompile(`^(` + waitsForNode + `|` + waitsForContainers + `|` + waitsForDetach + `[^ :]+` +
+	`|its container [^ :]+: (ContainerCreating|PodInitializing)` +
+	`|its pod to start on [^ :]+: (FailedAttachVolume: Multi-Attach error|Unhealthy: (Readiness|Startup) probe failed).*)$`)
+
+// IsRoutineWait reports whether a result of WaitsFor is part of a normal start. Cases store only the text.
+func IsRoutineWait(reason string) bool { return routineWait.MatchString(reason) }
 
 // WaitsFor returns why a pod is not running, in the words of the component that blocks it. For a
 // terminating pod it names the finalizers. It returns "" if the pod is Ready or gone. left is the
@@ -54,13 +71,13 @@ func (k *Cluster) waitReason(ctx context.Context, pod *corev1.Pod, left string) 
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return "a node to be scheduled on: " + c.Message
+			return waitsForNode + ": " + c.Message
 		}
 	}
 	if pod.Spec.NodeName == "" {
-		return "a node to be scheduled on"
+		return waitsForNode
 	}
-	starting := "its containers to become ready"
+	starting := waitsForContainers
 	for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		w := s.State.Waiting
 		if w == nil || w.Reason == "" {
@@ -96,7 +113,7 @@ func (k *Cluster) volumeReason(ctx context.Context, pod *corev1.Pod, left string
 		case e != nil:
 			failed = append(failed, suspect{VolumeName(va), "its volume " + VolumeName(va) + " to detach from " + left + ": " + e.Message})
 		case left != pod.Spec.NodeName:
-			attached = append(attached, suspect{VolumeName(va), "its volumes to detach from " + left})
+			attached = append(attached, suspect{VolumeName(va), waitsForDetach + left})
 		}
 	}
 	suspects := slices.Concat(failed, attached)

@@ -37,6 +37,8 @@ type Options struct {
 	Local []string
 	// Namespace sets gate.Namespace.
 	Namespace func(path string) string
+	// Home sets gate.Home.
+	Home string
 	// Refuse sets gate.Refuse.
 	Refuse func(w http.ResponseWriter, r *http.Request, status int, why string)
 	// Cluster is the API server that authorizes requests.
@@ -53,7 +55,7 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &gate{Pages: o.Pages, Namespace: o.Namespace, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
+	g := &gate{Pages: o.Pages, Namespace: o.Namespace, Home: o.Home, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
 	address, err := net.ResolveTCPAddr("tcp", o.Address)
 	if err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func TestPages(t *testing.T) {
 				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
 				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "statefulset/db", "Timeline (newest first)"}, true},
 				{"nodes", "/nodes?condition=in+a+case", []string{"2 nodes found", "node-1", "node-2"}, false},
-				{"namespace", "/../namespaces/default", []string{"default: 1 workload down", "statefulset/queue", "node-2", "Down since"}, true},
+				{"namespace", "/../namespaces/default", []string{"default: 1 StatefulSet with lost pods", "statefulset/queue", "node-2", "Lost pod queue-0"}, true},
 				{"cases", "/cases", []string{"2 cases", held.Name, moved.Name}, false},
 				{"node", "/nodes/node-2", []string{"Cases of node-2", held.Name}, false},
 				{"no-namespace", "/namespaces/defualt", []string{"Check its spelling"}, false},

@@ -63,7 +63,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	w.fail(n, "%s loses power", n.Machine.PowerLoss)
-	if err := o.expectOutput(ctx, "statefulset/db  1     ", "status"); err != nil {
+	if err := o.expectOutput(ctx, "statefulset/db  lost pod db-0", "status"); err != nil {
 		return err
 	}
 	on, err := w.Cluster.WaitRunning(ctx, shop, "db-0", n.Name)

@@ -54,6 +54,9 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 	}
 	if fc != nil {
 		e.Case, e.Answer = fc.Name, summary(fc, c.Now)
+		if ObservesOnly(fc) {
+			e.Answer = append(e.Answer, ObserveNotice)
+		}
 		e.diagram = CaseDiagram(fc, c.Now)
 		e.addRules(fc)
 	} else {
@@ -85,6 +88,8 @@ func summary(fc *v1alpha1.FencingCase, now time.Time) []string {
 		state = "The node is fenced. " + taintOrigin(s, now)
 	case hold != nil:
 		state = "The node is not fenced."
+	case s.Verdict != nil && ObservesOnly(fc):
+		state = "The node is not fenced: " + cmdline.EndSentence(s.Verdict.Message)
 	case s.Verdict != nil:
 		state = "The node is not fenced yet: " + cmdline.EndSentence(s.Verdict.Message)
 	}

@@ -32,7 +32,11 @@ func NextStepOf(fc *v1alpha1.FencingCase) NextStep {
 	relevant := *fc
 	relevant.Status.Timeline, relevant.Status.Witnesses, relevant.Status.Hold = nil, nil, HoldOf(fc)
 	c, err := relevant.ToCase()
-	if err == nil {
+	switch {
+	case err != nil:
+	case relevant.Status.Hold == nil && ObservesOnly(fc):
+		return observedStep(&c)
+	default:
 		return NextStep(message.NextStepOf(&c))
 	}
 	// A later version may have stored values that this one does not know.

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -30,6 +32,8 @@ type Outage struct {
 	Volumes int `json:"volumes,omitempty"`
 	// Degraded is set if the workload is down only in part, because it has pods on other nodes.
 	Degraded bool `json:"degraded,omitempty"`
+	// WasDegraded is Degraded for an outage that is over.
+	WasDegraded bool `json:"wasDegraded,omitempty"`
 	// Down is set until the pods run again.
 	Down      bool      `json:"down"`
 	DownSince time.Time `json:"downSince"`
@@ -45,7 +49,32 @@ type Outage struct {
 	Proof string `json:"proof,omitempty"`
 	// closedAt is set if the case closed before the workload ran again.
 	closedAt time.Time
+	// endedAt is when the workload ran again or was no longer wanted, or else when its case closed.
+	endedAt time.Time
+	// start is the state of the replacement pods.
+	start startState
+	// dispensable is set if the pods were not ready before the failure, or only wait for a node while most replicas are running.
+	dispensable bool
 }
+
+// startState is the state of the pods that replace a workload's lost ones.
+type startState uint8
+
+const (
+	// awaitsFailover means that the old pods have not left the node, or that the outage is over.
+	awaitsFailover startState = iota
+	starting
+	cannotStart
+)
+
+// Starting reports whether the workload's pods are free to start, and nothing is known to block them.
+func (o Outage) Starting() bool { return o.start == starting }
+
+// CannotStart reports whether something other than the failover keeps the workload's pods from starting. WaitsFor has the cause.
+func (o Outage) CannotStart() bool { return o.start == cannotStart }
+
+// NeedsOperator reports whether the workload cannot start, and lacks pods that it needs.
+func (o Outage) NeedsOperator() bool { return o.CannotStart() && !o.dispensable }
 
 // followedFor is how long the controller tracks workloads after their case closes, unless something is known to block them.
 const followedFor = 10 * time.Minute
@@ -84,6 +113,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 		recorded = legacyWorkloads(s)
 	}
 	all := make([]Outage, 0, len(recorded))
+	failover := sync.OnceValue(func() string { return failoverWaitsFor(fc) })
 	for i := range recorded {
 		w := &recorded[i]
 		since := cmp.Or(w.DownSince, s.OpenedAt)
@@ -92,6 +122,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Pods: append([]string{}, w.Pods.Names...), PodsTotal: int(w.Pods.Total), Node: fc.Spec.NodeName, Case: fc.Name,
 			Down: wanted && (!closed(fc) || blocked) && (!legacy || w.ReleasedAt == nil), DownSince: timeOf(since), Steps: steps(s, w, since),
 			Replicas: int(w.Pods.Total + w.RanElsewhere), Volumes: int(w.Claims),
+			endedAt: timeOf(cmp.Or(w.RunsSince, w.UnwantedAt, s.ClosedAt)), dispensable: w.Unready || w.Redundant,
 		}
 		switch {
 		case w.RunsSince != nil:
@@ -107,7 +138,9 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 			o.RunsOn = w.RunsOn.Names
 		}
 		if wanted {
-			o.WaitsFor = cmp.Or(w.WaitsFor, waitsFor(fc, w))
+			if o.WaitsFor, o.start = waitsFor(fc, w); o.WaitsFor == "" {
+				o.WaitsFor = failover()
+			}
 		}
 		all = append(all, o)
 	}
@@ -192,28 +225,51 @@ func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *met
 	return all
 }
 
-// waitsFor infers what a workload is waiting for if the case does not record it.
-func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
-	s := &fc.Status
+// waitsFor returns what a workload is waiting for, or "" if it only waits for the failover.
+func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) (string, startState) {
 	switch {
+	case w.WaitsFor != "" && kube.IsRoutineWait(w.WaitsFor):
+		return w.WaitsFor, starting
+	case w.WaitsFor != "":
+		return w.WaitsFor, cannotStart
 	case w.StaysDown != "":
-		return "you to start it again, because " + w.StaysDown
-	case w.Stays && w.ReleasedAt == nil:
-		return "its node to return, because it tolerates the taint"
+		return "you to start it again, because " + w.StaysDown, cannotStart
+	case w.Stays && w.ReleasedAt == nil && !closed(fc):
+		return "its node to return, because it tolerates the taint", cannotStart
 	case w.TwiceSince != nil && w.TwiceUntil == nil:
-		return "a cluster operator: it may be running twice, because " + fc.Spec.NodeName + " is not proved off"
+		return "a cluster operator: it may be running twice, because " + fc.Spec.NodeName + " is not proved off", awaitsFailover
 	case w.Kind == "Pod" && w.ReleasedAt != nil:
-		return "you to recreate it, because no controller manages it"
+		return "you to recreate it, because no controller manages it", cannotStart
 	case closed(fc) || w.ReleasedAt != nil:
-		return "its pods to run again"
+		return "its pods to run again", starting
+	}
+	return "", awaitsFailover
+}
+
+// failoverWaitsFor returns what the pods on the node of an open case are waiting for.
+func failoverWaitsFor(fc *v1alpha1.FencingCase) string {
+	s, node, why := &fc.Status, fc.Spec.NodeName, AttentionOf(fc)
+	switch {
 	case s.Taint != nil && s.Taint.AppliedAt != nil:
 		return "Kubernetes to delete its old pods"
-	case AttentionOf(fc) != "" && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
-		return "a cluster operator: " + fc.Spec.NodeName + " is " + verdictProof(s).value + " but not tainted yet"
-	case AttentionOf(fc) != "":
-		return "a cluster operator: " + fc.Spec.NodeName + " is not proved off"
+	case why == fencing.ReasonObserveOnly, HoldOf(fc) == nil && ObservesOnly(fc):
+		return "a cluster operator: nodefence is in Observe mode, and will not fail over " + node
+	case why != "" && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
+		return "a cluster operator: " + node + " is " + verdictProof(s).value + " but not tainted yet"
+	case why != "":
+		return "a cluster operator: " + node + " is not proved off"
 	}
-	return "proof that " + fc.Spec.NodeName + " is off"
+	return "proof that " + node + " is off"
+}
+
+// WorkloadsUnlisted reports whether a case's node has failed, but the case does not list its workloads yet. It lists them
+// once the node is NotReady.
+func WorkloadsUnlisted(fc *v1alpha1.FencingCase) bool {
+	s := &fc.Status
+	evacuated := s.Taint != nil && s.Taint.EvacuatedAt != nil
+	unresponsive := !closed(fc) && !s.Live && !evacuated && s.State != fencing.Distrusted.String()
+	listsCurrent := slices.ContainsFunc(s.Workloads, func(w v1alpha1.WorkloadOutage) bool { return w.RunsSince == nil && w.UnwantedAt == nil })
+	return unresponsive && s.Disruption == nil && !listsCurrent
 }
 
 // Outages lists the outages in one namespace. Its JSON form is stable.
@@ -226,6 +282,8 @@ type Outages struct {
 	Over []Outage `json:"over"`
 	// Unread counts further cases that affect the namespace but exceeded the read limit.
 	Unread int `json:"unread,omitempty"`
+	// Unlisted is set while a node has failed whose workloads are not known yet. They may include some of this namespace.
+	Unlisted bool `json:"unlisted,omitempty"`
 	// filtered is set if Only may have removed outages.
 	filtered bool
 }
@@ -247,6 +305,7 @@ func OutagesIn(namespace string, now time.Time, all []Outage) Outages {
 	}
 	sortDown(in.Down)
 	MarkDegraded(in.Down)
+	markWasDegraded(in.Over, in.Down)
 	slices.SortStableFunc(in.Over, func(a, b Outage) int {
 		return cmp.Or(b.DownSince.Compare(a.DownSince), cmp.Compare(a.Workload(), b.Workload()))
 	})
@@ -256,25 +315,19 @@ func OutagesIn(namespace string, now time.Time, all []Outage) Outages {
 // Unknown returns a notice if no case names the namespace, or else "". nodefence may not list namespaces, so it cannot tell a
 // mistyped name from a namespace that has had no outage.
 func (o Outages) Unknown() string {
-	if len(o.Down)+len(o.Over)+o.Unread > 0 || o.filtered {
+	if len(o.Down)+len(o.Over)+o.Unread > 0 || o.filtered || o.Unlisted {
 		return ""
 	}
-	return "No case names the namespace " + o.Namespace + ". Check its spelling. A case lists its workloads once its node is NotReady."
+	return "No case names the namespace " + o.Namespace + ". Check its spelling. If it is correct, nodefence knows of no node failure that affected the namespace."
 }
 
-// MarkDegraded sets Degraded in the current outages of all cases. One case does not suffice, because a workload's other pods may
-// be on nodes that have failed too.
-func MarkDegraded(down []Outage) {
-	lost, replicas := map[string]int{}, map[string]int{}
-	key := func(o *Outage) string { return o.Namespace + " " + o.Workload() }
-	for i := range down {
-		o := &down[i]
-		lost[key(o)] += o.PodsTotal
-		replicas[key(o)] = max(replicas[key(o)], o.Replicas)
+// UnlistedNotice explains Unlisted, or returns "". It does not name the node, which may have nothing to do with the namespace.
+func (o Outages) UnlistedNotice() string {
+	if !o.Unlisted {
+		return ""
 	}
-	for i := range down {
-		down[i].Degraded = lost[key(&down[i])] < replicas[key(&down[i])]
-	}
+	return "A node is unresponsive, and its workloads are not listed yet. They may include some in " + o.Namespace +
+		". nodefence lists them once the node is NotReady, usually within a minute."
 }
 
 // downAt reports whether the workload is down. It may be for followedFor after its case closes.

@@ -31,6 +31,8 @@ type Report struct {
 	ClosedAt *time.Time `json:"closedAt,omitempty"`
 	// Summary is set if the case is old and only its summary is stored.
 	Summary bool `json:"summary,omitempty"`
+	// LongWindow says why the proof needed the long window, if it did.
+	LongWindow string `json:"longWindow,omitempty"`
 	// Phases lists the milestones.
 	Phases   []Phase                  `json:"phases"`
 	Timeline []v1alpha1.TimelineEntry `json:"timeline"`
@@ -45,6 +47,8 @@ type Report struct {
 	Actions []Action `json:"deeds"`
 	// Problem describes any part of the case that is unreadable.
 	Problem string `json:"problem,omitempty"`
+	// observed is the result of ObservesOnly.
+	observed bool
 }
 
 // Phase is a milestone of a case.
@@ -76,6 +80,7 @@ func ReportOf(fc *v1alpha1.FencingCase) Report {
 	r := Report{
 		Case: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, State: s.State, Outcome: outcome(fc), OpenedAt: timeOf(s.OpenedAt), Summary: s.SummarizedAt != nil,
 		FailedAt: timeOf(failedAt(s)), Hold: HoldOf(fc), Phases: phases(s), Timeline: append([]v1alpha1.TimelineEntry{}, s.Timeline...), Evidence: []v1alpha1.Reading{}, Policies: []PolicyInForce{}, Disruption: s.Disruption, Actions: actions(s),
+		observed: ObservesOnly(fc),
 	}
 	if s.Taint != nil {
 		r.TaintedAt = timeOf(s.Taint.AppliedAt)
@@ -96,7 +101,12 @@ func ReportOf(fc *v1alpha1.FencingCase) Report {
 		r.Evidence = append(r.Evidence, w.Readings...)
 	}
 	slices.SortStableFunc(r.Evidence, func(a, b v1alpha1.Reading) int { return a.AskedAt.Compare(b.AskedAt.Time) })
-	r.addPolicies(s.ZippedJournal)
+	decisions, err := journal.Read(s.ZippedJournal)
+	if err != nil {
+		r.Problem = "the configuration in effect cannot be shown: " + err.Error()
+	}
+	r.addPolicies(decisions)
+	r.LongWindow = whyLongWindow(decisions)
 	return r
 }
 
@@ -184,11 +194,7 @@ func failure(f *v1alpha1.Failure) string {
 }
 
 // addPolicies adds the first policy in the journal and each change.
-func (r *Report) addPolicies(stored []byte) {
-	decisions, err := journal.Read(stored)
-	if err != nil {
-		r.Problem = "the configuration in effect cannot be shown: " + err.Error()
-	}
+func (r *Report) addPolicies(decisions []journal.Decision) {
 	for _, d := range decisions {
 		in := PolicyInForce{From: d.Observation.Now, Policy: map[string]string{}}
 		flattenFields(reflect.ValueOf(d.Policy), "", in.Policy)

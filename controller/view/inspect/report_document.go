@@ -7,15 +7,22 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // Document formats the report.
 func (r Report) Document() Document {
-	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
+	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.FailedAt)), Text: []string{
 		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
 	if h := r.Hold; h != nil {
 		head.Text = append(head.Text, fmt.Sprintf("It has been held (blocked) since %s with reason %s: %s", r.clock(timeOf(h.Since)), h.Why(), cmdline.EndSentence(h.Message)))
+	}
+	if r.LongWindow != "" {
+		head.Text = append(head.Text, r.LongWindow)
+	}
+	if r.observed {
+		head.Text = append(head.Text, ObserveNotice)
 	}
 	origin := "the start of the failure"
 	if r.FailedAt.Equal(r.OpenedAt) {
@@ -48,7 +55,7 @@ func (r Report) phasesSection() Section {
 func (r Report) timelineSection() Section {
 	section := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
-		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), e.Message}}
+		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), EntryText(fencing.Reason(e.Why()), e.Message)}}
 		if e.Severity != "Info" {
 			row.Tone = Alarming
 		}
@@ -58,15 +65,15 @@ func (r Report) timelineSection() Section {
 }
 
 func (r Report) workloadsSection() Section {
-	section := Section{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "downtime", "time per step"}}
+	section := Section{Title: "Workloads", Head: []string{"workload", "effect", "from", "until", "duration", "time per step"}}
 	for _, w := range r.Workloads {
-		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), r.clock(w.DownSince), "-", "-", w.Went()}}
+		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), w.OwnEffect(), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
 		case w.RunsSince != nil:
 			row.Cells[3], row.Cells[4] = r.clock(*w.RunsSince), w.Lasted(*w.RunsSince)
 		case w.Down:
 			row.Tone = Alarming
-			row.Cells[3] = "waiting for " + w.WaitsFor
+			section.Text = append(section.Text, cmdline.EndSentence(row.Cells[0]+" is waiting for "+w.WaitsFor))
 		}
 		section.Rows = append(section.Rows, row)
 	}
@@ -135,20 +142,21 @@ func (r Report) policySections() Document {
 	var doc Document
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		section := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"field", "value"}}
-		names := slices.Sorted(maps.Keys(in.Policy))
-		for name := range before {
-			if _, still := in.Policy[name]; !still {
+		section := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"setting", "value"}}
+		settings := in.settings()
+		names := slices.Sorted(maps.Keys(settings))
+		for _, name := range slices.Sorted(maps.Keys(before)) {
+			if _, still := settings[name]; !still {
 				names = append(names, name)
 			}
 		}
 		for _, name := range names {
-			if in.Policy[name] != before[name] {
-				section.Rows = append(section.Rows, Row{Cells: []string{name, dash(in.Policy[name])}})
+			if settings[name] != before[name] {
+				section.Rows = append(section.Rows, Row{Cells: []string{name, dash(settings[name])}})
 			}
 		}
 		doc = append(doc, section)
-		before = in.Policy
+		before = settings
 	}
 	return doc
 }
@@ -161,4 +169,4 @@ func total(n *v1alpha1.Names) int32 {
 }
 
 // clock formats a time, with its date if that differs from the one in the report's title.
-func (r Report) clock(t time.Time) string { return Clock(t, r.OpenedAt) }
+func (r Report) clock(t time.Time) string { return Clock(t, r.FailedAt) }

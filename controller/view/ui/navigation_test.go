@@ -135,7 +135,7 @@ func TestClosedCaseGivesDowntimeAndDoesNotRefresh(t *testing.T) {
 	past.Status.Disruption = &v1alpha1.Disruption{Pods: &v1alpha1.Names{Total: 1, Names: []string{"db-0"}}}
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{past, open}})
 	_, body := s.get(t, "/fleet/cases/"+past.Name)
-	inOrder(t, body, "statefulset/db", `href="/fleet/namespaces/shop"`, `"Downtime">80s`, "Pods on the node")
+	inOrder(t, body, `href="/fleet/namespaces/shop"`, "statefulset/db", `"Duration">80s`, "Pods on the node")
 	if strings.Contains(body, "data-live") || strings.Contains(body, "http-equiv") || strings.Contains(body, "to evict") {
 		t.Errorf("want neither a refresh nor pods to evict, got:\n%s", body)
 	}

@@ -19,8 +19,8 @@ var templates = func() map[string]*template.Template {
 	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
 			"counted": countedInTemplate, "is": isOrAre, "label": nodeCondition.label, "unnamed": unnamed, "readings": readings, "machine": datetimeAttribute, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
-			"endSentence": cmdline.EndSentence,
-		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/"+name+".html"))
+			"endSentence": cmdline.EndSentence, "namespaceIn": namespaceIn,
+		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/workload.html", "templates/"+name+".html"))
 	}
 	return pages
 }()
