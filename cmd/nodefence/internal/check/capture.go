@@ -50,7 +50,8 @@ To evaluate the file as if it were the machine, run: nodefence check --capture F
 
 With --watch, capture keeps reading the machine while you power-cycle it and restart its BMC. It
 prints a timeline, reports whether proof.hold, proof.holdDomain and powerOff.startWithin are long
-enough, and adds both to the file. Press Ctrl-C to finish early.
+enough, and adds both to the file. After three power cycles, it also prints the proof.hold that
+they support. Press Ctrl-C to finish early.
 
 Exit status: 0 if the file was written, regardless of the machine's responses; 1 otherwise.
 With --watch: 2 if a setting is too short or was not measured.`,

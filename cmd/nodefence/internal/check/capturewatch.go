@@ -25,6 +25,7 @@ const (
 
 const watchInstructions = `Watching for up to %s. nodefence changes nothing, so do these steps yourself:
   1. Power-cycle the machine through its BMC. Wait for the kubelet's new boot, and 30 s more.
+     To shorten proof.hold, do this three times.
   2. Restart the BMC, and wait until it has reported On for a minute.
   3. Press Ctrl-C.
 
@@ -37,12 +38,6 @@ type machineWatch struct {
 	read      func(context.Context, providers.Machine) fencing.Reading
 	kubelet   func(context.Context) (kubeletState, error)
 	out, errs io.Writer
-}
-
-// hardwareReport is the result of capture --watch.
-type hardwareReport struct {
-	timeline
-	Settings []measurement `json:"settings"`
 }
 
 func readKubelet(ctx context.Context, cl *cli.Cluster, node string) (kubeletState, error) {
@@ -114,7 +109,7 @@ func (w machineWatch) run(ctx context.Context, first fencing.Reading, limit time
 		return 0
 	})
 	wg.Wait()
-	return &hardwareReport{t, t.measure(w.policy)}, nil
+	return t.measure(w.policy), nil
 }
 
 // poll calls query until ctx ends. query may ask for a longer pause. The end of the watch cancels a query instead of
@@ -146,6 +141,21 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		}
 		section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", cli.DocumentText(out, inspect.Document{section}))
+	fmt.Fprintf(out, "\n%s\n", cli.DocumentText(out, inspect.Document{section, {Text: r.holdAdvice()}}))
 	return status
+}
+
+// holdAdvice returns the proof.hold that the power cycles support, or says why there is none.
+func (r *hardwareReport) holdAdvice() []string {
+	switch {
+	case r.Cycles < minCycles:
+		return []string{fmt.Sprintf("A shorter proof window needs %d power cycles in one run, each of which reads Off and ends in a new boot. This run saw %d.", minCycles, r.Cycles)}
+	case r.SupportedHold == 0:
+		return []string{"The watch ended before the BMC reported On again, so this run supports no shorter proof window."}
+	}
+	return []string{
+		fmt.Sprintf("These %d power cycles support proof.hold: %s", r.Cycles, r.SupportedHold),
+		"nodefence cannot know a restart that it has not seen. For example, a cold reboot by the firmware can read Off for longer, and would then be failed over. " +
+			"Before you change the setting, read docs/configuration.md#shorten-the-proof-window.",
+	}
 }

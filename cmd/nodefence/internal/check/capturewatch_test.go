@@ -26,6 +26,10 @@ type phase struct {
 
 // watchPhases watches a machine that is healthy for 30 s and then goes through the phases.
 func watchPhases(t *testing.T, phases []phase) *hardwareReport {
+	return watchWithPolicy(t, fencing.DefaultPolicy(), phases)
+}
+
+func watchWithPolicy(t *testing.T, policy fencing.Policy, phases []phase) *hardwareReport {
 	var bySecond []phase
 	for _, p := range append([]phase{{30, fencing.On, 1}}, phases...) {
 		bySecond = append(bySecond, slices.Repeat([]phase{p}, p.seconds)...)
@@ -33,7 +37,7 @@ func watchPhases(t *testing.T, phases []phase) *hardwareReport {
 	began := time.Now()
 	current := func() phase { return bySecond[min(int(time.Since(began).Seconds()), len(bySecond)-1)] }
 	var k kubeletState
-	w := machineWatch{policy: fencing.DefaultPolicy(), out: t.Output(), errs: io.Discard}
+	w := machineWatch{policy: policy, out: t.Output(), errs: io.Discard}
 	w.read = func(ctx context.Context, _ providers.Machine) fencing.Reading {
 		r := fencing.Reading{AskedAt: time.Now(), Power: current().power, Raw: "private"}
 		if r.Power == fencing.Unknown {
@@ -98,7 +102,57 @@ func TestWatchJudgesSettings(t *testing.T) {
 	}
 }
 
-func TestWatchNeverAdvisesALowerValue(t *testing.T) {
+func TestThreePowerCyclesSupportAWindow(t *testing.T) {
+	const on, off, down = fencing.On, fencing.Off, fencing.Unknown
+	// restart ends the phases with the boot of that number.
+	restart := func(boot int, phases ...phase) []phase { return append(phases, phase{100, on, 0}, phase{40, on, boot}) }
+	cycle := func(boot, seconds int) []phase { return restart(boot, phase{seconds, off, 0}) }
+	two := slices.Concat(cycle(2, 8), cycle(3, 8))
+	twoOffs := func(between int) []phase {
+		return slices.Concat(two, restart(4, phase{12, off, 0}, phase{between, on, 0}, phase{12, off, 0}))
+	}
+	for name, c := range map[string]struct {
+		phases []phase
+		watch  time.Duration
+		// want is the supported window in seconds, or 0.
+		want offset
+	}{
+		"two cycles":                    {two, 0, 0},
+		"three cycles":                  {slices.Concat(two, cycle(4, 8)), 0, 20},
+		"the longest counts":            {slices.Concat(cycle(2, 8), cycle(3, 20), cycle(4, 8)), 0, 35},
+		"never under 10 s":              {slices.Concat(cycle(2, 2), cycle(3, 2), cycle(4, 2)), 0, 10},
+		"longer than the setting":       {slices.Concat(two, cycle(4, 36)), 0, 60},
+		"a warm reset does not count":   {slices.Concat(two, restart(4)), 0, 0},
+		"nor does an Off with no boot":  {slices.Concat(two, []phase{{8, off, 3}, {40, on, 3}}), 0, 0},
+		"nor one after a BMC's restart": {slices.Concat(two, restart(4, phase{60, down, 0}, phase{8, off, 0})), 0, 0},
+		"three Offs in one boot":        {restart(2, phase{8, off, 0}, phase{20, on, 0}, phase{8, off, 0}, phase{20, on, 0}, phase{8, off, 0}), 0, 0},
+		"a brief On joins two Offs":     {twoOffs(4), 0, 50},
+		"a longer On does not":          {twoOffs(10), 0, 25},
+		"unless the watch can miss it":  {twoOffs(10), 15 * time.Second, 55},
+		"a new boot keeps cycles apart": {slices.Concat(two, cycle(4, 8)), 5 * time.Minute, 20},
+		"a false Off counts as long":    {slices.Concat(two, cycle(4, 8), []phase{{20, off, 4}, {40, on, 4}}), 0, 35},
+		"a BMC's restart does not":      {slices.Concat(two, cycle(4, 8), []phase{{60, down, 4}, {60, off, 4}, {60, on, 4}}), 0, 20},
+		"the watch ends during an Off":  {slices.Concat(two, cycle(4, 8), []phase{{6, off, 0}}), 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				policy := fencing.DefaultPolicy()
+				policy.WatchEvery = c.watch
+				report := watchWithPolicy(t, policy, c.phases)
+				var out strings.Builder
+				_ = report.print(&out) // TestWatchJudgesSettings checks the exit status.
+				text := strings.Join(strings.Fields(out.String()), " ")
+				want := c.want * offset(time.Second)
+				advised := strings.Contains(text, "support proof.hold: "+want.String()) && strings.Contains(text, "cannot know a restart that it has not seen")
+				if report.SupportedHold != want || advised != (want > 0) {
+					t.Errorf("got %s, want %s\n%s", report.SupportedHold, want, &out)
+				}
+			})
+		})
+	}
+}
+
+func TestOneCycleNeverAdvisesALowerValue(t *testing.T) {
 	const configured = 30 * time.Second
 	for took := time.Duration(0); took < 3*configured; took += 700 * time.Millisecond {
 		m := measurement{Configured: offset(configured), Longest: offset(took), exercised: true}.judged("")

@@ -40,10 +40,15 @@ func (m *measurement) note(took offset, conclusive, finished bool) {
 	m.unfinished = m.unfinished || !finished
 }
 
-// judged returns m with its result. It never advises a lower value, because one run cannot show the worst case.
-func (m measurement) judged(howToMeasure string) measurement {
+// withMargin returns the value of a setting that covers the longest measured event.
+func withMargin(longest offset) offset {
 	const step = offset(5 * time.Second)
-	raise := fmt.Sprintf("raise it to at least %s", (m.Longest*3/2/step+1)*step)
+	return (longest*3/2/step + 1) * step
+}
+
+// judged returns m with its result. It never advises a lower value, because one event cannot show the worst case.
+func (m measurement) judged(howToMeasure string) measurement {
+	raise := fmt.Sprintf("raise it to at least %s", withMargin(m.Longest))
 	switch {
 	case m.Longest >= m.Configured:
 		m.Result = tooShort
@@ -63,12 +68,31 @@ func (m measurement) judged(howToMeasure string) measurement {
 	return m
 }
 
-// measure returns the results for proof.hold, proof.holdDomain and powerOff.startWithin.
-func (t *timeline) measure(p fencing.Policy) []measurement {
+const (
+	// minCycles is how many power cycles must be measured before they support a proof window.
+	minCycles = 3
+	// minSupportedHold is the shortest proof window that a measurement can support.
+	minSupportedHold = offset(10 * time.Second)
+)
+
+// hardwareReport is the result of capture --watch.
+type hardwareReport struct {
+	timeline
+	// Settings has the results for proof.hold, proof.holdDomain and powerOff.startWithin.
+	Settings []measurement `json:"settings"`
+	// Cycles counts the power cycles that read Off and ended in a new boot.
+	Cycles int `json:"cycles"`
+	// SupportedHold is the proof.hold that they support, or 0 if they are too few or the watch ended during an Off.
+	SupportedHold offset `json:"supportedHold,omitempty"`
+}
+
+// measure compares the timeline with the policy.
+func (t *timeline) measure(p fencing.Policy) *hardwareReport {
 	hold := measurement{Setting: "proof.hold", Configured: offset(p.Hold)}
 	domain := measurement{Setting: "proof.holdDomain", Configured: offset(max(p.Hold, p.HoldDomain))}
 	start := measurement{Setting: "powerOff.startWithin", Configured: offset(p.StartWithin)}
-	for _, e := range t.episodes() {
+	episodes := t.joinOffs(t.episodes(), offset(max(p.WatchEvery, p.ReadInterval)))
+	for _, e := range episodes {
 		booted := slices.ContainsFunc(t.Boots, func(b boot) bool { return b.From <= e.to && e.from <= b.To })
 		keptRunning := !booted && slices.ContainsFunc(t.heartbeats, func(at offset) bool { return at > e.to })
 		if e.restarted || e.failed && keptRunning && e.off > 0 {
@@ -78,14 +102,27 @@ func (t *timeline) measure(p fencing.Policy) []measurement {
 			hold.note(e.off, booted && !e.restarted, e.finished)
 		}
 	}
+	r := &hardwareReport{timeline: *t}
 	for _, b := range t.Boots {
 		start.note(b.To-t.poweredOn(b), true, true)
+		if slices.ContainsFunc(episodes, b.followsPowerCycle) {
+			r.Cycles++
+		}
 	}
-	return []measurement{
+	if r.Cycles >= minCycles && !hold.unfinished {
+		r.SupportedHold = max(minSupportedHold, withMargin(hold.Longest))
+	}
+	r.Settings = []measurement{
 		hold.judged("power-cycle the machine so that it reads Off, and wait for its kubelet"),
 		domain.judged("restart the BMC while the node is Ready, and wait until it has reported On for a minute"),
 		start.judged("restart the machine, and wait for its kubelet"),
 	}
+	return r
+}
+
+// followsPowerCycle reports whether the episode is an Off that ended during b, and that no restart of the BMC explains.
+func (b boot) followsPowerCycle(e episode) bool {
+	return e.off > 0 && e.finished && !e.restarted && b.From < e.to && e.to <= b.To
 }
 
 // poweredOn returns the earliest time at which b can have begun: the end of its first run of Off readings, or else
@@ -106,8 +143,8 @@ func (t *timeline) poweredOn(b boot) offset {
 // episode is the time between two On readings.
 type episode struct {
 	from, to offset
-	// off is the time from the first Off to the last, or 0.
-	off offset
+	// off is the time from the first Off to the last, or 0. It counts from offFrom.
+	off, offFrom offset
 	// failed is set if a reading failed before the first Off. restarted is set if nodefence would certainly require the
 	// long proof window.
 	failed, restarted bool
@@ -130,6 +167,30 @@ func (t *timeline) episodes() (all []episode) {
 	return all
 }
 
+// joinOffs merges the episodes whose Off readings are less than minOn apart, because the controller may not read the On between
+// them. It would notice a new boot between them, so that keeps them apart.
+func (t *timeline) joinOffs(episodes []episode, minOn offset) (joined []episode) {
+	last := -1 // the newest of joined that read Off
+	for _, e := range episodes {
+		if e.off == 0 {
+			joined = append(joined, e)
+			continue
+		}
+		if last >= 0 {
+			earlier := &joined[last]
+			booted := slices.ContainsFunc(t.Boots, func(b boot) bool { return earlier.to <= b.To && b.To <= e.from })
+			if e.from-earlier.to < minOn && !booted {
+				earlier.to, earlier.off = e.to, e.offFrom+e.off-earlier.offFrom
+				earlier.restarted, earlier.finished = earlier.restarted || e.restarted, e.finished
+				continue
+			}
+		}
+		last = len(joined)
+		joined = append(joined, e)
+	}
+	return joined
+}
+
 // episodeOf describes the spans from one On to the next, or to the end of the watch.
 func episodeOf(spans []span) episode {
 	last := spans[len(spans)-1]
@@ -137,18 +198,18 @@ func episodeOf(spans []span) episode {
 	if !e.finished {
 		e.to = max(last.First, last.Last)
 	}
-	var offFrom, failedFrom offset
+	var failedFrom offset
 	for i := 1; i < len(spans); i++ {
 		s := spans[i]
 		e.restarted = e.restarted || s.Restarted
 		switch {
 		case s.Power == fencing.Off:
 			if e.off == 0 {
-				offFrom = spans[i-1].Last
+				e.offFrom = spans[i-1].Last
 			}
-			e.off = e.to - offFrom
+			e.off = e.to - e.offFrom
 			if i+1 < len(spans) {
-				e.off = spans[i+1].First - offFrom
+				e.off = spans[i+1].First - e.offFrom
 			}
 		case s.Failure != fencing.NoFailure && e.off == 0:
 			if !e.failed {
