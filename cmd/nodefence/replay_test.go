@@ -10,19 +10,82 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 )
 
-// TestReplaySaves checks that --save writes a scenario that simulate reproduces, and that replay reports decisions that
-// differ under another configuration.
-func TestReplaySaves(t *testing.T) {
-	fc := viewtest.Play(t, "node-1", viewtest.Stories["node-1"])
+// caseFile saves a case as kubectl prints it.
+func caseFile(t *testing.T, fc *v1alpha1.FencingCase) string {
+	t.Helper()
 	fc.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}
 	text, err := yaml.Marshal(fc)
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := clitest.File(t, "case.yaml", string(text))
+	return clitest.File(t, "case.yaml", string(text))
+}
+
+// bmcGroupFile saves a configuration whose group has Redfish BMCs and the settings.
+func bmcGroupFile(t *testing.T, settings string) string {
+	t.Helper()
+	return clitest.File(t, "nodefence.yaml", strings.Replace(observing, "mode: Observe", settings, 1))
+}
+
+// TestReplayFindsARebootThatAShorterWindowTaints replays a cold reboot that read Off for 39 s and was not tainted.
+func TestReplayFindsARebootThatAShorterWindowTaints(t *testing.T) {
+	fc := viewtest.Play(t, "node-1", "driver ipmi\npolicy fast=true\nmachine cycle off=39s\nrun until=Suspected\nrun until=Closed")
+	path := caseFile(t, fc)
+	server := clitest.NewAPIServer(t, clitest.Routes{fencingAPI + "fencingcases": clitest.List("nodefence.io/v1alpha1", "FencingCase", fc)})
+	for hold, want := range map[string]string{"15s": "Off (ProvedOff)", "25s": "Off (ProvedOff)", "35s": "too close", "40s": "too close", "41s": "", "45s": ""} {
+		cfg := bmcGroupFile(t, "mode: Confirm, taint: {fast: true}, proof: {hold: "+hold+"}")
+		for _, source := range []string{path, "--kubeconfig=" + server.Kubeconfig} {
+			out, _, err := run(t, "replay", source, "--config", cfg, "-o", "json")
+			if differs := clitest.ExitStatus(err) == cli.ExitFindings; differs != (want != "") || !strings.Contains(out, want) {
+				t.Errorf("hold %s, %s: got the error %v, want the difference %q\n%s", hold, source, err, want, out)
+			}
+		}
+	}
+}
+
+// TestReplayUsesTheWaitOfK3s replays a hang on a node that waited 4 minutes before its power-off.
+func TestReplayUsesTheWaitOfK3s(t *testing.T) {
+	fc := viewtest.Play(t, "node-1", "driver ipmi\npolicy mode=Fence power-off-when-broken=true power-off-after=4m start-within=0s\nmachine hangs\nrun 8m")
+	path := caseFile(t, fc)
+	for name, c := range map[string]struct {
+		// kubelet is the Node's version. Without one, the case is read from a file.
+		kubelet, after string
+		differs        bool
+	}{
+		"k3s":                    {kubelet: "v1.34.1+k3s1"},
+		"kubeadm":                {kubelet: "v1.34.1", differs: true},
+		"a file":                 {},
+		"k3s, a shorter wait":    {kubelet: "v1.34.1+k3s1", after: ", after: 1m", differs: true},
+		"a file, a shorter wait": {after: ", after: 1m", differs: true},
+	} {
+		cfg := bmcGroupFile(t, "mode: Fence, powerOff: {whenBroken: true, startWithin: 0s"+c.after+"}")
+		sources := []string{path}
+		if c.kubelet != "" {
+			sources = []string{fc.Name, "-o=table"} // one case, and all
+		}
+		server := clitest.NewAPIServer(t, clitest.Routes{
+			fencingAPI + "fencingcases":            clitest.List("nodefence.io/v1alpha1", "FencingCase", fc),
+			fencingAPI + "fencingcases/" + fc.Name: clitest.JSON(fc),
+			"/api/v1/nodes": clitest.Text(`{"apiVersion":"v1","kind":"NodeList","items":[
+				{"metadata":{"name":"node-1"},"status":{"nodeInfo":{"kubeletVersion":"` + c.kubelet + `"}}}]}`),
+		})
+		for _, source := range sources {
+			out, _, err := run(t, "replay", source, "--config", cfg, "--kubeconfig", server.Kubeconfig)
+			if differs := clitest.ExitStatus(err) == cli.ExitFindings; differs != c.differs || !differs && err != nil {
+				t.Errorf("%s, %s: got the error %v, want a difference: %t\n%s", name, source, err, c.differs, out)
+			}
+		}
+	}
+}
+
+// TestReplaySaves checks that --save writes a scenario that simulate reproduces, and that replay reports decisions that
+// differ under another configuration.
+func TestReplaySaves(t *testing.T) {
+	path := caseFile(t, viewtest.Play(t, "node-1", viewtest.Stories["node-1"]))
 	saved := filepath.Join(t.TempDir(), "story.txt")
 	if _, _, err := run(t, "replay", path, "--save", saved); err != nil {
 		t.Fatal(err)

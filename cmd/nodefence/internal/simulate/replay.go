@@ -33,7 +33,8 @@ func NewReplayCommand() *cobra.Command {
 		Long: `Run a case's recorded policy and observations through this version's decision logic. The output
 shows each decision that differs, and the rule in docs/safety.md that is responsible. Each
 decision starts from the case as it was at that time. With --config, the replay uses the policy
-that this configuration sets for the case's group.
+that this configuration sets for the case's group. It then also reports a reboot that a shorter
+proof window would have proved off, or would have outlasted by at most one proof.interval.
 
 Without an argument, the command replays all retained cases and shows the first difference in
 each. Run it before you change a policy or upgrade nodefence.
@@ -73,7 +74,12 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 	if err := f.Validate(); err != nil {
 		return err
 	}
-	fc, err := f.read(ctx, name, in, errs)
+	p, err := f.policies()
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	fc, err := f.read(ctx, name, p, in, errs)
 	if err != nil {
 		return err
 	}
@@ -86,20 +92,17 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 	case f.decision < 0 || f.decision > len(decisions):
 		return fmt.Errorf("--decision: is %d, but the case has %d decisions", f.decision, len(decisions))
 	}
-	p, err := f.policies()
+	changed, err := p.apply(fc.Spec.NodeName, decisions)
 	if err != nil {
 		return err
 	}
-	if err := p.apply(decisions); err != nil {
-		return err
-	}
-	replayed := inspect.Replay(fc.Name, decisions)
+	replayed := inspect.ReplayChanged(fc.Name, decisions, changed)
 	if f.decision > 0 {
 		replayed = replayed[f.decision-1 : f.decision]
-		decisions = decisions[f.decision-1 : f.decision]
+		changed = changed[f.decision-1 : f.decision]
 	}
 	if f.save != "" {
-		if err := saveScenario(f.save, fc, decisions); err != nil {
+		if err := saveScenario(f.save, fc, changed); err != nil {
 			return err
 		}
 	}
@@ -109,8 +112,8 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 	return replayStatus(replayed)
 }
 
-// read returns the case from a file or from the cluster.
-func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs io.Writer) (*v1alpha1.FencingCase, error) {
+// read returns the case from a file or from the cluster. In the latter case, p reads the Nodes too.
+func (f *replayFlags) read(ctx context.Context, name string, p *policies, in io.Reader, errs io.Writer) (*v1alpha1.FencingCase, error) {
 	if name != "-" && !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name))) {
 		defer cli.ShowWaiting(errs, "reading the case")()
 		cl, err := cli.Connect(ctx, &f.Access)
@@ -123,6 +126,7 @@ func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs 
 		if err != nil {
 			return nil, fmt.Errorf("read case %s (to list cases, run nodefence status or nodefence history): %w", name, err)
 		}
+		p.readNodes(ctx, cl)
 		return fc, nil
 	}
 	body, err := cli.ReadText(name, in, cli.MaxCaseBytes)

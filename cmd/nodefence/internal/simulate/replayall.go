@@ -3,53 +3,14 @@ package simulate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/view/inspect"
-	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
-	"github.com/nodefence/nodefence/providers/all"
 )
-
-// policies maps groups to the policies for a replay. A nil map keeps the recorded policies.
-type policies map[string]fencing.Policy
-
-func (f *replayFlags) policies() (policies, error) {
-	if f.config == "" {
-		return nil, nil
-	}
-	cfg, err := config.LoadOnWorkstation(f.config, all.Registry())
-	if err != nil {
-		return nil, fmt.Errorf("configuration %s: %w", f.config, err)
-	}
-	defer cfg.Close()
-	p := policies{}
-	for i := range cfg.Groups {
-		p[cfg.Groups[i].Name] = cfg.Groups[i].Policy()
-	}
-	return p, nil
-}
-
-// apply replaces the recorded policies. It returns an error for a group that the configuration
-// lacks.
-func (p policies) apply(decisions []journal.Decision) error {
-	for i := range decisions {
-		group := decisions[i].Policy.Group
-		policy, known := p[group]
-		if p != nil && !known {
-			return fmt.Errorf("the configuration has no group %q, which the case belongs to", group)
-		}
-		if known {
-			decisions[i].Policy = policy
-		}
-	}
-	return nil
-}
 
 // runAll replays all retained cases.
 func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
@@ -63,6 +24,7 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	if err != nil {
 		return err
 	}
+	defer p.close()
 	defer cli.ShowWaiting(errs, "reading the cases")()
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
@@ -75,15 +37,17 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	if err != nil {
 		return cli.ExplainNotInstalled(err)
 	}
+	p.readNodes(ctx, cl)
 	replayed := []inspect.Replayed{}
 	leftOut := len(unreadable)
 	for _, fc := range cases {
 		decisions, err := journal.Read(fc.Status.ZippedJournal)
-		if err != nil || len(decisions) == 0 || p.apply(decisions) != nil {
+		changed, groupErr := p.apply(fc.Spec.NodeName, decisions)
+		if err != nil || len(decisions) == 0 || groupErr != nil {
 			leftOut++
 			continue
 		}
-		replayed = append(replayed, inspect.Replay(fc.Name, decisions)...)
+		replayed = append(replayed, inspect.ReplayChanged(fc.Name, decisions, changed)...)
 	}
 	if err := f.Show(out, inspect.ReplayAllDocument(replayed, leftOut), replayed); err != nil {
 		return err
