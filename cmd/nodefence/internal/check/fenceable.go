@@ -12,23 +12,30 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// fenceableFindings reports the machines that the controller could not fence, by reason. They are only warnings, because the exit
-// status is about the installation.
-func fenceableFindings(ctx context.Context, client dynamic.Interface) (findings []installation.Finding) {
-	const what = "fenceable machines"
+const fenceableMachines = "fenceable machines"
+
+// machineFindings reports the results of the controller's periodic check. They are only warnings, because the exit status is about
+// the installation.
+func machineFindings(ctx context.Context, client dynamic.Interface, nodeCount int) (findings []installation.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
 	defer cancel()
 	machines, err := kube.NewMachineClient(client).Select(ctx, "")
 	if err != nil && !apierrors.IsNotFound(err) { // Another finding reports a missing CRD.
-		f := unknownFinding(what, err)
+		f := unknownFinding(fenceableMachines, err)
 		f.Status = installation.Weak
 		findings = append(findings, f)
 	}
+	return slices.Concat(findings, fenceableFindings(machines), kubeletPortFindings(machines, nodeCount))
+}
+
+// fenceableFindings reports the machines that the controller could not fence, by reason.
+func fenceableFindings(machines []*v1alpha1.FencingMachine) (findings []installation.Finding) {
 	nodes := map[string][]string{}
 	for _, m := range machines {
 		c := apimeta.FindStatusCondition(m.Status.Conditions, memory.Fenceable)
@@ -38,7 +45,7 @@ func fenceableFindings(ctx context.Context, client dynamic.Interface) (findings 
 	}
 	for _, reason := range slices.Sorted(maps.Keys(nodes)) {
 		findings = append(findings, installation.Finding{
-			Status: installation.Weak, What: what, Remedy: fencing.Reason(reason).RemedyWhenHealthy(""),
+			Status: installation.Weak, What: fenceableMachines, Remedy: fencing.Reason(reason).RemedyWhenHealthy(""),
 			Message: reason + ": nodefence could not fence these nodes if they failed now: " + cli.JoinNames(nodes[reason]),
 		})
 	}

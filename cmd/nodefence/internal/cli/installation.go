@@ -34,6 +34,8 @@ type Installation struct {
 	Namespace string
 	// Release is the name of the Helm release, or empty. It is also set if a tool such as Argo CD applied the chart.
 	Release string
+	// Deployed is set if the Deployment exists.
+	Deployed bool
 	// Replicas is the number of replicas that the Deployment asks for, and Available the number that it has. Both are 0 without one.
 	Replicas, Available int64
 }
@@ -57,15 +59,19 @@ func (c *Cluster) FindInstallation(ctx context.Context) (Installation, error) {
 		return Installation{}, err
 	}
 	for _, s := range binding.Subjects {
-		if s.Kind == rbacv1.ServiceAccountKind && s.Name == objectName {
-			return Installation{Namespace: s.Namespace, Release: releaseOf(bindings[0])}, nil
+		if s.Kind != rbacv1.ServiceAccountKind || s.Name != objectName {
+			continue
 		}
+		if i := slices.IndexFunc(deployments, func(d unstructured.Unstructured) bool { return d.GetNamespace() == s.Namespace }); i >= 0 {
+			return installedBy(deployments[i]), nil
+		}
+		return Installation{Namespace: s.Namespace, Release: releaseOf(bindings[0])}, nil
 	}
 	return Installation{}, nil
 }
 
 func installedBy(deployment unstructured.Unstructured) Installation {
-	found := Installation{Namespace: deployment.GetNamespace(), Release: releaseOf(deployment)}
+	found := Installation{Namespace: deployment.GetNamespace(), Release: releaseOf(deployment), Deployed: true}
 	// The API server omits a count of 0.
 	found.Replicas, _, _ = unstructured.NestedInt64(deployment.Object, "spec", "replicas")
 	found.Available, _, _ = unstructured.NestedInt64(deployment.Object, "status", "availableReplicas")
