@@ -96,6 +96,8 @@ func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.Fak
 		what += ", power watch on Redfish"
 	} else if c.Watch > 0 {
 		what += ", power watch on IPMI"
+	} else {
+		what += ", no power watch"
 	}
 	if c.NoStreamingLists {
 		what += ", no streaming lists"

@@ -48,32 +48,17 @@ func settings() []setting {
 		t.Fast = true
 		t.Hold = 10 * time.Second
 	}
-	watched := func(t *story.Timing) {
-		fast(t)
-		t.Watch = time.Second
-		t.Interval = time.Second
-	}
 	return []setting{
 		{name: "baseline: a script with ipmitool and kubectl", kind: story.IPMI, byScript: true},
 		{name: "default settings", kind: story.IPMI, target: 80 * time.Second},
 		{name: "settings from nodefence init, Redfish", kind: story.Redfish, target: 60 * time.Second, timing: fromInit},
 		{name: "settings from nodefence init, the leader dies too", kind: story.Redfish, leaderDies: true, target: 60 * time.Second, timing: fromInit},
 		{name: "settings from nodefence init, QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: fast},
-		{name: "node grace period 20 s, proof.hold 10 s", kind: story.IPMI, timing: func(t *story.Timing) {
-			t.GracePeriod = 20 * time.Second
-			t.Hold = 10 * time.Second
-		}},
-		{name: "taint.fast, proof.hold 10 s", kind: story.IPMI, timing: fast},
-		{name: "taint.fast, proof.hold 10 s, proof.watch 1 s", kind: story.IPMI, timing: watched},
-		{name: "as above, kubelet status every 2 s", kind: story.IPMI, target: 15 * time.Second, timing: func(t *story.Timing) {
-			watched(t)
+		{name: "measured hardware, all faster settings", kind: story.IPMI, target: 15 * time.Second, timing: func(t *story.Timing) {
+			fast(t)
+			t.Watch = time.Second
+			t.Interval = time.Second
 			t.StatusEvery = 2 * time.Second
-		}},
-		{name: "as above, vSphere, proof.hold 3 s (not advised), 3 s heartbeat", kind: story.VSphere, target: 8 * time.Second, timing: func(t *story.Timing) {
-			watched(t)
-			t.StatusEvery = 2 * time.Second
-			t.Hold = 3 * time.Second
-			t.Lease = 12 * time.Second
 		}},
 	}
 }
