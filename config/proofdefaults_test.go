@@ -1,8 +1,12 @@
 package config
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,5 +88,41 @@ func TestWaitBeforeAPowerOffDependsOnTheDistribution(t *testing.T) {
 		if got := groupOf(t, "provider: session, powerOff: {"+c.powerOff+"}").PolicyFor(c.version).PowerOffAfter; got != c.want {
 			t.Errorf("%s on %s: got after %s, want %s", c.powerOff, c.version, got, c.want)
 		}
+	}
+}
+
+// An editor inserts a schema's default as the value, which then replaces the default for the group or the node.
+func TestSchemaOffersOnlyDefaultsThatEveryGroupHas(t *testing.T) {
+	var file struct {
+		Definitions map[string]struct {
+			Properties map[string]struct{ Default, Description string }
+		} `json:"$defs"`
+	}
+	text, err := os.ReadFile("configuration.schema.json")
+	noError(t, err)
+	noError(t, json.Unmarshal(text, &file))
+	general := groupOf(t, "provider: platform").Policy()
+	special := groupOf(t, "provider: session, powerOff: {whenBroken: true}").PolicyFor("v1.34.1+k3s1")
+	g, b := defaults()
+	varying := 0
+	for _, key := range policyKeys(&g, &b, &fencing.Policy{}) {
+		field := reflect.ValueOf(general).FieldByName(key.field)
+		if !field.IsValid() || field.Type() != reflect.TypeFor[time.Duration]() {
+			continue
+		}
+		usual, other := time.Duration(field.Int()), time.Duration(reflect.ValueOf(special).FieldByName(key.field).Int())
+		if usual == other {
+			continue
+		}
+		varying++
+		section, name, _ := strings.Cut(key.path, ".")
+		got := file.Definitions[strings.ToUpper(section[:1])+section[1:]].Properties[name]
+		statesBoth := strings.Contains(got.Description, "`"+short(usual)+"`") && strings.Contains(got.Description, "`"+short(other)+"`")
+		if got.Default != "" || !statesBoth {
+			t.Errorf("%s: got %+v, want no default, and a description with %s and %s", key.path, got, usual, other)
+		}
+	}
+	if varying < 3 {
+		t.Errorf("got %d keys whose default varies, want at least proof.hold, proof.watch and powerOff.after", varying)
 	}
 }

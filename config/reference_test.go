@@ -121,7 +121,9 @@ func descend(path string, f reflect.StructField) (string, reflect.Type) {
 
 var (
 	statedDefault = regexp.MustCompile(` ?Default: ([^.]*(?:\.[^ .][^.]*)*)\.`)
-	statedNeed    = regexp.MustCompile(` ?Required(: [^.]*)?\.`)
+	// varyingDefault matches the end of a default that depends on the group or the node.
+	varyingDefault = regexp.MustCompile(", otherwise `(\\w+)`$")
+	statedNeed     = regexp.MustCompile(` ?Required(: [^.]*)?\.`)
 )
 
 func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
@@ -139,10 +141,14 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	below, inner := descend(path, f)
 	below = cmp.Or(r.sections[inner], below)
 	r.sections[inner] = below
+	general, varies := stated, false
+	if m := varyingDefault.FindStringSubmatch(stated); m != nil {
+		general, varies = m[1], true
+	}
 	switch {
 	case comment == "":
 		r.t.Errorf("%s has no comment", name)
-	case value != "" && stated != value:
+	case value != "" && general != value:
 		r.t.Errorf("the comment of %s states the default %q, but the actual default is %q", name, stated, value)
 	case stated == "" && below == "":
 		r.t.Errorf("the comment of %s states neither its default nor that it is required", name)
@@ -151,7 +157,7 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	if below != "" {
 		kind = fmt.Sprintf("[%s](#%s)", kind, strings.ToLower(strings.NewReplacer(".", "", "[]", "").Replace(below)))
 	}
-	if value != "" {
+	if value != "" && !varies {
 		stated = "`" + value + "`"
 	}
 	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "per field"), bounds, description(f.Name, comment, t))
