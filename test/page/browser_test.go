@@ -3,6 +3,7 @@ package page
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -74,8 +75,12 @@ func open(ctx context.Context, t *testing.T, chromium string, s screen) browser 
 // visit opens a page without automatic refresh, and returns its text.
 func (b browser) visit(t *testing.T, url string) string {
 	t.Helper()
-	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))
-	return evaluate[string](t, b, `document.querySelector("main").innerText`)
+	for {
+		must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))
+		if text := evaluate[string](t, b, `document.querySelector("main").innerText`); !strings.HasPrefix(strings.TrimSpace(text), "Loading") {
+			return text
+		}
+	}
 }
 
 // await reloads a page until it contains want.
@@ -83,13 +88,18 @@ func (b browser) await(t *testing.T, url, want string) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
 		text := b.visit(t, url)
-		if strings.Contains(text, want) {
+		if containsText(text, want) {
 			return
 		}
 		if time.Now().After(end) {
 			t.Fatalf("the page never contained %q:\n%s", want, text)
 		}
 	}
+}
+
+// containsText ignores case, because the style sheet capitalises some headings.
+func containsText(text, want string) bool {
+	return strings.Contains(strings.ToLower(text), strings.ToLower(want))
 }
 
 func evaluate[T any](t *testing.T, b browser, script string) T {
@@ -112,6 +122,39 @@ func (b browser) checkWidth(t *testing.T) {
 	t.Helper()
 	if over := evaluate[int](t, b, `document.scrollingElement.scrollWidth - innerWidth`); over > 0 {
 		t.Errorf("the page is %d px wider than the screen", over)
+	}
+}
+
+// checkTables checks that no table breaks a word or a name that could fit on a line, or squeezes its last column.
+func (b browser) checkTables(t *testing.T) {
+	t.Helper()
+	found := evaluate[[]string](t, b, `[...document.querySelectorAll("tbody :is(th, td)")].flatMap((cell) => {
+		const wrong = [], walker = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+		while (walker.nextNode()) {
+			const text = walker.currentNode, isName = text.parentElement.closest(".node, .name");
+			for (const word of text.data.matchAll(isName ? /\S+/g : /\w+/g)) {
+				const range = new Range();
+				range.setStart(text, word.index);
+				range.setEnd(text, word.index + word[0].length);
+				const lines = [...range.getClientRects()], width = lines.reduce((sum, line) => sum + line.width, 0);
+				if (new Set(lines.map((line) => line.top)).size > 1 && width < 230) wrong.push("breaks " + word[0]);
+			}
+		}
+		if (!cell.nextElementSibling && cell.offsetWidth > 0 && cell.offsetWidth < 230) wrong.push("has only " + cell.offsetWidth + " px for " + cell.textContent);
+		return wrong;
+	})`)
+	if len(found) > 0 {
+		t.Errorf("a table %s", strings.Join(found, "; "))
+	}
+}
+
+// checkOnFirstScreen checks that the first element for each selector needs no scrolling.
+func (b browser) checkOnFirstScreen(t *testing.T, selectors ...string) {
+	t.Helper()
+	for _, selector := range selectors {
+		if below := evaluate[float64](t, b, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().bottom + scrollY - innerHeight`, selector)); below > 0 {
+			t.Errorf("%s ends %.0f px below the first screen", selector, below)
+		}
 	}
 }
 
@@ -140,14 +183,6 @@ func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 	must(t, json.Unmarshal([]byte(found), &diagrams))
 	if len(diagrams.Wrong) > 0 || hasDiagram != (diagrams.Shown == 1) || !hasDiagram && diagrams.Shown > 0 {
 		t.Errorf("got %d diagrams with layout problems %q, want no problems and a single diagram: %t", diagrams.Shown, diagrams.Wrong, hasDiagram)
-	}
-}
-
-// checkCommandIsOnFirstScreen checks that the page's first command needs no scrolling.
-func (b browser) checkCommandIsOnFirstScreen(t *testing.T) {
-	t.Helper()
-	if below := evaluate[float64](t, b, `document.querySelector(".command").getBoundingClientRect().bottom + scrollY - innerHeight`); below > 0 {
-		t.Errorf("the command ends %.0f px below the first screen", below)
 	}
 }
 
@@ -195,9 +230,13 @@ func (b browser) checkKeyboard(t *testing.T, url string) {
 	t.Error("no case can be reached by the keyboard")
 }
 
-func (b browser) screenshot(t *testing.T, path string) {
+// screenshot saves the whole page if the flag -pictures is set.
+func (b browser) screenshot(t *testing.T, name string) {
 	t.Helper()
+	if *screenshotDir == "" {
+		return
+	}
 	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 	must(t, err)
-	write(t, path, png)
+	write(t, filepath.Join(*screenshotDir, name+".png"), png)
 }

@@ -18,9 +18,12 @@ import (
 
 var screenshotDir = flag.String("pictures", "", "directory for a screenshot of each page")
 
+var laptop = screen{name: "desktop", width: 1280, height: 800}
+
 // screens are the emulated devices, in light and dark mode.
 var screens = []screen{
-	{name: "desktop", width: 1280, height: 900},
+	laptop,
+	{name: "dark", width: 1280, height: 800, dark: true},
 	{name: "tablet", width: 820, height: 1180, touch: true},
 	{name: "phone", width: 390, height: 844, dark: true, touch: true},
 }
@@ -32,7 +35,7 @@ func TestPages(t *testing.T) {
 		t.Skip("needs the control plane; skipped with -short")
 	}
 	chromium, axe := peers.Require(t, "chromium"), fetchAxe(t)
-	ctx, w := world(t)
+	ctx, w, _ := world(t, story.FleetOptions{Nodes: 12, Domains: 3}) // The pages must report these unreachable machines.
 	must(t, w.Place(ctx, "db", w.Nodes["node-1"]))
 	must(t, w.Place(ctx, "queue", w.Nodes["node-2"]))
 	since := time.Now()
@@ -52,13 +55,13 @@ func TestPages(t *testing.T) {
 	for _, s := range screens {
 		t.Run(s.name, func(t *testing.T) {
 			b := open(ctx, t, chromium, s)
-			b.await(t, w.PageURL(), "13 of 15 nodes healthy: 12 not fenceable, 1 fenceable.") // Wait for the periodic check.
+			b.await(t, w.PageURL(), "12 nodes could not be fenced") // Wait for the periodic check.
 			for _, p := range []struct {
 				name, path string
 				want       []string
 				hasDiagram bool
 			}{
-				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "Node health"}, false},
+				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "13 of 15 nodes healthy"}, false},
 				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
 				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "statefulset/db", "Timeline (newest first)"}, true},
 				{"nodes", "/nodes?condition=in+a+case", []string{"2 nodes found", "node-1", "node-2"}, false},
@@ -71,16 +74,15 @@ func TestPages(t *testing.T) {
 				t.Run(p.name, func(t *testing.T) {
 					text := b.visit(t, w.PageURL()+p.path)
 					for _, want := range p.want {
-						if !strings.Contains(text, want) {
+						if !containsText(text, want) {
 							t.Errorf("the page does not contain %q:\n%s", want, text)
 						}
 					}
 					b.checkWidth(t)
 					b.checkDiagram(t, p.hasDiagram)
 					b.checkAccessibility(t, axe)
-					if *screenshotDir != "" && p.name != "no-page" {
-						b.screenshot(t, filepath.Join(*screenshotDir, p.name+"-"+s.name+".png"))
-					}
+					b.checkTables(t)
+					b.screenshot(t, p.name+"-"+s.name)
 				})
 			}
 			b.checkKeyboard(t, w.PageURL())
@@ -89,7 +91,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-func world(t *testing.T) (context.Context, *story.World) {
+// world starts nodefence on a real control plane, with three nodes that have kubelets and BMCs, and with a fleet.
+func world(t *testing.T, o story.FleetOptions) (context.Context, *story.World, *story.Fleet) {
 	t.Helper()
 	if _, err := controlplane.EnsureBinaries(t.Context(), logTo{t}); err != nil {
 		t.Fatal(err)
@@ -104,10 +107,10 @@ func world(t *testing.T) (context.Context, *story.World) {
 	})
 	must(t, err)
 	t.Cleanup(w.Close)
-	_, err = w.AddFleet(ctx, story.FleetOptions{Nodes: 12, Domains: 3}) // The pages must report these unreachable machines.
+	fleet, err := w.AddFleet(ctx, o)
 	must(t, err)
 	must(t, w.StartNodefence(ctx))
-	return ctx, w
+	return ctx, w, fleet
 }
 
 type logTo struct{ t *testing.T }

@@ -2,12 +2,15 @@ package page
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/peers"
@@ -32,7 +35,9 @@ func (b browser) until(t *testing.T, expression string) {
 	t.Fatalf("never true: %s\n%s", expression, evaluate[string](t, b, `document.body.innerText`))
 }
 
-func shows(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
+func shows(text string) string {
+	return fmt.Sprintf(`document.body.innerText.toLowerCase().includes(%q)`, strings.ToLower(text))
+}
 
 // checkEqualsReload checks that the refreshes have produced the elements, links and commands of a freshly loaded page.
 func (b browser) checkEqualsReload(t *testing.T) {
@@ -55,8 +60,8 @@ func TestRefreshKeepsFocusAndSelection(t *testing.T) {
 		title string
 		cases []*v1alpha1.FencingCase
 	}{
-		{"2 nodes need", []*v1alpha1.FencingCase{third, second}},        // Another card appears.
-		{"3 nodes need", []*v1alpha1.FencingCase{first, second, third}}, // The card gains a command, and may move.
+		{"2 nodes need", []*v1alpha1.FencingCase{third, second}},                              // Another card appears.
+		{"3 nodes need", []*v1alpha1.FencingCase{heldCase(t, "node-4", hang), second, third}}, // The cards change places.
 	} {
 		s.set(step.cases...)
 		b.until(t, shows(step.title))
@@ -73,6 +78,77 @@ func TestRefreshKeepsFocusAndSelection(t *testing.T) {
 		t.Errorf("got the selection %q after its node recovered, want none", got)
 	}
 	b.checkEqualsReload(t)
+}
+
+// selectText selects the text of the first element for a selector.
+func (b browser) selectText(t *testing.T, selector string) (text string) {
+	t.Helper()
+	return evaluate[string](t, b, fmt.Sprintf(`getSelection().selectAllChildren(document.querySelector(%q)); getSelection().toString()`, selector))
+}
+
+func TestRefreshKeepsASelectionThatMoves(t *testing.T) {
+	held := heldCase(t, "node-1", pulledPlug)
+	rewritten := held.DeepCopy()
+	for i := range rewritten.Status.Witnesses[0].Readings {
+		at := &rewritten.Status.Witnesses[0].Readings[i].AskedAt
+		at.Time = at.Add(time.Minute)
+	}
+	rewritten.Status.Hold.Message = "the readings have changed"
+	for name, tt := range map[string]struct {
+		path, selector, shows string
+		next                  []*v1alpha1.FencingCase
+	}{
+		"a workload to another section": {"/fleet", ".workloads a", "In progress", []*v1alpha1.FencingCase{heldCase(t, "node-1", pulledPlug+"\nbmc ok\nrun 32s")}},
+		"a node into a fold":            {"/fleet", "h3 a", "2 nodes need", []*v1alpha1.FencingCase{held, heldCase(t, "node-2", pulledPlug)}},
+		"a reading to another row":      {"/fleet/cases/" + held.Name, "#evidence ~ table td:last-child", "have changed", []*v1alpha1.FencingCase{rewritten}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, b := newFakeSite(t, held), openPhone(t)
+			must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+tt.path)))
+			b.until(t, shows("node-1"))
+			want := b.selectText(t, tt.selector)
+			s.set(tt.next...)
+			b.until(t, shows(tt.shows))
+			if got := evaluate[string](t, b, `getSelection().toString()`); got != want || want == "" {
+				t.Errorf("got the selection %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestRefreshKeepsAFoldOpen(t *testing.T) {
+	first, second := heldCase(t, "node-1", pulledPlug), heldCase(t, "node-2", pulledPlug)
+	s, b := newFakeSite(t, first), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet"), chromedp.Click(chromedp.CSS("summary"))))
+	s.set(first, second, heldCase(t, "node-3", hang))
+	b.until(t, shows("3 nodes need"))
+	if got := evaluate[[]string](t, b, `[...document.querySelectorAll("details[open] summary")].map((s) => s.textContent)`); len(got) != 1 || !strings.Contains(got[0], "2 nodes") {
+		t.Errorf("got the open folds %q, want only that of the two nodes", got)
+	}
+}
+
+func TestKeyboardCopiesTheCommand(t *testing.T) {
+	const command = "nodefence fence node-1 --reason WHY"
+	s, b := newFakeSite(t, heldCase(t, "node-1", hang)), openPhone(t)
+	s.addRack("rack-a", "node-%d", 1, 100)
+	b.visit(t, s.URL+"/fleet")
+	evaluate[bool](t, b, `navigator.clipboard.writeText = async (text) => { window.copied = text; }; true`)
+	var stops []string
+	for !slices.Contains(stops, "List all cases (1)") && len(stops) < 25 {
+		must(t, chromedp.Do(b.ctx, chromedp.KeyEvent(kb.Tab)))
+		stop := evaluate[string](t, b, `document.activeElement.textContent`)
+		stops = append(stops, stop)
+		if got := evaluate[string](t, b, `getSelection().toString()`); stop == command && got != command {
+			t.Errorf("the focus on the command selected %q", got)
+		}
+		if stop == "Copy" {
+			must(t, chromedp.Do(b.ctx, chromedp.KeyEvent(kb.Enter)))
+			b.until(t, fmt.Sprintf(`window.copied === %q`, command))
+		}
+	}
+	if !slices.Contains(stops, command) || !slices.Contains(stops, "Copy") || !slices.Contains(stops, "List all cases (1)") {
+		t.Errorf("got the tab stops %q, want the command, its button, and the last link without the tiles before it", stops)
+	}
 }
 
 func TestRefreshKeepsTheLineBeingRead(t *testing.T) {
@@ -97,9 +173,11 @@ func TestRefreshKeepsTheLineBeingRead(t *testing.T) {
 func TestFailedRefreshIsShown(t *testing.T) {
 	s, b := newFakeSite(t), openPhone(t)
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
-	s.down.Store(true)
+	s.failure.Store(http.StatusServiceUnavailable)
 	b.until(t, shows("This page is out of date"))
-	s.down.Store(false)
+	s.failure.Store(http.StatusUnauthorized)
+	b.until(t, shows("sign in with a new token"))
+	s.failure.Store(0)
 	b.until(t, "!"+shows("This page is out of date"))
 }
 
@@ -142,7 +220,10 @@ func TestCommandIsOnAPhonesFirstScreen(t *testing.T) {
 			for view, path := range map[string]string{"overview": "/fleet", "case": "/fleet/cases/" + cases[0].Name} {
 				t.Run(strings.Join(append([]string{name, view}, nodes...), ", "), func(t *testing.T) {
 					b.visit(t, s.URL+path)
-					b.checkCommandIsOnFirstScreen(t)
+					b.checkOnFirstScreen(t, ".command")
+					if view == "overview" {
+						b.checkOnFirstScreen(t, ".workloads")
+					}
 					b.checkWidth(t)
 				})
 			}

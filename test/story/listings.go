@@ -72,11 +72,15 @@ func (w *World) timePage(ctx context.Context, path ...string) (out string, took 
 		return "", 0, err
 	}
 	begin := time.Now()
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return "", 0, err
+	for {
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return "", 0, err
+		}
+		body, err := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		if err != nil || response.StatusCode != http.StatusAccepted { // That status means that the page is still loading.
+			return string(body), time.Since(begin), err
+		}
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	return string(body), time.Since(begin), err
 }

@@ -18,25 +18,32 @@ func List[T any](ctx context.Context, r *Reader, resource string) (all []*T, unr
 
 // Select is like List, with a field selector.
 func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all []*T, unreadable []error, err error) {
-	err = r.eachPage(ctx, listRequest{resource: resource, fields: fields, accept: runtime.ContentTypeJSON}, func(body []byte) (next string, err error) {
+	unreadable, err = each(ctx, r, listRequest{resource: resource, fields: fields}, func(o *T) { all = append(all, o) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return all, unreadable, nil
+}
+
+// each passes the objects of a list to take. An object shares its memory with the rest of its page.
+func each[T any](ctx context.Context, r *Reader, l listRequest, take func(*T)) (unreadable []error, err error) {
+	l.accept = runtime.ContentTypeJSON
+	err = r.eachPage(ctx, l, func(body []byte) (next string, err error) {
 		var p listPage[T]
 		if json.Unmarshal(body, &p) != nil {
 			var broken []error
 			p, broken, err = decodeItems[T](body)
 			if err != nil {
-				return "", fmt.Errorf("list %s: the API server's response is not a list: %w", resource, err)
+				return "", fmt.Errorf("list %s: the API server's response is not a list: %w", l.resource, err)
 			}
 			unreadable = append(unreadable, broken...)
 		}
 		for i := range p.Items {
-			all = append(all, &p.Items[i])
+			take(&p.Items[i])
 		}
 		return p.Metadata.Continue, nil
 	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return all, unreadable, nil
+	return unreadable, err
 }
 
 // listPage is one page of a list response.

@@ -2,6 +2,7 @@ package cases
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -14,6 +15,8 @@ type listRequest struct {
 	resource, fields, accept string
 	// bare omits object metadata from a table.
 	bare bool
+	// limit replaces pageSize.
+	limit int
 }
 
 // eachPage passes each page to decode until it returns no continue token. Decoding a page takes as
@@ -57,7 +60,7 @@ func guessContinueToken(body []byte) string {
 
 // getPage requests one page.
 func (r *Reader) getPage(ctx context.Context, l listRequest, next string) ([]byte, error) {
-	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(pageSize))
+	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(cmp.Or(l.limit, pageSize)))
 	if l.fields != "" {
 		request = request.Param("fieldSelector", l.fields)
 	}

@@ -24,7 +24,7 @@ func TestFragile(t *testing.T) {
 	if status != http.StatusOK {
 		t.Fatalf("got status %d, want 200", status)
 	}
-	for _, want := range []string{title, "3 workloads", "StatefulSet shop/db", "node-3", "its volume &lt;local-7&gt; is a disk", "Keep copies", "nodefence impact --each"} {
+	for _, want := range []string{title, "3 workloads", `<a href="/fleet/namespaces/shop">shop statefulset/db</a>`, "node-3", "its volume &lt;local-7&gt; is a disk", "Keep copies", "nodefence impact --each"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page lacks %q:\n%s", want, body)
 		}

@@ -23,7 +23,7 @@ func TestOverviewNamesNodesInNoGroup(t *testing.T) {
 	for ready, headline := range map[fencing.ReadyStatus]string{fencing.ReadyTrue: "No action needed now", fencing.ReadyUnknown: "1 node in no group is NotReady"} {
 		s := newSite(t, &apiServer{}, healthyNode("selected", ""), Node{Name: "later", Ready: ready, Ungrouped: true})
 		_, body := s.get(t, Root)
-		if !strings.Contains(body, headline) || !strings.Contains(body, "No group selects 1 node: <strong>later") || strings.Contains(body, "no leader") {
+		if !strings.Contains(body, headline) || !strings.Contains(body, "No group selects 1 node</h3>\n<p><strong class=\"name\">later") || strings.Contains(body, "no leader") {
 			t.Errorf("got the page below, want %q and the node's name, and nothing about the leader:\n%s", headline, body)
 		}
 		if _, body := s.get(t, Root+"/nodes?condition=in+no+group"); !strings.Contains(body, "1 node found") || !strings.Contains(body, "later") {

@@ -63,37 +63,114 @@
     removeUpTo(null);
   };
 
+  /** @param {Element} element */
+  const isVisible = (element) => element.getClientRects().length > 0 && !element.matches("details:not([open]) > :not(summary), details:not([open]) > :not(summary) *");
+  /** @param {Element} element */
+  const unfold = (element) => element.closest("details")?.setAttribute("open", "");
+
   // visibleLines returns the lines on the screen with their positions, starting in the middle. It returns none at the top of
   // the page, where a new problem must come into view.
   const visibleLines = () => {
     if (scrollY === 0) return [];
     const distance = (line) => Math.abs(line.top - innerHeight / 2);
     return [...document.querySelectorAll("main :is(h2, h3, p, li, tr, dd, figure)")]
+      .filter(isVisible)
       .map((node) => ({ node, top: node.getBoundingClientRect().top }))
       .filter((line) => line.top >= 0 && line.top < innerHeight)
       .sort((a, b) => distance(a) - distance(b));
   };
 
-  // show displays a new version of the page. A link or command that has moved gets its focus or selection back.
+  /** textOf returns the text between two points. @param {Node} from @param {number} start @param {Node} to @param {number} end */
+  const textOf = (from, start, to, end) => {
+    const range = new Range();
+    range.setStart(from, start);
+    range.setEnd(to, end);
+    return range.toString();
+  };
+
+  /** @typedef {{text: string, before: string, after: string}} Quote A selected text, with its surroundings. */
+
+  /** selectedQuote returns what is selected, or null. @returns {Quote | null} */
+  const selectedQuote = () => {
+    const selection = getSelection(), body = document.body, context = 60;
+    const range = selection.rangeCount > 0 ? selection.getRangeAt(0) : null;
+    if (!range?.toString().trim()) return null;
+    return {
+      text: range.toString(),
+      before: textOf(body, 0, range.startContainer, range.startOffset).slice(-context),
+      after: textOf(range.endContainer, range.endOffset, body, body.childNodes.length).slice(0, context),
+    };
+  };
+
+  /**
+   * findQuote returns the range that has a quote's text, or null. Of several, it prefers a visible one, and then the one whose
+   * surroundings are most like the quote's.
+   * @param {Quote} quote @returns {Range | null}
+   */
+  const findQuote = ({ text, before, after }) => {
+    const pieces = [], walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+    let all = "", best = null, bestScore = -1;
+    while (walker.nextNode()) {
+      pieces.push({ node: walker.currentNode, start: all.length });
+      all += walker.currentNode.data;
+    }
+    for (let start = all.indexOf(text), tries = 0; start >= 0 && tries < 200; start = all.indexOf(text, start + 1), tries++) {
+      const end = start + text.length, first = pieces.findLast((p) => p.start <= start), last = pieces.findLast((p) => p.start < end);
+      let left = 0, right = 0;
+      while (left < before.length && all[start - 1 - left] === before.at(-1 - left)) left++;
+      while (right < after.length && all[end + right] === after[right]) right++;
+      const score = left + right + (isVisible(first.node.parentElement) ? before.length + after.length + 1 : 0);
+      if (score <= bestScore) continue;
+      [best, bestScore] = [new Range(), score];
+      best.setStart(first.node, start - first.start);
+      best.setEnd(last.node, end - last.start);
+    }
+    return best;
+  };
+
+  /** restoreSelection selects a quote again if the refresh has moved it, and unfolds it. @param {Quote | null} quote */
+  const restoreSelection = (quote) => {
+    const range = quote && selectedQuote()?.text !== quote.text ? findQuote(quote) : null;
+    if (!range) return;
+    if (!isVisible(range.startContainer.parentElement)) unfold(range.startContainer.parentElement);
+    getSelection().setBaseAndExtent(range.startContainer, range.startOffset, range.endContainer, range.endOffset);
+  };
+
+  // show displays a new version of the page. Folds stay open, and whatever has moved gets its focus or selection back.
   const show = (page) => {
-    const lines = visibleLines(), focused = document.activeElement, selection = getSelection();
-    const command = selection.isCollapsed ? null : [...document.querySelectorAll(".command")].find((c) => selection.containsNode(c, true));
-    const find = (old) => [...document.getElementsByTagName(old.localName)].find((node) => same(node, old));
+    const lines = visibleLines(), focused = document.activeElement, quote = selectedQuote();
+    const unfolded = new Set([...document.querySelectorAll("details[open]")].map(keyOf));
+    for (const fold of page.querySelectorAll("details")) fold.open = unfolded.has(keyOf(fold));
+    const owner = (node) => keyOf(node) || keyOf(node.parentElement), key = focused ? owner(focused) : "";
     document.title = page.title;
     update(document.body, page.body);
-    if (focused && !focused.isConnected) find(focused)?.focus({ preventScroll: true });
-    if (command && !command.isConnected && find(command)) selection.selectAllChildren(find(command));
+    if (focused && !focused.isConnected) {
+      const twins = [...document.getElementsByTagName(focused.localName)].filter((node) => owner(node) === key && node.tabIndex >= 0);
+      const twin = twins.find(isVisible) ?? twins[0];
+      if (twin && !isVisible(twin)) unfold(twin);
+      twin?.focus({ preventScroll: true });
+    }
+    restoreSelection(quote);
     const line = lines.find((l) => l.node.isConnected);
     if (line) scrollBy(0, line.node.getBoundingClientRect().top - line.top);
   };
 
+  /** whyNotRefreshed explains an HTTP status. @param {number} status */
+  const whyNotRefreshed = (status) => {
+    if (status === 401) return "your token is no longer valid. Reload the page, and sign in with a new token";
+    if (status === 403) return "your user may no longer view it";
+    if (status === 502) return "nodefence cannot query the API server, or a proxy cannot reach nodefence";
+    return `it cannot be refreshed (HTTP status ${status})`;
+  };
+
   const refresh = async () => {
+    const warn = (why) => { document.getElementById("stale").textContent = `This page is out of date, because ${why}.`; };
     try {
       const response = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(timeout) });
-      if (!response.ok && response.status !== 404) throw new Error("HTTP status " + response.status);
-      show(new DOMParser().parseFromString(await response.text(), "text/html"));
+      if (response.ok || response.status === 404) show(new DOMParser().parseFromString(await response.text(), "text/html"));
+      else warn(whyNotRefreshed(response.status));
     } catch (error) {
-      document.getElementById("stale").textContent = `This page is out of date, because it cannot be refreshed (${error.message}).`;
+      warn(`it cannot be refreshed (${error.message})`);
     }
     schedule();
   };
@@ -101,6 +178,22 @@
     if (document.body.hasAttribute("data-live")) setTimeout(refresh, interval);
   };
   schedule();
+
+  // A command is selected when it gets the focus, so that the usual keys copy it.
+  document.addEventListener("focusin", ({ target }) => {
+    if (target.matches(".command")) getSelection().selectAllChildren(target);
+  });
+  document.addEventListener("click", async ({ target }) => {
+    if (!target.matches(".copy")) return;
+    const command = target.previousElementSibling;
+    try {
+      await navigator.clipboard.writeText(command.textContent);
+      target.textContent = "Copied";
+      setTimeout(() => { target.textContent = "Copy"; }, 2000);
+    } catch { // Browsers offer no clipboard over plain HTTP.
+      command.focus();
+    }
+  });
 
   // "Stop auto-refresh" also applies to the pages that the reader opens next.
   if (new URLSearchParams(location.search).has("still")) {

@@ -18,7 +18,7 @@ func TestStormCardStartsWithTheOutage(t *testing.T) {
 	}
 	s := newSite(t, api, healthyNode("node-1", ""), healthyNode("node-2", ""))
 	_, body := s.get(t, "/fleet")
-	inOrder(t, body, "1 workload is down", "2 nodes are down.", "power its machine off", "shop deployment/web", "powered on", "When many nodes fail together")
+	inOrder(t, body, "Storm: 2 nodes need attention", "1 workload is down", "2 nodes are down", "shop deployment/web", "power its machine off", "powered on", "When many nodes fail together")
 	if strings.Contains(body, "confirm-off") {
 		t.Error("got confirm-off for machines that are on, want no command that would be refused")
 	}

@@ -16,11 +16,11 @@ var files embed.FS
 // templates has each page's template, including the frame.
 var templates = func() map[string]*template.Template {
 	pages := map[string]*template.Template{}
-	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem"} {
+	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem", "loading"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
 			"counted": countedInTemplate, "is": isOrAre, "label": nodeCondition.label, "unnamed": unnamed, "readings": readings, "machine": datetimeAttribute, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
 			"endSentence": cmdline.EndSentence, "namespaceIn": namespaceIn,
-		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/workload.html", "templates/"+name+".html"))
+		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/workload.html", "templates/card.html", "templates/"+name+".html"))
 	}
 	return pages
 }()
@@ -30,3 +30,10 @@ func datetimeAttribute(t any) string { return moment(t).UTC().Format(time.RFC333
 
 // clock formats a time for display, with its date unless that is today. It uses UTC, as cases and logs do.
 func clock(t any) string { return inspect.Clock(moment(t), time.Now()) }
+
+func isOrAre(n int) string {
+	if n == 1 {
+		return "is"
+	}
+	return "are"
+}

@@ -20,7 +20,7 @@ func TestOverviewAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
 		}
 	}
 	_, got := newSite(t, api, nodes...).get(t, Root)
-	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "<strong>redfish</strong>: A failover with a dead BMC") {
+	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "Group redfish could use a watchdog") {
 		t.Errorf("got the page below, want the advice only for the group redfish\n%s", got)
 	}
 }

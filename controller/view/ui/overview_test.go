@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"fmt"
 	"html"
 	"regexp"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/view/cases"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
@@ -59,67 +59,117 @@ func inOrder(t *testing.T, body string, wanted ...string) {
 // workloads, and then lists what can wait.
 func TestOverviewIsOrderedByUrgency(t *testing.T) {
 	_, body := fixtureSite(t).get(t, "/fleet")
-	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
-		"its machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
-		"provider is unreachable", "node-3", "shop statefulset/db-of-node-3", `<code class="command">nodefence confirm-off node-3 --reason WHY</code>`,
-		"Workloads that have not restarted", "shop statefulset/db-of-node-6", "node-6", "waiting for a place on a node", `<code class="command">kubectl -n shop describe statefulset/db-of-node-6</code>`,
-		"If these nodes failed now", "node-9", "Can wait until working hours", "repair the machine", "node-2", "Node health", "Recently closed cases", "node-1")
+	inOrder(t, body, "<h1>4 nodes need attention</h1>", "4 StatefulSets have lost pods", "Needs attention",
+		"node-5", "its machine is powered on", "shop statefulset/db-of-node-5", `>nodefence fence node-5 --reason WHY</code>`,
+		"node-3", "provider is unreachable", "shop statefulset/db-of-node-3", `>nodefence confirm-off node-3 --reason WHY</code>`,
+		"node-6", "1 workload has not restarted", "shop statefulset/db-of-node-6", "waiting for a place on a node", `>kubectl -n shop describe statefulset/db-of-node-6</code>`,
+		"Not protected", "node-9", "Can wait until working hours", "node-2", "repair the machine", "nodes healthy", "Recently closed cases", "node-1")
 	if strings.Contains(body, "db-of-node-2") {
 		t.Error("a recovered workload is shown as down")
 	}
+}
+
+// overviewAt renders the overview of some cases at a time.
+func overviewAt(t *testing.T, at time.Time, current []*v1alpha1.FencingCase, nodes ...Node) string {
+	t.Helper()
+	snap := &snapshot{at: at, current: current, summary: func() summary { return newSummary(current, at) }}
+	p, f := pages{nodes: func() []Node { return nodes }}, frame{}
+	if err := p.overview(nil, snap, &f); err != nil {
+		t.Fatal(err)
+	}
+	var body strings.Builder
+	if err := templates["fleet"].ExecuteTemplate(&body, "frame", f); err != nil {
+		t.Fatal(err)
+	}
+	return body.String()
 }
 
 // TestEvacuatedWorkloads checks that an evacuated workload is first shown as in progress, and needs attention if it does not
 // restart.
 func TestEvacuatedWorkloads(t *testing.T) {
 	for name, tt := range map[string]struct {
-		after  time.Duration
-		closed bool
-		want   []string
+		after          time.Duration
+		kind, waitsFor string
+		closed         bool
+		want           []string
 	}{
-		"just evacuated":                 {time.Minute, false, []string{"In progress", "node-1", "its workloads are starting", "Down: <strong>shop statefulset/db"}},
-		"not restarted after an hour":    {time.Hour, false, []string{"<h1>1 workload has not restarted", "shop statefulset/db", "Can wait", "node-1"}},
-		"the node has already recovered": {time.Minute, true, []string{"In progress", "node-1", "Down: <strong>shop statefulset/db"}},
+		"just evacuated":              {after: time.Minute, kind: "Deployment", want: []string{"In progress", "node-1", `aria-current="step">Workloads run`, "Down:", "shop deployment/db", "workloads are starting"}},
+		"not restarted after an hour": {after: time.Hour, kind: "Deployment", want: []string{"<h1>1 workload has not restarted", "shop deployment/db", "kubectl -n shop describe deployment/db"}},
+		"unschedulable":               {after: time.Second, kind: "Deployment", waitsFor: "a node: 0/48 nodes are available", want: []string{"<h1>1 workload has not restarted", "0/48 nodes"}},
+		"unmanaged":                   {after: time.Second, kind: "Pod", want: []string{"<h1>1 workload has not restarted", "you to recreate it"}},
+		"the node has recovered":      {after: time.Minute, kind: "Deployment", closed: true, want: []string{"<h1>1 workload down", "In progress", "shop deployment/db", "node-1"}},
+		"blocked since the recovery":  {after: 48 * time.Hour, kind: "Deployment", waitsFor: "a node", closed: true, want: []string{"<h1>1 workload has not restarted", "Needs attention", "shop deployment/db"}},
 	} {
-		fc := viewtest.Play(t, "node-1", "machine loses-power\nrun 2m")
-		left := fc.Status.Taint.EvacuatedAt
-		fc.Status.Workloads = []v1alpha1.WorkloadOutage{{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: v1alpha1.Names{Total: 1}, DownSince: fc.Status.OpenedAt, ReleasedAt: left}}
-		if tt.closed {
-			fc.Status.State = "Closed"
-			fc.Status.ClosedAt = left
-		}
-		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, nextSteps: map[string]inspect.NextStep{fc.Name: inspect.NextStepOf(fc)}}
-		l.cases = []cases.Row{{Name: fc.Name, Columns: map[string]string{"State": fc.Status.State}}}
-		p := pages{nodes: func() []Node { return nil }}
-		var f frame
-		if err := p.overview(nil, l, &f); err != nil {
-			t.Fatal(err)
-		}
-		var body strings.Builder
-		if err := templates["fleet"].ExecuteTemplate(&body, "frame", f); err != nil {
-			t.Fatal(err)
-		}
-		t.Run(name, func(t *testing.T) { inOrder(t, body.String(), tt.want...) })
+		t.Run(name, func(t *testing.T) {
+			fc := viewtest.Play(t, "node-1", "machine loses-power\nrun 2m")
+			left := fc.Status.Taint.EvacuatedAt
+			fc.Status.Workloads = []v1alpha1.WorkloadOutage{{Kind: tt.kind, Namespace: "shop", Name: "db", Pods: v1alpha1.Names{Total: 1}, DownSince: fc.Status.OpenedAt, ReleasedAt: left, WaitsFor: tt.waitsFor}}
+			if tt.closed {
+				fc.Status.State, fc.Status.ClosedAt = "Closed", left
+			}
+			body := overviewAt(t, left.Add(tt.after), []*v1alpha1.FencingCase{fc})
+			inOrder(t, body, tt.want...)
+			if strings.Contains(tt.want[0], "not restarted") && strings.Contains(body, "starting") {
+				t.Errorf("a workload that does not start is called starting:\n%s", body)
+			}
+		})
 	}
 }
 
 // TestHeadline checks that the page title states the most important problem.
 func TestHeadline(t *testing.T) {
-	works := triage{Works: []caseSummary{{}, {}}}
-	for want, f := range map[string]fleetPage{
-		"No action needed now":                  {triage: triage{Rests: []deferredGroup{{}}}},
-		"nodefence is handling 2 nodes":         {triage: works},
-		"Notifications are failing":             {triage: works, Outages: []message.ChannelOutage{{}}},
-		"1 node unresponsive with no open case": {Silent: 1},
-		"3 nodes cannot be fenced":              {triage: works, Weak: []unfenceableGroup{{More: 3}}},
-		"1 machine with a warning":              {Warned: []unfenceableGroup{{More: 1}}},
-		"1 workload has not restarted":          {triage: triage{Works: works.Works, Stranded: []stranded{{}}}, Silent: 1},
-		"1 node needs attention":                {triage: triage{Needs: []attentionGroup{{Nodes: []caseSummary{{}}}}, Stranded: []stranded{{}}}},
-		"Storm: many nodes are unresponsive":    {Storm: true, MoreNeeds: links{Names: []string{"a"}}},
+	const ofCases = "what the summary says"
+	weak, stranded := nodeHealth{Weak: []unfenceableGroup{{More: 3}}}, card{CaseGroup: inspect.CaseGroup{Workloads: []inspect.Outage{{}}}}
+	for _, tt := range []struct {
+		page          overviewPage
+		ofCases, want string
+	}{
+		{overviewPage{Waiting: []card{{}}}, "", "No action needed now"},
+		{overviewPage{ClosedUnread: true}, "", "No open case needs attention"},
+		{overviewPage{nodeHealth: weak}, "", "3 nodes cannot be fenced"},
+		{overviewPage{nodeHealth: weak}, ofCases, ofCases},
+		{overviewPage{nodeHealth: nodeHealth{Warned: []unfenceableGroup{{More: 1}}}}, "", "1 machine with a warning"},
+		{overviewPage{Outages: []message.ChannelOutage{{}}}, ofCases, "Notifications are failing"},
+		{overviewPage{nodeHealth: nodeHealth{Silent: 1, Overdue: true}}, ofCases, "1 node unresponsive with no open case"},
+		{overviewPage{Stranded: stranded, nodeHealth: nodeHealth{Silent: 1}}, ofCases, "1 workload has not restarted"},
+		{overviewPage{Stranded: stranded, Attention: []card{{}}}, ofCases, ofCases},
 	} {
-		if got := f.headline(); got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if got := tt.page.headline(tt.ofCases); got != tt.want {
+			t.Errorf("got %q, want %q", got, tt.want)
 		}
+	}
+}
+
+func TestObserveModeIsStated(t *testing.T) {
+	api := &apiServer{machines: map[string]string{"node-1": "", "node-2": ""}, groups: map[string]string{"node-1": "workers", "node-2": "workers"}, mode: "Observe"}
+	for _, script := range []string{"", "machine loses-power\nrun 20s", "machine loses-power\nrun 2m", "kubelet stops\nrun 55s"} {
+		api.cases = nil
+		if script != "" {
+			api.cases = append(api.cases, viewtest.Play(t, "node-1", "policy mode=Observe\n"+script))
+		}
+		_, body := newSite(t, api, healthyNode("node-1", ""), healthyNode("node-2", "")).get(t, Root)
+		contains(t, body, "Mode: Observe. "+inspect.ObserveNotice)
+		for _, promise := range []string{"will taint", "failing over", "is handling", "could be fenced", `class="steps"`} {
+			if strings.Contains(body, promise) {
+				t.Errorf("%q: got %q in:\n%s", script, promise, body)
+			}
+		}
+	}
+}
+
+func TestMapHasATileForEachNodeOfASmallFleet(t *testing.T) {
+	for size, wantTiles := range map[int]int{maxTiles: maxTiles, maxTiles + 1: 0} {
+		var nodes []Node
+		for i := range size {
+			nodes = append(nodes, healthyNode(fmt.Sprint("node-", i), fmt.Sprint("rack-", i/5)))
+		}
+		fc := openCase("node-299")
+		body := overviewAt(t, viewtest.Now, []*v1alpha1.FencingCase{fc}, nodes...)
+		wantTiles = min(wantTiles, 5*maxDomains)
+		if got := strings.Count(body, `<a class="tile`); got != wantTiles || strings.Contains(body, `class="bar"`) != (wantTiles == 0) {
+			t.Errorf("%d nodes: got %d tiles, want %d, or else bars", size, got, wantTiles)
+		}
+		inOrder(t, body, `class="domains"`, ">rack-59<", "1 needs attention", ">rack-0<", ">rack-9<", ">rack-10<", "more domains")
 	}
 }
 
@@ -173,7 +223,7 @@ func TestTrust(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	for _, path := range []string{"/fleet", "/fleet/cases/" + fc.Name} {
 		_, body := s.get(t, path)
-		inOrder(t, body, "Possible split brain", `<code class="command">nodefence trust bmc/node-1 --reason WHY</code>`)
+		inOrder(t, body, "Possible split brain", `>nodefence trust bmc/node-1 --reason WHY</code>`)
 	}
 }
 

@@ -1,0 +1,188 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/nodefence/nodefence/controller/internal/coverage"
+	"github.com/nodefence/nodefence/controller/view/cases"
+	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// maxPast limits the closed cases on the overview.
+const maxPast = 5
+
+// overviewPage is the data of fleet.html. What it says about open cases comes from an inspect.Summary.
+type overviewPage struct {
+	At time.Time
+	// Impact counts the affected workloads. Modes states the modes, unless ObserveNotice does.
+	Impact, Modes, ObserveNotice string
+	Counts                       inspect.Counts
+	// Attention, InProgress and Waiting have a card for each group of open cases.
+	Attention, InProgress, Waiting []card
+	// Stranded and Restarting have the workloads of closed cases that do and do not need an operator.
+	Stranded, Restarting card
+	// Unreadable names the open cases that cannot be decoded.
+	Unreadable limited[string]
+	// ClosedUnread is set while Stranded and Restarting are incomplete.
+	ClosedUnread bool
+	nodeHealth
+	Map nodeMap
+	// Problems lists what the leader reports about itself.
+	Problems []message.View
+	// Outages lists the failing notification channels.
+	Outages []message.ChannelOutage
+	// Fragile lists the workloads that would not survive the loss of one node.
+	Fragile fragileList
+	// Advice lists the groups that could use a watchdog.
+	Advice []groupAdvice
+	// Past lists the latest closed cases, and Cases counts all retained ones.
+	Past  []inspect.ClosedCase
+	Cases int
+}
+
+// overview builds the first page.
+func (p *pages) overview(_ *http.Request, snap *snapshot, f *frame) error {
+	s, nodes := snap.summary(), join(p.nodes(), snap)
+	modes, domains := inspect.Modes{}, map[string]string{}
+	for i := range nodes {
+		n := &nodes[i]
+		modes[n.Group], domains[n.Name] = cmp.Or(modes[n.Group], n.Mode), n.Domain
+	}
+	v := &overviewPage{
+		At: snap.at, Impact: s.Impact(snap.at), ObserveNotice: modes.ObserveNotice(), Counts: s.Counts(), Unreadable: limit(snap.unreadable, maxNamed), ClosedUnread: snap.closedUnread,
+		nodeHealth: newNodeHealth(nodes, s.Groups), Map: newNodeMap(nodes), Problems: snap.problems, Outages: snap.outages, Fragile: newFragileList(snap.fragile),
+		Advice: p.advise(nodes), Past: recentlyClosed(snap.cases), Cases: len(snap.cases),
+	}
+	if v.ObserveNotice == "" {
+		v.Modes = modes.String()
+	}
+	sections := [...]*[]card{inspect.NeedsAttention: &v.Attention, inspect.InProgress: &v.InProgress, inspect.CanWait: &v.Waiting}
+	for _, g := range s.Groups {
+		*sections[g.Urgency] = append(*sections[g.Urgency], newCard(g, domains, snap.at))
+	}
+	v.Stranded.At, v.Restarting.At, v.Restarting.Urgency = snap.at, snap.at, inspect.InProgress
+	for _, o := range s.Lingering {
+		to := &v.Restarting
+		if o.Stranded(snap.at) {
+			to = &v.Stranded
+		}
+		to.Workloads = append(to.Workloads, o)
+	}
+	v.Stranded.Remedy = inspect.StrandedRemedy(v.Stranded.Workloads)
+	f.Title, f.Page = v.headline(s.Headline()), v
+	return nil
+}
+
+// headline returns the most urgent fact, given that about the open cases.
+func (v *overviewPage) headline(ofCases string) string {
+	switch {
+	case len(v.Attention) > 0:
+		return ofCases
+	case len(v.Stranded.Workloads) > 0:
+		return inspect.NotRestarted(len(v.Stranded.Workloads))
+	case v.Silent > 0 && (v.Overdue || ofCases == ""):
+		return message.Plural(v.Silent, "node") + " unresponsive with no open case"
+	case len(v.Problems) > 0:
+		return "nodefence needs attention"
+	case len(v.Outages) > 0:
+		return "Notifications are failing"
+	case ofCases != "":
+		return ofCases
+	case len(v.Restarting.Workloads) > 0:
+		return inspect.CountAffected(v.Restarting.Workloads).Title()
+	case len(v.Weak) > 0:
+		return message.Plural(countNodes(v.Weak), "node") + " cannot be fenced"
+	case len(v.Warned) > 0:
+		return message.Plural(countNodes(v.Warned), "machine") + " with a warning"
+	case v.Broken > 0:
+		return message.Plural(v.Broken, "node") + " " + isOrAre(v.Broken) + " NotReady"
+	case v.UngroupedDown > 0:
+		return message.Plural(v.UngroupedDown, "node") + " in no group " + isOrAre(v.UngroupedDown) + " NotReady"
+	case v.ClosedUnread:
+		return "No open case needs attention"
+	}
+	return "No action needed now"
+}
+
+// Calm reports whether the overview has no card, so that it can say that.
+func (v *overviewPage) Calm() bool {
+	cards := len(v.Attention) + len(v.InProgress) + len(v.Waiting) + len(v.Stranded.Workloads) + len(v.Restarting.Workloads) + len(v.Problems) + len(v.Outages)
+	return cards+v.Silent+v.Broken == 0
+}
+
+// recentlyClosed summarises the cases that closed last, from their rows.
+func recentlyClosed(rows []cases.Row) []inspect.ClosedCase {
+	closed := slices.DeleteFunc(slices.Clone(rows), cases.Row.Open)
+	slices.SortStableFunc(closed, func(a, b cases.Row) int { return cmp.Compare(b.Columns["Closed-At"], a.Columns["Closed-At"]) })
+	var c inspect.Cluster
+	for _, row := range limit(closed, maxPast).First {
+		c.Cases = append(c.Cases, row.Stub())
+	}
+	return c.History(inspect.Filter{})
+}
+
+// nodeHealth describes the nodes without a case.
+type nodeHealth struct {
+	// Nodes counts all nodes, and Healthy those that are Ready and have no case.
+	Nodes, Healthy int
+	// Silent counts the unresponsive nodes. Overdue is set if one of them is NotReady, and so should have a case.
+	Silent  int
+	Overdue bool
+	// Broken counts the nodes whose kubelets report NotReady.
+	Broken    int
+	Watchdogs coverage.Count
+	// Ungrouped lists the nodes that no group selects, starting with the UngroupedDown that are NotReady.
+	Ungrouped     limited[nodeView]
+	UngroupedDown int
+	// Weak lists the nodes that are not fenceable, and Warned those that still are, but have a problem.
+	Weak, Warned []unfenceableGroup
+}
+
+func newNodeHealth(nodes []nodeView, groups []inspect.CaseGroup) nodeHealth {
+	h := nodeHealth{Nodes: len(nodes), Weak: groupUnfenceable(nodes, notFenceable, groups), Warned: groupUnfenceable(nodes, fenceable, groups)}
+	var down, up []nodeView
+	for i := range nodes {
+		n := &nodes[i]
+		h.Watchdogs.Add(n.Watchdog)
+		switch {
+		case n.Condition == inCase:
+		case n.Condition == unresponsiveNode:
+			h.Silent++
+			h.Overdue = h.Overdue || n.Down()
+		case n.Condition == notReady:
+			h.Broken++
+		case n.Condition == noGroup && n.Down():
+			down = append(down, *n)
+		case n.Condition == noGroup:
+			up = append(up, *n)
+			h.Healthy++
+		default:
+			h.Healthy++
+		}
+	}
+	h.Ungrouped, h.UngroupedDown = limit(append(down, up...), maxNamed), len(down)
+	return h
+}
+
+// BrokenAdvice explains why the nodes in Broken have no case.
+func (nodeHealth) BrokenAdvice() string { return inspect.BrokenAdvice }
+
+// Health counts the healthy nodes.
+func (h nodeHealth) Health() string {
+	if h.Healthy == h.Nodes && h.Nodes > 1 {
+		return fmt.Sprintf("All %d nodes are healthy", h.Nodes)
+	}
+	return fmt.Sprintf("%d of %s healthy", h.Healthy, message.Plural(h.Nodes, "node"))
+}
+
+func countNodes(groups []unfenceableGroup) (n int) {
+	for _, g := range groups {
+		n += g.Total()
+	}
+	return n
+}

@@ -1,0 +1,129 @@
+package page
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/viewtest"
+	"github.com/nodefence/nodefence/test/peers"
+)
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
+
+// caseOf runs a scenario on a server with a BMC, and moves the case's times so that the failure began a while ago. A workload has the
+// form "Kind namespace/name", with a "+" if it has two pods on other nodes.
+func caseOf(t *testing.T, node, scenario string, ago time.Duration, workloads ...string) *v1alpha1.FencingCase {
+	t.Helper()
+	fc := viewtest.Play(t, node, "driver redfish\n"+scenario)
+	began := fc.Status.Progress.FaultAt
+	for _, text := range workloads {
+		text, replicated := strings.CutSuffix(text, "+")
+		words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '/' })
+		w := v1alpha1.WorkloadOutage{Kind: words[0], Namespace: words[1], Name: words[2], Pods: v1alpha1.Names{Total: 1, Names: []string{words[2] + "-0"}}, DownSince: began}
+		if replicated {
+			w.RanElsewhere = 2
+		}
+		if fc.Status.Taint != nil {
+			w.ReleasedAt = fc.Status.Taint.EvacuatedAt
+		}
+		fc.Status.Workloads = append(fc.Status.Workloads, w)
+	}
+	fc.Status.Namespaces = v1alpha1.NamespacesOf(fc.Status.Workloads)
+	if len(workloads) == 0 {
+		fc.Status.Disruption = &v1alpha1.Disruption{}
+	}
+	stored, err := json.Marshal(fc)
+	must(t, err)
+	shift, moved := time.Since(began.Time)-ago, &v1alpha1.FencingCase{}
+	must(t, json.Unmarshal(timestamp.ReplaceAllFunc(stored, func(text []byte) []byte {
+		at, err := time.Parse(time.RFC3339, string(text))
+		must(t, err)
+		return []byte(at.Add(shift).Format("2006-01-02T15:04:05.000000Z"))
+	}), moved))
+	return moved
+}
+
+// TestRackFitsOnTheFirstScreen shows a fleet in which a power feed has failed. An operator has checked and confirmed two machines
+// so far. Its first screen is the picture in the README.
+func TestRackFitsOnTheFirstScreen(t *testing.T) {
+	const unplugged, ago = "bmc fails=Unreachable\nmachine loses-power\nrun 3m", 215 * time.Second
+	const confirmed = unplugged + "\nask ConfirmOff by=ada why=the_feed_is_dead\nrun 30s"
+	chromium, axe := peers.Require(t, "chromium"), fetchAxe(t)
+	s := newFakeSite(t,
+		caseOf(t, "node-17", confirmed, ago, "StatefulSet shop/postgres"),
+		caseOf(t, "node-18", confirmed, ago, "StatefulSet search/index"),
+		caseOf(t, "node-19", unplugged, ago, "Deployment billing/ledger", "Deployment shop/web+"),
+		caseOf(t, "node-20", unplugged, ago, "Deployment wiki/mediawiki", "Deployment shop/checkout+"),
+		caseOf(t, "node-21", unplugged, ago, "Deployment ci/registry"),
+		caseOf(t, "node-22", unplugged, ago, "Deployment auth/keycloak+"),
+		caseOf(t, "node-23", unplugged, ago),
+		caseOf(t, "node-24", unplugged, ago),
+		caseOf(t, "node-41", "machine loses-power\nrun 40m\nmachine on\nrun until=Closed", 76*time.Hour),
+		caseOf(t, "node-09", "machine reset boot=80s\nrun until=Suspected\nrun until=Closed", 271*time.Hour),
+	)
+	for i, rack := range []string{"rack-a", "rack-b", "rack-c"} {
+		s.addRack(rack, "node-%02d", 1+16*i, 16)
+	}
+	for _, screen := range screens {
+		t.Run(screen.name, func(t *testing.T) {
+			b := open(t.Context(), t, chromium, screen)
+			b.visit(t, s.URL+"/fleet")
+			b.checkWidth(t)
+			b.checkOnFirstScreen(t, ".workloads", ".command")
+			if screen.width == laptop.width {
+				b.checkOnFirstScreen(t, "#incidents", ".legend")
+			}
+			b.screenshot(t, "rack-"+screen.name)
+			evaluate[bool](t, b, `document.querySelectorAll("details").forEach((fold) => { fold.open = true; }); true`)
+			b.checkWidth(t)
+			b.checkAccessibility(t, axe)
+			b.screenshot(t, "rack-unfolded-"+screen.name)
+			if screen == laptop && *screenshotDir != "" {
+				must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+				png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+				must(t, err)
+				write(t, filepath.Join(*screenshotDir, "first-screen.png"), png)
+			}
+		})
+	}
+}
+
+func TestLongNamesBreakNoPage(t *testing.T) {
+	const cloud = "ip-10-120-33-21%d.eu-central-1.compute.internal"
+	longest := strings.Repeat("a123456789", 6) + "." + strings.Repeat("rack-7.", 20) + "example"
+	workloads := []string{"StatefulSet payments-production/postgresql-orders-primary", "Deployment shop/web+"}
+	cases := []*v1alpha1.FencingCase{
+		caseOf(t, fmt.Sprintf(cloud, 4), pulledPlug, 4*time.Minute, workloads...),
+		caseOf(t, longest+"0", hang, 4*time.Minute, workloads...),
+		caseOf(t, "node-45", "machine loses-power\nrun 20s", 20*time.Second),
+		caseOf(t, "node-46", "machine loses-power\nrun 3m", time.Hour),
+		caseOf(t, "node-47", "machine loses-power\nrun 3m\nmachine on\nrun until=Closed", time.Hour, "Deployment payments-production/api+"),
+	}
+	s := newFakeSite(t, cases...)
+	s.addRack("eu-central-1a", cloud, 4, 2)
+	s.addRack("eu-central-1b", longest+"%d", 0, 1)
+	s.addRack("eu-central-1b", "node-%d", 1, 400)
+	for _, screen := range []screen{laptop, {name: "small", width: 1000, height: 700}, {name: "tablet", width: 768, height: 1024, touch: true}, smallPhone} {
+		t.Run(screen.name, func(t *testing.T) {
+			b := open(t.Context(), t, peers.Require(t, "chromium"), screen)
+			for name, path := range map[string]string{
+				"fleet": "", "nodes": "/nodes?condition=in+a+case", "cases": "/cases", "case": "/cases/" + cases[0].Name, "namespace": "/namespaces/payments-production",
+			} {
+				t.Run(name, func(t *testing.T) {
+					b.visit(t, s.URL+"/fleet"+path)
+					b.checkWidth(t)
+					b.checkTables(t)
+					b.screenshot(t, "long-"+name+"-"+screen.name)
+				})
+			}
+		})
+	}
+}
