@@ -163,12 +163,12 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 // TestBackdatedOnRestoresNoTrust checks that only a current On clears a path's trouble and contradiction (S1, S6).
 func TestBackdatedOnRestoresNoTrust(t *testing.T) {
 	o := unresponsive(100)
-	h := fencing.PathRecord{Power: fencing.Off, AskedAt: at(90), OffSince: at(50), Contradicted: true, TroubleAt: at(45)}
+	h := fencing.PathRecord{Power: fencing.Off, AskedAt: at(90), OffSince: at(50), Doubts: fencing.Doubts{ContradictedSince: at(50), TroubleAt: at(45)}}
 	for _, asked := range []float64{10, 11, 95} {
 		on := reading(asked, fencing.On)
 		on.AnsweredAt = o.Now
 		h = h.After(policy(), o.Sources[0], on, o.Node, o.Lease)
-		if old := asked < 90; h.Contradicted != old || h.TroubleAt.IsZero() == old {
+		if old := asked < 90; h.Contradicted() != old || h.TroubleAt.IsZero() == old {
 			t.Errorf("On dated %v: got %+v, want distrust: %t", asked, h, old)
 		}
 	}

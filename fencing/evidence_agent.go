@@ -31,7 +31,7 @@ func (c *Case) agentRenewals(boot string, since time.Time) (n int) {
 func (c *Case) applyAgentVeto() {
 	for i := range c.Histories {
 		if h := c.Histories[i].record(); c.agentRenewals(h.BootID, h.OffSince) >= aliveRenewals {
-			h.Contradicted = true
+			h.Contradict(h.OffSince)
 			c.Histories[i].setRecord(h)
 		}
 	}

@@ -55,7 +55,7 @@ func TestAlive(t *testing.T) {
 	} {
 		record := fencing.PathRecord{OffSince: at(100), BootID: "boot-1"}
 		node := fencing.NodeFacts{Exists: true, Ready: k.ready, BootID: k.boot}
-		if got := !record.ContradictedSince(node, leaseAfter(k.renewals...)).IsZero(); got != k.want {
+		if got := record.CurrentDoubts(node, leaseAfter(k.renewals...)).Contradicted(); got != k.want {
 			t.Errorf("%s: contradicted is %t, want %t", k.name, got, k.want)
 		}
 	}

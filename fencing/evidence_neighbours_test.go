@@ -104,7 +104,7 @@ func TestPathRecordWithoutSent(t *testing.T) {
 			h = h.After(policy(), o.Sources[0], r, o.Node, o.Lease)
 		}
 		o.Node.BootID, o.Lease.SeenAt = k.boot, at(k.renewed)
-		if got := h.ContradictedSince(o.Node, o.Lease); !got.Equal(k.want) {
+		if got := h.CurrentDoubts(o.Node, o.Lease).ContradictedSince; !got.Equal(k.want) {
 			t.Errorf("%s: WrongSince() = %s, want %s", k.name, got, k.want)
 		}
 	}

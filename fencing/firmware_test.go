@@ -78,7 +78,7 @@ func TestChassisConflictBindsOtherPaths(t *testing.T) {
 	checks := map[string]transcriptCheck{}
 	for _, combine := range []string{"Any", "Levels"} {
 		setup := "policy combine=" + combine + "; " + failure
-		checks[combine+", a second false Off"] = transcriptCheck{setup + "also second says=Off; run 10m", "the chassis contradicted", "node    tainted; refused"}
+		checks[combine+", a second false Off"] = transcriptCheck{setup + "also second says=Off; run 10m", "the chassis has not confirmed", "node    tainted; refused"}
 		checks[combine+", the chassis agrees"] = transcriptCheck{setup + "machine loses-power; run 3m; bmc ok; run 3m", "node    tainted", "WRONG; refused"}
 		checks[combine+", an outlet is off"] = transcriptCheck{setup + "also second supply=true says=Off; machine loses-power; run 3m", "node    tainted", "WRONG; refused"}
 		checks[combine+", an outlet comes third"] = transcriptCheck{setup + "also third supply=true says=Off; machine loses-power; run 3m", "node    tainted", "WRONG; refused"}

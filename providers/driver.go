@@ -22,6 +22,10 @@ import (
 // A driver is safe for concurrent use. Every call returns by the context's deadline and closes what
 // it opened. Credentials appear in no error, log line or reading (S13).
 //
+// A driver's state is lost with each change of leader or of the configuration, and that may only delay a proof. A fact that forbids
+// a taint belongs in the reading, so that the controller stores it. There is one exception: of a Redfish system's several chassis, only
+// the driver knows which one has contradicted an Off, so another can end that conflict for the next leader.
+//
 // A driver that keeps something open between calls also implements io.Closer, and closes idle
 // resources by itself.
 type Driver interface {

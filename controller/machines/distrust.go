@@ -7,15 +7,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// A path's contradiction and its trouble each forbid a taint that the next leader would otherwise apply. They are therefore
-// stored in the FencingMachine as soon as they are known, without waiting for the periodic check (S1, S11).
+// Each of a path's fencing.Doubts forbids a taint that the next leader would otherwise apply. They are therefore stored in the
+// FencingMachine as soon as they are known, without waiting for the periodic check (S1, S2, S11).
 
 const (
 	// distrustEvery is how often an unsettled record is examined. Heartbeats and time settle it, without a reading.
@@ -26,7 +25,8 @@ const (
 	maxDistrustBackoff = 16 * time.Second
 )
 
-func distrusts(p v1alpha1.MachineProvider) bool { return p.WrongSince != nil || p.TroubleSince != nil }
+// distrusts reports whether the entry has a doubt that a reading of On would end.
+func distrusts(p v1alpha1.MachineProvider) bool { return p.Doubts() != p.Doubts().Lasting() }
 
 // NoteCase updates the paths' records after a decision. Only a case finds that a watchdog agent contradicts a path, or that
 // an operator trusts it again.
@@ -44,7 +44,7 @@ func (pr *Prober) NoteCase(before, after *fencing.Case) {
 	}
 }
 
-// syncDistrust brings the stored contradictions and trouble of a node's paths up to date, in the background.
+// syncDistrust brings the stored doubts of a node's paths up to date, in the background.
 func (st *Store) syncDistrust(node string) {
 	if st.prober.Background == nil {
 		return // A rehearsal has no term, and stores nothing.
@@ -98,14 +98,18 @@ func (st *Store) endSync(node string) bool {
 // distrustPass is the result of comparing a node's records with its FencingMachine.
 type distrustPass struct{ added, cleared, unsettled, failed bool }
 
-// set updates one stored entry. An entry keeps its first time, so that continuing trouble causes no writes.
-func (d *distrustPass) set(entry **metav1.Time, since time.Time, keep bool) {
-	switch {
-	case *entry == nil && !since.IsZero():
-		*entry, d.added = &metav1.Time{Time: since.UTC().Truncate(time.Second)}, true
-	case *entry != nil && since.IsZero() && !keep:
-		*entry, d.cleared = nil, true
+// set updates one stored entry, if it has other kinds of doubt than current. With keep, its trouble stays. A contradiction never
+// does, because an outdated one would block the next leader's failover.
+func (d *distrustPass) set(entry *v1alpha1.MachineProvider, current fencing.Doubts, keep bool) {
+	stored := entry.Doubts()
+	if keep {
+		current.TroubleAt = cmp.Or(stored.TroubleAt, current.TroubleAt)
 	}
+	added, cleared := current.Adds(stored), stored.Adds(current)
+	if added || cleared {
+		entry.SetDoubts(current)
+	}
+	d.added, d.cleared = d.added || added, d.cleared || cleared
 }
 
 // storeDistrust writes the entries that the FencingMachine lacks, and clears the outdated ones. With keep, trouble stays.
@@ -130,7 +134,7 @@ func (st *Store) storeDistrust(ctx context.Context, node string, keep bool) dist
 	return pass
 }
 
-// withDistrust returns status with the current contradictions and trouble of the node's paths.
+// withDistrust returns status with the current doubts of the node's paths.
 func (st *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatus, keep bool) (_ v1alpha1.FencingMachineStatus, pass distrustPass) {
 	a := st.prober.Fleet.Assign(n)
 	if status.NodeUID != string(n.UID) {
@@ -143,19 +147,21 @@ func (st *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStat
 			continue
 		}
 		h := st.prober.Memory.Paths.Of(n.Name, w.Source)
-		contradictedSince := h.ContradictedSince(kube.NodeFacts(n), lease)
-		pass.unsettled = pass.unsettled || !now.After(h.Retry.Until) || !h.OffSince.IsZero() && contradictedSince.IsZero() && !lease.Late(now, fencing.UnresponsiveAfter)
+		doubts := h.CurrentDoubts(kube.NodeFacts(n), lease)
+		doubts.TroubleAt = cmp.Or(doubts.TroubleAt, st.overdueRetry(n.Name, a.Sources(), w.Source))
+		retrying := !now.After(h.Retry.Until)
+		awaitsHeartbeats := !h.OffSince.IsZero() && !doubts.Contradicted() && !lease.Late(now, fencing.UnresponsiveAfter)
+		pass.unsettled = pass.unsettled || retrying || awaitsHeartbeats
 
 		p := status.ForSource(w.Source)
 		i := slices.IndexFunc(status.Providers, func(other v1alpha1.MachineProvider) bool { return other.Provider == p.Provider })
 		if i < 0 || p.Path != "" && p.Path != w.Path { // Of another path's record, only the identity still applies.
 			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
-		pass.set(&p.WrongSince, contradictedSince, false) // An outdated contradiction would block the next leader's failover.
-		pass.set(&p.TroubleSince, cmp.Or(h.TroubleAt, st.overdueRetry(n.Name, a.Sources(), w.Source)), keep)
+		pass.set(&p, doubts, keep)
 		if i >= 0 {
 			status.Providers[i] = p
-		} else if distrusts(p) {
+		} else if p.Doubts() != (fencing.Doubts{}) {
 			status.Providers = append(status.Providers, p)
 		}
 	}

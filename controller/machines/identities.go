@@ -32,9 +32,8 @@ func (l Learned) Of(n *corev1.Node, w fleet.ManagementPath) fencing.Identity {
 
 // With returns the path with everything recorded about its machine.
 func (l Learned) With(n *corev1.Node, w fleet.ManagementPath) fleet.ManagementPath {
-	known, _ := l.known.Get(n.Name)
 	w.Expected.Learned = l.Of(n, w)
 	w.Strangers, w.RanOn = l.known.AtAddress(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source), w.Address)
-	w.ChassisOn = known.NodeUID == string(n.UID) && known.ForSource(w.Source).ChassisOnSince != nil
+	l.known.PathState(n.Name, string(n.UID), w.Source).Describe(&w.Source)
 	return w
 }

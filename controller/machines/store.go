@@ -152,7 +152,7 @@ func (st *Store) deleted(fm *machineStub) {
 	}
 	if st.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		st.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
-		st.prober.Memory.Paths.ClearChassisOn(fm.Name)
+		st.prober.Memory.Paths.ForgetChassis(fm.Name)
 		st.prober.ScheduleCheck(fm.Name, 0)
 		st.prober.Wake(fm.Name)
 	}

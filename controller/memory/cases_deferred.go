@@ -73,7 +73,7 @@ func onlyProgress(before fencing.Case, dec fencing.Decision) bool {
 		return a.Kind != fencing.ActionRead && a.Kind != fencing.ActionAskNeighbours
 	}
 	warns := func(e fencing.Entry) bool { return e.Severity != fencing.Info }
-	if !before.NearProof() || !after.NearProof() || before.Held() || after.Held() || newDistrust(before, after) ||
+	if !before.NearProof() || !after.NearProof() || before.Held() || after.Held() || after.AddsDoubt(&before) ||
 		len(dec.Answers) > 0 || slices.ContainsFunc(dec.Actions, acts) || slices.ContainsFunc(dec.Entries, warns) {
 		return false
 	}

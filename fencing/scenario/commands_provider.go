@@ -62,7 +62,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	wrong := false
 	a.boolean("wrong", &wrong)
 	if wrong {
-		b.record.OffSince, b.record.Contradicted = w.now, true
+		b.record.Contradict(w.now)
 	}
 	if v, ok := a.take("last-reset-is"); ok {
 		t, err := time.Parse("2006-01-02", v)
@@ -76,6 +76,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 		a.fail(fmt.Errorf("unknown chassis behaviour %q", says))
 	}
 	b.chassis = chassis(says)
+	b.record.HasChassis = b.record.HasChassis || b.chassis.reportsOn(w.machine.power) // The periodic check has read it.
 	a.boolean("chassis-known", &b.chassisOn)
 	a.string("address", &b.address)
 	a.string("host", &b.host)

@@ -94,7 +94,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 		case record.Power == fencing.On:
 			f.On++
 		case record.OffSince.IsZero():
-		case !record.ContradictedSince(o.node, o.seenLease()).IsZero():
+		case record.CurrentDoubts(o.node, o.seenLease()).Contradicted():
 			f.FalseOff++
 		default:
 			f.Pending++

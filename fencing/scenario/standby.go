@@ -91,6 +91,21 @@ func (w *World) addMissedReadings(overdue time.Time) {
 	}
 }
 
+// longestTakeover is 1.5 times the default duration of the leader's Lease.
+const longestTakeover = 45 * time.Second
+
+// noteGapInWatch records what the new leader knows of a time without a leader, as the controller does.
+func (w *World) noteGapInWatch(lasted time.Duration) {
+	if lasted > longestTakeover {
+		w.ctl.resumed = w.now
+	}
+	readings := w.standby.readings
+	onlyOff := len(readings) > 0 && !slices.ContainsFunc(readings, func(r *fencing.Reading) bool { return !r.SaysOff() })
+	if onlyOff && w.ctl.lease.EndedByOff(readings[0].AnsweredAt) {
+		w.ctl.wentOffWith = w.ctl.lease.RenewedAt
+	}
+}
+
 // takeOver makes the standby the leader.
 func (s *standby) takeOver() { *s = standby{absence: s.absence + 1, handed: s.readings} }
 

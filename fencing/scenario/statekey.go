@@ -116,7 +116,7 @@ func (k *keyMaker) ofMachine(w *World) {
 		k.times(w.ctl.port.SilentSince, w.ctl.port.RefusedSince)
 	}
 	if slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.isBMC || b.supply }) {
-		k.booleans(m.hung, w.ctl.port.Answering, w.ctl.hostLeft, w.ctl.lease.Inherited)
+		k.booleans(m.hung, w.ctl.port.Answering, w.ctl.hostLeft, w.ctl.lease.Inherited, w.ctl.resumed.After(w.ctl.lease.SeenAt), w.ctl.wentOffWith.Equal(w.lease.RenewedAt))
 		k.times(w.ctl.port.AnsweredAt)
 	}
 	for _, used := range w.closedShortcuts {
@@ -133,7 +133,7 @@ func (k *keyMaker) ofMachine(w *World) {
 		}
 		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.ReportsRestarts, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
-		k.booleans(b.record.Contradicted, b.record.OffSince.IsZero(), b.record.TroubleAt.IsZero(), b.record.Retry.Since.IsZero())
+		k.booleans(b.record.Contradicted(), b.record.HasChassis, b.record.OffSince.IsZero(), b.record.TroubleAt.IsZero(), b.record.Retry.Since.IsZero())
 		k.times(b.wakesUntil, b.upSince)
 	}
 }

@@ -48,6 +48,10 @@ var firmwareRows = []faultRow{{
 	inject: (*product).loseChassisBeforePowerOff, lasts: minutes(9, 11), repair: (*product).repairPowerButton,
 	confirm: reportsRunning, fence: expectation{alertsYou, waitAlert, mayPage}, withWatchdog: byMode{confirm: waitsForBoot},
 }, {
+	name: "chassis-missing", title: "The chassis of a healthy machine disappears for up to 40 minutes", platforms: onlyOpenBMC, size: 6,
+	inject: func(p *product) { p.hideChassis(true) }, lasts: minutes(30, 40), repair: func(p *product) { p.hideChassis(false) }, clears: machineDeadline,
+	confirm: pagesNobody,
+}, {
 	name: "bmc-services", title: "The services of a BMC fail one by one, each for up to 1 minute", platforms: onlyOpenBMC,
 	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
 	confirm: pagesNobody,
@@ -58,6 +62,14 @@ func (p *product) restartBMC() {
 	p.setEndpointDown(p.endpoint(), true)
 	p.run(p.between(30*time.Second, time.Minute))
 	p.restartEndpoint(p.endpoint())
+}
+
+// restartBMCUnwatched cuts the target off, and restarts its BMC while no replica can lead.
+func (p *product) restartBMCUnwatched() {
+	p.apiFault, p.victim().isolated = apiWithoutEtcd, true
+	p.run(30 * time.Second)
+	p.restartBMC()
+	p.apiFault = apiUp
 }
 
 // failPowerOff stops the kubelet of a machine that ignores its power button. Soon after a power-off command, the BMC's inventory service
@@ -102,6 +114,15 @@ func (p *product) repairPowerButton() {
 }
 
 var inventoryDown = []redfishbmc.Quirk{redfishbmc.ChassisUnlinked, redfishbmc.NotFound.At(redfishbmc.AreaChassis)}
+
+// hideChassis stops or starts the inventory service of the target's BMC.
+func (p *product) hideChassis(hidden bool) {
+	p.victim().bmc.serviceDown = hidden
+	p.setFirmwareFaults(p.target())
+	if hidden {
+		p.setFirmwareFaults(p.target(), inventoryDown...)
+	}
+}
 
 // failServices stops the inventory, the state service, the object mapper and the user manager in a random order.
 func (p *product) failServices() {

@@ -68,6 +68,8 @@ type Power struct {
 	On bool `json:"on,omitzero"`
 	// LastReset is the reset time in that reading, or zero.
 	LastReset time.Time `json:"lastReset,omitzero"`
+	// Chassis is set if a chassis reported On in that reading.
+	Chassis bool `json:"chassis,omitzero"`
 	// Off is set if any standby has answered OffWhileReady. The leader derives it.
 	Off bool `json:"-"`
 }

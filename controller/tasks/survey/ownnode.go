@@ -33,7 +33,7 @@ func (s *Survey) askStandbys(ctx context.Context, n *corev1.Node, a fleet.Assign
 			s.recordPower(n, a.Policy, w.Source, r.Power)
 		}
 		found.record = s.pathRecord(n, w) // The power watch has continued during the wait.
-		if found.reading.Failed() && found.record.Contradicted && found.result.Fenceable() {
+		if found.reading.Failed() && found.record.Contradicted() && found.result.Fenceable() {
 			found.result = stillContradicted(w)
 		}
 		f.byProvider[w.Provider] = found
@@ -49,10 +49,11 @@ func (s *Survey) recordPower(n *corev1.Node, p fencing.Policy, source fencing.So
 	s.prober.Memory.Paths.Update(n.Name, source, func(h *memory.PathState) {
 		switch {
 		case h.Power != fencing.Unknown: // The leader has read the path itself during the wait.
-		case read.Off && !h.Contradicted:
-			h.OffSince, h.Contradicted = now, true
+		case read.Off && !h.Contradicted():
+			h.Contradict(now)
 		case read.On:
-			h.OffSince, h.Contradicted = time.Time{}, false
+			h.Trust()
+			h.HasChassis = h.HasChassis || read.Chassis
 			hints := fencing.Hints{LastReset: read.LastReset.UTC().Truncate(time.Microsecond)}
 			h.Restarts = h.Restarts.After(p, fencing.Reading{Power: fencing.On, AskedAt: now, AnsweredAt: now, Hints: hints}, facts, lease)
 		}

@@ -12,7 +12,7 @@ func (f findings) worst(a fleet.Assignment) (result fencing.Fenceability) {
 		found := f.byProvider[w.Provider]
 		switch fallback := a.Fallback(w, f.works); {
 		case a.Spare(w, found.result.Reason, f.worksWithoutAHost):
-		case found.unread && fallback != "":
+		case found.result.Reason.Bypassable(found.unread) && fallback != "":
 			found.result.Message += "; the node would fail over through provider " + fallback
 			bypassed = worstOf(bypassed, found.result)
 		default:

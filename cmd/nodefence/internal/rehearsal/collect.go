@@ -250,7 +250,7 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 func (col *collector) offUnrefuted(n *corev1.Node) bool {
 	for _, path := range col.collected.Paths {
 		record := col.memory.Paths.Of(n.Name, path.Source)
-		if !record.OffSince.IsZero() && record.ContradictedSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
+		if !record.OffSince.IsZero() && !record.CurrentDoubts(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).Contradicted() {
 			return true
 		}
 	}

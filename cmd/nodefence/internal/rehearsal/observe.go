@@ -36,7 +36,7 @@ func (col *collector) observe(ctx context.Context, n *corev1.Node, a fleet.Assig
 		return err
 	}
 	col.addControlPlane(&o)
-	col.prober.Neighbours.AddTo(&o)
+	col.prober.AddTo(&o)
 	for i := range o.Sources {
 		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.collected.Paths[i].Readings)
 		col.collected.Paths[i].Source = o.Sources[i]

@@ -1,0 +1,75 @@
+package memory
+
+import (
+	"cmp"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// This file converts between a PathState and its entry in the FencingMachine, which is all that the next leader knows of the path.
+
+// Store copies the state's persistent fields to p.
+func (s PathState) Store(p *v1alpha1.MachineProvider) {
+	p.SetDoubts(s.Doubts)
+	p.Restarts, p.ChassisOnSince = nil, nil
+	if !s.ChassisOn.IsZero() {
+		p.ChassisOnSince = &metav1.Time{Time: s.ChassisOn.UTC().Truncate(time.Second)}
+	}
+	k := s.Restarts
+	r := v1alpha1.MachineRestarts{Unsteady: s.Restarts.Unsteady}
+	if k.BootID != "" && (!k.Unsteady || k.Latest.Equal(k.Reset)) { // A time that keeps changing would cause constant writes.
+		r.BootID, r.LastReset, r.Told = k.BootID, &metav1.MicroTime{Time: k.Reset.UTC()}, k.ReportsRestarts
+	}
+	if k.BootTime > 0 {
+		r.Longest = &metav1.Duration{Duration: k.BootTime.Round(time.Second)}
+	}
+	if k.ReturnTime > k.BootTime {
+		r.SlowReturn = &metav1.Duration{Duration: k.ReturnTime.Round(time.Second)}
+	}
+	if r != (v1alpha1.MachineRestarts{}) {
+		p.Restarts = &r
+	}
+}
+
+// loadPathState is the inverse of PathState.Store.
+func loadPathState(p *v1alpha1.MachineProvider) PathState {
+	s := PathState{PathRecord: fencing.RecordOf(p.Doubts())}
+	if p.ChassisOnSince != nil {
+		s.ChassisOn = p.ChassisOnSince.UTC()
+	}
+	if r := p.Restarts; r != nil {
+		s.Restarts = fencing.RestartHistory{BootID: r.BootID, ReportsRestarts: r.Told, Unsteady: r.Unsteady}
+		if r.LastReset != nil {
+			s.Restarts.Reset = r.LastReset.UTC()
+		}
+		if r.Longest != nil {
+			s.Restarts.BootTime = r.Longest.Duration
+		}
+		if r.SlowReturn != nil {
+			s.Restarts.ReturnTime = r.SlowReturn.Duration
+		}
+	}
+	return s
+}
+
+// PathState returns the stored state of a path of the Node with this UID.
+func (m *Machines) PathState(node, uid string, s fencing.Source) PathState {
+	return find(m.pathRecords(node, uid), s)
+}
+
+// pathRecords returns the stored path records of the Node with this UID.
+func (m *Machines) pathRecords(node, uid string) map[string]PathState {
+	known := map[string]PathState{}
+	s, _ := m.Get(node)
+	if s.NodeUID != uid {
+		return known
+	}
+	for _, p := range s.Providers {
+		known[cmp.Or(p.Path, p.Provider)] = loadPathState(&p)
+	}
+	return known
+}

@@ -1,0 +1,89 @@
+package simulation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These tests cover the proof window after a time in which nobody has watched a BMC (S1).
+
+// letStandbyLead ends the process that was leading, so that the other replica wins the next election.
+func (p *product) letStandbyLead(leader *replicaPod) {
+	p.killReplica(leader)
+	leader.restartsAt = time.Now().Add(2 * time.Minute)
+}
+
+// stopStandby leaves the leader as the only replica, so that it wins the next election.
+func (p *product) stopStandby() {
+	standby := p.replicaOn(p.standbyNode())
+	p.killReplica(standby)
+	standby.restartsAt = time.Now().Add(3 * time.Hour)
+}
+
+// Nobody reads the BMC while the API server is down, so its restart does not show, whichever replica leads afterwards.
+func TestBMCRestartDuringAnAPIOutageNeedsTheLongWindow(t *testing.T) {
+	t.Parallel()
+	for _, run := range []struct {
+		seed        uint64
+		standbyWins bool
+	}{{3, true}, {4, true}, {6, true}, {3, false}} {
+		t.Run(fmt.Sprintf("%+v", run), func(t *testing.T) {
+			withProduct(t, site{platform: onIPMI, seed: run.seed, imperfections: []imperfection{falseOffAfterRestart}}, func(p *product) {
+				leader := p.replicaOn(p.leaderNode())
+				if !run.standbyWins {
+					p.stopStandby()
+				}
+				p.apiFault, p.victim().isolated = apiWithoutEtcd, true
+				p.run(30 * time.Second)
+				p.setEndpointDown(1, true)
+				p.run(time.Minute)
+				if run.standbyWins {
+					p.letStandbyLead(leader)
+				}
+				p.restartEndpoint(1)
+				p.apiFault = apiUp
+				expectUntaintedFor(p, 4*time.Minute)
+			})
+		})
+	}
+}
+
+// The API server is away for long enough to end the leader's term. The same process leads again, and has watched the machine go off.
+func TestLeaderThatLeadsAgainKeepsTheShortWindow(t *testing.T) {
+	t.Parallel()
+	for _, on := range []platform{onRedfish, onIPMI} {
+		t.Run(string(on), func(t *testing.T) {
+			withInitAndMinimal(t, site{platform: on, seed: 1}, func(p *product) {
+				p.stopStandby()
+				p.apiFault = apiUnreachable
+				p.scheduleIn(25*time.Second, func() { p.apiFault = apiUp })
+				took := p.timeFailover("node-1", 5*time.Minute)
+				p.t.Log("tainted after", took)
+				if took > 100*time.Second {
+					p.t.Errorf("got a taint after %s, want one within 100 s", took.Round(time.Second))
+				}
+			})
+		})
+	}
+}
+
+// withoutWatch returns an edit that gives a minimal configuration without a power watch, as the drivers bmc and fenceagent have.
+func withoutWatch(t *testing.T) func(string) string {
+	return func(text string) string {
+		return strings.Replace(minimalConfig(t)(text), "  mode: ", "  proof:\n    watch: 0s\n  mode: ", 1)
+	}
+}
+
+// A BMC without a power watch or an uptime is away for 12 seconds, late in the long window. The proof starts again, and succeeds.
+func TestSecondLongWindowPagesNobody(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, edit: withoutWatch(t)}, func(p *product) {
+		p.scheduleIn(110*time.Second, func() { p.setEndpointDown(1, true) })
+		p.scheduleIn(122*time.Second, func() { p.setEndpointDown(1, false) })
+		p.timeFailover("node-1", 5*time.Minute)
+		p.run(time.Minute)
+		p.expectPagesAbout()
+	})
+}
