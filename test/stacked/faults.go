@@ -14,6 +14,8 @@ const (
 	settleTime = 20 * time.Second
 	// rerouteAfter is how long a virtual IP or a load balancer takes to leave a failed API server.
 	rerouteAfter = 5 * time.Second
+	// outageLasts is long enough to end the term of a leader.
+	outageLasts = 25 * time.Second
 	// quietTime is how long the trial watches for late alerts and exits.
 	quietTime = 15 * time.Second
 )
@@ -96,6 +98,9 @@ func (c *cluster) failOver(ctx context.Context) (r Result) {
 	default:
 		must(m.hardware.PowerLoss("the trial"))
 	}
+	if c.has(apiOutage) {
+		c.freezeAPIServers()
+	}
 	time.Sleep(rerouteAfter)
 	c.routeKubelets(ctx, c.machines[1])
 	r.Tainted = c.timeline.await(ctx, "node-1 tainted", "true")
@@ -108,6 +113,15 @@ func (c *cluster) failOver(ctx context.Context) (r Result) {
 		c.timeline.await(ctx, "pod ingress ready", "true")
 	}
 	return r
+}
+
+// freezeAPIServers stops the API servers of the surviving machines, and lets them continue after outageLasts.
+func (c *cluster) freezeAPIServers() {
+	for _, m := range c.machines[1:] {
+		process := m.program(apiServer).process
+		must(process.Signal(syscall.SIGSTOP))
+		time.AfterFunc(outageLasts, func() { _ = process.Signal(syscall.SIGCONT) }) // If this fails, the failover times out.
+	}
 }
 
 func (c *cluster) restartAPIServers(ctx context.Context) {

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	trials = flag.String("trials", "disk+main,partition+all,rolling+api,main+return,lease,all-but-leader,all,leader+dns1,defaults+dns2,balancer",
+	trials = flag.String("trials", "disk+main,partition+all,rolling+api,main+return,lease,all-but-leader,all,leader+dns1,defaults+dns2,balancer,outage,leader+outage",
 		"comma-separated trials, each of which joins words from trial.go with +")
 	binary = flag.String("program", "", "absolute path of the nodefence binary to test (default: built from this tree)")
 	logs   = flag.String("logs", "", "absolute path of a directory that keeps the logs")

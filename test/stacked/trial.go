@@ -32,6 +32,7 @@ const (
 	defaults      // nodefence has no taint.fast
 	tunedAttacher // the CSI attachers notice a dead API server within 5 seconds
 	powerBack     // node-1 returns after the failover
+	apiOutage     // the other API servers stop responding for 25 seconds as node-1 loses power
 
 	partition      // node-1 loses the cluster network, but still reaches the BMCs
 	diskFailure    // its etcd member and kubelet freeze, and its API server keeps running
@@ -46,7 +47,7 @@ var words = map[string]trial{
 	"plain": 0, "main": mainServer, "lease": leaseServer, "api": mainServer | leaseServer, "standby-api": standbyServer,
 	"attacher-api": attacherServer, "vip": virtualIP, "balancer": balancer, "leaders": controlLeaders, "attacher": attacherLeader,
 	"leader": ourLeader, "dns1": oneDNS, "dns2": bothDNS, "all-but-leader": everythingElse, "all": everythingElse | ourLeader,
-	"defaults": defaults, "tuned": tunedAttacher, "return": powerBack,
+	"defaults": defaults, "tuned": tunedAttacher, "return": powerBack, "outage": apiOutage,
 	"partition": partition, "disk": diskFailure, "rolling": rollingRestart,
 }
 
