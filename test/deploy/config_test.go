@@ -176,6 +176,42 @@ func TestInvalidConfigurationFailsTheRelease(t *testing.T) {
 	}
 }
 
+// The controller rejects such a file and keeps its configuration, so the chart must not withdraw the first section's Secrets.
+func TestRepeatedSectionFailsTheRelease(t *testing.T) {
+	const chat = "[{name: chat, kind: Shoutrrr, credentials: {secret: {name: chat}}}]"
+	repeated := withPager + "notifications: " + chat + "\n"
+	asJSON, err := yaml.YAMLToJSON([]byte(withPager))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ text, section string }{
+		"appended":            {repeated, "notifications"},
+		"from Windows":        {"\ufeffnotifications: " + chat + "\r\n" + strings.ReplaceAll(withPager, "\n", "\r\n"), "notifications"},
+		"quoted":              {withPager + `"notifications" : ` + chat, "notifications"},
+		"indented":            {strings.ReplaceAll("\n"+repeated, "\n", "\n  "), "notifications"},
+		"empty":               {withPager + "notifications:", "notifications"},
+		"JSON":                {`{"notifications":[],` + string(asJSON[1:]), "notifications"},
+		"a second document":   {withPager + "---\nnotifications: " + chat, "notifications"},
+		"providers":           {minimal + "providers: [{name: other, driver: ipmi}]", "providers"},
+		"a dead man's switch": {minimal + "heartbeat: {credentials: {secret: {name: a}}}\nheartbeat: {url: 'http://127.0.0.1'}", "heartbeat"},
+		"a scalar":            {minimal + "kind: Configuration", "kind"},
+	} {
+		if _, _, err := renderChart(t, "fencing", asString(c.text)); err == nil || !strings.Contains(err.Error(), "config."+c.section+" appears twice") {
+			t.Errorf("%s: got error %v, want one that names %s", name, err, c.section)
+		}
+	}
+}
+
+func TestSectionNamesMayRecurBelowTheTopLevel(t *testing.T) {
+	for _, text := range []string{
+		withPager + "# notifications: []\n",
+		minimal + "notifications: [{name: a, url: 'http://127.0.0.1',\nkind: Webhook,\ngroups: [all]}]\n",
+		strings.Replace(minimal, "{a: 127.0.0.1}", "{records: 127.0.0.1, my-records: 127.0.0.2}", 1) + "records: {keepFor: 26w}\n---\n",
+	} {
+		rendered(t, asString(text))
+	}
+}
+
 // TestValidConfigurationsInstall checks that the chart accepts the samples, and the configurations of earlier versions.
 func TestValidConfigurationsInstall(t *testing.T) {
 	const mounted = "volumeMounts: [{name: ca, mountPath: /etc/nodefence/bmc-ca.pem}]\n"

@@ -12,6 +12,26 @@
 {{- end }}
 
 {{- /*
+Fails if the text repeats a top-level section, even in a second document. The controller rejects such a file, but Helm would
+keep one section and withdraw the permissions of the other. Takes (list $ TEXT).
+
+Helm's parser hides repeated keys, so this numbers each possible one, and sees which of them end up at the top level.
+*/}}
+{{- define "nodefence.validateSections" -}}
+{{- $sections := ((first .).Files.Get "generated/types.json" | fromJson).Configuration.properties | keys | join "|" }}
+{{- $text := regexReplaceAll `(?m)^(---|\.\.\.)(\s|$)` (last . | replace "\ufeff" "") "\n" }}
+{{- $marked := regexReplaceAll (printf `\b(%s)(["']?[ \t]*:)` $sections) $text "${1}\x00${2}" }}
+{{- $numbered := list }}
+{{- range $i, $part := splitList "\x00" $marked }}{{ $numbered = append $numbered (printf "%s_%d" $part $i) }}{{ end }}
+{{- $seen := dict }}
+{{- range regexReplaceAll `_\d+$` (join "" $numbered) "" | fromYaml | keys | sortAlpha }}
+  {{- $section := regexReplaceAll `_\d+$` . "" }}
+  {{- if hasKey $seen $section }}{{ fail (printf "config.%s appears twice; merge the two into one" $section) }}{{ end }}
+  {{- $_ := set $seen $section true }}
+{{- end }}
+{{- end }}
+
+{{- /*
 Fails for an invalid configuration. Takes (list $ CONFIG). Helm checks a mapping against values.schema.json, but
 cannot look into a string, compare durations or follow references. These checks must accept everything
 that the controller accepts. They ignore the types of scalars, because Helm reads a name such as "no" as a boolean.
