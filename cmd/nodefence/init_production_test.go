@@ -80,6 +80,7 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 		applied := ""
 		for _, command := range slices.Concat(result.Next, result.Test) {
 			command, _, _ = strings.Cut(command, " | kubectl apply ")
+			command, _, _ = strings.Cut(command, " && helm ")
 			words := strings.Fields(command)
 			if words[0] != "nodefence" {
 				continue

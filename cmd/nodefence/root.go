@@ -24,9 +24,9 @@ BMC, cloud or hypervisor. Only with proof that a machine is off does it apply th
 node.kubernetes.io/out-of-service, so that Kubernetes fails over the node's pods and volumes.
 If the evidence is inconclusive, it takes no action and reports why.`,
 		Example: `  # Try it on your servers, without changing them or the cluster
-  nodefence init --addresses 203.0.113.1-203.0.113.3 --account bmc=bmc.yaml --out nodefence.yaml
-  nodefence check nodefence.yaml --account bmc=bmc.yaml
-  nodefence rehearse node-3 --config nodefence.yaml --account bmc=bmc.yaml
+  nodefence init --addresses 203.0.113.1-203.0.113.3 --account bmc=cluster/bmc.yaml --helm --out cluster/values.yaml
+  nodefence check cluster/values.yaml --account bmc=cluster/bmc.yaml
+  nodefence rehearse node-3 --config cluster/values.yaml --account bmc=cluster/bmc.yaml
 
   # See what is happening, and why a node was or was not fenced
   nodefence status

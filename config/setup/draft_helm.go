@@ -10,14 +10,17 @@ import (
 // helmInstall returns the Helm command that installs the plan. It keeps the values that were set for an existing release.
 // It drops the defaults of that release's chart, which could override the permissions that the chart derives from the file.
 func (n Names) helmInstall(p Plan) string {
+	file := cmdline.Quote(n.File)
 	command := "helm upgrade --install " + cmdline.Quote(cmp.Or(n.Release, "nodefence")) + " config/chart --namespace " + n.Namespace
+	// Helm silently drops the first of two equal keys in a values file, so the chart cannot notice a lost channel.
+	checked := "nodefence check " + file + " --file-only && " + command
 	switch {
 	case n.Release == "":
-		return command + " --create-namespace --values " + cmdline.Quote(n.File)
+		return checked + " --create-namespace --values " + file
 	case n.Values:
-		return command + " --reset-then-reuse-values --values " + cmdline.Quote(n.File)
+		return checked + " --reset-then-reuse-values --values " + file
 	}
-	command += " --reset-then-reuse-values --set-file config=" + cmdline.Quote(n.File)
+	command += " --reset-then-reuse-values --set-file config=" + file
 	if p.hasWatchdogs() {
 		command += " --set watchdog.enabled=true"
 	}

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,11 +90,15 @@ func TestDrillsOfOneServer(t *testing.T) {
 	var printed struct{ Next []string }
 	must(t, json.Unmarshal([]byte(g.run(ctx, t, "cat init.json")), &printed))
 	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Fence/' values.yaml")
-	for _, command := range printed.Next {
+	firstCheck := slices.IndexFunc(printed.Next, func(command string) bool { return strings.HasSuffix(command, " --cluster") })
+	for _, command := range printed.Next[:firstCheck] {
 		g.run(ctx, t, command)
 	}
 	defer g.background(ctx, t, "bin/nodefence controller --listen="+g.podFlags(ctx, t))()
-	g.until(ctx, t, "kubectl -n nodefence get lease nodefence -o go-template='{{if .spec.holderIdentity}}elected{{end}}'", "elected")
+	g.until(ctx, t, leaderElected, "elected")
+	for _, command := range printed.Next[firstCheck:] {
+		g.run(ctx, t, command)
+	}
 	m := machines[2]
 	g.run(ctx, t, "kubectl apply -f disks.yaml && kubectl drain "+m.Name()+" --ignore-daemonsets --delete-emptydir-data")
 

@@ -164,7 +164,9 @@ func shellBlocks(t *testing.T, page string) map[string][]string {
 // write creates a file in the directory where the commands run.
 func (g *guide) write(t *testing.T, name, text string) {
 	t.Helper()
-	must(t, os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600))
+	path := filepath.Join(g.dir, name)
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 // unwrapped joins the lines of a command's output.

@@ -97,7 +97,7 @@ func startGuests(t *testing.T, reachable ...string) (context.Context, *guestClus
 	for _, vm := range guests {
 		g.victim, g.kubelet = vm, g.boot(ctx, t, vm)
 	}
-	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
+	for language, file := range map[string]string{"yaml": "cluster/proxmox.yaml", "csv": "hosts.csv"} {
 		_, block, _ := strings.Cut(page, "```"+language+"\n")
 		block, _, _ = strings.Cut(block, "```")
 		g.write(t, file, block)
@@ -118,11 +118,11 @@ func (g *guestCluster) boot(ctx context.Context, t *testing.T, vm pveapi.VM) *co
 	return node
 }
 
-// deployInFenceMode installs values.yaml, and returns once the controller is ready for the victim's failure.
+// deployInFenceMode installs cluster/values.yaml, and returns once the controller is ready for the victim's failure.
 func (g *guestCluster) deployInFenceMode(ctx context.Context, t *testing.T) (stop func()) {
 	t.Helper()
 	name := g.victim.Name
-	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Fence/' values.yaml")
+	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Fence/' cluster/values.yaml")
 	g.step(ctx, t, "3. Deploy the controller", 0)
 	stop = g.background(ctx, t, "bin/nodefence controller --listen="+g.podFlags(ctx, t))
 	g.until(ctx, t, "kubectl get fencingmachine "+name+" -o jsonpath='{.status.mode} {.status.kubelet.address}'", fmt.Sprintf("Fence %s:%d", name, g.port))

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -60,7 +59,8 @@ func TestManual(t *testing.T) {
 	for step, blocks := range n.blocks {
 		for _, block := range blocks {
 			// The binary is already built, and there is neither a container engine nor a registry. TestInstallFromRelease unpacks a release.
-			outside := step == unpacking || strings.Contains(block, "make build") || strings.Contains(block, "docker push")
+			// This workstation reaches no BMC, so TestReadmeDeployment adds a node directly.
+			outside := block == n.blocks[adding][0] || step == unpacking || strings.Contains(block, "make build") || strings.Contains(block, "docker push")
 			if !outside && !slices.Contains(n.used, block) {
 				t.Errorf("%s: the test did not run this block:\n%s", step, block)
 			}
@@ -76,6 +76,8 @@ type newcomer struct {
 	// podReaches lists the addresses in that network.
 	podReaches []string
 	servers    []rackServer
+	// spare is a fourth server, which is off and has not joined the cluster.
+	spare rackServer
 	// node is the server that the pages call node-3.
 	node rackServer
 	// pages and chat have the notifications, and pings counts the requests to the dead man's switch.
@@ -98,6 +100,8 @@ const (
 	draining   = "Drain a node"
 	practising = "Practise a held case"
 	changing   = "Change the configuration"
+	adding     = "Add a node"
+	upgrading  = "Upgrade nodefence"
 )
 
 // newNewcomer returns a user who has the nodefence binary, an inventory of three running servers, and the files with the credentials.
@@ -114,16 +118,9 @@ func newNewcomer(ctx context.Context, t *testing.T, c *controlplane.Cluster) *ne
 		maps.Copy(n.blocks, shellBlocks(t, page))
 	}
 
-	pager := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&n.pages, r.Body) }))
-	t.Cleanup(pager.Close)
-	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(&n.chat, r.Body)
-		_, _ = io.WriteString(w, "ok")
-	}))
-	t.Cleanup(chat.Close)
 	deadMansSwitch := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { n.pings.Add(1) }))
 	t.Cleanup(deadMansSwitch.Close)
-	public := []string{strings.TrimPrefix(c.RESTConfig().Host, "https://"), pager.Listener.Addr().String(), chat.Listener.Addr().String(), deadMansSwitch.Listener.Addr().String()}
+	public := append(n.startChannels(t), strings.TrimPrefix(c.RESTConfig().Host, "https://"), deadMansSwitch.Listener.Addr().String())
 	n.network = isolatedNetwork(t, public...)
 	n.startServers(ctx, t, public)
 	n.choose(n.servers[2])
@@ -135,18 +132,29 @@ func newNewcomer(ctx context.Context, t *testing.T, c *controlplane.Cluster) *ne
 	}
 	inventory, err := spreadsheet.Workbook(spreadsheet.Sheet{Name: "Racks", Rows: rows})
 	must(t, err)
-	must(t, os.Mkdir(filepath.Join(n.dir, "cluster"), 0o755))
-	for name, text := range map[string]string{
-		"racks.xlsx": string(inventory), "cluster/bmc.yaml": labAccount,
-		"cluster/chat.url":  "mattermost://" + chat.Listener.Addr().String() + "/hook?disabletls=yes\n",
-		"cluster/pager.url": "generic+" + pager.URL + "\n", "cluster/heartbeat.url": deadMansSwitch.URL + "\n",
-	} {
-		must(t, os.WriteFile(filepath.Join(n.dir, name), []byte(text), 0o600))
-	}
+	n.write(t, "racks.xlsx", string(inventory))
+	n.write(t, "cluster/bmc.yaml", labAccount)
+	n.write(t, "cluster/heartbeat.url", deadMansSwitch.URL+"\n")
 	return n
 }
 
-// startServers boots three servers, in a network that also reaches the public addresses.
+// startChannels starts the pager and the chat, saves their URLs, and returns their addresses.
+func (n *newcomer) startChannels(t *testing.T) []string {
+	t.Helper()
+	pager := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&n.pages, r.Body) }))
+	t.Cleanup(pager.Close)
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(&n.chat, r.Body)
+		_, _ = io.WriteString(w, "ok")
+	}))
+	t.Cleanup(chat.Close)
+	n.write(t, "cluster/pager.url", "generic+"+pager.URL+"\n")
+	n.write(t, "cluster/chat.url", "mattermost://"+chat.Listener.Addr().String()+"/hook?disabletls=yes\n")
+	return []string{pager.Listener.Addr().String(), chat.Listener.Addr().String()}
+}
+
+// startServers boots three servers, in a network that also reaches the public addresses. It has each BMC at its own address, and at
+// the one in the README.
 func (n *newcomer) startServers(ctx context.Context, t *testing.T, public []string) {
 	t.Helper()
 	kubelets := httptest.NewTLSServer(http.NotFoundHandler())
@@ -154,7 +162,7 @@ func (n *newcomer) startServers(ctx context.Context, t *testing.T, public []stri
 	port := int(netip.MustParseAddrPort(kubelets.Listener.Addr().String()).Port())
 	reachable := append(slices.Clone(public), fmt.Sprint("0.0.0.0:", port))
 	n.inPod = &guide{shell: shell{dir: n.dir, env: n.env}, cluster: n.cluster}
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= 4; i++ {
 		name := fmt.Sprint("198.51.100.", i)
 		m := lab.New(lab.Config{Name: name, BootTime: drillBootTime, OS: &addressedHost{guide: n.inPod, name: name, port: port}})
 		t.Cleanup(m.Close)
@@ -162,14 +170,21 @@ func (n *newcomer) startServers(ctx context.Context, t *testing.T, public []stri
 		must(t, err)
 		t.Cleanup(func() { _ = bmc.Close() })
 		n.servers = append(n.servers, rackServer{m, bmc})
-		reachable = append(reachable, bmc.Addr())
+		reachable = append(reachable, bmc.Addr(), fmt.Sprintf("203.0.113.%d:443=%s", i, bmc.Addr()))
 	}
+	n.servers, n.spare = n.servers[:3], n.servers[3]
 	n.inPod.network, n.podReaches = isolatedNetwork(t, reachable...), reachable
-	n.inPod.run(ctx, t, "ip route add unreachable 198.51.100.0/24")
-	for _, s := range n.servers {
+	n.inPod.run(ctx, t, "ip route add unreachable 198.51.100.0/24 && ip route add local 203.0.113.0/24 dev lo")
+	n.join(ctx, t, n.servers...)
+}
+
+// join starts servers, and waits until their nodes are Ready.
+func (n *newcomer) join(ctx context.Context, t *testing.T, servers ...rackServer) {
+	t.Helper()
+	for _, s := range servers {
 		must(t, s.PowerOn("the test"))
 	}
-	for _, s := range n.servers {
+	for _, s := range servers {
 		n.until(ctx, t, "kubectl -n kube-node-lease get lease "+s.Name()+" && kubectl get node "+s.Name(), " Ready ")
 	}
 }
@@ -318,7 +333,7 @@ func (n *newcomer) maintain(ctx context.Context, t *testing.T) {
 	n.reconfigure(ctx, t)
 	n.until(ctx, t, n.block(t, changing, 1), "ConfigurationChanged")
 	n.until(ctx, t, machineReasons, name+"=Untrusted")
-	n.runInTerminal(ctx, t, "set -e\n"+n.block(t, "Add a node", 0), "yes\n")
+	n.runInTerminal(ctx, t, "set -e\n"+n.block(t, adding, 1), "yes\n")
 	n.mount(ctx, t)
 	n.until(ctx, t, machineReasons, name+"=Ready")
 	n.step(ctx, t, "Replace a mainboard", 0)
@@ -367,7 +382,7 @@ func (n *newcomer) practiseHeldCase(ctx context.Context, t *testing.T, whileTain
 // upgrade upgrades nodefence while a node is tainted.
 func (n *newcomer) upgrade(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.until(ctx, t, "kubectl -n nodefence get lease nodefence -o go-template='{{if .spec.holderIdentity}}elected{{end}}'", "elected")
-	n.step(ctx, t, "Upgrade nodefence", 1)
+	n.until(ctx, t, leaderElected, "elected")
+	n.step(ctx, t, upgrading, 1)
 	n.until(ctx, t, n.block(t, "Uninstall", 0), n.node.Name())
 }

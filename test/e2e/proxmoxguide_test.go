@@ -41,7 +41,7 @@ func TestProxmoxGuide(t *testing.T) {
 		node = start(vm)
 	}
 	g.network = isolatedNetwork(t, reachable...)
-	for language, file := range map[string]string{"yaml": "proxmox.yaml", "csv": "hosts.csv"} {
+	for language, file := range map[string]string{"yaml": "cluster/proxmox.yaml", "csv": "hosts.csv"} {
 		_, block, _ := strings.Cut(page, "```"+language+"\n")
 		block, _, _ = strings.Cut(block, "```")
 		g.write(t, file, block)
@@ -57,7 +57,7 @@ func TestProxmoxGuide(t *testing.T) {
 	defer g.controller(ctx, t)()
 	g.until(ctx, t, "kubectl wait fencingmachines --all --for=condition=Fenceable", "node-1 condition met", "node-2 condition met", "node-3 condition met")
 
-	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Confirm/' values.yaml")
+	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Confirm/' cluster/values.yaml")
 	g.step(ctx, t, "4. Test a failover", 0)
 	g.mount(ctx, t)
 	g.until(ctx, t, "kubectl get fencingmachine "+vm.Name, "Confirm")
@@ -75,7 +75,7 @@ func TestProxmoxGuide(t *testing.T) {
 	g.write(t, "pve-root-ca.pem", string(hosts.CAPEM))
 	setting := func(key string) string { return regexp.MustCompile(`(?m)^` + key + `: .*`).FindString(page) }
 	frequentSurvey := strings.Replace(setting("survey"), "{", "{every: 1m, ", 1)
-	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1%s/' values.yaml`, setting("tls"), frequentSurvey))
+	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1%s/' cluster/values.yaml`, setting("tls"), frequentSurvey))
 	g.step(ctx, t, "5. Trust the CA", 0, 1)
 	g.mount(ctx, t)
 	awaitAllPaths := func(trustedUntil time.Time) {

@@ -51,14 +51,18 @@ func TestReadmeTrial(t *testing.T) {
 	expect(g.run(ctx, t, "nodefence --help"), commands...)
 
 	// The errors name the step that was skipped.
+	expect(g.run(ctx, t, "! "+commands[0]+" 2>&1"), "create its directory first")
+	g.run(ctx, t, "mkdir -p cluster")
 	expect(g.run(ctx, t, "! "+commands[0]+" 2>&1"), "username:", "password:")
-	g.write(t, "bmc.yaml", block("yaml"))
+	g.write(t, "cluster/bmc.yaml", block("yaml"))
 	for _, early := range commands[1:] {
 		expect(g.run(ctx, t, "! "+early+" 2>&1"), "nodefence init")
 	}
 
 	rehearse := strings.Replace(commands[2], "node-3", "node-1", 1)
-	expect(g.runInTerminal(ctx, t, commands[0], "yes\n"), "nodefence check --config nodefence.yaml --account bmc=bmc.yaml", rehearse)
+	// The commands that init prints must not change the cluster before the trial is over.
+	untilFirstChange, _, _ := strings.Cut(g.runInTerminal(ctx, t, commands[0], "yes\n"), "kubectl apply")
+	expect(strings.ReplaceAll(untilFirstChange, "\\\n", ""), "nodefence check --config cluster/values.yaml --account bmc=cluster/bmc.yaml", rehearse)
 	expect(g.run(ctx, t, commands[1]+" 2>&1"), rehearse)
 	excerpt := regexp.MustCompile(`(?m)^\d+:\d+`).ReplaceAllString(block("text"), "") // The times depend on how fast the BMC responds.
 	expect(g.run(ctx, t, commands[2]), append(strings.Split(excerpt, "\n"), "docs/manual/3-install.md")...)

@@ -55,7 +55,7 @@ func startUnattendedGuests(t *testing.T) (context.Context, *guestCluster, *webho
 	g.runInTerminal(ctx, t, strings.Replace(g.block(t, "2. Generate the values", 0), " --helm", " --unattended --helm", 1), "yes\n")
 	channels := fmt.Sprintf(`notifications: [{name: chat, kind: Webhook, url: "%[1]s/chat"}, `+
 		`{name: oncall, kind: Webhook, url: "%[1]s/pager", severity: Warning, notices: [Held, Step, Closed, Storm, Channel]}]`, hooks.URL)
-	g.run(ctx, t, `sed -i '/^config:/a\  `+channels+`' values.yaml`)
+	g.run(ctx, t, `sed -i '/^config:/a\  `+channels+`' cluster/values.yaml`)
 	return ctx, g, received
 }
 

@@ -24,10 +24,10 @@ func Quote(s string) string {
 
 var shellWord = regexp.MustCompile(`(?:'[^']*'|\\'|\S)+`)
 
-// SplitAtFlags splits a command before each long flag and each pipe, but never inside a quoted word.
+// SplitAtFlags splits a command before each long flag and each operator, but never inside a quoted word.
 func SplitAtFlags(command string) (parts []string) {
 	for i, word := range shellWord.FindAllString(command, -1) {
-		if i == 0 || word == "|" || strings.HasPrefix(word, "--") {
+		if i == 0 || operators[word] || strings.HasPrefix(word, "--") {
 			parts = append(parts, word)
 		} else {
 			parts[len(parts)-1] += " " + word

@@ -84,14 +84,17 @@ and reports new and removed nodes, moved machines and changed certificates.
 Exit status: 0 if every node has a machine (with --config: if nothing has changed); 2 if you must
 accept certificates first, a node has no machine, or something has changed; 1 if init failed.
 With --file-only: 0 if every entry was used; 2 if some were skipped.`,
-		Example: `  # Generate a configuration from a spreadsheet
+		Example: `  # Generate Helm values from a spreadsheet
+  nodefence init --inventory racks.xlsx --account bmc=cluster/bmc.yaml --helm --out cluster/values.yaml
+
+  # The same, on a workstation that cannot reach the BMCs
+  nodefence init --inventory racks.xlsx --unverified --helm --out cluster/values.yaml
+
+  # Generate a plain configuration, for an installation without Helm
   nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml
 
-  # Generate Helm values on a workstation that cannot reach the BMCs
-  nodefence init --inventory racks.xlsx --unverified --helm --out values.yaml
-
   # Add the settings for production
-  nodefence init --inventory racks.xlsx --unverified --unattended --pager pager.url --chat chat.url --heartbeat heartbeat.url
+  nodefence init --inventory racks.xlsx --unverified --helm --unattended --pager pager.url --chat chat.url --heartbeat heartbeat.url
 
   # Show what init reads from a file, with the addresses in the column "iDRAC"
   nodefence init --inventory racks.xlsx --column address=iDRAC --file-only
@@ -101,7 +104,7 @@ With --file-only: 0 if every entry was used; 2 if some were skipped.`,
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml --accept accepted.txt
 
   # Show what has changed since the configuration was written
-  nodefence init --config nodefence.yaml`,
+  nodefence init --config cluster/values.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return cli.UsageError(cmd, "unexpected argument %q; to pass a list of machines, use --inventory", args[0])
@@ -316,8 +319,12 @@ func (i *initRun) findInstallation(ctx context.Context) {
 	if installed.Namespace != "" && installed.Namespace != i.namespace {
 		i.printf("warning: nodefence is installed in namespace %s, and a cluster has only one installation; uninstall it first, or omit --namespace", installed.Namespace)
 	}
+	defaultFile := "nodefence.yaml"
+	if i.helm {
+		defaultFile = "cluster/values.yaml"
+	}
 	i.names = setup.Names{
-		Namespace: i.namespace, File: cmp.Or(i.file, "nodefence.yaml"), Accounts: map[string]string{}, Values: i.helm, Image: i.image, Release: installed.Release,
+		Namespace: i.namespace, File: cmp.Or(i.file, defaultFile), Accounts: map[string]string{}, Values: i.helm, Image: i.image, Release: installed.Release,
 		Pager: i.pager, Chat: i.chat, Heartbeat: i.heartbeat, Cluster: clusterName(i.ClusterName(), i.cl.Config),
 		Kubeconfig: i.Kubeconfig, Context: cli.ClusterOf(i.errs).Context,
 	}

@@ -54,7 +54,8 @@ Exit status: 0 if every endpoint presented a certificate; 2 if one did not, or w
 1 if the command itself failed.`,
 		Example: `  nodefence pin 10.0.0.11 bmc-2.example.com:8443
   nodefence pin --config nodefence.yaml -o json
-  nodefence pin --config values.yaml --from-cluster --write`,
+  nodefence pin --config cluster/values.yaml --write
+  nodefence pin --config cluster/values.yaml --from-cluster --write`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
 			return runPin(cmd.Context(), f, addresses, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
