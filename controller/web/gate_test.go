@@ -317,6 +317,17 @@ func TestLocalPages(t *testing.T) {
 	}
 }
 
+// TestHome checks that only the path / redirects without a token, and that its target still needs one.
+func TestHome(t *testing.T) {
+	s := serve(t, Options{Address: ":0", Home: "/fleet"})
+	s.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	for path, want := range map[string]int{"/": http.StatusFound, "/fleet": 401, "//": 401, "/metrics": 401} {
+		if status, _ := s.request(t, http.MethodGet, path, "", http.NoBody); status != want {
+			t.Errorf("%s: status %d, want %d", path, status, want)
+		}
+	}
+}
+
 // TestDNSRebindingIsRefused checks that anonymous access requires a loopback Host header. Otherwise a website could resolve
 // its own name to this machine, and read the pages through the user's browser.
 func TestDNSRebindingIsRefused(t *testing.T) {

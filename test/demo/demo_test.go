@@ -42,8 +42,14 @@ func TestDemo(t *testing.T) {
 				page = url
 				checkPages(t, strings.TrimSuffix(url, "/fleet"), scenarios)
 			}}
-			if err := demo.run(t.Context(), options(t)); err != nil {
+			var printed strings.Builder
+			o := options(t)
+			o.Out = io.MultiWriter(o.Out, &printed)
+			if err := demo.run(t.Context(), o); err != nil {
 				t.Fatal(err)
+			}
+			if text := printed.String(); !strings.Contains(text, "proving off") || strings.Contains(text, "Unverifiable (OffNotProved)") {
+				t.Error("the timeline does not call a normal proof proving off")
 			}
 			if page == "" {
 				t.Error("the demo ended without offering the web page")
@@ -68,9 +74,17 @@ func checkPages(t *testing.T, site string, scenarios []scenario) {
 			t.Errorf("%s does not contain %q:\n%s", path, want, body)
 		}
 	}
+	if body := loadStatus(t, site+"/nodes/node-1", http.StatusNotFound); !strings.Contains(body, `href="/fleet/nodes"`) {
+		t.Errorf("a mistyped address gets no help:\n%s", body)
+	}
 }
 
 func load(t *testing.T, url string) string {
+	t.Helper()
+	return loadStatus(t, url, http.StatusOK)
+}
+
+func loadStatus(t *testing.T, url string, want int) string {
 	t.Helper()
 	response, err := http.Get(url)
 	if err != nil {
@@ -79,8 +93,8 @@ func load(t *testing.T, url string) string {
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		t.Errorf("GET %s: got status %s and error %v, want 200", url, response.Status, err)
+	if err != nil || response.StatusCode != want {
+		t.Errorf("GET %s: got status %s and error %v, want %d", url, response.Status, err, want)
 	}
 	return string(body)
 }

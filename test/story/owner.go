@@ -26,9 +26,13 @@ type owner struct {
 	client     kubernetes.Interface
 	kubeconfig string
 	namespace  string
-	// page holds the flags that point the commands to nodefence's web server.
-	page []string
+	token      string
+	// pageURL is the address of nodefence's web server, and pageCA the file with its certificate.
+	pageURL, pageCA string
 }
+
+// pageFlags returns the flags that point a command to nodefence's web server.
+func (o *owner) pageFlags() []string { return []string{"--server", o.pageURL, "--server-ca", o.pageCA} }
 
 // Owner fails over the StatefulSet of a user who has only the edit role in its namespace. With kubectl and nodefence,
 // that user must be able to see that the workload is down, when it recovered, and how long each step took.
@@ -56,7 +60,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.expectRefusal(ctx, "without cluster-wide access", "status"); err != nil {
 		return err
 	}
-	if err := o.expectRefusal(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
+	if err := o.expectRefusal(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.pageFlags()...)...); err != nil {
 		return err
 	}
 	if err := o.expectOutput(ctx, "No case names the namespace", "status"); err != nil {
@@ -102,7 +106,7 @@ func (w *World) newOwner(ctx context.Context, ns string) (*owner, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &owner{w: w, client: client, kubeconfig: filepath.Join(w.Cluster.Dir, "owner.kubeconfig"), namespace: ns}
+	o := &owner{w: w, client: client, kubeconfig: filepath.Join(w.Cluster.Dir, "owner.kubeconfig"), namespace: ns, token: cfg.BearerToken}
 	return o, controlplane.WriteKubeconfig(cfg, o.kubeconfig)
 }
 
@@ -128,7 +132,7 @@ func (o *owner) openPage(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	o.page = []string{"--server", "https://localhost" + port, "--server-ca", crtFile}
+	o.pageURL, o.pageCA = "https://localhost"+port, crtFile
 	if err := awaitStatus(ctx, "https://"+address+"/readyz", "", 200); err != nil {
 		p.Kill()
 		return nil, err
@@ -148,7 +152,7 @@ func (o *owner) expectRefusal(ctx context.Context, why string, args ...string) e
 // expectOutput repeats a nodefence command against the web server until its output contains want.
 func (o *owner) expectOutput(ctx context.Context, want string, args ...string) error {
 	typed := "\n$ nodefence " + strings.Join(args, " ") + " -n " + o.namespace + " --server https://…\n"
-	args = append(append(args, "-n", o.namespace), o.page...)
+	args = append(append(args, "-n", o.namespace), o.pageFlags()...)
 	last := ""
 	err := wait.PollUntilContextTimeout(ctx, 500*time.Millisecond, 2*time.Minute, true, func(ctx context.Context) (bool, error) {
 		out, err := output(ctx, o.w.binary, append(args, "--kubeconfig", o.kubeconfig)...)

@@ -32,6 +32,8 @@ type Explanation struct {
 	diagram    diagram.Diagram
 	// obsolete is true if the case closed without a taint. The document then shows the outcome instead of the last verdict's rules.
 	obsolete bool
+	// proving is true during a normal proof, in which an unmet rule is no problem.
+	proving bool
 }
 
 // Rule is the result of one safety rule.
@@ -56,6 +58,8 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 		e.Case, e.Answer = fc.Name, summary(fc, c.Now)
 		if ObservesOnly(fc) {
 			e.Answer = append(e.Answer, ObserveNotice)
+		} else {
+			e.proving = !closed(fc) && HoldOf(fc) == nil && taintIsDue(&fc.Status)
 		}
 		e.diagram = CaseDiagram(fc, c.Now)
 		e.addRules(fc)
@@ -191,9 +195,12 @@ func (e Explanation) Document() Document {
 		section := Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
 		for _, r := range e.Rules {
 			row := Row{Cells: []string{r.Rule, r.Name, "yes", r.Evidence}, Tone: Good}
-			if !r.Satisfied {
-				row.Cells[2] = "NO"
-				row.Tone = Alarming
+			switch {
+			case r.Satisfied:
+			case e.proving:
+				row.Cells[2], row.Tone = "not yet", Plain
+			default:
+				row.Cells[2], row.Tone = "NO", Alarming
 			}
 			section.Rows = append(section.Rows, row)
 		}

@@ -48,3 +48,13 @@ func TestReportOfANormalFailover(t *testing.T) {
 		t.Errorf("the JSON form lacks the stored message: %+v", r.Timeline)
 	}
 }
+
+func TestExplainDoesNotAlarmDuringANormalProof(t *testing.T) {
+	for script, want := range map[string]bool{"machine loses-power\nrun 20s": false, "bmc fails=Unreachable\nmachine loses-power\nrun 2m": true} {
+		c := inspect.Cluster{Now: viewtest.Now, Cases: []*v1alpha1.FencingCase{viewtest.Play(t, "node-1", script)}}
+		e, err := c.Explain("node-1")
+		if text := e.Document().Text(wide); err != nil || strings.Contains(text, " NO ") != want {
+			t.Errorf("got error %v, want a rule marked NO: %t\n%s", err, want, text)
+		}
+	}
+}
