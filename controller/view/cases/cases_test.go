@@ -46,23 +46,22 @@ func TestList(t *testing.T) {
 	}
 }
 
-// TestAffecting checks that the selection of a namespace's cases is bounded, prefers open cases, and counts the omitted
-// ones.
-func TestAffecting(t *testing.T) {
+// TestClosedAffecting checks that the selection of a namespace's closed cases is bounded, and counts the omitted ones.
+func TestClosedAffecting(t *testing.T) {
 	var rows []Row
 	add := func(n int, state, namespaces string) {
 		for range n {
 			rows = append(rows, Row{Name: fmt.Sprint(len(rows)), Columns: map[string]string{"State": state, "Namespaces": namespaces}})
 		}
 	}
-	add(3, "Tainted", "bank,shop")
-	add(maxOpen, "Tainted", "shop")
+	add(9, "Tainted", "shop")
+	add(maxClosed-4, "Closed", "shop")
 	add(5, "Closed", "bank,shopping")
 	add(100, "Closed", "")
 	add(7, "Closed", "a,shop")
-	chosen, more := Affecting(rows, "shop")
-	if len(chosen) != maxOpen+maxUnlabelled+7 || more != 3 {
-		t.Errorf("got %d selected and %d omitted, want %d and 3", len(chosen), more, maxOpen+maxUnlabelled+7)
+	chosen, more := ClosedAffecting(rows, "shop")
+	if len(chosen) != maxClosed+maxUnlabelled || more != 3 {
+		t.Errorf("got %d selected and %d omitted, want %d and 3", len(chosen), more, maxClosed+maxUnlabelled)
 	}
 	for _, r := range chosen {
 		if r.Columns["Namespaces"] == "bank,shopping" {

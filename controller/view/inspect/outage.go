@@ -280,12 +280,26 @@ type Outages struct {
 	Down []Outage `json:"down"`
 	// Over lists the finished outages, newest first.
 	Over []Outage `json:"over"`
-	// Unread counts further cases that affect the namespace but exceeded the read limit.
+	// Unread counts further closed cases that affect the namespace but exceeded the read limit.
 	Unread int `json:"unread,omitempty"`
 	// Unlisted is set while a node has failed whose workloads are not known yet. They may include some of this namespace.
 	Unlisted bool `json:"unlisted,omitempty"`
 	// filtered is set if Only may have removed outages.
 	filtered bool
+}
+
+// NamespaceOutages returns the outages of one namespace, given all open cases and the outages of its closed ones.
+func NamespaceOutages(namespace string, now time.Time, open []*v1alpha1.FencingCase, past []Outage) Outages {
+	all := slices.Clone(past)
+	for _, fc := range open {
+		labels := fc.Status.Namespaces
+		if labels == "" || slices.Contains(strings.Split(labels, ","), namespace) { // Earlier versions stored no namespaces.
+			all = append(all, OutagesOf(fc)...)
+		}
+	}
+	in := OutagesIn(namespace, now, all)
+	in.Unlisted = slices.ContainsFunc(open, WorkloadsUnlisted)
+	return in
 }
 
 // OutagesIn returns the outages of one namespace and no other.

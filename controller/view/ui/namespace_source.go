@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/cases"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 )
@@ -11,22 +12,47 @@ import (
 // version identifies one revision of a case.
 type version struct{ name, version string }
 
-// namespace returns the outages in a namespace.
+// namespace returns the outages in a namespace. It needs the fleet's snapshot only while a case is open.
 func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, error) {
 	rows, at, err := s.rows.get(ctx, s.now, s.listCases)
 	if err != nil {
 		return inspect.Outages{}, err
 	}
-	chosen, unread := cases.Affecting(rows, name)
-	release, err := s.outageLock.acquire(ctx)
+	var open []*v1alpha1.FencingCase
+	if slices.ContainsFunc(rows, cases.Row.Open) {
+		snap, err := s.fleet.get(ctx)
+		if err != nil {
+			return inspect.Outages{}, err
+		}
+		rows, at = snap.cases, snap.at
+		listedOpen := map[string]bool{} // A case may have closed since its row was read.
+		for _, r := range rows {
+			if r.Open() {
+				listedOpen[r.Name] = true
+			}
+		}
+		open = slices.DeleteFunc(slices.Clone(snap.current), func(fc *v1alpha1.FencingCase) bool { return !listedOpen[fc.Name] })
+	}
+	closed, unread := cases.ClosedAffecting(rows, name)
+	past, err := s.outagesOf(ctx, closed)
 	if err != nil {
 		return inspect.Outages{}, err
+	}
+	in := inspect.NamespaceOutages(name, at, open, past)
+	in.Unread = unread
+	return in, nil
+}
+
+// outagesOf returns the outages of the rows' cases, and reads only the cases that have changed.
+func (s *source) outagesOf(ctx context.Context, rows []cases.Row) (all []inspect.Outage, err error) {
+	release, err := s.outageLock.acquire(ctx)
+	if err != nil {
+		return nil, err
 	}
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	var all []inspect.Outage
-	changed := slices.DeleteFunc(chosen, func(r cases.Row) bool {
+	changed := slices.DeleteFunc(rows, func(r cases.Row) bool {
 		known, ok := s.outageCache.Get(version{r.Name, r.Version})
 		if ok {
 			all = append(all, known.([]inspect.Outage)...) //nolint:forcetypeassert // nothing else is put there
@@ -35,7 +61,7 @@ func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, e
 	})
 	read, err := s.GetEach(ctx, changed)
 	if err != nil {
-		return inspect.Outages{}, err
+		return nil, err
 	}
 	for i, fc := range read {
 		var found []inspect.Outage
@@ -45,7 +71,5 @@ func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, e
 		s.outageCache.Add(version{changed[i].Name, changed[i].Version}, found, outageCacheTTL)
 		all = append(all, found...)
 	}
-	in := inspect.OutagesIn(name, at, all)
-	in.Unread = unread
-	return in, nil
+	return all, nil
 }

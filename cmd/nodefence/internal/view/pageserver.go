@@ -141,7 +141,7 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 }
 
 // retryIfUnavailable retries after status 503, which the server returns when it has too many
-// requests.
+// requests or is still loading.
 func retryIfUnavailable(ctx context.Context, response *http.Response, err error) (bool, error) {
 	return err == nil && response.StatusCode == http.StatusServiceUnavailable, ctx.Err()
 }
