@@ -40,6 +40,9 @@ type Ports struct {
 	runs map[string]*run
 	// recent holds the handshakes with healthy nodes that can still be shared.
 	recent map[netip.AddrPort]*referenceProbe
+
+	viewMu sync.Mutex
+	view   *clusterView
 }
 
 // Facts returns the results of the probes since the heartbeat after which the case's node failed.
@@ -66,8 +69,8 @@ func (p *Ports) Probe(ctx context.Context, kase *fencing.Case, policy *fencing.P
 	if !there {
 		return false
 	}
-	nodes := p.nodes()
-	address, checked := p.verified(n, nodes)
+	cluster := p.viewWithin(minInterval)
+	address, checked := p.verified(n, cluster)
 	if checked == nil {
 		return false
 	}
@@ -77,12 +80,12 @@ func (p *Ports) Probe(ctx context.Context, kase *fencing.Case, policy *fencing.P
 	}
 	var references []netip.AddrPort
 	if needs.references {
-		references = p.references(n, nodes)
+		references = cluster.references(n)
 	}
 	referenceAnswered := p.probeReferences(ctx, references)
 	certificate, err := p.connect(ctx, address)
 	result := probe{address: address, began: needs.began, err: err, reference: referenceAnswered()}
-	result.own = certificate == checked.Certificate && p.identifies(certificate, n, nodes)
+	result.own = certificate == checked.Certificate && cluster.identifies(certificate, n)
 	result.foreign = err == nil && certificate != checked.Certificate
 
 	p.mu.Lock()
@@ -137,16 +140,6 @@ func (p *Ports) connect(ctx context.Context, address netip.AddrPort) (certificat
 	return handshake(ctx, address)
 }
 
-// nodes returns the cached Nodes.
-func (p *Ports) nodes() (nodes []*corev1.Node) {
-	for _, o := range p.Kube.Nodes.GetStore().List() {
-		if n, ok := o.(*corev1.Node); ok {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}
-
 // Checked returns the result of the periodic check in the node's current boot, or nil.
 func (p *Ports) Checked(n *corev1.Node) *v1alpha1.MachineKubelet {
 	known, _ := p.Memory.Machines.Get(n.Name)
@@ -160,20 +153,12 @@ func (p *Ports) Checked(n *corev1.Node) *v1alpha1.MachineKubelet {
 func bootID(n *corev1.Node) string { return fencing.Truncate(n.Status.NodeInfo.BootID, 128) }
 
 // verified returns the node's address, and the periodic check in which it has answered in TLS in the current boot, or nil.
-func (p *Ports) verified(n *corev1.Node, nodes []*corev1.Node) (netip.AddrPort, *v1alpha1.MachineKubelet) {
-	address, err := addressOf(n, nodes)
+func (p *Ports) verified(n *corev1.Node, cluster *clusterView) (netip.AddrPort, *v1alpha1.MachineKubelet) {
+	address, err := cluster.addressOf(n)
 	if k := p.Checked(n); k != nil && err == nil && address.String() == k.Address {
 		return address, k
 	}
 	return address, nil
-}
-
-// identifies reports whether the certificate is the node's alone. Other nodes would have a proxy's or a cloned certificate too.
-func (p *Ports) identifies(certificate string, n *corev1.Node, nodes []*corev1.Node) bool {
-	return certificate != "" && !slices.ContainsFunc(nodes, func(other *corev1.Node) bool {
-		k := p.Checked(other)
-		return other.Name != n.Name && k != nil && k.Certificate == certificate
-	})
 }
 
 // probed reports whether a failure of a node with these settings would need its port.
@@ -188,11 +173,17 @@ func (p *Ports) Unchecked(n *corev1.Node, policy *fencing.Policy, sources []fenc
 
 // Usable returns the node's address, or why its silence could not be detected whatever the network does.
 func (p *Ports) Usable(n *corev1.Node) (netip.AddrPort, error) {
-	nodes := p.nodes()
-	if len(nodes) < 2 || len(nodes) == 2 && p.OwnNode != "" {
+	if address, err := p.usableIn(n, p.viewWithin(minInterval)); err == nil {
+		return address, nil
+	}
+	return p.usableIn(n, p.viewWithin(0)) // An error lasts until the next periodic check, so it must not come from an old view.
+}
+
+func (p *Ports) usableIn(n *corev1.Node, cluster *clusterView) (netip.AddrPort, error) {
+	if cluster.nodes < 2 || cluster.nodes == 2 && p.OwnNode != "" {
 		return netip.AddrPort{}, errors.New("the cluster has no other node to compare with, apart from the leader's")
 	}
-	return addressOf(n, nodes)
+	return cluster.addressOf(n)
 }
 
 // Survey makes the periodic check of a healthy node's port. In Fence mode, it warns if silence would mean nothing there.
