@@ -5,6 +5,8 @@ package fenceagent_test
 import (
 	"bufio"
 	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
 	"errors"
 	"fmt"
 	"io"
@@ -141,10 +143,16 @@ func (p *apcPDU) serveSSH(c net.Conn) {
 
 // apcWithKnownHosts returns a driver for the real fence_apc, whose ssh reads knownHosts in place of /etc/ssh/ssh_known_hosts.
 func apcWithKnownHosts(t *testing.T, knownHosts string) providers.Driver {
+	return apcWithSSHConfig(t, knownHosts, "")
+}
+
+// apcWithSSHConfig is like apcWithKnownHosts, and ssh reads config in place of the files in /etc/ssh/ssh_config.d.
+func apcWithSSHConfig(t *testing.T, knownHosts, config string) providers.Driver {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"known_hosts": knownHosts,
-		"ssh":         fmt.Sprintf("#!/bin/sh\nexec %s -o GlobalKnownHostsFile=%s/known_hosts -o UserKnownHostsFile=/dev/null \"$@\"\n", peers.Require(t, "ssh"), dir),
+		"config":      config,
+		"ssh":         fmt.Sprintf("#!/bin/sh\nexec %s -F %s/config -o GlobalKnownHostsFile=%[2]s/known_hosts -o UserKnownHostsFile=/dev/null \"$@\"\n", peers.Require(t, "ssh"), dir),
 		"fence_apc":   fmt.Sprintf("#!/bin/sh\n{ cat; echo ssh_path=%s/ssh; } | %s\n", dir, peers.Require(t, "fence_apc")),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
@@ -180,4 +188,30 @@ func TestAgentUsesTelnetOnlyOnRequest(t *testing.T) {
 	p := startAPC(t, (*apcPDU).serveTelnet)
 	p.expect(t, clusterLabs(t, "fence_apc", ""), false)
 	p.expect(t, clusterLabs(t, "fence_apc", `, "parameters": {"ssh": false}`), true)
+}
+
+// An old management card signs only with SHA-1. Its host key is known and the password is right, so the error must name the real
+// cause, and its advice must work. Otherwise only telnet would remain.
+func TestErrorNamesOldSSHAlgorithms(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	signer, err := ssh.NewSignerFromKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	onlySHA1, err := ssh.NewSignerWithAlgorithms(signer.(ssh.AlgorithmSigner), []string{ssh.KeyAlgoRSA})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := startAPC(t, func(_ *apcPDU, c net.Conn) { (&apcPDU{hostKey: onlySHA1}).serveSSH(c) })
+	knownHosts := knownhosts.Line([]string{p.machine.Address}, signer.PublicKey()) + "\n"
+	r := read(t, apcWithKnownHosts(t, knownHosts), p.machine, agentTimeout)
+	if !strings.Contains(r.Failure.Message, "algorithms, such as ssh-rsa, in /etc/ssh/ssh_config.d") || !strings.Contains(r.Failure.Message, "exposes the password") {
+		t.Errorf("got %s (%s), want an error that names the SSH algorithms, and warns against telnet", r.Power, r.Failure.Message)
+	}
+	if r := read(t, apcWithSSHConfig(t, knownHosts, "HostKeyAlgorithms +ssh-rsa\n"), p.machine, agentTimeout); r.Power != fencing.On {
+		t.Errorf("with the algorithm allowed: got %s (%s), want On", r.Power, r.Failure.Message)
+	}
 }

@@ -130,6 +130,9 @@ var ports = map[transport]string{overTLS: "16514", overSSH: "22"}
 // password.
 func parseAddress(address, socket string) (endpoint, error) {
 	if !strings.Contains(address, "://") {
+		if host, _, _ := strings.Cut(address, "/"); strings.Contains(host, ":") && net.ParseIP(host) != nil {
+			address = "[" + host + "]" + address[len(host):] // Otherwise the end of an IPv6 address would become the port.
+		}
 		address = "qemu+tls://" + address + "/system"
 	}
 	u, err := url.Parse(address)

@@ -173,6 +173,7 @@ func TestParseAddress(t *testing.T) {
 		"qemu+tls://kvm-1:1/system":          "tls kvm-1:1 qemu:///system",
 		"qemu+ssh://kvm-1/system":            "ssh kvm-1:22 qemu:///system",
 		"qemu+libssh2://kvm-1:2222/system":   "ssh kvm-1:2222 qemu:///system",
+		"fd00::1:443":                        "tls [fd00::1:443]:16514 qemu:///system",
 		"xen+ssh://xen-1/system":             "ssh xen-1:22 xen:///system",
 		"qemu:///system":                     "unix /s qemu:///system",
 		"qemu+unix:///system":                "unix /s qemu:///system",
