@@ -13,6 +13,8 @@ import (
 var (
 	// nvmeSeries matches the L series, and the H and N series, whose names do not show which sizes have such disks.
 	nvmeSeries = regexp.MustCompile(`(?i)^standard_[hln][a-z]*\d`)
+	// withoutNVMe matches the exceptions, NCv3 and NCasT4_v3, which have only the older temporary disk.
+	withoutNVMe = regexp.MustCompile(`(?i)^standard_nc\d.*_v3$`)
 	// nvmeTemporaryDisk matches the sizes with a temporary disk ("d") since version 6, or since version 2 of the FX series.
 	nvmeTemporaryDisk = regexp.MustCompile(`(?i)^standard_([a-z]+[\d-]+[a-z]*d[a-z]*_(\w+_)?v([6-9]|\d\d)|fx[\d-]+[a-z]*d[a-z]*_v)`)
 )
@@ -20,7 +22,8 @@ var (
 // localDisks returns the disks that a power-off would erase, or "".
 func (m machine) localDisks(o options) string {
 	power, _ := m.power()
-	hasNVMe := nvmeSeries.MatchString(m.size) || nvmeTemporaryDisk.MatchString(m.size)
+	inNVMeSeries := nvmeSeries.MatchString(m.size) && !withoutNVMe.MatchString(m.size)
+	hasNVMe := inNVMeSeries || nvmeTemporaryDisk.MatchString(m.size)
 	if o.DiscardLocalDisks || !hasNVMe || power == fencing.Off {
 		return ""
 	}

@@ -26,11 +26,11 @@ func TestPowerOffKeepsLocalNVMeDisks(t *testing.T) {
 			})
 		}
 	}
-	for size := range strings.FieldsSeq(`L8s_v3 l8aos_v4 D4ds_v6 E8-2ads_v6 D4pds_v7 DC4ads_v6 FX4mds_v2 HB120-16rs_v3 HX176rs
+	for size := range strings.FieldsSeq(`L8s_v3 l8aos_v4 D4ds_v6 E8-2ads_v6 D4pds_v7 DC4ads_v6 FX4mds_v2 HB120-16rs_v3 HB120rs_v3 HX176rs
 		NC24ads_A100_v4 ND96isr_H100_v5`) {
 		check(size, "", true)
 	}
-	for size := range strings.FieldsSeq("D4s_v6 D4ds_v5 DS2_v2 B2ms E8-2as_v7 FX4ms_v2 M128ms") {
+	for size := range strings.FieldsSeq("D4s_v6 D4ds_v5 DS2_v2 B2ms E8-2as_v7 FX4ms_v2 M128ms NC4as_T4_v3 NC16as_T4_v3 NC6s_v3 nc24rs_v3") {
 		check(size, "", false)
 	}
 	check("L8s_v3", `, "discardLocalDisks": true`, false)

@@ -254,3 +254,16 @@ func TestRobotLoginAndRateLimits(t *testing.T) {
 	}
 	t.Errorf("Robot got %d consecutive requests, want the driver to stop at about 50", len(h.Calls()))
 }
+
+// Hetzner replaces the mainboard of a dedicated server, which keeps its number and its disks, and gets another system UUID.
+func TestDedicatedServerSurvivesANewMainboard(t *testing.T) {
+	h := project(t)
+	h.PutDedicated(321, "running")
+	d, m := newDriver(t, h), machine("hrobot://321")
+	m.Expected.UUID = "7c9e6679-7425-40de-944b-e07fc1f90001"
+	m.Expected.Learned = m.Expected.Learn(d.Read(t.Context(), m))
+	m.Expected.UUID = "7c9e6679-7425-40de-944b-e07fc1f90002"
+	if match, why := m.Expected.Match(d.Read(t.Context(), m).Identity); match != fencing.IdentityProved {
+		t.Errorf("got %s (%s), want Proved", match, why)
+	}
+}
