@@ -72,6 +72,13 @@ var (
 		c.sessionLimit()
 		return true
 	}}
+	// BasicAuthNeedsASession rejects basic authentication because no session is free. An iLO opens a session for each such request.
+	BasicAuthNeedsASession = refusingBasicAuth("BasicAuthNeedsASession", func(c *call) {
+		c.fail(http.StatusBadRequest, "Base.1.8.CreateLimitReachedForResource", "The create operation failed because the resource has reached the limit of possible resources.")
+	})
+	// BasicAuthUnauthorized and BasicAuthForbidden reject basic authentication with any password, like a BMC on which it is disabled.
+	BasicAuthUnauthorized = refusingBasicAuth("BasicAuthUnauthorized", (*call).unauthorized)
+	BasicAuthForbidden    = refusingBasicAuth("BasicAuthForbidden", (*call).forbidden)
 	// SessionDeleteFails returns 500 for a logout and keeps the session.
 	SessionDeleteFails = Quirk{Name: "SessionDeleteFails", area: AreaSessions, answer: func(c *call) bool {
 		if c.r.Method != http.MethodDelete {
@@ -81,6 +88,16 @@ var (
 		return true
 	}}
 )
+
+func refusingBasicAuth(name string, refuse func(*call)) Quirk {
+	return Quirk{Name: name, area: Everything &^ AreaRoot, answer: func(c *call) bool {
+		_, _, basic := c.r.BasicAuth()
+		if basic {
+			refuse(c)
+		}
+		return basic
+	}}
+}
 
 // UnauthorizedNowAndThen returns 401 for every nth request despite valid credentials, as iLO does
 // under load.
