@@ -49,7 +49,7 @@ func (c *Controller) whilePermitted(ctx context.Context, kase fencing.Case, acti
 		defer expiry.Stop()
 		for clock.Sleep(ctx, recheckEvery) {
 			validUntil := time.Now().Add(kube.PatchDeadline)
-			switch _, err := c.precheck(ctx, kase, action); {
+			switch _, err := c.finalCheck(ctx, kase, action); {
 			case err == nil:
 				expiry.Reset(time.Until(validUntil))
 			case errors.Is(err, errForbidden):

@@ -62,7 +62,7 @@ func (c *Controller) checkStatefulDeletion(ctx context.Context, node string) (ta
 		return false, err
 	}
 	kase, _ := c.memory.Cases.Get(node)
-	n, err := c.precheck(ctx, kase, fencing.ActionForceDelete)
+	n, err := c.finalCheck(ctx, kase, fencing.ActionForceDelete)
 	if errors.Is(err, errForbidden) {
 		return false, fmt.Errorf("%w: %w", statefulpods.ErrForbidden, err)
 	}

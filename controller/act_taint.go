@@ -22,7 +22,7 @@ func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action f
 	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
 		return nil // The cache is behind. Another check would only delay other taints.
 	}
-	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
+	return c.withFinalCheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
 		ops := kube.TaintPatch(n, kase)
 		if deferred {
 			ops = kube.DeferredTaintPatch(n, kase)

@@ -46,18 +46,18 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 					continue
 				}
 				key, a := path{kase.Node, kase.Histories[i].Provider}, c.prober.Assign(n, kase)
-				w, _ := a.Path(key.provider)
+				managementPath, _ := a.Path(key.provider)
 				switch login := known[key]; {
-				case !w.Usable():
+				case !managementPath.Usable():
 				case login != nil:
 					rejected[key] = login
-					if login.changed(ctx, w, c.clock.Now()) {
+					if login.changed(ctx, managementPath, c.clock.Now()) {
 						c.prober.Read(key.node, a, key.provider)
 					}
 				case newest.AskedAt.Before(began):
 					rejected[key] = &rejectedLogin{compareAt: newest.AskedAt.Add(earlyLoginEvery)}
 				default:
-					rejected[key] = &rejectedLogin{credentials: credentialsOf(ctx, w)}
+					rejected[key] = &rejectedLogin{credentials: credentialsOf(ctx, managementPath)}
 				}
 			}
 		}
@@ -66,11 +66,11 @@ func (c *Controller) retryCorrectedLogins(ctx context.Context) {
 }
 
 // changed reports whether the path has other credentials that should be tried now.
-func (l *rejectedLogin) changed(ctx context.Context, w fleet.ManagementPath, now time.Time) bool {
+func (l *rejectedLogin) changed(ctx context.Context, path fleet.ManagementPath, now time.Time) bool {
 	if now.Before(l.compareAt) {
 		return false
 	}
-	current := credentialsOf(fresh.WithCurrentSecrets(ctx), w)
+	current := credentialsOf(fresh.WithCurrentSecrets(ctx), path)
 	if current == l.credentials || current == (providers.Credentials{}) {
 		l.compareAt = now.Add(compareCredentialsEvery)
 		return false
@@ -80,9 +80,9 @@ func (l *rejectedLogin) changed(ctx context.Context, w fleet.ManagementPath, now
 }
 
 // credentialsOf returns a path's credentials, which are empty if they cannot be read.
-func credentialsOf(ctx context.Context, w fleet.ManagementPath) providers.Credentials {
+func credentialsOf(ctx context.Context, path fleet.ManagementPath) providers.Credentials {
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
-	m, _ := w.Machine(ctx) // The case's next reading reports the error.
+	m, _ := path.Machine(ctx) // The case's next reading reports the error.
 	return m.Credentials
 }

@@ -13,7 +13,7 @@
 //  6. machines.Prober calls the driver, leaves the reading in package memory and queues the node.
 //     Steps 2 to 6 repeat until the proof is complete and the action is the taint.
 //  7. act_taint.go applies the taint, through the next two files.
-//  8. precheck.go reads the Node and Lease again from the API server, for fencing.Check.
+//  8. finalcheck.go reads the Node and Lease again from the API server, for fencing.Check.
 //  9. kube/taint.go sends the patch, which fails if the Node has changed since.
 //
 // A machine that is still running may first be powered off, by act_power.go. A new leader continues

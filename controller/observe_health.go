@@ -8,7 +8,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/kube"
-	"github.com/nodefence/nodefence/controller/machines/kubelet"
+	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/controller/tasks/degraded"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -88,7 +88,7 @@ func (c *Controller) countPowerOffs(kase *fencing.Case, now time.Time) {
 
 // recallPowerOffs is countPowerOffs for a case that does not decode.
 func (c *Controller) recallPowerOffs(u kube.Unreadable) {
-	for field, counted := range map[string]*kubelet.PowerOffs{"silentPowerOffAt": &c.kubelets.AutoPowerOffs, "brokenPowerOffAt": &c.kubelets.BrokenPowerOffs} {
+	for field, counted := range map[string]*memory.PowerOffs{"silentPowerOffAt": &c.kubelets.AutoPowerOffs, "brokenPowerOffAt": &c.kubelets.BrokenPowerOffs} {
 		text, _ := u.Text("status", field)
 		if at, err := time.Parse(time.RFC3339, text); err == nil {
 			counted.Add(u.GetName(), at.UTC(), c.clock.Now())

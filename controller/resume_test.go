@@ -102,7 +102,7 @@ func (s *caseServer) connect(tb testing.TB) *Controller {
 	server := httptest.NewServer(s)
 	tb.Cleanup(server.Close)
 	api := &rest.Config{Host: server.URL, QPS: -1}
-	m, err := metrics.NewMetrics(prometheus.NewRegistry())
+	m, err := metrics.New(prometheus.NewRegistry())
 	if err != nil {
 		tb.Fatal(err)
 	}

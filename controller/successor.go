@@ -44,7 +44,7 @@ func (c *Controller) hasRecordedUUID(n *corev1.Node) bool {
 	known, _ := c.memory.Machines.Get(n.Name)
 	return slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool {
 		recorded := c.memory.Machines.Learned(n.Name, string(n.UID), p.Provider).UUID
-		expectsIt := func(w fleet.ManagementPath) bool { return fencing.SameUUID(recorded, w.Expected.UUID) }
+		expectsIt := func(path fleet.ManagementPath) bool { return fencing.SameUUID(recorded, path.Expected.UUID) }
 		return fencing.SameUUID(recorded, n.Status.NodeInfo.SystemUUID) || slices.ContainsFunc(paths, expectsIt)
 	})
 }

@@ -49,7 +49,7 @@ func TestLateLeases(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				nodes := queue.New(func(string) {}, metrics.NewQueueMetrics())
+				nodes := queue.New(func(string) {}, metrics.NewQueue())
 				defer nodes.ShutDown()
 				ctl := &Controller{clock: clock.New(time.Now), memory: memory.New(nil), queue: nodes}
 				ctx, cancel := context.WithCancel(t.Context())

@@ -96,11 +96,11 @@ func (c Case) Clone() Case {
 func (c Case) TakenOver() Case {
 	c = c.shallowClone()
 	for i := range c.Histories {
-		w := &c.Histories[i]
-		w.Streak.CountedFrom = time.Time{}
-		w.Retry.Until = time.Time{}
-		w.UpSince = time.Time{}
-		w.ChassisOnSince = time.Time{}
+		history := &c.Histories[i]
+		history.Streak.CountedFrom = time.Time{}
+		history.Retry.Until = time.Time{}
+		history.UpSince = time.Time{}
+		history.ChassisOnSince = time.Time{}
 	}
 	return c
 }

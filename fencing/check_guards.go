@@ -59,8 +59,8 @@ func (k *checker) requirePathVerified(s Source, from time.Time, span time.Durati
 	d := k.o.Cluster.Domain
 	k.require(n.FalseOff < 2 && (n.FalseOff == 0 || n.On > 0), "S6", "%s: the same path reports %d running machines as off", s.Provider, n.FalseOff)
 	whole := d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late == d.Nodes
-	long := span >= k.p.HoldDomain
-	k.require(!whole || long, "S6", "all nodes in %s are unresponsive, and %s has reported the machine as off for only %s of the required %s", d.Name, s.Provider, span, k.p.HoldDomain)
+	long := span >= k.p.longWindow()
+	k.require(!whole || long, "S6", "all nodes in %s are unresponsive, and %s has reported the machine as off for only %s of the required %s", d.Name, s.Provider, span, k.p.longWindow())
 	if n.Off > 0 || (n.Server && n.Healthy > 0) {
 		asked := !n.AskedAt.Before(from)
 		nobody := n.Healthy == 0 || (asked && n.On+n.FalseOff+n.Pending == 0)

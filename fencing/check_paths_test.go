@@ -65,7 +65,7 @@ func TestCheckCombinesPaths(t *testing.T) {
 			c.Histories[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
 		}},
 		{"the second's chassis always reports On, and its BMC may have restarted", "S2: hv: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Sources[1].ChassisOn = true
+			o.Sources[1].ChassisAlwaysOn = true
 			for i, e := range c.Histories[1].Readings {
 				again := *e
 				again.Hints.ChassisOn = true
@@ -73,11 +73,11 @@ func TestCheckCombinesPaths(t *testing.T) {
 			}
 		}},
 		{"the second's chassis always reports On, and it reports Unknown", "S2: bmc: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Sources[1].ChassisOn = true
+			o.Sources[1].ChassisAlwaysOn = true
 			reports(c, fencing.Unknown, 50)
 		}},
 		{"an outlet needs no uptime of that BMC", "", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
-			o.Sources[0].Supply, o.Sources[1].ChassisOn = true, true
+			o.Sources[0].Supply, o.Sources[1].ChassisAlwaysOn = true, true
 			reports(c, fencing.Unknown, 50)
 		}},
 		{"the second reports Unknown", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.Unknown, 50) }},

@@ -154,7 +154,7 @@ func TestBackdatedOnVoidsAConfirmation(t *testing.T) {
 
 	o, off := unresponsive(57), reading(56, fencing.Off)
 	off.Hints.Conflict, off.Hints.ChassisOn = "its chassis reports On", true
-	o.Sources[0].Reading, o.Sources[0].ChassisOn, o.RereadRequests = &off, true, requests
+	o.Sources[0].Reading, o.Sources[0].ChassisAlwaysOn, o.RereadRequests = &off, true, requests
 	if refused := fencing.Check(p, c, o, fencing.ActionTaint); len(refused) > 0 || !has(fencing.Decide(p, c, o), fencing.ActionTaint) {
 		t.Errorf("a chassis that always reports On: got the violations %v, want a taint", refused)
 	}

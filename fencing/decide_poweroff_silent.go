@@ -59,9 +59,9 @@ const reportedDump = "the machine has reported a crash dump"
 func (d *decider) dumped() bool { return d.o.Node.DumpSeenAt.After(d.c.failedAt()) }
 
 // agentRenewed reports whether the readings show more than one renewal by a watchdog agent.
-func agentRenewed(w PathHistory) bool {
-	newest, _ := w.Newest()
-	return w.any(func(e *Evidence) bool {
+func agentRenewed(history PathHistory) bool {
+	newest, _ := history.Newest()
+	return history.any(func(e *Evidence) bool {
 		a, b := e.Watchdog.RenewedAt, newest.Watchdog.RenewedAt
 		return !a.IsZero() && !b.IsZero() && !a.Equal(b)
 	})
@@ -99,8 +99,8 @@ func (d *decider) probesApply() bool {
 // mayRebootOnPurpose reports whether a reboot was announced, or a restart was seen that the watchdog does not explain. An armed
 // watchdog resets every hung or isolated machine, and an orderly reboot disarms it first.
 func (d *decider) mayRebootOnPurpose() bool {
-	armed := func(w PathHistory) bool {
-		e, _ := w.Newest()
+	armed := func(history PathHistory) bool {
+		e, _ := history.Newest()
 		return e.Watchdog.Bound > 0 && e.Watchdog.BootID == d.o.Node.BootID
 	}
 	return !d.c.ShutdownAt.IsZero() || d.c.Boot.Drained || (!d.c.RestartedAt.IsZero() && !slices.ContainsFunc(d.c.Histories, armed))

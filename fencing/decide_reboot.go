@@ -37,31 +37,31 @@ func (d *decider) unmounted(v Volume) bool {
 // sawRestart reports whether the readings show that the machine has restarted since its last heartbeat.
 func (d *decider) sawRestart() bool {
 	e, _ := d.c.VerdictReading()
-	w := d.c.History(e.Provider)
-	if w == nil || !d.c.Verdict.Kind.alive() || e.Power != On {
+	history := d.c.History(e.Provider)
+	if history == nil || !d.c.Verdict.Kind.alive() || e.Power != On {
 		return false
 	}
 	if restarted, reliable := d.restarted(); restarted || (e.reportsReset() && !e.Hints.ResetLags) {
-		return restarted && reliable && d.restartCorroborated(w)
+		return restarted && reliable && d.restartCorroborated(history)
 	}
 	// A BMC that restarts can report a running machine as off. It usually fails some readings too, but that is too weak a
 	// safeguard if a pod may still be writing.
 	off := func(r *Evidence) bool { return r.SaysOff() && r.Match == e.Match }
 	// Later readings displace those failures, so a full history counts only with its first On, and if the path had no recent trouble.
-	complete := len(w.Readings) < MaxReadings || slices.Contains(d.readDown, w.Provider)
-	return complete && w.any(off) && !w.any((*Evidence).Failed) && !d.forceDeleted()
+	complete := len(history.Readings) < MaxReadings || slices.Contains(d.readDown, history.Provider)
+	return complete && history.any(off) && !history.any((*Evidence).Failed) && !d.forceDeleted()
 }
 
 // restartCorroborated reports whether anything but the reset time suggests a restart. OpenBMC changes that time even for a request
 // that the host ignores (S16, S18).
-func (d *decider) restartCorroborated(w *PathHistory) bool {
+func (d *decider) restartCorroborated(history *PathHistory) bool {
 	pods := &d.o.Workloads
 	emptied := d.o.Node.Draining() && pods.Known && pods.Idle == len(pods.Leaving)
 	announced := emptied || !d.c.ShutdownAt.IsZero()
-	newest, _ := w.Newest()
+	newest, _ := history.Newest()
 	booted := func(e *Evidence) bool {
 		progressed := e.Hints.BootProgress != "" && newest.Hints.BootProgress != "" && e.Hints.BootProgress != newest.Hints.BootProgress
 		return e.Match == newest.Match && (e.SaysOff() || e.Hints.starting() || progressed)
 	}
-	return announced || d.describeSuccessor() != "" || w.any(booted)
+	return announced || d.describeSuccessor() != "" || history.any(booted)
 }

@@ -30,9 +30,9 @@ func (c *Case) agentRenewals(boot string, since time.Time) (n int) {
 // applyAgentVeto contradicts each path that has reported Off for a boot in which the agent was alive.
 func (c *Case) applyAgentVeto() {
 	for i := range c.Histories {
-		if h := c.Histories[i].record(); c.agentRenewals(h.BootID, h.OffSince) >= aliveRenewals {
-			h.Contradict(h.OffSince)
-			c.Histories[i].setRecord(h)
+		if record := c.Histories[i].record(); c.agentRenewals(record.BootID, record.OffSince) >= aliveRenewals {
+			record.Contradict(record.OffSince)
+			c.Histories[i].setRecord(record)
 		}
 	}
 }

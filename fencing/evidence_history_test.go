@@ -64,7 +64,7 @@ func TestChassisOn(t *testing.T) {
 			}
 			for i := range c.rs {
 				last = unresponsive(0)
-				last.Now, last.Sources[0].Reading, last.Sources[0].ChassisOn = c.rs[i].AnsweredAt, &c.rs[i], c.known
+				last.Now, last.Sources[0].Reading, last.Sources[0].ChassisAlwaysOn = c.rs[i].AnsweredAt, &c.rs[i], c.known
 				k = fencing.Decide(p, k, last).Case
 			}
 			if got := k.State == fencing.Tainting; got != c.proof {

@@ -12,9 +12,9 @@ func (c *Case) followPowerOff(p Policy, s Source, e Evidence) {
 	if !po.accepted() || po.Doubt != "" || !e.AskedAt.After(po.EndedAt) {
 		return
 	}
-	w := c.History(s.Provider)
-	last, _ := w.lastPowerReading()
-	wasOff, overdue := !w.FirstOffAt.IsZero(), e.AskedAt.Sub(po.EndedAt) > p.PowerOffRetry
+	history := c.History(s.Provider)
+	last, _ := history.lastPowerReading()
+	wasOff, overdue := !history.FirstOffAt.IsZero(), e.AskedAt.Sub(po.EndedAt) > p.PowerOffRetry
 	// OpenBMC sets the reset time when it accepts the command, and again when the power drops.
 	reset := last.reportsReset() && e.reportsReset() && e.Hints.LastReset.Sub(last.Hints.LastReset).Abs() > p.PowerOffRetry
 	switch unread := e.AskedAt.Sub(latest(po.EndedAt, c.lastReadAt())); {

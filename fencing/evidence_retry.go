@@ -65,10 +65,10 @@ func (pr PathRecord) retryAfter(p Policy, s Source, e Evidence) (_ Retry, troubl
 // expireRetries turns the failures that can no longer be excused into trouble.
 func (d *decider) expireRetries() {
 	for _, s := range d.o.Sources {
-		if w := d.c.History(s.Provider); w != nil && w.Retry.Overdue(d.o.Now) {
-			w.noteTrouble(w.Retry.Since, true)
-			w.Retry = Retry{}
-			d.c.shareTrouble(d.o.Sources, s, w.TroubleAt, true)
+		if history := d.c.History(s.Provider); history != nil && history.Retry.Overdue(d.o.Now) {
+			history.noteTrouble(history.Retry.Since, true)
+			history.Retry = Retry{}
+			d.c.shareTrouble(d.o.Sources, s, history.TroubleAt, true)
 		}
 	}
 }
@@ -76,19 +76,19 @@ func (d *decider) expireRetries() {
 // retrying reports whether another path to the source's BMC has a failure that is not excused yet.
 func (c *Case) retrying(sources []Source, s Source) bool {
 	return slices.ContainsFunc(sources, func(other Source) bool {
-		w := c.History(other.Provider)
-		return w != nil && s.SameBMC(other) && w.Retry.pending()
+		history := c.History(other.Provider)
+		return history != nil && s.SameBMC(other) && history.Retry.pending()
 	})
 }
 
 // withoutExcused returns a path's consecutive readings without the failures that are excused.
 func (s Source) withoutExcused(p Policy, readings []*Reading) (kept []*Reading) {
-	var h PathRecord
+	var record PathRecord
 	for _, r := range readings {
-		if h.Retry.pending() && !r.Failed() && h.TroubleAfter(p, s, *r).IsZero() {
-			kept = slices.DeleteFunc(kept, func(lost *Reading) bool { return lost.Failed() && !lost.AskedAt.Before(h.Retry.Since) })
+		if record.Retry.pending() && !r.Failed() && record.TroubleAfter(p, s, *r).IsZero() {
+			kept = slices.DeleteFunc(kept, func(lost *Reading) bool { return lost.Failed() && !lost.AskedAt.Before(record.Retry.Since) })
 		}
-		h = h.After(p, s, *r, NodeFacts{}, LeaseFacts{})
+		record = record.After(p, s, *r, NodeFacts{}, LeaseFacts{})
 		kept = append(kept, r)
 	}
 	return kept

@@ -37,9 +37,9 @@ func (c *Case) onlyReadOff(sources []Source) bool {
 	if (c.State != NoCase && c.State != Suspected && c.State != Tainting) || c.PowerOff.Attempts > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(c.Histories, func(w PathHistory) bool {
-		watchdog := slices.ContainsFunc(sources, func(s Source) bool { return s.Provider == w.Provider && s.Watchdog })
-		return !watchdog && (w.Streak.Count != len(w.Readings) || len(w.Readings) >= MaxReadings)
+	return !slices.ContainsFunc(c.Histories, func(history PathHistory) bool {
+		watchdog := slices.ContainsFunc(sources, func(s Source) bool { return s.Provider == history.Provider && s.Watchdog })
+		return !watchdog && (history.Streak.Count != len(history.Readings) || len(history.Readings) >= MaxReadings)
 	})
 }
 

@@ -6,7 +6,7 @@ package fencing
 func WhyLongWindow(p Policy, c Case, o Observation, provider string) string {
 	for _, s := range o.Sources {
 		ph := c.History(s.Provider)
-		if s.Provider != provider || ph == nil || ph.Streak.Count == 0 || ph.window(p, c.PowerOff, o, s) <= p.Hold {
+		if s.Provider != provider || ph == nil || ph.Streak.Count == 0 || ph.window(p, c.PowerOff, o, s) <= p.window() {
 			continue
 		}
 		switch {

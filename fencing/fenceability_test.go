@@ -34,7 +34,7 @@ func TestJudgeFenceability(t *testing.T) {
 		{"no identity", func(s *setting) { s.r.Identity = fencing.Identity{} }, fencing.ReasonIdentityUnproved},
 		{"no identity, allowed", func(s *setting) { s.r.Identity, s.p.AllowUnproved = fencing.Identity{}, true }, ""},
 		{"shared UUID", func(s *setting) { s.x.SharedUUID = true }, fencing.ReasonIdentityUnproved},
-		{"a chassis conflict", func(s *setting) { s.r.Hints.Conflict = "the chassis is Off" }, fencing.ReasonWitnessConflict},
+		{"a chassis conflict", func(s *setting) { s.r.Hints.Conflict = "the chassis is Off" }, fencing.ReasonWitnessesDisagree},
 		{"off", func(s *setting) { s.r.Power = fencing.Off }, fencing.ReasonOffWhileReady},
 		{"suspended", func(s *setting) { s.r.Power = fencing.Suspended }, fencing.ReasonOffWhileReady},
 		{"off and another machine", func(s *setting) { s.r.Power, s.r.Identity.UUID = fencing.Off, otherUUID }, fencing.ReasonWrongMachine},

@@ -10,7 +10,7 @@ import (
 // NeedsLongWindow reports whether a power loss would take Policy.HoldDomain to prove only because a restart of the source's BMC
 // would not show (S1). r is a recent reading, or the zero Reading.
 func (s Source) NeedsLongWindow(p Policy, r Reading) bool {
-	return s.BMC && !s.WatchSeesRestart(p) && r.Hints.Uptime < bmcWarmUp && p.HoldDomain > p.Hold
+	return s.BMC && !s.WatchSeesRestart(p) && r.Hints.Uptime < bmcWarmUp && p.longWindow() > p.window()
 }
 
 // ExpectedWindow returns the proof window of a power loss while every source responds, or 0 if no source reads the power state.
@@ -24,9 +24,9 @@ func ExpectedWindow(p Policy, sources []Source) time.Duration {
 		switch {
 		case !s.readsPower():
 		case s.NeedsLongWindow(p, newest):
-			windows = append(windows, p.HoldDomain)
+			windows = append(windows, p.longWindow())
 		default:
-			windows = append(windows, p.Hold)
+			windows = append(windows, p.window())
 		}
 	}
 	switch {

@@ -220,3 +220,9 @@ type DomainBudget struct {
 	MaxUnhealthy        int  `json:"MaxUnhealthy"`
 	MaxUnhealthyPercent bool `json:"MaxUnhealthyPercent"`
 }
+
+// These return the proof windows (S1). Their fields are named after configuration keys, but elsewhere a hold is a blocked case.
+
+func (p Policy) window() time.Duration              { return p.Hold }
+func (p Policy) longWindow() time.Duration          { return p.HoldDomain }
+func (p Policy) windowAfterPowerOff() time.Duration { return p.HoldAfterPowerOff }

@@ -39,7 +39,7 @@ func (o observed) reportsPower(source fencing.Source) bool {
 
 // vetoed reports whether the reading has a conflict, other than from a chassis that is known to always report On.
 func (o observed) vetoed(source fencing.Source) bool {
-	return o.Hints.Conflict != "" && !(o.Hints.ChassisOn && source.ChassisOn)
+	return o.Hints.Conflict != "" && !(o.Hints.ChassisOn && source.ChassisAlwaysOn)
 }
 
 // hasSensedPower reports whether a BMC has certainly sensed its machine's power state since the BMC started. Either it has
@@ -196,7 +196,7 @@ func (h *history) contradicted(p fencing.Policy, o fencing.Observation, by fenci
 		if len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !hasSensedPower(all) {
 			return true // the BMC may have restarted, and both providers may use it
 		}
-		chassisLost := other.ChassisOn && len(all) > 0 && all[len(all)-1].Failed()
+		chassisLost := other.ChassisAlwaysOn && len(all) > 0 && all[len(all)-1].Failed()
 		if chassisLost && !by.Supply && !hasSensedPower(h.readings[by.Provider]) {
 			return true // a failure does not rule that out
 		}

@@ -63,7 +63,7 @@ func newStream(t *rapid.T) *stream {
 		s.power = fencing.On
 	}
 	if s.chassis = rapid.IntRange(0, 3).Draw(t, "chassis") == 0; s.chassis {
-		s.o.Sources[0].ChassisOn = true
+		s.o.Sources[0].ChassisAlwaysOn = true
 	}
 	if rapid.IntRange(0, 2).Draw(t, "many") == 0 {
 		s.drawNeighbours()

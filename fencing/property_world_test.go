@@ -78,7 +78,7 @@ func (s *stream) changeWorld() {
 		x.UUID = pick(s, "UUID", ourUUID, ourUUID, otherUUID, "")
 	}
 	if s.seldom("chassis") {
-		o.Sources[0].ChassisOn = pick(s, "known", false, true)
+		o.Sources[0].ChassisAlwaysOn = pick(s, "known", false, true)
 	}
 	if s.seldom("unaddressed") {
 		o.Unaddressed = pick(s, "address", "", "", "no group")

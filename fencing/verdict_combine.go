@@ -56,7 +56,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 			continue
 		default:
 			v.verdict = v.judge(p, c, o)
-			v.hostAnswers = v.verdict.Reason == ReasonWitnessConflict && v.history.hostRefutes(&o, s) && o.hostAnswers()
+			v.hostAnswers = v.verdict.Reason == ReasonWitnessesDisagree && v.history.hostRefutes(&o, s) && o.hostAnswers()
 		}
 		v.verdict.Provider = s.Provider
 		vs = append(vs, v)
@@ -141,7 +141,7 @@ func disagreement(vs []sourceVerdict) (Verdict, bool) {
 				return Verdict{Kind: Contradicted, Reason: ReasonProvidersDisagree, Provider: on.source.Provider,
 					Message: fmt.Sprintf("%s reports the machine as Off, but %s reports %s", off.source.Provider, on.source.Provider, e.Power)}, true
 			case on.source.reportsPower(e) && e.Power != Off && e.Power != Unknown && e.Match == IdentityUnproved:
-				return Verdict{Kind: Unverifiable, Reason: ReasonWitnessConflict, Provider: on.source.Provider,
+				return Verdict{Kind: Unverifiable, Reason: ReasonWitnessesDisagree, Provider: on.source.Provider,
 					Message: fmt.Sprintf("%s reports the machine as Off, but %s reports %s for what may be the same machine: %s", off.source.Provider, on.source.Provider, e.Power, e.MatchReason)}, true
 			}
 		}
@@ -178,10 +178,10 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	if e, ok := c.History(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
 		return true // A mismatch blocks the case (S3), and only a new reading can clear it.
 	}
-	if _, queried := c.History(s.Provider).Newest(); queried && s.ChassisOn {
+	if _, queried := c.History(s.Provider).Newest(); queried && s.ChassisAlwaysOn {
 		return true // Only further readings can establish the BMC's uptime (S2).
 	}
-	if w := c.History(s.Provider); w != nil && (w.Retry.pending() || c.inConflict(s)) {
+	if history := c.History(s.Provider); history != nil && (history.Retry.pending() || c.inConflict(s)) {
 		return true
 	}
 	if c.nextToPowerOff(p, o, index) {

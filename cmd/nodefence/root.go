@@ -50,7 +50,7 @@ If the evidence is inconclusive, it takes no action and reports why.`,
 	group("intervene", "Intervene", request.Commands()...)
 	group("install", "Install and configure", onboard.NewInitCommand(), manifests.NewCommand(), onboard.NewPinCommand(), check.NewProvidersCommand(), watchdog.NewCommand(), daemon.NewCommand())
 	group("test", "Test and troubleshoot", check.NewCommand(), check.NewRehearseCommand(), drill.NewCommand(), view.NewImpactCommand(), check.NewNotifyCommand(), check.NewCaptureCommand())
-	group("other", "Other commands", simulate.NewReplayCommand(), simulate.NewSimulateCommand(), newVersionCommand())
+	group("other", "Other commands", simulate.NewReplayCommand(), simulate.NewCommand(), newVersionCommand())
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	eachCommand(root, cli.AcceptDays)

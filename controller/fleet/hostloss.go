@@ -10,15 +10,15 @@ import (
 )
 
 // Replaces reports whether other can do the work of w through the same driver at another endpoint, as a cluster's hosts can.
-func (a Assignment) Replaces(other, w ManagementPath) bool {
-	driver, _, _ := strings.Cut(w.Path, " ")
-	peer := strings.HasPrefix(other.Path, driver+" ") && config.CanonicalAddress(w.Endpoint) != config.CanonicalAddress(other.Endpoint)
-	return peer && (!other.ReadOnly || !w.NeedsPowerOff(a.Policy))
+func (a Assignment) Replaces(other, path ManagementPath) bool {
+	driver, _, _ := strings.Cut(path.Path, " ")
+	peer := strings.HasPrefix(other.Path, driver+" ") && config.CanonicalAddress(path.Endpoint) != config.CanonicalAddress(other.Endpoint)
+	return peer && (!other.ReadOnly || !path.NeedsPowerOff(a.Policy))
 }
 
 // JudgeHostLoss warns if the path leads to one host of a cluster, and the node could not be fenced without that host.
-func (a Assignment) JudgeHostLoss(w ManagementPath, access fencing.Access) fencing.Fenceability {
-	replaces := func(other ManagementPath) bool { return a.Replaces(other, w) }
+func (a Assignment) JudgeHostLoss(path ManagementPath, access fencing.Access) fencing.Fenceability {
+	replaces := func(other ManagementPath) bool { return a.Replaces(other, path) }
 	var remedy string
 	switch {
 	case access.Hosts < 2:
@@ -30,7 +30,7 @@ func (a Assignment) JudgeHostLoss(w ManagementPath, access fencing.Access) fenci
 	default:
 		return fencing.Fenceability{}
 	}
-	message := fmt.Sprintf("if the host at %s fails, nodefence cannot fence machines on the other hosts either; %s", w.Endpoint, remedy)
+	message := fmt.Sprintf("if the host at %s fails, nodefence cannot fence machines on the other hosts either; %s", path.Endpoint, remedy)
 	if access.OffWarning != "" {
 		message += "; " + access.OffWarning
 	}

@@ -13,5 +13,5 @@ func PowerWatchCovers(p fencing.Policy, s fencing.Source) bool {
 
 // PowerWatchReadsAny reports whether the power watch reads any of a node's paths. It never reads a watchdog agent.
 func PowerWatchReadsAny(a Assignment) bool {
-	return slices.ContainsFunc(a.Paths, func(w ManagementPath) bool { return PowerWatchCovers(a.Policy, w.Source) && !w.Watchdog })
+	return slices.ContainsFunc(a.Paths, func(path ManagementPath) bool { return PowerWatchCovers(a.Policy, path.Source) && !path.Watchdog })
 }

@@ -108,23 +108,23 @@ type outcome struct {
 }
 
 // query takes a reading with the priority of whoever needs it.
-func (pr *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, w fleet.ManagementPath) (fencing.Reading, outcome) {
+func (pr *Prober) query(ctx context.Context, t *attempt, node string, p fencing.Policy, path fleet.ManagementPath) (fencing.Reading, outcome) {
 	level := providers.WatchPriority
-	inspector := pr.inspector(pathOf{node, w.Provider})
+	inspector := pr.inspector(pathOf{node, path.Provider})
 	if inspector != nil {
 		level = providers.CheckPriority
 	}
 	current := func() providers.Priority { return t.level(level) }
 	ctx, skipped := providers.WithPriority(ctx, current, func(pause time.Duration) {
 		if current() == providers.CasePriority {
-			pr.capacity.yield(w.Provider, pause)
+			pr.capacity.yield(path.Provider, pause)
 		}
 	})
-	if current() == providers.WatchPriority && pr.capacity.yielding(w.Provider) {
+	if current() == providers.WatchPriority && pr.capacity.yielding(path.Provider) {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
 	begin := pr.Clock.Now()
-	r, deliver := pr.readOrInspect(ctx, node, p, w, inspector)
+	r, deliver := pr.readOrInspect(ctx, node, p, path, inspector)
 	if r.Failure.Throttled && skipped() {
 		return fencing.Reading{}, outcome{skipFor: untilTick(skipTick)}
 	}
@@ -144,14 +144,14 @@ func untilTick(d time.Duration) time.Duration {
 }
 
 // postpone ends a skipped reading, and queues the node when it may be read again.
-func (pr *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath, wait time.Duration) {
-	path := pathOf{node, w.Provider}
+func (pr *Prober) postpone(node string, p fencing.Policy, managementPath fleet.ManagementPath, wait time.Duration) {
+	path := pathOf{node, managementPath.Provider}
 	pr.capacity.postponed.Store(path, true)
-	pr.Memory.Mailbox.EndReadings(node, w.Provider, nil)
+	pr.Memory.Mailbox.EndReadings(node, managementPath.Provider, nil)
 	if pr.hasCase(node) {
 		pr.Wake(node)
 	}
-	pr.warnIfBehind(node, p, w)
+	pr.warnIfBehind(node, p, managementPath)
 	pr.Background(func(ctx context.Context) {
 		clock.Sleep(ctx, wait)
 		pr.capacity.postponed.Delete(path)
@@ -160,14 +160,14 @@ func (pr *Prober) postpone(node string, p fencing.Policy, w fleet.ManagementPath
 }
 
 // warnIfBehind logs, once an hour, that the power watch has missed a whole interval.
-func (pr *Prober) warnIfBehind(node string, p fencing.Policy, w fleet.ManagementPath) {
-	last := pr.Memory.Paths.Of(node, w.Source).AskedAt
+func (pr *Prober) warnIfBehind(node string, p fencing.Policy, path fleet.ManagementPath) {
+	last := pr.Memory.Paths.Of(node, path.Source).AskedAt
 	if last.IsZero() || pr.Clock.Now().Sub(last) <= 2*p.WatchEvery {
 		return
 	}
-	hourly, _ := pr.capacity.warnings.LoadOrStore(w.Provider, &rate.Sometimes{Interval: time.Hour})
+	hourly, _ := pr.capacity.warnings.LoadOrStore(path.Provider, &rate.Sometimes{Interval: time.Hour})
 	hourly.(*rate.Sometimes).Do(func() {
 		pr.Log.Warn("a rate limit slows the power watch, so a proof may start only when the node's Lease is late; raise proof.watch or the limit",
-			zap.String("provider", w.Provider))
+			zap.String("provider", path.Provider))
 	})
 }

@@ -13,10 +13,10 @@ import (
 
 // readWithCredentials calls read with the path's cached credentials. If those are invalid or rejected, and the Secret has changed
 // since, it uses the new ones, so that the cache never makes a reading fail.
-func readWithCredentials(ctx context.Context, w fleet.ManagementPath, read func(context.Context, providers.Machine) fencing.Reading) fencing.Reading {
-	m, err := w.Resolve(ctx)
+func readWithCredentials(ctx context.Context, path fleet.ManagementPath, read func(context.Context, providers.Machine) fencing.Reading) fencing.Reading {
+	m, err := path.Resolve(ctx)
 	if err != nil && ctx.Err() == nil {
-		m, err = w.Resolve(fresh.WithCurrentSecrets(ctx))
+		m, err = path.Resolve(fresh.WithCurrentSecrets(ctx))
 	}
 	if err != nil {
 		return fencing.Reading{Failure: fencing.Failure{Kind: fencing.Misconfigured, Message: providers.Sanitize(err.Error())}}
@@ -26,11 +26,11 @@ func readWithCredentials(ctx context.Context, w fleet.ManagementPath, read func(
 	if r.Failure.Kind != fencing.Unauthorized {
 		return r
 	}
-	if current, err := w.Resolve(fresh.WithCurrentSecrets(ctx)); err == nil && current.Credentials != m.Credentials {
+	if current, err := path.Resolve(fresh.WithCurrentSecrets(ctx)); err == nil && current.Credentials != m.Credentials {
 		r = read(ctx, current)
 	}
-	if r.Failure.Kind == fencing.Unauthorized && w.CredentialsFrom != (config.CredentialSource{}) {
-		r.Failure.Message = "cannot log in with " + w.CredentialsFrom.String() + ": " + r.Failure.Message
+	if r.Failure.Kind == fencing.Unauthorized && path.CredentialsFrom != (config.CredentialSource{}) {
+		r.Failure.Message = "cannot log in with " + path.CredentialsFrom.String() + ": " + r.Failure.Message
 	}
 	return r
 }

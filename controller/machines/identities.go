@@ -26,14 +26,14 @@ func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 }
 
 // Of returns the identity recorded for a path, by the controller's rules.
-func (l Learned) Of(n *corev1.Node, w fleet.ManagementPath) fencing.Identity {
-	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source))
+func (l Learned) Of(n *corev1.Node, path fleet.ManagementPath) fencing.Identity {
+	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, path.Source))
 }
 
 // With returns the path with everything recorded about its machine.
-func (l Learned) With(n *corev1.Node, w fleet.ManagementPath) fleet.ManagementPath {
-	w.Expected.Learned = l.Of(n, w)
-	w.Strangers, w.RanOn = l.known.AtAddress(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source), w.Address)
-	l.known.PathState(n.Name, string(n.UID), w.Source).Describe(&w.Source)
-	return w
+func (l Learned) With(n *corev1.Node, path fleet.ManagementPath) fleet.ManagementPath {
+	path.Expected.Learned = l.Of(n, path)
+	path.Strangers, path.RanOn = l.known.AtAddress(n.Name, string(n.UID), l.known.StoredAs(n.Name, path.Source), path.Address)
+	l.known.PathState(n.Name, string(n.UID), path.Source).Describe(&path.Source)
+	return path
 }

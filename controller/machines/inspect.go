@@ -27,8 +27,8 @@ type inspection struct {
 
 // Inspect returns the next reading by the power watch or an idle case, with the account's access. ok is false if a case needs the
 // machine, the path changes or ctx ends first.
-func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
-	key, result := pathOf{n.Name, w.Provider}, make(chan inspection, 1)
+func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, path fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
+	key, result := pathOf{n.Name, path.Provider}, make(chan inspection, 1)
 	pr.inspections.Store(key, result)
 	defer pr.inspections.CompareAndDelete(key, result)
 	for {
@@ -36,27 +36,27 @@ func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, w fleet.Managemen
 		case <-ctx.Done():
 			return fencing.Reading{}, fencing.Access{}, false
 		case found := <-result:
-			_, ok = pr.unchanged(n, w)
+			_, ok = pr.unchanged(n, path)
 			return found.reading, found.access, ok
 		case <-time.After(maxWatchWait):
 		}
-		assignment, ok := pr.unchanged(n, w)
+		assignment, ok := pr.unchanged(n, path)
 		if !ok {
 			return fencing.Reading{}, fencing.Access{}, false
 		}
-		pr.startReading(n.Name, assignment, w.Provider)
+		pr.startReading(n.Name, assignment, path.Provider)
 	}
 }
 
 // unchanged returns the node's assignment if it has no busy case, and w still leads to its machine (S3).
-func (pr *Prober) unchanged(before *corev1.Node, w fleet.ManagementPath) (fleet.Assignment, bool) {
+func (pr *Prober) unchanged(before *corev1.Node, path fleet.ManagementPath) (fleet.Assignment, bool) {
 	n, there := pr.Kube.Node(before.Name)
 	if pr.Memory.Cases.Busy(before.Name) || !there || n.UID != before.UID {
 		return fleet.Assignment{}, false
 	}
 	assignment := pr.Assign(n, fencing.Case{})
-	current, _ := assignment.Path(w.Provider)
-	return assignment, current.Usable() && current.Path == w.Path
+	current, _ := assignment.Path(path.Provider)
+	return assignment, current.Usable() && current.Path == path.Path
 }
 
 // inspector returns the channel on which Inspect is waiting for the path's next reading, or nil. Inspect never extends a busy case's
@@ -69,18 +69,18 @@ func (pr *Prober) inspector(path pathOf) chan inspection {
 }
 
 // readOrInspect takes a reading. If there is an inspector, it extends the reading and returns outcome.deliver.
-func (pr *Prober) readOrInspect(ctx context.Context, node string, p fencing.Policy, w fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
-	ctx = providers.OnBatch(ctx, func() { pr.batching.Store(w.Provider, true) })
+func (pr *Prober) readOrInspect(ctx context.Context, node string, p fencing.Policy, path fleet.ManagementPath, inspector chan inspection) (_ fencing.Reading, deliver func()) {
+	ctx = providers.OnBatch(ctx, func() { pr.batching.Store(path.Provider, true) })
 	if inspector == nil {
-		return pr.askAndTest(ctx, node, w), nil
+		return pr.askAndTest(ctx, node, path), nil
 	}
 	var found inspection
-	found.reading = pr.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-		r, found.access = providers.Inspect(ctx, w.Driver, m, w.NeedsPowerOff(p))
+	found.reading = pr.TakeReading(ctx, path, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+		r, found.access = providers.Inspect(ctx, path.Driver, m, path.NeedsPowerOff(p))
 		return r
 	})
 	return found.reading, func() {
-		if pr.inspections.CompareAndDelete(pathOf{node, w.Provider}, inspector) {
+		if pr.inspections.CompareAndDelete(pathOf{node, path.Provider}, inspector) {
 			inspector <- found
 		}
 	}

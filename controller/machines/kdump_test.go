@@ -14,7 +14,7 @@ import (
 
 func newDumps(t testing.TB, now func() time.Time) *Dumps {
 	t.Helper()
-	m, err := metrics.NewMetrics(prometheus.NewRegistry())
+	m, err := metrics.New(prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}

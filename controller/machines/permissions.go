@@ -92,14 +92,14 @@ func (pr *Prober) deniedInSurvey(node string, s *fencing.Source) time.Time {
 }
 
 // askAndTest takes a reading, which also tests the permission to power off if that is due.
-func (pr *Prober) askAndTest(ctx context.Context, node string, w fleet.ManagementPath) fencing.Reading {
-	p := pr.permissions.begin(node, w.Provider)
+func (pr *Prober) askAndTest(ctx context.Context, node string, path fleet.ManagementPath) fencing.Reading {
+	p := pr.permissions.begin(node, path.Provider)
 	if p == nil {
-		return pr.TakeReading(ctx, w, w.Driver.Read)
+		return pr.TakeReading(ctx, path, path.Driver.Read)
 	}
 	var access fencing.Access
-	r := pr.TakeReading(ctx, w, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
-		r, access = providers.Inspect(ctx, w.Driver, m, true)
+	r := pr.TakeReading(ctx, path, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+		r, access = providers.Inspect(ctx, path.Driver, m, true)
 		return r
 	})
 	pr.permissions.mu.Lock()

@@ -54,7 +54,7 @@ type Store struct {
 
 	mu             sync.Mutex
 	suspendedUntil time.Time
-	// syncing has an entry for each node for which followDistrust is running. It is true if a record has changed since its
+	// syncing has an entry for each node for which followDoubts is running. It is true if a record has changed since its
 	// last pass.
 	syncing map[string]bool
 }
@@ -130,10 +130,10 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 	return &metav1.ObjectMeta{Name: s.Name, UID: s.UID, ResourceVersion: s.version}
 }
 
-// distrustOutlivesNode reports whether the stored FencingMachine distrusts a path, and its Node has since been recreated.
-func (st *Store) distrustOutlivesNode(node string) bool {
+// doubtOutlivesNode reports whether the stored FencingMachine has a doubt about a path, and its Node has since been recreated.
+func (st *Store) doubtOutlivesNode(node string) bool {
 	_, stored := st.prober.Memory.Machines.Get(node)
-	if stored == nil || !slices.ContainsFunc(stored.Status.Providers, distrusts) {
+	if stored == nil || !slices.ContainsFunc(stored.Status.Providers, hasPassingDoubt) {
 		return false
 	}
 	n, there := st.prober.Kube.Node(node)
@@ -145,10 +145,10 @@ func (st *Store) distrustOutlivesNode(node string) bool {
 func (st *Store) deleted(fm *machineStub) {
 	st.gone.Delete(fm.UID)
 	st.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
-	if st.distrustOutlivesNode(fm.Name) {
+	if st.doubtOutlivesNode(fm.Name) {
 		// The object was collected with an earlier Node. Load the paths' records from it, and store them in a new one.
 		st.prober.Memory.Paths.Change(fm.Name, func(map[string]memory.PathState) {})
-		defer st.syncDistrust(fm.Name)
+		defer st.syncDoubts(fm.Name)
 	}
 	if st.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		st.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
@@ -162,10 +162,10 @@ func (st *Store) deleted(fm *machineStub) {
 func (st *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
 	defer st.lock(n.Name)()
 	before, _ := st.prober.Memory.Machines.Get(n.Name)
-	if slices.ContainsFunc(before.Providers, distrusts) || slices.ContainsFunc(status.Providers, distrusts) {
+	if slices.ContainsFunc(before.Providers, hasPassingDoubt) || slices.ContainsFunc(status.Providers, hasPassingDoubt) {
 		// The paths' records may have changed since status was computed.
-		status, _ = st.withDistrust(n, withTroubleOf(before, status), true)
-		defer st.syncDistrust(n.Name)
+		status, _ = st.withDoubts(n, withTroubleOf(before, status), true)
+		defer st.syncDoubts(n.Name)
 	}
 	st.put(ctx, n, status)
 }
@@ -188,7 +188,7 @@ func (st *Store) put(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	st.prober.Memory.Machines.Put(n.Name, status, stored)
 	// The object of an earlier Node is about to be garbage collected, so it is overwritten only with what cannot wait.
 	ofEarlierNode := stored != nil && ownedByAnother(stored, n) && stored.Status.NodeUID != status.NodeUID
-	if ofEarlierNode && !slices.ContainsFunc(status.Providers, distrusts) || st.suspended() {
+	if ofEarlierNode && !slices.ContainsFunc(status.Providers, hasPassingDoubt) || st.suspended() {
 		return
 	}
 	if stored != nil && sameMachine(stored.Status, status) {

@@ -14,12 +14,12 @@ import (
 
 // UntrustedCertificate fetches the certificate that made a reading fail, for an operator who cannot reach the machine.
 // It sends nothing after the handshake, and no decision depends on the result.
-func UntrustedCertificate(ctx context.Context, p fencing.Policy, w fleet.ManagementPath, r fencing.Reading) *v1alpha1.MachineCertificate {
-	driver, ok := w.Driver.(providers.TLSDriver)
+func UntrustedCertificate(ctx context.Context, p fencing.Policy, path fleet.ManagementPath, r fencing.Reading) *v1alpha1.MachineCertificate {
+	driver, ok := path.Driver.(providers.TLSDriver)
 	if !ok || r.Failure.Kind != fencing.Untrusted {
 		return nil
 	}
-	endpoint, err := driver.TLSEndpoint(w.Endpoint)
+	endpoint, err := driver.TLSEndpoint(path.Endpoint)
 	if err != nil {
 		return nil
 	}

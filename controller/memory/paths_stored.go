@@ -16,19 +16,19 @@ import (
 func (s PathState) Store(p *v1alpha1.MachineProvider) {
 	p.SetDoubts(s.Doubts)
 	p.Restarts, p.ChassisOnSince = nil, nil
-	if !s.ChassisOn.IsZero() {
-		p.ChassisOnSince = &metav1.Time{Time: s.ChassisOn.UTC().Truncate(time.Second)}
+	if !s.ChassisAlwaysOn.IsZero() {
+		p.ChassisOnSince = &metav1.Time{Time: s.ChassisAlwaysOn.UTC().Truncate(time.Second)}
 	}
-	k := s.Restarts
+	restarts := s.Restarts
 	r := v1alpha1.MachineRestarts{Unsteady: s.Restarts.Unsteady}
-	if k.BootID != "" && (!k.Unsteady || k.Latest.Equal(k.Reset)) { // A time that keeps changing would cause constant writes.
-		r.BootID, r.LastReset, r.Told = k.BootID, &metav1.MicroTime{Time: k.Reset.UTC()}, k.ReportsRestarts
+	if restarts.BootID != "" && (!restarts.Unsteady || restarts.Latest.Equal(restarts.Reset)) { // A time that keeps changing would cause constant writes.
+		r.BootID, r.LastReset, r.Told = restarts.BootID, &metav1.MicroTime{Time: restarts.Reset.UTC()}, restarts.ReportsRestarts
 	}
-	if k.BootTime > 0 {
-		r.Longest = &metav1.Duration{Duration: k.BootTime.Round(time.Second)}
+	if restarts.BootTime > 0 {
+		r.Longest = &metav1.Duration{Duration: restarts.BootTime.Round(time.Second)}
 	}
-	if k.ReturnTime > k.BootTime {
-		r.SlowReturn = &metav1.Duration{Duration: k.ReturnTime.Round(time.Second)}
+	if restarts.ReturnTime > restarts.BootTime {
+		r.SlowReturn = &metav1.Duration{Duration: restarts.ReturnTime.Round(time.Second)}
 	}
 	if r != (v1alpha1.MachineRestarts{}) {
 		p.Restarts = &r
@@ -39,7 +39,7 @@ func (s PathState) Store(p *v1alpha1.MachineProvider) {
 func loadPathState(p *v1alpha1.MachineProvider) PathState {
 	s := PathState{PathRecord: fencing.RecordOf(p.Doubts())}
 	if p.ChassisOnSince != nil {
-		s.ChassisOn = p.ChassisOnSince.UTC()
+		s.ChassisAlwaysOn = p.ChassisOnSince.UTC()
 	}
 	if r := p.Restarts; r != nil {
 		s.Restarts = fencing.RestartHistory{BootID: r.BootID, ReportsRestarts: r.Told, Unsteady: r.Unsteady}

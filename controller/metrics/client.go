@@ -9,9 +9,9 @@ import (
 	"k8s.io/client-go/tools/metrics"
 )
 
-// RegisterClientMetrics registers metrics for API server requests, under the names that Kubernetes'
+// RegisterClient registers metrics for API server requests, under the names that Kubernetes'
 // controllers use. client-go accepts one registration per process.
-func RegisterClientMetrics(r prometheus.Registerer) error {
+func RegisterClient(r prometheus.Registerer) error {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rest_client_requests_total", Help: "Requests to the API server, by status code, method and host."}, []string{"code", "method", "host"})
 	latency := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_request_duration_seconds", Help: "Duration of requests to the API server, by verb and host.",
 		Buckets: []float64{.005, .025, .1, .25, .5, 1, 2, 4, 8, 15, 30, 60}}, []string{"verb", "host"})

@@ -41,12 +41,12 @@ type Metrics struct {
 	// Fragile counts the workloads that one node's loss would stop. It has no value while that is
 	// unknown.
 	Fragile *prometheus.GaugeVec
-	Queue   *QueueMetrics
+	Queue   *Queue
 	Survey  *surveyMetrics
 }
 
-// NewMetrics creates and registers the metrics.
-func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
+// New creates and registers the metrics.
+func New(r prometheus.Registerer) (*Metrics, error) {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nodefence_" + name, Help: help}, labels)
 	}
@@ -83,7 +83,7 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		reloaded:           prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_configuration_last_reload_successful", Help: "0 if the last configuration change was rejected and the previous configuration is still in use; otherwise 1."}),
 		Fragile:            prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_fragile_workloads", Help: "Workloads that a single node's power loss would leave with no running pod until the node returns. Reported only by the leader, and only if impact.every is set."}, nil),
 		Stuck:              prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_stuck_workloads", Help: "Workloads of failed nodes that are still blocked 5 minutes after they were free to start, plus VolumeAttachments that have outlived their deleted Node for that long."}),
-		Queue:              NewQueueMetrics(),
+		Queue:              NewQueue(),
 		Survey:             newSurveyMetrics(),
 	}
 	collectors := []prometheus.Collector{m.cases, m.Milestones.taint, m.Milestones.evacuation, m.Milestones.recovery, m.Decisions, m.Actions, m.Alerts, m.Refused, m.readings, m.readSeconds,

@@ -5,16 +5,16 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// QueueMetrics implements workqueue.MetricsProvider with the names that Kubernetes' controllers
+// Queue implements workqueue.MetricsProvider with the names that Kubernetes' controllers
 // use, so that existing dashboards work.
-type QueueMetrics struct {
+type Queue struct {
 	depth, unfinished, longest *prometheus.GaugeVec
 	adds, retries              *prometheus.CounterVec
 	latency, work              *prometheus.HistogramVec
 }
 
-// NewQueueMetrics creates the metrics. NewMetrics registers them.
-func NewQueueMetrics() *QueueMetrics {
+// NewQueue creates the metrics. New registers them.
+func NewQueue() *Queue {
 	label := []string{"name"}
 	gauge := func(name, help string) *prometheus.GaugeVec {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "workqueue_" + name, Help: help}, label)
@@ -26,7 +26,7 @@ func NewQueueMetrics() *QueueMetrics {
 		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "workqueue_" + name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(1e-5, 10, 8)}, label)
 	}
-	return &QueueMetrics{
+	return &Queue{
 		depth:      gauge("depth", "Nodes waiting to be reconciled."),
 		unfinished: gauge("unfinished_work_seconds", "Total time spent so far in reconciles that are still running."),
 		longest:    gauge("longest_running_processor_seconds", "Time spent so far in the longest reconcile that is still running."),
@@ -37,34 +37,34 @@ func NewQueueMetrics() *QueueMetrics {
 	}
 }
 
-func (q *QueueMetrics) collectors() []prometheus.Collector {
+func (q *Queue) collectors() []prometheus.Collector {
 	return []prometheus.Collector{q.depth, q.unfinished, q.longest, q.adds, q.retries, q.latency, q.work}
 }
 
-func (q *QueueMetrics) NewDepthMetric(name string) workqueue.GaugeMetric {
+func (q *Queue) NewDepthMetric(name string) workqueue.GaugeMetric {
 	return q.depth.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewAddsMetric(name string) workqueue.CounterMetric {
+func (q *Queue) NewAddsMetric(name string) workqueue.CounterMetric {
 	return q.adds.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewLatencyMetric(name string) workqueue.HistogramMetric {
+func (q *Queue) NewLatencyMetric(name string) workqueue.HistogramMetric {
 	return q.latency.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewWorkDurationMetric(name string) workqueue.HistogramMetric {
+func (q *Queue) NewWorkDurationMetric(name string) workqueue.HistogramMetric {
 	return q.work.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewUnfinishedWorkSecondsMetric(name string) workqueue.SettableGaugeMetric {
+func (q *Queue) NewUnfinishedWorkSecondsMetric(name string) workqueue.SettableGaugeMetric {
 	return q.unfinished.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewLongestRunningProcessorSecondsMetric(name string) workqueue.SettableGaugeMetric {
+func (q *Queue) NewLongestRunningProcessorSecondsMetric(name string) workqueue.SettableGaugeMetric {
 	return q.longest.WithLabelValues(name)
 }
 
-func (q *QueueMetrics) NewRetriesMetric(name string) workqueue.CounterMetric {
+func (q *Queue) NewRetriesMetric(name string) workqueue.CounterMetric {
 	return q.retries.WithLabelValues(name)
 }

@@ -121,7 +121,7 @@ var misbehaviour = map[string]func(w http.ResponseWriter, r *http.Request, kind,
 // clientMetrics returns a registry with client-go's metrics, which can be registered only once per process.
 var clientMetrics = sync.OnceValues(func() (*prometheus.Registry, error) {
 	reg := prometheus.NewRegistry()
-	return reg, metrics.RegisterClientMetrics(reg)
+	return reg, metrics.RegisterClient(reg)
 })
 
 // TestReviewFailsClosed checks that access is denied if a review fails or is inconclusive, and that the token appears

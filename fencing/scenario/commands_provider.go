@@ -55,7 +55,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	a.boolean("last-reset", &b.lastReset)
 	a.duration("clock", &b.clock)
 	if !reported && b.lastReset { // The periodic check has read it while the node was healthy.
-		b.starts = b.starts.Learn(w.node.BootID, fencing.Reading{Hints: fencing.Hints{LastReset: w.machine.heartbeatReset.Add(b.clock)}})
+		b.restarts = b.restarts.Learn(w.node.BootID, fencing.Reading{Hints: fencing.Hints{LastReset: w.machine.heartbeatReset.Add(b.clock)}})
 	}
 	a.duration("reset-takes", &b.resetTakes)
 	a.boolean("awake", &b.reportsUptime)
@@ -77,7 +77,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	}
 	b.chassis = chassis(says)
 	b.record.HasChassis = b.record.HasChassis || b.chassis.reportsOn(w.machine.power) // The periodic check has read it.
-	a.boolean("chassis-known", &b.chassisOn)
+	a.boolean("chassis-known", &b.chassisAlwaysOn)
 	a.string("address", &b.address)
 	a.string("host", &b.host)
 	a.text("restore", &b.restore)

@@ -142,7 +142,7 @@ func (w *World) recordReading(b *bmc, r fencing.Reading) {
 	s := b.source(w)
 	at := b.record.TroubleAfter(w.policy, s, r)
 	b.record = b.record.After(w.policy, s, r, w.node, w.seenLease())
-	b.starts = b.starts.After(w.policy, r, w.node, w.seenLease())
+	b.restarts = b.restarts.After(w.policy, r, w.node, w.seenLease())
 	for _, other := range w.providers {
 		if !at.IsZero() && s.SameBMC(other.source(w)) {
 			other.record.TroubleAt = at

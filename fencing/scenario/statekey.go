@@ -131,7 +131,7 @@ func (k *keyMaker) ofMachine(w *World) {
 		if len(b.forcedStates) > 0 {
 			k.numbers(int(b.forcedStates[0]))
 		}
-		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.ReportsRestarts, b.starts.Unsteady, b.starts.ChangedAt.IsZero(), b.starts.BootID == w.node.BootID)
+		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisAlwaysOn, b.off, b.ignores, b.ignoresOn, b.restarts.ReportsRestarts, b.restarts.Unsteady, b.restarts.ChangedAt.IsZero(), b.restarts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
 		k.booleans(b.record.Contradicted(), b.record.HasChassis, b.record.OffSince.IsZero(), b.record.TroubleAt.IsZero(), b.record.Retry.Since.IsZero())
 		k.times(b.wakesUntil, b.upSince)
@@ -204,7 +204,7 @@ func (k *keyMaker) ofExposure(x *fencing.Exposure, w *World) {
 func (k *keyMaker) ofHistory(v *fencing.PathHistory, w *World) {
 	k.numbers(min(v.Streak.Count, w.policy.Readings), min(v.Refusals, 6))
 	k.times(v.Streak.First, v.Streak.CountedFrom, v.ContradictedSince, v.ConflictSince, v.FirstOffAt, v.TroubleAt, v.Retry.Since, v.Retry.Until)
-	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisOn,
+	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisAlwaysOn,
 		v.Streak.LeaseRenewedAt.Equal(w.lease.RenewedAt), v.Streak.LastReset.Equal(w.machine.reset))
 	k.booleans(v.WatchedRenewal.Equal(w.lease.RenewedAt), v.ChassisPowered)
 	e, ok := v.Newest()

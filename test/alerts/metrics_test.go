@@ -66,13 +66,13 @@ func allMetrics(t *testing.T) []metric {
 	if err := metrics.RegisterBuild(&c, metrics.Build{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := metrics.NewMetrics(&c); err != nil {
+	if _, err := metrics.New(&c); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := notify.NewMetrics(&c); err != nil {
 		t.Fatal(err)
 	}
-	if err := metrics.RegisterClientMetrics(&c); err != nil {
+	if err := metrics.RegisterClient(&c); err != nil {
 		t.Fatal(err)
 	}
 	return c.metrics

@@ -45,7 +45,7 @@ const (
 	powerOffFile      = "fencing/decide_poweroff.go"
 	checkOnFile       = "fencing/check_poweron.go"
 	electionFile      = "controller/leader/election/election.go"
-	precheckFile      = "controller/precheck.go"
+	finalCheckFile    = "controller/finalcheck.go"
 	taintFile         = "controller/kube/taint.go"
 	recordFile        = "controller/store.go"
 	// Operators' requests.

@@ -139,7 +139,7 @@ func (w *world) start() *process {
 		p.endAt, p.ending = w.ends(w.started)
 	}
 	client := client{p}
-	metrics, err := metrics.NewMetrics(p.registry)
+	metrics, err := metrics.New(p.registry)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -189,7 +189,7 @@ func TestTheNextLeaderKnowsTheChassis(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withKnownMachines(t, "Confirm", func(w *world, p *process) {
 				m := w.machine("node-1")
-				m.set(func(m *machine) { m.chassisOn = true })
+				m.set(func(m *machine) { m.chassisAlwaysOn = true })
 				w.crash("node-1")
 				w.await(3*time.Minute, "held", func() bool {
 					c := w.newestCase("node-1")
@@ -256,14 +256,14 @@ func TestChassisContradictsAnotherProvider(t *testing.T) {
 		redfish := w.machine("node-1")
 		w.start()
 		w.run(30 * time.Second)
-		redfish.set(func(m *machine) { m.reportedPower, m.chassisOn = fencing.Off, true })
+		redfish.set(func(m *machine) { m.reportedPower, m.chassisAlwaysOn = fencing.Off, true })
 		ipmi.set(func(m *machine) { m.reportedPower = fencing.Off })
 		w.hang("node-1")
 		w.run(10 * time.Minute)
-		if got := w.heldFor("node-1"); w.tainted("node-1") || got != string(fencing.ReasonWitnessConflict) {
+		if got := w.heldFor("node-1"); w.tainted("node-1") || got != string(fencing.ReasonWitnessesDisagree) {
 			t.Errorf("got tainted %t and the hold %q, want no taint and WitnessesDisagree", w.tainted("node-1"), got)
 		}
-		redfish.set(func(m *machine) { m.chassisOn = false })
+		redfish.set(func(m *machine) { m.chassisAlwaysOn = false })
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted once the chassis agrees", func() bool { return w.tainted("node-1") })
 	})
@@ -279,7 +279,7 @@ func TestUptimeRuleOutlastsThePathThatReadsTheChassis(t *testing.T) {
 			ipmi = w.addToSecondProvider(w.nodes[i])
 		}
 		redfish := w.machine("node-1")
-		redfish.set(func(m *machine) { m.chassisOn = true })
+		redfish.set(func(m *machine) { m.chassisAlwaysOn = true })
 		w.start()
 		w.await(20*time.Minute, "learned", func() bool { return w.fenceable("node-1") != "" })
 		w.crash("node-1")

@@ -40,15 +40,15 @@ type Asker struct {
 // the leader cannot reach. Any other result, such as a rejected password, would be the same on a standby.
 func (a *Asker) Ask(ctx context.Context, n *corev1.Node, assigned fleet.Assignment, own map[string]Result) map[string]Result {
 	q := question{ID: a.Prober.Clock.Now().UTC().Format(time.RFC3339Nano), Node: n.Name, Paths: map[string]askedPath{}}
-	paths := slices.DeleteFunc(readablePaths(assigned), func(w fleet.ManagementPath) bool {
-		result := own[w.Provider].Fenceability()
-		return !result.Fenceable() && !result.Obstructed && !own[w.Provider].unreachable()
+	paths := slices.DeleteFunc(readablePaths(assigned), func(path fleet.ManagementPath) bool {
+		result := own[path.Provider].Fenceability()
+		return !result.Fenceable() && !result.Obstructed && !own[path.Provider].unreachable()
 	})
 	if len(paths) == 0 {
 		return nil
 	}
-	for _, w := range paths {
-		q.Paths[w.Provider] = askedPath{Settings: settingsOf(assigned.Policy, w), Reached: !own[w.Provider].unreachable()}
+	for _, path := range paths {
+		q.Paths[path.Provider] = askedPath{Settings: settingsOf(assigned.Policy, path), Reached: !own[path.Provider].unreachable()}
 	}
 	answers, err := a.exchange(ctx, q, assigned.Policy.ReadTimeout+answerMargin)
 	if err != nil && ctx.Err() == nil {
@@ -56,8 +56,8 @@ func (a *Asker) Ask(ctx context.Context, n *corev1.Node, assigned fleet.Assignme
 	}
 	maps.DeleteFunc(answers, func(node string, _ answer) bool { return node == n.Name || !a.Prober.Kube.Exists(node) })
 	results := map[string]Result{}
-	for _, w := range paths {
-		results[w.Provider] = combine(w, own[w.Provider], answers)
+	for _, path := range paths {
+		results[path.Provider] = combine(path, own[path.Provider], answers)
 	}
 	return results
 }
@@ -99,9 +99,9 @@ func (a *Asker) load(ctx context.Context) (question, error) {
 // combine returns a path's result. If the leader reaches the machine, a standby's result counts only if that standby does not,
 // or cannot rule out a lost host. Otherwise the worst of the standbys' results counts, because any of them may become the leader,
 // and only then is Power set.
-func combine(w fleet.ManagementPath, own Result, answers map[string]answer) Result {
+func combine(path fleet.ManagementPath, own Result, answers map[string]answer) Result {
 	if !own.unreachable() {
-		r, from := worst(answers, w.Provider, Result.dependsOnReplica)
+		r, from := worst(answers, path.Provider, Result.dependsOnReplica)
 		switch {
 		case r.unreachable():
 			r.Message = fmt.Sprintf("the leader reaches this machine, but the standby on %s, which would have to fence it, does not: %s", from, r.Message)
@@ -113,10 +113,10 @@ func combine(w fleet.ManagementPath, own Result, answers map[string]answer) Resu
 		r.Power = Power{}
 		return r
 	}
-	r, from := worst(answers, w.Provider, func(Result) bool { return true })
-	r.Power = powerOf(answers, w.Provider)
+	r, from := worst(answers, path.Provider, func(Result) bool { return true })
+	r.Power = powerOf(answers, path.Provider)
 	switch {
-	case from == "" && w.Host != "":
+	case from == "" && path.Host != "":
 		own.Message += "; the leader runs on this node, and no standby has checked its machine; a host often cannot reach a BMC that shares its network port"
 		return own
 	case from == "":

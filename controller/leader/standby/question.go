@@ -124,12 +124,12 @@ func validCertificate(c *v1alpha1.MachineCertificate) bool {
 
 // settingsOf identifies the settings on which a path's result depends, because each replica loads a changed configuration in its
 // own time. It covers where the credentials are stored, but not their values, which could be guessed from a hash (S13).
-func settingsOf(p fencing.Policy, w fleet.ManagementPath) string {
+func settingsOf(p fencing.Policy, path fleet.ManagementPath) string {
 	var settings, credentials string
-	if w.Revision != nil {
-		settings, credentials = w.Revision()
+	if path.Revision != nil {
+		settings, credentials = path.Revision()
 	}
-	return fmt.Sprintf("%s %s %t %t %s %s", p.Mode, p.ReadTimeout, w.ReadOnly, w.AllowUnproved, settings, credentials)
+	return fmt.Sprintf("%s %s %t %t %s %s", p.Mode, p.ReadTimeout, path.ReadOnly, path.AllowUnproved, settings, credentials)
 }
 
 // questionOn returns the question on the Lease. An unreadable question is empty.

@@ -15,7 +15,7 @@ import (
 
 // readablePaths returns the management paths that a standby can read. It omits the watchdog, which is read through the API server.
 func readablePaths(a fleet.Assignment) []fleet.ManagementPath {
-	return slices.DeleteFunc(slices.Clone(a.Paths), func(w fleet.ManagementPath) bool { return !w.Usable() || w.Watchdog })
+	return slices.DeleteFunc(slices.Clone(a.Paths), func(path fleet.ManagementPath) bool { return !path.Usable() || path.Watchdog })
 }
 
 // records is what leaders have stored about one machine. It is separate from the replica's own memory, which must stay empty until
@@ -37,9 +37,9 @@ func loadRecords(ctx context.Context, p *machines.Prober, node string) (records,
 }
 
 // complete returns the path with the stored identifiers, which a driver may need to find the machine.
-func (r records) complete(n *corev1.Node, w fleet.ManagementPath) fleet.ManagementPath {
-	stored := r.Machines.StoredAs(n.Name, w.Source)
-	w.Expected.Learned = r.Machines.Learned(n.Name, string(n.UID), stored)
-	w.Strangers, w.RanOn = r.Machines.AtAddress(n.Name, string(n.UID), stored, w.Address)
-	return w
+func (r records) complete(n *corev1.Node, path fleet.ManagementPath) fleet.ManagementPath {
+	stored := r.Machines.StoredAs(n.Name, path.Source)
+	path.Expected.Learned = r.Machines.Learned(n.Name, string(n.UID), stored)
+	path.Strangers, path.RanOn = r.Machines.AtAddress(n.Name, string(n.UID), stored, path.Address)
+	return path
 }

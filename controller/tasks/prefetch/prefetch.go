@@ -115,10 +115,10 @@ func (p *Prefetcher) names(ctx context.Context) []string {
 		if !ok {
 			continue
 		}
-		for _, w := range p.Fleet.Assign(n).Paths {
-			if w.Usable() && !w.Watchdog && !keyed[w.Provider] {
-				_, keyed[w.Provider] = w.Driver.(providers.DocumentCredentials)
-				endpoints = append(endpoints, endpointsOf(ctx, w)...)
+		for _, path := range p.Fleet.Assign(n).Paths {
+			if path.Usable() && !path.Watchdog && !keyed[path.Provider] {
+				_, keyed[path.Provider] = path.Driver.(providers.DocumentCredentials)
+				endpoints = append(endpoints, endpointsOf(ctx, path)...)
 			}
 		}
 	}
@@ -130,15 +130,15 @@ func (p *Prefetcher) names(ctx context.Context) []string {
 	return slices.Compact(names)
 }
 
-func endpointsOf(ctx context.Context, w fleet.ManagementPath) []string {
-	d, ok := w.Driver.(located)
+func endpointsOf(ctx context.Context, path fleet.ManagementPath) []string {
+	d, ok := path.Driver.(located)
 	if !ok {
-		return []string{w.Endpoint}
+		return []string{path.Endpoint}
 	}
-	if _, keyed := w.Driver.(providers.DocumentCredentials); !keyed {
-		return d.Endpoints(ctx, providers.Machine{Address: w.Endpoint})
+	if _, keyed := path.Driver.(providers.DocumentCredentials); !keyed {
+		return d.Endpoints(ctx, providers.Machine{Address: path.Endpoint})
 	}
-	m, err := w.Machine(ctx)
+	m, err := path.Machine(ctx)
 	if err != nil {
 		return nil // The periodic check reports unreadable credentials.
 	}

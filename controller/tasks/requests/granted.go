@@ -14,7 +14,7 @@ import (
 // Withdrawn returns the IDs of the case's granted requests that have been deleted.
 func (c *Cache) Withdrawn(kase fencing.Case) (ids []string) {
 	for _, w := range kase.Authorizations() {
-		if r, there := kube.Lookup[*v1alpha1.FencingRequest](c.GetStore(), w.Name); !there || string(r.UID) != w.ID {
+		if r, found := kube.Lookup[*v1alpha1.FencingRequest](c.GetStore(), w.Name); !found || string(r.UID) != w.ID {
 			ids = append(ids, w.ID)
 		}
 	}
@@ -24,7 +24,7 @@ func (c *Cache) Withdrawn(kase fencing.Case) (ids []string) {
 // Granted reads the case's granted requests from the API server (S4). The case alone is no
 // evidence: nodefence's token can write its status, but a user can make a request only in their own
 // name.
-func (c *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
+func (c *Cache) Granted(ctx context.Context, kase fencing.Case) (requests []fencing.Request, err error) {
 	for _, w := range kase.Authorizations() {
 		r, err := kube.NewRequestClient(c.Kube.Dynamic).Get(ctx, w.Name)
 		if apierrors.IsNotFound(err) {
@@ -35,8 +35,8 @@ func (c *Cache) Granted(ctx context.Context, kase fencing.Case) (asked []fencing
 		}
 		if q, err := r.ToRequest(); err == nil && r.Spec.NodeName == kase.Node {
 			q.At = c.Clock.FromWallTime(q.At)
-			asked = append(asked, q)
+			requests = append(requests, q)
 		}
 	}
-	return asked, nil
+	return requests, nil
 }

@@ -48,7 +48,7 @@ func TestAnotherFailureDoesNotConfirmASignOfAStop(t *testing.T) {
 func TestStartingBMCGetsTimeBeforeItIsReported(t *testing.T) {
 	for reason, wait := range map[fencing.Reason]time.Duration{
 		fencing.ReasonProviderFailed: unavailableFor, fencing.ReasonStateUnknown: unavailableFor, fencing.ReasonMalformed: unavailableFor,
-		fencing.ReasonOffWhileReady: falseOffFor, fencing.ReasonWitnessConflict: falseOffFor,
+		fencing.ReasonOffWhileReady: falseOffFor, fencing.ReasonWitnessesDisagree: falseOffFor,
 	} {
 		var a alertState
 		for after := time.Duration(0); after <= wait; after += time.Minute {
@@ -63,7 +63,7 @@ func TestWhichProblemsOfOneMachinePageAtOnce(t *testing.T) {
 	for result, want := range map[fencing.Fenceability]bool{
 		{Reason: fencing.ReasonWrongMachine}:               true,
 		{Reason: fencing.ReasonOffWhileReady}:              true,
-		{Reason: fencing.ReasonWitnessConflict}:            true,
+		{Reason: fencing.ReasonWitnessesDisagree}:          true,
 		{Reason: fencing.ReasonTrustEnds, Warning: true}:   true,
 		{Reason: fencing.ReasonUnaddressed}:                false,
 		{Reason: fencing.ReasonUnreachable}:                false,

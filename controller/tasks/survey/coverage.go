@@ -38,7 +38,9 @@ type coverageAlert struct {
 // noteCoverage records the watchdog's part of a check, and reports whether missing coverage must still be confirmed. The caller
 // holds mu.
 func (s *Survey) noteCoverage(k *surveyed, a fleet.Assignment, found findings, now time.Time) (unconfirmed bool) {
-	i := slices.IndexFunc(a.Paths, func(w fleet.ManagementPath) bool { return w.Watchdog && a.Spare(w, fencing.ReasonNotCovered, nil) })
+	i := slices.IndexFunc(a.Paths, func(path fleet.ManagementPath) bool {
+		return path.Watchdog && a.Spare(path, fencing.ReasonNotCovered, nil)
+	})
 	if i < 0 {
 		k.watchdog = watchdogState{}
 		return false

@@ -89,7 +89,7 @@ func (s *Survey) storedLapse(n *corev1.Node) (l lapse) {
 // urgent reports whether a machine's confirmed problem cannot wait. The caller holds mu.
 func (s *Survey) urgent(node string, k *surveyed, r fencing.Fenceability, now time.Time) bool {
 	// A provider that describes the wrong state or machine could cause a wrong taint.
-	misleads := r.Reason == fencing.ReasonWrongMachine || r.Reason == fencing.ReasonOffWhileReady || r.Reason == fencing.ReasonWitnessConflict
+	misleads := r.Reason == fencing.ReasonWrongMachine || r.Reason == fencing.ReasonOffWhileReady || r.Reason == fencing.ReasonWitnessesDisagree
 	if misleads || !losesProtection(r) || k.lapse.overdue(now) {
 		return true
 	}
@@ -142,8 +142,8 @@ func (s *Survey) noteProviders(node string) {
 	if a.Policy.SurveyEvery == 0 {
 		return
 	}
-	for _, w := range a.Paths {
-		s.providers[node] = append(s.providers[node], w.Provider)
+	for _, path := range a.Paths {
+		s.providers[node] = append(s.providers[node], path.Provider)
 	}
 	if len(a.Paths) == 0 {
 		s.providers[node] = []string{""}

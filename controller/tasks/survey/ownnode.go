@@ -26,17 +26,17 @@ func (s *Survey) askStandbys(ctx context.Context, n *corev1.Node, a fleet.Assign
 		own[provider] = standby.NewResult(found.result, found.unread, found.untrusted)
 	}
 	results := s.standbys.Ask(ctx, n, a, own)
-	for _, w := range a.Paths {
-		found := f.byProvider[w.Provider]
-		if r, asked := results[w.Provider]; asked {
+	for _, path := range a.Paths {
+		found := f.byProvider[path.Provider]
+		if r, asked := results[path.Provider]; asked {
 			found.result, found.unread, found.untrusted = r.Fenceability(), r.Unread, r.Untrusted
-			s.recordPower(n, a.Policy, w.Source, r.Power)
+			s.recordPower(n, a.Policy, path.Source, r.Power)
 		}
-		found.record = s.pathRecord(n, w) // The power watch has continued during the wait.
+		found.record = s.pathRecord(n, path) // The power watch has continued during the wait.
 		if found.reading.Failed() && found.record.Contradicted() && found.result.Fenceable() {
-			found.result = stillContradicted(w)
+			found.result = stillContradicted(path)
 		}
-		f.byProvider[w.Provider] = found
+		f.byProvider[path.Provider] = found
 	}
 	f.result = f.worst(a)
 	return ctx.Err() == nil && !s.prober.Memory.Cases.Busy(n.Name)
@@ -46,26 +46,26 @@ func (s *Survey) askStandbys(ctx context.Context, n *corev1.Node, a fleet.Assign
 // The leader is running on the machine, so one Off is a contradiction (S11). The path's trouble stays, because nobody watches it (S1).
 func (s *Survey) recordPower(n *corev1.Node, p fencing.Policy, source fencing.Source, read standby.Power) {
 	now, facts, lease := s.prober.Clock.Now(), kube.NodeFacts(n), s.prober.Memory.Renewals.Get(n.Name)
-	s.prober.Memory.Paths.Update(n.Name, source, func(h *memory.PathState) {
+	s.prober.Memory.Paths.Update(n.Name, source, func(state *memory.PathState) {
 		switch {
-		case h.Power != fencing.Unknown: // The leader has read the path itself during the wait.
-		case read.Off && !h.Contradicted():
-			h.Contradict(now)
+		case state.Power != fencing.Unknown: // The leader has read the path itself during the wait.
+		case read.Off && !state.Contradicted():
+			state.Contradict(now)
 		case read.On:
-			h.Trust()
-			h.HasChassis = h.HasChassis || read.Chassis
+			state.Trust()
+			state.HasChassis = state.HasChassis || read.Chassis
 			hints := fencing.Hints{LastReset: read.LastReset.UTC().Truncate(time.Microsecond)}
-			h.Restarts = h.Restarts.After(p, fencing.Reading{Power: fencing.On, AskedAt: now, AnsweredAt: now, Hints: hints}, facts, lease)
+			state.Restarts = state.Restarts.After(p, fencing.Reading{Power: fencing.On, AskedAt: now, AnsweredAt: now, Hints: hints}, facts, lease)
 		}
 	})
 }
 
 // stillContradicted is the result for a path that proves nothing yet, although a standby has found no problem. Only a standby
 // that has read the machine as On ends the contradiction.
-func stillContradicted(w fleet.ManagementPath) fencing.Fenceability {
+func stillContradicted(path fleet.ManagementPath) fencing.Fenceability {
 	return fencing.Fenceability{
 		Reason:  fencing.ReasonOffWhileReady,
-		Message: w.Provider + " has reported the machine as off while its kubelet was running, and no standby has reported it as on since",
+		Message: path.Provider + " has reported the machine as off while its kubelet was running, and no standby has reported it as on since",
 	}
 }
 

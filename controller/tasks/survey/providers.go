@@ -41,8 +41,8 @@ func (f findings) problem(a fleet.Assignment) subject.Problem {
 	if len(a.Paths) == 0 || f.result.Reason == "" || uncovered {
 		return subject.Problem{}
 	}
-	i := slices.IndexFunc(a.Paths, func(w fleet.ManagementPath) bool {
-		own := f.byProvider[w.Provider].result
+	i := slices.IndexFunc(a.Paths, func(path fleet.ManagementPath) bool {
+		own := f.byProvider[path.Provider].result
 		return own.Reason == f.result.Reason && strings.HasPrefix(f.result.Message, own.Message)
 	})
 	return subject.Problem{Provider: a.Paths[max(0, i)].Provider, Reason: f.result.Reason}

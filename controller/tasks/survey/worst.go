@@ -8,17 +8,17 @@ import (
 // worst returns the most serious result of the node's management paths and of their combination.
 func (f findings) worst(a fleet.Assignment) (result fencing.Fenceability) {
 	var ofHosts, bypassed fencing.Fenceability
-	for _, w := range a.Paths {
-		found := f.byProvider[w.Provider]
-		switch fallback := a.Fallback(w, f.works); {
-		case a.Spare(w, found.result.Reason, f.worksWithoutAHost):
+	for _, path := range a.Paths {
+		found := f.byProvider[path.Provider]
+		switch fallback := a.Fallback(path, f.works); {
+		case a.Spare(path, found.result.Reason, f.worksWithoutAHost):
 		case found.result.Reason.Bypassable(found.unread) && fallback != "":
 			found.result.Message += "; the node would fail over through provider " + fallback
 			bypassed = worstOf(bypassed, found.result)
 		default:
 			result = worstOf(result, found.result)
 		}
-		ofHosts = ofHosts.Worse(a.JudgeHostLoss(w, found.access))
+		ofHosts = ofHosts.Worse(a.JudgeHostLoss(path, found.access))
 	}
 	if result.Fenceable() && bypassed.Reason != "" {
 		bypassed.Warning = true

@@ -149,7 +149,7 @@ func (c *Collected) assumed() []string {
 		all = append(all, "A pod with a volume runs on the node. At present the node has nothing to fail over, so nodefence would take no action.")
 	}
 	for _, path := range c.Paths {
-		if path.Access.OfChassis && !path.ChassisOn {
+		if path.Access.OfChassis && !path.ChassisAlwaysOn {
 			all = append(all, path.Provider+": the chassis still reports On when the machine is off, which is known behaviour for this vendor.")
 		}
 		if path.NeedsPowerOff(c.policy()) && path.Access.PowerOff == fencing.PermissionUnknown {

@@ -166,7 +166,7 @@ func TestOf(t *testing.T) {
 		"the fast lane":           {observedNode(policyWith(func(p *fencing.Policy) { p.Fast = true }), managementPath("bmcs", fencing.On)), 56, fencing.ReasonPoweredOn},
 		"Fence mode":              {observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), managementPath("bmcs", fencing.On)), 75, 356},
 		"a BMC that often fails":  {observedNode(policyWith(func(*fencing.Policy) {}), flaky), 75, fencing.ReasonPoweredOn},
-		"a chassis always on":     {observedNode(policyWith(func(*fencing.Policy) {}), chassis), fencing.ReasonWitnessConflict, fencing.ReasonPoweredOn},
+		"a chassis always on":     {observedNode(policyWith(func(*fencing.Policy) {}), chassis), fencing.ReasonWitnessesDisagree, fencing.ReasonPoweredOn},
 		"may not power off":       {observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), forbidden), 75, fencing.ReasonPowerOffFailed},
 		"the leader's node":       {leads, 75, fencing.ReasonPoweredOn},
 		"the only replica's node": {only, 435, fencing.ReasonPoweredOn},

@@ -119,7 +119,7 @@ func (c *Collected) failureCommands(f Failure) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "live-on grace=%s renewed-every=%s pods-leave=%s volumes-leave=%s\n", c.GracePeriod, max(c.RenewedEvery.Round(time.Second), time.Second), pods, pods+detachedAfter)
 	for _, path := range c.Paths {
-		if path.Access.OfChassis && !path.ChassisOn {
+		if path.Access.OfChassis && !path.ChassisAlwaysOn {
 			fmt.Fprintf(&b, "also %s chassis=On\n", path.Provider)
 		}
 		// The simulation repeats the readings, so it holds the case for local disks by itself.

@@ -41,12 +41,12 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.authorize != nil {
 		t.authorize(sent)
 	}
-	a, err := t.do(providers.Request{Method: sent.Method, URL: sent.URL.String(), Header: sent.Header, Body: body})
+	response, err := t.do(providers.Request{Method: sent.Method, URL: sent.URL.String(), Header: sent.Header, Body: body})
 	if t.failure = err; err != nil {
 		return nil, err
 	}
-	t.failure = sender.StatusError(a, time.Now())
-	return &http.Response{Status: sender.Status(a), StatusCode: a.Status, Header: a.Header, Body: io.NopCloser(bytes.NewReader(a.Body)), Request: r}, nil
+	t.failure = sender.StatusError(response, time.Now())
+	return &http.Response{Status: sender.Status(response), StatusCode: response.Status, Header: response.Header, Body: io.NopCloser(bytes.NewReader(response.Body)), Request: r}, nil
 }
 
 // connect applies the attempt's deadline, the size limit and the proxy to a service that has its own HTTP client.

@@ -24,13 +24,13 @@ var errForbidden = errors.New("blocked by the final safety check")
 // errAlreadyDone means that the Node already has the change, but the cache is behind.
 var errAlreadyDone = errors.New("the Node has already been changed")
 
-// maxPrechecks bounds the retries when the Node changes after the check. Kubernetes writes to a
+// maxFinalChecks bounds the retries when the Node changes after the check. Kubernetes writes to a
 // newly NotReady node several times within milliseconds.
-const maxPrechecks = 5
+const maxFinalChecks = 5
 
-// withPrecheck performs an irreversible action within the leader's lease, if the final safety check
+// withFinalCheck performs an irreversible action within the leader's lease, if the final safety check
 // allows it (S4, S8).
-func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
+func (c *Controller) withFinalCheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
 	deadline := c.actionDeadline(kase.Node)
 	if err := c.election.MayAct(deadline); err != nil {
 		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
@@ -43,8 +43,8 @@ func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action
 		defer stop()
 	}
 	var changed error
-	for range maxPrechecks {
-		n, err := c.precheck(ctx, kase, action)
+	for range maxFinalChecks {
+		n, err := c.finalCheck(ctx, kase, action)
 		if errors.Is(err, errAlreadyDone) {
 			return nil
 		}
@@ -62,7 +62,7 @@ func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action
 			return changed
 		}
 	}
-	return fmt.Errorf("%s failed %d times in a row: %w", action, maxPrechecks, changed)
+	return fmt.Errorf("%s failed %d times in a row: %w", action, maxFinalChecks, changed)
 }
 
 // liveState is a node's state as read from the API server, bypassing the caches.
@@ -112,9 +112,9 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 	return l, err
 }
 
-// precheck is the final safety check (S4): it runs fencing.Check on the live state. It returns the
+// finalCheck is the final safety check (S4): it runs fencing.Check on the live state. It returns the
 // Node as read, whose resource version is the precondition of the action.
-func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (*corev1.Node, error) {
+func (c *Controller) finalCheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (*corev1.Node, error) {
 	answered := c.latency.TimeAPICall(kase.Node)
 	var l liveState
 	storage, err := c.storage.Live(ctx, &kase, action) // It is slow, so it precedes the read of the Node and its Lease.

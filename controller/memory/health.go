@@ -1,4 +1,4 @@
-package kubelet
+package memory
 
 import (
 	"cmp"
@@ -24,12 +24,12 @@ type Health struct {
 	AutoPowerOffs, BrokenPowerOffs PowerOffs
 
 	mu    sync.Mutex
-	nodes map[string]nodeHealth
+	nodes map[string]healthEntry
 	// pages has the holds for fencing.HealthFacts.OtherPages, by node.
 	pages map[string]fencing.Hold
 }
 
-type nodeHealth struct {
+type healthEntry struct {
 	fencing.HealthFacts
 	uid, bootID string
 	// fenced is set while the node has nodefence's taint, under which pods are deleted safely.
@@ -58,12 +58,12 @@ func (h *Health) NodeChanged(n fencing.NodeFacts, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.nodes == nil {
-		h.nodes = map[string]nodeHealth{}
+		h.nodes = map[string]healthEntry{}
 		h.pages = map[string]fencing.Hold{}
 	}
 	s := h.nodes[n.Name]
 	if s.uid != n.UID {
-		s = nodeHealth{memberKnownAt: now.Add(-memberGap)}
+		s = healthEntry{memberKnownAt: now.Add(-memberGap)}
 	}
 	if s.bootID != n.BootID {
 		s.ForceDeletedAt = time.Time{}
@@ -105,7 +105,7 @@ func (h *Health) UpSince(node string, now time.Time) time.Time {
 
 // NoteStopping records a node's stopping pods for PagedWith.
 func (h *Health) NoteStopping(node string, pods []fencing.StoppingPod) {
-	h.changeUnfenced(node, func(s *nodeHealth) {
+	h.changeUnfenced(node, func(s *healthEntry) {
 		s.stuckSince = time.Time{}
 		for _, p := range pods {
 			if s.stuckSince.IsZero() || p.GraceEnd.Before(s.stuckSince) {
@@ -119,7 +119,7 @@ func (h *Health) NoteStopping(node string, pods []fencing.StoppingPod) {
 // the time before a leader's first search, so that counts as trouble too.
 func (h *Health) LastDegraded(node, found string, now time.Time) fencing.UnhealthyNode {
 	trouble := fencing.UnhealthyNode{Node: found, Ongoing: found != "", EndedAt: now}
-	h.changeUnfenced(node, func(s *nodeHealth) {
+	h.changeUnfenced(node, func(s *healthEntry) {
 		s.othersClearSince = trueSince(found == "", s.othersClearSince, now)
 		trouble.EndedAt = s.othersClearSince
 	})
@@ -136,7 +136,7 @@ func (h *Health) Forget(node string) {
 
 // PodRemoved keeps the name of a running pod that was deleted, if the kubelet may be unable to stop it.
 func (h *Health) PodRemoved(node string, pod fencing.Ref) {
-	h.changeUnfenced(node, func(s *nodeHealth) {
+	h.changeUnfenced(node, func(s *healthEntry) {
 		if !s.BrokenSince.IsZero() && len(s.Removed) < maxRemoved {
 			s.Removed = append(slices.Clip(s.Removed), pod)
 		}
@@ -145,10 +145,10 @@ func (h *Health) PodRemoved(node string, pod fencing.Ref) {
 
 // WriterRemoved records that a running pod with a volume was deleted.
 func (h *Health) WriterRemoved(node string, now time.Time) {
-	h.changeUnfenced(node, func(s *nodeHealth) { s.ForceDeletedAt = now })
+	h.changeUnfenced(node, func(s *healthEntry) { s.ForceDeletedAt = now })
 }
 
-func (h *Health) changeUnfenced(node string, change func(*nodeHealth)) {
+func (h *Health) changeUnfenced(node string, change func(*healthEntry)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s, known := h.nodes[node]; known && !s.fenced {

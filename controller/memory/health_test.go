@@ -1,4 +1,4 @@
-package kubelet
+package memory
 
 import (
 	"testing"

@@ -17,35 +17,35 @@ import (
 // FencingMachine as soon as they are known, without waiting for the periodic check (S1, S2, S11).
 
 const (
-	// distrustEvery is how often an unsettled record is examined. Heartbeats and time settle it, without a reading.
-	distrustEvery = time.Second
-	// distrustKeptFor is how long trouble stays stored at least, which bounds the writes for a flapping BMC.
-	distrustKeptFor = time.Minute
-	// maxDistrustBackoff bounds the pause after failed writes.
-	maxDistrustBackoff = 16 * time.Second
+	// doubtsEvery is how often an unsettled record is examined. Heartbeats and time settle it, without a reading.
+	doubtsEvery = time.Second
+	// troubleKeptFor is how long trouble stays stored at least, which bounds the writes for a flapping BMC.
+	troubleKeptFor = time.Minute
+	// maxDoubtsBackoff bounds the pause after failed writes.
+	maxDoubtsBackoff = 16 * time.Second
 )
 
-// distrusts reports whether the entry has a doubt that a reading of On would end.
-func distrusts(p v1alpha1.MachineProvider) bool { return p.Doubts() != p.Doubts().Lasting() }
+// hasPassingDoubt reports whether the entry has a doubt that a reading of On would end.
+func hasPassingDoubt(p v1alpha1.MachineProvider) bool { return p.Doubts() != p.Doubts().Lasting() }
 
 // NoteCase updates the paths' records after a decision. Only a case finds that a watchdog agent contradicts a path, or that
 // an operator trusts it again.
 func (pr *Prober) NoteCase(before, after *fencing.Case) {
-	found := slices.ContainsFunc(after.Histories, func(w fencing.PathHistory) bool {
-		old := before.History(w.Provider)
-		return old != nil && old.ContradictedSince.IsZero() && !w.ContradictedSince.IsZero()
+	found := slices.ContainsFunc(after.Histories, func(history fencing.PathHistory) bool {
+		old := before.History(history.Provider)
+		return old != nil && old.ContradictedSince.IsZero() && !history.ContradictedSince.IsZero()
 	})
 	trusted := before.State == fencing.Distrusted && after.State != fencing.Distrusted
 	if found && !trusted {
 		pr.Memory.Paths.Resume(*after)
 	}
 	if found || trusted {
-		pr.Store.syncDistrust(after.Node)
+		pr.Store.syncDoubts(after.Node)
 	}
 }
 
-// syncDistrust brings the stored doubts of a node's paths up to date, in the background.
-func (st *Store) syncDistrust(node string) {
+// syncDoubts brings the stored doubts of a node's paths up to date, in the background.
+func (st *Store) syncDoubts(node string) {
 	if st.prober.Background == nil {
 		return // A rehearsal has no term, and stores nothing.
 	}
@@ -54,36 +54,36 @@ func (st *Store) syncDistrust(node string) {
 	st.syncing[node] = true
 	st.mu.Unlock()
 	if !running {
-		st.prober.Background(func(ctx context.Context) { st.followDistrust(ctx, node) })
+		st.prober.Background(func(ctx context.Context) { st.followDoubts(ctx, node) })
 	}
 }
 
-// followDistrust stores the node's records until they are settled or the term ends.
-func (st *Store) followDistrust(ctx context.Context, node string) {
+// followDoubts stores the node's records until they are settled or the term ends.
+func (st *Store) followDoubts(ctx context.Context, node string) {
 	var added time.Time
-	for wait := distrustEvery; ; {
+	for wait := doubtsEvery; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(wait):
 		}
-		keep := time.Since(added) < distrustKeptFor
-		pass := st.storeDistrust(ctx, node, keep)
+		keep := time.Since(added) < troubleKeptFor
+		pass := st.storeDoubts(ctx, node, keep)
 		if pass.added {
 			added = time.Now()
 		}
 		if pass.failed {
-			wait = min(2*wait, maxDistrustBackoff)
+			wait = min(2*wait, maxDoubtsBackoff)
 			continue
 		}
-		wait = distrustEvery
+		wait = doubtsEvery
 		if !keep && !pass.added && !pass.unsettled && st.endSync(node) {
 			return
 		}
 	}
 }
 
-// endSync reports whether followDistrust may end, because no record has changed since the last call.
+// endSync reports whether followDoubts may end, because no record has changed since the last call.
 func (st *Store) endSync(node string) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -95,12 +95,12 @@ func (st *Store) endSync(node string) bool {
 	return true
 }
 
-// distrustPass is the result of comparing a node's records with its FencingMachine.
-type distrustPass struct{ added, cleared, unsettled, failed bool }
+// doubtPass is the result of comparing a node's records with its FencingMachine.
+type doubtPass struct{ added, cleared, unsettled, failed bool }
 
 // set updates one stored entry, if it has other kinds of doubt than current. With keep, its trouble stays. A contradiction never
 // does, because an outdated one would block the next leader's failover.
-func (d *distrustPass) set(entry *v1alpha1.MachineProvider, current fencing.Doubts, keep bool) {
+func (d *doubtPass) set(entry *v1alpha1.MachineProvider, current fencing.Doubts, keep bool) {
 	stored := entry.Doubts()
 	if keep {
 		current.TroubleAt = cmp.Or(stored.TroubleAt, current.TroubleAt)
@@ -112,21 +112,21 @@ func (d *distrustPass) set(entry *v1alpha1.MachineProvider, current fencing.Doub
 	d.added, d.cleared = d.added || added, d.cleared || cleared
 }
 
-// storeDistrust writes the entries that the FencingMachine lacks, and clears the outdated ones. With keep, trouble stays.
-func (st *Store) storeDistrust(ctx context.Context, node string, keep bool) distrustPass {
+// storeDoubts writes the entries that the FencingMachine lacks, and clears the outdated ones. With keep, trouble stays.
+func (st *Store) storeDoubts(ctx context.Context, node string, keep bool) doubtPass {
 	defer st.lock(node)()
 	n, there := st.prober.Kube.Node(node)
 	known, stored := st.prober.Memory.Machines.Get(node)
 	if !there || st.suspended() {
-		return distrustPass{}
+		return doubtPass{}
 	}
 	var written v1alpha1.FencingMachineStatus
 	if stored != nil {
 		written = stored.Status
 	}
-	_, pass := st.withDistrust(n, written, keep)
+	_, pass := st.withDoubts(n, written, keep)
 	if pass.added || pass.cleared {
-		status, _ := st.withDistrust(n, known, keep)
+		status, _ := st.withDoubts(n, known, keep)
 		st.put(ctx, n, status)
 		_, stored = st.prober.Memory.Machines.Get(node)
 		pass.failed = stored == nil || !sameMachine(stored.Status, status)
@@ -134,29 +134,29 @@ func (st *Store) storeDistrust(ctx context.Context, node string, keep bool) dist
 	return pass
 }
 
-// withDistrust returns status with the current doubts of the node's paths.
-func (st *Store) withDistrust(n *corev1.Node, status v1alpha1.FencingMachineStatus, keep bool) (_ v1alpha1.FencingMachineStatus, pass distrustPass) {
+// withDoubts returns status with the current doubts of the node's paths.
+func (st *Store) withDoubts(n *corev1.Node, status v1alpha1.FencingMachineStatus, keep bool) (_ v1alpha1.FencingMachineStatus, pass doubtPass) {
 	a := st.prober.Fleet.Assign(n)
 	if status.NodeUID != string(n.UID) {
 		status = v1alpha1.FencingMachineStatus{NodeUID: string(n.UID), Group: a.Policy.Group, Mode: a.Policy.Mode.String()}
 	}
 	status.Providers = slices.Clone(status.Providers)
 	now, lease := st.prober.Clock.Now(), st.prober.Memory.Renewals.Get(n.Name)
-	for _, w := range a.Paths {
-		if w.Watchdog || !w.Usable() {
+	for _, path := range a.Paths {
+		if path.Watchdog || !path.Usable() {
 			continue
 		}
-		h := st.prober.Memory.Paths.Of(n.Name, w.Source)
-		doubts := h.CurrentDoubts(kube.NodeFacts(n), lease)
-		doubts.TroubleAt = cmp.Or(doubts.TroubleAt, st.overdueRetry(n.Name, a.Sources(), w.Source))
-		retrying := !now.After(h.Retry.Until)
-		awaitsHeartbeats := !h.OffSince.IsZero() && !doubts.Contradicted() && !lease.Late(now, fencing.UnresponsiveAfter)
+		state := st.prober.Memory.Paths.Of(n.Name, path.Source)
+		doubts := state.CurrentDoubts(kube.NodeFacts(n), lease)
+		doubts.TroubleAt = cmp.Or(doubts.TroubleAt, st.overdueRetry(n.Name, a.Sources(), path.Source))
+		retrying := !now.After(state.Retry.Until)
+		awaitsHeartbeats := !state.OffSince.IsZero() && !doubts.Contradicted() && !lease.Late(now, fencing.UnresponsiveAfter)
 		pass.unsettled = pass.unsettled || retrying || awaitsHeartbeats
 
-		p := status.ForSource(w.Source)
+		p := status.ForSource(path.Source)
 		i := slices.IndexFunc(status.Providers, func(other v1alpha1.MachineProvider) bool { return other.Provider == p.Provider })
-		if i < 0 || p.Path != "" && p.Path != w.Path { // Of another path's record, only the identity still applies.
-			p = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address, Path: w.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
+		if i < 0 || p.Path != "" && p.Path != path.Path { // Of another path's record, only the identity still applies.
+			p = v1alpha1.MachineProvider{Provider: path.Provider, Address: path.Address, Path: path.Path, UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID, LearnedAt: p.LearnedAt}
 		}
 		pass.set(&p, doubts, keep)
 		if i >= 0 {
