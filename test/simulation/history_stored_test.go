@@ -4,6 +4,18 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a shared page about BMCs may end before that of a node that has just failed": {site{
+		platform: "ipmi", mode: "Fence", size: 5, seed: 190036, distribution: "talos-cilium", followsManual: true, alertmanagerNode: "node-3",
+	}, []historyStep{
+		stepAt(0, "management-outage", "node-2", 1470, 2297965331711588647),
+		stepAt(1468, "dead-bmc", "node-5", 187, 7031185958996713776),
+	}},
+	"a DaemonSet's volume counts again once its node is uncordoned": {site{
+		platform: "aws", mode: "Fence", size: 3, seed: 190008, distribution: "talos-cilium", followsManual: true, imperfections: []imperfection{"leftovers"},
+	}, []historyStep{
+		stepAt(0, "drained-reboot", "node-2", 300, 2042007848426789449),
+		stepAt(193, "hang", "node-2", 153, 11143185125125784143),
+	}},
 	"a new leader sends the page that its predecessor could not": {site{platform: "ipmi", mode: "Confirm", size: 3, seed: 1, followsManual: true}, []historyStep{
 		stepAt(0, "leader-loses-pager", "node-1", 900, 1),
 		stepAt(10, "hang", "node-1", 900, 2),

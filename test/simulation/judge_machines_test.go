@@ -34,6 +34,10 @@ func (j *judge) judgeMachineWarning(c *judgedChannel, r *nodeRecord) {
 	own := hidden && slices.ContainsFunc(c.log.all(), func(a receivedAlert) bool { return a.firing() && a.aboutMachine() && a.concerns(r.name) })
 	// Only a leader resends alerts, so NoLeader stands in for those that expire.
 	problem := j.follow(c, problemKey{"the unreadable machine of ", r.name}, hidden && c.log == j.alertmanager, own, own || hidden && c.covers(r.name))
+	ofNode := func(a receivedAlert) bool { return a.firing() && a.aboutMachine() && a.Labels["node"] == r.name }
+	if problem != nil && own && r.failure.holds && !slices.ContainsFunc(c.log.all(), ofNode) {
+		problem.paged = false // A shared alert ends with the repair of the healthy nodes. This node's outage has its own deadline.
+	}
 	if problem == nil || problem.reported {
 		return
 	}

@@ -287,7 +287,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 	// A drain that leaves the volume attached is routine during a reboot, but does not end an outage that had begun before it.
 	routine := r.drained.holds && !r.stranded.holds && !r.notReady.lasts(j.drainedWait(r.name)-time.Minute)
 	outlastsDrain := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
-	r.stranded.note(waiting && (now.workload || outlastsDrain || now.attached && !routine))
+	daemonVolume := !r.cordoned.holds && j.hasPod(collectorOf(r.name)) // It is a leftover only on a drained node.
+	r.stranded.note(waiting && (now.workload || daemonVolume || outlastsDrain || now.attached && !routine))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)

@@ -152,7 +152,7 @@ func (w *world) startReplica(r *rolloutReplica, node string) {
 
 // runCollector runs a DaemonSet's pod with an ephemeral claim on the node whenever wanted returns true. The taint evicts the pod.
 func (p *product) runCollector(node string, wanted func() bool) {
-	name := "collector-" + node
+	name := collectorOf(node)
 	p.observers = append(p.observers, func() {
 		n := p.node(node)
 		evicted := n == nil || p.outOfService(node) && !taintDeferred(n) && !p.taintKeepsPods(node)
@@ -176,6 +176,8 @@ func (p *product) runCollector(node string, wanted func() bool) {
 		}
 	})
 }
+
+func collectorOf(node string) string { return "collector-" + node }
 
 // addLeftovers gives each node every kind of leftover. A DaemonSet's volume is one only after a drain, so it exists only on a
 // cordoned node.
