@@ -5,6 +5,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,13 +96,9 @@ Events, metrics, notifications and the conditions of a FencingCase. If you are r
 [runbook](runbook.md). The [glossary](glossary.md) defines the terms. A reason without "What to do" needs no action.
 A hold is reported as a warning, unless its reason gives another severity.
 
-In commands, replace NODE with the node's name, PROVIDER with the provider's name, FILE with your configuration file, and
-WHY with a note for the record.
-
 <!-- Generated from fencing/reasons_table.go. Regenerate with: go test ./fencing -run ReasonsPage -update -->
 `)
-	linkToRunbook := strings.NewReplacer("check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY",
-		"follow [the runbook](runbook.md#a-bmc-is-unreachable).")
+	links := runbookLinks(t)
 	for _, g := range groups {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g, "."))
 		rs := slices.Clone(reasons[g])
@@ -112,12 +110,31 @@ WHY with a note for the record.
 			if r.HoldAlert() != "" && severity != fencing.Warning {
 				fmt.Fprintf(&b, "\n*Severity of the hold:* %s\n", strings.ToLower(severity.String()))
 			}
-			if text.Remedy != "No action is needed." {
-				fmt.Fprintf(&b, "\n*What to do:* %s\n", linkToRunbook.Replace(text.Remedy))
+			if link, listed := links[r]; listed {
+				fmt.Fprintf(&b, "\n[What to do](runbook.md%s)\n", link)
+			} else if text.Remedy != "No action is needed." {
+				fmt.Fprintf(&b, "\n*What to do:* %s\n", text.Remedy)
 			}
 		}
 	}
 	golden.File(t, reasonsPage, b.String())
+}
+
+// runbookLinks returns the anchor of each reason's section, from the runbook's index of reasons.
+func runbookLinks(t *testing.T) map[fencing.Reason]string {
+	t.Helper()
+	page, err := os.ReadFile("../docs/runbook.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, index, _ := strings.Cut(string(page), "<!-- index of reasons -->")
+	links := map[fencing.Reason]string{}
+	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| \[.+\]\((#.+)\) \|$`).FindAllStringSubmatch(index, -1) {
+		for name := range strings.SplitSeq(row[1], ", ") {
+			links[fencing.Reason(strings.Trim(name, "`"))] = row[2]
+		}
+	}
+	return links
 }
 
 // TestFailureReasons checks that every kind of failure leads to an Unverifiable verdict with its reason and message.
