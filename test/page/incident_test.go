@@ -162,7 +162,7 @@ func TestStatefulSetWithThreeReplicas(t *testing.T) {
 	must(t, i.world.Nodes[on].Machine.PowerLoss("the pages are to show it"))
 	page, status := i.awaitCounts(t, inspect.Counts{NeedAttention: 1, WorkloadsPodsLost: 1})
 	for _, text := range []string{page, status} {
-		if !strings.Contains(text, "default statefulset/kafka (pod kafka-2)") || strings.Contains(text, "Down:") || strings.Contains(text, "workload is down") {
+		if !strings.Contains(text, "default statefulset/kafka (pod kafka-2)") || strings.Contains(text, "Down for") || strings.Contains(text, "workload is down") {
 			t.Errorf("want the lost pod named, and no workload called down, got:\n%s", text)
 		}
 	}

@@ -20,7 +20,7 @@ var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
 
 // caseOf runs a scenario on a server with a BMC, and moves the case's times so that the failure began a while ago. A workload has the
 // form "Kind namespace/name", with a "+" if it has two pods on other nodes.
-func caseOf(t *testing.T, node, scenario string, ago time.Duration, workloads ...string) *v1alpha1.FencingCase {
+func caseOf(t testing.TB, node, scenario string, ago time.Duration, workloads ...string) *v1alpha1.FencingCase {
 	t.Helper()
 	fc := viewtest.Play(t, node, "driver redfish\n"+scenario)
 	began := fc.Status.Progress.FaultAt
@@ -105,6 +105,7 @@ func TestLongNamesBreakNoPage(t *testing.T) {
 		caseOf(t, longest+"0", hang, 4*time.Minute, workloads...),
 		caseOf(t, "node-45", "machine loses-power\nrun 20s", 20*time.Second),
 		caseOf(t, "node-46", "machine loses-power\nrun 3m", time.Hour),
+		caseOf(t, fmt.Sprintf(cloud, 5), "machine loses-power\nrun 3m\nmachine on\nrun until=Closed", time.Hour, workloads...),
 		caseOf(t, "node-47", "machine loses-power\nrun 3m\nmachine on\nrun until=Closed", time.Hour, "Deployment payments-production/api+"),
 	}
 	s := newFakeSite(t, cases...)

@@ -113,7 +113,7 @@ func world(t *testing.T, o story.FleetOptions) (context.Context, *story.World, *
 	return ctx, w, fleet
 }
 
-type logTo struct{ t *testing.T }
+type logTo struct{ t testing.TB }
 
 var _ io.Writer = logTo{}
 
@@ -122,7 +122,7 @@ func (l logTo) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -43,7 +43,8 @@ type CaseGroup struct {
 // GroupedCase is an open case in a CaseGroup.
 type GroupedCase struct {
 	Name, Node, State string
-	Since             time.Time
+	// Since is when the failure began.
+	Since time.Time
 	// Ready is set if the node is Ready again, and Evacuated once its pods and volumes have left it.
 	Ready, Evacuated bool
 	// Power is what the machine reads, unless the group's reason says that.
@@ -64,7 +65,7 @@ type GroupedCase struct {
 func newGroupedCase(fc *v1alpha1.FencingCase, down []Outage, now time.Time) GroupedCase {
 	s, why, hold := &fc.Status, AttentionOf(fc), HoldOf(fc)
 	c := GroupedCase{
-		Name: fc.Name, Node: fc.Spec.NodeName, State: s.State, Since: timeOf(s.OpenedAt), Ready: s.ReadySince != nil, Evacuated: evacuated(fc),
+		Name: fc.Name, Node: fc.Spec.NodeName, State: s.State, Since: timeOf(failedAt(s)), Ready: s.ReadySince != nil, Evacuated: evacuated(fc),
 		Power: PowerOf(fc), Next: NextStepOf(fc), Down: mergeOutages(down), Unlisted: WorkloadsUnlisted(fc), stored: fc,
 	}
 	switch {
@@ -131,7 +132,7 @@ func (g *CaseGroup) complete(now time.Time) {
 const anyNode = "NODE"
 
 // unreachableTogether replaces the advice for a single unreachable provider.
-const unreachableTogether = "Nodes that fail together often share a switch or a power feed, so check those first. " +
+const unreachableTogether = "First look for a common cause, such as the network or a power feed. " +
 	"To fail over now, check each machine's power state yourself. Name only the machines that are off:"
 
 // commonRemedy returns the remedy for several cases. It names no node, because its safety conditions must be checked for each
@@ -210,7 +211,7 @@ func (g CaseGroup) Predicate() string {
 	ready := slices.ContainsFunc(g.Cases, func(c GroupedCase) bool { return c.Ready })
 	switch {
 	case g.Stranded():
-		return agree(n, "is", "are") + " evacuated, but " + NotRestarted(len(g.Workloads))
+		return "ran " + message.Plural(len(g.Workloads), "workload") + " that " + agree(len(g.Workloads), "has", "have") + " not restarted"
 	case g.Stage != NoFailover:
 		return agree(n, "is", "are") + " failing over"
 	case !ready:

@@ -56,9 +56,13 @@ func (s Stage) Steps() []FailoverStep {
 	if s == PoweringOff {
 		steps = append(steps, FailoverStep{Name: "Powering off", Current: true})
 	}
-	for i, name := range []string{"Proving off", "Evacuating", "Workloads run"} {
+	for i, names := range []struct{ pending, done string }{{"Proving off", "Fenced"}, {"Evacuating", "Evacuated"}, {"Workloads run", ""}} {
 		stage := ProvingOff + Stage(i)
-		steps = append(steps, FailoverStep{Name: name, Done: stage < s, Current: stage == s})
+		step := FailoverStep{Name: names.pending, Done: stage < s, Current: stage == s}
+		if step.Done {
+			step.Name = names.done
+		}
+		steps = append(steps, step)
 	}
 	return steps
 }

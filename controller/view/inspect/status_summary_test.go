@@ -10,6 +10,7 @@ import (
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // failedNodes runs one scenario on several nodes.
@@ -52,6 +53,9 @@ func TestEachCauseHasOneRemedyThatNamesNoNode(t *testing.T) {
 		status := inspect.Cluster{Now: viewtest.Now, Cases: cases}.Status().Document(viewtest.Now).Text(inspect.Style{Width: 2000})
 		if !strings.Contains(status, "Next step: "+r.Before+"\n"+r.Command) {
 			t.Errorf("%s: status lacks the remedy %q:\n%s", why, text, status)
+		}
+		if got := (cmdline.Cluster{Context: "prod"}).AddFlags(r.Command); r.Command != "" && got != r.Command+" --context prod" {
+			t.Errorf("%s: got %q for another context, want the flag at the end", why, got)
 		}
 	}
 }

@@ -18,6 +18,8 @@ const (
 	maxDown = 5
 	// maxBlocked limits the workloads for which a card says what they are waiting for.
 	maxBlocked = 3
+	// together is the time within which outages count as having begun together. Kubelets renew their Leases this often.
+	together = 10 * time.Second
 )
 
 // card presents a group of cases on the overview.
@@ -44,12 +46,17 @@ func (c card) Only() *inspect.GroupedCase {
 	return &c.Cases[0]
 }
 
+// AsSentence returns the card with a next step that can begin a sentence.
+func (c card) AsSentence() card {
+	c.Next.What = inspect.Capitalize(c.Next.What)
+	return c
+}
+
 // workloadLine names the first of a card's workloads with one extent.
 type workloadLine struct {
-	Label string
+	// Label states the extent, and When how long ago the outages began.
+	Label, When string
 	limited[inspect.Outage]
-	// Lasted is the longest of their outages.
-	Lasted string
 }
 
 var extentLabels = map[inspect.Extent]string{inspect.Down: "Down", inspect.PodsLost: "Lost pods", inspect.Degraded: "Degraded"}
@@ -59,11 +66,24 @@ func (c card) Lines() (lines []workloadLine) {
 	for _, extent := range []inspect.Extent{inspect.Down, inspect.PodsLost, inspect.Degraded} {
 		all := slices.DeleteFunc(slices.Clone(c.Workloads), func(o inspect.Outage) bool { return o.Extent() != extent })
 		if len(all) > 0 {
-			longest := slices.MinFunc(all, func(a, b inspect.Outage) int { return a.DownSince.Compare(b.DownSince) })
-			lines = append(lines, workloadLine{extentLabels[extent], limit(all, maxLead), longest.Lasted(c.At)})
+			lines = append(lines, workloadLine{extentLabels[extent], c.when(extent, all), limit(all, maxLead)})
 		}
 	}
 	return lines
+}
+
+// when returns the duration of the longest outage, as the words that follow the label of an extent.
+func (c card) when(extent inspect.Extent, all []inspect.Outage) string {
+	byStart := func(a, b inspect.Outage) int { return a.DownSince.Compare(b.DownSince) }
+	first, last := slices.MinFunc(all, byStart), slices.MaxFunc(all, byStart)
+	lasted := first.Lasted(c.At)
+	if last.DownSince.Sub(first.DownSince) > together {
+		lasted = "up to " + lasted
+	}
+	if extent == inspect.PodsLost {
+		return lasted + " ago"
+	}
+	return "for " + lasted
 }
 
 // Blocked lists the workloads that wait for something other than the failover.

@@ -60,7 +60,7 @@ func TestEveryViewShowsTheSameNextStep(t *testing.T) {
 			if view == "notification" && fc.Status.Hold != nil {
 				want = "nodefence will power off the machine at " // The hold's message says it.
 			}
-			_, after, found := strings.Cut(got, want)
+			_, after, found := strings.Cut(got, want[1:]) // A view may begin a sentence with it.
 			if at := next.By.Format("15:04:05 UTC"); !found || !strings.Contains(after[:min(len(after), 40)], at) {
 				t.Errorf("%s, %s: want %q with the time %s, got:\n%s", name, view, want, at, got)
 			}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/fencing"
 )
 
 const (
@@ -103,7 +104,9 @@ func newNodeMap(nodes []nodeView) nodeMap {
 		d.counts[n.Tile()]++
 		occurs[n.Tile()] = true
 	}
-	domains := slices.SortedFunc(maps.Values(byName), func(a, b *domainView) int { return compareNames(a.Name, b.Name) })
+	domains := slices.SortedFunc(maps.Values(byName), func(a, b *domainView) int {
+		return cmp.Or(fencing.TrueFirst(a.Name != "", b.Name != ""), compareNames(a.Name, b.Name))
+	})
 	if len(domains) > maxDomainsByName {
 		slices.SortStableFunc(domains, func(a, b *domainView) int { return slices.Compare(b.counts[:tileHealthy], a.counts[:tileHealthy]) })
 	}

@@ -13,8 +13,12 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// maxPast limits the closed cases on the overview.
-const maxPast = 5
+const (
+	// maxPast limits the closed cases on the overview.
+	maxPast = 5
+	// maxCards limits the cards that need no attention, because their next steps can differ for each node.
+	maxCards = 20
+)
 
 // overviewPage is the data of fleet.html. What it says about open cases comes from an inspect.Summary.
 type overviewPage struct {
@@ -24,6 +28,8 @@ type overviewPage struct {
 	Counts                       inspect.Counts
 	// Attention, InProgress and Waiting have a card for each group of open cases.
 	Attention, InProgress, Waiting []card
+	// Omitted counts the cases that have no card. None of them needs attention.
+	Omitted int
 	// Stranded and Restarting have the workloads of closed cases that do and do not need an operator.
 	Stranded, Restarting card
 	// Unreadable names the open cases that cannot be decoded.
@@ -63,6 +69,10 @@ func (p *pages) overview(_ *http.Request, snap *snapshot, f *frame) error {
 	}
 	sections := [...]*[]card{inspect.NeedsAttention: &v.Attention, inspect.InProgress: &v.InProgress, inspect.CanWait: &v.Waiting}
 	for _, g := range s.Groups {
+		if g.Urgency != inspect.NeedsAttention && len(v.InProgress)+len(v.Waiting) == maxCards {
+			v.Omitted += len(g.Cases)
+			continue
+		}
 		*sections[g.Urgency] = append(*sections[g.Urgency], newCard(g, domains, snap.at))
 	}
 	v.Stranded.At, v.Restarting.At, v.Restarting.Urgency = snap.at, snap.at, inspect.InProgress

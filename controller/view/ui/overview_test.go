@@ -62,7 +62,7 @@ func TestOverviewIsOrderedByUrgency(t *testing.T) {
 	inOrder(t, body, "<h1>4 nodes need attention</h1>", "4 StatefulSets have lost pods", "Needs attention",
 		"node-5", "its machine is powered on", "shop statefulset/db-of-node-5", `>nodefence fence node-5 --reason WHY</code>`,
 		"node-3", "provider is unreachable", "shop statefulset/db-of-node-3", `>nodefence confirm-off node-3 --reason WHY</code>`,
-		"node-6", "1 workload has not restarted", "shop statefulset/db-of-node-6", "waiting for a place on a node", `>kubectl -n shop describe statefulset/db-of-node-6</code>`,
+		"node-6", "ran 1 workload that has not restarted", "shop statefulset/db-of-node-6", "waiting for a place on a node", `>kubectl -n shop describe statefulset/db-of-node-6</code>`,
 		"Not protected", "node-9", "Can wait until working hours", "node-2", "repair the machine", "nodes healthy", "Recently closed cases", "node-1")
 	if strings.Contains(body, "db-of-node-2") {
 		t.Error("a recovered workload is shown as down")
@@ -93,7 +93,7 @@ func TestEvacuatedWorkloads(t *testing.T) {
 		closed         bool
 		want           []string
 	}{
-		"just evacuated":              {after: time.Minute, kind: "Deployment", want: []string{"In progress", "node-1", `aria-current="step">Workloads run`, "Down:", "shop deployment/db", "workloads are starting"}},
+		"just evacuated":              {after: time.Minute, kind: "Deployment", want: []string{"In progress", "node-1", `aria-current="step">Workloads run`, "Down</strong> for", "shop deployment/db", "workloads are starting"}},
 		"not restarted after an hour": {after: time.Hour, kind: "Deployment", want: []string{"<h1>1 workload has not restarted", "shop deployment/db", "kubectl -n shop describe deployment/db"}},
 		"unschedulable":               {after: time.Second, kind: "Deployment", waitsFor: "a node: 0/48 nodes are available", want: []string{"<h1>1 workload has not restarted", "0/48 nodes"}},
 		"unmanaged":                   {after: time.Second, kind: "Pod", want: []string{"<h1>1 workload has not restarted", "you to recreate it"}},
@@ -212,7 +212,7 @@ func TestNextStep(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	for _, path := range []string{"/fleet", "/fleet/cases/" + fc.Name} {
 		_, body := s.get(t, path)
-		inOrder(t, body, "the machine is reported as off; nodefence will taint the node once that is proved", "12:00:50")
+		inOrder(t, body, "machine is reported as off; nodefence will taint the node once that is proved", "12:00:50")
 	}
 }
 
@@ -230,7 +230,7 @@ func TestTrust(t *testing.T) {
 // TestOneCommand checks that each reason offers at most one command to copy, and that the command is complete.
 func TestOneCommand(t *testing.T) {
 	whole := regexp.MustCompile(`^(nodefence (confirm-off (node-3|-l LABEL=VALUE)( --force)? --reason WHY|fence node-3( --despite-heartbeats| --force)? --reason WHY|trust (PROVIDER/)?node-3 --reason WHY|pause node-3 --for 4h --reason WHY|resume node-3)` +
-		`|kubectl (uncordon node-3|taint node node-3 node\.kubernetes\.io/out-of-service(-|=nodeshutdown:NoExecute)|annotate node node-3 nodefence\.io/paused-until-))$`)
+		`|kubectl (uncordon node-3|delete fencingmachine node-3|taint node node-3 node\.kubernetes\.io/out-of-service(-|=nodeshutdown:NoExecute)|annotate node node-3 nodefence\.io/paused-until-))$`)
 	with := 0
 	for _, why := range fencing.Reasons() {
 		r := inspect.RemedyOf(why, "node-3", "")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // largeOutage returns a fleet whose first nodes have lost their BMCs. Each ran a Deployment of its own.
@@ -94,6 +97,39 @@ func TestLongHistoryDoesNotHideAWorkload(t *testing.T) {
 			t.Errorf("got status %d for a case that the snapshot does not keep, want 200", status)
 		}
 	})
+}
+
+func TestOpenCasesAreShownWhileClosedOnesCannotBeRead(t *testing.T) {
+	api := &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1"), closedCaseOf("node-2", 1, "shop")}}
+	s := newSite(t, &apiServer{misbehave: func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "node-2") {
+			http.Error(w, "failed", http.StatusInternalServerError)
+			return
+		}
+		api.ServeHTTP(w, r)
+	}})
+	_, body := s.get(t, Root)
+	contains(t, body, "1 node needs attention", "Still loading the closed cases")
+}
+
+func TestOnlyCasesThatNeedNoAttentionLoseTheirCards(t *testing.T) {
+	var all []*v1alpha1.FencingCase
+	for i := range maxCards + 5 {
+		fc := openCase(fmt.Sprint("node-", i))
+		fc.Status.Hold = &v1alpha1.Hold{Reason: string(restingHold(t)), Remedy: "Wait for " + fc.Spec.NodeName}
+		if i == maxCards+4 {
+			fc = openCase("urgent")
+		}
+		all = append(all, fc)
+	}
+	contains(t, overviewAt(t, viewtest.Now, all), "confirm-off urgent", "And 4 more open cases")
+}
+
+// restingHold returns a reason for a hold that does not page.
+func restingHold(t *testing.T) fencing.Reason {
+	t.Helper()
+	reasons := fencing.Reasons()
+	return reasons[slices.IndexFunc(reasons, func(why fencing.Reason) bool { return why.HoldAlert() != "" && !message.NeedsOperator(why) })]
 }
 
 func TestSnapshotKeepsNoJournal(t *testing.T) {

@@ -26,6 +26,9 @@ var (
 	// argument matches a space and a shell word.
 	argument = regexp.MustCompile(`^ (?:'[^']*'|"[^"\n]*"|\\'|[^\s'"(\x1b` + "`])+")
 
+	// severalValues matches a placeholder such as NODE..., whose dots do not end a sentence.
+	severalValues = regexp.MustCompile(`^[A-Z]+\.\.\.$`)
+
 	operators = setOf("| &&")
 	// prose holds the words with which a sentence continues after a command.
 	prose = setOf("# after again and before first for if in instead lists names on or prints shows to until when with without")
@@ -63,7 +66,10 @@ func find(text string) (all []command) {
 // early. That is harmless, because flags may precede arguments.
 func (c *command) readArguments(text, previous string) {
 	for {
-		word := strings.TrimRight(strings.TrimPrefix(argument.FindString(text[c.end:]), " "), ".,;:)")
+		word := strings.TrimPrefix(argument.FindString(text[c.end:]), " ")
+		if !severalValues.MatchString(word) {
+			word = strings.TrimRight(word, ".,;:)")
+		}
 		isValue := valueFlags[previous] || clusterFlags[previous]
 		if word == "" || operators[word] || prose[word] && !isValue {
 			break
