@@ -87,11 +87,37 @@ func TestRackFitsOnTheFirstScreen(t *testing.T) {
 			b.checkAccessibility(t, axe)
 			b.screenshot(t, "rack-unfolded-"+screen.name)
 			if screen == laptop && *screenshotDir != "" {
-				must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+				must(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(laptop.width, 690), chromedp.Navigate(s.URL+"/fleet")))
 				png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 				must(t, err)
 				write(t, filepath.Join(*screenshotDir, "first-screen.png"), png)
 			}
+		})
+	}
+}
+
+func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
+	const storm = "cluster nodes=16 not-ready=10\nkubelet stops\nrun 2m"
+	stranded := caseOf(t, "node-3", "machine loses-power\nrun 3m", 3*time.Minute, "StatefulSet shop/pinned", "Pod ci/build-7")
+	stranded.Status.Workloads[0].WaitsFor = "a node: 0/16 nodes are available: 15 node(s) had volume node affinity conflict"
+	axe, b := fetchAxe(t), open(t.Context(), t, peers.Require(t, "chromium"), laptop)
+	for name, tt := range map[string]struct {
+		cases []*v1alpha1.FencingCase
+		want  string
+	}{
+		"calm":     {nil, "No action needed now"},
+		"storm":    {[]*v1alpha1.FencingCase{caseOf(t, "node-1", storm, 2*time.Minute, "Deployment shop/web"), caseOf(t, "node-2", storm, 2*time.Minute)}, "Check the network"},
+		"stranded": {[]*v1alpha1.FencingCase{stranded, caseOf(t, "node-4", hangInFence, 4*time.Minute), caseOf(t, "node-5", hangInFence, 4*time.Minute)}, "2 workloads that have not restarted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFakeSite(t, tt.cases...)
+			s.addRack("rack-a", "node-%d", 1, 16)
+			if text := b.visit(t, s.URL+"/fleet"); !containsText(text, tt.want) {
+				t.Errorf("want %q in:\n%s", tt.want, text)
+			}
+			b.checkOnFirstScreen(t, "article")
+			b.checkAccessibility(t, axe)
+			b.screenshot(t, name+"-desktop")
 		})
 	}
 }

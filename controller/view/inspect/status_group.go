@@ -21,6 +21,8 @@ type groupKey struct {
 	Stage Stage
 	// Observed is set if the cases are in progress, but Observe mode rules out a failover.
 	Observed bool
+	// Stranded is set if the cases need attention only because workloads have not restarted.
+	Stranded bool
 	// step is the next step of cases that need no attention.
 	step string
 }
@@ -77,12 +79,14 @@ func newGroupedCase(fc *v1alpha1.FencingCase, down []Outage, now time.Time) Grou
 		c.Facts = s.Verdict.Message
 	}
 	awaited := slices.ContainsFunc(down, func(o Outage) bool { return !o.CannotStart() || o.NeedsOperator() }) // A spare replica can wait.
+	// Whatever blocks a workload that may run twice may be all that protects its data.
+	mayRunTwice := slices.ContainsFunc(s.ToOutages(), fencing.WorkloadOutage.MayRunTwice)
 	resting := c.Next.By.IsZero() && (hold != nil || c.Evacuated && s.State == fencing.Tainted.String())
 	switch {
 	case why != "":
 		c.key = groupKey{Urgency: NeedsAttention, Reason: why}
-	case slices.ContainsFunc(down, func(o Outage) bool { return o.Stranded(now) }):
-		c.key = groupKey{Urgency: NeedsAttention, Reason: fencing.ReasonWorkloadsStuck, Stage: WorkloadsStart}
+	case !mayRunTwice && slices.ContainsFunc(down, func(o Outage) bool { return o.Stranded(now) }):
+		c.key = groupKey{Urgency: NeedsAttention, Stranded: true}
 	case resting && !awaited:
 		c.key = groupKey{Urgency: CanWait, step: c.Next.What}
 	case hold == nil && ObservesOnly(fc):
@@ -104,14 +108,14 @@ func (g *CaseGroup) complete(now time.Time) {
 			g.Next = c.Next
 		}
 	}
-	if g.Stranded() {
+	if g.Stranded {
 		g.Workloads = slices.DeleteFunc(g.Workloads, func(o Outage) bool { return !o.Stranded(now) })
 	}
 	g.Workloads = mergeOutages(g.Workloads)
 	if g.Urgency != NeedsAttention {
 		return
 	}
-	if g.Stranded() {
+	if g.Stranded {
 		g.Remedy, g.Next = StrandedRemedy(g.Workloads), NextStep{}
 		return
 	}
@@ -174,7 +178,8 @@ func (c *GroupedCase) anonymousRemedy(now time.Time) Remedy {
 
 // StrandedRemedy returns the advice for workloads that have not restarted, with a command to diagnose the first.
 func StrandedRemedy(workloads []Outage) Remedy {
-	const advice = "nodefence is no longer blocking these pods. Fix what they are waiting for, or repair the machine if a pod needs its local disk."
+	const advice = "nodefence is no longer blocking these pods. Fix what they are waiting for, or repair the machine if a pod needs its local disk. " +
+		"Do not break a storage lock unless you know that the old machine is off or has restarted."
 	i := slices.IndexFunc(workloads, func(o Outage) bool { return o.Kind != "Pod" }) // An unmanaged pod no longer exists.
 	if i < 0 {
 		return Remedy{Before: advice}
@@ -194,9 +199,6 @@ func (g CaseGroup) Critical() bool {
 
 func (g CaseGroup) storm() bool { return g.Reason == fencing.ReasonStorm }
 
-// Stranded reports whether the cases need attention only because workloads have not restarted.
-func (g CaseGroup) Stranded() bool { return g.Urgency == NeedsAttention && g.Stage == WorkloadsStart }
-
 // Subject names the group's node, or counts its nodes.
 func (g CaseGroup) Subject() string {
 	if len(g.Cases) == 1 {
@@ -210,7 +212,7 @@ func (g CaseGroup) Predicate() string {
 	n := len(g.Cases)
 	ready := slices.ContainsFunc(g.Cases, func(c GroupedCase) bool { return c.Ready })
 	switch {
-	case g.Stranded():
+	case g.Stranded:
 		return "ran " + message.Plural(len(g.Workloads), "workload") + " that " + agree(len(g.Workloads), "has", "have") + " not restarted"
 	case g.Stage != NoFailover:
 		return agree(n, "is", "are") + " failing over"

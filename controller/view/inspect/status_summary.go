@@ -79,7 +79,7 @@ func Summarize(cases []*v1alpha1.FencingCase, now time.Time) Summary {
 	}
 	slices.SortStableFunc(s.Groups, func(a, b CaseGroup) int {
 		return cmp.Or(cmp.Compare(a.Urgency, b.Urgency), fencing.TrueFirst(a.Critical(), b.Critical()), fencing.TrueFirst(a.storm(), b.storm()),
-			fencing.TrueFirst(len(a.Workloads) > 0, len(b.Workloads) > 0), len(b.Cases)-len(a.Cases), cmp.Compare(a.Key(), b.Key()))
+			fencing.TrueFirst(len(a.Workloads) > 0, len(b.Workloads) > 0), fencing.TrueFirst(!a.Stranded, !b.Stranded), len(b.Cases)-len(a.Cases), cmp.Compare(a.Key(), b.Key()))
 	})
 	s.Lingering = lingering(cases, down, now)
 	return s
@@ -121,7 +121,7 @@ func (s Summary) Headline() string {
 	switch {
 	case slices.ContainsFunc(urgent, CaseGroup.storm):
 		return "Storm: " + attention
-	case len(urgent) == 1 && urgent[0].Stranded():
+	case len(urgent) == 1 && urgent[0].Stranded:
 		return NotRestarted(len(urgent[0].Workloads))
 	case len(urgent) > 0:
 		return attention

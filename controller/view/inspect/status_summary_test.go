@@ -87,6 +87,15 @@ func TestManyRestingCasesHideNothingUrgent(t *testing.T) {
 	}
 }
 
+func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
+	cases := failedNodes(t, "machine loses-power\nrun 20s", "node-1")
+	w, opened := addPod(cases[0], "Deployment", "db", "db-x", 0), cases[0].Status.OpenedAt
+	w.ReleasedAt, w.TwiceSince, w.WaitsFor = opened, opened, "its volume, which is locked"
+	if g := inspect.Summarize(cases, viewtest.Now).Groups[0]; g.Stranded || g.Stage != inspect.ProvingOff {
+		t.Errorf("got the remedy %q in stage %d, want none while the proof runs", g.Remedy.Before, g.Stage)
+	}
+}
+
 func TestWorkloadsAreCountedOnceAndWorstFirst(t *testing.T) {
 	cases := failedNodes(t, viewtest.Stories["node-3"], "node-1", "node-2")
 	for i, fc := range cases {

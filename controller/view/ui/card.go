@@ -59,6 +59,9 @@ type workloadLine struct {
 	limited[inspect.Outage]
 }
 
+// Continues reports whether another name follows the i-th.
+func (l workloadLine) Continues(i int) bool { return i < len(l.First)-1 }
+
 var extentLabels = map[inspect.Extent]string{inspect.Down: "Down", inspect.PodsLost: "Lost pods", inspect.Degraded: "Degraded"}
 
 // Lines returns a line for each extent that occurs, worst first.

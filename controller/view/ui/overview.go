@@ -138,8 +138,8 @@ func recentlyClosed(rows []cases.Row) []inspect.ClosedCase {
 
 // nodeHealth describes the nodes without a case.
 type nodeHealth struct {
-	// Nodes counts all nodes, and Healthy those that are Ready and have no case.
-	Nodes, Healthy int
+	// Nodes counts all nodes, Healthy those that are Ready and have no case, and Fenceable those among them that could be fenced.
+	Nodes, Healthy, Fenceable int
 	// Silent counts the unresponsive nodes. Overdue is set if one of them is NotReady, and so should have a case.
 	Silent  int
 	Overdue bool
@@ -170,6 +170,9 @@ func newNodeHealth(nodes []nodeView, groups []inspect.CaseGroup) nodeHealth {
 			down = append(down, *n)
 		case n.Condition == noGroup:
 			up = append(up, *n)
+			h.Healthy++
+		case n.Condition == fenceable:
+			h.Fenceable++
 			h.Healthy++
 		default:
 			h.Healthy++
