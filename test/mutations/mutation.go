@@ -15,8 +15,8 @@ type edit struct{ file, old, new string }
 // caseForgets returns an edit after which a case ignores a possible BMC restart if the reading e meets the condition.
 // It affects only Decide. An edit of pathFile also changes what the controller remembers from before the case, which Check trusts.
 func caseForgets(condition string) edit {
-	const record = "w.setRecord(h.after(p, s, e, o.Node, o.Lease))"
-	return edit{streakFile, record, record + "\nif " + condition + " { w.TroubleAt = h.TroubleAt }"}
+	const record = "history.setRecord(record.after(p, s, e, o.Node, o.Lease))"
+	return edit{streakFile, record, record + "\nif " + condition + " { history.TroubleAt = record.TroubleAt }"}
 }
 
 const (

@@ -21,7 +21,7 @@ import (
 // Now is the time of viewing, after all scenarios have run.
 var Now = time.Date(2026, 1, 1, 12, 30, 0, 0, time.UTC)
 
-// withBMC gives a scenario the defaults for BMCs, because the documentation publishes the views of this fixture.
+// withBMC makes a scenario use the defaults for BMCs, because the documentation publishes the views of this fixture.
 const withBMC = "driver redfish\n"
 
 // Stories has each node's scenario.
