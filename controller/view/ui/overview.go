@@ -25,7 +25,6 @@ type overviewPage struct {
 	At time.Time
 	// Impact counts the affected workloads. Modes states the modes, unless ObserveNotice does.
 	Impact, Modes, ObserveNotice string
-	Counts                       inspect.Counts
 	// Attention, InProgress and Waiting have a card for each group of open cases.
 	Attention, InProgress, Waiting []card
 	// Omitted counts the cases that have no card. None of them needs attention.
@@ -60,7 +59,7 @@ func (p *pages) overview(_ *http.Request, snap *snapshot, f *frame) error {
 		modes[n.Group], domains[n.Name] = cmp.Or(modes[n.Group], n.Mode), n.Domain
 	}
 	v := &overviewPage{
-		At: snap.at, Impact: s.Impact(snap.at), ObserveNotice: modes.ObserveNotice(), Counts: s.Counts(), Unreadable: limit(snap.unreadable, maxNamed), ClosedUnread: snap.closedUnread,
+		At: snap.at, Impact: s.Impact(snap.at), ObserveNotice: modes.ObserveNotice(), Unreadable: limit(snap.unreadable, maxNamed), ClosedUnread: snap.closedUnread,
 		nodeHealth: newNodeHealth(nodes, s.Groups), Map: newNodeMap(nodes), Problems: snap.problems, Outages: snap.outages, Fragile: newFragileList(snap.fragile),
 		Advice: p.advise(nodes), Past: recentlyClosed(snap.cases), Cases: len(snap.cases),
 	}
