@@ -92,11 +92,12 @@ func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.Fak
 		return row{}, err
 	}
 	what := fmt.Sprintf("%d nodes, %d pods", c.Nodes, c.Nodes*c.PodsEach)
-	if c.Redfish {
+	switch {
+	case c.Redfish:
 		what += ", power watch on Redfish"
-	} else if c.Watch > 0 {
+	case c.Watch > 0:
 		what += ", power watch on IPMI"
-	} else {
+	default:
 		what += ", no power watch"
 	}
 	if c.NoStreamingLists {
