@@ -117,7 +117,7 @@ var inventoryDown = []redfishbmc.Quirk{redfishbmc.ChassisUnlinked, redfishbmc.No
 
 // hideChassis stops or starts the inventory service of the target's BMC.
 func (p *product) hideChassis(hidden bool) {
-	p.victim().bmc.serviceDown = hidden
+	p.victim().bmc.chassisHidden = hidden
 	p.setFirmwareFaults(p.target())
 	if hidden {
 		p.setFirmwareFaults(p.target(), inventoryDown...)

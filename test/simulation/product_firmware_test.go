@@ -43,10 +43,12 @@ type bmcState struct {
 	linkDownUntil, falseOffUntil time.Time
 	// serviceDown is set while a failed service hides the power state, and buttonIgnored while every power-off fails.
 	serviceDown, buttonIgnored bool
+	// chassisHidden is set while only the chassis is missing, which the power watch does not read.
+	chassisHidden bool
 }
 
 func (b bmcState) hidesPower() bool {
-	return !b.linkDownUntil.IsZero() || !b.falseOffUntil.IsZero() || b.serviceDown
+	return !b.linkDownUntil.IsZero() || !b.falseOffUntil.IsZero() || b.serviceDown || b.chassisHidden
 }
 
 // reportsResets reports whether the platform shows a warm reboot immediately.
@@ -61,7 +63,7 @@ func (p *product) leadsBehindSharedPort(node string) bool {
 
 // unwatchedFor returns how much later nodefence may notice a change of the node's BMC, because only the periodic check reads it.
 func (p *product) unwatchedFor(node string) time.Duration {
-	if p.leadsBehindSharedPort(node) {
+	if p.leadsBehindSharedPort(node) || p.servers[node].bmc.chassisHidden {
 		return 15 * time.Minute
 	}
 	return 0
