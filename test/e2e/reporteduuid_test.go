@@ -58,8 +58,9 @@ func TestReportedUUIDGuide(t *testing.T) {
 	}
 	g.step(ctx, t, uuidSection, checkUUIDsBlock)
 
-	g.runAll(ctx, t, g.install)
+	g.runAll(ctx, t, g.install[:1])
 	defer g.controller(ctx, t)()
+	g.runAll(ctx, t, g.install[1:])
 	const showMachine = "kubectl get fencingmachine node-1"
 	g.until(ctx, t, showMachine, "Observe", "True")
 	g.step(ctx, t, uuidSection, deleteIdentityBlock)
