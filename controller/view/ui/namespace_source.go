@@ -13,7 +13,7 @@ import (
 type version struct{ name, version string }
 
 // namespace returns the outages in a namespace. It needs the fleet's snapshot only while a case is open.
-func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, error) {
+func (s *source) namespace(ctx context.Context, name string, nodes []Node) (inspect.Outages, error) {
 	rows, at, err := s.rows.get(ctx, s.now, s.listCases)
 	if err != nil {
 		return inspect.Outages{}, err
@@ -39,8 +39,18 @@ func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, e
 		return inspect.Outages{}, err
 	}
 	in := inspect.NamespaceOutages(name, at, open, past)
-	in.Unread = unread
+	in.Unread, in.Unlisted = unread, in.Unlisted || anyAwaitsItsCase(nodes, open)
 	return in, nil
+}
+
+// anyAwaitsItsCase reports whether a node in a group is unresponsive, but has no stored case. That is so until a node whose machine
+// still runs is NotReady, and while nodefence has no leader.
+func anyAwaitsItsCase(nodes []Node, open []*v1alpha1.FencingCase) bool {
+	hasCase := make(map[string]bool, len(open))
+	for _, fc := range open {
+		hasCase[fc.Spec.NodeName] = true
+	}
+	return slices.ContainsFunc(nodes, func(n Node) bool { return n.unresponsive() && !n.Ungrouped && !hasCase[n.Name] })
 }
 
 // outagesOf returns the outages of the rows' cases, and reads only the cases that have changed.
