@@ -13,7 +13,7 @@ import (
 // lossOf returns the outage of a workload on the decision's node.
 func lossOf(namespace string, dec fencing.Decision, now time.Time) message.Loss {
 	pods := fencing.Names{Total: 1, First: []string{namespace + "-0"}}
-	return message.Loss{Case: dec.Case, WorkloadOutage: fencing.WorkloadOutage{Namespace: namespace, Kind: "StatefulSet", Name: namespace, DownSince: now.Add(-time.Minute), Pods: pods}}
+	return message.Loss{Case: &dec.Case, WorkloadOutage: fencing.WorkloadOutage{Namespace: namespace, Kind: "StatefulSet", Name: namespace, DownSince: now.Add(-time.Minute), Pods: pods}}
 }
 
 // TestOwnersByEachService checks that each service delivers every stage of an outage to the workload's owners, and

@@ -13,7 +13,7 @@ import (
 func stuck(kase fencing.Case) (warning, end message.Notice) {
 	now := time.Now()
 	blocked := fencing.WorkloadOutage{Kind: "StatefulSet", Namespace: "shop", Name: "db", ReleasedAt: now.Add(-time.Hour), WaitsFor: "its volume: the LUN is reserved"}
-	warning, _ = message.OfStuck(kase, []message.Loss{{Case: kase, WorkloadOutage: blocked}}, now)
+	warning, _ = message.OfStuck(kase, []message.Loss{{Case: &kase, WorkloadOutage: blocked}}, now)
 	end, _ = message.OfStuck(kase, nil, now)
 	return warning, end
 }

@@ -20,7 +20,7 @@ func (o *Owners) warnOperators(losses []message.Loss, now time.Time) {
 	}
 	total := 0
 	for _, name := range slices.Sorted(maps.Keys(byCase)) {
-		kase := byCase[name][0].Case
+		kase := *byCase[name][0].Case
 		n, stuck := message.OfStuck(kase, byCase[name], now)
 		total += stuck
 		last, known := o.lastStuck[name]

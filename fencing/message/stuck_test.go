@@ -16,7 +16,7 @@ func TestStuckPageCoversLocalDisksAndStorageLocks(t *testing.T) {
 		"its volume pv-1 to attach to node-2: the LUN is reserved":                           "Do not break a storage lock",
 	} {
 		db := fencing.WorkloadOutage{Kind: "Cluster", Namespace: "shop", Name: "pg", Claims: 1, ReleasedAt: now.Add(-6 * time.Minute), WaitsFor: waitsFor}
-		n, _ := OfStuck(fencing.Case{Name: "node-1-abc", Node: "node-1"}, []Loss{{WorkloadOutage: db}}, now)
+		n, _ := OfStuck(fencing.Case{Name: "node-1-abc", Node: "node-1"}, []Loss{{Case: &fencing.Case{}, WorkloadOutage: db}}, now)
 		v := n.View("")
 		if !strings.Contains(v.Remedy, want) {
 			t.Errorf("waiting for %s: got the advice %q, want it to contain %q", waitsFor, v.Remedy, want)
@@ -32,7 +32,7 @@ func TestStuckWarningReportsNodefencesPowerOff(t *testing.T) {
 	db := fencing.WorkloadOutage{Kind: "StatefulSet", Namespace: "shop", Name: "db", ReleasedAt: now.Add(-6 * time.Minute), WaitsFor: "its volume pv-1 to detach"}
 	for sent, command := range map[bool]fencing.PowerOffRecord{true: {Attempts: 1, EndedAt: db.ReleasedAt}, false: {}} {
 		hold := fencing.Hold{Reason: fencing.ReasonWorkloadsStuck, Remedy: "Repair the admission webhook."}
-		n, _ := OfStuck(fencing.Case{Name: "node-1-abc", Node: "node-1", State: fencing.Tainted, PowerOff: command, Hold: hold}, []Loss{{WorkloadOutage: db}}, now)
+		n, _ := OfStuck(fencing.Case{Name: "node-1-abc", Node: "node-1", State: fencing.Tainted, PowerOff: command, Hold: hold}, []Loss{{Case: &fencing.Case{}, WorkloadOutage: db}}, now)
 		got := n.View("").Remedy
 		if strings.Contains(got, "nodefence has sent a power-off") != sent || !strings.Contains(got, "start its machine") {
 			t.Errorf("got the advice %q, want it to say to start the machine, and to report a power-off: %t", got, sent)
