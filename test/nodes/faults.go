@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/nodes/internal/testbed"
 )
@@ -60,13 +61,15 @@ var faults = []fault{
 	{name: "reboot", setup: byManifests, mode: fence, run: restartsByItself((*run).reboot),
 		summary: "The machine reboots."},
 	{name: "power-cycle", setup: byHelm, mode: fence, run: restartsByItself((*run).powerCycle),
-		summary: "The machine is off for 20 s, and boots again."},
+		summary: "The machine is off for 37 s, and boots again."},
 	{name: "panic-confirm", setup: byManifests, mode: confirm, run: panicAndOperator,
 		summary: "The kernel panics. When the case is held, an operator switches the machine off."},
 	{name: "panic-fence", setup: byManifests, mode: fence, run: isPoweredOff((*run).panicKernel),
 		summary: "The kernel panics."},
 	{name: "false-off", setup: byManifests, mode: confirm, run: falseOff,
 		summary: "The machine loses its network, and its BMC reports the system as off."},
+	{name: "false-off-answering", setup: byManifests, mode: confirm, run: falseOffOfAnsweringHost,
+		summary: "The machine loses only the API server, and its BMC reports the system and the chassis as off."},
 	{name: "api-server-down", setup: byHelm, mode: confirm, run: apiServerDown,
 		summary: "The API server is down for 80 s. The machine loses power 20 s before it returns."},
 	{name: "upgrade", setup: earlierVersion, mode: confirm, run: upgrade,
@@ -239,6 +242,23 @@ func falseOff(r *run) {
 	r.awaitHeld(m)
 	r.reconnect(m)
 	r.awaitWrites()
+	r.expectUntouched(m)
+	r.expectNoNewWriter()
+}
+
+// falseOffOfAnsweringHost checks that a kubelet that still answers on its port refutes an Off that nothing else contradicts.
+func falseOffOfAnsweringHost(r *run) {
+	m := r.begin()
+	r.do(m.Name()+" loses the API server", m.CutFromAPIServer)
+	r.setFalseOff(m, testbed.Everywhere)
+	r.watchFor(150 * time.Second) // longer than the long proof window
+	r.awaitNotReady(m)
+	r.awaitCase(m, "is held, because its host answers", func(s v1alpha1.FencingCaseStatus) bool {
+		return s.Hold != nil && s.Hold.Why() == string(fencing.ReasonWitnessesDisagree)
+	})
+	r.awaitWrites()
+	r.do(m.Name()+" reaches the API server again", m.ReconnectToAPIServer)
+	r.awaitNodes()
 	r.expectUntouched(m)
 	r.expectNoNewWriter()
 }

@@ -37,9 +37,9 @@ func (r *run) restorePower(m *testbed.Machine) {
 	r.operate(m.Name()+" has power, and is switched on", func(by string) error { return errors.Join(m.PowerRestore(by), m.PowerOn(by)) })
 }
 
-// powerCycle keeps the machine off for two thirds of the proof window.
+// powerCycle keeps the machine off for as long as the slowest cold reboot in the logs of real servers.
 func (r *run) powerCycle(m *testbed.Machine) {
-	r.operate(m.Name()+" is off for 20 s", func(by string) error { return m.PowerCycle(by, 20*time.Second) })
+	r.operate(m.Name()+" is off for 37 s", func(by string) error { return m.PowerCycle(by, 37*time.Second) })
 }
 
 func (r *run) freeze(m *testbed.Machine) { r.operate(m.Name()+" freezes", m.Hang) }

@@ -23,7 +23,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// The testbed has one key and one certificate, for all of its servers.
+// The testbed has one key and one certificate, for all of its servers. Each kubelet signs its own, as with kubeadm.
 const (
 	certFile = "ca.crt"
 	keyFile  = "ca.key"

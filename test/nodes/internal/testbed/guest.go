@@ -26,8 +26,8 @@ func (t *Testbed) writeInitramfs(ctx context.Context) error {
 	if err := os.CopyFS(dir, guest); err != nil {
 		return err
 	}
-	const script = `cp -R "$1"/. .; cp "$2" "$3" files/etc/kubernetes; chmod +x init; find . | bin/busybox cpio -o -H newc >"$4"`
-	return run(ctx, filepath.Join(dir, "guest"), "", "sh", "-ec", script, "sh", filepath.Join(t.cfg.Disk, "initramfs"), t.state(certFile), t.state(keyFile), t.initramfs())
+	const script = `cp -R "$1"/. .; cp "$2" files/etc/kubernetes; chmod +x init; find . | bin/busybox cpio -o -H newc >"$3"`
+	return run(ctx, filepath.Join(dir, "guest"), "", "sh", "-ec", script, "sh", filepath.Join(t.cfg.Disk, "initramfs"), t.state(certFile), t.initramfs())
 }
 
 // Definition returns everything in this package that a snapshot depends on.

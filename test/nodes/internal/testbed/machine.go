@@ -67,6 +67,16 @@ func (m *Machine) Reconnect(ctx context.Context) error {
 	return ip(ctx, "link set "+tap(m.number)+" up")
 }
 
+// CutFromAPIServer makes the machine drop its packets to the API server. The rest of its network keeps working.
+func (m *Machine) CutFromAPIServer(ctx context.Context) error {
+	return m.shell(ctx, "busybox ip route add blackhole "+apiServerIP)
+}
+
+// ReconnectToAPIServer undoes CutFromAPIServer.
+func (m *Machine) ReconnectToAPIServer(ctx context.Context) error {
+	return m.shell(ctx, "busybox ip route del blackhole "+apiServerIP)
+}
+
 // SetClock sets the wall clock of a machine that was stopped, as NTP would.
 func (m *Machine) SetClock(ctx context.Context) (err error) {
 	// The first command may be slow, because QEMU has to translate the guest's code.

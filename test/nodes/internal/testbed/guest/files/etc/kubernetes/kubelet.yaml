@@ -6,8 +6,6 @@ containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 # Only the lab can reach the kubelet, and reads the pods' logs from it.
 authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
 authorization: {mode: AlwaysAllow}
-tlsCertFile: /etc/kubernetes/ca.crt
-tlsPrivateKeyFile: /etc/kubernetes/ca.key
 # The lab has neither a DNS server nor iptables.
 clusterDNS: [203.0.113.10]
 makeIPTablesUtilChains: false
