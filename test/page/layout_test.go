@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -118,6 +119,26 @@ func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 			b.checkOnFirstScreen(t, "article")
 			b.checkAccessibility(t, axe)
 			b.screenshot(t, name+"-desktop")
+		})
+	}
+}
+
+func TestLoadingPageGivesWayToTheOverview(t *testing.T) {
+	chromium, axe := peers.Require(t, "chromium"), fetchAxe(t)
+	for _, screen := range screens {
+		t.Run(screen.name, func(t *testing.T) {
+			s, b := newFakeSite(t, heldCase(t, "node-1", pulledPlug)), open(t.Context(), t, chromium, screen)
+			s.addRack("rack-a", "node-%d", 1, 16)
+			s.stall.Lock()
+			respond := sync.OnceFunc(s.stall.Unlock)
+			defer respond()
+			must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+			b.until(t, shows("still reading"))
+			b.checkWidth(t)
+			b.checkAccessibility(t, axe)
+			b.screenshot(t, "loading-"+screen.name)
+			respond()
+			b.until(t, shows("1 node needs attention"))
 		})
 	}
 }
