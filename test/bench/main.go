@@ -37,6 +37,7 @@ func parts() []part {
 		{"stacked", "Failover time with a stacked control plane", measureStacked},
 		{"scale", "Large cluster under load", measureScale},
 		{"outage", "A large outage", measureOutage},
+		{"viewers", "Failovers while the web pages show a large incident", measureViewers},
 		{"growth", "Idle CPU and memory by cluster size", measureGrowth},
 		{"lists", "Commands and web pages with many cases", measureLists},
 	}
@@ -53,8 +54,10 @@ type options struct {
 	// Nodes, Pods, Domains and Failures size the large cluster. Smaller is the node count of a
 	// second cluster, or 0.
 	Nodes, Pods, Domains, Failures, Smaller int
-	Watched, Aged, Patience                 time.Duration
-	Profile, Flags                          string
+	// Stopped is the number of kubelets that stop in the outage, and Viewers the number of open pages.
+	Stopped, Viewers        int
+	Watched, Aged, Patience time.Duration
+	Profile, Flags          string
 	// Sizes lists the node counts of the simulated clusters. Program is the binary to measure.
 	Sizes, Program string
 }
@@ -70,7 +73,7 @@ func run() int {
 		return printSilentHang(os.Args[2])
 	}
 	var o options
-	only := flag.String("run", "", "the parts to run: reading, decide, full, races, recovery, hang, stacked, scale, outage, growth, lists (default: all)")
+	only := flag.String("run", "", "the parts to run: reading, decide, full, races, recovery, hang, stacked, scale, outage, viewers, growth, lists (default: all)")
 	page := flag.String("write", "docs/performance.md", "the performance page to update; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
 	flag.IntVar(&o.Losses, "losses", 3, "full, races, recovery, hang, stacked: failures to measure for each setting")
@@ -81,13 +84,15 @@ func run() int {
 	flag.IntVar(&o.Pods, "pods", 2, "pods per node in the large cluster")
 	flag.IntVar(&o.Domains, "domains", 20, "number of failure domains in the large cluster")
 	flag.IntVar(&o.Failures, "failures", 500, "outage: number of machines in the large cluster that lose power within 1 minute")
+	flag.IntVar(&o.Stopped, "stopped", 100, "outage: number of further machines whose kubelets stop in that minute, so that their ports refuse connections")
+	flag.IntVar(&o.Viewers, "viewers", 20, "viewers: number of open web pages")
 	flag.DurationVar(&o.Watched, "watched", time.Minute, "how long to measure the idle controller")
 	flag.DurationVar(&o.Aged, "aged", 18*time.Minute, "when to measure the idle controller again in the large cluster (the periodic check reaches its steady rate after 18m); 0 for never")
-	flag.DurationVar(&o.Patience, "patience", 4*time.Minute, "outage: how long to wait for the taints, from the first power loss")
+	flag.DurationVar(&o.Patience, "patience", 4*time.Minute, "outage, viewers: how long to wait for the taints, from the first power loss")
 	flag.StringVar(&o.Profile, "profile", "", "directory for CPU profiles of the controller in the large cluster, or in the last simulated cluster with a power watch, and of the API server in the outage")
 	flag.StringVar(&o.Flags, "flags", "", "extra flags for the controller in the large cluster, such as \"--workers 8\"")
 	flag.StringVar(&o.Sizes, "sizes", "100,1000", "growth: comma-separated node counts of the simulated clusters")
-	flag.StringVar(&o.Program, "program", "", "stacked, growth, outage: path of the nodefence binary to measure (default: built from this tree)")
+	flag.StringVar(&o.Program, "program", "", "stacked, scale, outage, viewers, growth: path of the nodefence binary to measure (default: built from this tree)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

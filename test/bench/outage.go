@@ -2,13 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"time"
 
-	"github.com/nodefence/nodefence/test/controlplane"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -17,24 +19,42 @@ const (
 	fastest, fastBMC, slowest = 20 * time.Millisecond, 6 * time.Second, 30 * time.Second
 	// The machines fail within outageLasts. The measurement ends after outageWatched, or as much later as it takes to taint
 	// the nodes with fast BMCs, but after -patience at the latest.
-	outageLasts, outageWatched = time.Minute, 110 * time.Second
-	// started is the time for the controller to fill its caches and become the leader.
-	started = 15 * time.Second
+	outageLasts, outageWatched = time.Minute, 130 * time.Second
+	// started is the time for the controller to fill its caches, become the leader and begin to watch every machine.
+	started = 30 * time.Second
 	// Targets for each failed node.
 	maxRequests, maxLatency = 10, 2 * time.Second
 )
 
-// measureOutage measures the controller while many machines of the large cluster lose power.
-func measureOutage(ctx context.Context, o options) (r result, err error) {
-	r.printOnly = true
-	if o.Failures < 1 || o.Failures > o.Nodes-o.Nodes/100 {
-		return r, fmt.Errorf("-failures is %d, but must be between 1 and the %d nodes that do not flap", o.Failures, o.Nodes-o.Nodes/100)
+// isolatedVariable is set for a process that has a network namespace of its own.
+const isolatedVariable = "NODEFENCE_BENCH_ISOLATED"
+
+// measureOutage measures the controller while many machines of the large cluster lose power. The kubelets' ports need a network
+// namespace, so it starts this program again in one. That process prints the result.
+func measureOutage(ctx context.Context, o options) (result, error) {
+	if steady := o.Nodes - o.Nodes/100; o.Failures < 1 || o.Stopped < 0 || o.Failures+o.Stopped > steady {
+		return result{}, fmt.Errorf("-failures must be at least 1, and together with -stopped at most the %d nodes that do not flap", steady)
 	}
-	if o.Program != "" {
-		if err := os.Setenv(controlplane.Built, o.Program); err != nil {
-			return r, err
-		}
+	if os.Getenv(isolatedVariable) != "" {
+		return measureIsolatedOutage(ctx, o)
 	}
+	cmd, err := isolated(ctx, slices.Concat(os.Args[1:], []string{"-run", "outage", "-write", ""})...)
+	if err != nil {
+		return result{}, err
+	}
+	cmd.Env, cmd.Stdout = append(os.Environ(), isolatedVariable+"=1"), os.Stdout
+	if err := cmd.Run(); err != nil {
+		return result{}, fmt.Errorf("measure in a network namespace, which needs root, iproute2 and nftables: %w", err)
+	}
+	return result{printOnly: true}, nil
+}
+
+func measureIsolatedOutage(ctx context.Context, o options) (r result, err error) {
+	ports, err := story.ServeKubeletPorts(ctx, o.Nodes)
+	if err != nil {
+		return r, err
+	}
+	defer ports.Close()
 	begin := time.Now()
 	w, err := newLargeWorld(ctx, o)
 	if err != nil {
@@ -44,7 +64,9 @@ func measureOutage(ctx context.Context, o options) (r result, err error) {
 	if err := w.Cluster.Audit(ctx, "system:serviceaccount:nodefence:nodefence"); err != nil {
 		return r, err
 	}
-	fleet, err := w.AddFleet(ctx, story.FleetOptions{Nodes: o.Nodes, PodsEach: o.Pods, Empty: o.Nodes - o.Failures, Domains: o.Domains, BMCs: true, Recorded: true})
+	fleet, err := w.AddFleet(ctx, story.FleetOptions{
+		Nodes: o.Nodes, PodsEach: o.Pods, Empty: o.Nodes - o.Failures - o.Stopped, Domains: o.Domains, BMCs: true, Recorded: true, DefaultProof: true, Ports: ports,
+	})
 	if err != nil {
 		return r, err
 	}
@@ -70,8 +92,10 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	defer saveProfile(o, "outage-apiserver.pprof", func() ([]byte, error) {
 		return w.Cluster.Admin.CoreV1().RESTClient().Get().AbsPath("/debug/pprof/profile").Param("seconds", fmt.Sprint(outageWatched.Seconds())).DoRaw(ctx)
 	})()
-	losses, err := fleet.Outage(ctx, o.Failures, outageLasts, fastest, slowest)
-	if err != nil {
+	var stops errgroup.Group
+	stops.Go(func() error { return fleet.StopKubelets(ctx, o.Failures, o.Stopped, outageLasts) })
+	losses, err := fleet.Outage(ctx, 0, o.Failures, outageLasts, fastest, slowest)
+	if err = errors.Join(err, stops.Wait()); err != nil {
 		return err
 	}
 	awaited := func(l story.Loss) bool { return l.ResponseTime < fastBMC && !fleet.Tainted(l) }
@@ -163,6 +187,7 @@ func addLoad(r *result, before, after sample) {
 		details: "p99 " + bounded(after.quantileBound(before, own, .99)), target: "p99 < 250 ms", met: after.quantileBound(before, own, .99) <= 250*time.Millisecond})
 	r.add(row{what: "API server response time", value: mean("rest_client_request_duration_seconds"),
 		details: fmt.Sprintf("mean; includes %s in the API server's queues; excludes %s of client-side throttling", formatDuration(after.queued(before)), mean("rest_client_rate_limiter_duration_seconds"))})
+	r.add(row{what: "controller's CPU time", value: formatDuration(after.use.CPU - before.use.CPU), details: fmt.Sprintf("in %s; %.0f readings", formatDuration(after.at.Sub(before.at)), since("nodefence_readings_total"))})
 	busy, by := after.cpuUsage(before)
 	r.add(row{what: "test host CPU", value: busy, details: by})
 	r.add(row{what: "work queue wait", value: mean("workqueue_queue_duration_seconds"), details: fmt.Sprintf("mean of %.0f reconciles", since("workqueue_queue_duration_seconds_count"))})

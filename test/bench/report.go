@@ -46,6 +46,10 @@ func (w row) cells() []string {
 }
 
 func printTable(out io.Writer, results []result) {
+	results = slices.DeleteFunc(slices.Clone(results), func(r result) bool { return len(r.rows) == 0 })
+	if len(results) == 0 {
+		return
+	}
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, strings.ToUpper(strings.Join(head, "\t")))
 	for _, r := range results {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -57,6 +58,11 @@ func measureCluster(ctx context.Context, o options, r *result) error {
 }
 
 func newLargeWorld(ctx context.Context, o options) (*story.World, error) {
+	if o.Program != "" {
+		if err := os.Setenv(controlplane.Built, o.Program); err != nil {
+			return nil, err
+		}
+	}
 	debug.SetGCPercent(400) // This process simulates the nodes, and should leave the CPUs to the others.
 	return story.New(ctx, story.Options{Timing: story.Defaults(), Out: io.Discard, Progress: os.Stderr, Large: true, MaxConcurrent: o.Nodes, Flags: o.controllerFlags()})
 }

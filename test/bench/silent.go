@@ -34,18 +34,12 @@ const (
 // measureSilentHangs measures each hang in its own cluster, because powerOff.whenSilent applies to one node at a time. Each
 // cluster has a network namespace, because nodefence probes only routable addresses.
 func measureSilentHangs(ctx context.Context, hangs int) ([]story.Moments, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil { // Nothing can be downloaded in the namespace.
-		return nil, err
-	}
 	all := make([]story.Moments, hangs)
 	for i := range all {
-		cmd := exec.CommandContext(ctx, "unshare", "--net", self, silentArgument, phase(i, hangs).String())
-		controlplane.OwnGroup(cmd)
-		cmd.Stderr = os.Stderr
+		cmd, err := isolated(ctx, silentArgument, phase(i, hangs).String())
+		if err != nil {
+			return nil, err
+		}
 		out, err := cmd.Output()
 		if err != nil {
 			return nil, fmt.Errorf("measure in a network namespace, which needs root and iproute2: %w", err)
@@ -55,6 +49,21 @@ func measureSilentHangs(ctx context.Context, hangs int) ([]story.Moments, error)
 		}
 	}
 	return all, nil
+}
+
+// isolated returns a command that runs this program in a new network namespace.
+func isolated(ctx context.Context, args ...string) (*exec.Cmd, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil { // Nothing can be downloaded in the namespace.
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--net", self}, args...)...)
+	controlplane.OwnGroup(cmd)
+	cmd.Stderr = os.Stderr
+	return cmd, nil
 }
 
 // printSilentHang is the main function in the namespace. It prints the result as JSON.

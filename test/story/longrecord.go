@@ -32,7 +32,17 @@ func (f *Fleet) RecordMachines(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return f.w.StoreAll(ctx, v1alpha1.FencingMachines, len(nodes.Items), func(i int) metav1.Object { return knownMachine(&nodes.Items[i], nodes.Items[i].UID) })
+	return f.w.StoreAll(ctx, v1alpha1.FencingMachines, len(nodes.Items), func(i int) metav1.Object {
+		m := knownMachine(&nodes.Items[i], nodes.Items[i].UID)
+		m.Status.ProofWindowSeconds = int64(shortWindow / time.Second)
+		if f.options.DefaultProof {
+			m.Status.ProofWindowSeconds = int64(Defaults().Hold / time.Second)
+		}
+		if ports := f.options.Ports; ports != nil {
+			m.Status.Kubelet = ports.checked(&nodes.Items[i])
+		}
+		return m
+	})
 }
 
 func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {

@@ -2,6 +2,7 @@ package story
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -31,25 +32,39 @@ type Loss struct {
 	Held string
 }
 
-// Outage cuts the power of the fleet's first count nodes, evenly spread over within. The response times of their BMCs
+// Outage cuts the power of count nodes from the first on, evenly spread over within. The response times of their BMCs
 // are log-uniform between fastest and slowest.
-func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest time.Duration) ([]Loss, error) {
+func (f *Fleet) Outage(ctx context.Context, first, count int, within, fastest, slowest time.Duration) ([]Loss, error) {
 	losses := make([]Loss, count)
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // A fixed seed makes runs comparable.
-	for i := range losses {
-		n := f.nodes[i]
+	return losses, spread(ctx, count, within, func(i int) error {
+		n := f.nodes[first+i]
 		delay := between(fastest, slowest, random.Float64())
 		n.bmc.SetFaults(ipmibmc.Faults{Delay: delay / packetsEach})
 		n.dead.Store(true)
 		losses[i] = Loss{Node: n.name, ResponseTime: delay, Failed: time.Now()}
-		if err := n.machine.PowerLoss("the outage"); err != nil {
-			return nil, err
-		}
-		if err := pause(ctx, within/time.Duration(count)); err != nil {
-			return nil, err
+		return errors.Join(n.machine.PowerLoss("the outage"), f.options.Ports.fail(ctx, first+i, silent))
+	})
+}
+
+// StopKubelets stops the kubelets of count nodes from the first on, evenly spread over within. Their machines keep running, and
+// refuse connections.
+func (f *Fleet) StopKubelets(ctx context.Context, first, count int, within time.Duration) error {
+	return spread(ctx, count, within, func(i int) error {
+		f.nodes[first+i].dead.Store(true)
+		return f.options.Ports.fail(ctx, first+i, refusing)
+	})
+}
+
+// spread makes count calls, evenly spread over within.
+func spread(ctx context.Context, count int, within time.Duration, call func(i int) error) error {
+	began := time.Now()
+	for i := range count {
+		if err := errors.Join(pause(ctx, time.Until(began.Add(within*time.Duration(i)/time.Duration(count)))), call(i)); err != nil {
+			return err
 		}
 	}
-	return losses, nil
+	return nil
 }
 
 // FailOverOne cuts the power of one fleet node, and waits until its pods are gone.

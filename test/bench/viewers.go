@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/test/story"
+)
+
+const (
+	// refreshEvery is the pause of the pages' script between two requests.
+	refreshEvery = 5 * time.Second
+	// maxRefresh is the target for a refresh.
+	maxRefresh = 2 * time.Second
+	// In each round, roundLosses machines lose power within roundLasts.
+	roundLosses, roundLasts = 20, 40 * time.Second
+)
+
+// measureViewers compares failovers with and without viewers of the web pages, while 30% of the large cluster's nodes have a held case.
+func measureViewers(ctx context.Context, o options) (r result, err error) {
+	r.printOnly = true
+	rounds := []int{o.Viewers, 0}
+	losses, held := len(rounds)*roundLosses, o.Nodes*3/10
+	if o.Viewers < 1 || losses > o.Nodes/10 {
+		return r, fmt.Errorf("-viewers must be at least 1, and -nodes at least %d", 10*losses)
+	}
+	w, err := newLargeWorld(ctx, o)
+	if err != nil {
+		return r, err
+	}
+	defer w.Close()
+	fleet, err := w.AddFleet(ctx, story.FleetOptions{Nodes: o.Nodes, PodsEach: 1, Empty: o.Nodes - losses - held, Domains: o.Domains, BMCs: true, Recorded: true})
+	if err != nil {
+		return r, err
+	}
+	if err := fleet.StopKubelets(ctx, losses, held, 0); err != nil {
+		return r, err
+	}
+	if err := w.StartNodefence(ctx); err != nil {
+		return r, err
+	}
+	if err := awaitHeld(ctx, w, held); err != nil {
+		return r, err
+	}
+	for i, viewers := range rounds {
+		if err := viewedRound(ctx, w, fleet, i*roundLosses, viewers, o.Patience, &r); err != nil {
+			return r, err
+		}
+	}
+	return r, nil
+}
+
+// awaitHeld waits until count cases are held, and their writes have ended.
+func awaitHeld(ctx context.Context, w *story.World, count int) error {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
+	defer cancel()
+	for held := 0; held < count; {
+		if err := wait(ctx, 15*time.Second); err != nil {
+			return fmt.Errorf("only %d of %d cases are held: %w", held, count, err)
+		}
+		metrics, err := get(ctx, w.MetricsURL())
+		if err != nil {
+			return err
+		}
+		held = int(sumOf(string(metrics), "nodefence_held_cases"))
+		fmt.Fprintf(os.Stderr, "%d of %d cases are held\n", held, count)
+	}
+	return wait(ctx, settled)
+}
+
+// viewedRound cuts the power of roundLosses machines from the first on, and adds rows for their failovers.
+func viewedRound(ctx context.Context, w *story.World, fleet *story.Fleet, first, viewers int, patience time.Duration, r *result) error {
+	before, err := takeSample(ctx, w)
+	if err != nil {
+		return err
+	}
+	stopViewers := startViewers(ctx, w, viewers)
+	defer stopViewers()
+	losses, err := fleet.Outage(ctx, first, roundLosses, roundLasts, fastest, fastest)
+	for err == nil && slices.ContainsFunc(losses, func(l story.Loss) bool { return !fleet.Tainted(l) }) {
+		if time.Since(before.at) > patience {
+			return fmt.Errorf("with %d viewers, not every node is tainted after %s", viewers, patience)
+		}
+		err = wait(ctx, time.Second)
+	}
+	if err != nil {
+		return err
+	}
+	after, err := takeSample(ctx, w)
+	if err != nil {
+		return err
+	}
+	seen := stopViewers()
+	if err := fleet.Outcome(ctx, losses); err != nil {
+		return err
+	}
+	var latency, sinceLoss []time.Duration
+	for _, l := range losses {
+		latency, sinceLoss = append(latency, l.Latency), append(sinceLoss, l.Tainted.Sub(l.Failed))
+	}
+	with := fmt.Sprintf("%d viewers: ", viewers)
+	r.addDurations(with+"power loss → taint", sinceLoss, 0)
+	r.addDurations(with+"proved off and NotReady → taint", latency, maxLatency)
+	r.addDurations(fmt.Sprintf("%sa refresh; %d of %d were loading or failed", with, seen.missed, seen.missed+len(seen.took)), seen.took, maxRefresh)
+	busy, by := after.cpuUsage(before)
+	r.add(row{what: with + "test host CPU", value: busy, details: by})
+	return nil
+}
+
+// refreshes has the times of the requests that returned a page, and counts the others.
+type refreshes struct {
+	took   []time.Duration
+	missed int
+}
+
+// startViewers keeps count pages open, as browsers would: the overview, and for every fourth viewer the page of the pods' namespace.
+func startViewers(ctx context.Context, w *story.World, count int) (stop func() refreshes) {
+	ctx, cancel := context.WithCancel(ctx)
+	var (
+		viewers sync.WaitGroup
+		mu      sync.Mutex
+		seen    refreshes
+	)
+	for i := range count {
+		url := w.PageURL()
+		if i%4 == 3 {
+			url = strings.TrimSuffix(url, "/fleet") + "/namespaces/default"
+		}
+		viewers.Go(func() {
+			for pause := refreshEvery * time.Duration(i) / time.Duration(count); wait(ctx, pause) == nil; pause = refreshEvery {
+				began := time.Now()
+				_, err := get(ctx, url)
+				mu.Lock()
+				if err == nil {
+					seen.took = append(seen.took, time.Since(began))
+				} else if ctx.Err() == nil {
+					seen.missed++
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	return func() refreshes {
+		cancel()
+		viewers.Wait()
+		return seen
+	}
+}
