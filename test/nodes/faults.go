@@ -60,7 +60,7 @@ var faults = []fault{
 		summary: "The machine loses its network, but keeps writing to the disk."},
 	{name: "reboot", setup: byManifests, mode: fence, run: restartsByItself((*run).reboot),
 		summary: "The machine reboots."},
-	{name: "power-cycle", setup: byHelm, mode: fence, run: restartsByItself((*run).powerCycle),
+	{name: "power-cycle", setup: byHelm, mode: fence, run: coldReboot,
 		summary: "The machine is off for 37 s, and boots again."},
 	{name: "panic-confirm", setup: byManifests, mode: confirm, run: panicAndOperator,
 		summary: "The kernel panics. When the case is held, an operator switches the machine off."},
@@ -125,12 +125,14 @@ func powerLoss(r *run) {
 	m := r.begin()
 	r.losePower(m)
 	r.awaitFailover(m, machineOff)
+	r.expectShortWindow(m)
 }
 
 func powerLossAndRecovery(r *run) {
 	m := r.begin()
 	r.losePower(m)
 	r.awaitFailover(m, machineOff)
+	r.expectShortWindow(m)
 	r.restorePower(m)
 	r.awaitSteady()
 }
@@ -222,6 +224,12 @@ func restartsByItself(inject action) func(*run) {
 		r.expect("the machine has booted once more", func() bool { return m.State().Boots == 2 })
 		r.expectUntouched(m)
 	}
+}
+
+// coldReboot checks that proof.hold, without help from the long window, outlasts a power cycle.
+func coldReboot(r *run) {
+	restartsByItself((*run).powerCycle)(r)
+	r.expectShortWindow(r.bed.Machines[0])
 }
 
 func panicAndOperator(r *run) {

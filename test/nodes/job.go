@@ -95,12 +95,19 @@ func (r *run) buildSnapshot(ctx context.Context) error {
 	return r.bed.RemoveState()
 }
 
+// afterRestore delays each fault. To nodefence, a snapshot is a gap in the power watch, so a machine whose last heartbeat came within
+// 30 seconds of the restore would get the long proof window. Heartbeats are 10 seconds apart.
+const afterRestore = 45 * time.Second
+
 func (r *run) runFault(ctx context.Context, f fault) result {
 	stopObserving := r.observe()
 	if f.mode != "" {
 		r.setMode(f.mode)
 	}
 	r.awaitSteady()
+	if r.hasNodefence() {
+		r.watchFor(afterRestore)
+	}
 	f.run(r)
 	r.saveEvidence(ctx)
 	stopObserving()

@@ -167,6 +167,11 @@ func (r *run) expectUntouched(m *testbed.Machine) {
 	})
 }
 
+// expectShortWindow checks that the machine's latest case did not need the long proof window.
+func (r *run) expectShortWindow(m *testbed.Machine) {
+	r.shell("nodefence report " + m.Name() + " >report.md && ! grep 'long proof window' report.md")
+}
+
 func poweredOffByBMC(m *testbed.Machine) bool {
 	return slices.ContainsFunc(m.History(), func(e lab.Event) bool {
 		return e.Kind == lab.PoweredOff && strings.HasSuffix(e.By, ":"+testbed.BMCUser)
