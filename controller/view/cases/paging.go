@@ -19,6 +19,12 @@ type listRequest struct {
 	limit int
 }
 
+// fetchedPage is the result of getPage.
+type fetchedPage struct {
+	body []byte
+	err  error
+}
+
 // eachPage passes each page to decode until it returns no continue token. Decoding a page takes as
 // long as serving one, so the next page is prefetched.
 func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body []byte) (next string, err error)) error {
@@ -26,22 +32,25 @@ func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body [
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	prefetch := func(next string) func() ([]byte, error) {
-		response := sync.OnceValues(func() ([]byte, error) { return r.getPage(ctx, l, next) })
-		requests.Go(func() { _, _ = response() }) // response caches the result
+	prefetch := func(next string) <-chan fetchedPage {
+		response := make(chan fetchedPage, 1)
+		requests.Go(func() {
+			body, err := r.getPage(ctx, l, next)
+			response <- fetchedPage{body, err}
+		})
 		return response
 	}
 	response := prefetch("")
 	for {
-		body, err := response()
-		if err != nil {
-			return err
+		page := <-response
+		if page.err != nil {
+			return page.err
 		}
-		likely := guessContinueToken(body)
+		likely := guessContinueToken(page.body)
 		if likely != "" {
 			response = prefetch(likely)
 		}
-		next, err := decode(body)
+		next, err := decode(page.body)
 		if err != nil || next == "" {
 			return err
 		}

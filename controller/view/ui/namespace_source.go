@@ -12,35 +12,40 @@ import (
 // version identifies one revision of a case.
 type version struct{ name, version string }
 
-// namespace returns the outages in a namespace. It needs the fleet's snapshot only while a case is open.
+// namespace returns the outages in a namespace.
 func (s *source) namespace(ctx context.Context, name string, nodes []Node) (inspect.Outages, error) {
-	rows, at, err := s.rows.get(ctx, s.now, s.listCases)
+	list, open, err := s.rowsAndOpenCases(ctx)
 	if err != nil {
 		return inspect.Outages{}, err
 	}
-	var open []*v1alpha1.FencingCase
-	if slices.ContainsFunc(rows, cases.Row.Open) {
-		snap, err := s.fleet.get(ctx)
-		if err != nil {
-			return inspect.Outages{}, err
-		}
-		rows, at = snap.cases, snap.at
-		listedOpen := map[string]bool{} // A case may have closed since its row was read.
-		for _, r := range rows {
-			if r.Open() {
-				listedOpen[r.Name] = true
-			}
-		}
-		open = slices.DeleteFunc(slices.Clone(snap.current), func(fc *v1alpha1.FencingCase) bool { return !listedOpen[fc.Name] })
-	}
-	closed, unread := cases.ClosedAffecting(rows, name)
+	closed, unread := cases.ClosedAffecting(list.cases, name)
 	past, err := s.outagesOf(ctx, closed)
 	if err != nil {
 		return inspect.Outages{}, err
 	}
-	in := inspect.NamespaceOutages(name, at, open, past)
+	in := inspect.NamespaceOutages(name, list.at, open, past)
 	in.Unread, in.Unlisted = unread, in.Unlisted || anyAwaitsItsCase(nodes, open)
 	return in, nil
+}
+
+// rowsAndOpenCases returns the rows of all cases, and the open cases. It needs the fleet's snapshot only while a case is open.
+func (s *source) rowsAndOpenCases(ctx context.Context) (caseRows, []*v1alpha1.FencingCase, error) {
+	if !s.anyOpen.Load() {
+		if list, err := s.rows.get(ctx); err != nil || !slices.ContainsFunc(list.cases, cases.Row.Open) {
+			return list, nil, err
+		}
+	}
+	snap, err := s.fleet.get(ctx)
+	if err != nil {
+		return caseRows{}, nil, err
+	}
+	listedOpen := map[string]bool{} // A case may have closed since its row was read.
+	for _, r := range snap.cases {
+		if r.Open() {
+			listedOpen[r.Name] = true
+		}
+	}
+	return snap.caseRows, slices.DeleteFunc(slices.Clone(snap.current), func(fc *v1alpha1.FencingCase) bool { return !listedOpen[fc.Name] }), nil
 }
 
 // anyAwaitsItsCase reports whether a node in a group is unresponsive, but has no stored case. That is so until a node whose machine

@@ -72,7 +72,7 @@ func TestOverviewIsOrderedByUrgency(t *testing.T) {
 // overviewAt renders the overview of some cases at a time.
 func overviewAt(t *testing.T, at time.Time, current []*v1alpha1.FencingCase, nodes ...Node) string {
 	t.Helper()
-	snap := &snapshot{at: at, current: current, summary: func() summary { return newSummary(current, at) }}
+	snap := &snapshot{caseRows: caseRows{at: at}, current: current, summary: func() summary { return newSummary(current, at) }}
 	p, f := pages{nodes: func() []Node { return nodes }}, frame{}
 	if err := p.overview(nil, snap, &f); err != nil {
 		t.Fatal(err)

@@ -178,7 +178,6 @@ func BenchmarkOverview(b *testing.B) {
 	server := httptest.NewServer(api)
 	defer server.Close()
 	load := func(s *source) *snapshot {
-		s.rows.at = time.Time{}
 		snap, err := s.readSnapshot(b.Context())
 		if err != nil || len(snap.current) != 1500 {
 			b.Fatalf("got %v, want 1,500 cases", err)

@@ -24,7 +24,7 @@ import (
 const (
 	// maxResponseBytes bounds a response, which normally has a few kB.
 	maxResponseBytes = 16 << 20
-	// pageTimeout bounds one attempt. The server waits up to 10 s for the API server, and 5 s for
+	// pageTimeout bounds one attempt. The server waits about 10 s for the API server, and 5 s for
 	// authorization.
 	pageTimeout = 20 * time.Second
 )
