@@ -10,11 +10,12 @@ import (
 const (
 	// A request waits this long for a load: refreshWait if it can show the previous result instead, and otherwise firstWait.
 	refreshWait, firstWait = time.Second, 4 * time.Second
-	loadTimeout            = 30 * time.Second
+	// loadTimeout is long because a load that is cut off starts again from the beginning. Each of its requests has readTimeout.
+	loadTimeout = 2 * time.Minute
 	// maxPause limits the pause after a slow load.
-	maxPause = 15 * time.Second
-	// usableFor is how long after its load a result may be shown. It covers a pause and the next load.
-	usableFor = maxPause + loadTimeout + 10*time.Second
+	maxPause = 45 * time.Second
+	// A result is shown until the next one is ready, if that load starts within usableFor.
+	usableFor = maxPause + 10*time.Second
 )
 
 // errLoading means that no recent result exists yet.
@@ -28,7 +29,7 @@ type background[T any] struct {
 	mu sync.Mutex
 	// loading is closed when the running load ends. It is nil between loads.
 	loading chan struct{}
-	// value and err are the result of the load that ended at loadedAt.
+	// value and err are the result of the load that ended at loadedAt, which is zero if they have expired.
 	value    T
 	err      error
 	loadedAt time.Time
@@ -54,14 +55,17 @@ func (b *background[T]) get(ctx context.Context) (value T, err error) {
 	return b.value, b.err
 }
 
-// usable reports whether the latest result is recent. The caller must hold mu.
-func (b *background[T]) usable() bool { return time.Since(b.loadedAt) < usableFor }
+// usable reports whether there is a recent result. The caller must hold mu.
+func (b *background[T]) usable() bool { return !b.loadedAt.IsZero() }
 
 // start returns the channel of the running load, if any, and how long to wait for it.
 func (b *background[T]) start(ctx context.Context) (loading <-chan struct{}, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.loading == nil && !time.Now().Before(b.dueAt) {
+		if time.Since(b.loadedAt) > usableFor {
+			b.loadedAt = time.Time{}
+		}
 		b.loading = make(chan struct{})
 		go b.run(context.WithoutCancel(ctx))
 	}

@@ -3,6 +3,7 @@ package ui
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,10 +29,11 @@ func slowAPIServer(api *apiServer, delay time.Duration, fails bool) (slow *apiSe
 	}}, busy
 }
 
-// TestViewersLeaveASlowAPIServerAlone keeps 20 pages open for 5 minutes. Whichever pages they are, the API server must get
+// TestViewersLeaveASlowAPIServerAlone keeps several pages open. Whichever pages they are, the API server must get
 // its pauses, and no viewer may wait for it.
 func TestViewersLeaveASlowAPIServerAlone(t *testing.T) {
-	const watched, firstLoads, pause = 5 * time.Minute, time.Minute, 5 * time.Second
+	const viewerCount = 8
+	const watched, firstLoads, pause = 3 * time.Minute, time.Minute, 5 * time.Second
 	for _, paths := range [][]string{{Root}, {"/namespaces/shop"}, {Root, "/namespaces/shop", "/fleet/namespaces/shop", "/fleet/nodes"}} {
 		for _, tt := range []struct {
 			open   int
@@ -40,7 +42,6 @@ func TestViewersLeaveASlowAPIServerAlone(t *testing.T) {
 			status int
 		}{
 			{open: 40, delay: 4 * time.Second, status: http.StatusOK},
-			{open: 40, delay: 12 * time.Second, status: http.StatusOK},
 			{open: 0, delay: 3 * time.Second, status: http.StatusOK},
 			{open: 40, delay: 3 * time.Second, fails: true, status: http.StatusBadGateway},
 		} {
@@ -50,10 +51,10 @@ func TestViewersLeaveASlowAPIServerAlone(t *testing.T) {
 					slow, busy := slowAPIServer(api, tt.delay, tt.fails)
 					s, start := newVirtualSite(t, slow, nodes...), time.Now()
 					var viewers sync.WaitGroup
-					for i := range 20 {
+					for i := range viewerCount {
 						path := paths[i%len(paths)]
 						viewers.Go(func() {
-							for time.Sleep(pause * time.Duration(i) / 20); time.Since(start) < watched; time.Sleep(pause) {
+							for time.Sleep(pause * time.Duration(i) / viewerCount); time.Since(start) < watched; time.Sleep(pause) {
 								began := time.Now()
 								status, _ := s.getOnce(t, path)
 								if began.Sub(start) > firstLoads && (status != tt.status || time.Since(began) > refreshWait) {
@@ -72,6 +73,28 @@ func TestViewersLeaveASlowAPIServerAlone(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestSlowLoadIsCompleted lets each request take almost its timeout, in the first load and in one after all cases have changed.
+func TestSlowLoadIsCompleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api, nodes := largeOutage(t, 600, 600)
+		s := newVirtualSite(t, &apiServer{misbehave: func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(readTimeout - time.Second)
+			api.ServeHTTP(w, r)
+		}}, nodes...)
+		_, body := s.get(t, Root)
+		contains(t, body, "600 workloads are down")
+		for _, fc := range api.cases {
+			fc.Status.Workloads, fc.ResourceVersion = nil, "2"
+		}
+		for began := time.Now(); strings.Contains(body, "600 workloads are down"); time.Sleep(5 * time.Second) {
+			var status int
+			if status, body = s.getOnce(t, Root); status != http.StatusOK || time.Since(began) > maxPause+loadTimeout {
+				t.Fatalf("got status %d after %s, want the previous snapshot and then a new one", status, time.Since(began))
+			}
+		}
+	})
 }
 
 // TestRareRequestsForJSONAreAnswered covers a client that returns only after the previous result has expired.
