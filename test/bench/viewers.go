@@ -24,7 +24,7 @@ const (
 // measureViewers compares failovers with and without viewers of the web pages, while 30% of the large cluster's nodes have a held case.
 func measureViewers(ctx context.Context, o options) (r result, err error) {
 	r.printOnly = true
-	rounds := []int{o.Viewers, 0}
+	rounds := []int{0, o.Viewers}
 	losses, held := len(rounds)*roundLosses, o.Nodes*3/10
 	if o.Viewers < 1 || losses > o.Nodes/10 {
 		return r, fmt.Errorf("-viewers must be at least 1, and -nodes at least %d", 10*losses)
@@ -106,16 +106,39 @@ func viewedRound(ctx context.Context, w *story.World, fleet *story.Fleet, first,
 	with := fmt.Sprintf("%d viewers: ", viewers)
 	r.addDurations(with+"power loss → taint", sinceLoss, 0)
 	r.addDurations(with+"proved off and NotReady → taint", latency, maxLatency)
-	r.addDurations(fmt.Sprintf("%sa refresh; %d of %d were loading or failed", with, seen.missed, seen.missed+len(seen.took)), seen.took, maxRefresh)
+	if viewers > 0 {
+		shown := "never"
+		if !seen.first.IsZero() {
+			shown = formatDuration(seen.first.Sub(before.at))
+		}
+		r.add(row{what: with + "the first page", value: shown, details: fmt.Sprintf("%d of %d later requests returned no page", seen.missed, seen.missed+len(seen.took))})
+		r.addDurations(with+"a refresh", seen.took, maxRefresh)
+	}
 	busy, by := after.cpuUsage(before)
 	r.add(row{what: with + "test host CPU", value: busy, details: by})
 	return nil
 }
 
-// refreshes has the times of the requests that returned a page, and counts the others.
+// refreshes describes the requests that began after the first page was returned.
 type refreshes struct {
+	// first is when that page was returned.
+	first time.Time
+	// took has the durations of the requests that returned a page, and missed counts the others.
 	took   []time.Duration
 	missed int
+}
+
+// add records a request that has just ended.
+func (r *refreshes) add(began time.Time, err error) {
+	switch {
+	case r.first.IsZero() && err == nil:
+		r.first = time.Now()
+	case r.first.IsZero() || began.Before(r.first):
+	case err == nil:
+		r.took = append(r.took, time.Since(began))
+	default:
+		r.missed++
+	}
 }
 
 // startViewers keeps count pages open, as browsers would: the overview, and for every fourth viewer the page of the pods' namespace.
@@ -135,12 +158,11 @@ func startViewers(ctx context.Context, w *story.World, count int) (stop func() r
 			for pause := refreshEvery * time.Duration(i) / time.Duration(count); wait(ctx, pause) == nil; pause = refreshEvery {
 				began := time.Now()
 				_, err := get(ctx, url)
-				mu.Lock()
-				if err == nil {
-					seen.took = append(seen.took, time.Since(began))
-				} else if ctx.Err() == nil {
-					seen.missed++
+				if ctx.Err() != nil {
+					return
 				}
+				mu.Lock()
+				seen.add(began, err)
 				mu.Unlock()
 			}
 		})
