@@ -33,6 +33,8 @@ type background[T any] struct {
 	value    T
 	err      error
 	loadedAt time.Time
+	// took is the duration of that load.
+	took time.Duration
 	// dueAt is the earliest start of the next load.
 	dueAt time.Time
 }
@@ -58,7 +60,7 @@ func (b *background[T]) get(ctx context.Context) (value T, err error) {
 // usable reports whether there is a recent result. The caller must hold mu.
 func (b *background[T]) usable() bool { return !b.loadedAt.IsZero() }
 
-// start returns the channel of the running load, if any, and how long to wait for it.
+// start returns the channel of a load to wait for, if any, and how long to wait.
 func (b *background[T]) start(ctx context.Context) (loading <-chan struct{}, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -69,10 +71,13 @@ func (b *background[T]) start(ctx context.Context) (loading <-chan struct{}, wai
 		b.loading = make(chan struct{})
 		go b.run(context.WithoutCancel(ctx))
 	}
-	if b.usable() {
-		return b.loading, refreshWait
+	switch {
+	case !b.usable():
+		return b.loading, firstWait
+	case b.took > refreshWait: // This load would probably outlast the wait too.
+		return nil, 0
 	}
-	return b.loading, firstWait
+	return b.loading, refreshWait
 }
 
 func (b *background[T]) run(ctx context.Context) {
@@ -83,8 +88,8 @@ func (b *background[T]) run(ctx context.Context) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.value, b.err, b.loadedAt = value, err, time.Now()
-	took := b.loadedAt.Sub(began)
-	b.dueAt = b.loadedAt.Add(max(freshFor-took, min(2*took, maxPause)))
+	b.took = b.loadedAt.Sub(began)
+	b.dueAt = b.loadedAt.Add(max(freshFor-b.took, min(2*b.took, maxPause)))
 	close(b.loading)
 	b.loading = nil
 }

@@ -28,10 +28,10 @@ func TestViewersShareSlowLoads(t *testing.T) {
 		}{
 			{"the first load", 0, firstWait, 0, errLoading},
 			{"the pause after it", 13 * time.Second, 0, 1, nil},
-			{"the second load", 2 * time.Second, refreshWait, 1, nil},
+			{"the second load", 2 * time.Second, 0, 1, nil},
 			{"an hour without viewers", time.Hour, firstWait, 0, errLoading},
-			{"the load that will fail", 20 * time.Second, refreshWait, 3, nil},
-			{"its failure", 6 * time.Second, 0, 0, errDown},
+			{"the load that will fail", 20 * time.Second, 0, 3, nil},
+			{"its failure", 7 * time.Second, 0, 0, errDown},
 		} {
 			time.Sleep(step.after)
 			var viewers sync.WaitGroup
@@ -44,6 +44,25 @@ func TestViewersShareSlowLoads(t *testing.T) {
 				})
 			}
 			viewers.Wait()
+		}
+	})
+}
+
+// TestViewerWaitsForAQuickLoad checks that a viewer gets the new result while loads are quick, and waits only briefly for the first slow one.
+func TestViewerWaitsForAQuickLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		durations, loads := []time.Duration{refreshWait / 2, refreshWait / 2, 3 * refreshWait}, 0
+		b := background[int]{load: func(context.Context) (int, error) {
+			time.Sleep(durations[loads])
+			loads++
+			return loads, nil
+		}}
+		for i, want := range []int{1, 2, 2} {
+			began := time.Now()
+			if got, err := b.get(t.Context()); got != want || err != nil || time.Since(began) != min(durations[i], refreshWait) {
+				t.Errorf("request %d: got %d and %v after %s, want %d after %s", i, got, err, time.Since(began), want, min(durations[i], refreshWait))
+			}
+			time.Sleep(freshFor)
 		}
 	})
 }
