@@ -29,16 +29,26 @@ const (
 // isolatedVariable is set for a process that has a network namespace of its own.
 const isolatedVariable = "NODEFENCE_BENCH_ISOLATED"
 
-// measureOutage measures the controller while many machines of the large cluster lose power. The kubelets' ports need a network
-// namespace, so it starts this program again in one. That process prints the result.
+// measureOutage measures the controller while many machines of the large cluster lose power.
 func measureOutage(ctx context.Context, o options) (result, error) {
 	if steady := o.Nodes - o.Nodes/100; o.Failures < 1 || o.Stopped < 0 || o.Failures+o.Stopped > steady {
 		return result{}, fmt.Errorf("-failures must be at least 1, and together with -stopped at most the %d nodes that do not flap", steady)
 	}
+	return withKubeletPorts(ctx, o, "outage", measureIsolatedOutage)
+}
+
+// withKubeletPorts runs the named part again in its own network namespace, and there calls measure with a port for each kubelet.
+// That process prints the result.
+func withKubeletPorts(ctx context.Context, o options, part string, measure func(context.Context, options, *story.KubeletPorts) (result, error)) (result, error) {
 	if os.Getenv(isolatedVariable) != "" {
-		return measureIsolatedOutage(ctx, o)
+		ports, err := story.ServeKubeletPorts(ctx, o.Nodes)
+		if err != nil {
+			return result{}, err
+		}
+		defer ports.Close()
+		return measure(ctx, o, ports)
 	}
-	cmd, err := isolated(ctx, slices.Concat(os.Args[1:], []string{"-run", "outage", "-write", ""})...)
+	cmd, err := isolated(ctx, slices.Concat(os.Args[1:], []string{"-run", part, "-write", ""})...)
 	if err != nil {
 		return result{}, err
 	}
@@ -49,12 +59,7 @@ func measureOutage(ctx context.Context, o options) (result, error) {
 	return result{printOnly: true}, nil
 }
 
-func measureIsolatedOutage(ctx context.Context, o options) (r result, err error) {
-	ports, err := story.ServeKubeletPorts(ctx, o.Nodes)
-	if err != nil {
-		return r, err
-	}
-	defer ports.Close()
+func measureIsolatedOutage(ctx context.Context, o options, ports *story.KubeletPorts) (r result, err error) {
 	begin := time.Now()
 	w, err := newLargeWorld(ctx, o)
 	if err != nil {

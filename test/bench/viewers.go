@@ -17,28 +17,34 @@ const (
 	refreshEvery = 5 * time.Second
 	// maxRefresh is the target for a refresh.
 	maxRefresh = 2 * time.Second
-	// In each round, roundLosses machines lose power within roundLasts.
+	// In each of two rounds, roundLosses machines lose power within roundLasts.
 	roundLosses, roundLasts = 20, 40 * time.Second
+	allLosses               = 2 * roundLosses
 )
 
 // measureViewers compares failovers with and without viewers of the web pages, while 30% of the large cluster's nodes have a held case.
-func measureViewers(ctx context.Context, o options) (r result, err error) {
-	r.printOnly = true
-	rounds := []int{0, o.Viewers}
-	losses, held := len(rounds)*roundLosses, o.Nodes*3/10
-	if o.Viewers < 1 || losses > o.Nodes/10 {
-		return r, fmt.Errorf("-viewers must be at least 1, and -nodes at least %d", 10*losses)
+func measureViewers(ctx context.Context, o options) (result, error) {
+	if o.Viewers < 1 || allLosses > o.Nodes/10 {
+		return result{}, fmt.Errorf("-viewers must be at least 1, and -nodes at least %d", 10*allLosses)
 	}
+	return withKubeletPorts(ctx, o, "viewers", measureIsolatedViewers)
+}
+
+func measureIsolatedViewers(ctx context.Context, o options, ports *story.KubeletPorts) (r result, err error) {
+	r.printOnly = true
+	held := o.Nodes * 3 / 10
 	w, err := newLargeWorld(ctx, o)
 	if err != nil {
 		return r, err
 	}
 	defer w.Close()
-	fleet, err := w.AddFleet(ctx, story.FleetOptions{Nodes: o.Nodes, PodsEach: 1, Empty: o.Nodes - losses - held, Domains: o.Domains, BMCs: true, Recorded: true})
+	fleet, err := w.AddFleet(ctx, story.FleetOptions{
+		Nodes: o.Nodes, PodsEach: 1, Empty: o.Nodes - allLosses - held, Domains: o.Domains, BMCs: true, Recorded: true, DefaultProof: true, Ports: ports,
+	})
 	if err != nil {
 		return r, err
 	}
-	if err := fleet.StopKubelets(ctx, losses, held, 0); err != nil {
+	if err := fleet.StopKubelets(ctx, allLosses, held, 0); err != nil {
 		return r, err
 	}
 	if err := w.StartNodefence(ctx); err != nil {
@@ -47,7 +53,7 @@ func measureViewers(ctx context.Context, o options) (r result, err error) {
 	if err := awaitHeld(ctx, w, held); err != nil {
 		return r, err
 	}
-	for i, viewers := range rounds {
+	for i, viewers := range []int{0, o.Viewers} {
 		if err := viewedRound(ctx, w, fleet, i*roundLosses, viewers, o.Patience, &r); err != nil {
 			return r, err
 		}
