@@ -71,13 +71,15 @@ func (r matrixRun) admits(i imperfection) bool {
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
 	case noResetTime, lateResetTime: // The row must not rely on a reported reset.
 		return r.platform == onRedfish && r.reportsResets() && (r.row.platforms == nil || slices.Contains(r.row.platforms, onIPMI))
-	case dropsReuse:
+	case dropsReuse, twoPaths:
 		return r.platform.driver() == onRedfish
 	case proLiant:
 		return r.platform == onRedfish && !r.has(lateResetTime) && r.switchesPower()
 	case falseOffAfterRestart:
 		return r.onBareMetal() && r.row.restartsBMCs
-	case deadBMC, fallbackWatchdog, fastWatchdog, hiddenFromHost, sharedPort:
+	case fallbackWatchdog: // It is a second path too.
+		return r.onBareMetal() && !r.has(twoPaths)
+	case deadBMC, fastWatchdog, hiddenFromHost, sharedPort:
 		return r.onBareMetal()
 	case storageFencing:
 		return !r.has(fallbackWatchdog)

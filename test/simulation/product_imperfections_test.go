@@ -34,6 +34,8 @@ const (
 	storageFencing   imperfection = "storage-fencing"
 	// fastWatchdog is a fallbackWatchdog with the shortest timeout that the guide recommends.
 	fastWatchdog imperfection = "fast-watchdog"
+	// twoPaths adds IPMI as the second path to each Redfish BMC, as config/samples/two-ways.yaml does.
+	twoPaths imperfection = "two-paths"
 	// runsRKE2 is a cluster whose upgrades restart the kubelet's service while the pods keep running.
 	runsRKE2 imperfection = "rke2"
 )
@@ -81,6 +83,9 @@ func (p *product) addImperfections() {
 	}
 	if p.has(withLeftovers) {
 		p.addLeftovers()
+	}
+	if p.has(twoPaths) {
+		p.addSecondPath()
 	}
 	if p.has(channelSecret) {
 		p.create(secretsResource, &corev1.Secret{
