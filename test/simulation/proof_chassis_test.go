@@ -83,3 +83,21 @@ func TestWaysOutOfALostChassis(t *testing.T) {
 		})
 	}
 }
+
+// The polls of reference machines take some of the first Off readings. No proof may need the long window, or blame a chassis.
+func TestSeveralPowerLossesKeepTheShortWindow(t *testing.T) {
+	t.Parallel()
+	for name, paths := range map[string][]imperfection{"Redfish": nil, "Redfish and IPMI": {twoPaths}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, site{size: 12, imperfections: paths}, func(p *product) {
+				lost := append([]string{"node-1"}, p.nodes[3:8]...)
+				p.losePowerTogether(lost...)
+				p.awaitTaintsOf(time.Minute, lost...)
+				if strings.Contains(p.describe(), "cannot be read now") {
+					p.t.Error("got a timeline in which a chassis cannot be read, want none")
+				}
+			})
+		})
+	}
+}
