@@ -87,3 +87,57 @@ func TestSecondLongWindowPagesNobody(t *testing.T) {
 		p.expectPagesAbout()
 	})
 }
+
+// Nobody watches while no replica runs. The new process sees one heartbeat before the node is cut off.
+func TestNewProcessKnowsNothingOfEarlierBMCRestarts(t *testing.T) {
+	t.Parallel()
+	withInitAndMinimal(t, site{platform: onIPMI, size: 4, imperfections: []imperfection{falseOffAfterRestart}}, func(p *product) {
+		p.stopStandby()
+		only := p.replicaOn(p.leaderNode())
+		only.process.cancel()
+		p.await(time.Minute, "stopped", func() bool { return only.process == nil || only.process.ended() })
+		p.killReplica(only)
+		only.restartsAt = time.Now().Add(time.Hour)
+		p.run(time.Minute)
+		p.setEndpointDown(1, true)
+		p.run(time.Minute)
+		p.awaitNextHeartbeat("node-1")
+		p.run(4 * time.Second)
+		p.restartEndpoint(1)
+		only.restartsAt = time.Now()
+		p.awaitNextHeartbeat("node-1")
+		p.victim().isolated = true
+		expectUntaintedFor(p, 4*time.Minute)
+	})
+}
+
+// The standby wins within 45 seconds, but a strained API server lists the cases only after 70. Nobody watches in that time.
+func TestSlowStartOfATermIsAGapInTheWatch(t *testing.T) {
+	t.Parallel()
+	withInitAndMinimal(t, site{platform: onIPMI, size: 4, imperfections: []imperfection{falseOffAfterRestart}}, func(p *product) {
+		until := time.Now().Add(70 * time.Second)
+		p.callLatency = func(c call) time.Duration {
+			if c.verb == "list" && c.resource == "fencingcases" {
+				return max(0, time.Until(until))
+			}
+			return 0
+		}
+		p.letStandbyLead(p.replicaOn(p.leaderNode()))
+		p.run(2 * time.Second)
+		p.setEndpointDown(1, true)
+		p.run(time.Minute)
+		p.restartEndpoint(1)
+		p.victim().isolated = true
+		expectUntaintedFor(p, 4*time.Minute)
+	})
+}
+
+// A standby that has seen its leader work loses no time by a handover.
+func TestHandoverKeepsTheShortWindow(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onIPMI, size: 4}, func(p *product) {
+		p.changeLeader()
+		p.run(2 * time.Second)
+		p.timeFailover("node-1", time.Minute)
+	})
+}
