@@ -116,3 +116,48 @@ func TestOtherDevicesAtTheAddressBlockNoFailover(t *testing.T) {
 		})
 	}
 }
+
+// shrinkToTwoNodes deletes the Node of node-2, and waits for a periodic check.
+func (p *product) shrinkToTwoNodes() {
+	p.killReplica(p.replicaOn("node-2"))
+	p.replicaPods = p.replicaPods[:1]
+	p.remove(nodesResource, "", "node-2")
+	p.servers["node-2"].kubeletStopped = true
+	p.run(20 * time.Minute)
+}
+
+// A kubelet's certificate identifies it without a third node. A refusal or silence does not, so it neither blocks a failover
+// nor shortens a wait.
+func TestKubeletPortWithTwoNodes(t *testing.T) {
+	t.Parallel()
+	readOff := func(p *product) { p.setFirmwareFaults("node-1", redfishbmc.ReadsOff, redfishbmc.ChassisPower("Off")) }
+	for name, scenario := range map[string]func(*product){
+		"an answer refutes an Off": func(p *product) {
+			p.victim().disconnected = true
+			readOff(p)
+			expectUntaintedFor(p, 4*time.Minute)
+		},
+		"a power loss fails over": func(p *product) { p.timeFailover("node-1", time.Minute) },
+		"a refusal shortens no wait": func(p *product) {
+			p.stopKubelet()
+			expectUntaintedFor(p, startWithin)
+		},
+		"silence shortens no wait": func(p *product) {
+			p.hangKernel()
+			expectUntaintedFor(p, startWithin)
+		},
+	} {
+		for _, mode := range []fencingMode{confirmMode, whenSilentMode} {
+			t.Run(name+" in "+string(mode), func(t *testing.T) {
+				t.Parallel()
+				withProduct(t, site{mode: mode}, func(p *product) {
+					for _, node := range p.nodes { // The quorum would forbid every power-off.
+						p.changeNode(node, func(n *corev1.Node) { delete(n.Labels, "node-role.kubernetes.io/control-plane") })
+					}
+					p.shrinkToTwoNodes()
+					scenario(p)
+				})
+			})
+		}
+	}
+}
