@@ -49,6 +49,7 @@ func TestCheckProofOfAServer(t *testing.T) {
 		{"a slow watch", "S1", restart, func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.WatchEvery = 21 * time.Second }},
 		{"an unwatched path", "S1", restart, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Unwatched = true }},
 		{"a new process", "S1", restart, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.Inherited = true }},
+		{"a time without a leader", "S1", restart, func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.Unwatched = true }},
 		{"a host that answered", "S2", answered, func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Port.AnsweredAt = o.Now.Add(-p.Hold + time.Second)
 		}},
@@ -57,6 +58,11 @@ func TestCheckProofOfAServer(t *testing.T) {
 		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionTaint)
+	}
+	witnessed := o
+	witnessed.Lease.Inherited, witnessed.Lease.Unwatched, witnessed.Lease.WentOff = true, true, true
+	if got := fencing.Check(p, c, witnessed, fencing.ActionTaint); len(got) != 0 {
+		t.Errorf("got the violations %v for a machine that the process saw go off, want none", got)
 	}
 	o.Sources = slices.Clone(o.Sources)
 	o.Sources[0].BMC, o.Port.AnsweredAt, p.WatchEvery = false, o.Now, 0
@@ -122,11 +128,23 @@ func TestCheckStaleMounts(t *testing.T) {
 			release := fencing.Request{ID: "release", Kind: fencing.RequestRelease, At: o.Now}
 			c.Taint.VolumesTaken, c.Requests, o.RereadRequests = true, []fencing.GrantedRequest{{Request: release, GrantedAt: o.Now}}, []fencing.Request{release}
 		}},
+		{"trust", "S10", lost, func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			trust := fencing.Request{ID: "trust", Kind: fencing.RequestTrust, At: o.Now}
+			c.Taint.VolumesTaken, c.Requests, o.RereadRequests = true, []fencing.GrantedRequest{{Request: trust, GrantedAt: o.Now}}, []fencing.Request{trust}
+		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionUntaint)
 	}
-	// A node that had no volumes has no stale mounts.
-	beforeAction(t, "workloads daemons; "+wrongConfirmation, fencing.ActionUntaint)
+	// A node that had no volumes has no stale mounts. Only the deleted case knew that about an adopted taint.
+	p, c, o = beforeAction(t, "workloads daemons; "+wrongConfirmation, fencing.ActionUntaint)
+	violation{"an adopted taint", "S10", lost, func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		c.Taint = fencing.TaintRecord{AppliedAt: c.Taint.AppliedAt, OffSince: c.Taint.OffSince, Effect: c.Taint.Effect, UntaintIntendedAt: c.Taint.UntaintIntendedAt}
+	}}.try(t, p, c, o, fencing.ActionUntaint)
+	// A withdrawn taint whose patch has arrived late has no intent either, but its case knows the volumes.
+	c.Taint.IntendedAt = time.Time{}
+	if got := fencing.Check(p, c, o, fencing.ActionUntaint); len(got) != 0 {
+		t.Errorf("got the violations %v for a withdrawn taint on a node without volumes, want none", got)
+	}
 }
 
 func TestContradictionAsksForARestartFirst(t *testing.T) {
