@@ -132,6 +132,10 @@ func TestThreePowerCyclesSupportAWindow(t *testing.T) {
 		"a new boot keeps cycles apart": {slices.Concat(two, cycle(4, 8)), 5 * time.Minute, 20},
 		"a false Off counts as long":    {slices.Concat(two, cycle(4, 8), []phase{{20, off, 4}, {40, on, 4}}), 0, 35},
 		"a BMC's restart does not":      {slices.Concat(two, cycle(4, 8), []phase{{60, down, 4}, {60, off, 4}, {60, on, 4}}), 0, 20},
+		"failures end an Off":           {slices.Concat(two, restart(4, phase{5, off, 0}, phase{32, down, 0})), 0, 75},
+		"a failure hides its beginning": {slices.Concat(two, restart(4, phase{7, down, 0}, phase{8, off, 0})), 0, 30},
+		"failures hide a whole cycle":   {slices.Concat(two, cycle(4, 8), restart(5, phase{37, down, 0})), 0, 65},
+		"failures beside heartbeats":    {slices.Concat(two, cycle(4, 8), []phase{{37, down, 4}, {40, on, 4}}), 0, 20},
 		"the watch ends during an Off":  {slices.Concat(two, cycle(4, 8), []phase{{6, off, 0}}), 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
