@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -59,5 +61,35 @@ func TestForbiddenSecretIsKeptOnlyWhileTheFileIsRejected(t *testing.T) {
 		if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "has rejected its configuration") != step.rejected {
 			t.Errorf("%s: got the error %v, want a mention of the rejected file: %t", step.what, err, step.rejected)
 		}
+	}
+}
+
+// A faulty upgrade withdraws a permission shortly before its file arrives. An administrator withdraws one under a valid file.
+func TestSecretThatWasWithdrawnOnPurposeIsForgotten(t *testing.T) {
+	for validFor, wantKept := range map[time.Duration]bool{3 * time.Minute: true, 12 * time.Minute: false} {
+		synctest.Test(t, func(t *testing.T) {
+			server, rejected := &scriptedSecret{password: "secret"}, false
+			kept := NewKeptSecrets(server, func() bool { return rejected })
+			readFor := func(d time.Duration) (err error) {
+				for range d / time.Minute {
+					time.Sleep(time.Minute)
+					_, err = kept.Secret(t.Context(), "nodefence", "pager")
+				}
+				return err
+			}
+			if err := readFor(time.Minute); err != nil {
+				t.Fatal(err)
+			}
+			server.err = apierrors.NewForbidden(corev1.Resource("secrets"), "pager", errors.New("no role"))
+			for range 2 { // The first correction is faulty too.
+				if rejected = false; readFor(validFor) == nil {
+					t.Error("got the Secret under a valid file, want an error")
+				}
+				rejected = true
+				if err := readFor(time.Hour); (err == nil) != wantKept {
+					t.Errorf("after %s of refusals: got the error %v, want the kept copy: %t", validFor, err, wantKept)
+				}
+			}
+		})
 	}
 }

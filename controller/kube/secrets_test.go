@@ -131,3 +131,32 @@ func TestWaitForASharedSecretHasADeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedSecretIsRequestedAtMostOnceASecond(t *testing.T) {
+	secrets := schema.GroupResource{Resource: "secrets"}
+	for _, refusal := range []error{apierrors.NewForbidden(secrets, "bmc", errors.New("no role")), apierrors.NewNotFound(secrets, "bmc")} {
+		synctest.Test(t, func(t *testing.T) {
+			from := &slowSecrets{fail: refusal}
+			s := NewSharedSecrets(from)
+			read := func() error { _, err := s.Secret(t.Context(), "nodefence", "bmc"); return err }
+			for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(5 * time.Millisecond) {
+				if err := read(); !errors.Is(err, refusal) {
+					t.Fatalf("got the error %v, want %v", err, refusal)
+				}
+			}
+			if from.calls > 60 {
+				t.Errorf("got %d requests in a minute, want at most 60", from.calls)
+			}
+			from.fail = nil
+			if time.Sleep(time.Second); read() != nil {
+				t.Error("got an error a second after the repair, want the Secret")
+			}
+			from.fail = refusal
+			time.Sleep(secretFresh)
+			stray := read()
+			if from.fail = nil; stray == nil || read() != nil {
+				t.Error("got no error for a stray refusal, or one for its immediate retry")
+			}
+		})
+	}
+}
