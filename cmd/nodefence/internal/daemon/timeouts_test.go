@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestSamplesFitTheDefaultLease checks that the controller accepts the timeouts of every sample with its default flags.
+// TestSamplesFitTheDefaultLease checks that the controller keeps the timeouts of every sample with its default flags.
 func TestSamplesFitTheDefaultLease(t *testing.T) {
 	files, err := filepath.Glob("../../../../config/samples/*.yaml")
 	if err != nil || len(files) == 0 {
