@@ -82,7 +82,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 func (c *Controller) countResumed() {
 	for _, kase := range c.memory.Cases.Open() {
 		if n, ok := c.kube.Node(kase.Node); ok && string(n.UID) == kase.NodeUID {
-			c.memory.Nodes.Judge(&fencing.Observation{Node: kube.NodeFacts(n)}, kase)
+			c.memory.Nodes.Judge(&fencing.Observation{Node: kube.NodeFacts(n), LeaderSince: c.termBegan}, kase)
 			c.memory.Nodes.CheckDrain(n.Name, c.kube.Empty)
 		}
 	}

@@ -83,7 +83,7 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 		return fencing.Storm{Since: c.health.Record().StormSince, SmallerOutage: true}
 	})
 	var inherited fencing.ClusterView
-	c.memory.Cases.AddHeld(&inherited)
+	c.memory.Cases.AddHeld(&inherited, false)
 	c.storms.advise(inherited.Waiting)
 	l, err := c.leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
 	switch {
@@ -123,10 +123,11 @@ func (c *Controller) watchStorms(ctx context.Context) {
 // checkStorm counts the unresponsive nodes, then reports and records any storm.
 func (c *Controller) checkStorm(ctx context.Context) {
 	seen := fencing.ClusterView{Now: c.clock.Now(), RegainedAt: c.regainedAt()}
-	c.memory.Cases.AddHeld(&seen)
 	c.memory.Nodes.Refresh(seen.Now, c.memory.Renewals)
 	c.prober.Neighbours.Count(c.memory.Nodes.NeighbourStates())
 	seen.Nodes, seen.Domains = c.memory.Nodes.Counts()
+	// Kubernetes marks nodes in passes, so a case's last decision may predate the pass that has started the storm.
+	c.memory.Cases.AddHeld(&seen, seen.Nodes.Unnoticed > c.fleet.Budget().Limit(seen.Nodes.Nodes))
 	var entries []fencing.Entry
 	storm, unrecorded := c.storms.change(func(s fencing.Storm) (next fencing.Storm) {
 		next, entries = s.Next(c.fleet.Budget(), seen)

@@ -9,9 +9,11 @@ var slowTests = strings.Fields(slowSimulations + otherSlowTests)
 
 const slowSimulations = `
 	TestAWorkloadThatNeverStartsElsewhereStaysAnAlert
+	TestAdvancingProofsOfANewLeaderStartNoStorm
 	TestAlertAboutAMachineEndsWhenItsNodeStaysAway
 	TestAlertAdviceWorks
 	TestAnotherMachineDoesNotLiftTheFence
+	TestAnotherStuckTaintPagesOnceTheNamedNodeIsTainted
 	TestAnswerOffersOnlyAnUntrustedCertificate
 	TestAnsweringPortDoesNotRuleOutAnOutage
 	TestAttemptsFollowARenamedProvider
@@ -95,6 +97,7 @@ const slowSimulations = `
 	TestJobsAndDaemonSetsWaitForTheirEviction
 	TestJudgeDetectsWrongActions
 	TestJudgeDetectsWrongPages
+	TestJudgeLimitsThePageAboutStuckTaints
 	TestLastBrokenNodeGetsItsWait
 	TestLastReplicaOnADrainedNodePages
 	TestLateConfirmationCostsNoReplacement
@@ -136,6 +139,7 @@ const slowSimulations = `
 	TestOperatorConfirmsAllGuestsOfADeadHost
 	TestOperatorsDuringAnUndrainedReboot
 	TestOtherHostsStayFenceableWithoutTheLeadersHost
+	TestOtherStuckActionsCoverNoStuckTaint
 	TestOutageIsNotMistakenForAnIgnoredCipherSuite
 	TestOutageIsReportedAgainOnlyForAnotherNode
 	TestOverdueUntaintOutlastsAnOutageOfTheChannels
@@ -203,6 +207,8 @@ const slowSimulations = `
 	TestRuntimeThatRecoversWithinTheWaitIsNotPoweredOff
 	TestSameSeedSameTimeline
 	TestScaleDownIsNoStorm
+	TestSettingMissingNeedsMoreThanTwoLostRequests
+	TestSeveralPowerLossesKeepTheShortWindow
 	TestSharedHoldReachesThePagerOnceItIsAlone
 	TestSharedPortsRaiseNoAlert
 	TestShortHistories
@@ -212,6 +218,7 @@ const slowSimulations = `
 	TestSlowBootsAreReportedBeforeAFailure
 	TestSlowStartIsNoSecondFailure
 	TestSpreadingFalseOffPreventsTheTaint
+	TestStaleViewDoesNotPageForEachProvedNode
 	TestStandbyProofStartsAgain
 	TestStandbyReadsOncePerQuestion
 	TestStandbyTaintsInTime
@@ -226,6 +233,7 @@ const slowSimulations = `
 	TestStuckPodsDoNotStopThePeriodicCheck
 	TestStuckRolloutPagesOnlyIfItsWorkingPodIsLost
 	TestStuckStopIsRepeatedAndReported
+	TestStuckTaintsPageOncePerGroup
 	TestStuckThroughASecondFailure
 	TestStuckVirtualMachine
 	TestStuckWorkloadsAreOneAlert

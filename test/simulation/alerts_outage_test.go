@@ -142,12 +142,13 @@ func TestReconnectedReplicaDropsItsNoLeaderWarning(t *testing.T) {
 	}
 }
 
-// API servers restart one after another. That is critical only if it does not end.
+// API servers restart one after another. That is critical only if it does not end. The timing is exact and the seed fixed, because a watch whose
+// retries keep meeting an outage is down for a minute, which is critical too.
 func TestBriefAPIOutagesRaiseNothingCritical(t *testing.T) {
 	t.Parallel()
 	for outages, want := range map[int]bool{3: false, 8: false, 14: false, 22: true} {
 		t.Run(strconv.Itoa(outages), func(t *testing.T) {
-			withProduct(t, site{platform: onIPMI}, func(p *product) {
+			withProduct(t, site{platform: onIPMI, exactTiming: true, seed: 2}, func(p *product) {
 				impaired := 0.0
 				p.observers = append(p.observers, func() {
 					for _, process := range p.processes {

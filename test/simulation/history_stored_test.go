@@ -4,6 +4,14 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a guest that stops while a host is lost may have run on that host": {site{
+		platform: "vsphere", mode: "guide", size: 6, seed: 200031, distribution: "talos-cilium", followsManual: true, imperfections: []imperfection{"leftovers"},
+	}, []historyStep{
+		stepAt(0, "leader-loses-some-bmcs", "node-4", 701, 3077631775486468746),
+		stepAt(1564, "slow-boot-after-hang", "node-4", 206, 7530547906664786909),
+		stepAt(1568, "isolated-host", "node-3", 363, 8866971316448834150),
+		stepAt(1605, "undetected-shutdown", "node-3", 870, 14647423938727124246),
+	}},
 	"a shared page about BMCs may end before that of a node that has just failed": {site{
 		platform: "ipmi", mode: "Fence", size: 5, seed: 190036, distribution: "talos-cilium", followsManual: true, alertmanagerNode: "node-3",
 	}, []historyStep{

@@ -76,6 +76,8 @@ type nodeRecord struct {
 	stranded span
 	// on is a machine with power, and hidden one that nodefence cannot read.
 	on, hidden span
+	// provable is a stranded node whose machine is off and can be read, or whose storage is fenced.
+	provable span
 	// unprotected is hidden, including its interruptions of less than an hour. pageworthy is set after a day of that, or while
 	// most machines are hidden.
 	unprotected, pageworthy span
@@ -289,6 +291,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	outlastsDrain := !r.drained.holds && (j.runsPodOf("Job", r.name) || j.runsPodOf("InstanceManager", r.name))
 	daemonVolume := !r.cordoned.holds && j.hasPod(collectorOf(r.name)) // It is a leftover only on a drained node.
 	r.stranded.note(waiting && (now.workload || daemonVolume || outlastsDrain || now.attached && !routine))
+	r.provable.note(r.stranded.holds && (!r.on.holds && !hidden || now.storageFenced))
 	r.idleVolume.note(waiting && now.attached && !now.workload)
 	evicting := r.notReady.lasts(2*time.Minute) && waiting && !r.drained.holds && j.runsPodOf("Job", r.name)
 	r.overlap.note(r.forceDeleted && !now.tainted || r.idleVolume.holds && !r.drained.holds || evicting)
@@ -348,8 +351,10 @@ func (j *judge) recordProtection(r *nodeRecord) {
 // hides reports whether a fault keeps nodefence from reading the node's machine.
 func (p *product) hides(node string) bool {
 	onLostHost := p.hostLost && numberOf(node)%3 == 1
-	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost || p.lacksRouteTo(node)
 	s := p.servers[node]
+	// vCenter does not show where a guest ran before it stopped uncleanly, so that may have been the lost host.
+	mayBeOnLostHost := p.hostLost && p.platform == onVSphere && s.Power() == lab.Off && s.State().LastOffBy == byTest
+	unreachable := p.unmanaged[node] || p.wrongPassword || onLostHost || mayBeOnLostHost || p.lacksRouteTo(node)
 	return unreachable || s.vanished || s.unaddressed || s.bmc.hidesPower()
 }
 

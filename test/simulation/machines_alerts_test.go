@@ -206,7 +206,8 @@ func TestProblemOfAProviderIsOneMessage(t *testing.T) {
 				w.addNodes(6)
 				set(w, true)
 				leader := w.start()
-				w.await(150*time.Second, "an alert", w.warnsOfAMachine)
+				confirmedAfter := map[fencing.Reason]time.Duration{fencing.ReasonSetting: 3 * time.Minute, fencing.ReasonUntrusted: time.Minute}
+				w.await(confirmedAfter[reason]+90*time.Second, "an alert", w.warnsOfAMachine)
 				w.run(2 * time.Minute)
 				w.hang("node-1")
 				w.run(time.Minute)

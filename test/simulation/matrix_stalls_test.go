@@ -82,6 +82,7 @@ func TestHungMemberBesideStalledWorkers(t *testing.T) {
 		t.Run(fmt.Sprintf("%d for %s", c.workers, c.gap), func(t *testing.T) {
 			withProduct(t, siteWithWorkers, func(p *product) {
 				p.judged()
+				p.awaitNextHeartbeat("node-7") // Its stall must still last when the member's Lease is overdue.
 				p.stallKubelets(c.gap, p.nodes[7-c.workers:7]...)
 				p.must(p.servers[lastMember].Hang(byTest))
 				tainted := func() bool { return p.tainted(lastMember) }

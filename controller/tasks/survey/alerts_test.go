@@ -23,7 +23,7 @@ func TestOutageConfirmsNoOtherProblem(t *testing.T) {
 			{other, time.Minute, false},
 			{unreachable, unavailableFor, true}, // Alternating results must not hide both problems.
 			{other, unavailableFor + time.Minute, false},
-			{other, unavailableFor + time.Minute + falseOffFor, true},
+			{other, unavailableFor + time.Minute + transientFor, true},
 		} {
 			if got := !a.count(step.result, time.Unix(0, 0).Add(step.after)); got != step.confirmed {
 				t.Errorf("%s, check %d: got confirmed %t, want %t", other.Reason, i+1, got, step.confirmed)
@@ -37,7 +37,7 @@ func TestAnotherFailureDoesNotConfirmASignOfAStop(t *testing.T) {
 	for _, sign := range []fencing.Reason{fencing.ReasonOffWhileReady, fencing.ReasonSetting} {
 		var a alertState
 		for i, reason := range []fencing.Reason{fencing.ReasonForbidden, sign, sign} {
-			confirmed := !a.count(fencing.Fenceability{Reason: reason}, time.Unix(0, 0).Add(time.Duration(i)*falseOffFor))
+			confirmed := !a.count(fencing.Fenceability{Reason: reason}, time.Unix(0, 0).Add(time.Duration(i)*transientFor))
 			if want := i == 2; confirmed != want {
 				t.Errorf("%s, check %d: got confirmed %t, want %t", sign, i+1, confirmed, want)
 			}
@@ -48,7 +48,7 @@ func TestAnotherFailureDoesNotConfirmASignOfAStop(t *testing.T) {
 func TestStartingBMCGetsTimeBeforeItIsReported(t *testing.T) {
 	for reason, wait := range map[fencing.Reason]time.Duration{
 		fencing.ReasonProviderFailed: unavailableFor, fencing.ReasonStateUnknown: unavailableFor, fencing.ReasonMalformed: unavailableFor,
-		fencing.ReasonOffWhileReady: falseOffFor, fencing.ReasonWitnessesDisagree: falseOffFor,
+		fencing.ReasonOffWhileReady: transientFor, fencing.ReasonWitnessesDisagree: transientFor,
 	} {
 		var a alertState
 		for after := time.Duration(0); after <= wait; after += time.Minute {
