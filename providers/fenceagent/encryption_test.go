@@ -24,6 +24,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/fenceagent"
 	"github.com/nodefence/nodefence/test/peers"
 )
 
@@ -188,6 +189,44 @@ func TestAgentUsesTelnetOnlyOnRequest(t *testing.T) {
 	p := startAPC(t, (*apcPDU).serveTelnet)
 	p.expect(t, clusterLabs(t, "fence_apc", ""), false)
 	p.expect(t, clusterLabs(t, "fence_apc", `, "parameters": {"ssh": false}`), true)
+}
+
+// serveNetio accepts the login of a NETIO-230B, which has the password on the same line.
+func (p *apcPDU) serveNetio(c net.Conn) {
+	time.Sleep(time.Second) // The agent discards what it reads first.
+	_, _ = fmt.Fprint(c, "100 HELLO 00000000 - KSHELL V1.5\r\n")
+	p.gotPassword.Store(strings.Contains(nextLine(bufio.NewReader(c)), pduPassword))
+}
+
+// serveRaritan prompts for the login of a Dominion PX.
+func (p *apcPDU) serveRaritan(c net.Conn) {
+	r := bufio.NewReader(c)
+	time.Sleep(time.Second) // The agent discards what it reads first.
+	_, _ = fmt.Fprint(c, "\r\nLogin: ")
+	nextLine(r)
+	_, _ = fmt.Fprint(c, "\r\nPassword: ")
+	p.gotPassword.Store(strings.Contains(nextLine(r), pduPassword))
+}
+
+func TestTelnetOnlyAgentsSendNothingWithoutConsent(t *testing.T) {
+	peers.Require(t, "telnet")
+	for agent, serve := range map[string]func(*apcPDU, net.Conn){"fence_raritan": (*apcPDU).serveRaritan, "fence_netio": (*apcPDU).serveNetio} {
+		t.Run(agent, func(t *testing.T) {
+			p := startAPC(t, serve)
+			options := fmt.Appendf(nil, `{"agent": %q, "directory": %q}`, agent, filepath.Dir(peers.Require(t, agent)))
+			d, err := fenceagent.New(providers.Settings{Name: "pdus", Options: options, Now: time.Now})
+			if err == nil {
+				read(t, d, p.machine, agentTimeout)
+			}
+			if err == nil || !strings.Contains(err.Error(), "ssh: false") || p.gotPassword.Load() {
+				t.Fatalf("got the error %v, and the PDU has the password: %t; want an error that names ssh: false", err, p.gotPassword.Load())
+			}
+			r := read(t, clusterLabs(t, agent, `, "parameters": {"ssh": false, "shell_timeout": 30}`), p.machine, agentTimeout)
+			if !p.gotPassword.Load() {
+				t.Errorf("with consent: got no login (%s)", r.Failure.Message)
+			}
+		})
+	}
 }
 
 // An old management card signs only with SHA-1. Its host key is known and the password is right, so the error must name the real
