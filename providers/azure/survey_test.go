@@ -27,13 +27,18 @@ func TestPowerOffKeepsLocalNVMeDisks(t *testing.T) {
 		}
 	}
 	for size := range strings.FieldsSeq(`L8s_v3 l8aos_v4 D4ds_v6 E8-2ads_v6 D4pds_v7 DC4ads_v6 FX4mds_v2 HB120-16rs_v3 HB120rs_v3 HX176rs
-		NC24ads_A100_v4 ND96isr_H100_v5`) {
+		NC24ads_A100_v4 ND96isr_H100_v5 NV36ads_A10_v5 M16lds_v4 M12ds_v3 M176ds_4_v3 M64bds_1_v3 F4ads_v7`) {
 		check(size, "", true)
 	}
-	for size := range strings.FieldsSeq("D4s_v6 D4ds_v5 DS2_v2 B2ms E8-2as_v7 FX4ms_v2 M128ms NC4as_T4_v3 NC16as_T4_v3 NC6s_v3 nc24rs_v3") {
+	for size := range strings.FieldsSeq("Q8s_v1 DX4s_v1 FX8mds_v3 D4ds_v10 B4ds_v3 NC4s_v9 custom") { // Nothing is known about these.
+		check(size, "", true)
+	}
+	for size := range strings.FieldsSeq(`D4s_v6 D4ds_v5 DS2_v2 DS11-1_v2 A2m_v2 B2ms B2ats_v2 E8-2as_v7 E4bds_v5 DC4ads_cc_v5 F4s_v2 FX4mds FX4ms_v2 GS5
+		M128ms M12s_v3 M64ds_v2 M416s_8_v2 NC4as_T4_v3 NC16as_T4_v3 NC6s_v3 nc24rs_v3`) {
 		check(size, "", false)
 	}
 	check("L8s_v3", `, "discardLocalDisks": true`, false)
+	check("Q8s_v1", `, "discardLocalDisks": true`, false)
 }
 
 // A failed update leaves its provisioning state on a machine that keeps running. Its stop would then prove nothing.
