@@ -16,6 +16,10 @@ type Surveyor interface {
 	Survey(ctx context.Context, m Machine, powerOff bool) (fencing.Reading, fencing.Access)
 }
 
+// BMCTrialEvery is how long the periodic check relies on a successful trial login at a BMC. A BMC records each login in a small
+// event log, which a login for every check would overwrite within days.
+const BMCTrialEvery = 6 * time.Hour
+
 // LoginChecker is a driver that keeps connections, sessions or tokens between calls. These outlast a changed password or
 // certificate, which would then surface only when a new leader takes over.
 type LoginChecker interface {

@@ -76,3 +76,12 @@ var SessionNamesItsRole = Quirk{Name: "SessionNamesItsRole", area: AreaSessions,
 	}
 	return v
 }}
+
+// RootListsNoSessions omits the sessions from the service root, as emulators do. With NotFound.At(AreaSessions), the BMC has none.
+var RootListsNoSessions = Quirk{Name: "RootListsNoSessions", area: AreaRoot, edit: func(_ *call, v any) any {
+	if doc, ok := v.(map[string]any); ok {
+		delete(doc, "SessionService")
+		delete(doc, "Links")
+	}
+	return v
+}}
