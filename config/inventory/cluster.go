@@ -9,7 +9,7 @@ import (
 // OfNode returns the machine whose address is in a Node's annotations or labels, under a key such as
 // example.com/bmc-address. It reports false if there is none, or if the keys disagree.
 func OfNode(name string, annotated ...map[string]string) (Machine, bool) {
-	r := &fileReader{keys: map[string]*column{}}
+	r := &fileReader{keys: map[string]*column{}, possibleHypervisors: map[string]bool{}}
 	var e entry
 	for _, values := range annotated {
 		for _, key := range slices.Sorted(maps.Keys(values)) {

@@ -111,7 +111,7 @@ func (rd Reader) Read(name string, data []byte) (List, error) {
 		return List{}, err
 	}
 	if err := r.read(data); err != nil {
-		return List{}, fmt.Errorf("%s: %w", name, err)
+		return List{}, r.withHypervisorHint(fmt.Errorf("%s: %w", name, err))
 	}
 	return r.resolve()
 }

@@ -66,8 +66,14 @@ func (s driverSet) get(name string, e *Endpoint) providers.Driver {
 // needsBasicAuth reports whether a failed reading has shown that the endpoint has no usable
 // sessions, and no existing provider decides its settings.
 func (s driverSet) needsBasicAuth(name string, e *Endpoint) bool {
-	d, ok := s.get(name, e).(interface{ LacksSessions(address string) bool })
+	d, ok := s.get(name, e).(providers.BasicAuthUser)
 	return ok && e.Providers[name] == nil && d.LacksSessions(e.Address)
+}
+
+// usedBasicAuth reports whether the driver has read the endpoint without a session, and no existing provider decides its settings.
+func (s driverSet) usedBasicAuth(name string, e *Endpoint, creds providers.Credentials) bool {
+	d, ok := s.get(name, e).(providers.BasicAuthUser)
+	return ok && e.Providers[name] == nil && d.UsesBasicAuth(providers.Machine{Address: e.Address, Credentials: creds})
 }
 
 func (s driverSet) close() {

@@ -18,6 +18,8 @@ func (s *Server) route(t Token, r *http.Request, path string) (data any, status 
 	switch {
 	case path == "/cluster/status":
 		return s.members(), 0, ""
+	case path == "/cluster/resources" && t.SeesNoGuests:
+		return []object{}, 0, ""
 	case path == "/cluster/resources":
 		return s.resources(), 0, ""
 	case path == "/access/permissions":

@@ -43,6 +43,8 @@ type Token struct {
 	ID, Secret string
 	// ReadOnly tokens have Sys.Audit and VM.Audit, and no VM.PowerMgmt.
 	ReadOnly bool
+	// SeesNoGuests tokens lack VM.Audit. The cluster's list then omits the guests, without an error.
+	SeesNoGuests bool
 }
 
 // VM is a virtual machine.
