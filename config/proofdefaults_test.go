@@ -28,7 +28,7 @@ func groupOf(t *testing.T, settings string) *Group {
 	bmc := func(session bool) providers.Factory {
 		return func(providers.Settings) (providers.Driver, error) { return stubBMC{session: session}, nil }
 	}
-	registry := providers.Registry{"session": bmc(true), "login": bmc(false), "platform": newStub}
+	registry := providers.Registry{"session": bmc(true), "login": bmc(false), "platform": newStub, "proxmox": newStub, "vsphere": newStub}
 	text := "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n"
 	for name := range registry {
 		text += fmt.Sprintf("- {name: %s, driver: %[1]s, credentials: {directory: /etc/bmc}}\n", name)
@@ -124,5 +124,21 @@ func TestSchemaOffersOnlyDefaultsThatEveryGroupHas(t *testing.T) {
 	}
 	if varying < 3 {
 		t.Errorf("got %d keys whose default varies, want at least proof.hold, proof.watch and powerOff.after", varying)
+	}
+}
+
+func TestExpiryWarningWaitsForThePlatformsOwnRenewal(t *testing.T) {
+	const day = 24 * time.Hour
+	for settings, want := range map[string]time.Duration{
+		"provider: session":                             14 * day,
+		"provider: proxmox":                             7 * day,
+		"provider: vsphere":                             3 * day,
+		"provider: proxmox, survey: {every: 5m}":        7 * day,
+		"provider: proxmox, survey: {warnExpiry: 336h}": 14 * day,
+		"provider: vsphere, survey: {warnExpiry: 0s}":   0,
+	} {
+		if got := groupOf(t, settings).Policy().WarnExpiry; got != want {
+			t.Errorf("%s: got %s, want %s", settings, got, want)
+		}
 	}
 }

@@ -73,9 +73,8 @@ func TestProxmoxGuide(t *testing.T) {
 	g.until(ctx, t, "kubectl get node "+vm.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
 
 	g.write(t, "pve-root-ca.pem", string(hosts.CAPEM))
-	setting := func(key string) string { return regexp.MustCompile(`(?m)^` + key + `: .*`).FindString(page) }
-	frequentSurvey := strings.Replace(setting("survey"), "{", "{every: 1m, ", 1)
-	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1%s/' cluster/values.yaml`, setting("tls"), frequentSurvey))
+	trustCA := regexp.MustCompile(`(?m)^tls: .*`).FindString(page)
+	g.run(ctx, t, fmt.Sprintf(`sed -i -E 's/tls: .*/%s/; s/^( *)mode: .*/&\n\1survey: {every: 1m}/' cluster/values.yaml`, trustCA))
 	g.step(ctx, t, "5. Trust the CA", 0, 1)
 	g.mount(ctx, t)
 	awaitAllPaths := func(trustedUntil time.Time) {

@@ -53,6 +53,8 @@ type Result struct {
 	Reason  fencing.Reason `json:"reason,omitzero"`
 	Message string         `json:"message,omitzero"`
 	Warning bool           `json:"warning,omitzero"`
+	// OnlyRecordDiffers is that of the fencing.Fenceability too.
+	OnlyRecordDiffers bool `json:"onlyRecordDiffers,omitzero"`
 	// Unread is set if the reading failed.
 	Unread bool `json:"unread,omitzero"`
 	// Untrusted is the certificate that was rejected, or nil.
@@ -76,12 +78,12 @@ type Power struct {
 
 // NewResult returns the result with the given parts.
 func NewResult(r fencing.Fenceability, unread bool, untrusted *v1alpha1.MachineCertificate) Result {
-	return Result{Reason: r.Reason, Message: r.Message, Warning: r.Warning, Unread: unread, Untrusted: untrusted, obstructed: r.Obstructed}
+	return Result{Reason: r.Reason, Message: r.Message, Warning: r.Warning, OnlyRecordDiffers: r.OnlyRecordDiffers, Unread: unread, Untrusted: untrusted, obstructed: r.Obstructed}
 }
 
 // Fenceability returns whether the path could prove a failure.
 func (r Result) Fenceability() fencing.Fenceability {
-	return fencing.Fenceability{Reason: r.Reason, Message: r.Message, Warning: r.Warning, Obstructed: r.obstructed || r.blockedByHost()}
+	return fencing.Fenceability{Reason: r.Reason, Message: r.Message, Warning: r.Warning, Obstructed: r.obstructed || r.blockedByHost(), OnlyRecordDiffers: r.OnlyRecordDiffers}
 }
 
 func (r Result) unreachable() bool { return r.Reason == fencing.ReasonUnreachable }

@@ -188,6 +188,7 @@ func (s *Survey) share(node string, k *surveyed, p subject.Problem, result fenci
 		a.alerted = now
 		a.paged = pages
 		notice.Entry.Message = a.describe(node, result)
+		notice.Remedy = result.Remedy("")
 		s.reporter.Notifier.Notify(notice)
 	}
 	return true

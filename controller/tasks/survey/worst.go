@@ -31,11 +31,14 @@ func (f findings) worst(a fleet.Assignment) (result fencing.Fenceability) {
 }
 
 // worstOf returns the first of the most serious results. An unavailable provider is reported late, so it must not hide
-// another reason why the node cannot be fenced, except for an obstacle, which is reported later still.
+// another reason why the node cannot be fenced, except for an obstacle, which is reported later still. Among unavailable
+// providers, one that has responded outranks one that has not, because it names the cause, such as a lost quorum.
 func worstOf(results ...fencing.Fenceability) (worst fencing.Fenceability) {
 	for _, r := range results {
-		reportedPromptly := !r.Fenceable() && !r.Obstructed && !unavailable(r.Reason)
-		if unavailable(worst.Reason) && reportedPromptly {
+		failed := !r.Fenceable() && !r.Obstructed
+		reportedSooner := unavailable(worst.Reason) && !unavailable(r.Reason)
+		namesCause := worst.Reason == fencing.ReasonUnreachable && r.Reason != fencing.ReasonUnreachable
+		if failed && (reportedSooner || namesCause) {
 			worst = r
 		}
 		worst = worst.Worse(r)

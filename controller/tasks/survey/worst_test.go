@@ -29,3 +29,15 @@ func TestObstacleOutranksOnlyAWarningOfAnotherPath(t *testing.T) {
 		}
 	}
 }
+
+func TestResponseOutranksNoResponse(t *testing.T) {
+	timeout := fencing.Fenceability{Reason: fencing.ReasonUnreachable}
+	for _, reason := range []fencing.Reason{fencing.ReasonProviderFailed, fencing.ReasonBusy, fencing.ReasonStateUnknown, fencing.ReasonRefused} {
+		response := fencing.Fenceability{Reason: reason}
+		for _, results := range [][]fencing.Fenceability{{timeout, response}, {response, timeout}, {timeout, timeout, response}, {timeout, response, timeout}} {
+			if got := worstOf(results...); got != response {
+				t.Errorf("%+v: got %+v, want %s", results, got, reason)
+			}
+		}
+	}
+}

@@ -81,7 +81,8 @@ func (r *Rehearsal) problemsSection() inspect.Section {
 	section := inspect.Section{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
-			section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, m.Reason.RemedyWhenHealthy(r.Node))}, Tone: inspect.Alarming})
+			remedy := fencing.Fenceability{Reason: m.Reason, OnlyRecordDiffers: m.onlyRecordDiffers}.Remedy(r.Node)
+			section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, remedy)}, Tone: inspect.Alarming})
 		}
 	}
 	return section

@@ -56,6 +56,9 @@ type Machine struct {
 	// Reason and Message describe a current or upcoming problem.
 	Reason  fencing.Reason `json:"reason,omitempty"`
 	Message string         `json:"message,omitempty"`
+
+	// onlyRecordDiffers is that of the fencing.Fenceability.
+	onlyRecordDiffers bool
 }
 
 // Of simulates both failures from the collected data.
@@ -125,6 +128,7 @@ func (path *PathReadings) machine(p fencing.Policy) Machine {
 	}
 	judged := fencing.JudgeFenceability(p, path.Source, shown, path.Access)
 	m.Reason, m.Message = judged.Reason, judged.Message
+	m.onlyRecordDiffers = judged.OnlyRecordDiffers
 	return m
 }
 
