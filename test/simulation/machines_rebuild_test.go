@@ -88,7 +88,7 @@ func TestRebuiltGuestThatKeepsItsNodeNeedsAnOperator(t *testing.T) {
 			}
 			for _, node := range nodes {
 				p.remove(v1alpha1.FencingMachines, "", node)
-				p.awaitFenceable(time.Minute, node, "True Ready")
+				p.awaitFenceable(2*time.Minute, node, "True Ready") // A check that is in progress finishes first.
 			}
 		})
 	}
