@@ -42,6 +42,7 @@ func expectFinding(t *testing.T, s site, want string, scenario func(*judge)) {
 		t.Parallel()
 		var got []string
 		s.platform = onIPMI
+		s.exactTiming = true // The scenarios forge their mistakes at given seconds.
 		withProduct(t, s, func(p *product) { scenario(p.newJudge(func(f finding) { got = append(got, f.String()) })) })
 		if !slices.ContainsFunc(got, func(f string) bool { return strings.Contains(f, want) }) {
 			t.Errorf("got the findings %q, want one with %q", got, want)
