@@ -112,7 +112,7 @@ func TestCredentialsFile(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                             "line 1: invalid YAML; expected the keys username and password",
+		"":                             `the file is empty, or has only comments; write the two lines "username: NAME" and "password: 'PASSWORD'"`,
 		canary:                         "line 1: must be a mapping with the keys username and password",
 		"- " + canary:                  "line 1: must be a mapping with the keys username and password",
 		"username: root\npassword:\n":  "line 2: the value of password must be a string; put it in quotes",

@@ -98,8 +98,19 @@ func TestPasswordsAsTyped(t *testing.T) {
 
 func TestAccountCopiedFromAPageNamesTheCause(t *testing.T) {
 	for text, want := range map[string]string{
-		"username:\u00a0root\npassword: 's3cret'\n":          "non-ASCII space",
-		"```yaml\nusername: root\npassword: 's3cret'\n```\n": "Markdown",
+		"username:\u00a0root\npassword: 's3cret'\n":            "non-ASCII space",
+		"```yaml\nusername: root\npassword: 's3cret'\n```\n":   "Markdown",
+		"~~~\r\nusername: root\r\npassword: s3cret\r\n~~~\r\n": "line 1: remove this line, which is a Markdown",
+		"username: root\npassword: s3cret\n  ```\n":            "line 3: remove this line, which is a Markdown",
+		"username:\u00a0root\npassword:\u00a0's3cret'\n":       "non-ASCII space",
+		"username: root\npassword:\u00a0s3cret\n":              "non-ASCII space",
+		"username: root\n\u00a0password: s3cret\n":             "non-ASCII space",
+		"username\u00a0: root\npassword: s3cret\n":             "non-ASCII space",
+		"username: root\npassword: s3cret\n\u00a0\n":           "non-ASCII space",
+		"username: \u00a0root\npassword: s3cret\n":             "invisible character",
+		"":                          "the file is empty",
+		" \r\n":                     "the file is empty",
+		"---\n# password: s3cret\n": "the file is empty",
 	} {
 		if _, err := parseCredentials([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "cret") {
 			t.Errorf("%q: got error %v, want one with %q and without the password", text, err, want)

@@ -39,7 +39,7 @@ func buildFrom(version, commit, commitDate string, info *debug.BuildInfo) metric
 		b.Version = info.Main.Version // set by `go install MODULE@VERSION`
 	}
 	if b.Version == "" || b.Version == "(devel)" {
-		b.Version = "dev"
+		b.Version = cli.UnknownVersion
 	}
 	if b.Commit != "" {
 		return b

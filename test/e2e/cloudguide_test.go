@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/lab/ec2api"
 )
@@ -24,35 +26,46 @@ const (
 // loopback. It omits those that need AWS itself (the aws command), a registry or running pods.
 func TestFirstHourInTheCloud(t *testing.T) {
 	t.Parallel()
-	ctx, c := bareCluster(t, 10*time.Minute, controlplane.Options{NodeMonitorGracePeriod: 20 * time.Second, NodeMonitorPeriod: time.Second})
+	ctx, c := bareCluster(t, 25*time.Minute, controlplane.Options{NodeMonitorGracePeriod: 20 * time.Second, NodeMonitorPeriod: time.Second})
 	key := ec2api.Key{ID: "AKIDEXAMPLE", Secret: "example-secret", ReadOnly: true}
 	ec2 := ec2api.Start(key)
 	t.Cleanup(ec2.Close)
 	nodes := map[string]*controlplane.NodeAgent{}
-	for i, name := range []string{"node-1", awsNode} {
+	start := func(i int, name string, launched time.Time) (err error) {
 		id := instanceOf(i)
-		ec2.Put(ec2api.Instance{ID: id, Zone: awsZone, State: "running", Launched: time.Now().Add(-time.Hour)})
-		var err error
-		nodes[name], err = c.StartNode(ctx, controlplane.NodeOptions{Name: name, BootID: "boot-of-" + name, ProviderID: "aws:///" + awsZone + "/" + id, LeaseDuration: 12 * time.Second})
-		must(t, err)
+		ec2.Put(ec2api.Instance{ID: id, Zone: awsZone, State: "running", Launched: launched})
+		nodes[name], err = c.StartNode(ctx, controlplane.NodeOptions{Name: name, BootID: uuid.NewString(), ProviderID: "aws:///" + awsZone + "/" + id, LeaseDuration: 12 * time.Second})
+		return err
+	}
+	for i, name := range []string{"node-1", awsNode, "node-3"} {
+		must(t, start(i, name, time.Now().Add(-time.Hour)))
 	}
 	g, _ := installationGuide(t, c, "aws.md")
 	g.env = append(g.env, "AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
 
-	const look, role, deploy, watch, enable = "1. Generate the configuration", "2. Create an IAM role", "3. Deploy the controller", "4. Stop an instance", "5. Enable failover"
-	g.until(ctx, t, g.blocks[look][0], instanceOf(0), instanceOf(1))
-	g.until(ctx, t, "kubectl get nodes", "node-1", awsNode)
+	const look, role, deploy, stop, enable = "1. Generate the configuration", "2. Create an IAM role", "3. Deploy the controller", "4. Stop an instance", "5. Enable failover"
+	g.until(ctx, t, g.blocks[look][0], instanceOf(0), instanceOf(1), instanceOf(2))
+	g.until(ctx, t, "kubectl get nodes", "node-1", awsNode, "node-3")
 	g.step(ctx, t, look, 1)
 	g.useLoopbackAPI(t, filepath.Join(g.dir, "cluster", "values.yaml"), ec2)
 	g.run(ctx, t, "nodefence check cluster/values.yaml --file-only --strict")
-	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // The case of an empty node would be held for another reason.
+	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode))
 	_, err := c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
 	g.step(ctx, t, deploy, 0)
 	defer g.controller(ctx, t)()
-	nodes[awsNode].Kill()
-	ec2.Put(ec2api.Instance{ID: instanceOf(1), Zone: awsZone, State: "stopped", Launched: time.Now().Add(-time.Hour)})
-	g.until(ctx, t, g.block(t, watch, 1), awsNode, "ProvedOff", "ObserveOnly")
+	g.step(ctx, t, deploy, 1)
+	drill := func() {
+		g.followDrill(ctx, t, strings.TrimPrefix(g.block(t, stop, 0), "nodefence drill "), 0, "", map[string]func() error{
+			"Now cut the power": func() error {
+				nodes[awsNode].Kill()
+				ec2.Put(ec2api.Instance{ID: instanceOf(1), Zone: awsZone, State: "stopped", Launched: time.Now().Add(-time.Hour)})
+				return nil
+			},
+			"Now power the machine on": func() error { return start(1, awsNode, time.Now()) },
+		})
+	}
+	drill()
 
 	g.step(ctx, t, role, 0)
 	policy, err := os.ReadFile(filepath.Join(g.dir, "policy.json"))
@@ -62,7 +75,8 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	}
 	g.step(ctx, t, enable, 0)
 	g.mount(ctx, t)
-	g.until(ctx, t, "kubectl get fencingcases", awsNode, "Tainted")
+	g.step(ctx, t, enable, 1)
+	drill()
 }
 
 func instanceOf(i int) string { return fmt.Sprintf("i-%017x", i+1) }

@@ -28,8 +28,6 @@ type guide struct {
 	blocks map[string][]string
 	// placeholders replaces the values that a user must supply.
 	placeholders *strings.Replacer
-	// typed is the standard input for commands that prompt.
-	typed string
 	// used lists the blocks that the test has used.
 	used []string
 }
@@ -46,8 +44,7 @@ func installationGuide(t *testing.T, c *controlplane.Cluster, name string) (*gui
 	page := filepath.Join(root, "docs", "providers", name)
 	text, err := os.ReadFile(page)
 	must(t, err)
-	// No pod runs here, so Helm must not wait for one.
-	return &guide{shell: laptop, cluster: c, placeholders: strings.NewReplacer(" --watch", "", " --wait", ""), blocks: shellBlocks(t, page)}, string(text)
+	return &guide{shell: laptop, cluster: c, placeholders: strings.NewReplacer(" --watch", ""), blocks: shellBlocks(t, page)}, string(text)
 }
 
 // block returns the i-th block of a step, with its placeholders replaced.
@@ -66,9 +63,7 @@ func (g *guide) step(ctx context.Context, t *testing.T, step string, blocks ...i
 	for _, i := range blocks {
 		script := filepath.Join(t.TempDir(), "script")
 		must(t, os.WriteFile(script, []byte(g.block(t, step, i)), 0o600))
-		cmd := g.command(ctx, "bash -eo pipefail "+script)
-		cmd.Stdin = strings.NewReader(g.typed)
-		out, err := cmd.CombinedOutput()
+		out, err := g.command(ctx, "bash -eo pipefail "+script).CombinedOutput()
 		t.Logf("%s\n%s\n%s", step, g.blocks[step][i], out)
 		if err != nil {
 			t.Fatalf("%s: %v", step, err)

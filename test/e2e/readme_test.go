@@ -17,17 +17,17 @@ import (
 // trial is the heading of the README's section for a first try on real servers.
 const trial = "Try it on your servers"
 
-// TestReadme runs the README's commands that install the command-line tool.
+// TestReadme runs the README's command that installs the command-line tool.
 func TestReadme(t *testing.T) {
 	root, err := controlplane.Root()
 	must(t, err)
 	commands := documentedCommands(t, filepath.Join(root, "README.md"), "## "+trial)
 	if len(commands) == 0 {
-		t.Fatal("got no commands, want those that install and run nodefence")
+		t.Fatal("got no commands, want the one that installs nodefence")
 	}
 	bin := t.TempDir()
 	checkout := shell{dir: root, env: append(os.Environ(), "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"))}
-	checkout.run(t.Context(), t, strings.Join(commands, " && "))
+	checkout.run(t.Context(), t, strings.Join(commands, " && ")+" && nodefence version")
 }
 
 // shell runs command lines in a user's directory and environment.

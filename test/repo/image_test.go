@@ -39,6 +39,31 @@ func TestMakeImage(t *testing.T) {
 	}
 }
 
+func TestMakePushUsesTheEngineThatBuilt(t *testing.T) {
+	const (
+		image = "IMAGE=example.com/nodefence"
+		works = `[ "$1" = version ] || echo "${0##*/} got $1 $2"`
+	)
+	for name, c := range map[string]struct {
+		engines     map[string]string
+		image, want string
+		pushes      bool
+	}{
+		"Docker":         {map[string]string{"docker": works, "podman": works}, image, "docker got push example.com/nodefence:v1-tools\n", true},
+		"no daemon":      {map[string]string{"docker": "exit 1", "buildah": works}, image, "buildah got push example.com/nodefence:v1-tools\n", true},
+		"a failed build": {map[string]string{"docker": `[ "$1" != build ] || exit 1; ` + works}, image, "docker failed", false},
+		"a denied push":  {map[string]string{"docker": `[ "$1" != push ] || { echo denied; exit 1; }`, "podman": works}, image, "denied", false},
+		"no registry":    {map[string]string{"docker": works}, "COMMIT=c", "needs your registry", false},
+	} {
+		cmd := exec.CommandContext(t.Context(), "make", "push", c.image, "VERSION=v1", "FLAVOUR=tools")
+		cmd.Env = []string{"PATH=" + pathWith(t, c.engines)}
+		out, err := cmd.CombinedOutput()
+		if (err == nil) != c.pushes || strings.Contains(string(out), "got push") != c.pushes || !strings.Contains(string(out), c.want) {
+			t.Errorf("%s: got error %v, want a push: %t, and %q in:\n%s", name, err, c.pushes, c.want, out)
+		}
+	}
+}
+
 // pathWith returns a directory with the given shell scripts and the programs that the Makefile needs, but no real container engine.
 func pathWith(t *testing.T, scripts map[string]string) string {
 	t.Helper()

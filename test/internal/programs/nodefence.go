@@ -14,6 +14,10 @@ import (
 // built.
 const Built = "NODEFENCE_TEST_BUILT"
 
+// Commit is the commit that the tests' binary reports, because check --wait accepts no unknown build. It is fixed, so that a
+// new commit alone does not link the binary again.
+const Commit = "7e577e577e577e577e577e577e577e577e577e57"
+
 // BuildNodefence builds nodefence from the current tree into dir, and returns its path.
 //
 // Linking takes ten seconds and a dozen tests need the binary, so it is built in the cache, where
@@ -48,7 +52,7 @@ func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string
 	if err := os.Rename(latest, building); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", building, "./cmd/nodefence")
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w -X main.commit="+Commit, "-o", building, "./cmd/nodefence")
 	cmd.Dir = root
 	// An interrupted build leaves its work directory, so put that in the caller's.
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+dir)

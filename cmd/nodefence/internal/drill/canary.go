@@ -204,24 +204,30 @@ func (d *drill) checkDestination(ctx context.Context, set *appsv1.StatefulSet) e
 	if err != nil {
 		return fmt.Errorf("read the canary's volume: %w", err)
 	}
+	others, err := d.destinations(ctx, set.Spec.Template.Spec.Tolerations)
+	if err == nil && !slices.ContainsFunc(others, func(n corev1.Node) bool { return reaches(&n) }) {
+		return fmt.Errorf("no other node can use the canary's volume of class %s, so the canary could not fail over; choose a class with network storage", d.storageClass)
+	}
+	return err
+}
+
+// destinations returns the other nodes that accept a pod with the tolerations, or an error if there is none.
+func (d *drill) destinations(ctx context.Context, tolerations []corev1.Toleration) ([]corev1.Node, error) {
 	nodes, err := d.api.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list nodes: %w", err)
+		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	repels := func(taint corev1.Taint) bool {
 		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Background(), &taint, false) }
-		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(set.Spec.Template.Spec.Tolerations, tolerates)
+		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(tolerations, tolerates)
 	}
 	others := slices.DeleteFunc(nodes.Items, func(n corev1.Node) bool {
 		return n.Name == d.node || !kube.IsReady(&n) || n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, repels)
 	})
-	switch {
-	case len(others) == 0:
-		return errors.New("no other node is Ready and accepts new pods, so the canary could not fail over")
-	case !slices.ContainsFunc(others, func(n corev1.Node) bool { return reaches(&n) }):
-		return fmt.Errorf("no other node can use the canary's volume of class %s, so the canary could not fail over; choose a class with network storage", d.storageClass)
+	if len(others) == 0 {
+		return nil, errors.New("no other node is Ready and accepts new pods, so the canary could not fail over")
 	}
-	return nil
+	return others, nil
 }
 
 // volumeReach returns a function that reports whether a node can use the claim's volume.

@@ -90,7 +90,7 @@ the outcome is unknown.`,
 		ValidArgsFunction: cli.Complete(&a, cli.NodeNames),
 	}
 	a.AddFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&t.Drain, "drain", false, "evict the node's pods first")
+	cmd.Flags().BoolVar(&t.Drain, "drain", false, "evict the node's pods first, which deletes their emptyDir data")
 	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Minute, "how long to wait for the drain and for the machine to boot")
 	return cmd
 }
