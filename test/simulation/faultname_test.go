@@ -23,11 +23,11 @@ func TestHistoryCallsAProvedPowerLossNoRestart(t *testing.T) {
 	}
 	forEach(t, map[string]variant{
 		"a short power loss": {proveOff, "power loss; "},
-		"a power loss during a slow restart": {func(w *world) {
-			w.reset("node-1", time.Hour)
+		"a power loss long after a hang": {func(w *world) {
+			w.hang("node-1")
 			w.run(3 * time.Minute)
 			proveOff(w)
-		}, "power loss; "},
+		}, "hang or network failure, then off; "},
 		"a restart": {func(w *world) { w.reset("node-1", 70*time.Second) }, "restart; "},
 	}, func(w *world, v variant) {
 		w.useDefaults("Observe", "")
