@@ -31,14 +31,15 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	ec2 := ec2api.Start(key)
 	t.Cleanup(ec2.Close)
 	nodes := map[string]*controlplane.NodeAgent{}
-	start := func(i int, name string, launched time.Time) (err error) {
+	start := func(i int, name string, launched time.Time) {
 		id := instanceOf(i)
 		ec2.Put(ec2api.Instance{ID: id, Zone: awsZone, State: "running", Launched: launched})
+		var err error
 		nodes[name], err = c.StartNode(ctx, controlplane.NodeOptions{Name: name, BootID: uuid.NewString(), ProviderID: "aws:///" + awsZone + "/" + id, LeaseDuration: 12 * time.Second})
-		return err
+		must(t, err)
 	}
 	for i, name := range []string{"node-1", awsNode, "node-3"} {
-		must(t, start(i, name, time.Now().Add(-time.Hour)))
+		start(i, name, time.Now().Add(-time.Hour))
 	}
 	g, _ := installationGuide(t, c, "aws.md")
 	g.env = append(g.env, "AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
@@ -55,17 +56,18 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	g.step(ctx, t, deploy, 0)
 	defer g.controller(ctx, t)()
 	g.step(ctx, t, deploy, 1)
-	drill := func() {
-		g.followDrill(ctx, t, strings.TrimPrefix(g.block(t, stop, 0), "nodefence drill "), 0, "", map[string]func() error{
-			"Now cut the power": func() error {
+	drill := func(want string) {
+		g.passDrill(ctx, t, g.block(t, stop, 0), want, map[string]func(){
+			"Now cut the power": func() {
 				nodes[awsNode].Kill()
-				ec2.Put(ec2api.Instance{ID: instanceOf(1), Zone: awsZone, State: "stopped", Launched: time.Now().Add(-time.Hour)})
-				return nil
+				instance := ec2.Get(instanceOf(1))
+				instance.State = "stopped"
+				ec2.Put(instance)
 			},
-			"Now power the machine on": func() error { return start(1, awsNode, time.Now()) },
+			"Now power the machine on": func() { start(1, awsNode, time.Now()) },
 		})
 	}
-	drill()
+	drill("ObserveOnly")
 
 	g.step(ctx, t, role, 0)
 	policy, err := os.ReadFile(filepath.Join(g.dir, "policy.json"))
@@ -76,7 +78,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	g.step(ctx, t, enable, 0)
 	g.mount(ctx, t)
 	g.step(ctx, t, enable, 1)
-	drill()
+	drill("TaintApplied")
 }
 
 func instanceOf(i int) string { return fmt.Sprintf("i-%017x", i+1) }
