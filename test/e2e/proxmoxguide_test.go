@@ -55,21 +55,25 @@ func TestProxmoxGuide(t *testing.T) {
 	g.runInTerminal(ctx, t, g.block(t, "2. Generate the values", 0), "yes\n")
 	g.step(ctx, t, "3. Deploy the controller", 0)
 	defer g.controller(ctx, t)()
-	g.until(ctx, t, "kubectl wait fencingmachines --all --for=condition=Fenceable", "node-1 condition met", "node-2 condition met", "node-3 condition met")
+	g.step(ctx, t, "3. Deploy the controller", 1)
 
 	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Confirm/' cluster/values.yaml")
 	g.step(ctx, t, "4. Test a failover", 0)
 	g.mount(ctx, t)
-	g.until(ctx, t, "kubectl get fencingmachine "+vm.Name, "Confirm")
-	node.Kill()
-	stopped := vm
-	stopped.Status, stopped.Uptime = "stopped", 0
-	pve.Put(stopped)
-	g.until(ctx, t, "kubectl get fencingcases", vm.Name, "Tainted")
-	_, err = c.WaitRunning(ctx, "default", "db-0", vm.Name)
-	must(t, err)
-	vm.Uptime = 1
-	start(vm)
+	check, drill, _ := strings.Cut(g.block(t, "4. Test a failover", 1), " &&\n")
+	g.run(ctx, t, check)
+	g.passDrill(ctx, t, drill, "TaintApplied", map[string]func(){
+		"Now cut the power": func() {
+			node.Kill()
+			stopped := vm
+			stopped.Status, stopped.Uptime = "stopped", 0
+			pve.Put(stopped)
+		},
+		"Now power the machine on": func() {
+			vm.Uptime = 1
+			start(vm)
+		},
+	})
 	g.until(ctx, t, "kubectl get node "+vm.Name+" -o jsonpath='taints: [{.spec.taints}]'", "taints: []")
 
 	g.write(t, "pve-root-ca.pem", string(hosts.CAPEM))

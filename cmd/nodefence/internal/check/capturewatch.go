@@ -70,7 +70,7 @@ func (w machineWatch) run(ctx context.Context, first fencing.Reading, limit time
 		return nil, fmt.Errorf("the BMC reports %s; start when the machine is on and its node is Ready", first.Power)
 	}
 	if w.policy.Mode != fencing.Observe {
-		cli.PrintWrapped(w.errs, "warning: the node's group is in %s mode, so a running controller may fence the node; run nodefence pause first", w.policy.Mode)
+		cli.PrintWrapped(w.errs, "warning: the node's group is in %s mode, so a running controller may fence the node unless you have paused it with nodefence pause", w.policy.Mode)
 	}
 	fmt.Fprintf(w.errs, watchInstructions, limit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
