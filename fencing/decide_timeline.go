@@ -10,7 +10,21 @@ const newestKept = 10
 
 // note appends an entry to the timeline.
 func (d *decider) note(s Severity, r Reason, message string) {
-	e := Entry{At: d.o.Now, Severity: s, Reason: r, Message: message}
+	d.addEntry(Entry{At: d.o.Now, Severity: s, Reason: r, Message: message})
+}
+
+// noteVerdict appends the entry of a new verdict.
+func (d *decider) noteVerdict(v Verdict) {
+	d.addEntry(Entry{
+		At: d.o.Now, Severity: severityOf(v), Reason: ReasonVerdict, Message: VerdictPrefix(v.Kind.String(), v.Reason) + v.Message,
+		VerdictKind: v.Kind, VerdictReason: v.Reason,
+	})
+}
+
+// VerdictPrefix returns the text that precedes a verdict's message in the timeline.
+func VerdictPrefix(kind string, r Reason) string { return kind + " (" + string(r) + "): " }
+
+func (d *decider) addEntry(e Entry) {
 	d.entries = append(d.entries, e)
 	d.c.Timeline = append(d.c.Timeline, e)
 	for len(d.c.Timeline) > MaxTimeline {

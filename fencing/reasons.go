@@ -85,23 +85,27 @@ type wording struct {
 	first string
 	// then continues the remedy.
 	then string
-	// unresponsive ends the remedy with advice that applies only to an unresponsive node.
+	// unresponsive continues the remedy with advice that applies only to an unresponsive node.
 	unresponsive string
-	// fence ends the remedy with a command that requests a power-off. A case omits it if it would not work.
-	fence string
+	// offer is the command that follows. A case omits it if it would be refused.
+	offer offer
+	// aside follows on a line of its own, so that a shortened alert keeps the instructions, and the command ends its line.
+	aside string
 }
 
 func (w wording) remedy(node string) string {
-	return sentences(node, w.first, w.then, w.unresponsive, w.fence)
+	text := sentences(node, w.first, w.then, w.unresponsive, w.offer.text())
+	if w.aside != "" {
+		return text + "\n" + w.aside
+	}
+	return text
 }
 
 const (
 	nothingToDo      = "No action is needed."
 	continuesWhenOff = "nodefence continues automatically once it is off."
-	thenCheckData    = "Check the data of any workloads that failed over. " + thenRestoreTrust
-	thenRestoreTrust = "Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, restore trust (the provider's name is optional): nodefence trust PROVIDER/NODE --reason WHY"
-	// confirmManually is the way out of a case in which no provider can prove the machine off.
-	confirmManually = "To fail over now, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY"
+	thenCheckData    = "Check the data of any workloads that failed over. " + thenFindCause
+	thenFindCause    = "Then find out why the machine was wrongly reported or confirmed as off."
 )
 
 // HoldAlert returns the name of the Prometheus alert that fires for a case held for the reason, or "" if the reason never
@@ -146,8 +150,14 @@ func (r Reason) Remedy(node string) string {
 // RemedyWhenHealthy returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
 func (r Reason) RemedyWhenHealthy(node string) string {
 	w := reasonTable[r]
+	if w.offer.whenHealthy {
+		return sentences(node, w.first, w.then, w.offer.text())
+	}
 	return sentences(node, w.first, w.then)
 }
+
+// Command returns the command with which Remedy ends, or "".
+func (r Reason) Command(node string) string { return sentences(node, reasonTable[r].offer.command) }
 
 // FirstStep returns the first sentence of Remedy and RemedyWhenHealthy, which makes sense on its own.
 func (r Reason) FirstStep(node string) string { return sentences(node, reasonTable[r].first) }

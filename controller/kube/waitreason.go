@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,31 +21,24 @@ const (
 	maxVolumeReads, maxPodEvents = 16, 100
 )
 
-// The waits of a pod that is starting normally.
-const (
-	waitsForNode       = "a node to be scheduled on"
-	waitsForContainers = "its containers to become ready"
-	waitsForDetach     = "its volumes to detach from "
-)
-
-// routineWait matches the results of WaitsFor that a normal start passes through. A Multi-Attach warning outlasts the detach
-// that resolves it, and a probe fails until its container is ready.
-var routineWait = regexp.MustCompile(`^(` + waitsForNode + `|` + waitsForContainers + `|` + waitsForDetach + `[^ :]+` +
-	`|its container [^ :]+: (ContainerCreating|PodInitializing)` +
-	`|its pod to start on [^ :]+: (FailedAttachVolume: Multi-Attach error|Unhealthy: (Readiness|Startup) probe failed).*)$`)
-
-// IsRoutineWait reports whether a result of WaitsFor is part of a normal start. Cases store only the text.
-func IsRoutineWait(reason string) bool { return routineWait.MatchString(reason) }
+// Wait is what a pod is waiting for. The zero value is nothing.
+type Wait struct {
+	For string
+	// Routine is set if a normal start passes through the wait.
+	Routine bool
+}
 
 // WaitsFor returns why a pod is not running, in the words of the component that blocks it. For a
-// terminating pod it names the finalizers. It returns "" if the pod is Ready or gone. left is the
+// terminating pod it names the finalizers. It returns no wait if the pod is Ready or gone. left is the
 // node that its volumes must detach from.
-func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (string, error) {
+func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (Wait, error) {
 	pod, err := k.readPod(ctx, namespace, name)
 	if pod == nil {
-		return "", err
+		return Wait{}, err
 	}
-	return oneLine(k.waitReason(ctx, pod, left)), nil
+	w := k.waitReason(ctx, pod, left)
+	w.For = oneLine(w.For)
+	return w, nil
 }
 
 // readPod returns a whole pod, or nil if it is gone. nodefence may list pods, but not get them.
@@ -61,68 +53,72 @@ func (k *Cluster) readPod(ctx context.Context, namespace, name string) (*corev1.
 	return &list.Items[0], nil
 }
 
-func (k *Cluster) waitReason(ctx context.Context, pod *corev1.Pod, left string) string {
+func (k *Cluster) waitReason(ctx context.Context, pod *corev1.Pod, left string) Wait {
+	const node = "a node to be scheduled on"
 	terminating := pod.DeletionTimestamp != nil
 	switch {
 	case terminating && len(pod.Finalizers) > 0:
-		return "the removal of its old pod " + pod.Name + ", which has the finalizer " + strings.Join(pod.Finalizers, " and ")
+		return Wait{For: "the removal of its old pod " + pod.Name + ", which has the finalizer " + strings.Join(pod.Finalizers, " and ")}
 	case terminating || serves(pod):
-		return ""
+		return Wait{}
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return waitsForNode + ": " + c.Message
+			return Wait{For: node + ": " + c.Message}
 		}
 	}
 	if pod.Spec.NodeName == "" {
-		return waitsForNode
+		return Wait{For: node, Routine: true}
 	}
-	starting := waitsForContainers
+	starting := Wait{For: "its containers to become ready", Routine: true}
 	for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		w := s.State.Waiting
 		if w == nil || w.Reason == "" {
 			continue
 		}
-		starting = "its container " + s.Name + ": " + w.Reason
+		starting = Wait{For: "its container " + s.Name + ": " + w.Reason, Routine: w.Reason == "ContainerCreating" || w.Reason == "PodInitializing"}
 		if w.Message != "" {
-			return starting + ": " + w.Message
+			return Wait{For: starting.For + ": " + w.Message}
 		}
 	}
-	if why := k.volumeReason(ctx, pod, left); why != "" {
-		return why
+	if w := k.volumeReason(ctx, pod, left); w.For != "" {
+		return w
 	}
 	return cmp.Or(k.eventReason(ctx, pod), starting)
 }
 
 // volumeReason returns the attacher's error for one of the pod's volumes, or else says that a volume
-// is still attached to the node left. It returns "" if neither is known.
-func (k *Cluster) volumeReason(ctx context.Context, pod *corev1.Pod, left string) string {
+// is still attached to the node left. It returns no wait if neither is known.
+func (k *Cluster) volumeReason(ctx context.Context, pod *corev1.Pod, left string) Wait {
 	claims := pvcNames(pod)
 	if len(claims) == 0 || pod.Status.Phase == corev1.PodRunning {
-		return ""
+		return Wait{}
 	}
-	type suspect struct{ volume, reason string }
+	type suspect struct {
+		volume string
+		wait   Wait
+	}
 	var failed, attached []suspect
 	for _, va := range k.sortedAttachments(pod.Spec.NodeName) {
 		if e := va.Status.AttachError; e != nil {
-			failed = append(failed, suspect{VolumeName(va), "its volume " + VolumeName(va) + " to attach to " + pod.Spec.NodeName + ": " + e.Message})
+			failed = append(failed, suspect{VolumeName(va), Wait{For: "its volume " + VolumeName(va) + " to attach to " + pod.Spec.NodeName + ": " + e.Message}})
 		}
 	}
 	for _, va := range k.sortedAttachments(left) {
 		switch e := va.Status.DetachError; {
 		case e != nil:
-			failed = append(failed, suspect{VolumeName(va), "its volume " + VolumeName(va) + " to detach from " + left + ": " + e.Message})
+			failed = append(failed, suspect{VolumeName(va), Wait{For: "its volume " + VolumeName(va) + " to detach from " + left + ": " + e.Message}})
 		case left != pod.Spec.NodeName:
-			attached = append(attached, suspect{VolumeName(va), waitsForDetach + left})
+			attached = append(attached, suspect{VolumeName(va), Wait{For: "its volumes to detach from " + left, Routine: true}})
 		}
 	}
 	suspects := slices.Concat(failed, attached)
 	for _, s := range suspects[:min(len(suspects), maxVolumeReads)] {
 		if claim, err := k.PVCOf(ctx, s.volume); err == nil && slices.Contains(claims, claim) {
-			return s.reason
+			return s.wait
 		}
 	}
-	return ""
+	return Wait{}
 }
 
 func (k *Cluster) sortedAttachments(node string) []*storagev1.VolumeAttachment {
@@ -131,23 +127,35 @@ func (k *Cluster) sortedAttachments(node string) []*storagev1.VolumeAttachment {
 	return all
 }
 
-// eventReason returns the newest warning that still applies to a scheduled pod. It returns "" if
+// eventReason returns the newest warning that still applies to a scheduled pod. It returns no wait if
 // there is none or the Events cannot be read, because that permission is optional.
-func (k *Cluster) eventReason(ctx context.Context, pod *corev1.Pod) string {
+func (k *Cluster) eventReason(ctx context.Context, pod *corev1.Pod) Wait {
 	selector := "involvedObject.uid=" + string(pod.UID) + ",type=" + corev1.EventTypeWarning
 	list, err := k.Client.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: selector, Limit: maxPodEvents})
 	if err != nil {
-		return ""
+		return Wait{}
 	}
 	warnings := slices.DeleteFunc(list.Items, func(e corev1.Event) bool {
 		outdated := e.Reason == "FailedScheduling" || pod.Status.Phase == corev1.PodRunning && e.Reason != "Unhealthy"
 		return outdated || e.InvolvedObject.UID != pod.UID || e.Type != corev1.EventTypeWarning || e.Source.Component == "nodefence"
 	})
 	if len(warnings) == 0 {
-		return ""
+		return Wait{}
 	}
 	newest := slices.MaxFunc(warnings, func(a, b corev1.Event) int { return lastSeen(&a).Compare(lastSeen(&b)) })
-	return "its pod to start on " + pod.Spec.NodeName + ": " + newest.Reason + ": " + newest.Message
+	return Wait{For: "its pod to start on " + pod.Spec.NodeName + ": " + newest.Reason + ": " + newest.Message, Routine: routineWarning(&newest)}
+}
+
+// routineWarning reports whether a normal start causes the Event. A Multi-Attach warning outlasts the detach that resolves it, and a
+// probe fails until its container is ready. Kubernetes shows the difference only in the message.
+func routineWarning(e *corev1.Event) bool {
+	switch e.Reason {
+	case "FailedAttachVolume":
+		return strings.HasPrefix(e.Message, "Multi-Attach error")
+	case "Unhealthy":
+		return strings.HasPrefix(e.Message, "Readiness probe failed") || strings.HasPrefix(e.Message, "Startup probe failed")
+	}
+	return false
 }
 
 // lastSeen returns when an Event last occurred, whichever API version wrote it.

@@ -265,7 +265,7 @@ func (w *worker) resume(before channelRecord) {
 func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
 	_, unresolved := w.previous.Open[kase.Name]
 	for _, n := range w.criticalNotices(kase) {
-		if kase.Open() && n.Entry.Reason == fencing.ReasonDetachAhead && !forecastEnd(&kase, n.Entry).IsZero() {
+		if kase.Open() && n.Entry.Reason == fencing.ReasonDetachAhead && !message.ForecastEnd(&kase, n.Entry).IsZero() {
 			continue
 		}
 		n.Resumed = true
@@ -291,23 +291,10 @@ func (w *worker) replayWarnings(kase fencing.Case, now time.Time) {
 	for _, n := range message.PossiblySent(kase) {
 		n.Resumed = true
 		expired := now.Sub(n.Entry.At) >= maxAge
-		if stillWarns(&kase, n.Entry, now) && !expired && w.ch.Wants(n) && !w.sentBefore(&n) {
+		if message.StillWarns(&kase, n.Entry, now) && !expired && w.ch.Wants(n) && !w.sentBefore(&n) {
 			w.replay(w.view(n), now)
 		}
 	}
-}
-
-// stillWarns reports whether a timeline entry is a warning whose cause continues. It omits holds and final warnings.
-func stillWarns(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
-	switch {
-	case e.Severity != fencing.Warning:
-		return false
-	case isForecast(e):
-		return forecastEnd(kase, e).IsZero()
-	case e.Reason == fencing.ReasonStorageIntended:
-		return kase.Storage.MayBeInEffect()
-	}
-	return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero()
 }
 
 // replay queues a notice, and keeps the case's own notices from repeating it.

@@ -12,33 +12,6 @@ import (
 // A pager rings only for a new incident, so one that outlasts its problem swallows the next page. This file derives a case's
 // incidents from its conditions.
 
-// oneOffFor is how long a warning that reports an event, and not a state, stays open.
-const oneOffFor = 5 * time.Minute
-
-// isOneOff reports whether a timeline entry is such a warning.
-func isOneOff(e fencing.Entry) bool {
-	ofState := message.IsHold(e) || isForecast(e) || e.Reason == fencing.ReasonStorageIntended || e.Reason == fencing.ReasonVerdict
-	return e.Severity == fencing.Warning && !ofState
-}
-
-func isForecast(e fencing.Entry) bool {
-	return e.Reason == fencing.ReasonEvictionAhead || e.Reason == fencing.ReasonDetachAhead
-}
-
-// finalReasons are the one-off warnings that still need an operator when their case closes, which it usually does immediately.
-var finalReasons = []fencing.Reason{fencing.ReasonUntaintOverdue, fencing.ReasonPowerOnFailed, fencing.ReasonClosedNodeDeleted, fencing.ReasonDetachedUnproved}
-
-// isFinal reports whether a timeline entry is such a warning. It has an incident of its own, which outlasts the case.
-func isFinal(e fencing.Entry) bool { return isOneOff(e) && slices.Contains(finalReasons, e.Reason) }
-
-// oneOffEnd returns when a one-off warning ended, or zero if it is still open.
-func oneOffEnd(e fencing.Entry, now time.Time) time.Time {
-	if end := e.At.Add(oneOffFor); !now.Before(end) {
-		return end
-	}
-	return time.Time{}
-}
-
 // aboutCase reports whether a notice carries the current state of a case.
 func aboutCase(n *message.Notice) bool { return n.Case.Name != "" && n.Kind != message.Workload }
 
@@ -62,11 +35,13 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 	blocked := kase.Held() && (hold.Severity > fencing.Info || kase.Hold.InOutageAlert())
 	var forecasts []fencing.Reason
 	for _, c := range caseConditions(*kase, now) {
-		if e := c.notice.Entry; c.until.IsZero() && isForecast(e) && e.Severity > fencing.Info {
+		if e := c.notice.Entry; c.until.IsZero() && e.Reason.IsForecast() && e.Severity > fencing.Info {
 			forecasts = append(forecasts, e.Reason)
 		}
 	}
-	ringing := slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool { return isOneOff(e) && !isFinal(e) && oneOffEnd(e, now).IsZero() })
+	ringing := slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool {
+		return message.IsOneOff(e) && !message.IsFinal(e) && message.OneOffEnd(e, now).IsZero()
+	})
 	warns := (blocked && hold.Reason != fencing.ReasonFlapping) || downAfterStorm(kase)
 	if !warns && !ringing && len(forecasts) == 0 && !kase.Storage.MayBeInEffect() {
 		w.queue.resolve(subject, subject, now)
@@ -103,7 +78,7 @@ func downAfterStorm(kase *fencing.Case) bool {
 func (w *worker) syncFinalWarnings(n *message.Notice, now time.Time) {
 	var seen []fencing.Reason
 	for _, e := range slices.Backward(n.Case.Timeline) {
-		if !isFinal(e) || slices.Contains(seen, e.Reason) || !w.ch.Wants(heldNotice(&n.Case, e)) {
+		if !message.IsFinal(e) || slices.Contains(seen, e.Reason) || !w.ch.Wants(heldNotice(&n.Case, e)) {
 			continue
 		}
 		seen = append(seen, e.Reason)
@@ -113,7 +88,7 @@ func (w *worker) syncFinalWarnings(n *message.Notice, now time.Time) {
 		v.alert += "/" + v.Reason
 		v.final = true
 		switch {
-		case !oneOffEnd(e, now).IsZero():
+		case !message.OneOffEnd(e, now).IsZero():
 			if n.Resumed && now.Sub(e.At) < maxAge { // The previous leader may have stopped before it recorded the incident.
 				w.queue.markOpen(v)
 			}
@@ -128,7 +103,7 @@ func (w *worker) syncFinalWarnings(n *message.Notice, now time.Time) {
 // outlasting returns the incidents that the end of a case leaves open.
 func outlasting(kase *fencing.Case, now time.Time) (alerts []string) {
 	for _, e := range kase.Timeline {
-		if isFinal(e) && oneOffEnd(e, now).IsZero() {
+		if message.IsFinal(e) && message.OneOffEnd(e, now).IsZero() {
 			alerts = append(alerts, "case/"+kase.Name+"/"+string(e.Reason))
 		}
 	}
@@ -141,12 +116,12 @@ func (n *Notifier) scheduleExpiry(kase fencing.Case, now time.Time) {
 		earlier.Stop()
 		delete(n.expiries, kase.Name)
 	}
-	i := slices.IndexFunc(kase.Timeline, func(e fencing.Entry) bool { return isOneOff(e) && oneOffEnd(e, now).IsZero() })
+	i := slices.IndexFunc(kase.Timeline, func(e fencing.Entry) bool { return message.IsOneOff(e) && message.OneOffEnd(e, now).IsZero() })
 	if i < 0 {
 		return
 	}
 	var timer *time.Timer
-	timer = time.AfterFunc(kase.Timeline[i].At.Add(oneOffFor).Sub(now), func() {
+	timer = time.AfterFunc(kase.Timeline[i].At.Add(message.OneOffFor).Sub(now), func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.expiries[kase.Name] == timer {

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -130,6 +132,15 @@ func (r *reviewer) Review(ctx context.Context, token, verb, path string) (review
 // ReviewPods is like Review, for the permission to list pods in a namespace.
 func (r *reviewer) ReviewPods(ctx context.Context, token, namespace string) (reviewResult, error) {
 	return r.review(ctx, token, access{namespace: namespace})
+}
+
+// HasPermitBelow reports whether the token has a cached permit for the path, or for one below it.
+func (r *reviewer) HasPermitBelow(token, path string) bool {
+	digest := sha256.Sum256([]byte(token))
+	return slices.ContainsFunc(r.permits.Keys(), func(key any) bool {
+		p, _ := key.(permit)
+		return p.token == digest && (p.path == path || strings.HasPrefix(p.path, path+"/"))
+	})
 }
 
 func (r *reviewer) review(ctx context.Context, token string, q access) (reviewResult, error) {

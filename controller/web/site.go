@@ -39,6 +39,9 @@ type Options struct {
 	Namespace func(path string) string
 	// Home sets gate.Home.
 	Home string
+	// Landing and Files set the fields of gate with these names.
+	Landing func(*http.Request) string
+	Files   []string
 	// Refuse sets gate.Refuse.
 	Refuse func(w http.ResponseWriter, r *http.Request, status int, why string)
 	// Cluster is the API server that authorizes requests.
@@ -55,7 +58,7 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &gate{Pages: o.Pages, Namespace: o.Namespace, Home: o.Home, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
+	g := &gate{Pages: o.Pages, Namespace: o.Namespace, Home: o.Home, Landing: o.Landing, Files: o.Files, Refuse: o.Refuse, Reviewer: r, Log: o.Log, Open: []string{"/healthz", "/readyz"}}
 	address, err := net.ResolveTCPAddr("tcp", o.Address)
 	if err != nil {
 		return nil, err

@@ -63,7 +63,7 @@ func (r matrixRun) admits(i imperfection) bool {
 	if r.has(i) || slices.Contains(costlyImperfections, i) && slices.ContainsFunc(r.imperfections, func(other imperfection) bool { return slices.Contains(costlyImperfections, other) }) {
 		return false
 	}
-	if r.row.takesADay() {
+	if r.row.takesADay() || slices.Contains(r.row.without, i) {
 		return false
 	}
 	switch i {

@@ -12,6 +12,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 const (
@@ -72,13 +73,50 @@ func (t *Tracker) Retain(exists func(caseName string) bool) map[string]bool {
 func (outs *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.WorkloadOutage, now time.Time) {
 	outs.mu.Lock()
 	defer outs.mu.Unlock()
-	if outs.cases[kase.Name] == nil && len(orphans) > 0 {
+	if outs.cases[kase.Name] == nil && (len(orphans) > 0 || closed.Status.VolumesWaitFor != "") {
 		outs.cases[kase.Name] = newOutage(kase.Name, kase.Node, nil, 0)
 	}
 	if o := outs.cases[kase.Name]; o != nil {
 		kase.Histories = nil // This saves memory.
-		o.closed, o.kase, o.orphans, o.activeAt = closed, kase, orphans, now
+		o.closed = closed
+		o.kase = kase
+		o.activeAt = now
+		o.setOrphans(orphans)
+		o.dirty = o.dirty || closed.Status.Unresolved != unresolved(&closed.Status) // An earlier version closed it.
 	}
+}
+
+// setOrphans replaces the orphans of a closed case.
+func (o *outage) setOrphans(orphans []fencing.WorkloadOutage) {
+	if len(orphans) == 0 && len(o.orphans) > 0 {
+		o.due = time.Time{} // The alert has ended, so the views must stop showing it.
+	}
+	o.orphans = orphans
+	if o.closed != nil && o.volumesWaitFor() != o.closed.Status.VolumesWaitFor {
+		o.dirty = true
+	}
+}
+
+// volumesWaitFor returns what the first orphan is waiting for, or "".
+func (o *outage) volumesWaitFor() string {
+	const maxBytes = 500
+	if len(o.orphans) == 0 {
+		return ""
+	}
+	first := slices.MinFunc(o.orphans, func(a, b fencing.WorkloadOutage) int { return cmp.Compare(a.Name, b.Name) })
+	return fencing.Truncate(first.WaitsFor, maxBytes)
+}
+
+// unresolved returns the value of the field Unresolved, by which the status command finds the few closed cases that it must read.
+func unresolved(s *v1alpha1.FencingCaseStatus) bool {
+	if s.State != fencing.Closed.String() {
+		return false
+	}
+	down := slices.ContainsFunc(s.Workloads, func(w v1alpha1.WorkloadOutage) bool { return w.RunsSince == nil && w.UnwantedAt == nil })
+	ending := v1alpha1.FencingCase{Status: v1alpha1.FencingCaseStatus{State: s.State, ClosedAt: s.ClosedAt, Timeline: s.Timeline}}
+	kase, err := ending.ToCase()
+	warned := err == nil && len(message.OpenAlerts(&kase, kase.ClosedAt)) > 0
+	return down || warned || s.VolumesWaitFor != ""
 }
 
 // refreshOrphans updates the orphans of each closed case. It holds no lock while it reads their volumes.
@@ -94,7 +132,7 @@ func (t *Tracker) refreshOrphans() {
 	for o, kase := range closed {
 		orphans := t.orphans(kase)
 		t.outages.mu.Lock()
-		o.orphans = orphans
+		o.setOrphans(orphans)
 		t.outages.mu.Unlock()
 	}
 }
@@ -144,7 +182,11 @@ func (outs *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
 		if o.closed != nil && o.dirty && !now.Before(o.due) {
 			o.dirty, o.due = false, now.Add(completeEvery)
 			next := o.closed.DeepCopy()
-			next.Status.SetOutages(o.workloads, o.total)
+			if o.isDown() {
+				next.Status.SetOutages(o.workloads, o.total)
+			}
+			next.Status.VolumesWaitFor = o.volumesWaitFor()
+			next.Status.Unresolved = unresolved(&next.Status)
 			all = append(all, next)
 		}
 	}

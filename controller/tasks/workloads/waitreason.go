@@ -50,10 +50,22 @@ type downWorkload struct {
 // diagnosis is what the API server says about a workload that the cache does not show running.
 type diagnosis struct {
 	waitsFor string
+	// routine is set if a normal start passes through that wait.
+	routine bool
 	// runsOn is the node of a virtual machine that is running.
 	runsOn     string
 	unwanted   bool
 	redundancy redundancy
+}
+
+func (d diagnosis) waitKind() fencing.WaitKind {
+	switch {
+	case d.waitsFor == "":
+		return ""
+	case d.routine:
+		return fencing.RoutineWait
+	}
+	return fencing.ObstacleWait
 }
 
 // launched reports whether a virtual machine has a launcher pod that may be running it.
@@ -149,10 +161,12 @@ func (t *Tracker) diagnose(ctx context.Context, p *downWorkload) (found diagnosi
 		}
 	}
 	if pod := cmp.Or(p.scan.Waiting, t.terminatingPod(p)); pod != "" {
-		found.waitsFor, err = t.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node)
-		if err != nil {
+		var wait kube.Wait
+		if wait, err = t.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node); err != nil {
 			return found, err
 		}
+		found.waitsFor = wait.For
+		found.routine = wait.Routine
 		found.redundancy, err = t.redundancyOf(ctx, p)
 		recentCount := t.Clock.Now().Sub(cmp.Or(p.scan.answeredAt, p.scan.changedAt)) < message.StuckAfter
 		if err != nil && (!p.Redundant || !recentCount) {
@@ -182,6 +196,7 @@ func (outs *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
 	s.answeredAt = now
 	w := o.workloads[at]
 	w.WaitsFor = found.waitsFor
+	w.WaitKind = found.waitKind()
 	w.Redundant = s.redundant(&w, found.redundancy, now)
 	switch {
 	case found.runsOn != "":

@@ -56,6 +56,7 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 	}
 	if fc != nil {
 		e.Case, e.Answer = fc.Name, summary(fc, c.Now)
+		e.Answer = append(e.Answer, c.unresolved(name)...)
 		if ObservesOnly(fc) {
 			e.Answer = append(e.Answer, ObserveNotice)
 		} else {
@@ -76,6 +77,25 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 		e.IfItFailed = ifItFailed(node, c.machine(name))
 	}
 	return e, nil
+}
+
+// unresolved returns what needs an operator in a node's current cases, apart from a hold.
+func (c Cluster) unresolved(node string) (text []string) {
+	for _, current := range Summarize(c.Cases, c.Now).cases() {
+		if current.Node != node {
+			continue
+		}
+		for _, a := range current.Alerts {
+			text = append(text, "Open alert: "+a.Text())
+		}
+		if len(current.stranded) > 0 {
+			text = append(text, "Not recovered: "+cmdline.EndSentence(workloadNames(current.stranded, Outage.withWait)))
+		}
+		if r := current.Remedy(c.Now); current.byAlert() || current.key.Stranded {
+			text = append(text, strings.TrimSpace(r.Before+" "+r.Command))
+		}
+	}
+	return text
 }
 
 func summary(fc *v1alpha1.FencingCase, now time.Time) []string {

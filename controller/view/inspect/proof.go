@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"time"
 
@@ -58,9 +57,6 @@ func taintProof(s *v1alpha1.FencingCaseStatus) proofText {
 	return describeProof(s, kind, provider)
 }
 
-// verdictEntry matches the timeline message of a new verdict, "KIND (REASON): DETAIL".
-var verdictEntry = regexp.MustCompile(`^(\w+) \((\w+)\): `)
-
 // provedAt returns when the proof on which the case's taint rests was complete. That can be long before the taint, for example
 // during a pause. It returns zero if the case no longer has that time.
 func provedAt(s *v1alpha1.FencingCaseStatus) (at time.Time) {
@@ -72,15 +68,15 @@ func provedAt(s *v1alpha1.FencingCaseStatus) (at time.Time) {
 		return at
 	}
 	for _, e := range s.Timeline { // ProvedOffAt is cleared when the machine returns.
-		found := verdictEntry.FindStringSubmatch(e.Message)
-		if e.Why() != string(fencing.ReasonVerdict) || found == nil || e.At.After(intended) {
+		kind, reason := verdictOf(&e)
+		if kind == "" || e.At.After(intended) {
 			continue
 		}
-		proves := found[1] == fencing.VerdictOff.String() || found[2] == string(fencing.ReasonStorageFenced)
+		proves := kind == fencing.VerdictOff.String() || reason == fencing.ReasonStorageFenced
 		switch {
 		case proves && at.IsZero():
 			at = e.At.UTC()
-		case !proves && found[1] != fencing.Unverifiable.String(): // A failed reading refutes no proof.
+		case !proves && kind != fencing.Unverifiable.String(): // A failed reading refutes no proof.
 			at = time.Time{}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
@@ -55,7 +54,7 @@ func (r Report) phasesSection() Section {
 func (r Report) timelineSection() Section {
 	section := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
-		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), EntryText(fencing.Reason(e.Why()), e.Message)}}
+		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), TimelineText(&e)}}
 		if e.Severity != "Info" {
 			row.Tone = Alarming
 		}
@@ -67,7 +66,7 @@ func (r Report) timelineSection() Section {
 func (r Report) workloadsSection() Section {
 	section := Section{Title: "Workloads", Head: []string{"workload", "effect", "from", "until", "duration", "time per step"}}
 	for _, w := range r.Workloads {
-		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), w.OwnEffect(), r.clock(w.DownSince), "-", "-", w.Went()}}
+		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), w.Effect(), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
 		case w.RunsSince != nil:
 			row.Cells[3], row.Cells[4] = r.clock(*w.RunsSince), w.Lasted(*w.RunsSince)

@@ -7,28 +7,37 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// watchdogAdvice returns the advice for each group whose machines could use a watchdog, by the group's name.
-func (c Cluster) watchdogAdvice() map[string]string {
+// WatchdogAdvice returns the advice for each group whose machines could use a watchdog, by the group's name. drivers returns the
+// names of a group's drivers.
+func WatchdogAdvice(nodes []NodeState, drivers func(group string) []string) map[string]string {
 	sizes := map[string]int{}
-	drivers := map[string][]string{}
-	for _, m := range c.Machines {
-		group := m.Status.Group
-		sizes[group]++
-		if m.Status.Watchdog != "" {
-			drivers[group] = append(drivers[group], "watchdog")
-		}
-		for _, p := range m.Status.Providers {
-			driver, _, _ := strings.Cut(p.Path, " ")
-			drivers[group] = append(drivers[group], driver)
-		}
+	for i := range nodes {
+		sizes[nodes[i].Group]++
 	}
 	advice := map[string]string{}
 	for group, size := range sizes {
-		if group != "" {
-			advice[group] = fencing.WatchdogAdvice(size, drivers[group])
+		if text := fencing.WatchdogAdvice(size, drivers(group)); group != "" && text != "" {
+			advice[group] = text
 		}
 	}
 	return advice
+}
+
+// drivers returns the drivers that the periodic check has used in a group.
+func (c Cluster) drivers(group string) (names []string) {
+	for _, m := range c.Machines {
+		if m.Status.Group != group {
+			continue
+		}
+		if m.Status.Watchdog != "" {
+			names = append(names, "watchdog")
+		}
+		for _, p := range m.Status.Providers {
+			driver, _, _ := strings.Cut(p.Path, " ")
+			names = append(names, driver)
+		}
+	}
+	return names
 }
 
 // watchdog returns the section on the watchdog's coverage, if any machine has that provider.

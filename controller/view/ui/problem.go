@@ -23,7 +23,7 @@ func (f *frame) fail(status int, why string) {
 	f.Static = status != http.StatusBadGateway
 }
 
-// Refuse answers a request whose client may not see the page. A browser gets advice with the explanation, and any other
+// Refuse answers a request whose client may not see the page, or whose access cannot be verified. A browser gets advice with the explanation, and any other
 // client only the explanation. Neither reveals anything about the cluster.
 func Refuse(w http.ResponseWriter, r *http.Request, status int, why string) {
 	f := newFrame(r)

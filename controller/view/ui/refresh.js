@@ -2,7 +2,8 @@
 // the page reloads itself instead.
 "use strict";
 (() => {
-  const interval = 5000, timeout = 15000;
+  const interval = 5000, timeout = 12000, outOfDate = "Out of date: ";
+  document.documentElement.dataset.scripted = "";
 
   // keyOf identifies a node across refreshes, or returns "". A command is its own key, so that a selected command never
   // turns into another one.
@@ -136,17 +137,27 @@
     getSelection().setBaseAndExtent(range.startContainer, range.startOffset, range.endContainer, range.endOffset);
   };
 
+  /**
+   * marksOf returns what identifies a fold. One with cases is known by each of them, because a failover's steps regroup them.
+   * @param {Element} fold
+   */
+  const marksOf = (fold) => fold.matches(".cases") ? [...fold.querySelectorAll(":scope > .folded > [data-key]")].map(keyOf) : [keyOf(fold)];
+
+  /** foldsWith returns the folds in root that have any of the marks. @param {ParentNode} root @param {Set<string>} marks */
+  const foldsWith = (root, marks) => [...root.querySelectorAll("details")].filter((fold) => marksOf(fold).some((mark) => marks.has(mark)));
+
   // show displays a new version of the page. Folds stay open, and whatever has moved gets its focus or selection back.
   const show = (page) => {
     const lines = visibleLines(), focused = document.activeElement, quote = selectedQuote();
-    const unfolded = new Set([...document.querySelectorAll("details[open]")].map(keyOf));
-    for (const fold of page.querySelectorAll("details")) fold.open = unfolded.has(keyOf(fold));
+    for (const fold of foldsWith(page, new Set([...document.querySelectorAll("details[open]")].flatMap(marksOf)))) fold.open = true;
+    const ownFold = focused?.closest("article, .rows > div")?.querySelector(".cases"), ownCases = new Set(ownFold ? marksOf(ownFold) : []);
     const owner = (node) => keyOf(node) || keyOf(node.parentElement), key = focused ? owner(focused) : "";
     document.title = page.title;
     update(document.body, page.body);
     if (focused && !focused.isConnected) {
       const twins = [...document.getElementsByTagName(focused.localName)].filter((node) => owner(node) === key && node.tabIndex >= 0);
-      const twin = twins.find(isVisible) ?? twins[0];
+      const fold = foldsWith(document, ownCases)[0], inOwnFold = twins.find((node) => ownFold?.contains(focused) && fold?.contains(node));
+      const twin = inOwnFold ?? twins.find(isVisible) ?? twins[0] ?? fold?.querySelector("summary");
       if (twin && !isVisible(twin)) unfold(twin);
       twin?.focus({ preventScroll: true });
     }
@@ -157,20 +168,33 @@
 
   /** whyNotRefreshed explains an HTTP status. @param {number} status */
   const whyNotRefreshed = (status) => {
+    if (status === 202) return "nodefence is still reading the cluster's state again";
+    if (status === 503) return "nodefence cannot verify your access with the API server, or a proxy cannot reach nodefence";
     if (status === 401) return "your token is no longer valid. Reload the page, and sign in with a new token";
     if (status === 403) return "your user may no longer view it";
     if (status === 502) return "nodefence cannot query the API server, or a proxy cannot reach nodefence";
     return `it cannot be refreshed (HTTP status ${status})`;
   };
 
+  /** markStale says in the banner, the heading and the title that the page is out of date. @param {string} why */
+  const markStale = (why) => {
+    const banner = document.getElementById("stale"), text = `This page is out of date, because ${why}.`;
+    if (banner.textContent !== text) banner.textContent = text;
+    if (document.body.hasAttribute("data-stale")) return;
+    document.body.dataset.stale = "";
+    document.title = outOfDate + document.title;
+    document.querySelector("h1").firstChild.insertData(0, outOfDate);
+  };
+
   const refresh = async () => {
-    const warn = (why) => { document.getElementById("stale").textContent = `This page is out of date, because ${why}.`; };
     try {
       const response = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(timeout) });
-      if (response.ok || response.status === 404) show(new DOMParser().parseFromString(await response.text(), "text/html"));
-      else warn(whyNotRefreshed(response.status));
+      const hasData = document.querySelector(".as-of") !== null; // A page that is only loading must not replace one with data.
+      const usable = response.status === 202 ? !hasData : response.ok || response.status === 404;
+      if (usable) show(new DOMParser().parseFromString(await response.text(), "text/html"));
+      else markStale(whyNotRefreshed(response.status));
     } catch (error) {
-      warn(`it cannot be refreshed (${error.message})`);
+      markStale(error.name === "TimeoutError" ? "nodefence does not respond" : "nodefence cannot be reached");
     }
     schedule();
   };

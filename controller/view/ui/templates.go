@@ -18,7 +18,7 @@ var templates = func() map[string]*template.Template {
 	pages := map[string]*template.Template{}
 	for _, name := range []string{"fleet", "nodes", "cases", "case", "namespace", "problem", "loading"} {
 		pages[name] = template.Must(template.New(name).Funcs(template.FuncMap{
-			"counted": countedInTemplate, "is": isOrAre, "label": nodeCondition.label, "unnamed": unnamed, "readings": readings, "machine": datetimeAttribute, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
+			"counted": countedInTemplate, "is": isOrAre, "label": inspect.NodeCondition.Label, "unnamed": unnamed, "readings": readings, "machine": datetimeAttribute, "clock": clock, "sentence": inspect.Capitalize, "words": strings.Fields, "set": func(t any) bool { return !moment(t).IsZero() },
 			"endSentence": cmdline.EndSentence, "namespaceIn": namespaceIn,
 		}).ParseFS(files, "templates/frame.html", "templates/parts.html", "templates/workload.html", "templates/card.html", "templates/"+name+".html"))
 	}

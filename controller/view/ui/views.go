@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -25,10 +26,11 @@ func (l limited[T]) Total() int { return len(l.First) + l.More }
 
 // nodesPage is the data of nodes.html.
 type nodesPage struct {
-	Text       string
-	Condition  nodeCondition
-	Conditions []nodeCondition
-	Nodes      limited[nodeView]
+	// Text, Domain and Condition are the filters. Each may be empty.
+	Text, Domain string
+	Condition    inspect.NodeCondition
+	Conditions   []inspect.NodeCondition
+	Nodes        limited[nodeView]
 }
 
 // countedInTemplate is message.Plural for a template, whose numbers have several integer types.

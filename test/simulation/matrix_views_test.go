@@ -1,0 +1,84 @@
+package simulation
+
+import (
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// viewRows are the faults in which a view is most likely to say something false.
+var viewRows = []faultRow{{
+	name: "rack-returns", title: "Three of six nodes, which run one Deployment, lose their network and return one by one", platforms: []platform{onIPMI, onEC2}, size: 6,
+	inject: func(p *product) {
+		p.placeDeployment("shop", "api", p.nodes[:3]...)
+		p.run(time.Second)
+		isolating(p.nodes[:3]...)(p)
+	}, lasts: seconds(110, 120),
+	repair: func(p *product) {
+		p.repair("node-1")
+		p.run(80 * time.Second)
+		p.repair("node-2")
+		p.run(80 * time.Second)
+		p.repairAll()
+	}, clears: stormClears,
+	without: costlyImperfections,
+	confirm: expectation{alertsYou, holdAlert, mayPage},
+}, {
+	name: "ungrouped-node", title: "A node that no group selects fails", platforms: []platform{onIPMI},
+	inject: (*product).loseUngroupedNode, lasts: minutes(2, 3),
+	repair: func(p *product) {
+		p.deletePods(ungroupedName)
+		p.remove(nodesResource, "", ungroupedName)
+	},
+	without: costlyImperfections,
+	confirm: pagesNobody,
+}, {
+	name: "many-workloads", title: "A node hangs that has more workloads than a case can follow", platforms: []platform{onIPMI},
+	inject: func(p *product) {
+		for i := range 70 {
+			p.placeDeployment("analytics", fmt.Sprint("report", i), p.target())
+		}
+		p.placeDeployment("shop", "web", p.target())
+		p.run(time.Second)
+		p.hangKernel()
+	}, lasts: minutes(2, 3),
+	without: costlyImperfections,
+	confirm: reportsRunning, fence: fencesAfterWait, silent: fencesSilent,
+}, {
+	name: "observed-dead-bmc", title: "The machine and its BMC lose power while the group is set to `Observe`", platforms: []platform{onIPMI}, size: 6, restartsBMCs: true,
+	inject: func(p *product) {
+		p.reconfigure(p.configuredMode(), "  mode: Observe")
+		p.run(time.Second)
+		p.unplug()
+	}, lasts: minutes(2.5, 3),
+	repair: func(p *product) {
+		p.reconfigure("  mode: Observe", p.configuredMode())
+		p.plugIn()
+	},
+	without: costlyImperfections,
+	confirm: expectation{alertsYou, holdAlert, mayPage},
+}}
+
+// configuredMode returns the line of the configuration that sets the site's mode.
+func (p *product) configuredMode() string {
+	if p.mode == confirmMode {
+		return "  mode: Confirm"
+	}
+	return "  mode: Fence"
+}
+
+// ungroupedName is a Node that has no server, so that the rules for the servers' nodes do not apply to it.
+const ungroupedName = "appliance"
+
+// loseUngroupedNode adds an unresponsive Node that the group's selector excludes, with the only pod of a Deployment.
+func (p *product) loseUngroupedNode() {
+	const label = "example.com/unfenced"
+	p.reconfigure("selector: {}", "selector: {matchExpressions: [{key: "+label+", operator: DoesNotExist}]}")
+	p.run(time.Second)
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: ungroupedName, Labels: map[string]string{label: ""}}}
+	setReady(n, corev1.ConditionUnknown)
+	p.create(nodesResource, n)
+	p.placeDeployment("shop", "web", ungroupedName)
+}
