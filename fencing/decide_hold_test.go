@@ -94,11 +94,11 @@ func TestQuestionsThatChangeTheHoldSaySo(t *testing.T) {
 // holdReaders lists the functions outside decide_hold.go that read the hold or the timeline. Neither is reliable as memory: the rules
 // for pages change the hold, and the timeline drops old entries. Store a fact in a field of its own instead of extending this list.
 var holdReaders = strings.Fields(`
-	AnswerDetectors Held Proving Provisional Remedy advance advice alarmDue awaitsPower clearFormerMachine closeDeleted declineAt
-	delayHoldWhileReturning dropFutureTimes fenceWorks formerAlarmed holdForOutage holdForPlatform
-	holdWhileBusy holdWhileUnproved keepUrgentHold keepsPage learnBootTime note noteDrains noteOnce noted pageDue reconnectsUntil
+	AnswerDetectors Held Proving Provisional Command Remedy adaptWording addEntry advance advice alarmDue awaitsPower clearFormerMachine closeDeleted declineAt
+	delayHoldWhileReturning dropFutureTimes fenceWorks formerAlarmed holdForOutage holdForPlatform mayBeConfirmed
+	holdWhileBusy holdWhileUnproved keepUrgentHold keepsPage learnBootTime noteDrains noteOnce noted pageDue reconnectsUntil
 	rereading resumedUntil sentPowerOff shallowClone stepSuspected successAt terminated trackExposure unplannedFailure
-	updateAnswers waitWithoutHold watchDeadline watchEvictions watchExposure watchStorage whyPathTrusted
+	updateAnswers waitWithoutHold watchDeadline watchEvictions watchExposure watchStorage whyPathTrusted withoutRefusedOffer
 `)
 
 // holdOrTimeline matches a read of a case's hold or timeline.

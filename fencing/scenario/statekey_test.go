@@ -21,6 +21,7 @@ var notInKey = map[string]string{
 	"Timeline":        "it only suppresses repeated messages",
 	"Verdict.Message": onlyReported,
 	"Hold.Remedy":     onlyReported,
+	"Hold.Command":    onlyReported,
 	"Hold.Message":    onlyReported,
 	"PowerOn.Doubt":   constant,
 

@@ -18,16 +18,18 @@ type Alert struct {
 	Since    time.Time      `json:"since"`
 	Message  string         `json:"message"`
 
-	remedy Remedy
+	// sentence says what has happened.
+	sentence string
+	remedy   Remedy
 }
 
 // Text returns the alert as sentences.
 func (a Alert) Text() string {
-	text, _ := a.Reason.Text()
-	return cmdline.JoinSentences(cmp.Or(text.Sentence, string(a.Reason)), Capitalize(cmdline.EndSentence(a.Message)))
+	return cmdline.JoinSentences(a.sentence, Capitalize(cmdline.EndSentence(a.Message)))
 }
 
 const (
+	notRecovered   = "Workloads or volumes of a failed node have not recovered."
 	checkTheData   = "Check the data of the workloads that ran on the node. The cause has ended, but the alert stays open until the case closes."
 	releaseVolumes = "Fix what keeps the volumes from detaching. Do not break a storage lock unless you know that the old machine is off or has restarted. " +
 		"For details, run:"
@@ -40,10 +42,24 @@ func AlertsOf(fc *v1alpha1.FencingCase, now time.Time) []Alert {
 	if due := timeOf(cmp.Or(evacuatedAt(s), s.ClosedAt)).Add(message.StuckAfter); s.VolumesWaitFor != "" && !now.Before(due) {
 		all = append(all, Alert{
 			Reason: fencing.ReasonWorkloadsStuck, Since: due, Message: "a workload is waiting for " + s.VolumesWaitFor,
-			remedy: Remedy{Before: releaseVolumes, Command: "kubectl get volumeattachments"},
+			sentence: notRecovered, remedy: Remedy{Before: releaseVolumes, Command: "kubectl get volumeattachments"},
 		})
 	}
 	return all
+}
+
+// inheritedAlert returns the page about a workload of a node that has returned, if the pods that it still lacks are among a case's
+// outages. The operator must then attend to this case's node, and not to the one that the page names.
+func inheritedAlert(down []Outage, paged map[workloadKey]Outage) []Alert {
+	for _, own := range down {
+		if o, found := paged[own.key()]; found && own.holdsPods() {
+			return []Alert{{
+				Reason: fencing.ReasonWorkloadsStuck, Since: o.freeAt.Add(message.StuckAfter), sentence: notRecovered, remedy: strandedRemedy([]Outage{o}),
+				Message: "the page names " + o.Node + ", but the missing pods were on " + own.Node + ": " + o.withWait(),
+			}}
+		}
+	}
+	return nil
 }
 
 // eventAlerts returns the open pages about the entries of a case's timeline.
@@ -58,7 +74,8 @@ func eventAlerts(fc *v1alpha1.FencingCase, now time.Time) (all []Alert) {
 		return nil
 	}
 	for _, e := range message.OpenAlerts(&kase, now) {
-		a := Alert{Reason: e.Reason, Critical: e.Severity == fencing.Critical, Since: e.At, Message: message.EntryDetails(e)}
+		text, _ := e.Reason.Text()
+		a := Alert{Reason: e.Reason, Critical: e.Severity == fencing.Critical, Since: e.At, Message: message.EntryDetails(e), sentence: cmp.Or(text.Sentence, string(e.Reason))}
 		a.remedy = splitRemedy(kase.Remedy(e.Reason), kase.Command(e.Reason))
 		blockedTheCase := e.Reason.HoldAlert() != "" || e.Reason == fencing.ReasonWordRefuted
 		if a.Critical && blockedTheCase { // Otherwise the case would still be held or distrusted.

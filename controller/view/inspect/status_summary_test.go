@@ -63,7 +63,10 @@ func TestEachCauseHasOneRemedyThatNamesNoNode(t *testing.T) {
 func TestCasesWithDifferentAdviceShareTheGeneralRemedy(t *testing.T) {
 	const storm = "cluster nodes=10 not-ready=7\nkubelet stops\nrun 2m"
 	cases := failedNodes(t, storm, "node-1", "node-2")
-	cases[1].Status.Verdict = nil
+	if r := inspect.Summarize(cases, viewtest.Now).Groups[0].Remedy; r.Command != "" {
+		t.Errorf("got %q for machines that are on, want no command", r.Command)
+	}
+	cases[1].Status.Hold.Remedy = fencing.ReasonStorm.Remedy("node-2")
 	s := inspect.Summarize(cases, viewtest.Now)
 	if r := s.Groups[0].Remedy; len(s.Groups) != 1 || !strings.Contains(r.Before, "Only for machines that you have verified") || !strings.Contains(r.Command, "confirm-off -l") {
 		t.Errorf("got %+v, want one group with confirm-off and its condition", s.Groups)
@@ -80,6 +83,7 @@ func TestManyRestingCasesHideNothingUrgent(t *testing.T) {
 	addPod(last, "Deployment", "pinned", "pinned-x", 0).WaitsFor = "a node: 0/48 nodes are available"
 	spare := addPod(cases[0], "Deployment", "spread", "spread-x", 2)
 	spare.WaitsFor, spare.Redundant = "a node: anti-affinity", true
+	spare.Running = 2
 	s := inspect.Summarize(cases, last.Status.Taint.EvacuatedAt.Time)
 	want := inspect.Counts{NeedAttention: 1, CanWait: 24, WorkloadsDown: 1, WorkloadsDegraded: 1}
 	if got := s.Counts(); got != want || s.Headline() != "1 workload has not restarted" || s.Groups[0].Subject() != "node-24" {
@@ -99,7 +103,7 @@ func TestNoAdviceToUnblockAWorkloadThatMayRunTwice(t *testing.T) {
 func TestWorkloadsAreCountedOnceAndWorstFirst(t *testing.T) {
 	cases := failedNodes(t, viewtest.Stories["node-3"], "node-1", "node-2")
 	for i, fc := range cases {
-		addPod(fc, "Deployment", "api", fmt.Sprint("api-", i), 4)
+		addPod(fc, "Deployment", "api", fmt.Sprint("api-", i), 4).Running = 3
 		addPod(fc, "Deployment", "web", fmt.Sprint("web-", i), 1)
 		addPod(fc, "StatefulSet", "kafka", fmt.Sprint("kafka-", i), 0)
 	}

@@ -15,7 +15,7 @@ func TestViewersShareSlowLoads(t *testing.T) {
 		loads, errDown := 0, errors.New("down")
 		b := background[int]{load: func(context.Context) (int, error) {
 			time.Sleep(6 * time.Second)
-			if loads++; loads == 4 {
+			if loads++; loads >= 4 {
 				return 0, errDown
 			}
 			return loads, nil
@@ -31,7 +31,10 @@ func TestViewersShareSlowLoads(t *testing.T) {
 			{"the second load", 2 * time.Second, 0, 1, nil},
 			{"an hour without viewers", time.Hour, firstWait, 0, errLoading},
 			{"the load that will fail", 20 * time.Second, 0, 3, nil},
-			{"its failure", 7 * time.Second, 0, 0, errDown},
+			{"its failure", 7 * time.Second, 0, 3, nil},
+			{"the next load", 12 * time.Second, 0, 3, nil},
+			{"the expiry of the last result", 40 * time.Second, firstWait, 0, errLoading},
+			{"the failure after that", 3 * time.Second, 0, 0, errDown},
 		} {
 			time.Sleep(step.after)
 			var viewers sync.WaitGroup

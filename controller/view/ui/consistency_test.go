@@ -206,6 +206,7 @@ func TestWorkloadWithOtherPodsIsDegraded(t *testing.T) {
 			fc := openCase(node)
 			fc.Status.Workloads = []v1alpha1.WorkloadOutage{{
 				Kind: "Deployment", Namespace: "shop", Name: "web", Pods: v1alpha1.Names{Total: 1}, RanElsewhere: 2, DownSince: &metav1.MicroTime{Time: time.Now()},
+				Running: int32(3 - len(tt.failed)),
 			}}
 			fc.Status.Namespaces = "shop"
 			api.cases = append(api.cases, fc)

@@ -23,5 +23,5 @@ func TestStormCardStartsWithTheOutage(t *testing.T) {
 		t.Error("got confirm-off for machines that are on, want no command that would be refused")
 	}
 	_, body = s.get(t, "/fleet/nodes")
-	inOrder(t, body, "node-1", "Suspected. Many nodes are unresponsive")
+	inOrder(t, body, "node-1", "Suspected. 8 of 10 nodes are unresponsive")
 }
