@@ -85,7 +85,7 @@ func (v *viewJudge) whyRefused(o offeredRequest) string {
 }
 
 // passingRefusals are parts of the refusals that end by themselves, although a recorded decision does not.
-var passingRefusals = []string{" ago", "watchdog agent has renewed", "already in progress"}
+var passingRefusals = []string{" ago", "watchdog agent has renewed", "already in progress", "the machine is restarting"}
 
 // whyRefusedOnReplay adds the request to the last recorded decision, if that decision offered it too, and returns its refusal or "".
 func (v *viewJudge) whyRefusedOnReplay(o offeredRequest) string {
