@@ -145,9 +145,8 @@ func (c *Controller) checkStorm(ctx context.Context) {
 		}
 	}
 	for _, e := range entries {
-		n := message.OfStorm(e)
-		n.Remedy = storm.Remedy
-		n.Again = !c.storms.advise(seen.Confirmable) && n.Remedy != ""
+		n := message.OfStorm(e).WithStormRemedy(storm.Remedy)
+		n.Again = !c.storms.advise(seen.Confirmable) && storm.Remedy != ""
 		c.reporter.Storm(n)
 	}
 }

@@ -93,3 +93,14 @@ func TestRefuseWritesEachDenial(t *testing.T) {
 		}
 	}
 }
+
+// A permit for another path, or another user's, must not open the files.
+func TestFilesNeedAPermitForAPage(t *testing.T) {
+	s := serve(t, Options{Address: ":0", Home: "/fleet", Files: []string{"/fleet/refresh.js"}})
+	s.request(t, http.MethodGet, "/metrics", readerToken, nil)
+	for token, want := range map[string]int{readerToken: 403, unknownToken: 401, "": 401} {
+		if status, _ := s.request(t, http.MethodGet, "/fleet/refresh.js", token, nil); status != want {
+			t.Errorf("with %q: got status %d, want %d", token, status, want)
+		}
+	}
+}

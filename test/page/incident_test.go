@@ -140,20 +140,28 @@ func TestObserveMode(t *testing.T) {
 	i.showOnEachScreen(t, "observe")
 }
 
-func TestStatefulSetWithThreeReplicas(t *testing.T) {
-	i := newIncident(t, story.FleetOptions{Nodes: 3})
-	labels := map[string]string{"app": "kafka"}
-	selector := &metav1.LabelSelector{MatchLabels: labels}
+// onePodPerNode returns a template whose pods run apart, on the three nodes that have kubelets. They wait for a failed node for an hour.
+func onePodPerNode(selector *metav1.LabelSelector) corev1.PodTemplateSpec {
 	apart := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{LabelSelector: selector, TopologyKey: corev1.LabelHostname}}}
 	withKubelet := &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 		MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{"node-1", "node-2", "node-3"}}},
 	}}}}
+	return corev1.PodTemplateSpec{
+		ObjectMeta: metav1.ObjectMeta{Labels: selector.MatchLabels},
+		Spec: corev1.PodSpec{
+			Affinity:    &corev1.Affinity{PodAntiAffinity: apart, NodeAffinity: withKubelet},
+			Tolerations: []corev1.Toleration{{Key: corev1.TaintNodeUnreachable, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute, TolerationSeconds: ptr.To[int64](3600)}},
+			Containers:  []corev1.Container{{Name: "main", Image: "registry.invalid/app"}},
+		},
+	}
+}
+
+func TestStatefulSetWithThreeReplicas(t *testing.T) {
+	i := newIncident(t, story.FleetOptions{Nodes: 3})
+	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "kafka"}}
 	_, err := i.world.Cluster.Admin.AppsV1().StatefulSets("default").Create(i.ctx, &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Name: "kafka"},
-		Spec: appsv1.StatefulSetSpec{Replicas: ptr.To[int32](3), Selector: selector, Template: corev1.PodTemplateSpec{
-			ObjectMeta: metav1.ObjectMeta{Labels: labels},
-			Spec:       corev1.PodSpec{Affinity: &corev1.Affinity{PodAntiAffinity: apart, NodeAffinity: withKubelet}, Containers: []corev1.Container{{Name: "kafka", Image: "registry.invalid/kafka"}}},
-		}},
+		Spec:       appsv1.StatefulSetSpec{Replicas: ptr.To[int32](3), Selector: selector, Template: onePodPerNode(selector)},
 	}, metav1.CreateOptions{})
 	must(t, err)
 	on, err := i.world.Cluster.WaitRunning(i.ctx, "default", "kafka-2", "") // It starts last.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
@@ -31,6 +32,7 @@ func caseOf(t testing.TB, node, scenario string, ago time.Duration, workloads ..
 		w := v1alpha1.WorkloadOutage{Kind: words[0], Namespace: words[1], Name: words[2], Pods: v1alpha1.Names{Total: 1, Names: []string{words[2] + "-0"}}, DownSince: began}
 		if replicated {
 			w.RanElsewhere = 2
+			w.Running = 2
 		}
 		if fc.Status.Taint != nil {
 			w.ReleasedAt = fc.Status.Taint.EvacuatedAt
@@ -101,11 +103,21 @@ func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 	const storm = "cluster nodes=16 not-ready=10\nkubelet stops\nrun 2m"
 	stranded := caseOf(t, "node-3", "machine loses-power\nrun 3m", 3*time.Minute, "StatefulSet shop/pinned", "Pod ci/build-7")
 	stranded.Status.Workloads[0].WaitsFor = "a node: 0/16 nodes are available: 15 node(s) had volume node affinity conflict"
+	alerted := func(node, scenario, severity, reason, message string) *v1alpha1.FencingCase {
+		fc := caseOf(t, node, scenario, 3*time.Minute)
+		fc.Status.Timeline = append(fc.Status.Timeline, v1alpha1.TimelineEntry{At: metav1.NowMicro(), Severity: severity, Reason: reason, Message: message})
+		return fc
+	}
+	alerts := []*v1alpha1.FencingCase{
+		alerted("node-1", hang, "Critical", "DetachedUnproved", "volume pv-1 was detached from the node, but the machine is not proved off"),
+		alerted("node-2", "machine loses-power\nrun 2m\nmachine on\nrun until=Closed", "Warning", "UntaintOverdue", "pods that were never deleted: shop/db-0"),
+	}
 	axe, b := fetchAxe(t), open(t.Context(), t, peers.Require(t, "chromium"), laptop)
 	for name, tt := range map[string]struct {
 		cases []*v1alpha1.FencingCase
 		want  string
 	}{
+		"alerts":   {alerts, "Critical alert: Kubernetes detached a volume"},
 		"calm":     {nil, "No action needed now"},
 		"storm":    {[]*v1alpha1.FencingCase{caseOf(t, "node-1", storm, 2*time.Minute, "Deployment shop/web"), caseOf(t, "node-2", storm, 2*time.Minute)}, "Check the network"},
 		"stranded": {[]*v1alpha1.FencingCase{stranded, caseOf(t, "node-4", hangInFence, 4*time.Minute), caseOf(t, "node-5", hangInFence, 4*time.Minute)}, "2 workloads that have not restarted"},

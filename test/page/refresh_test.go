@@ -127,6 +127,40 @@ func TestRefreshKeepsAFoldOpen(t *testing.T) {
 	}
 }
 
+// A failover's steps move the card between the sections, and the second node regroups it.
+func TestFoldStaysOpenThroughAFailover(t *testing.T) {
+	const state = `(() => { const fold = document.activeElement.closest("details"); return document.activeElement.localName + " " + fold?.open + " " + !!fold?.querySelector('[href^="/fleet/cases/node-2"]'); })()`
+	const waits, off = "policy mode=Fence\nkubelet stops\nrun 4m", "policy mode=Fence\nkubelet stops\nrun until=PoweringOff"
+	at := func(node, scenario string, workloads ...string) *v1alpha1.FencingCase {
+		fc := caseOf(t, node, scenario, time.Minute, workloads...)
+		fc.Name = node + "-case"
+		return fc
+	}
+	const db = "StatefulSet shop/db"
+	s, b := newFakeSite(t, at("node-2", waits, db)), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	b.until(t, shows("1 node needs attention"))
+	evaluate[bool](t, b, `document.querySelector("summary").focus(); true`)
+	must(t, chromedp.Do(b.ctx, chromedp.KeyEvent(kb.Enter)))
+	const step = `document.querySelector(".steps [aria-current]")?.textContent === `
+	for _, next := range []struct {
+		until string
+		cases []*v1alpha1.FencingCase
+	}{
+		{step + `"Powering off"`, []*v1alpha1.FencingCase{at("node-2", off, db)}},
+		{step + `"Evacuating"`, []*v1alpha1.FencingCase{at("node-2", off+"\nrun until=Tainted", db)}},
+		{shows("2 nodes are failing over"), []*v1alpha1.FencingCase{at("node-1", off+"\nrun until=Tainted", db), at("node-2", off+"\nrun until=Tainted", db)}},
+		{step + `"Workloads run"`, []*v1alpha1.FencingCase{at("node-2", "machine loses-power\nrun 2m", db)}},
+		{shows("Can wait until"), []*v1alpha1.FencingCase{at("node-2", "machine loses-power\nrun 2m")}},
+	} {
+		s.set(next.cases...)
+		b.until(t, next.until)
+		if got, want := evaluate[string](t, b, state), "summary true true"; got != want {
+			t.Fatalf("at %s: got the focused element, its fold's state and whether that has the node as %q, want %q", next.until, got, want)
+		}
+	}
+}
+
 func TestKeyboardCopiesTheCommand(t *testing.T) {
 	const command = "nodefence fence node-1 --reason WHY"
 	s, b := newFakeSite(t, heldCase(t, "node-1", hang)), openPhone(t)

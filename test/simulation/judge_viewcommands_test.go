@@ -45,7 +45,7 @@ func (v *viewJudge) judgeCommands() {
 	}
 	if c := v.channels[0]; !c.delayed.within(clearTime) { // Only Alertmanager lets nodefence correct the text of an open page.
 		for _, a := range c.open {
-			if a.Labels["node"] != "" {
+			if a.Labels["node"] != "" || strings.Contains(v.config, "mode: Observe") { // judgeOutageCommand checks the nodes that Storm names.
 				texts = append(texts, a.Annotations["description"])
 			}
 		}
