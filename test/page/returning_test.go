@@ -44,8 +44,9 @@ func TestNodesOfOneDeploymentReturnOneByOne(t *testing.T) {
 		if ready == 0 {
 			want, effect = inspect.Counts{NeedAttention: 3, WorkloadsDown: 1}, "down"
 		}
+		i.await(t, i.world.PageURL()+"/cases/"+last.Name, "deployment/api\n"+effect) // The leader stores a new count within 10 s.
+		i.await(t, i.world.PageURL(), strings.TrimSuffix(strings.TrimPrefix(effect, "degraded ("), ")"))
 		i.awaitCounts(t, want)
-		i.await(t, i.world.PageURL()+"/cases/"+last.Name, "deployment/api\n"+effect)
 		i.await(t, namespace, effect+". The outage began")
 		if got := evaluate[int](t, i.browser, `document.querySelectorAll("article").length`); got != 3-ready {
 			t.Errorf("with %d ready pods: got %d outages on the namespace's page, want one for each failed node", ready, got)

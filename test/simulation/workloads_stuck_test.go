@@ -117,6 +117,10 @@ func TestWhatAWorkloadWaitsFor(t *testing.T) {
 				if s := w.workload("node-1", "shop"); s.WaitsFor != tt.want || s.UnwantedAt != nil || s.RunsSince != nil {
 					t.Errorf("the case has %+v, want it to wait for %q", s, tt.want)
 				}
+				routine := tt.want == "its container db: ContainerCreating"
+				if got := w.workload("node-1", "shop").WaitKind; (got == "Routine") != routine || (got == "") != (tt.want == "") {
+					t.Errorf("got the kind %q for a wait for %q, want a routine one: %t", got, tt.want, routine)
+				}
 				w.expectWorkloadMessage("StatefulSet", "shop", "WaitsForPlace", tt.want)
 			})
 		})
@@ -360,6 +364,11 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 				if !strings.Contains(w.receiver.allBodies(), "pv-data to detach from the deleted node: node not found") {
 					t.Errorf("got the notices %+v, want one that quotes the detach error", w.receiver.stuckNotices())
 				}
+				v := w.newViewer()
+				v.want("/fleet", `1 node needs attention.*pv-data to detach from the deleted node`, "")
+				if got := v.status().Counts.NeedAttention; got != 1 {
+					t.Errorf("got needAttention %d while the alert is open, want 1", got)
+				}
 				if leaderless {
 					second.kill()
 					w.start()
@@ -369,6 +378,7 @@ func TestAnAttachmentOutlivesItsNode(t *testing.T) {
 				if notices := w.receiver.stuckNotices(); len(notices) != 3 || !notices[2].Over {
 					t.Errorf("want a warning from each leader and one end, got %+v", notices)
 				}
+				v.want("/fleet", "", "needs attention")
 				if !leaderless { // Otherwise the alert expires in Alertmanager.
 					w.expectAlerts(stuckAlert, 0)
 				}

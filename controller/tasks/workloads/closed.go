@@ -97,13 +97,15 @@ func (o *outage) setOrphans(orphans []fencing.WorkloadOutage) {
 	}
 }
 
-// volumesWaitFor returns what the first orphan is waiting for, or "".
+// volumesWaitFor returns what one orphan is waiting for, or "". It prefers the longest text, because that quotes an error.
 func (o *outage) volumesWaitFor() string {
 	const maxBytes = 500
 	if len(o.orphans) == 0 {
 		return ""
 	}
-	first := slices.MinFunc(o.orphans, func(a, b fencing.WorkloadOutage) int { return cmp.Compare(a.Name, b.Name) })
+	first := slices.MinFunc(o.orphans, func(a, b fencing.WorkloadOutage) int {
+		return cmp.Or(len(b.WaitsFor)-len(a.WaitsFor), cmp.Compare(a.Name, b.Name))
+	})
 	return fencing.Truncate(first.WaitsFor, maxBytes)
 }
 

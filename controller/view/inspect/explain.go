@@ -91,7 +91,7 @@ func (c Cluster) unresolved(node string) (text []string) {
 		if len(current.stranded) > 0 {
 			text = append(text, "Not recovered: "+cmdline.EndSentence(workloadNames(current.stranded, Outage.withWait)))
 		}
-		if r := current.Remedy(c.Now); current.byAlert() || current.key.Stranded {
+		if r := current.Remedy(c.Now); current.ByAlert() || current.key.Stranded {
 			text = append(text, strings.TrimSpace(r.Before+" "+r.Command))
 		}
 	}
