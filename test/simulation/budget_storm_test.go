@@ -38,8 +38,8 @@ func TestStormIsOneAlert(t *testing.T) {
 		if len(events) != 2 || events[1].at.Sub(events[0].at) < 5*time.Minute {
 			t.Fatalf("got %d storm alerts, want 2, 5 minutes apart: %+v", len(events), events)
 		}
-		if !strings.Contains(events[1].message, "6 of 10 nodes are unresponsive, by topology.kubernetes.io/zone: a 5 of 5") || !strings.Contains(events[1].message, fencing.ReasonStorm.Remedy("")) {
-			t.Errorf("got the alert %q, want the counts by zone and the remedy", events[1].message)
+		if !strings.Contains(events[1].message, "6 of 10 nodes are unresponsive, by topology.kubernetes.io/zone: a 5 of 5") || !strings.HasSuffix(events[1].message, fencing.ReasonStorm.RemedyWhenHealthy("")) {
+			t.Errorf("got the alert %q, want the counts by zone, and a remedy without confirm-off, because the machines are on", events[1].message)
 		}
 		if n := p.metric("nodefence_alerts_total", "reason", string(fencing.ReasonStorm)); n != 2 || w.logged("ALERT: ") != 2 {
 			t.Errorf("got %v alerts in the metrics and %d in the log, want 2 of each", n, w.logged("ALERT: "))

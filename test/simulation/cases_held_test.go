@@ -123,12 +123,12 @@ func (w *world) checkHoldReported(p *process, node string, reason fencing.Reason
 	}
 	fc := w.newestCase(node)
 	if fc.Status.Hold == nil || fc.Status.Hold.Remedy == "" || fc.Status.Hold.Message == "" {
-		w.t.Errorf("got the hold %+v, want a message and a remedy", fc.Status.Hold)
+		w.t.Fatalf("got the hold %+v, want a message and a remedy", fc.Status.Hold)
 	}
 	for kind, name := range map[string]string{"Node": node, "FencingCase": fc.Name} {
 		var events []event
 		for _, e := range w.eventsOf(kind, name, string(reason)) {
-			if strings.Contains(e.message, reason.Remedy(node)) {
+			if strings.Contains(e.message, reason.RemedyWhenHealthy(node)) && strings.Contains(e.message, fc.Status.Hold.Command) {
 				events = append(events, e)
 			}
 		}
