@@ -3,6 +3,7 @@ package embedded
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -89,7 +90,7 @@ func (c *Cluster) serveWatch(w http.ResponseWriter, r request, selected func(api
 }
 
 // selector returns a function that reports whether an object matches the request's label selector
-// and field selector. Any string field can be selected.
+// and field selector. Any scalar field can be selected.
 func (r request) selector() (func(apistore.Object) bool, error) {
 	byLabel, labelErr := labels.Parse(r.URL.Query().Get("labelSelector"))
 	byField, fieldErr := fields.ParseSelector(r.URL.Query().Get("fieldSelector"))
@@ -100,7 +101,9 @@ func (r request) selector() (func(apistore.Object) bool, error) {
 		values := fields.Set{}
 		for _, required := range byField.Requirements() {
 			content, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(o) // Every API type converts.
-			values[required.Field], _, _ = unstructured.NestedString(content, strings.Split(required.Field, ".")...)
+			if value, found, _ := unstructured.NestedFieldNoCopy(content, strings.Split(required.Field, ".")...); found {
+				values[required.Field] = fmt.Sprint(value)
+			}
 		}
 		return byLabel.Matches(labels.Set(o.GetLabels())) && byField.Matches(values)
 	}, nil
