@@ -141,3 +141,16 @@ func TestHandoverKeepsTheShortWindow(t *testing.T) {
 		p.timeFailover("node-1", time.Minute)
 	})
 }
+
+// The standby reads the BMC's uptime, but drops its readings because a second node is late. It is too young to vouch for the watch,
+// so its own proof needs the uptime again.
+func TestUptimeThatAStandbyHasReadIsReadAgain(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{size: 6, leaderFails: true}, func(p *product) {
+		standby := p.replicaOn(p.standbyNode())
+		p.killReplica(standby)
+		p.run(15 * time.Second)
+		p.scheduleIn(10*time.Second, func() { p.must(p.servers["node-2"].Hang(byTest)) })
+		p.timeFailover("node-1", plainFailover.on(p.site).deadline+takeoverTime)
+	})
+}
