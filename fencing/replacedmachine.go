@@ -15,3 +15,16 @@ func (e Expectation) onlyRecordDiffers(got Identity) bool {
 	withRecord, _ := e.Match(got)
 	return withNode == IdentityProved && withRecord == IdentityMismatch
 }
+
+// onlyRecordDiffers reports whether resetting the record would end every mismatch in the case's latest readings.
+func (d *decider) onlyRecordDiffers() (differs bool) {
+	for _, s := range d.o.Sources {
+		if e, read := d.c.History(s.Provider).lastPowerReading(); read && e.Match == IdentityMismatch {
+			if !s.Expected.onlyRecordDiffers(e.Identity) {
+				return false
+			}
+			differs = true
+		}
+	}
+	return differs
+}

@@ -118,6 +118,9 @@ func TestChangedSerialIsReportedInAdvance(t *testing.T) {
 		}
 		w.crash("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "WrongMachine" })
+		if got := w.newestCase("node-1").Status.Hold.Remedy; !strings.HasPrefix(got, "Only if you have verified that the machine was replaced or rebuilt") {
+			t.Errorf("got the remedy %q, want the way out first", got)
+		}
 		w.run(10 * time.Minute)
 		if w.taints != 0 || w.machine("node-1").timesPoweredOff() != 0 {
 			t.Error("got a taint or a power-off, want neither")

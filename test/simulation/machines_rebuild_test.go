@@ -81,7 +81,7 @@ func TestRebuiltGuestThatKeepsItsNodeNeedsAnOperator(t *testing.T) {
 			if len(pages) != 1 {
 				t.Fatalf("%v: got the pages %v, want one", nodes, pages)
 			}
-			for _, text := range texts {
+			for _, text := range append(texts, fmt.Sprint(pages[0].Annotations)) {
 				if !strings.Contains(text, wayOut) || strings.Contains(text, "cable") {
 					t.Errorf("%v: got %q, want the way out as the first advice", nodes, text)
 				}
