@@ -46,7 +46,11 @@ one at a time.
 --force overrides all of the following:
 
   - a provider that reports the machine as on, or contradicts the confirmation
-  - a host that still answers on its kubelet's port` + forceOverrides + `
+  - a host that still answers on its kubelet's port
+  - the refusal on the node that runs nodefence's leader` + forceOverrides + `
+
+--force never overrides a kubelet or a watchdog agent that is renewing its Lease, a pause, or a
+distrusted case.
 
 Exit status: 0 if every request was granted (one for each named node, or for each unresponsive
 node that matches the selector); 2 if a request was refused; 1 if a request could not be
@@ -72,7 +76,7 @@ submitted, a named node was skipped, or nodefence did not respond in time.`,
 	f.add(cmd)
 	cmd.ValidArgsFunction = cli.CompleteEach(&f.Access, cli.NodeNames)
 	fl := cmd.Flags()
-	fl.BoolVar(&f.force, "force", false, forceSummary+"a host that answers, and a provider that reports the machine as on")
+	fl.BoolVar(&f.force, "force", false, forceSummary+"a host that answers or runs the leader, and a provider that reports the machine as on")
 	fl.StringVarP(&f.selector, "selector", "l", "", "select unresponsive nodes by label, such as rack=r12, instead of by name")
 	fl.BoolVar(&f.yes, "yes", false, "confirm that the machines are off without a prompt, for scripts")
 	return cmd
