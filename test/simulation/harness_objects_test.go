@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -490,7 +491,7 @@ func (w *world) createRequest(spec v1alpha1.FencingRequestSpec) string {
 	w.t.Helper()
 	w.requests++
 	name := fmt.Sprintf("%s-%d", strings.ToLower(spec.Action), w.requests)
-	spec.RequestedBy, spec.Reason = "jane", "I was there"
+	spec.RequestedBy, spec.Reason = "jane", cmp.Or(spec.Reason, "I was there")
 	m, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&v1alpha1.FencingRequest{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec})
 	if err != nil {
 		w.t.Fatal(err)

@@ -1,0 +1,86 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/test/golden"
+)
+
+// runbookExample is an incident in docs/runbook.md, whose output comes from a run with the manual's configuration in Confirm mode.
+type runbookExample struct {
+	*product
+	name string
+}
+
+// publish compares a block of the example with the runbook.
+func (e runbookExample) publish(part, language, text string) {
+	e.t.Helper()
+	marker := e.name + " " + part
+	golden.Section(e.t, "../../docs/runbook.md", "<!-- example: "+marker+" -->\n", "<!-- end of "+marker+" -->\n", "```"+language+"\n"+strings.TrimSpace(text)+"\n```\n")
+}
+
+// publishNotification waits for the alert with the reason, and publishes its headline and its advice.
+func (e runbookExample) publishNotification(reason string) {
+	e.t.Helper()
+	var alert []receivedAlert
+	e.await(pageDeadline, "an alert for "+reason, func() bool {
+		alert = slices.DeleteFunc(e.alertmanager.all(), func(a receivedAlert) bool { return a.Labels["reason"] != reason })
+		return len(alert) > 0
+	})
+	e.publish("notification", "text", strings.Join(strings.Split(alert[0].Annotations["description"], "\n")[:2], "\n"))
+}
+
+// publishStatus publishes the table of open cases, half a minute later.
+func (e runbookExample) publishStatus() {
+	e.t.Helper()
+	e.run(30 * time.Second)
+	cases := slices.DeleteFunc(e.newViewer().status().Document(time.Now()), func(s inspect.Section) bool { return s.Title != "Open cases" })
+	e.publish("status", "console", "$ nodefence status\n...\n"+cases.Text(inspect.Style{Width: 100}))
+}
+
+// publishRequest makes the request of a command, publishes the response, and requires the failover.
+func (e runbookExample) publishRequest(command, action, reason string) {
+	e.t.Helper()
+	name := e.createRequest(v1alpha1.FencingRequestSpec{Action: action, NodeName: "node-1", Reason: reason})
+	e.await(time.Minute, "tainted", func() bool { return e.tainted("node-1") })
+	status := e.requestStatus(name)
+	e.publish("command", "console", fmt.Sprintf("$ nodefence %s node-1 --reason %q\n%s: %s", command, reason, strings.ToLower(status.Answer), status.Message))
+}
+
+func TestRunbookExamples(t *testing.T) {
+	for name, incident := range map[string]func(runbookExample){
+		"failover": func(e runbookExample) {
+			e.losePower()
+			e.publishNotification("TaintApplied")
+			e.publishStatus()
+			e.wantPagesAfter(time.Minute)
+		},
+		"hang": func(e runbookExample) {
+			e.hangKernel()
+			e.publishNotification("PoweredOn")
+			e.publishStatus()
+			e.publishRequest("fence", "PowerOff", "kernel hang, seen on the console")
+			if e.until(10*time.Minute, e.victim().running) {
+				e.t.Error("got a machine that started by itself, want one that stays off")
+			}
+			e.repair("node-1")
+			e.await(10*time.Minute, "back in service", func() bool { return e.schedulable("node-1") })
+		},
+		"unreachable": func(e runbookExample) {
+			e.unplug()
+			e.publishNotification("Unreachable")
+			e.publishStatus()
+			e.publishRequest("confirm-off", "ConfirmOff", "no power, checked at the PDU")
+		},
+	} {
+		s := confirmingSite(onIPMI, 6)
+		s.exactTiming = true
+		withProduct(t, s, func(p *product) { incident(runbookExample{p, name}) })
+	}
+}
