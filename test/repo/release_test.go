@@ -27,7 +27,7 @@ func TestReleaseGoVersion(t *testing.T) {
 	}
 }
 
-// TestReleaseNotes checks that `make release-notes` prints only the requested version's section.
+// TestReleaseNotes checks that `make release-notes` prints only the requested version's section, without the steps that lead from a commit.
 func TestReleaseNotes(t *testing.T) {
 	changelog := filepath.Join(t.TempDir(), "CHANGELOG.md")
 	text := `# Changelog
@@ -36,9 +36,19 @@ func TestReleaseNotes(t *testing.T) {
 
 ## [1.2.0] - 2030-02-01
 
+### Upgrade from commit 0123abcd
+
+#### Roll back
+
+- A step.
+
 ### Fixed
 
 - One \thing & another.
+
+### Upgrade from commit 4567cdef
+
+- Another step.
 
 ## [1.2.0-rc.1] - 2030-01-01
 
