@@ -62,7 +62,7 @@ func TestCheckSearchesTheHistoryForTheChassis(t *testing.T) {
 		p, c, o := tainting(t)
 		o.Sources[0].HasChassis = true
 		history := &c.Histories[0]
-		history.ChassisPowered = k.awaited
+		history.AwaitsChassis = k.awaited
 		for _, e := range history.Readings {
 			e.Hints.ChassisUnread = true
 		}

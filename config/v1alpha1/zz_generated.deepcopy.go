@@ -800,8 +800,8 @@ func (in *MachineProvider) DeepCopyInto(out *MachineProvider) {
 		in, out := &in.TroubleSince, &out.TroubleSince
 		*out = (*in).DeepCopy()
 	}
-	if in.ChassisOnSince != nil {
-		in, out := &in.ChassisOnSince, &out.ChassisOnSince
+	if in.ChassisAlwaysOnSince != nil {
+		in, out := &in.ChassisAlwaysOnSince, &out.ChassisAlwaysOnSince
 		*out = (*in).DeepCopy()
 	}
 	if in.Strangers != nil {

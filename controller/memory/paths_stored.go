@@ -15,9 +15,9 @@ import (
 // Store copies the state's persistent fields to p.
 func (s PathState) Store(p *v1alpha1.MachineProvider) {
 	p.SetDoubts(s.Doubts)
-	p.Restarts, p.ChassisOnSince = nil, nil
+	p.Restarts, p.ChassisAlwaysOnSince = nil, nil
 	if !s.ChassisAlwaysOn.IsZero() {
-		p.ChassisOnSince = &metav1.Time{Time: s.ChassisAlwaysOn.UTC().Truncate(time.Second)}
+		p.ChassisAlwaysOnSince = &metav1.Time{Time: s.ChassisAlwaysOn.UTC().Truncate(time.Second)}
 	}
 	restarts := s.Restarts
 	r := v1alpha1.MachineRestarts{Unsteady: s.Restarts.Unsteady}
@@ -38,8 +38,8 @@ func (s PathState) Store(p *v1alpha1.MachineProvider) {
 // loadPathState is the inverse of PathState.Store.
 func loadPathState(p *v1alpha1.MachineProvider) PathState {
 	s := PathState{PathRecord: fencing.RecordOf(p.Doubts())}
-	if p.ChassisOnSince != nil {
-		s.ChassisAlwaysOn = p.ChassisOnSince.UTC()
+	if p.ChassisAlwaysOnSince != nil {
+		s.ChassisAlwaysOn = p.ChassisAlwaysOnSince.UTC()
 	}
 	if r := p.Restarts; r != nil {
 		s.Restarts = fencing.RestartHistory{BootID: r.BootID, ReportsRestarts: r.Told, Unsteady: r.Unsteady}

@@ -206,7 +206,7 @@ func (k *keyMaker) ofHistory(v *fencing.PathHistory, w *World) {
 	k.times(v.Streak.First, v.Streak.CountedFrom, v.ContradictedSince, v.ConflictSince, v.FirstOffAt, v.TroubleAt, v.Retry.Since, v.Retry.Until)
 	k.booleans(v.DoubtfulReset.IsZero(), v.DoubtfulReset.Equal(w.machine.reset), v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince), v.OffBootID == w.node.BootID, v.ChassisAlwaysOn,
 		v.Streak.LeaseRenewedAt.Equal(w.lease.RenewedAt), v.Streak.LastReset.Equal(w.machine.reset))
-	k.booleans(v.WatchedRenewal.Equal(w.lease.RenewedAt), v.ChassisPowered)
+	k.booleans(v.WatchedRenewal.Equal(w.lease.RenewedAt), v.AwaitsChassis)
 	e, ok := v.Newest()
 	if !ok {
 		return

@@ -199,7 +199,7 @@ func TestTheNextLeaderKnowsTheChassis(t *testing.T) {
 				w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 				w.run(4 * time.Minute)
 				w.boot("node-1")
-				w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisOnSince != nil })
+				w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisAlwaysOnSince != nil })
 				if deleted {
 					w.remove(v1alpha1.FencingMachines, "", "node-1")
 					w.await(time.Minute, "learned again", func() bool { return w.fencingMachine("node-1") != nil })
@@ -289,7 +289,7 @@ func TestUptimeRuleOutlastsThePathThatReadsTheChassis(t *testing.T) {
 		w.run(4 * time.Minute)
 		w.boot("node-1")
 		ipmi.set(func(m *machine) { m.power = fencing.On })
-		w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisOnSince != nil })
+		w.await(10*time.Minute, "stored", func() bool { return w.fencingMachine("node-1").Status.Provider("bmcs").ChassisAlwaysOnSince != nil })
 		w.addWorkload("node-1")
 		w.run(time.Minute)
 
