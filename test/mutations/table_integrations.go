@@ -16,7 +16,7 @@ var ofIntegrations = []mutation{
 	{"S3", "a Nutanix machine's preserved ID must match the Node's", []edit{{"providers/nutanix/parse.go", "v.preservedID() == expected.InstanceID", `v.preservedID() != ""`}}},
 	{"S2", "PowerState Off does not count if the legacy Power field disagrees", []edit{{"providers/internal/redfishdoc/system.go", `old != "" && old != "Off"`, "false"}}},
 	{"S2", "an Off fails if its cross-check gets no response", []edit{{"providers/internal/crosscheck/chassis.go", "case p.Kind != fencing.TimedOut && p.Kind != fencing.Unreachable:", "default:"}}},
-	{"S2", "an unanswered uptime check stays due", []edit{{"providers/redfish/crosscheck.go", "if err == nil && state.stage == current {", "if state.stage == current {"}}},
+	{"S2", "an unanswered uptime check stays due", []edit{{"providers/redfish/crosscheck.go", "if err == nil && state.stage == before.stage {", "if state.stage == before.stage {"}}},
 	{"S2", "a lost Redfish session makes every node at that address reread the uptime", []edit{{"providers/redfish/session.go", "d.suspectRestart(c.base)", "_ = c.base"}}},
 	{"S2", "a cross-check is repeated if a neighbour ends its Redfish session", []edit{{"providers/redfish/call.go", "case d.endedByAnother(n.session, c):", "case false:"}}},
 	{"S2", "a chassis that reports On is excused only after the uptime check", []edit{{"providers/redfish/crosscheck.go", "err == nil && r.Hints.ChassisOn", "r.Hints.ChassisOn"}}},

@@ -42,7 +42,7 @@ var obstacles = []obstacle{
 	{words: "storms", steps: "cluster not-ready=6"},
 	{words: "quorum check", steps: "control-plane members=3 sound=1 api-servers=1"},
 	{words: "restarting or suspended", steps: "bmc last-reset=true\nrun 20s\nmachine reset boot=10m"},
-	{words: "runs another Node", steps: "node renamed=node-9"},
+	{words: "runs another Node", observe: func(o *fencing.Observation) { o.Successor = fencing.Successor{Node: "node-9", SeenAt: o.Now} }},
 	{words: "local disks", steps: "bmc local-disks=its_SSD"},
 	{words: "reports the machine as on", steps: "bmc ok"},
 	{words: "still answers", observe: func(o *fencing.Observation) { o.Port.Answering, o.Port.AnsweredAt = true, o.Now }},
