@@ -3,6 +3,8 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -355,9 +357,11 @@ func TestDeletionsOfTenFullNodesDelayNoTaint(t *testing.T) {
 	if len(with) != 10 || len(without) != 10 {
 		t.Fatalf("got the taints %v and %v, want 10 each", with, without)
 	}
-	for node, took := range with {
-		if took > without[node]+3*time.Second { // The order in the server's queue differs from run to run.
-			t.Errorf("%s was tainted after %s, but after %s without the deletions", node, took, without[node])
+	// The order of the nodes in the server's queue differs from run to run, so the taints are compared by rank.
+	baseline := slices.Sorted(maps.Values(without))
+	for i, took := range slices.Sorted(maps.Values(with)) {
+		if took > baseline[i]+3*time.Second {
+			t.Errorf("taint %d came after %s, but after %s without the deletions", i+1, took, baseline[i])
 		}
 	}
 }

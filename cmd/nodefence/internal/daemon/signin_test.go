@@ -44,7 +44,13 @@ func TestSimultaneousSignIns(t *testing.T) {
 	served := make(chan error)
 	go func() { served <- sites[0].Serve(ctx) }()
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} //nolint:gosec // self-signed
-	defer func() { client.CloseIdleConnections(); cancel(); <-served }()
+	defer func() {
+		client.CloseIdleConnections()
+		cancel()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	}()
 	_, port, _ := net.SplitHostPort(sites[0].Addr().String())
 	get := func(user int, path string) string {
 		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://127.0.0.1:"+port+path, http.NoBody)
