@@ -57,6 +57,12 @@ var shortHistories = map[string]history{
 		stepAt(519, "boot-loop", "node-4", 924, 4859523174259453505),
 		stepAt(534, "switch-storm", "node-1", 453, 9348036185693361041),
 	}},
+	"a flapping node whose provider refuses the login is offered no power-off": {site{
+		platform: "vsphere", mode: "Confirm", size: 3, seed: 270182, distribution: "talos-cilium", followsManual: true, alertmanagerNode: "node-1",
+	}, []historyStep{
+		stepAt(0, "flapping", "node-2", 412, 9126078405832445821),
+		stepAt(914, "password", "node-1", 79, 15704556775803679254),
+	}},
 	"a storm's cooldown does not end the wait for a drained node": {site{
 		platform: "ipmi", mode: "Confirm", size: 4, seed: 57, distribution: "kubeadm-calico", leaderFails: true, followsManual: true,
 	}, []historyStep{
