@@ -122,6 +122,19 @@ func TestPeriodicCheckSeesANodeThatHasJustJoined(t *testing.T) {
 	}
 }
 
+// Without VerifiedBootID, neither silence nor a refusal shortens the wait before a power-off (S5).
+func TestProbesShortenAWaitOnlyWithAThirdNode(t *testing.T) {
+	for size, want := range map[int]string{2: "", 3: "boot"} {
+		o := newOutage(size, nil)
+		o.OwnNode = o.nodes[1].Name
+		o.cases = []*fencing.Case{{Node: o.nodes[0].Name, State: fencing.Suspected}}
+		o.probeAll(t.Context())
+		if got := o.Facts(o.cases[0]); got.VerifiedBootID != want || !got.Answering {
+			t.Errorf("with %d nodes: got %+v, want an answer and VerifiedBootID %q", size, got, want)
+		}
+	}
+}
+
 // The time per probe should be about the same at both sizes. It includes the share of one view of the cluster per second.
 func BenchmarkProbe(b *testing.B) {
 	for name, failure := range map[string]error{"silent": os.ErrDeadlineExceeded, "refused": syscall.ECONNREFUSED, "answers": nil} {
