@@ -4,6 +4,14 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a workload that restarts during a long proof is no longer shown as down": {site{
+		platform: "ipmi", mode: "guide", size: 4, seed: 270117, distribution: "kubeadm-calico",
+		followsManual: true, alertmanagerNode: "node-4", imperfections: []imperfection{"forgotten-node", "shared-port", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "standby-loses-pager", "node-3", 748, 6913829114104678570),
+		stepAt(48, "power-loss", "node-3", 862, 14224994838448229572),
+		stepAt(98, "slow-boot-after-hang", "node-2", 288, 11887942564916423637),
+	}},
 	"a guest that stops while a host is lost may have run on that host": {site{
 		platform: "vsphere", mode: "guide", size: 6, seed: 200031, distribution: "talos-cilium", followsManual: true, imperfections: []imperfection{"leftovers"},
 	}, []historyStep{
