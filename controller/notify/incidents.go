@@ -42,7 +42,7 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 	ringing := slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool {
 		return message.IsOneOff(e) && !message.IsFinal(e) && message.OneOffEnd(e, now).IsZero()
 	})
-	warns := (blocked && hold.Reason != fencing.ReasonFlapping) || downAfterStorm(kase)
+	warns := (blocked && hold.Reason != fencing.ReasonFlapping) || message.DownAfterStorm(kase)
 	if !warns && !ringing && len(forecasts) == 0 && !kase.Storage.MayBeInEffect() {
 		w.queue.resolve(subject, subject, now)
 	}
@@ -59,19 +59,6 @@ func (w *worker) syncIncidents(n *message.Notice, now time.Time) {
 			w.push(v, true, now)
 		}
 	}
-}
-
-// downAfterStorm reports whether the case has no hold only because its node gets the time to reconnect after a storm.
-func downAfterStorm(kase *fencing.Case) bool {
-	if kase.Held() || kase.Live || kase.State != fencing.Suspected {
-		return false
-	}
-	for _, e := range slices.Backward(kase.Timeline) {
-		if message.IsHold(e) {
-			return e.Reason == fencing.ReasonStorm
-		}
-	}
-	return false
 }
 
 // syncFinalWarnings sends and resolves the final warnings of a case. A new leader repeats them to pagers, which ignore duplicates.

@@ -72,6 +72,41 @@ func StillWarns(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
 	return IsOneOff(e) && !IsFinal(e) && OneOffEnd(e, now).IsZero()
 }
 
+// DownAfterStorm reports whether the case has no hold only because its node gets the time to reconnect after a storm.
+func DownAfterStorm(kase *fencing.Case) bool {
+	if kase.Held() || kase.Live || kase.State != fencing.Suspected {
+		return false
+	}
+	for _, e := range slices.Backward(kase.Timeline) {
+		if IsHold(e) {
+			return e.Reason == fencing.ReasonStorm
+		}
+	}
+	return false
+}
+
+// pageBeforeStorm returns the hold whose page a storm has interrupted, if the node is still down after that storm. A pager keeps its incident.
+func pageBeforeStorm(kase *fencing.Case) (page fencing.Entry, open bool) {
+	if !DownAfterStorm(kase) {
+		return page, false
+	}
+	released := false
+	for _, e := range slices.Backward(kase.Timeline) {
+		switch {
+		case e.Reason == fencing.ReasonReleased:
+			released = true
+		case !IsHold(e):
+		case released && e.Reason != fencing.ReasonStorm:
+			return page, false
+		case e.InOutageAlert():
+			released = false
+		default:
+			return e, e.Severity == fencing.Warning && e.Reason != fencing.ReasonFlapping
+		}
+	}
+	return page, false
+}
+
 // OpenAlerts returns the timeline entries whose pages are open on any kind of channel, apart from that of the current hold. It
 // returns the newest entry of each reason, the most severe first.
 func OpenAlerts(kase *fencing.Case, now time.Time) (open []fencing.Entry) {
@@ -80,6 +115,9 @@ func OpenAlerts(kase *fencing.Case, now time.Time) (open []fencing.Entry) {
 		if !known && pages(kase, e, now) {
 			open = append(open, e)
 		}
+	}
+	if e, found := pageBeforeStorm(kase); found {
+		open = append(open, e)
 	}
 	slices.SortStableFunc(open, func(a, b fencing.Entry) int { return int(b.Severity) - int(a.Severity) })
 	return open

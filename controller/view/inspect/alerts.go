@@ -31,6 +31,8 @@ func (a Alert) Text() string {
 const (
 	notRecovered   = "Workloads or volumes of a failed node have not recovered."
 	checkTheData   = "Check the data of the workloads that ran on the node. The cause has ended, but the alert stays open until the case closes."
+	downSinceStorm = "The node paged before a storm, and is still down."
+	awaitNextHold  = "Check the machine. nodefence is giving the node time to reconnect after the storm, and then either fails it over or says what to do."
 	releaseVolumes = "Fix what keeps the volumes from detaching. Do not break a storage lock unless you know that the old machine is off or has restarted. " +
 		"For details, run:"
 )
@@ -78,8 +80,12 @@ func eventAlerts(fc *v1alpha1.FencingCase, now time.Time) (all []Alert) {
 		a := Alert{Reason: e.Reason, Critical: e.Severity == fencing.Critical, Since: e.At, Message: message.EntryDetails(e), sentence: cmp.Or(text.Sentence, string(e.Reason))}
 		a.remedy = splitRemedy(kase.Remedy(e.Reason), kase.Command(e.Reason))
 		blockedTheCase := e.Reason.HoldAlert() != "" || e.Reason == fencing.ReasonWordRefuted
-		if a.Critical && blockedTheCase { // Otherwise the case would still be held or distrusted.
+		switch {
+		case a.Critical && blockedTheCase: // Otherwise the case would still be held or distrusted.
 			a.remedy = Remedy{Before: checkTheData}
+		case message.IsHold(e): // Only a storm leaves the warning of an earlier hold open.
+			a.sentence = downSinceStorm
+			a.remedy = Remedy{Before: awaitNextHold}
 		}
 		all = append(all, a)
 	}

@@ -46,6 +46,38 @@ func TestAlertWithoutAHoldNeedsAttentionWhileItIsOpen(t *testing.T) {
 	}
 }
 
+func TestPageFromBeforeAStormNeedsAttentionWhileTheNodeIsDown(t *testing.T) {
+	held := func(severity, reason string) v1alpha1.TimelineEntry {
+		return v1alpha1.TimelineEntry{Severity: severity, Reason: reason, Message: "held: the details"}
+	}
+	own, storm := held("Warning", "Unreachable"), held("Info", "Storm")
+	ended := v1alpha1.TimelineEntry{Severity: "Info", Reason: "HoldReleased"}
+	for name, tt := range map[string]struct {
+		entries []v1alpha1.TimelineEntry
+		want    bool
+	}{
+		"a page before the storm":            {[]v1alpha1.TimelineEntry{own, storm, ended}, true},
+		"a page before two storms":           {[]v1alpha1.TimelineEntry{own, storm, ended, storm, ended}, true},
+		"a storm alone":                      {[]v1alpha1.TimelineEntry{storm, ended}, false},
+		"a page that ended before the storm": {[]v1alpha1.TimelineEntry{own, ended, storm, ended}, false},
+		"a page that ended after the storm":  {[]v1alpha1.TimelineEntry{storm, own, ended}, false},
+		"a hold that did not page":           {[]v1alpha1.TimelineEntry{own, held("Info", "NothingToMove"), storm, ended}, false},
+	} {
+		fc := viewtest.Play(t, "node-1", "kubelet stops\nrun 3m")
+		fc.Status.Hold = nil
+		fc.Status.Timeline = fc.Status.Timeline[:1]
+		for _, e := range tt.entries {
+			e.At = metav1.NewMicroTime(viewtest.Now)
+			fc.Status.Timeline = append(fc.Status.Timeline, e)
+		}
+		s := inspect.Cluster{Now: viewtest.Now, Cases: []*v1alpha1.FencingCase{fc}}.Status()
+		text := s.Document(viewtest.Now).Text(wide)
+		if (s.Counts.NeedAttention == 1) != tt.want || strings.Contains(text, "paged before a storm") != tt.want {
+			t.Errorf("%s: got %+v, want attention: %t\n%s", name, s.Counts, tt.want, text)
+		}
+	}
+}
+
 func TestHoldHidesNoCriticalAlert(t *testing.T) {
 	fc := viewtest.Play(t, "node-1", "kubelet stops\nrun 3m")
 	fc.Status.Timeline = append(fc.Status.Timeline, v1alpha1.TimelineEntry{At: metav1.NewMicroTime(viewtest.Now), Severity: "Critical", Reason: "DetachedUnproved", Message: "volume pv-1 was detached"})
