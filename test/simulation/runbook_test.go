@@ -44,6 +44,16 @@ func (e runbookExample) publishStatus() {
 	e.publish("status", "console", "$ nodefence status\n...\n"+cases.Text(inspect.Style{Width: 100}))
 }
 
+// publishExplanation publishes the answer with which explain begins.
+func (e runbookExample) publishExplanation() {
+	e.t.Helper()
+	explanation, err := inspect.Cluster{Now: time.Now(), Cases: e.cases(), Nodes: []inspect.Node{{Name: "node-1", Ready: string(ready(e.node("node-1")))}}}.Explain("node-1")
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	e.publish("explanation", "console", "$ nodefence explain node-1\n"+explanation.Document()[:1].Text(inspect.Style{Width: 100})+"...")
+}
+
 // publishRequest makes the request of a command, publishes the response, and requires the failover.
 func (e runbookExample) publishRequest(command, action, reason string) {
 	e.t.Helper()
@@ -65,6 +75,7 @@ func TestRunbookExamples(t *testing.T) {
 			e.hangKernel()
 			e.publishNotification("PoweredOn")
 			e.publishStatus()
+			e.publishExplanation()
 			e.publishRequest("fence", "PowerOff", "kernel hang, seen on the console")
 			if e.until(10*time.Minute, e.victim().running) {
 				e.t.Error("got a machine that started by itself, want one that stays off")
