@@ -58,8 +58,3 @@ func TimelineText(e *v1alpha1.TimelineEntry) string {
 	}
 	return e.Message
 }
-
-// EntryText is TimelineText for an entry of which only the text is known, such as a line of the log.
-func EntryText(why fencing.Reason, message string) string {
-	return TimelineText(&v1alpha1.TimelineEntry{Reason: string(why), Message: message})
-}
