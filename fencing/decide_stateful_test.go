@@ -12,7 +12,7 @@ func TestEachConditionOfTheChangeToNoExecuteIsNecessary(t *testing.T) {
 	rebooted := func(m *moment) {
 		m.Node.BootID = "boot-2"
 		m.Node.Ready = fencing.ReadyTrue
-		m.Lease.RenewedAt, m.Lease.SeenAt = at(69), at(69)
+		m.Lease = leaseAfterRenewal(m.Lease, at(69))
 	}
 	for name, k := range map[string]struct {
 		decided, permitted bool
@@ -30,9 +30,9 @@ func TestEachConditionOfTheChangeToNoExecuteIsNecessary(t *testing.T) {
 		"a configured NoSchedule":      {change: func(m *moment) { m.Node.Taint.Deferred, m.Node.Taint.Effect = false, fencing.NoSchedule }},
 		"another case's taint":         {change: func(m *moment) { m.Node.Taint.Case = "another" }},
 		"Ready without a reboot":       {change: func(m *moment) { m.Node.Ready = fencing.ReadyTrue }},
-		"a heartbeat":                  {change: func(m *moment) { m.Lease.RenewedAt, m.Lease.SeenAt = at(69), at(69) }},
+		"a heartbeat":                  {change: func(m *moment) { m.Lease = leaseAfterRenewal(m.Lease, at(69)) }},
 		"a new boot with a late Lease": {change: func(m *moment) { rebooted(m); m.Lease.SeenAt = at(53) }},
-		"a new boot with an old Lease": {change: func(m *moment) { rebooted(m); m.Lease.RenewedAt, m.Lease.Tracked = at(53), true }},
+		"a new boot with an old Lease": {change: func(m *moment) { rebooted(m); m.Lease = leaseAfter(renewal{written: 53, seen: 69}) }},
 		"an unresponsive new boot":     {change: func(m *moment) { rebooted(m); m.Node.Ready = fencing.ReadyUnknown }},
 		"pending, but not permitted":   {true, true, func(m *moment) { m.Deferral.Pending = true }},
 		"a late deletion":              {false, true, func(m *moment) { m.Deferral.DeletedAt = at(69.5) }},

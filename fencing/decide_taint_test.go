@@ -79,7 +79,7 @@ func TestOldProofIsRenewed(t *testing.T) {
 }
 
 // TestHeartbeatsRefuteOff checks that two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
-// else differs between the readings (S11). The observations have no LeaseFacts.Sent, as with callers that predate it.
+// else differs between the readings (S11). The Leases are not tracked, so Case.inferSent counts their renewals.
 func TestHeartbeatsRefuteOff(t *testing.T) {
 	for _, k := range []struct {
 		name   string
@@ -95,20 +95,21 @@ func TestHeartbeatsRefuteOff(t *testing.T) {
 			p, c, see := tainted(t)
 			first := reading(55, fencing.Off)
 			o := see(55.1)
+			o.Lease = untrackedLease(0)
 			o.Sources[0].Reading = &first
 			c = fencing.Decide(p, c, o).Case
 			r := reading(k.second, fencing.Off)
 			k.change(&r)
 			o = see(k.second + 0.1)
 			o.Sources[0].Reading = &r
-			o.Lease.RenewedAt, o.Lease.SeenAt = at(60), at(60)
+			o.Lease = untrackedLease(60)
 			between := o
 			between.Now, between.Sources = at(60), see(60).Sources
 			c = fencing.Decide(p, c, between).Case
 			if c.State == fencing.Distrusted {
 				t.Fatal("distrusted for one renewal, which may have been in flight")
 			}
-			o.Lease.RenewedAt, o.Lease.SeenAt = at(70), at(70)
+			o.Lease = untrackedLease(70)
 			d := fencing.Decide(p, c, o)
 			if d.Case.State != fencing.Distrusted {
 				t.Errorf("got the state %s, want Distrusted", d.Case.State)

@@ -72,8 +72,8 @@ func TestOwnPowerOffNeedsNoReference(t *testing.T) {
 	}
 }
 
-// A path is contradicted from the kubelet's heartbeats in the same boot until its next On (S11). These Leases have no
-// Sent, as with callers that predate it.
+// A path is contradicted from the kubelet's heartbeats in the same boot until its next On (S11). These Leases are not
+// tracked, so PathRecord.inferSent dates their renewals.
 func TestPathRecordWithoutSent(t *testing.T) {
 	failed, other := reading(30, fencing.On), reading(30, fencing.On)
 	failed.Failure.Kind, other.Identity.UUID = fencing.TimedOut, otherUUID
@@ -97,6 +97,7 @@ func TestPathRecordWithoutSent(t *testing.T) {
 	} {
 		var h fencing.PathRecord
 		o := unresponsive(40)
+		o.Lease = untrackedLease(0)
 		for _, r := range k.readings {
 			if o.Lease.SeenAt = at(k.renewed); o.Lease.SeenAt.After(r.AskedAt) {
 				o.Lease.SeenAt = r.AskedAt

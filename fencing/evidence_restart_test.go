@@ -70,7 +70,6 @@ func TestRestartRule(t *testing.T) {
 			kase = decideAfterOn(policy(), kase, second, func(o *fencing.Observation) {
 				o.Sources[0].Restarts, o.Sources[0].Reading.Hints.LastReset = c.starts, at(c.reset)
 				o.Node.ShuttingDown = true // A reset time alone silences nothing.
-				o.Lease.Tracked, o.Lease.Sent[0] = true, at(0)
 			}).Case
 		}
 		if lengthens := !kase.RestartedAt.IsZero(); lengthens != c.lengthens || kase.Exposure.Restarted != c.silences {

@@ -27,16 +27,26 @@ func policy() fencing.Policy {
 }
 
 // unresponsive returns an observation, at the given second, of a node whose Ready condition is Unknown. Its Lease was last
-// renewed at second 0.
+// renewed at second 0, which the controller saw.
 func unresponsive(now float64) fencing.Observation {
 	return fencing.Observation{
 		Now:       at(now),
 		Node:      fencing.NodeFacts{Name: "n1", Exists: true, UID: "uid-1", Ready: fencing.ReadyUnknown, BootID: "boot-1", SystemUUID: ourUUID},
-		Lease:     fencing.LeaseFacts{Exists: true, RenewedAt: at(0), SeenAt: at(0)},
+		Lease:     leaseAfterRenewal(leaseAfterRenewal(fencing.LeaseFacts{}, at(-10)), at(0)),
 		Workloads: fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Attachments: []string{"vol-1"}},
 		Cluster:   fencing.ClusterFacts{Counts: fencing.Counts{Nodes: 10, NotReady: 1}},
 		Sources:   []fencing.Source{{Provider: "bmc", Expected: fencing.Expectation{Identity: fencing.Identity{UUID: ourUUID}}}},
 	}
+}
+
+// leaseAfterRenewal returns the Lease after a renewal that the controller saw without delay.
+func leaseAfterRenewal(l fencing.LeaseFacts, when time.Time) fencing.LeaseFacts {
+	return l.Next(fencing.LeaseFacts{Exists: true, RenewedAt: when}, when)
+}
+
+// untrackedLease returns the Lease of a caller of Decide that does not use LeaseFacts.Next, as in the package's example.
+func untrackedLease(renewed float64) fencing.LeaseFacts {
+	return fencing.LeaseFacts{Exists: true, RenewedAt: at(renewed), SeenAt: at(renewed)}
 }
 
 // reading returns a reading that was requested at the given second and took 100 ms.
@@ -132,7 +142,7 @@ func tainted(t *testing.T) (fencing.Policy, fencing.Case, func(float64) fencing.
 // ready turns an observation into one of a node that is back with a new boot.
 func ready(o fencing.Observation) fencing.Observation {
 	o.Node.Ready, o.Node.BootID = fencing.ReadyTrue, "boot-2"
-	o.Lease.RenewedAt, o.Lease.SeenAt = o.Now, o.Now
+	o.Lease = leaseAfterRenewal(o.Lease, o.Now)
 	return o
 }
 

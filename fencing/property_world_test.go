@@ -13,7 +13,7 @@ var lingering = fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Termin
 func (s *stream) changeWorld() {
 	o := &s.o
 	if s.seldom("renew") {
-		o.Lease.RenewedAt, o.Lease.SeenAt = o.Now, o.Now.Add(pick(s, "seen", 0, -2*time.Second))
+		o.Lease = o.Lease.Next(fencing.LeaseFacts{Exists: o.Lease.Exists, RenewedAt: o.Now}, o.Now.Add(pick(s, "seen", 0, -2*time.Second)))
 	}
 	if s.seldom("lease") {
 		o.Lease.Exists = !o.Lease.Exists
