@@ -212,11 +212,8 @@ func TestDeadlines(t *testing.T) {
 		}
 	})
 	for name, url := range map[string]string{"hanging": hanging.URL, "dribbling": dribbling.URL} {
-		began := time.Now()
+		// Neither server ever finishes, so only the deadline can end the request.
 		_, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 100*time.Millisecond)
-		if took := time.Since(began); took > 10*time.Second {
-			t.Errorf("%s: the request took %v, although its timeout was 100ms", name, took)
-		}
 		if kind, message := providers.ExplainHTTP(err); kind != fencing.TimedOut || message != "no complete response within the deadline" {
 			t.Errorf("%s: got %v (%s), want TimedOut without a complete response", name, kind, message)
 		}

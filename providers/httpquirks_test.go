@@ -75,10 +75,11 @@ func TestRefusalsWithBrokenBodies(t *testing.T) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
-	began := time.Now()
-	a, err := do(t, providers.Request{Method: http.MethodPost, URL: srv.URL}, 0, 2*time.Minute)
-	if err != nil || a.Status != http.StatusUnauthorized || time.Since(began) > time.Minute {
-		t.Errorf("never ending: got HTTP %d, %v after %s; want HTTP 401 before the deadline", a.Status, err, time.Since(began))
+	h := providers.NewHTTP(nil, 0, time.Now, nil)
+	defer h.Close()
+	a, err := h.Do(t.Context(), providers.Request{Method: http.MethodPost, URL: srv.URL}) // It must return without a deadline.
+	if err != nil || a.Status != http.StatusUnauthorized {
+		t.Errorf("never ending: got HTTP %d, %v; want HTTP 401", a.Status, err)
 	}
 }
 

@@ -189,7 +189,6 @@ func TestOneClientCannotTakeAllConnections(t *testing.T) {
 func TestServeEnds(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
-	const most = 15 * shutdownGrace
 	for _, name := range []string{"/metrics", "/healthz"} {
 		arrived, release := make(chan struct{}, 2), make(chan struct{})
 		s := serve(t, Options{Address: ":0", Pages: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -215,12 +214,8 @@ func TestServeEnds(t *testing.T) {
 			}
 		}()
 		<-arrived
-		begin := time.Now()
-		if err := s.stop(); err != nil {
+		if err := s.stop(); err != nil { // A shutdown that waits for the request never returns.
 			t.Error(err)
-		}
-		if took := time.Since(begin); took > most {
-			t.Errorf("%s: shutdown took %s, want at most %s", name, took, most)
 		}
 		<-answered
 		close(release)

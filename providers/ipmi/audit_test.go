@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 func audit(t *testing.T, d providers.Driver, address string, timeout time.Duration) ([]string, error) {
@@ -81,19 +83,22 @@ func TestAudit(t *testing.T) {
 func TestAuditWithoutResponse(t *testing.T) {
 	for name, f := range map[string]ipmibmc.Faults{"dead": {Dead: true}, "garbage": {Garbage: true}, "truncated": {Truncated: true}} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m := labMachine(t, testSpec)
-			b, err := ipmibmc.Start(m, ipmibmc.Config{CipherSuites: []uint8{0, 3}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = b.Close() })
-			b.SetFaults(f)
-			begin := time.Now()
-			got, err := audit(t, newDriver(t, ""), b.Addr(), 300*time.Millisecond)
-			if took := time.Since(begin); err == nil || len(got) > 0 || took > callTimeout {
-				t.Errorf("got %v after %s, error %v; want only an error, by the deadline", got, took, err)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				const address, timeout = "192.0.2.1:623", 300 * time.Millisecond
+				network := memnet.New()
+				t.Cleanup(network.Close)
+				b, err := ipmibmc.Start(labMachine(t, testSpec), ipmibmc.Config{CipherSuites: []uint8{0, 3}, Conn: network.ListenPacket(address)})
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { _ = b.Close() })
+				b.SetFaults(f)
+				begin := time.Now()
+				got, err := audit(t, newDriverOn(t, network.Dial, ""), address, timeout)
+				if took := time.Since(begin); err == nil || len(got) > 0 || took > timeout {
+					t.Errorf("got %v after %s, error %v; want only an error, by the deadline", got, took, err)
+				}
+			})
 		})
 	}
 }
