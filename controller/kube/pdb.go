@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -31,7 +32,7 @@ func PDBMaxAge(recorded time.Duration) time.Duration {
 // PDBCache caches the PodDisruptionBudgets for all cases.
 type PDBCache struct {
 	// reading admits one reader at a time, so that a storm causes one list call.
-	reading chan struct{}
+	reading *semaphore.Weighted
 
 	mu     sync.Mutex
 	readAt time.Time
@@ -41,7 +42,7 @@ type PDBCache struct {
 	err     error
 }
 
-func newPDBCache() *PDBCache { return &PDBCache{reading: make(chan struct{}, 1)} }
+func newPDBCache() *PDBCache { return &PDBCache{reading: semaphore.NewWeighted(1)} }
 
 // PDB is one PodDisruptionBudget.
 type PDB struct {
@@ -87,12 +88,10 @@ func (pc *PDBCache) Drop() {
 // within.
 func (k *Cluster) ReadPDBs(ctx context.Context, within time.Duration) ([]PDB, error) {
 	l := k.PDBs
-	select {
-	case l.reading <- struct{}{}:
-		defer func() { <-l.reading }()
-	case <-ctx.Done():
-		return nil, fmt.Errorf("the PodDisruptionBudgets could not be read: %w", ctx.Err())
+	if err := l.reading.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("the PodDisruptionBudgets could not be read: %w", err)
 	}
+	defer l.reading.Release(1)
 	if all, fresh, err := l.Get(k.clock.Now(), within); fresh {
 		return all, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
@@ -28,7 +29,7 @@ type login struct {
 	secret        string
 	newCredential func(policy.ClientOptions) (azcore.TokenCredential, error)
 	opts          policy.ClientOptions
-	lock          chan struct{} // full while held; guards the fields below
+	lock          *semaphore.Weighted // guards the fields below
 	cred          azcore.TokenCredential
 	net           *errorRecorder
 	token         azcore.AccessToken
@@ -50,7 +51,7 @@ func (l *loginCache) of(c providers.Credentials) *login {
 	if known := l.known[c.Username]; known != nil && known.secret == c.Password {
 		return known
 	}
-	made := &login{secret: c.Password, lock: make(chan struct{}, 1), net: &errorRecorder{to: l.send}, newCredential: l.ambient}
+	made := &login{secret: c.Password, lock: semaphore.NewWeighted(1), net: &errorRecorder{to: l.send}, newCredential: l.ambient}
 	made.opts = clientOptions(l.opts, made.net)
 	if c.Username != "" {
 		made.newCredential = func(o policy.ClientOptions) (azcore.TokenCredential, error) {
@@ -72,12 +73,10 @@ func (l *loginCache) ambient(o policy.ClientOptions) (azcore.TokenCredential, er
 
 // GetToken implements azcore.TokenCredential.
 func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
-	select {
-	case l.lock <- struct{}{}:
-		defer func() { <-l.lock }()
-	case <-ctx.Done():
-		return azcore.AccessToken{}, ctx.Err()
+	if err := l.lock.Acquire(ctx, 1); err != nil {
+		return azcore.AccessToken{}, err
 	}
+	defer l.lock.Release(1)
 	if o.Claims == "" && time.Until(l.token.ExpiresOn) > renewBefore {
 		return l.token, nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
@@ -30,8 +31,8 @@ type session struct {
 // sessionSlot caches the session of one application credential. Tokens last for hours, and a login
 // costs as much as a reading.
 type sessionSlot struct {
-	// lock is full while held, so that concurrent callers share one login.
-	lock   chan struct{}
+	// lock is held during a login, so that concurrent callers share it.
+	lock   *semaphore.Weighted
 	newest *session
 }
 
@@ -41,16 +42,14 @@ func (a *api) session(ctx context.Context, creds providers.Credentials, refused 
 	a.mu.Lock()
 	k := a.sessions[creds]
 	if k == nil {
-		k = &sessionSlot{lock: make(chan struct{}, 1)}
+		k = &sessionSlot{lock: semaphore.NewWeighted(1)}
 		a.sessions[creds] = k
 	}
 	a.mu.Unlock()
-	select {
-	case k.lock <- struct{}{}:
-		defer func() { <-k.lock }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := k.lock.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
+	defer k.lock.Release(1)
 	if s := k.newest; s != nil && s != refused && a.now().Before(s.expires.Add(-renewBefore)) {
 		return s, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -47,12 +48,12 @@ type Keeper struct {
 
 	// busy holds the names of the nodes that are being written.
 	busy  sync.Map
-	slots chan struct{}
+	slots *semaphore.Weighted
 }
 
 // New completes a Keeper whose exported fields are set.
 func New(k *Keeper) *Keeper {
-	k.slots = make(chan struct{}, maxWrites)
+	k.slots = semaphore.NewWeighted(maxWrites)
 	return k
 }
 
@@ -96,12 +97,10 @@ func (k *Keeper) start(n *corev1.Node, write func(context.Context, *corev1.Node)
 }
 
 func (k *Keeper) inSlot(ctx context.Context, write func(context.Context) error) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case k.slots <- struct{}{}:
+	if err := k.slots.Acquire(ctx, 1); err != nil {
+		return err
 	}
-	defer func() { <-k.slots }()
+	defer k.slots.Release(1)
 	ctx, cancel := context.WithTimeout(kube.WithoutRateLimit(ctx), writeTimeout)
 	defer cancel()
 	return write(ctx)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/dynamic"
@@ -27,7 +28,7 @@ type Inspector struct {
 	Memory *memory.Memory
 
 	// lock guards directory. It is held during requests, so waiting for it must end with the context.
-	lock      chan struct{}
+	lock      *semaphore.Weighted
 	initLock  sync.Once
 	directory *directory
 }
@@ -61,13 +62,11 @@ type report struct {
 // readDirectory returns a directory that is at most maxAge old, and has no deleted Node. Concurrent callers share one read.
 func (in *Inspector) readDirectory(ctx context.Context, maxAge time.Duration) (*directory, error) {
 	asked := in.Clock.Now()
-	in.initLock.Do(func() { in.lock = make(chan struct{}, 1) })
-	select {
-	case in.lock <- struct{}{}:
-		defer func() { <-in.lock }()
-	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for the list of client addresses: %w", ctx.Err())
+	in.initLock.Do(func() { in.lock = semaphore.NewWeighted(1) })
+	if err := in.lock.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("wait for the list of client addresses: %w", err)
 	}
+	defer in.lock.Release(1)
 	if d := in.directory; d != nil && !d.readAt.Before(asked.Add(-maxAge)) && !d.readAt.After(in.Clock.Now()) && !slices.ContainsFunc(d.nodes, in.deleted) {
 		return d, nil
 	}

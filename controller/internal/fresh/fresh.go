@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 )
 
@@ -21,7 +22,7 @@ type Shared[T any] struct {
 	// begun counts the reads that have begun.
 	begun atomic.Uint64
 	// lock is a cancellable mutex for the fields below.
-	lock chan struct{}
+	lock *semaphore.Weighted
 	pace *rate.Limiter
 	// value is the result of the last successful read, and number is that read's position in begun.
 	value  T
@@ -32,13 +33,11 @@ type Shared[T any] struct {
 // the same read, and must not modify its result. Errors are not shared, because they may come from the caller's context.
 func (s *Shared[T]) Read(ctx context.Context, read func(context.Context) (T, error)) (value T, err error) {
 	stale := s.begun.Load()
-	s.init.Do(func() { s.lock, s.pace = make(chan struct{}, 1), rate.NewLimiter(readsPerSecond, burst) })
-	select {
-	case s.lock <- struct{}{}:
-		defer func() { <-s.lock }()
-	case <-ctx.Done():
-		return value, ctx.Err()
+	s.init.Do(func() { s.lock, s.pace = semaphore.NewWeighted(1), rate.NewLimiter(readsPerSecond, burst) })
+	if err := s.lock.Acquire(ctx, 1); err != nil {
+		return value, err
 	}
+	defer s.lock.Release(1)
 	if s.number > stale {
 		return s.value, nil
 	}
