@@ -24,8 +24,41 @@ type Listing struct {
 	Took []time.Duration
 }
 
-// Listings waits for the controller, then times kubectl's list of a LongRecord, followed by nodefence's commands and
-// pages. It returns an error if an output lacks the expected text.
+// RecordQuery is a command or a page that shows a LongRecord.
+type RecordQuery struct {
+	What string
+	// want is a part of the correct output.
+	want string
+}
+
+// RecordQueries holds kubectl's list, followed by nodefence's commands and pages.
+var RecordQueries = []RecordQuery{
+	{"kubectl get fencingcases", "past-4999"},
+	{"nodefence status", "Open cases"},
+	{"nodefence history", "past-4999"},
+	{"nodefence status -n team-7", "Recent outages in team-7"},
+	{"nodefence history -n team-7", "statefulset/db"},
+	{"nodefence report past-0007-0edef49e62", "team-7"},
+	{"page /fleet", "Recently closed cases"},
+	{"page /namespaces/team-7", "statefulset/db"},
+	{"page /namespaces/team-8/outages", "past-0008"},
+}
+
+// Run runs the query once. It returns an error if the output lacks the expected text.
+func (q RecordQuery) Run(ctx context.Context, w *World) (took time.Duration, err error) {
+	by := map[string]func(context.Context, ...string) (string, time.Duration, error){"kubectl": w.Kubectl, "nodefence": w.RunCLI, "page": w.timePage}
+	words := strings.Fields(q.What)
+	out, took, err := by[words[0]](ctx, words[1:]...)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", q.What, err)
+	}
+	if !strings.Contains(out, q.want) {
+		return 0, fmt.Errorf("the output of %s does not contain %q:\n%.2000s", q.What, q.want, out)
+	}
+	return took, nil
+}
+
+// Listings waits for the controller, then times each of RecordQueries.
 func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 	for _, err := w.Metrics(ctx); err != nil; _, err = w.Metrics(ctx) {
 		if ctx.Err() != nil {
@@ -33,28 +66,13 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	by := map[string]func(context.Context, ...string) (string, time.Duration, error){"kubectl": w.Kubectl, "nodefence": w.RunCLI, "page": w.timePage}
 	var all []Listing
-	for _, query := range []struct{ what, want string }{
-		{"kubectl get fencingcases", "past-4999"},
-		{"nodefence status", "Open cases"},
-		{"nodefence history", "past-4999"},
-		{"nodefence status -n team-7", "Recent outages in team-7"},
-		{"nodefence history -n team-7", "statefulset/db"},
-		{"nodefence report past-0007-0edef49e62", "team-7"},
-		{"page /fleet", "Recently closed cases"},
-		{"page /namespaces/team-7", "statefulset/db"},
-		{"page /namespaces/team-8/outages", "past-0008"},
-	} {
-		l := Listing{What: query.what}
-		words := strings.Fields(query.what)
+	for _, query := range RecordQueries {
+		l := Listing{What: query.What}
 		for range tries {
-			out, took, err := by[words[0]](ctx, words[1:]...)
+			took, err := query.Run(ctx, w)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", query.what, err)
-			}
-			if !strings.Contains(out, query.want) {
-				return nil, fmt.Errorf("the output of %s does not contain %q:\n%.2000s", query.what, query.want, out)
+				return nil, err
 			}
 			l.Took = append(l.Took, took)
 		}
