@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 )
@@ -24,6 +26,8 @@ type Cache struct {
 	reader *Reader
 	reduce func(*v1alpha1.FencingCase) (keep bool)
 	known  map[string]cachedCase
+	// closedFrom is where an interrupted list of the closed cases continues. A long history may never fit into one call.
+	closedFrom string
 }
 
 type cachedCase struct {
@@ -52,12 +56,16 @@ func (c *Cache) UpdateOpen(ctx context.Context, rows []Row) error {
 		listed[r.Name] = true
 	}
 	maps.DeleteFunc(c.known, func(name string, _ cachedCase) bool { return !listed[name] })
-	return c.read(ctx, c.changed(rows, true), openSelector)
+	return c.read(ctx, c.changed(rows, true), openSelector, nil)
 }
 
-// UpdateClosed reads the closed cases that have changed.
+// UpdateClosed reads the closed cases that have changed. After an error, the next call continues where it stopped.
 func (c *Cache) UpdateClosed(ctx context.Context, rows []Row) error {
-	return c.read(ctx, c.changed(rows, false), closedSelector)
+	err := c.read(ctx, c.changed(rows, false), closedSelector, &c.closedFrom)
+	if err == nil || apierrors.IsResourceExpired(err) {
+		c.closedFrom = ""
+	}
+	return err
 }
 
 // ClosedBacklog reports whether UpdateClosed would have to list all closed cases, which can take many seconds.
@@ -74,11 +82,11 @@ func (c *Cache) changed(rows []Row, open bool) (changed []Row) {
 }
 
 // read caches the cases of the rows, which all match the field selector. After an error, it keeps what it has read.
-func (c *Cache) read(ctx context.Context, rows []Row, selector string) error {
+func (c *Cache) read(ctx context.Context, rows []Row, selector string, position *string) error {
 	if len(rows) > maxGets {
 		listed := map[string]bool{}
 		_, err := kube.ListWithFallback(selector, func(fields string) ([]error, error) {
-			request := listRequest{resource: v1alpha1.FencingCases.Resource, fields: fields, limit: casesPerPage}
+			request := listRequest{resource: v1alpha1.FencingCases.Resource, fields: fields, limit: casesPerPage, position: position}
 			return each(ctx, c.reader, request, func(fc *v1alpha1.FencingCase) {
 				listed[fc.Name] = true
 				c.store(fc)

@@ -17,6 +17,8 @@ type listRequest struct {
 	bare bool
 	// limit replaces pageSize.
 	limit int
+	// position, if set, holds the continue token with which the list begins. It is updated after each page.
+	position *string
 }
 
 // fetchedPage is the result of getPage.
@@ -40,7 +42,8 @@ func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body [
 		})
 		return response
 	}
-	response := prefetch("")
+	position := cmp.Or(l.position, new(string))
+	response := prefetch(*position)
 	for {
 		page := <-response
 		if page.err != nil {
@@ -51,7 +54,7 @@ func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body [
 			response = prefetch(likely)
 		}
 		next, err := decode(page.body)
-		if err != nil || next == "" {
+		if *position = next; err != nil || next == "" {
 			return err
 		}
 		if next != likely {

@@ -6,10 +6,12 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -97,6 +99,49 @@ func TestLongHistoryDoesNotHideAWorkload(t *testing.T) {
 			t.Errorf("got status %d for a case that the snapshot does not keep, want 200", status)
 		}
 	})
+}
+
+func TestHistoryThatOutlastsALoadIsReadInSeveral(t *testing.T) {
+	for name, expires := range map[string]bool{"the list continues": false, "its token expires": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				api := &apiServer{}
+				for i := range 1200 {
+					api.cases = append(api.cases, closedCaseOf("node-1", i, "shop"))
+				}
+				last := &api.cases[1199].Status.Workloads[0]
+				last.RunsSince, last.WaitsFor = nil, "a node"
+				var expired atomic.Bool // It applies to all tokens until a list begins anew.
+				s := newVirtualSite(t, &apiServer{misbehave: func(w http.ResponseWriter, r *http.Request) {
+					if r.URL.Query().Has("fieldSelector") {
+						time.Sleep(3 * time.Second)
+						if !r.URL.Query().Has("continue") {
+							expired.Store(false)
+						}
+						if expired.Load() {
+							w.Header().Set("Content-Type", "application/json")
+							w.WriteHeader(http.StatusGone)
+							writeJSON(w, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Reason: metav1.StatusReasonExpired, Code: http.StatusGone})
+							return
+						}
+					}
+					api.ServeHTTP(w, r)
+				}})
+				var body string
+				for i := range 100 {
+					time.Sleep(5 * time.Second)
+					if expires && i == 5 {
+						expired.Store(true)
+					}
+					_, body = s.get(t, Root)
+				}
+				contains(t, body, "<h1>1 workload has not restarted")
+				if strings.Contains(body, "Still loading") {
+					t.Errorf("want a complete page:\n%s", body)
+				}
+			})
+		})
+	}
 }
 
 func TestOpenCasesAreShownWhileClosedOnesCannotBeRead(t *testing.T) {
