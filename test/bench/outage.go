@@ -20,8 +20,6 @@ const (
 	// The machines fail within outageLasts. The measurement ends after outageWatched, or as much later as it takes to taint
 	// the nodes with fast BMCs, but after -patience at the latest.
 	outageLasts, outageWatched = time.Minute, 130 * time.Second
-	// started is the time for the controller to fill its caches, become the leader and begin to watch every machine.
-	started = 30 * time.Second
 	// Targets for each failed node.
 	maxRequests, maxLatency = 10, 2 * time.Second
 )
@@ -78,7 +76,7 @@ func measureIsolatedOutage(ctx context.Context, o options, ports *story.KubeletP
 	if err := w.StartNodefence(ctx); err != nil {
 		return r, err
 	}
-	if err := wait(ctx, started); err != nil {
+	if err := wait(ctx, settled); err != nil { // A power loss just after the start needs the long proof window.
 		return r, err
 	}
 	fmt.Fprintf(os.Stderr, "The outage begins after %s\n", time.Since(begin).Round(time.Second))
