@@ -119,12 +119,16 @@ func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 	}{
 		"alerts":   {alerts, "Critical alert: Kubernetes detached a volume"},
 		"calm":     {nil, "No action needed now"},
+		"paused":   {nil, "Fencing is paused for 16 nodes"},
 		"storm":    {[]*v1alpha1.FencingCase{caseOf(t, "node-1", storm, 2*time.Minute, "Deployment shop/web"), caseOf(t, "node-2", storm, 2*time.Minute)}, "Check the network"},
 		"stranded": {[]*v1alpha1.FencingCase{stranded, caseOf(t, "node-4", hangInFence, 4*time.Minute), caseOf(t, "node-5", hangInFence, 4*time.Minute)}, "2 workloads that have not restarted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFakeSite(t, tt.cases...)
 			s.addRack("rack-a", "node-%d", 1, 16)
+			if name == "paused" {
+				s.pauseAll("until 14:00:00 UTC: new switches")
+			}
 			if text := b.visit(t, s.URL+"/fleet"); !containsText(text, tt.want) {
 				t.Errorf("want %q in:\n%s", tt.want, text)
 			}
