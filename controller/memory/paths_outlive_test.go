@@ -12,8 +12,8 @@ import (
 var keptBeyondTheCase = map[string]struct {
 	// inState is the field of PathState that keeps it.
 	inState string
-	// arise gives the field a value in the first case.
-	arise func(*failingNode)
+	// cause gives the field a value in the first case.
+	cause func(*failingNode)
 	// resume makes the next case use the value. It returns what that case has, and what it should have.
 	resume func(n *failingNode, first fencing.PathHistory) (got, want any)
 }{
@@ -93,7 +93,7 @@ func TestPathHistoryOutlivesItsCase(t *testing.T) {
 				t.Fatal("the field is lost with its case; keep it in PathState, or list it in lostWithTheCase")
 			}
 			n := newFailingNode()
-			kept.arise(n)
+			kept.cause(n)
 			first := n.history()
 			inCase := reflect.ValueOf(first).FieldByName(field.Name)
 			inState := reflect.ValueOf(n.paths.Of(n.o.Node.Name, n.source)).FieldByName(kept.inState)
