@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"text/tabwriter"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/inspect"
@@ -42,6 +45,31 @@ func (e runbookExample) publishStatus() {
 	e.run(30 * time.Second)
 	cases := slices.DeleteFunc(e.newViewer().status().Document(time.Now()), func(s inspect.Section) bool { return s.Title != "Open cases" })
 	e.publish("status", "console", "$ nodefence status\n...\n"+cases.Text(inspect.Style{Width: 100}))
+}
+
+// publishCaseList publishes the default columns of the only case, in kubectl's format.
+func (e runbookExample) publishCaseList() {
+	e.t.Helper()
+	cases, _ := e.api.list(v1alpha1.FencingCases, "", "")
+	if len(cases) != 1 {
+		e.t.Fatalf("got %d cases, want 1", len(cases))
+	}
+	var headings, cells []string
+	for _, c := range e.newViewer().columns[v1alpha1.FencingCases.Resource] {
+		if c.Priority > 0 {
+			continue
+		}
+		text, _ := c.cell(cases[0])
+		if at, err := time.Parse(time.RFC3339, text); c.Type == "date" && err == nil {
+			text = duration.HumanDuration(time.Since(at))
+		}
+		headings, cells = append(headings, strings.ToUpper(c.Name)), append(cells, text)
+	}
+	var table strings.Builder
+	columns := tabwriter.NewWriter(&table, 6, 4, 3, ' ', 0)
+	fmt.Fprintf(columns, "%s\n%s\n", strings.Join(headings, "\t"), strings.Join(cells, "\t"))
+	_ = columns.Flush() // A strings.Builder never fails.
+	e.publish("cases", "console", "$ kubectl get fencingcases\n"+table.String())
 }
 
 // publishExplanation publishes the answer with which explain begins.
@@ -87,6 +115,7 @@ func TestRunbookExamples(t *testing.T) {
 			e.unplug()
 			e.publishNotification("Unreachable")
 			e.publishStatus()
+			e.publishCaseList()
 			e.publishRequest("confirm-off", "ConfirmOff", "no power, checked at the PDU")
 		},
 	} {
