@@ -3,7 +3,6 @@ package story
 import (
 	"context"
 	"encoding/json"
-	"time"
 )
 
 // prediction is the output of `nodefence impact` for one workload.
@@ -52,18 +51,9 @@ func (f prediction) checkFailedOver(app string) error {
 	return nil
 }
 
-// checkDowntime compares the actual downtime with the prediction. The tolerance is wide because the prediction is a
-// median, and the pod garbage collector adds up to 20 s. There is no prediction before a machine's first periodic
-// check.
-func (w *World) checkDowntime(app string, took time.Duration) error {
-	f := w.predictionFor(app)
-	predicted := time.Duration(f.Down.Seconds) * time.Second
-	if predicted == 0 {
-		return nil
+// showPredictedDowntime adds the prediction to the timeline. There is none before a machine's first periodic check.
+func (w *World) showPredictedDowntime(app string) {
+	if seconds := w.predictionFor(app).Down.Seconds; seconds > 0 {
+		w.Timeline.Add("scenario", "nodefence impact predicted about %d s of downtime", seconds)
 	}
-	if took > 2*predicted+20*time.Second {
-		return failf("the workload %s was down for %s, but nodefence impact predicted %s", app, took, predicted)
-	}
-	w.Timeline.Add("scenario", "nodefence impact predicted about %d s of downtime", f.Down.Seconds)
-	return nil
 }

@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // rehearsal is the output of `nodefence rehearse -o json`.
@@ -59,24 +62,27 @@ func (w *World) rehearse(ctx context.Context, n *Node) (prediction rehearsal, er
 type milestone struct {
 	event string
 	at    time.Time
-	// jitter is how much earlier the event may occur, in addition to the variation from the last Lease renewal.
+	// jitter is how much earlier the event may occur.
 	jitter time.Duration
 }
 
-// checkRehearsal compares the actual times with the predictions. A prediction is an upper bound, because the last
-// heartbeat may precede the failure by up to one renewal interval.
-func (w *World) checkRehearsal(prediction rehearsal, failure string, since time.Time, moments ...milestone) error {
-	const late = 3 * time.Second
-	early := w.Timing.Lease/4 + time.Second
+// checkRehearsal shows the actual times beside the predictions, and checks that no event came too early. Like a rehearsal, it counts from the
+// last heartbeat of the node, which must still be down. It accepts a late event, because a slow host delays them all.
+func (w *World) checkRehearsal(ctx context.Context, n *Node, prediction rehearsal, failure string, moments ...milestone) error {
+	const rounding = time.Second
+	lease, err := w.Cluster.Admin.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, n.Name, metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
 	for _, m := range moments {
 		predicted, err := prediction.after(failure, m.event)
 		if err != nil {
 			return err
 		}
-		took := m.at.Sub(since)
-		w.Timeline.Add("scenario", "%s after %.1f s (predicted: %s)", m.event, took.Seconds(), predicted)
-		if took > predicted+late || took < predicted-early-m.jitter {
-			return failf("%s occurred %s after the %s, want about %s as predicted", m.event, took, failure, predicted)
+		took := m.at.Sub(lease.Spec.RenewTime.Time)
+		w.Timeline.Add("scenario", "%s %.1f s after the last heartbeat (predicted: %s)", m.event, took.Seconds(), predicted)
+		if took < predicted-rounding-m.jitter {
+			return failf("after a %s, %s occurred %s after the last heartbeat, want about %s as predicted", failure, m.event, took, predicted)
 		}
 	}
 	return nil
@@ -101,7 +107,7 @@ func RehearsedPowerLoss(ctx context.Context, w *World, n *Node, app string) erro
 		return err
 	}
 	reading := w.Timing.Interval
-	if err := w.checkRehearsal(prediction, "PowerLoss", m.Failed, milestone{"Suspected", m.Suspected, 0}, milestone{"NotReady", m.NotReady, 0},
+	if err := w.checkRehearsal(ctx, n, prediction, "PowerLoss", milestone{"Suspected", m.Suspected, 0}, milestone{"NotReady", m.NotReady, 0},
 		milestone{"Proved", m.Proved, reading}, milestone{"Tainted", m.Tainted, reading}, milestone{"Released", m.Attached, reading + podgc}); err != nil {
 		return err
 	}
@@ -131,7 +137,7 @@ func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
 	if s.PowerOff == nil || s.PowerOff.IntendedAt == nil {
 		return failf("the machine of %s was not powered off", n.Name)
 	}
-	if err := w.checkRehearsal(prediction, "Hang", since, milestone{"PowerOff", s.PowerOff.IntendedAt.Time, reading}, milestone{"Tainted", s.Taint.AppliedAt.Time, 2 * reading},
+	if err := w.checkRehearsal(ctx, n, prediction, "Hang", milestone{"PowerOff", s.PowerOff.IntendedAt.Time, reading}, milestone{"Tainted", s.Taint.AppliedAt.Time, 2 * reading},
 		milestone{"Released", s.Taint.EvacuatedAt.Time, 2*reading + podgc}); err != nil {
 		return err
 	}

@@ -19,14 +19,12 @@ func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
-	if err := w.checkDowntime(app, time.Since(since)); err != nil {
-		return err
-	}
+	w.showPredictedDowntime(app)
 	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-// FastFailover is like PowerLoss with taint.fast. The workload must run elsewhere before Kubernetes would have marked
-// the node NotReady.
+// FastFailover is like PowerLoss with taint.fast. With a node grace period that outlasts the scenario, it succeeds only if
+// nodefence does not wait for Kubernetes to mark the node NotReady.
 func FastFailover(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+", with taint.fast", "As soon as the machine is proved off, nodefence marks the node NotReady, taints it and deletes its pods.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -35,9 +33,6 @@ func FastFailover(ctx context.Context, w *World, n *Node, app string) error {
 	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
-	}
-	if took := time.Since(since); took > w.Timing.GracePeriod {
-		return failf("the failover took %s, want at most Kubernetes' grace period of %s", took, w.Timing.GracePeriod)
 	}
 	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }

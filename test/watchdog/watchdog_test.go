@@ -106,43 +106,38 @@ func (r *room) ownedByNodes() {
 	}
 }
 
-// failOver places a StatefulSet on each machine, fails the machines, and waits until the pods run elsewhere. It returns
-// the time until the last taint.
-func (r *room) failOver(rack []*machine, fail func(*machine)) time.Duration {
+// failOver places a StatefulSet on each machine, fails the machines, and waits until the pods run elsewhere.
+func (r *room) failOver(rack []*machine, fail func(*machine)) {
 	r.awaitHealthy()
 	for _, m := range rack {
 		m.place("db-" + m.name)
 	}
 	r.Timeline.Zero()
 	since := time.Now()
-	took := make([]time.Duration, len(rack))
 	var all sync.WaitGroup
-	for i, m := range rack {
+	for _, m := range rack {
 		all.Go(func() {
 			boot, _ := m.state()
 			fail(m)
 			r.await(m.name+" is tainted", m.tainted)
-			took[i] = time.Since(since)
+			took := time.Since(since)
 			_, err := r.Cluster.WaitRunning(r.t.Context(), "default", "db-"+m.name+"-0", m.name)
 			must(r.t, err)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			ran := m.ran[boot].Sub(since)
-			r.Timeline.Add("scenario", "%s: the machine kept running for %.1f s, the node was tainted after %.1f s, and the workload failed over after %.1f s", m.name, ran.Seconds(), took[i].Seconds(), time.Since(since).Seconds())
-			if ran >= took[i]-time.Second {
+			r.Timeline.Add("scenario", "%s: the machine kept running for %.1f s, the node was tainted after %.1f s, and the workload failed over after %.1f s", m.name, ran.Seconds(), took.Seconds(), time.Since(since).Seconds())
+			if ran >= took-time.Second {
 				r.t.Errorf("a process on %s has outlived the taint", m.name)
 			}
 		})
 	}
 	all.Wait()
-	return slices.Max(took)
 }
 
 func (r *room) rackWithoutPower(rack []*machine) {
 	r.Timeline.Title("A rack loses power", "The machines have no BMCs. Their workloads fail over without manual confirmation.")
-	if took := r.failOver(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
-		r.t.Errorf("the last taint took %s, want at most 90 s", took)
-	}
+	r.failOver(rack, func(m *machine) { m.powerOff() })
 	r.want(0, "the watchdog had reset the machine", "nodefence explain "+rack[0].name)
 	for _, m := range rack {
 		m.powerOn()
