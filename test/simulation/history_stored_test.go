@@ -4,6 +4,15 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"the page follows when the only replica with a network regains its route to the pager": {site{
+		platform: "vsphere", mode: "guide", size: 3, seed: 247, distribution: "kubeadm-calico", followsManual: true,
+	}, []historyStep{
+		stepAt(0, "isolated-node", "node-2", 165, 12359144996042012385),
+		stepAt(558, "leader-loses-pager", "node-3", 767, 12032648616855833332),
+		stepAt(675, "broken-runtime", "node-3", 243, 2637694468270046899),
+		stepAt(681, "undrained-reboot", "node-2", 32, 3514606003484152737),
+		stepAt(753, "switch-quorum", "node-1", 712, 16647066222152105222),
+	}},
 	"a workload that restarts during a long proof is no longer shown as down": {site{
 		platform: "ipmi", mode: "guide", size: 4, seed: 270117, distribution: "kubeadm-calico",
 		followsManual: true, alertmanagerNode: "node-4", imperfections: []imperfection{"forgotten-node", "shared-port", "leftovers"},

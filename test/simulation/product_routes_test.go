@@ -93,13 +93,6 @@ func (p *product) lacksRouteTo(node string) bool {
 	return p.lostRoutes[route{p.lastLeader, endpoint}] > 0
 }
 
-// lacksRouteToPager reports whether the leader has lost its route to the pager or, while there is no leader, each running replica has.
-func (p *product) lacksRouteToPager() bool {
-	hasRoute := func(r *replicaPod) bool { return p.lostRoutes[route{r.node, pagingHost}] == 0 }
-	running := p.runningReplicas()
-	return p.lostRoutes[route{p.lastLeader, pagingHost}] > 0 || len(running) > 0 && !slices.ContainsFunc(running, hasRoute)
-}
-
 // stopLeader deletes the leader's pod.
 func (p *product) stopLeader() {
 	if r := p.replicaOn(p.leaderNode()); r != nil && r.process != nil && p.apiState() == apiUp {
