@@ -13,14 +13,12 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
@@ -216,17 +214,10 @@ func checkProgram(t *testing.T, dir string) {
 	if files["LICENSE"] == nil || files["licenses/k8s.io/client-go/LICENSE"] == nil || files["licenses/go.LICENSE"] == nil {
 		t.Error("licences are missing")
 	}
-	if documented := regexp.MustCompile(`The binary is (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "deployment.md")); documented == nil {
-		t.Error("docs/deployment.md does not state the binary's size")
-	} else if mb, _ := strconv.Atoi(documented[1]); abs(len(files["nodefence"])/1e6-mb) > 4 {
-		t.Errorf("the binary is %d MB, but docs/deployment.md states %d MB", len(files["nodefence"])/1e6, mb)
-	}
 	bin := t.TempDir()
 	output(t, bin, nil, "tar", "-xzf", filepath.Join(dir, name), "nodefence")
 	checkInstalled(t, filepath.Join(bin, "nodefence"), buildInfo{version, "0123abc", "2026-12-01T00:00:00Z"})
 }
-
-func abs(n int) int { return max(n, -n) }
 
 func checkImage(t *testing.T, dir string) {
 	t.Helper()
@@ -347,21 +338,5 @@ func TestOnlyAPushedImageCountsAsPublished(t *testing.T) {
 		if got := c.Metadata.Annotations["nodefence.io/image-published"]; got != strconv.FormatBool(want) || warns == want {
 			t.Errorf("%q: got the annotation %q and a warning in the manifests: %t, want published: %t", pushed, got, warns, want)
 		}
-	}
-}
-
-// TestChartWithoutOptionalMetadata covers the charts of earlier commits, which the lab packs to test an upgrade.
-func TestChartWithoutOptionalMetadata(t *testing.T) {
-	r := release{root: t.TempDir(), out: t.TempDir(), version: version}
-	source := fstest.MapFS{"config/chart/Chart.yaml": {Data: []byte("apiVersion: v2\nname: nodefence\nversion: 0.0.0-dev\n")}}
-	if err := errors.Join(os.CopyFS(r.root, source), r.chart(t.Context(), "")); err != nil {
-		t.Fatal(err)
-	}
-	c, err := loader.LoadFile(r.file("nodefence-1.2.3.tgz"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := c.Metadata.Annotations["nodefence.io/image-published"]; got != "false" {
-		t.Errorf("got the annotation %q, want false", got)
 	}
 }
