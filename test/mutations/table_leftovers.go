@@ -28,6 +28,7 @@ var ofLeftovers = []mutation{
 	{"S6", "a dead Node is forgotten when its replica stops counting", []edit{{abandonedFile, "changed(p.node)", "_ = p.node"}}},
 	{"S14", "each working pod needs a working replacement", []edit{{"controller/kube/replicas.go", "if o.Unready || wasReady(pod) {", "if o.Unready || wasReady(pod) && names == nil {"}}},
 	{"S16", "ignoring a volume is no forced detach", []edit{{detachFile, "!w.ignores(t.Volume) && ", ""}}},
+	{"S16", "a forced detach after a drain counts although other volumes stay", []edit{{drainedFile, "allGone || d.forecastVolumeGone()", "allGone"}}},
 	{"S16", "ignoring a drained node's volume is no forced detach", []edit{{drainedFile, " && !w.ignores(t.Volume)", ""}}},
 	{"S19", "ignoring a volume is no detach that ceph-csi fences", []edit{{emptyFile, `entry.IsVolume()`, `entry.IsVolume() && false`}}},
 	{"S5", "only a TLS alert replaces a kubelet's handshake", []edit{{"controller/machines/kubelet/handshake.go", "err != nil && !alerted(err)", "err != nil && !alerted(err) && ctx.Err() != nil"}}},
