@@ -201,13 +201,11 @@ func TestDeadMansSwitchReportsThatEveryTokenIsRejected(t *testing.T) {
 func TestMissingRoleWarnsOnChannelsWithoutASecret(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{followsManual: true, platform: onIPMI}, func(p *product) {
-		p.observers = append(p.observers, func() {
-			p.intercept(func(c call) error {
-				if c.namespace == electionNamespace {
-					return apierrors.NewForbidden(corev1.Resource(c.resource), c.name, errors.New("the RoleBinding is gone"))
-				}
-				return nil
-			})
+		p.keepIntercepting(func(c call) error {
+			if c.namespace == electionNamespace {
+				return apierrors.NewForbidden(corev1.Resource(c.resource), c.name, errors.New("the RoleBinding is gone"))
+			}
+			return nil
 		})
 		p.run(reportsNoAPI.deadline)
 		p.expectNoLeaderAlerts(1, 0)

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
@@ -61,13 +62,20 @@ func TestNewLeaderSendsThePagesThatWereNotDelivered(t *testing.T) {
 // Both replicas fail while the page waits for groupWait. The channel has never failed, and the hold is old by the next term.
 func TestPageThatWasStillQueuedOutlastsAllReplicas(t *testing.T) {
 	t.Parallel()
-	for _, queuedFor := range []time.Duration{0, 3 * time.Second} {
-		t.Run(queuedFor.String(), func(t *testing.T) {
+	for name, recorded := range map[string]bool{"recorded as queued": true, "not recorded": false} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withProduct(t, site{followsManual: true, platform: onIPMI}, func(p *product) {
+				first := p.holder()
+				p.keepIntercepting(func(c call) error {
+					if !recorded && c.process == first && c.name == kube.StormLease {
+						return errTooBusy
+					}
+					return nil
+				})
 				p.hangKernel()
 				p.await(2*time.Minute, "a hold", func() bool { return p.heldFor("node-1") != "" })
-				p.run(queuedFor)
+				p.run(3 * time.Second)
 				for _, r := range p.runningReplicas() {
 					p.killReplica(r)
 					r.restartsAt = time.Now().Add(150 * time.Second)
