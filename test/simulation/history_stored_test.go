@@ -4,6 +4,20 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a storm begins as a leader behind a shared port steps aside": {site{
+		platform: "redfish", mode: "guide", size: 3, seed: 137, distribution: "kubeadm-calico",
+		leaderFails: true, followsManual: true, alertmanagerNode: "node-1", imperfections: []imperfection{"no-reset-time", "shared-port"},
+	}, []historyStep{
+		stepAt(0, "cordoned-service-restart", "node-2", 150, 18037028007317066264),
+		stepAt(67, "dead-kubelet", "node-1", 704, 16033091735341842150),
+	}},
+	"a node that shuts down before it is Ready again pages again": {site{
+		platform: "ipmi", mode: "Confirm", size: 3, seed: 228, distribution: "k3s-longhorn",
+		followsManual: true, slowServer: "node-3", imperfections: []imperfection{"leftovers"},
+	}, []historyStep{
+		stepAt(0, "crash-dump", "node-2", 288, 1883523134333330466),
+		stepAt(100, "incomplete-shutdown", "node-2", 71, 12734661878891719376),
+	}},
 	"the page follows when the only replica with a network regains its route to the pager": {site{
 		platform: "vsphere", mode: "guide", size: 3, seed: 247, distribution: "kubeadm-calico", followsManual: true,
 	}, []historyStep{

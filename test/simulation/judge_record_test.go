@@ -76,6 +76,8 @@ type nodeRecord struct {
 	stranded span
 	// on is a machine with power, and hidden one that nodefence cannot read.
 	on, hidden span
+	// hiddenFromItself is the leader's node while the leader cannot read its own machine.
+	hiddenFromItself span
 	// provable is a stranded node whose machine is off and can be read, or whose storage is fenced.
 	provable span
 	// unprotected is hidden, including its interruptions of less than an hour. pageworthy is set after a day of that, or while
@@ -129,8 +131,8 @@ type nodeRecord struct {
 	// kubelet has sent a heartbeat 6 minutes later, or from another boot.
 	forceDeletedAt time.Time
 	forceDeletedIn int
-	// returnedAt is when the kubelet last resumed its heartbeats.
-	returnedAt time.Time
+	// returnedAt is when the kubelet last resumed its heartbeats, and bootReportedAt when it last did so from a new boot.
+	returnedAt, bootReportedAt time.Time
 	// poweredOffAt is the time of nodefence's power-off, until the host is online again.
 	poweredOffAt time.Time
 	// powerOffAt is the time of day that a page has announced for the power-off, last at powerOffAnnouncedAt.
@@ -258,6 +260,8 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.cutOff.note(now.running && (s.isolated || j.apiDown.holds))
 	r.on.note(now.Power != lab.Off)
 	r.hidden.note(hidden)
+	lostOwnRoute := len(j.lostRoutes) > 0 && j.lostRoutes[route{r.name, j.endpointOf(r.name)}] > 0
+	r.hiddenFromItself.note(r.name == j.lastLeader && (j.has(hiddenFromHost) || lostOwnRoute))
 	r.longHidden.note(hidden && s.bmc.linkDownUntil.IsZero())
 	r.leftOff.note(n != nil && j.owedPowerOn(r.name))
 	r.unstoppable.note(s.bmc.buttonIgnored)
@@ -307,7 +311,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	j.recordFinalEvents(r)
 
 	if k.running && r.returnedIn != now.boot {
-		r.returnedIn = now.boot
+		r.returnedIn, r.bootReportedAt = now.boot, time.Now()
 		began := now.LastReset
 		if !j.reportsResets() { // A boot loop then looks like one long boot.
 			began = latest(r.on.from, r.silent.from)

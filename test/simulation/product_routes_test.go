@@ -80,13 +80,18 @@ func (p *product) applyRoutes(r *replicaPod) {
 	}
 }
 
+// endpointOf returns the host through which nodefence reads the node's machine.
+func (p *product) endpointOf(node string) string {
+	return p.managementHosts[(numberOf(node)-1)%len(p.managementHosts)]
+}
+
 // lacksRouteTo reports whether a replica that must read the node's machine has lost its route. That is the leader. For the
 // leader's own node, it is each standby if there are any.
 func (p *product) lacksRouteTo(node string) bool {
 	if len(p.lostRoutes) == 0 {
 		return false
 	}
-	endpoint := p.managementHosts[(numberOf(node)-1)%len(p.managementHosts)]
+	endpoint := p.endpointOf(node)
 	if node == p.lastLeader && p.standbyNode() != "" {
 		return slices.ContainsFunc(p.runningReplicas(), func(r *replicaPod) bool { return r.node != node && p.lostRoutes[route{r.node, endpoint}] > 0 })
 	}
