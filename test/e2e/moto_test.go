@@ -41,7 +41,8 @@ func TestMoto(t *testing.T) {
 		}
 		key := providers.Credentials{Username: "AKIAEXAMPLE", Password: "example-secret"}
 		client := ec2.New(ec2.Options{Region: "us-east-1", BaseEndpoint: new("http://" + address), Credentials: credentials.NewStaticCredentialsProvider(key.Username, key.Password, "")})
-		started, err := client.RunInstances(ctx, &ec2.RunInstancesInput{ImageId: new("ami-12345678"), MinCount: new(int32(2)), MaxCount: new(int32(2))})
+		const withoutInstanceStore = "m5.large" // The driver does not stop an instance of moto's default type, which has one.
+		started, err := client.RunInstances(ctx, &ec2.RunInstancesInput{ImageId: new("ami-12345678"), InstanceType: withoutInstanceStore, MinCount: new(int32(2)), MaxCount: new(int32(2))})
 		must(t, err)
 		var machines []providers.Machine
 		for _, id := range []string{*started.Instances[0].InstanceId, *started.Instances[1].InstanceId, "i-0123456789abcdef0"} {
