@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 
+	"github.com/nodefence/nodefence/test/crdtable"
 	"github.com/nodefence/nodefence/test/internal/apistore"
 )
 
@@ -33,7 +34,7 @@ func (c *Cluster) serveCollection(w http.ResponseWriter, r request) error {
 	case r.URL.Query().Has("watch"):
 		return c.serveWatch(w, r, selected, all, version)
 	case strings.Contains(r.Header.Get("Accept"), "as=Table"):
-		t, err := newTable(r.resource, all)
+		t, err := crdtable.New(r.resource, all)
 		if err == nil {
 			respond(w, t)
 		}
