@@ -132,6 +132,9 @@ func (s *stream) decide() {
 		s.h.take(o)
 	}
 	s.h.record(d, o)
+	if !before.State.CanBecome(d.Case.State) {
+		t.Fatalf("the state machine has no transition from %q to %q", before.State, d.Case.State)
+	}
 	s.checkActions(before, d)
 	s.checkHolds(d)
 	s.checkFinalSafety(d)

@@ -269,6 +269,7 @@ const slowSimulations = `
 const otherSlowTests = `
 	TestArbitraryDiagrams
 	TestEveryDecisionReplays
+	TestEveryTransitionOccurs
 	TestExplainDurations
 	TestFaultySystemSparesItsNeighbours
 	TestNoTimerIsLost
