@@ -42,7 +42,7 @@ func ImpactDocument(l impact.Loss) Document {
 				row.Tone = Alarming
 			}
 			section.Rows = append(section.Rows, row)
-			remedies.addRemedies(w.Reasons)
+			addRemedies(&remedies, w.Reasons)
 		}
 		if len(section.Rows) > 0 {
 			doc = append(doc, section)
@@ -74,7 +74,7 @@ func reasons(w *impact.Workload) string {
 }
 
 // addRemedies adds the remedies that are not listed yet.
-func (sec *Section) addRemedies(reasons []impact.Reason) {
+func addRemedies(sec *Section, reasons []impact.Reason) {
 	for _, r := range reasons {
 		if !slices.ContainsFunc(sec.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
 			sec.Rows = append(sec.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
