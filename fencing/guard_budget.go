@@ -127,7 +127,7 @@ func (c Counts) whyFull(maxInAction, maxUnhealthy int) string {
 	case c.InAction >= maxInAction:
 		return fmt.Sprintf("the power-off budget is in use (%d in progress, %d allowed)", c.InAction, maxInAction)
 	case unhealthy > maxUnhealthy:
-		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, and the budget allows %d", unhealthy, c.Nodes, maxUnhealthy)
+		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, which exceeds the budget of %d", unhealthy, c.Nodes, maxUnhealthy)
 	}
 	return ""
 }

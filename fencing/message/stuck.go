@@ -12,22 +12,16 @@ import (
 
 const (
 	// StuckAfter is how long a workload may be blocked before the cluster's operators are warned.
-	StuckAfter = 5 * time.Minute
+	StuckAfter = fencing.WorkloadStuckAfter
 	// maxStuckNamed is how many workloads a warning names, and maxStuckText bounds it in bytes.
 	maxStuckNamed, maxStuckText = 3, 800
 )
 
-// OfStuck returns the operators' warning about the losses of one case that are still blocked
-// StuckAfter after they were free to start, and their number. If there are none, the notice ends
-// that warning. Pods that cannot leave the node of an open case are not included, because the case
-// is held for them. Neither are workloads that may run twice, because what blocks them may be all
-// that protects their data, or replicas that only wait for a node while most others run.
+// OfStuck returns the operators' warning about the losses of one case that are Stuck, and their number. If there are none, the
+// notice ends that warning.
 func OfStuck(kase fencing.Case, losses []Loss, now time.Time) (n Notice, stuck int) {
 	n = Notice{Kind: Workload, Node: kase.Node, Group: kase.Group, Case: fencing.Case{Name: kase.Name}, Entry: fencing.Entry{At: now, Reason: fencing.ReasonWorkloadsStuck}}
-	losses = slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool {
-		free := cmp.Or(l.ReleasedAt, kase.Taint.EvacuatedAt, kase.ClosedAt) // An evacuation ignores finished pods.
-		return !l.Blocked() || l.Redundant || l.MayRunTwice() || free.IsZero() || now.Sub(free) < StuckAfter
-	})
+	losses = slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return !l.Stuck(&kase, now) })
 	if len(losses) == 0 {
 		n.Over = true
 		return n, 0

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// followClosed is how long a closed case's workloads are tracked while nothing is known to
-	// block them. Blocked workloads are tracked without a limit.
-	followClosed = 10 * time.Minute
 	// reportWithin is how long a closed case is kept after its outages end, so that the end is
 	// reported.
 	reportWithin = time.Minute
@@ -45,7 +42,7 @@ func (t *Tracker) Reopen(closed *v1alpha1.FencingCase) {
 		return
 	}
 	now := t.Clock.Now()
-	if now.Sub(kase.ClosedAt) < followClosed || slices.ContainsFunc(closed.Status.ToOutages(), needsAttention) {
+	if now.Sub(kase.ClosedAt) < fencing.FollowClosedFor || slices.ContainsFunc(closed.Status.ToOutages(), needsAttention) {
 		t.outages.resume(closed)
 	}
 	t.outages.close(closed, kase, t.orphans(kase), now)
@@ -170,7 +167,7 @@ func (o *outage) finished(now time.Time) bool {
 		return false
 	}
 	if slices.ContainsFunc(o.workloads, func(w fencing.WorkloadOutage) bool { return w.EndedAt().IsZero() }) {
-		return now.Sub(o.activeAt) >= followClosed
+		return now.Sub(o.activeAt) >= fencing.FollowClosedFor
 	}
 	ended := func(w fencing.WorkloadOutage) bool { return now.Sub(w.EndedAt()) < reportWithin }
 	return now.Sub(o.activeAt) >= reportWithin && !slices.ContainsFunc(o.workloads, ended)

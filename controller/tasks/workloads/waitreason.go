@@ -76,7 +76,7 @@ func (w *downWorkload) launched() bool {
 // startsLate reports whether a pod has only just begun to wait, so long after the failover that a wait reason would page
 // immediately. It gets some time to start first, as when its node has returned.
 func (o *outage) startsLate(p *downWorkload, now time.Time) bool {
-	free := cmp.Or(p.ReleasedAt, o.kase.Taint.EvacuatedAt, o.kase.ClosedAt)
+	free := p.FreeAt(&o.kase)
 	late := !free.IsZero() && now.Sub(free) >= message.StuckAfter-replaceWithin
 	return late && p.WaitsFor == "" && !p.launched() && now.Sub(p.scan.changedAt) < replaceWithin
 }

@@ -56,7 +56,7 @@ func inheritedAlert(down []Outage, paged map[workloadKey]Outage) []Alert {
 	for _, own := range down {
 		if o, found := paged[own.key()]; found && own.holdsPods() {
 			return []Alert{{
-				Reason: fencing.ReasonWorkloadsStuck, Since: o.freeAt.Add(message.StuckAfter), sentence: notRecovered, remedy: strandedRemedy([]Outage{o}),
+				Reason: fencing.ReasonWorkloadsStuck, Since: o.freeAt().Add(message.StuckAfter), sentence: notRecovered, remedy: strandedRemedy([]Outage{o}),
 				Message: "the page names " + o.Node + ", but the missing pods were on " + own.Node + ": " + o.withWait(),
 			}}
 		}
