@@ -220,7 +220,7 @@ func TestLateLease(t *testing.T) {
 // Each row's entries precede 200 changes of a flapping node, and all but those at the indexes in dropped must survive them.
 func TestFullTimelineKeepsWhatAlertsLookUp(t *testing.T) {
 	held := func(s fencing.Severity, r fencing.Reason) fencing.Entry {
-		return fencing.Entry{Severity: s, Reason: r, Message: fencing.HeldPrefix + "why"}
+		return fencing.Entry{Severity: s, Reason: r, Message: "why", StartsHold: true}
 	}
 	event := func(s fencing.Severity, r fencing.Reason) fencing.Entry { return fencing.Entry{Severity: s, Reason: r} }
 	own, shared := held(fencing.Warning, fencing.ReasonUnreachable), held(fencing.Info, fencing.ReasonUnreachable)

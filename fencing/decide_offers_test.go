@@ -22,7 +22,7 @@ func TestForecastOffersAConfirmationOnlyIfTheHoldDoes(t *testing.T) {
 		hold fencing.Hold
 		want bool
 	}{
-		"unreachable":                  {fencing.Hold{Reason: fencing.ReasonUnreachable}, true},
+		"unreachable":                  {fencing.Hold{Reason: fencing.ReasonUnreachable, Confirmable: true}, true},
 		"unreachable, in mode Observe": {fencing.Hold{Reason: fencing.ReasonUnreachable, Remedy: "Check the BMC."}, false},
 		"on":                           {fencing.Hold{Reason: fencing.ReasonPoweredOn}, false},
 		"paused":                       {fencing.Hold{Reason: fencing.ReasonPaused}, false},

@@ -55,7 +55,7 @@ func leastImportant(entries []Entry, hold Reason) int {
 	inCriticalHold := false
 	for i, e := range entries {
 		ofCriticalHold := false
-		if e.startsHold() || e.Reason == ReasonReleased {
+		if e.StartsHold || e.Reason == ReasonReleased {
 			starts := e.Severity == Critical
 			ofCriticalHold, inCriticalHold = starts || inCriticalHold, starts
 		}
@@ -75,12 +75,17 @@ func leastImportant(entries []Entry, hold Reason) int {
 	return slices.Index(ranks, slices.Min(ranks))
 }
 
-// startsHold reports whether the entry records the start of a hold.
-func (e Entry) startsHold() bool { return strings.HasPrefix(e.Message, HeldPrefix) }
+// Details returns the entry's message without HeldPrefix.
+func (e Entry) Details() string {
+	if e.StartsHold {
+		return strings.TrimPrefix(e.Message, HeldPrefix)
+	}
+	return e.Message
+}
 
 // sameKind reports whether two entries record the same kind of event. A shared hold has a lower severity, and so is another kind.
 func (e Entry) sameKind(other Entry) bool {
-	return e.Reason == other.Reason && e.Severity == other.Severity && e.startsHold() == other.startsHold()
+	return e.Reason == other.Reason && e.Severity == other.Severity && e.StartsHold == other.StartsHold
 }
 
 // noteOnce appends an entry unless it would repeat the last one.

@@ -20,3 +20,8 @@ func (v Verdict) Power() string {
 	}
 	return "power state unknown"
 }
+
+// MessageStatesPower reports whether the verdict's message already says what Power returns.
+func (v Verdict) MessageStatesPower() bool {
+	return v.Reason == ReasonPoweredOn || v.Reason == ReasonRestarted || v.Reason == ReasonSuspended
+}

@@ -15,7 +15,7 @@ func TestHoldKeepsItsStartAfterALeaderWithASlowClock(t *testing.T) {
 	kase := fencing.Case{
 		State:    fencing.Suspected,
 		Hold:     fencing.Hold{Reason: fencing.ReasonSplitBrain, Since: began.Add(-10 * time.Minute)},
-		Timeline: []fencing.Entry{{At: began, Severity: fencing.Critical, Reason: fencing.ReasonSplitBrain, Message: fencing.HeldPrefix}},
+		Timeline: []fencing.Entry{{At: began, Severity: fencing.Critical, Reason: fencing.ReasonSplitBrain, StartsHold: true}},
 	}
 	for _, hold := range []fencing.Hold{kase.Hold, {}} {
 		kase.Hold = hold
@@ -29,7 +29,7 @@ func TestHoldKeepsItsStartAfterALeaderWithASlowClock(t *testing.T) {
 func TestReturnedHoldIsResolvedWhileItsCaseStaysOpen(t *testing.T) {
 	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	held := func(r fencing.Reason) fencing.Entry {
-		return fencing.Entry{At: began, Severity: fencing.Warning, Reason: r, Message: fencing.HeldPrefix}
+		return fencing.Entry{At: began, Severity: fencing.Warning, Reason: r, StartsHold: true}
 	}
 	for _, next := range []fencing.Reason{"", fencing.ReasonOwnNode, fencing.ReasonStorm} {
 		for _, lasts := range []time.Duration{time.Minute, 2 * endedFor} {

@@ -25,7 +25,7 @@ func escalate(dec fencing.Decision, reason fencing.Reason) fencing.Decision {
 	alert := fencing.Entry{At: time.Now(), Severity: fencing.Critical, Reason: reason, Message: "data is at risk"}
 	entry := alert
 	if hold := (fencing.Hold{Reason: reason, Message: alert.Message, Since: alert.At, AlertedAt: alert.At}); hold.Alert(alert.At).Severity == fencing.Critical {
-		kase.Hold, entry.Message = hold, fencing.HeldPrefix+alert.Message
+		kase.Hold, entry.StartsHold = hold, true
 	}
 	if reason == fencing.ReasonDetachAhead {
 		kase.Detach.AlertedAt = alert.At

@@ -2,7 +2,6 @@ package message
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -135,6 +134,3 @@ func pages(kase *fencing.Case, e fencing.Entry, now time.Time) bool {
 	}
 	return StillWarns(kase, e, now)
 }
-
-// EntryDetails returns the message of a timeline entry without the mark of a hold.
-func EntryDetails(e fencing.Entry) string { return strings.TrimPrefix(e.Message, fencing.HeldPrefix) }

@@ -155,8 +155,8 @@ func Samples() []Notice {
 func SampleCase(at time.Time) fencing.Case {
 	return fencing.Case{
 		Name: "node-3-0123456789", Node: "node-3", Group: "workers", State: fencing.Suspected, OpenedAt: at.Add(-time.Minute),
-		Verdict: fencing.Verdict{Kind: fencing.Running, Reason: fencing.ReasonPoweredOn, Message: "ipmi at 192.0.2.3 reads On", Since: at.Add(-time.Minute)},
-		Hold:    fencing.Hold{Reason: fencing.ReasonPoweredOn, Message: "ipmi at 192.0.2.3 reads On", Since: at, AlertedAt: at},
+		Verdict: fencing.Verdict{Kind: fencing.Running, Reason: fencing.ReasonPoweredOn, Message: "the machine is on, according to ipmi at 192.0.2.3", Since: at.Add(-time.Minute)},
+		Hold:    fencing.Hold{Reason: fencing.ReasonPoweredOn, Message: "the machine is on, according to ipmi at 192.0.2.3", Since: at, AlertedAt: at},
 		Disruption: fencing.Disruption{
 			RecordedAt: at, Pods: fencing.Names{Total: 4}, Volumes: fencing.Names{Total: 1}, OwnersTotal: 2,
 			Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "shop/db", Pods: 1}, {Kind: "Deployment", Name: "shop/web", Pods: 3}},

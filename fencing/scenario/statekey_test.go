@@ -18,12 +18,13 @@ const (
 // notInKey lists the fields of a Case that Key ignores, with the reason. An entry includes everything below it.
 var notInKey = map[string]string{
 	"Node": constant, "Group": constant, "ClosedAt": onlyReported, "Disruption": onlyReported, "Progress": onlyReported,
-	"Timeline":        "it only suppresses repeated messages",
-	"Verdict.Message": onlyReported,
-	"Hold.Remedy":     onlyReported,
-	"Hold.Command":    onlyReported,
-	"Hold.Message":    onlyReported,
-	"PowerOn.Doubt":   constant,
+	"Timeline":         "it only suppresses repeated messages",
+	"Verdict.Message":  onlyReported,
+	"Hold.Remedy":      onlyReported,
+	"Hold.Command":     onlyReported,
+	"Hold.Confirmable": onlyReported,
+	"Hold.Message":     onlyReported,
+	"PowerOn.Doubt":    constant,
 
 	"Histories.Provider": constant, "Histories.Path": constant, "Histories.Streak.Provider": constant,
 	"Histories.Streak.Last": "it is the time of the newest reading", "Histories.Streak.LastAnswered": "it is the time of the newest reading",

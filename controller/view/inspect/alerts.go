@@ -77,8 +77,8 @@ func eventAlerts(fc *v1alpha1.FencingCase, now time.Time) (all []Alert) {
 	}
 	for _, e := range message.OpenAlerts(&kase, now) {
 		text, _ := e.Reason.Text()
-		a := Alert{Reason: e.Reason, Critical: e.Severity == fencing.Critical, Since: e.At, Message: message.EntryDetails(e), sentence: cmp.Or(text.Sentence, string(e.Reason))}
-		a.remedy = splitRemedy(kase.Remedy(e.Reason), kase.Command(e.Reason))
+		a := Alert{Reason: e.Reason, Critical: e.Severity == fencing.Critical, Since: e.At, Message: e.Details(), sentence: cmp.Or(text.Sentence, string(e.Reason))}
+		a.remedy = remedyIn(&kase, e.Reason)
 		blockedTheCase := e.Reason.HoldAlert() != "" || e.Reason == fencing.ReasonWordRefuted
 		switch {
 		case a.Critical && blockedTheCase: // Otherwise the case would still be held or distrusted.

@@ -269,31 +269,34 @@ func holds(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time
 	for i := range decisions { // the timeline omits a hold that soon recurs
 		c := change{decisions[i].Observation.Now, goesOn, diagram.Plain}
 		if held := decisions[i].Outcome.Held; held != "" {
-			c = change{c.at, "held: " + string(held), diagram.Waiting}
+			c = change{c.at, string(held), diagram.Waiting}
 		}
 		changes = append(changes, c)
 	}
 	for _, e := range s.Timeline {
-		switch {
-		case strings.HasPrefix(e.Message, fencing.HeldPrefix):
-			changes = append(changes, change{e.At.UTC(), "held: " + e.Why(), diagram.Waiting})
+		switch entry, _ := e.ToEntry(); { // The severity does not matter.
+		case entry.StartsHold:
+			changes = append(changes, change{e.At.UTC(), e.Why(), diagram.Waiting})
 		case e.Why() == string(fencing.ReasonReleased):
 			changes = append(changes, change{e.At.UTC(), goesOn, diagram.Plain})
 		}
 	}
 	if h := s.Hold; h != nil {
-		changes = append(changes, change{timeOf(h.Since), "held: " + h.Why(), diagram.Waiting})
+		changes = append(changes, change{timeOf(h.Since), h.Why(), diagram.Waiting})
 	}
 	all := slices.DeleteFunc(spans(changes, end), func(s diagram.Span) bool { return s.Label == goesOn })
 	if p := s.PowerOff; p != nil && p.Failure == nil { // See HoldOf.
 		began := timeOf(p.IntendedAt)
 		for i, span := range all {
-			why := fencing.Reason(strings.TrimPrefix(span.Label, "held: "))
+			why := fencing.Reason(span.Label)
 			stillHeld := span.To.Equal(end) && HoldOf(fc) != nil
 			if endsWithFailover(why) && why != fencing.ReasonPowerOffFailed && !stillHeld && span.From.Before(began) && span.To.After(began) {
 				all[i].To = began
 			}
 		}
+	}
+	for i := range all {
+		all[i].Label = "held: " + all[i].Label
 	}
 	return all
 }

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"regexp"
-	"strings"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -22,11 +21,4 @@ func legacyVerdict(message string) (kind string, reason fencing.Reason) {
 		return found[1], fencing.Reason(found[2])
 	}
 	return "", ""
-}
-
-// legacyFragment reports whether a stored remedy without a marked command is only a fragment, which may lack its safety conditions.
-func legacyFragment(stored string, why fencing.Reason, node string) bool {
-	command := why.Command(node)
-	whole := strings.HasPrefix(stored, why.FirstStep(node)) || strings.HasSuffix(stored, ".") || command != "" && strings.Contains(stored, ": "+command)
-	return !whole
 }

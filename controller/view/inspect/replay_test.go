@@ -15,9 +15,9 @@ func TestReplay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantGolden(t, "replay.txt", inspect.ReplayDocument(inspect.Replay("node-1-case", decisions)).Text(inspect.Style{Width: width}))
+	wantGolden(t, "replay.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(inspect.Style{Width: width}))
 	for i := range decisions {
 		decisions[i].Policy.Hold = 2 * time.Minute
 	}
-	wantGolden(t, "replay-other.txt", inspect.ReplayDocument(inspect.Replay("node-1-case", decisions)).Text(inspect.Style{Width: width}))
+	wantGolden(t, "replay-other.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(inspect.Style{Width: width}))
 }
