@@ -29,6 +29,7 @@ type configProblem struct {
 // looks for --output again.
 func setArgs(root *cobra.Command, args []string) {
 	root.SetArgs(args)
+	suggestOnlySynonym(root, args)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if output := cmd.Flags().Lookup("output"); output != nil {
 			outputOnly := pflag.NewFlagSet("", pflag.ContinueOnError)

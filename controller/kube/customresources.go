@@ -33,18 +33,11 @@ type ResourceClient[T any, P custom[T]] struct {
 }
 
 type (
-	// CaseClient is the client for FencingCases.
-	CaseClient = ResourceClient[v1alpha1.FencingCase, *v1alpha1.FencingCase]
 	// MachineClient is the client for FencingMachines.
 	MachineClient = ResourceClient[v1alpha1.FencingMachine, *v1alpha1.FencingMachine]
 	// RequestClient is the client for FencingRequests.
 	RequestClient = ResourceClient[v1alpha1.FencingRequest, *v1alpha1.FencingRequest]
 )
-
-// NewCaseClient returns a client for FencingCases.
-func NewCaseClient(d dynamic.Interface) CaseClient {
-	return CaseClient{d.Resource(v1alpha1.FencingCases), "FencingCase"}
-}
 
 // NewMachineClient returns a client for FencingMachines.
 func NewMachineClient(d dynamic.Interface) MachineClient {

@@ -127,7 +127,7 @@ func (t *Tracker) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis
 	case wanted <= p.scan.Others && p.Blocked() && p.scan.Running == 0:
 		// The other node's case finds a pod that was never ready, and will not warn about it.
 		return diagnosis{waitsFor: "its replacement pod to leave another failed node"}, nil
-	case wanted <= p.scan.Others:
+	case wanted <= p.scan.Others+p.scan.Returned:
 		return diagnosis{}, nil // The pods are on another failed node.
 	}
 	why := "its controller, which has created no replacement pod"

@@ -60,9 +60,10 @@ func (r Row) Outline() (fc *v1alpha1.FencingCase, ok bool) {
 	return &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: r.Name}, Spec: v1alpha1.FencingCaseSpec{NodeName: r.Columns["Node"]}, Status: s}, ok
 }
 
-// Stub builds a case with a row's state and hold, so that a case that cannot be decoded is still counted.
+// Stub builds a case with a row's state, hold and namespaces, so that a case that cannot be decoded is still counted.
 func (r Row) Stub() *v1alpha1.FencingCase {
 	fc, _ := r.Outline()
+	fc.Status.Namespaces = r.Columns["Namespaces"]
 	if held := r.Columns["Held"]; held != "" {
 		fc.Status.Hold = &v1alpha1.Hold{Reason: held, Message: r.Columns["Why"]}
 	}

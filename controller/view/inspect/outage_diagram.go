@@ -27,7 +27,7 @@ func (o Outages) Diagram() diagram.Diagram {
 			dia.Lanes = append(dia.Lanes, lostNodeLane(w))
 		}
 	}
-	dia.Lanes = append(dia.Lanes, workloadLanes(all, o.AsOf)...)
+	dia.Lanes = append(dia.Lanes, workloadLanes(slices.Concat(o.Workloads(), o.Over), o.AsOf)...)
 	return dia
 }
 

@@ -20,6 +20,9 @@ type problemPage struct {
 // fail turns the frame into a page that explains an HTTP status.
 func (f *frame) fail(status int, why string) {
 	f.template, f.Title, f.Page = "problem", "Page not available", problemPage{Status: status, Why: why, Namespace: f.Namespace}
+	if status == http.StatusForbidden && f.Namespace == "" { // A workload's owner starts here.
+		f.Title = "Choose a namespace"
+	}
 	f.Static = status != http.StatusBadGateway
 }
 

@@ -2,7 +2,7 @@
 // the page reloads itself instead.
 "use strict";
 (() => {
-  const interval = 5000, timeout = 12000, outOfDate = "Out of date: ";
+  const interval = 5000, timeout = 12000;
   document.documentElement.dataset.scripted = "";
 
   // keyOf identifies a node across refreshes, or returns "". A command is its own key, so that a selected command never
@@ -81,6 +81,13 @@
       .sort((a, b) => distance(a) - distance(b));
   };
 
+  /** topOnScreen returns the position of an element of the page's content, or null unless it is on the screen. @param {Element} element */
+  const topOnScreen = (element) => {
+    if (!element?.matches("main *") || !isVisible(element)) return null;
+    const { top, bottom } = element.getBoundingClientRect();
+    return top >= 0 && bottom <= innerHeight ? top : null;
+  };
+
   /** textOf returns the text between two points. @param {Node} from @param {number} start @param {Node} to @param {number} end */
   const textOf = (from, start, to, end) => {
     const range = new Range();
@@ -148,7 +155,7 @@
 
   // show displays a new version of the page. Folds stay open, and whatever has moved gets its focus or selection back.
   const show = (page) => {
-    const lines = visibleLines(), focused = document.activeElement, quote = selectedQuote();
+    const lines = visibleLines(), focused = document.activeElement, quote = selectedQuote(), focusTop = topOnScreen(focused);
     for (const fold of foldsWith(page, new Set([...document.querySelectorAll("details[open]")].flatMap(marksOf)))) fold.open = true;
     const ownFold = focused?.closest("article, .rows > div")?.querySelector(".cases"), ownCases = new Set(ownFold ? marksOf(ownFold) : []);
     const owner = (node) => keyOf(node) || keyOf(node.parentElement), key = focused ? owner(focused) : "";
@@ -164,6 +171,9 @@
     restoreSelection(quote);
     const line = lines.find((l) => l.node.isConnected);
     if (line) scrollBy(0, line.node.getBoundingClientRect().top - line.top);
+    // The focus takes precedence over that line, because cards change their order.
+    const focus = document.activeElement;
+    if (focusTop !== null && focus.matches("main *") && topOnScreen(focus) === null) scrollBy(0, focus.getBoundingClientRect().top - focusTop);
   };
 
   /** whyNotRefreshed explains an HTTP status. @param {number} status */
@@ -182,8 +192,9 @@
     if (banner.textContent !== text) banner.textContent = text;
     if (document.body.hasAttribute("data-stale")) return;
     document.body.dataset.stale = "";
-    document.title = outOfDate + document.title;
-    document.querySelector("h1").firstChild.insertData(0, outOfDate);
+    const heading = document.querySelector("h1").firstChild, title = document.getElementById("main").dataset.staleTitle;
+    document.title = title + " – nodefence";
+    updateText(heading, title);
   };
 
   const refresh = async () => {

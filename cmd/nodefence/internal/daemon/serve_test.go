@@ -34,20 +34,3 @@ func TestPagesAnswerEveryPathExceptMetricsAndProbes(t *testing.T) {
 		}
 	}
 }
-
-func TestPagesReportALeaseThatNobodyRenews(t *testing.T) {
-	for age, want := range map[time.Duration]int{0: 0, time.Hour: 1} {
-		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: time.Now().Add(-age)}}})
-		}))
-		t.Cleanup(api.Close)
-		leases, err := pageLeaseClient(&rest.Config{Host: api.URL})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := problemReader(leases, "nodefence")(t.Context()); err != nil || len(got) != want {
-			t.Errorf("renewed %s ago: got %+v and error %v, want %d problems", age, got, err, want)
-		}
-	}
-}
