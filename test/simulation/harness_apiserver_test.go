@@ -153,6 +153,12 @@ func (t table[T, L]) List(ctx context.Context, opts metav1.ListOptions) (L, erro
 		case <-time.After(time.Nanosecond):
 		}
 	}
+	if fillsCache := opts.FieldSelector == "" && (t.resource == nodesResource || t.resource == podsResource); fillsCache && time.Now().Before(t.p.listsFrom) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Until(t.p.listsFrom)):
+		}
+	}
 	var list, none L
 	_, err := t.p.callAPI(ctx, t.call("list", ""), func() (object, error) {
 		field, value, _ := strings.Cut(opts.FieldSelector, "=")

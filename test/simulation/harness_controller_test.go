@@ -102,6 +102,8 @@ type process struct {
 	skew atomic.Int64
 	// fault is the last failure of its API server.
 	fault atomic.Pointer[serverFault]
+	// listsFrom is when its lists of all Nodes and pods stop hanging.
+	listsFrom time.Time
 	// tokenRejected is set while the API server responds to its requests with 401.
 	tokenRejected atomic.Bool
 	// rejection is why it has rejected its configuration file.

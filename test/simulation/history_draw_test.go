@@ -64,6 +64,7 @@ func drawHistory(seed uint64) history {
 		at += d.between(length*3/4, length+10*time.Minute)
 	}
 	d.drawLostRoutes(seed)
+	d.drawSlowRestarts(seed)
 	slices.SortStableFunc(d.steps, func(a, b historyStep) int { return cmp.Compare(a.at, b.at) })
 	for i := range d.steps {
 		d.steps[i].number = i + 1
@@ -204,6 +205,18 @@ func (d *historyDrawer) drawLostRoutes(seed uint64) {
 	}
 }
 
+// drawSlowRestarts restarts a standby during some of the nodes' faults, in the histories without lost routes.
+func (d *historyDrawer) drawSlowRestarts(seed uint64) {
+	if seed%2 != 0 {
+		return
+	}
+	for _, s := range slices.Clone(d.steps) {
+		if slices.Contains(strings.Fields(nodeFaults), s.row.name) && d.random.IntN(3) == 0 {
+			d.add(rowNamed("slow-restart"), s.node, s.at+d.between(20*time.Second, 90*time.Second))
+		}
+	}
+}
+
 // perform injects the step's fault or starts its work, and repairs or completes it later. A fault needs a running machine. Work waits
 // for a node that is in service.
 func (s historyStep) perform(p *product) {
@@ -228,7 +241,7 @@ func TestHistoriesUseEachListedRow(t *testing.T) {
 			used[s.row.name] = true
 		}
 	}
-	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents, routeFaults, "handover"}, " ")) {
+	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents, routeFaults, "handover slow-restart"}, " ")) {
 		if !used[name] {
 			t.Errorf("got no step with the row %s in 1,000 histories, want one", name)
 		}

@@ -62,6 +62,8 @@ type nodeRecord struct {
 
 	// silent is a kubelet without heartbeats, broken one that reports NotReady, and down either.
 	silent, broken, down span
+	// degraded is a Node with the condition KernelDeadlock.
+	degraded span
 	// stuckPod is a workload that a Ready kubelet has failed to stop.
 	stuckPod span
 	// brokenWithoutLeader is a time without a leader just after a silent kubelet has returned broken.
@@ -254,6 +256,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	r.broken.note(k.running && k.notReady)
 	r.brokenWithoutLeader.note(k.notReady && j.noLeader.holds && time.Since(r.returnedAt) <= 2*time.Minute)
 	r.down.note(down)
+	r.degraded.note(j.deadlocked == r.name)
 	r.stuckPod.note(j.hasStuckPod(r.name))
 	r.online.note(now.online)
 	r.offline.note(!now.online)

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 func TestClosedCaseShowsWhatObserveWouldHaveDone(t *testing.T) {
@@ -62,6 +64,40 @@ func TestObserveDrillWaitsForTheBoot(t *testing.T) {
 		w.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		if got := w.operatorsWarned("node-1", fencing.Warning); got != v.pages {
 			w.t.Errorf("got a page: %t, want %t\n%s", got, v.pages, w.describe())
+		}
+	})
+}
+
+// A change of the mode alters nothing else in a held case, so the decision must store it.
+func TestExplainFollowsTheModeOfAHeldCase(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string][2]string{"raised": {"Observe", "Confirm"}, "lowered": {"Confirm", "Observe"}, "unchanged": {"Observe", "Observe"}}, func(w *world, modes [2]string) {
+		w.useDefaults(modes[0], "")
+		p := w.startSettled()
+		w.crashWithBMC("node-1")
+		w.await(10*time.Minute, "held", func() bool { return w.heldFor("node-1") != "" })
+		w.run(5 * time.Minute)
+		p.reload(strings.Replace(w.config, "mode: "+modes[0], "mode: "+modes[1], 1))
+		w.run(time.Minute)
+		e, err := inspect.Cluster{Now: time.Now(), Cases: []*v1alpha1.FencingCase{w.newestCase("node-1")}}.Explain("node-1")
+		if got := strings.Join(e.Answer, "\n"); err != nil || strings.Contains(got, "Observe mode") != (modes[1] == "Observe") {
+			w.t.Errorf("got error %v and this in %s mode:\n%s", err, modes[1], got)
+		}
+	})
+}
+
+func TestNotificationsPromiseATaintOnlyIfTheModeAllowsIt(t *testing.T) {
+	t.Parallel()
+	forEach(t, map[string]string{"Observe": "Observe", "Confirm": "Confirm"}, func(w *world, mode string) {
+		w.useDefaults(mode, "")
+		w.startSettled()
+		w.crash("node-1")
+		w.run(3 * time.Minute)
+		w.receiver.mu.Lock()
+		defer w.receiver.mu.Unlock()
+		promised := slices.ContainsFunc(w.receiver.notices, func(n message.Notice) bool { return !n.Quiet && strings.Contains(n.View("").Next, "will taint") })
+		if promised != (mode == "Confirm") {
+			w.t.Errorf("got a promise of a taint: %t", promised)
 		}
 	})
 }

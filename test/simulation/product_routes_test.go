@@ -16,6 +16,7 @@ var routeRows = []faultRow{
 	routeRow("standby-loses-bmcs", (*product).standbyNode, (*product).allEndpoints),
 	routeRow("standby-loses-pager", (*product).standbyNode, onlyThePager),
 	{name: "handover", inject: (*product).stopLeader, repair: func(*product) {}},
+	{name: "slow-restart", inject: (*product).restartStandbySlowly, repair: func(*product) {}},
 }
 
 // routeRow cuts routes from a node. They stay cut if its replica restarts or changes its role.
@@ -101,6 +102,14 @@ func (p *product) lacksRouteTo(node string) bool {
 // stopLeader deletes the leader's pod.
 func (p *product) stopLeader() {
 	if r := p.replicaOn(p.leaderNode()); r != nil && r.process != nil && p.apiState() == apiUp {
+		r.process.cancel()
+	}
+}
+
+// restartStandbySlowly restarts a standby, whose caches then stay empty for a while, as in a large cluster.
+func (p *product) restartStandbySlowly() {
+	if r := p.replicaOn(p.standbyNode()); r != nil && r.process != nil && p.apiState() == apiUp {
+		r.slowLists = 20 * time.Second
 		r.process.cancel()
 	}
 }

@@ -1,12 +1,18 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -48,5 +54,45 @@ func TestWorkloadWithAVolumeIsFollowedBeyondTheLimit(t *testing.T) {
 		if got := warnsAmongManyWorkloads(w, fencing.MaxOutages+6, blocked); got != blocked {
 			w.t.Errorf("got a warning: %t, want %t", got, blocked)
 		}
+	})
+}
+
+// The list of workloads is only a report, so no limit on its length may delay the taint, or keep the case from being completed.
+func TestLongListOfWorkloadsBlocksNoWrite(t *testing.T) {
+	t.Parallel()
+	const accepted = 64
+	forEach(t, map[string]error{
+		"an earlier CRD": apierrors.NewInvalid(schema.GroupKind{Group: "nodefence.io", Kind: "FencingCase"}, "case", nil),
+		"etcd":           apierrors.NewInternalError(errors.New("etcdserver: request is too large")),
+	}, func(w *world, refusal error) {
+		w.useDefaults("Confirm", "")
+		w.discardCalls = true
+		for i := range accepted + 6 {
+			w.placeDeployment("analytics", fmt.Sprint("report", i), "node-1")
+		}
+		w.intercept(func(c call) error {
+			if u, ok := c.object.(*unstructured.Unstructured); ok && c.resource == "fencingcases" {
+				if all, _, _ := unstructured.NestedSlice(u.Object, "status", "workloads"); len(all) > accepted {
+					return refusal
+				}
+			}
+			return nil
+		})
+		w.startSettled()
+		w.hang("node-1")
+		w.run(2 * time.Minute)
+		w.crash("node-1")
+		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.await(time.Minute, "evacuated", func() bool { return w.newestCase("node-1").Status.Taint.EvacuatedAt != nil })
+		v := w.newViewer()
+		v.want("/namespaces/analytics", `^analytics: at least \d+ workloads down`, "")
+		v.wantDoubt("/namespaces/shop") // The list may have omitted its workloads.
+
+		w.boot("node-1")
+		w.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		w.placeDeployment("analytics", "report0", "node-2")
+		w.await(3*time.Minute, "the recovery in the closed case", func() bool {
+			return slices.ContainsFunc(v.outages("analytics").Over, func(o inspect.Outage) bool { return o.Name == "report0" && o.RunsSince != nil })
+		})
 	})
 }
