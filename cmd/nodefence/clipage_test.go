@@ -16,6 +16,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/rehearsal"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -180,7 +181,7 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return []string{fmt.Sprintf("%-28s as in nodefence impact", strings.TrimSuffix(path, "."))}
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.ChannelOutage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
+	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.ChannelOutage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t == reflect.TypeFor[kube.OpenAlerts](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
 		for i := range t.NumField() {
 			if !t.Field(i).IsExported() {
 				continue

@@ -80,6 +80,24 @@ func TestRefreshKeepsFocusAndSelection(t *testing.T) {
 	b.checkEqualsReload(t)
 }
 
+// Cards with more nodes come first, so the focused card moves down by more than a screen.
+func TestRefreshKeepsTheFocusOnTheScreen(t *testing.T) {
+	own := heldCase(t, "node-9", hang)
+	s, b := newFakeSite(t, own), openPhone(t)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
+	b.until(t, shows("node-9"))
+	evaluate[bool](t, b, `document.querySelector("h3 a").focus(); true`)
+	const paused = "node paused=maintenance\n" + hang
+	s.set(own, heldCase(t, "node-1", pulledPlug), heldCase(t, "node-2", pulledPlug), heldCase(t, "node-3", paused), heldCase(t, "node-4", paused))
+	b.until(t, shows("5 nodes need"))
+	const position = `(({top, bottom}) => [top, bottom, innerHeight, scrollY])(document.activeElement.getBoundingClientRect())`
+	got := evaluate[[]float64](t, b, position)
+	if top, bottom, screen, scrolled := got[0], got[1], got[2], got[3]; top < 0 || bottom > screen || bottom+scrolled <= screen {
+		t.Errorf("got the focus at %.0f to %.0f px of %.0f after scrolling by %.0f, want it below the first screen, and visible", top, bottom, screen, scrolled)
+	}
+	b.screenshot(t, "focus")
+}
+
 // selectText selects the text of the first element for a selector.
 func (b browser) selectText(t *testing.T, selector string) (text string) {
 	t.Helper()

@@ -47,9 +47,9 @@ func TestNodesOfOneDeploymentReturnOneByOne(t *testing.T) {
 		i.await(t, i.world.PageURL()+"/cases/"+last.Name, "deployment/api\n"+effect) // The leader stores a new count within 10 s.
 		i.await(t, i.world.PageURL(), strings.TrimSuffix(strings.TrimPrefix(effect, "degraded ("), ")"))
 		i.awaitCounts(t, want)
-		i.await(t, namespace, effect+". The outage began")
-		if got := evaluate[int](t, i.browser, `document.querySelectorAll("article").length`); got != 3-ready {
-			t.Errorf("with %d ready pods: got %d outages on the namespace's page, want one for each failed node", ready, got)
+		i.await(t, namespace, effect+"\n")
+		if got := evaluate[int](t, i.browser, `document.querySelectorAll("article").length`); got != 1 {
+			t.Errorf("with %d ready pods: got %d cards on the namespace's page, want one for the Deployment", ready, got)
 		}
 		i.screenshot(t, fmt.Sprint("returning-namespace-", ready))
 		if got := i.status(t, "-n", "default"); strings.Count(got, "deployment/api "+effect) != 3-ready {

@@ -27,9 +27,9 @@ func TestPageOfAStoppedControllerLooksStale(t *testing.T) {
 	b.until(t, `document.title.startsWith("No action") && !document.body.hasAttribute("data-stale") && !`+shows("out of date"))
 
 	s.stop()
-	b.until(t, looksStale+" && "+shows("nodefence cannot be reached"))
-	if title := evaluate[string](t, b, `document.title`); strings.Count(title, "Out of date") != 1 {
-		t.Errorf("got the title %q, want one mark", title)
+	b.until(t, looksStale+" && "+shows("nodefence cannot be reached")+" && !"+shows("No case is open"))
+	if title := evaluate[string](t, b, `document.title`); strings.Count(title, "Out of date") != 1 || strings.Contains(title, "No action") {
+		t.Errorf("got the title %q, want one mark and no all-clear", title)
 	}
 	b.checkAccessibility(t, fetchAxe(t))
 	b.screenshot(t, "stale")
