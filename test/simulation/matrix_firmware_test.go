@@ -23,6 +23,15 @@ var firmwareRows = []faultRow{{
 	silent:       expectation{powersOff, fencesSilent.deadline + afterLinkLoss, mayPage},
 	withWatchdog: byMode{confirm: waitsForBoot, guide: expectation{powersOff, fencesSilent.deadline + afterLinkLoss, mayPage}},
 }, {
+	name: "slow-lossy-bmc", title: "The machine loses power, and its BMC takes 1.9 s a request and loses one during the proof", platforms: []platform{onRedfish},
+	without: []imperfection{dropsReuse, hiddenFromHost}, // The first doubles each request, and the second needs the long window.
+	inject:  (*product).losePowerBehindASlowBMC, lasts: minutes(0, 1),
+	repair: func(p *product) {
+		p.setFirmwareFaults(p.target())
+		p.repairAll()
+	},
+	confirm: expectation{failsOver, usualFailover + 20*time.Second, noPage},
+}, {
 	name: "false-off", title: "A kubelet stops, and its BMC restarts and reads Off for up to 115 s", needs: falseOffAfterRestart, restartsBMCs: true,
 	inject: func(p *product) { p.restartBMC(); p.stopKubelet() }, lasts: minutes(4, 4.5),
 	confirm: reportsOverdue,
@@ -56,6 +65,16 @@ var firmwareRows = []faultRow{{
 	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
 	confirm: pagesNobody,
 }}
+
+// losePowerBehindASlowBMC cuts the target's power. Its BMC leaves a request for the power state unanswered after it has reported Off.
+func (p *product) losePowerBehindASlowBMC() {
+	const latency = 1900 * time.Millisecond
+	host := managementHost(p.endpoint())
+	p.observers = append(p.observers, func() { p.net.SetDelay(host, 0) }) // With the usual variation, no proof would fit in proof.timeout.
+	p.setFirmwareFaults(p.target(), redfishbmc.Slow(latency-redfishLatency))
+	p.losePower()
+	p.loseRequest(redfishbmc.AreaSystem, 4+p.random.Int64N(3))
+}
 
 // restartBMC returns when the target's BMC responds again.
 func (p *product) restartBMC() {

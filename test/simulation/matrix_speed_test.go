@@ -32,6 +32,7 @@ func TestFaultMatrixSlowBMCs(t *testing.T) {
 		{"Redfish, 2 s", site{latency: 2 * time.Second}, nil, 50, few, 65 * time.Second},
 		{"Redfish, 4 s", site{latency: 4 * time.Second}, (*product).followTimeoutAdvice, 50, few, 85 * time.Second},
 		{"Redfish, 5% time out", site{}, (*product).stallSomeReadings, 95, many, 65 * time.Second},
+		{"Redfish, 1.5 s, 5% time out", site{latency: 1500 * time.Millisecond}, (*product).stallSomeReadings, 50, sampleSize(5, 30, 30), 65 * time.Second},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()

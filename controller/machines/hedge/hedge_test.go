@@ -35,6 +35,7 @@ func TestRead(t *testing.T) {
 		"no proof in progress":      {on(1), []response{lost}, "TimedOut 0s-8s, returned at 8s"},
 		"a lost request":            {off(1), []response{lost, off(1)}, "TimedOut 0s-4s, Off 4s-5s, returned at 8s"},
 		"a slow BMC loses one":      {off(4), []response{lost, off(4)}, "TimedOut 0s-5s, Off 5s-9s, returned at 9s"},
+		"no time for a retry":       {off(4), []response{lost, off(6)}, "TimedOut 0s-5s, Off 5s-11s, returned at 11s"},
 		"two lost requests":         {off(1), []response{lost, lost}, "TimedOut 0s-8s, returned at 8s"},
 		"a BMC that slows down":     {off(1), []response{off(7), off(7)}, "Off 0s-7s, returned at 7s"},
 		"one request at a time":     {off(1), []response{off(7), busy(0)}, "Off 0s-7s, returned at 7s"},
