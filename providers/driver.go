@@ -74,6 +74,8 @@ type Machine struct {
 	Expected fencing.Expectation
 	// Strangers and RanOn are those of fencing.Access from when the Node was last healthy.
 	Strangers, RanOn []string
+	// LearnedAt is when Expected.Learned last changed. It is zero if no later start of the machine may change its UUID.
+	LearnedAt time.Time
 	// AllowUnproved is set if the group's policy accepts an unproved identity (S3). A mismatch is
 	// never accepted.
 	AllowUnproved bool

@@ -9,7 +9,6 @@ import (
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
-	"github.com/nodefence/nodefence/fencing"
 )
 
 // Learned is a read-only copy of the recorded machine identities.
@@ -25,15 +24,18 @@ func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 	return l, err
 }
 
-// Of returns the identity recorded for a path, by the controller's rules.
-func (l Learned) Of(n *corev1.Node, path fleet.ManagementPath) fencing.Identity {
-	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, path.Source))
-}
-
 // With returns the path with everything recorded about its machine.
 func (l Learned) With(n *corev1.Node, path fleet.ManagementPath) fleet.ManagementPath {
-	path.Expected.Learned = l.Of(n, path)
-	path.Strangers, path.RanOn = l.known.AtAddress(n.Name, string(n.UID), l.known.StoredAs(n.Name, path.Source), path.Address)
+	path = WithIdentity(l.known, n, path)
 	l.known.PathState(n.Name, string(n.UID), path.Source).Describe(&path.Source)
+	return path
+}
+
+// WithIdentity returns the path with the recorded facts by which a driver finds the node's machine (S3).
+func WithIdentity(known *memory.Machines, n *corev1.Node, path fleet.ManagementPath) fleet.ManagementPath {
+	uid, provider := string(n.UID), known.StoredAs(n.Name, path.Source)
+	path.Expected.Learned = known.Learned(n.Name, uid, provider)
+	path.LearnedAt = known.LearnedAt(n.Name, uid, provider)
+	path.Strangers, path.RanOn = known.AtAddress(n.Name, uid, provider, path.Address)
 	return path
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/providers/azure"
 	"github.com/nodefence/nodefence/providers/hetzner"
 	"github.com/nodefence/nodefence/providers/openstack"
+	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/azureapi"
 	"github.com/nodefence/nodefence/test/lab/hetznerapi"
 	"github.com/nodefence/nodefence/test/lab/openstackapi"
@@ -174,5 +175,84 @@ func TestMachineWithLocalDisksFailsOverOnlyOnceItHasStopped(t *testing.T) {
 		w.crash("node-1")
 		change(size, azureapi.Settled("stopped")...)
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// takeOverNode lets another instance take over node-1. The former instance keeps running, and the provider ID still names it.
+func takeOverNode(p *product) {
+	p.victim().kubeletStopped = true
+	p.run(30 * time.Second)
+	p.victim().kexecs++
+	p.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.SystemUUID = uuidOf("node-77") })
+	p.victim().kubeletStopped = false
+}
+
+// expectFormerInstanceUntouched disconnects the node, and fails if that leads to a power-off or a taint.
+func expectFormerInstanceUntouched(p *product) {
+	p.t.Helper()
+	p.victim().isolated = true
+	if p.until(10*time.Minute, func() bool { return p.tainted("node-1") || p.victim().Power() == lab.Off }) {
+		p.t.Error("got a stop of the former instance, or a taint on its Off; want neither")
+	}
+}
+
+// restartWithUUID fails node-1 over, and starts its instance again, which then has the given system UUID.
+func restartWithUUID(p *product, uuid string) {
+	p.timeFailover("node-1", 2*time.Minute)
+	p.run(time.Minute)
+	p.must(p.victim().PowerOn(byTest))
+	p.await(5*time.Minute, "booted", p.victim().running)
+	p.changeNode("node-1", func(n *corev1.Node) { n.Status.NodeInfo.SystemUUID = uuid })
+	p.await(5*time.Minute, "back in service", func() bool { return p.healthy("node-1") && p.workloadOf("node-1") != nil })
+}
+
+func TestFormerEC2InstanceIsNotStopped(t *testing.T) {
+	t.Parallel()
+	nothing := func(*product) {}
+	for name, c := range map[string]struct{ before, after func(*product) }{
+		"one leader": {nothing, nothing},
+		"new leader": {nothing, (*product).stopLeaderAndWait},
+		"after a start with a new UUID": {func(p *product) {
+			restartWithUUID(p, uuidOf("node-76"))
+			p.run(35 * time.Minute)
+		}, nothing},
+		"the former instance starts again": {nothing, func(p *product) {
+			p.losePower()
+			p.run(10 * time.Second)
+			p.must(p.victim().PowerOn(byTest))
+			p.await(5*time.Minute, "Ready", func() bool { return p.healthy("node-1") })
+			p.stopLeaderAndWait()
+			p.run(35 * time.Minute)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, site{platform: onEC2, mode: fenceMode, size: 6, followsManual: true}, func(p *product) {
+				c.before(p)
+				takeOverNode(p)
+				p.run(20 * time.Minute)
+				c.after(p)
+				if got := p.fenceable("node-1"); got != "False WrongMachine" {
+					t.Errorf("got Fenceable %q, want WrongMachine", got)
+				}
+				expectFormerInstanceUntouched(p)
+			})
+		})
+	}
+}
+
+// Some instances get a new system UUID at each start.
+func TestEC2InstanceMayChangeItsUUIDAtEachStart(t *testing.T) {
+	t.Parallel()
+	withProduct(t, site{platform: onEC2, size: 6, followsManual: true}, func(p *product) {
+		restartWithUUID(p, uuidOf("node-77"))
+		p.run(40 * time.Minute)
+		restartWithUUID(p, uuidOf("node-78"))
+		p.run(2 * time.Minute)
+		if got := p.fenceable("node-1"); got != "True Ready" {
+			t.Errorf("got Fenceable %q, want True", got)
+		}
+		p.wantPagesAfter(0)
+		p.timeFailover("node-1", 2*time.Minute)
 	})
 }

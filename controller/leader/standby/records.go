@@ -38,8 +38,5 @@ func loadRecords(ctx context.Context, p *machines.Prober, node string) (records,
 
 // complete returns the path with the stored identifiers, which a driver may need to find the machine.
 func (r records) complete(n *corev1.Node, path fleet.ManagementPath) fleet.ManagementPath {
-	stored := r.Machines.StoredAs(n.Name, path.Source)
-	path.Expected.Learned = r.Machines.Learned(n.Name, string(n.UID), stored)
-	path.Strangers, path.RanOn = r.Machines.AtAddress(n.Name, string(n.UID), stored, path.Address)
-	return path
+	return machines.WithIdentity(r.Machines, n, path)
 }
