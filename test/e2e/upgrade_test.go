@@ -39,7 +39,7 @@ func TestUpgrade(t *testing.T) {
 	must(t, err)
 	written := map[schema.GroupVersionResource]map[string]any{}
 	for _, kind := range []schema.GroupVersionResource{v1alpha1.FencingCases, v1alpha1.FencingMachines} {
-		written[kind] = store(ctx, t, client, kind, filepath.Join(root, "test", "promises", "testdata", "stored", kind.Resource+".json"))
+		written[kind] = store(ctx, t, client, kind, filepath.Join(root, "test", "promises", "testdata", story.EarlierCommit[:8], "stored", kind.Resource+".json"))
 	}
 	const after = "kubectl apply --validate=strict -k config/deploy"
 	for _, line := range []string{after, before} {
