@@ -20,7 +20,9 @@ func IsOneOff(e fencing.Entry) bool {
 }
 
 // finalReasons are the one-off warnings that still need an operator when their case closes, which it usually does immediately.
-var finalReasons = []fencing.Reason{fencing.ReasonUntaintOverdue, fencing.ReasonPowerOnFailed, fencing.ReasonClosedNodeDeleted, fencing.ReasonDetachedUnproved}
+var finalReasons = []fencing.Reason{
+	fencing.ReasonUntaintOverdue, fencing.ReasonPowerOnFailed, fencing.ReasonClosedNodeDeleted, fencing.ReasonDetachedUnproved, fencing.ReasonPowerOffPending,
+}
 
 // IsFinal reports whether a timeline entry is such a warning. It has an incident of its own, which outlasts the case.
 func IsFinal(e fencing.Entry) bool { return IsOneOff(e) && slices.Contains(finalReasons, e.Reason) }

@@ -30,6 +30,8 @@ const slowSimulations = `
 	TestBrokenNodeIsOneIncidentUntilItIsRepaired
 	TestBrokenNodeMustBeTheOnlyUnhealthyOne
 	TestBrokenNodePagesNobodyIfTheLimitIsAboutToEnd
+	TestCancelledPowerOffPagesNoMore
+	TestCaseThatClosesBeforeItsQueuedPowerOffPages
 	TestCertificateThatExpires
 	TestChatIsNotifiedOnlyOfADrainedNodeThatIsLate
 	TestCheckOfAnIdleCaseDelaysNoFailover
@@ -46,6 +48,7 @@ const slowSimulations = `
 	TestDetachPageEndsOnceTheMachineIsProvedOff
 	TestDrainedGuestExceptionNeedsASlowReboot
 	TestDrainedNodeThatStaysAwayIsNotForgotten
+	TestEC2InstanceMayChangeItsUUIDAtEachStart
 	TestEachDistributionLosesOnlyOneMember
 	TestEachFailureWarnsOfItsEvictions
 	TestEarlierPolicyPagesNobody
@@ -72,6 +75,7 @@ const slowSimulations = `
 	TestForgottenMemberStillCountsForTheQuorum
 	TestForgottenNodeDoesNotDisableFenceMode
 	TestForgottenNodeDoesNotPreventAMajority
+	TestFormerEC2InstanceIsNotStopped
 	TestGeneratedConfigKeepsTheQuorumThroughTimedReboots
 	TestGeneratedConfigLeavesNoRebootingGuestOff
 	TestGeneratedConfigPagesNobodyAboutAFilteredPortInConfirmMode
@@ -109,6 +113,7 @@ const slowSimulations = `
 	TestLeftoverVolumeIsNoReasonToForecastADetach
 	TestLeftoverVolumeOfADeletedNodePagesNobody
 	TestLostAPIServerWithoutEtcdPagesNobody
+	TestLostRequestAroundATakeoverDelaysNoTaint
 	TestLostWorkerReachesOnlyTheChat
 	TestMachineThatAlwaysBootsSlowlyIsReported
 	TestMachinesAreLearned
@@ -134,6 +139,7 @@ const slowSimulations = `
 	TestNothingRestartsTheDeadline
 	TestOccasionalHangsPageNobody
 	TestOldCordonDoesNotBlockAMembersFailover
+	TestOneLostRequestOfASlowBMCNeedsNoLongWindow
 	TestOneMachinePagesIfTheChatIsDown
 	TestOneMachineRespondsForAChassis
 	TestOperatorConfirmsAllGuestsOfADeadHost
@@ -148,6 +154,7 @@ const slowSimulations = `
 	TestPageDoesNotDependOnTheLeadersClock
 	TestPageEndsWithTheOutageOfAllBMCs
 	TestPageLeadsWithTheHourlyLimit
+	TestPageOutlastsAFailureBeforeReady
 	TestPageStaysOpenUntilTheTaint
 	TestPagesOfAFlappingNodeEndWithTheirProblems
 	TestPartitionedMachinesReportedAsOff
@@ -213,7 +220,9 @@ const slowSimulations = `
 	TestSharedPortsRaiseNoAlert
 	TestShortHistories
 	TestShortTermsCannotPreventThePage
+	TestSilenceOfFifteenSecondsNeedsTheLongWindow
 	TestSilentHostThatWaitsForTheBudgetPagesOnlyIfThatLasts
+	TestSlowBMCIsFenceableOnlyIfItCanGiveAProof
 	TestSlowBMCWithAFalseOffCausesNoTaint
 	TestSlowBootsAreReportedBeforeAFailure
 	TestSlowStartIsNoSecondFailure
@@ -226,6 +235,7 @@ const slowSimulations = `
 	TestStartAfterAConfirmationNeedsTheLongProof
 	TestStatefulPodsLeaveAFullNodeFirst
 	TestStatefulSetNodesGoFirst
+	TestStatelessNodeCoversNoStuckVolume
 	TestStoppedKubeletThatWillReturnKeepsItsMachine
 	TestStorageFenceCoversAnIsolatedHost
 	TestStorageFenceSurvivesAnEndAtEveryWrite
@@ -233,6 +243,7 @@ const slowSimulations = `
 	TestStuckPodsDoNotStopThePeriodicCheck
 	TestStuckRolloutPagesOnlyIfItsWorkingPodIsLost
 	TestStuckStopIsRepeatedAndReported
+	TestStuckTaintsOfAMixedGroupGetTwoPagesAtMost
 	TestStuckTaintsPageOncePerGroup
 	TestStuckThroughASecondFailure
 	TestStuckVirtualMachine

@@ -243,3 +243,45 @@ func TestJudgeLimitsThePageAboutStuckTaints(t *testing.T) {
 		j.forgePage("FencingHeld", "ActionStuck")
 	})
 }
+
+// openPagesAbout returns the pages about a node that are open on the pager.
+func openPagesAbout(p *product, node string) []receivedAlert {
+	return slices.DeleteFunc(p.pager.all(), func(a receivedAlert) bool { return !a.firing() || a.Labels["node"] != node })
+}
+
+// A page that lists only stateless pods can wait until the morning, so it must not stand for a database.
+func TestStatelessNodeCoversNoStuckVolume(t *testing.T) {
+	t.Parallel()
+	withAndWithoutTakeover(t, confirmingSite(onIPMI, 9), func(p *product, takeOver func()) {
+		j := p.judged()
+		p.makeStateless("node-4")
+		p.denyChanges(func(node string) bool { return node == "node-4" || node == "node-5" })
+		p.losePowerTogether("node-4")
+		p.run(20 * time.Second)
+		p.losePowerTogether("node-5")
+		p.run(3 * time.Minute)
+		takeOver()
+		p.run(3 * time.Minute)
+		if !j.pagedAbout("node-5", "ActionStuck") {
+			p.t.Errorf("got pages about %q, want one about node-5, whose volume is stuck", p.stuckPages())
+		}
+	})
+}
+
+func TestStuckTaintsOfAMixedGroupGetTwoPagesAtMost(t *testing.T) {
+	t.Parallel()
+	withProduct(t, confirmingSite(onIPMI, 15), func(p *product) {
+		for _, node := range []string{"node-4", "node-5", "node-8"} {
+			p.makeStateless(node)
+		}
+		p.denyChanges(func(string) bool { return true })
+		for _, node := range p.nodes[3:8] {
+			p.losePowerTogether(node)
+			p.run(15 * time.Second)
+		}
+		p.run(5 * time.Minute)
+		if got := p.stuckPages(); len(got) == 0 || len(got) > 2 {
+			t.Errorf("got pages about %q, want one or two for five nodes", got)
+		}
+	})
+}

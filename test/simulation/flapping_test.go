@@ -206,3 +206,53 @@ func TestRemindersKeepTheirIntervalInALongCase(t *testing.T) {
 		}
 	})
 }
+
+// The next boot of a hung machine reports without becoming Ready, and fails too. Its workloads are down throughout.
+func TestPageOutlastsAFailureBeforeReady(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		reports time.Duration
+		fail    func(*product)
+	}{
+		"reset":      {5 * time.Second, (*product).resetMachine},
+		"late reset": {45 * time.Second, (*product).resetMachine},
+		"hang":       {5 * time.Second, (*product).hangKernel},
+		"hang during a change of leader": {0, func(p *product) {
+			p.hangKernel()
+			p.stopLeaderAndWait()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, confirmingSite(onIPMI, 6), func(p *product) {
+				p.kubelets["node-1"].notReady = true
+				p.hangKernel()
+				p.await(5*time.Minute, "a page", func() bool { return len(openPagesAbout(p, "node-1")) > 0 })
+				p.resetMachine()
+				p.await(6*time.Minute, "heartbeats", func() bool { return p.kubelets["node-1"].running })
+				p.run(c.reports)
+				c.fail(p)
+				if p.until(2*time.Minute, func() bool { return len(openPagesAbout(p, "node-1")) == 0 }) {
+					t.Error("got the end of the page while the workloads are still down, want it open")
+				}
+			})
+		})
+	}
+}
+
+// A flapping node loses power while its provider is unreachable, which pages for that other reason.
+func TestFlappingPageOutlastsAnotherHoldAndATaint(t *testing.T) {
+	t.Parallel()
+	withProduct(t, confirmingSite(onIPMI, 6), func(p *product) {
+		p.flapKubelet()
+		p.run(7 * time.Minute)
+		p.unplug()
+		p.await(3*time.Minute, "a page about the provider", func() bool { return p.pagedAbout("node-1", "Unreachable") })
+		p.restartEndpoint(p.endpoint())
+		p.awaitTaintsOf(4*time.Minute, "node-1")
+		p.run(time.Minute)
+		if !p.pagedAbout("node-1", "NodeFlapping") {
+			t.Error("got no open NodeFlapping after the taint, want it until the node has been Ready for 15 minutes")
+		}
+	})
+}

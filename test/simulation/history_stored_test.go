@@ -11,12 +11,29 @@ var shortHistories = map[string]history{
 		stepAt(0, "cordoned-service-restart", "node-2", 150, 18037028007317066264),
 		stepAt(67, "dead-kubelet", "node-1", 704, 16033091735341842150),
 	}},
-	"a node that shuts down before it is Ready again pages again": {site{
+	"a node that shuts down before it is Ready again keeps its page": {site{
 		platform: "ipmi", mode: "Confirm", size: 3, seed: 228, distribution: "k3s-longhorn",
 		followsManual: true, slowServer: "node-3", imperfections: []imperfection{"leftovers"},
 	}, []historyStep{
 		stepAt(0, "crash-dump", "node-2", 288, 1883523134333330466),
 		stepAt(100, "incomplete-shutdown", "node-2", 71, 12734661878891719376),
+	}},
+	"a new leader pages before it has repeated a watchdog's proof": {site{
+		platform: "redfish", mode: "guide", size: 6, seed: 215001, distribution: "talos-cilium", leaderFails: true, followsManual: true,
+		slowServer: "node-3", imperfections: []imperfection{"watchdog", "no-reset-time", "forgotten-node", "channel-secret", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "slow-drain", "node-4", 85, 6360133458430418752),
+		stepAt(73, "slow-boot-after-hang", "node-6", 794, 13135570323177829633),
+		stepAt(112, "leader-loses-bmcs", "node-6", 673, 12406221842542128223),
+	}},
+	"a flapping node keeps its page about a forced detach": {site{
+		platform: "aws", mode: "Fence", size: 3, seed: 310122, distribution: "kubeadm-calico",
+		leaderFails: true, followsManual: true, alertmanagerNode: "node-3", imperfections: []imperfection{"leftovers"},
+	}, []historyStep{
+		stepAt(0, "slow-boot", "node-3", 208, 1586330780736546092),
+		stepAt(405, "slow-boot", "node-3", 330, 2335744096713040425),
+		stepAt(1086, "kured-unreported", "node-3", 404, 16281015149078813591),
+		stepAt(1296, "boot-loop", "node-3", 466, 18010095069458209685),
 	}},
 	"the page follows when the only replica with a network regains its route to the pager": {site{
 		platform: "vsphere", mode: "guide", size: 3, seed: 247, distribution: "kubeadm-calico", followsManual: true,

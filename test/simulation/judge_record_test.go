@@ -131,8 +131,8 @@ type nodeRecord struct {
 	// kubelet has sent a heartbeat 6 minutes later, or from another boot.
 	forceDeletedAt time.Time
 	forceDeletedIn int
-	// returnedAt is when the kubelet last resumed its heartbeats, and bootReportedAt when it last did so from a new boot.
-	returnedAt, bootReportedAt time.Time
+	// returnedAt is when the kubelet last resumed its heartbeats.
+	returnedAt time.Time
 	// poweredOffAt is the time of nodefence's power-off, until the host is online again.
 	poweredOffAt time.Time
 	// powerOffAt is the time of day that a page has announced for the power-off, last at powerOffAnnouncedAt.
@@ -311,7 +311,7 @@ func (j *judge) recordNode(r *nodeRecord) {
 	j.recordFinalEvents(r)
 
 	if k.running && r.returnedIn != now.boot {
-		r.returnedIn, r.bootReportedAt = now.boot, time.Now()
+		r.returnedIn = now.boot
 		began := now.LastReset
 		if !j.reportsResets() { // A boot loop then looks like one long boot.
 			began = latest(r.on.from, r.silent.from)

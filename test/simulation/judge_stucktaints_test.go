@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/nodefence/nodefence/controller/fleet"
 )
 
@@ -21,13 +24,23 @@ func (p *product) groupOf(node string) string {
 	return fleet.Configured{Store: replicas[0].process.config}.Assign(n).Policy.Group
 }
 
-// reportsStuckTaint reports whether the alert is an open page about the stuck taint of another node in the node's group.
+// keepsState reports whether the node has a volume, or the pod of a StatefulSet.
+func (j *judge) keepsState(node string) bool {
+	return j.records[node].now.attached || slices.ContainsFunc(j.pods(node), func(pod *corev1.Pod) bool {
+		owner := metav1.GetControllerOf(pod)
+		return owner != nil && owner.Kind == "StatefulSet"
+	})
+}
+
+// reportsStuckTaint reports whether the alert is an open page about the stuck taint of another node in the node's group, and does
+// not look more harmless than the node's own page would.
 func (j *judge) reportsStuckTaint(a receivedAlert, node string) bool {
 	other := j.records[a.Labels["node"]]
 	if a.Labels["reason"] != "ActionStuck" || !a.pages() || !a.firing() || other == nil || other.name == node {
 		return false
 	}
-	return other.stranded.within(pageLag) && j.groupOf(other.name) == j.groupOf(node)
+	understates := j.keepsState(node) && other.stranded.holds && !j.keepsState(other.name)
+	return other.stranded.within(pageLag) && j.groupOf(other.name) == j.groupOf(node) && !understates
 }
 
 // sharesStuckTaint reports whether such a page covers the node. It covers only a node that lacks nothing but its taint.

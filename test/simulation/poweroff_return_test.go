@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 // kubeletReturns are the ways in which the kubelet of node-1 can return.
@@ -134,4 +135,62 @@ func TestNodeThatReturnsIsNotTaintedOnAFalseOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+// withQueuedPowerOff disconnects node-1, and returns once its provider has accepted a power-off. Like Metal3 while it cannot reach the
+// BMC, the provider carries the command out after the delay, and reports PoweringOff until then.
+func withQueuedPowerOff(t *testing.T, delay time.Duration, scenario func(*product)) {
+	withProduct(t, site{size: 6, mode: guideMode, followsManual: true, exactTiming: true}, func(p *product) {
+		p.setFirmwareFaults("node-1", redfishbmc.QueuedForceOff(delay))
+		p.victim().isolated = true
+		p.await(3*time.Minute, "a power-off", func() bool { c := p.newestCase("node-1"); return c != nil && c.Status.PowerOff != nil })
+		p.run(2 * time.Second)
+		p.setFirmwareFaults("node-1", redfishbmc.QueuedForceOff(delay), redfishbmc.PowerStateText("PoweringOff"))
+		scenario(p)
+	})
+}
+
+// reconnectVictim ends the isolation of node-1, and returns 2 minutes after the node is healthy again.
+func reconnectVictim(p *product) {
+	p.victim().isolated = false
+	p.await(5*time.Minute, "Ready", func() bool { return p.healthy("node-1") })
+	p.run(2 * time.Minute)
+}
+
+// The node recovers, but nodefence's command is still going to stop it.
+func TestCaseThatClosesBeforeItsQueuedPowerOffPages(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(*product){
+		"one leader": func(*product) {},
+		"new leader": (*product).stopLeaderAndWait,
+		"the provider stops responding": func(p *product) {
+			p.setEndpointDown(p.endpoint(), true)
+			p.run(5 * time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withQueuedPowerOff(t, 30*time.Minute, func(p *product) {
+				p.run(5 * time.Minute)
+				meanwhile(p)
+				reconnectVictim(p)
+				if !p.pagedAbout("node-1", "PowerOffPending") {
+					t.Errorf("got the open pages %v after the provider last reported PoweringOff, want PowerOffPending", openPagesAbout(p, "node-1"))
+				}
+			})
+		})
+	}
+}
+
+func TestCancelledPowerOffPagesNoMore(t *testing.T) {
+	t.Parallel()
+	withQueuedPowerOff(t, 50*time.Minute, func(p *product) {
+		p.run(5 * time.Minute)
+		p.setFirmwareFaults("node-1", redfishbmc.QueuedForceOff(50*time.Minute))
+		p.run(20 * time.Second)
+		reconnectVictim(p)
+		if got := openPagesAbout(p, "node-1"); len(got) > 0 {
+			t.Errorf("got the open pages %v about a healthy node whose machine reads On, want none", got)
+		}
+	})
 }
