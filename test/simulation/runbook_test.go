@@ -8,10 +8,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/duration"
-
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/test/crdtable"
 	"github.com/nodefence/nodefence/test/golden"
 )
 
@@ -54,16 +53,16 @@ func (e runbookExample) publishCaseList() {
 	if len(cases) != 1 {
 		e.t.Fatalf("got %d cases, want 1", len(cases))
 	}
+	all, err := crdtable.New(v1alpha1.FencingCases, cases)
+	if err != nil {
+		e.t.Fatal(err)
+	}
 	var headings, cells []string
-	for _, c := range e.newViewer().columns[v1alpha1.FencingCases.Resource] {
-		if c.Priority > 0 {
-			continue
+	for i, c := range all.ColumnDefinitions {
+		if c.Priority == 0 { // The others need -o wide.
+			text, _ := all.Rows[0].Cells[i].(string)
+			headings, cells = append(headings, strings.ToUpper(c.Name)), append(cells, text)
 		}
-		text, _ := c.cell(cases[0])
-		if at, err := time.Parse(time.RFC3339, text); c.Type == "date" && err == nil {
-			text = duration.HumanDuration(time.Since(at))
-		}
-		headings, cells = append(headings, strings.ToUpper(c.Name)), append(cells, text)
 	}
 	var table strings.Builder
 	columns := tabwriter.NewWriter(&table, 6, 4, 3, ' ', 0)
