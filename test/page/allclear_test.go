@@ -93,8 +93,7 @@ func TestNoAllClearAfterAnAPIOutage(t *testing.T) {
 	i.world.Cluster.StopAPIServer()
 	must(t, i.world.Nodes["node-1"].Machine.Hang("the pages are to notice it"))
 	time.Sleep(40 * time.Second) // Longer than a page stays current, and than a Lease takes to be late.
-	restarted := make(chan error, 1)
-	go func() { restarted <- i.world.Cluster.StartAPIServer(i.ctx) }()
+	must(t, i.world.Cluster.StartAPIServer(i.ctx)) // The replicas retry their watches only later.
 	for end, seen := time.Now().Add(4*time.Minute), map[string]bool{}; !seen["shop: 1 workload down"]; time.Sleep(200 * time.Millisecond) {
 		for _, viewer := range []string{"", "shop"} {
 			got := i.heading(t, viewer)
@@ -111,7 +110,6 @@ func TestNoAllClearAfterAnAPIOutage(t *testing.T) {
 			t.Fatalf("got the headings %v, want the workload to be reported", seen)
 		}
 	}
-	must(t, <-restarted)
 }
 
 func TestNoAllClearWhileAKubeletReportsNotReady(t *testing.T) {
