@@ -17,10 +17,14 @@ type problemPage struct {
 	Namespace string
 }
 
+// Welcomes reports whether the page is the first that the owner of a workload sees, because / leads to the overview.
+func (p problemPage) Welcomes() bool { return p.Status == http.StatusForbidden && p.Namespace == "" }
+
 // fail turns the frame into a page that explains an HTTP status.
 func (f *frame) fail(status int, why string) {
-	f.template, f.Title, f.Page = "problem", "Page not available", problemPage{Status: status, Why: why, Namespace: f.Namespace}
-	if status == http.StatusForbidden && f.Namespace == "" { // A workload's owner starts here.
+	page := problemPage{Status: status, Why: why, Namespace: f.Namespace}
+	f.template, f.Title, f.Page = "problem", "Page not available", page
+	if page.Welcomes() {
 		f.Title = "Choose a namespace"
 	}
 	f.Static = status != http.StatusBadGateway
