@@ -112,6 +112,7 @@ const slowSimulations = `
 	TestLeftoverVolumeDelaysNoRecovery
 	TestLeftoverVolumeIsNoReasonToForecastADetach
 	TestLeftoverVolumeOfADeletedNodePagesNobody
+	TestLongListOfWorkloadsBlocksNoWrite
 	TestLostAPIServerWithoutEtcdPagesNobody
 	TestLostRequestAroundATakeoverDelaysNoTaint
 	TestLostWorkerReachesOnlyTheChat
@@ -266,6 +267,8 @@ const slowSimulations = `
 	TestUnstoppedReplicaWithAClaimSpoilsADrain
 	TestUnverifiablePowerOffsAreRateLimited
 	TestUpgradeNodeAfterNode
+	TestViewsDeadNodeInNoGroupWarnsOnlyItsOwnNamespaces
+	TestViewsUntidyClusterGetsItsAllClear
 	TestWaitingReplicaIsFollowed
 	TestWaitingReplicaPagesUnlessMostRun
 	TestWatchdogResetBesideABMCLeadsToAFailover
