@@ -92,7 +92,7 @@ func TestNoAllClearAfterAnAPIOutage(t *testing.T) {
 	i.awaitHeading(t, "", "cannot be fenced|^No action", "outage-overview-before")
 	i.world.Cluster.StopAPIServer()
 	must(t, i.world.Nodes["node-1"].Machine.Hang("the pages are to notice it"))
-	time.Sleep(40 * time.Second) // Longer than a page stays current, and than a Lease takes to be late.
+	time.Sleep(40 * time.Second)                   // Longer than a page stays current, and than a Lease takes to be late.
 	must(t, i.world.Cluster.StartAPIServer(i.ctx)) // The replicas retry their watches only later.
 	for end, seen := time.Now().Add(4*time.Minute), map[string]bool{}; !seen["shop: 1 workload down"]; time.Sleep(200 * time.Millisecond) {
 		for _, viewer := range []string{"", "shop"} {
