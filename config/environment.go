@@ -60,11 +60,11 @@ func digest(data []byte, cas []loadedCA) string {
 	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// isCurrent reports whether c was parsed from data, and none of its CAs has changed since.
-func (e environment) isCurrent(ctx context.Context, c *Configuration, data []byte) bool {
+// reloadCAs reads the CAs of c again.
+func (e environment) reloadCAs(ctx context.Context, c *Configuration) []loadedCA {
 	cas := make([]loadedCA, len(c.cas))
 	for i, ca := range c.cas {
 		cas[i] = e.loadCA(ctx, ca.caSource)
 	}
-	return digest(data, cas) == c.digest
+	return cas
 }

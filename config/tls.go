@@ -97,6 +97,8 @@ type loadedCA struct {
 	caSource
 	bundle []byte
 	err    error
+	// kept is set if bundle is from an earlier read, because the last one has failed.
+	kept bool
 }
 
 // loadCA reads a CA. A Secret that has become unreadable keeps its last content, because the API server is
@@ -110,6 +112,7 @@ func (e environment) loadCA(ctx context.Context, s caSource) loadedCA {
 	ca.bundle, ca.err = e.readCASecret(ctx, s.secret)
 	for _, known := range e.known {
 		if ca.err != nil && known.caSource == s && known.err == nil {
+			known.kept = true
 			return known
 		}
 	}

@@ -23,10 +23,26 @@ type pathOf struct{ node, provider string }
 type inspection struct {
 	reading fencing.Reading
 	access  fencing.Access
+	// settings are those with which the reading was taken. It may have waited for its turn since before a change.
+	settings readingSettings
+}
+
+// readingSettings identifies the settings on which an extended reading depends.
+type readingSettings struct {
+	path, revision, credentials string
+	powerOff                    bool
+}
+
+func settingsOf(p fencing.Policy, path fleet.ManagementPath) readingSettings {
+	settings := readingSettings{path: path.Path, powerOff: path.NeedsPowerOff(p)}
+	if path.Revision != nil {
+		settings.revision, settings.credentials = path.Revision()
+	}
+	return settings
 }
 
 // Inspect returns the next reading by the power watch or an idle case, with the account's access. ok is false if a case needs the
-// machine, the path changes or ctx ends first.
+// machine, the path changes, the reading has other settings or ctx ends first.
 func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, path fleet.ManagementPath) (_ fencing.Reading, _ fencing.Access, ok bool) {
 	key, result := pathOf{n.Name, path.Provider}, make(chan inspection, 1)
 	pr.inspections.Store(key, result)
@@ -36,8 +52,8 @@ func (pr *Prober) Inspect(ctx context.Context, n *corev1.Node, path fleet.Manage
 		case <-ctx.Done():
 			return fencing.Reading{}, fencing.Access{}, false
 		case found := <-result:
-			_, ok = pr.unchanged(n, path)
-			return found.reading, found.access, ok
+			assignment, ok := pr.unchanged(n, path)
+			return found.reading, found.access, ok && found.settings == settingsOf(assignment.Policy, path)
 		case <-time.After(maxWatchWait):
 		}
 		assignment, ok := pr.unchanged(n, path)
@@ -74,7 +90,7 @@ func (pr *Prober) readOrInspect(ctx context.Context, node string, p fencing.Poli
 	if inspector == nil {
 		return pr.askAndTest(ctx, node, path), nil
 	}
-	var found inspection
+	found := inspection{settings: settingsOf(p, path)}
 	found.reading = pr.TakeReading(ctx, path, func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, found.access = providers.Inspect(ctx, path.Driver, m, path.NeedsPowerOff(p))
 		return r

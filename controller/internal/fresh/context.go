@@ -1,6 +1,9 @@
 package fresh
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 type secretsKey struct{}
 
@@ -11,3 +14,18 @@ func WithCurrentSecrets(ctx context.Context) context.Context {
 
 // WantsCurrentSecrets reports whether ctx comes from WithCurrentSecrets.
 func WantsCurrentSecrets(ctx context.Context) bool { return ctx.Value(secretsKey{}) != nil }
+
+type readAtKey struct{}
+
+// WithReadAt returns a context in which NoteReadAt moves *at back to when the oldest Secret in use was read. Only one goroutine
+// may use that context.
+func WithReadAt(ctx context.Context, at *time.Time) context.Context {
+	return context.WithValue(ctx, readAtKey{}, at)
+}
+
+// NoteReadAt records that the caller got a Secret that was read from the API server at the given time.
+func NoteReadAt(ctx context.Context, readAt time.Time) {
+	if at, ok := ctx.Value(readAtKey{}).(*time.Time); ok && readAt.Before(*at) {
+		*at = readAt
+	}
+}
