@@ -32,9 +32,37 @@ func (c *Configuration) DifferentSections(other []byte) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	root, _ := parseDocument(*c.source, c.env.workstation, newProblems())
+	ours["providers"] = withHelmBooleans(child(root, "providers"), ours["providers"], theirs["providers"])
 	all := maps.Clone(ours)
 	maps.Copy(all, theirs)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(key string) bool { return reflect.DeepEqual(ours[key], theirs[key]) }), nil
+}
+
+// withHelmBooleans returns ours, which is the value of n, with a Boolean in place of each unquoted word such as yes or off that
+// theirs has as that Boolean. Helm installs such a word as a Boolean, but a plain file passes it to the driver as text.
+func withHelmBooleans(n *yaml.Node, ours, theirs any) any {
+	if n == nil {
+		return ours
+	}
+	switch ours := ours.(type) {
+	case map[string]any:
+		theirs, _ := theirs.(map[string]any)
+		for key := range ours {
+			ours[key] = withHelmBooleans(child(n, key), ours[key], theirs[key])
+		}
+	case []any:
+		theirs, _ := theirs.([]any)
+		for i := range min(len(n.Content), len(ours), len(theirs)) {
+			ours[i] = withHelmBooleans(n.Content[i], ours[i], theirs[i])
+		}
+	case string:
+		var meant bool
+		if kind, _ := helmType(n); kind == "boolean" && n.Decode(&meant) == nil && theirs == meant {
+			return meant
+		}
+	}
+	return ours
 }
 
 // sections returns a file's settings with their defaults, by top-level key. The values are decoded JSON, in which the order of

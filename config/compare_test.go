@@ -111,3 +111,51 @@ func TestImageOfTheValues(t *testing.T) {
 		}
 	}
 }
+
+// Helm reads its values as YAML 1.1, in which an unquoted yes is a Boolean.
+func TestHelmsBooleansMakeNoDifference(t *testing.T) {
+	withParameter := func(value string) string {
+		return strings.Replace(comparedConfig, "driver: redfish", "driver: fenceagent, options: {agent: fence_ipmilan, parameters: {lanplus: "+value+"}}", 1)
+	}
+	differs := func(inFile string, installed []byte) bool {
+		sections, err := loadCompared(t, "config:"+strings.ReplaceAll("\n"+withParameter(inFile), "\n", "\n  ")).DifferentSections(installed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(sections) > 0
+	}
+	byHelm := func(value string) []byte {
+		rendered, err := yaml.YAMLToJSON([]byte(withParameter(value)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return rendered
+	}
+	for _, value := range []string{"yes", "no", "on", "off", "Yes", "NO", "y", "N", "'yes'", "true", "3"} {
+		if differs(value, byHelm(value)) || differs(value, []byte(withParameter(value))) {
+			t.Errorf("%s differs from itself", value)
+		}
+	}
+	for inFile, installed := range map[string]string{"yes": "no", "off": "true", "'on'": "on", "no": "'off'"} {
+		if !differs(inFile, byHelm(installed)) {
+			t.Errorf("%s in the file and %s in Helm's values: got no difference", inFile, installed)
+		}
+	}
+	if !differs("NO", []byte(withParameter("off"))) {
+		t.Error("NO and off in plain files: got no difference, although the driver gets different texts")
+	}
+}
+
+func TestOptionThatHelmWouldReadAsABooleanStaysText(t *testing.T) {
+	c := loadCompared(t, `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: cloud, driver: openstack, credentials: {secret: {name: cloud}}, options: {authURL: "https://127.0.0.1:1/v3", region: NO}}
+groups:
+- {name: all, selector: {}, provider: cloud, machine: {template: "{{ .ProviderID }}"}}
+`)
+	defer c.Close()
+	if got := string(c.Providers[0].Options); !strings.Contains(got, `"region":"NO"`) {
+		t.Errorf("got the options %s, want the region as text", got)
+	}
+}
