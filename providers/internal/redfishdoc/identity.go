@@ -12,6 +12,12 @@ func isDell(o Object) bool {
 	return strings.EqualFold(vendor, "Dell") || o.object("Oem").object("Dell") != nil
 }
 
+// isHPE reports whether HPE made the system, whose brand may be another vendor's.
+func isHPE(o Object) bool {
+	vendor, oem := o.text("Manufacturer"), o.object("Oem")
+	return strings.EqualFold(vendor, "HPE") || strings.EqualFold(vendor, "HP") || oem.object("Hpe") != nil || oem.object("Hp") != nil
+}
+
 // serviceTag returns the service tag of a Dell system, or "". Dell reports the tag in SKU and a
 // board's number in SerialNumber. Other vendors use SKU for a part number, which identifies nothing.
 func serviceTag(o Object) string {
