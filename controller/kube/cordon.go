@@ -92,14 +92,21 @@ func (k *Cluster) MovablePods(ctx context.Context, node string) ([]corev1.Pod, e
 	return slices.DeleteFunc(withoutAbandoned(pods, k.clock.Now()), func(p corev1.Pod) bool { return idle(&p) }), err
 }
 
-// Evict requests the eviction of this exact pod, with its own grace period. A refusal by a
-// PodDisruptionBudget is not an error.
+// Evict is like TryEvict, but a refusal by a PodDisruptionBudget is not an error.
 func (k *Cluster) Evict(ctx context.Context, p *corev1.Pod) error {
+	if err := k.TryEvict(ctx, p); !apierrors.IsTooManyRequests(err) {
+		return err
+	}
+	return nil
+}
+
+// TryEvict requests the eviction of this exact pod, with its own grace period. A pod that is gone is not an error.
+func (k *Cluster) TryEvict(ctx context.Context, p *corev1.Pod) error {
 	err := k.Client.CoreV1().Pods(p.Namespace).EvictV1(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
 		DeleteOptions: metav1.NewPreconditionDeleteOptions(string(p.UID)),
 	})
-	if err == nil || apierrors.IsTooManyRequests(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
+	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 		return nil
 	}
 	return fmt.Errorf("evict pod %s/%s: %w", p.Namespace, p.Name, err)

@@ -19,7 +19,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
@@ -217,13 +216,7 @@ func (d *drill) destinations(ctx context.Context, tolerations []corev1.Toleratio
 	if err != nil {
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
-	repels := func(taint corev1.Taint) bool {
-		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Background(), &taint, false) }
-		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(tolerations, tolerates)
-	}
-	others := slices.DeleteFunc(nodes.Items, func(n corev1.Node) bool {
-		return n.Name == d.node || !kube.IsReady(&n) || n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, repels)
-	})
+	others := slices.DeleteFunc(nodes.Items, func(n corev1.Node) bool { return n.Name == d.node || !cli.AcceptsPods(&n, tolerations) })
 	if len(others) == 0 {
 		return nil, errors.New("no other node is Ready and accepts new pods, so the canary could not fail over")
 	}
@@ -344,12 +337,16 @@ func (d *drill) awaitPods(ctx context.Context) error {
 		n, err := d.api.CoreV1().Nodes().Get(ctx, p.Spec.NodeName, metav1.GetOptions{})
 		return err == nil && kube.IsReady(n)
 	}
+	heard := heartbeats{}
 	err := poll(ctx, canaryStop, func(ctx context.Context) (bool, error) {
 		pods, err := d.api.CoreV1().Pods(d.namespace).List(ctx, ownObjects)
 		if err != nil {
 			return false, fmt.Errorf("list the canaries' pods: %w", err)
 		}
 		left = pods.Items
+		for i := range left {
+			heard.observe(ctx, d.api, left[i].Spec.NodeName)
+		}
 		return !slices.ContainsFunc(left, onReadyNode), nil
 	})
 	if err != nil && !errors.Is(err, errTimeout) {
@@ -358,11 +355,12 @@ func (d *drill) awaitPods(ctx context.Context) error {
 	for i := range left {
 		switch pod := &left[i]; {
 		case pod.Spec.NodeName == "":
-		case onReadyNode(*pod):
+		case heard.recently(pod.Spec.NodeName) && onReadyNode(*pod):
 			d.say("warning: %s is Ready, but its kubelet has not removed the pod %s/%s, which blocks another drill of that node: %s. Fix that error on the node.",
 				pod.Spec.NodeName, d.namespace, pod.Name, d.whyNotRunning(ctx, pod))
 		default:
-			d.say("The pod %s/%s stays until %s returns or is fenced. Do not force-delete it.", d.namespace, pod.Name, pod.Spec.NodeName)
+			d.say("The pod %s/%s stays until %s returns or is fenced. Do not force-delete it. If you have stopped that machine, start it again.",
+				d.namespace, pod.Name, pod.Spec.NodeName)
 		}
 	}
 	return nil

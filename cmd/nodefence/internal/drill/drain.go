@@ -37,7 +37,7 @@ func (d *drill) prepare(ctx context.Context) (*situation, error) {
 	return s, d.checkEmpty(ctx)
 }
 
-// drainNode evicts the node's pods, unless one of them would be lost or no other node could take them.
+// drainNode evicts the node's pods, unless one of them would be lost or is bound to the node, or no other node could take them.
 func (d *drill) drainNode(ctx context.Context, s *situation) error {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
@@ -51,6 +51,9 @@ func (d *drill) drainNode(ctx context.Context, s *situation) error {
 	}
 	if unmanaged := slices.DeleteFunc(pods, func(p corev1.Pod) bool { return cli.Reschedulable(&p) }); len(unmanaged) > 0 {
 		return fmt.Errorf("--drain: no controller would replace these pods, so delete them yourself, or choose another node: %s", cli.PodNames(unmanaged))
+	}
+	if err := cli.RefuseBoundPods(ctx, k, d.node, "nodefence drill "+d.node+d.otherFlags); err != nil {
+		return err
 	}
 	if err := d.cordon(ctx); err != nil {
 		return err

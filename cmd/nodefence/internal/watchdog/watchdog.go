@@ -58,8 +58,9 @@ the agent arms the watchdog and the node is uncordoned. The result is valid for 
 until its kernel, its firmware or the agent's settings change.
 
 The test is refused if pods with volumes are running on the node, or if the control plane cannot
-tolerate the loss of the machine. You need the permissions for kubectl drain, and permission to
-list VolumeAttachments and to get and patch Leases.
+tolerate the loss of the machine. With --drain, it is refused if a pod's node affinity or volumes
+bind it to the node. You need the permissions for kubectl drain, and permission to list
+VolumeAttachments, to get PersistentVolumes and their claims, and to get and patch Leases.
 
 Exit status: 0 if the watchdog now covers the machine; 2 if the test was refused or failed; 1 if
 the outcome is unknown.`,
@@ -76,6 +77,7 @@ the outcome is unknown.`,
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			t.Client, t.Node, t.Progress = cl.API, args[0], cmd.ErrOrStderr()
+			t.OtherFlags = cli.FlagsWithoutDrain(cmd)
 			switch bound, err := t.Run(ctx); {
 			case errors.Is(err, resettest.ErrRefused), errors.Is(err, resettest.ErrFailed):
 				cli.Printf(cmd.OutOrStdout(), "%s is %v\n", t.Node, err)

@@ -63,6 +63,10 @@ func TestRefusals(t *testing.T) {
 		{"running on the node: shop/db-0", mounts},
 		{"running on the node: shop/db-0", func(w *world) { mounts(w); w.drain, w.pod.OwnerReferences = true, nil }},
 		{"did not finish (shop/db-0)", func(w *world) { mounts(w); w.drain = true }},
+		{"the disruption budget says no", func(w *world) { w.drain = true }},
+		{"nodefence watchdog test n1\n  kubectl uncordon n1", func(w *world) {
+			w.drain, w.pod.Spec.NodeSelector = true, map[string]string{"only": "n1"}
+		}},
 		{"S7", func(w *world) { w.nodes[1].Status.Conditions = nil }},
 		{"S7", func(w *world) { w.nodes[1].Labels = nil }},
 		{"S7", func(w *world) { w.nodes[1].Spec.Unschedulable = true }},
