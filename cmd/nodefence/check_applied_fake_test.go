@@ -48,6 +48,8 @@ type runningCluster struct {
 	stalled bool
 	// leader is what the leader reports, or nil if there is no leader.
 	leader *health.Running
+	// checks changes what the leader says about its results. By default, they are all current.
+	checks func(*health.Checks)
 	// mode is in each FencingMachine.
 	mode string
 	// fenceable and ready are the statuses of node-1's conditions. It has no FencingMachine if fenceable is empty.
@@ -147,7 +149,11 @@ func (c *runningCluster) node(name string) string {
 }
 
 func (c *runningCluster) lease(name string) string {
-	record, _ := json.Marshal(health.Record{Leader: "a", Running: *cmp.Or(c.leader, &health.Running{})})
+	checks := health.Checks{AsOf: time.Now().Add(time.Hour)} // A real leader needs up to a minute to reach the start of a check.
+	if c.checks != nil {
+		c.checks(&checks)
+	}
+	record, _ := json.Marshal(health.Record{Leader: "a", Running: *cmp.Or(c.leader, &health.Running{}), Checks: checks})
 	return fmt.Sprintf(`{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":%q,"annotations":{"nodefence.io/health":%q}},
 		"spec":{"holderIdentity":"a","leaseDurationSeconds":3600,"renewTime":%q}}`, name, record, time.Now().UTC().Format(metav1.RFC3339Micro))
 }

@@ -86,7 +86,7 @@ func TestCheckWaitsForTheReload(t *testing.T) {
 	c.api = clitest.NewAPIServer(t, clitest.Routes{"POST *": clitest.Computed(c.serve), "*": clitest.Computed(func(r *http.Request) clitest.Response {
 		if strings.HasSuffix(r.URL.Path, "/configmaps/nodefence") {
 			if reads++; reads == 2 {
-				c.mode = "Confirm" // Each comparison reads the nodes first, so only the third finds this.
+				c.mode = "Confirm"
 			}
 		}
 		return c.serve(r)
@@ -129,6 +129,9 @@ func TestCheckEndsWithTheProtectedNodes(t *testing.T) {
 		{func(c *runningCluster) { c.forbidden = "/secrets/" }, "3 of 3 (3 in Confirm mode), unless a problem above prevents a failover."},
 		{func(c *runningCluster) { c.forbidden = "v1alpha1/fencingmachines" }, "unknown, because"},
 		{func(c *runningCluster) { c.leader = nil }, "none, because"},
+		{func(c *runningCluster) { c.forbidden = "namespaces/nodefence/leases/nodefence" }, "unknown, because the leader's Lease"},
+		{func(c *runningCluster) { c.checks = outdated("node-2") }, "2 of 3 (2 in Confirm mode; 1 not checked)."},
+		{func(c *runningCluster) { c.checks = func(k *health.Checks) { k.Omitted = 1 } }, "at most 3 of 3 (3 in Confirm mode)."},
 	} {
 		t.Run(k.want, func(t *testing.T) {
 			c := newRunningCluster(t)

@@ -385,3 +385,17 @@ func TestRehearseNamesItsPermissions(t *testing.T) {
 		}
 	}
 }
+
+// The controller may be able to read the Secret, so a rehearsal with failed readings would be wrong.
+func TestRehearseNeedsTheSecret(t *testing.T) {
+	h := newRehearsalCluster(t, "Confirm")
+	text, err := os.ReadFile(h.config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.config = clitest.File(t, "nodefence.yaml", regexp.MustCompile(`credentials: .*`).ReplaceAllString(string(text), "credentials: {secret: {name: bmc}}"))
+	h.api.Set("/api/v1/namespaces/nodefence/secrets/bmc", clitest.Forbidden)
+	if _, _, err := h.rehearse(t, "node-1"); err == nil || !strings.Contains(err.Error(), "not checked") || !strings.Contains(err.Error(), "--account") {
+		t.Errorf("got the error %v, want one that calls the Secret not checked, and names --account", err)
+	}
+}

@@ -17,3 +17,28 @@ rules:
   resources: [leases]
   resourceNames: [nodefence, nodefence-storm]
   verbs: [list]
+---
+# For a scheduled nodefence check FILE --cluster --wait. Bind it to that job's account. It reveals the configuration, but no Secret.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: nodefence-checker
+rules:
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list]
+- apiGroups: [nodefence.io]
+  resources: [fencingmachines, fencingrequests]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [nodefence]
+  verbs: [get]
+- apiGroups: [apps]
+  resources: [deployments]
+  resourceNames: [nodefence]
+  verbs: [list]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [nodefence]
+  verbs: [get]

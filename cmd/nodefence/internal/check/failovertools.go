@@ -85,7 +85,9 @@ func failoverToolFindings(ctx context.Context, s *toolScan) (findings []installa
 		case setting != "":
 			f.Message = providers.Sanitize(setting) + ": " + risk
 		case err != nil && s.versions[tool.group] != "":
-			f.Message = "cannot tell whether this is enabled (" + providers.Sanitize(err.Error()) + "); if so, " + risk
+			unchecked := uncheckedFinding(f.What, err)
+			f.Forbidden = unchecked.Forbidden
+			f.Message = "cannot tell whether this is enabled (" + unchecked.Message + "); if so, " + risk
 		default:
 			continue
 		}

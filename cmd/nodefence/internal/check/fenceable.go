@@ -20,17 +20,16 @@ import (
 
 const fenceableMachines = "fenceable machines"
 
-// machineFindings reports the results of the controller's periodic check. They are only warnings, because the exit status is about
-// the installation.
-func machineFindings(ctx context.Context, client dynamic.Interface, nodeCount int) (findings []installation.Finding) {
+// machineFindings reports the results of the controller's periodic check, except the outdated ones. They are only warnings, because
+// without --wait the exit status is about the installation.
+func machineFindings(ctx context.Context, client dynamic.Interface, nodeCount int, outdated []string) (findings []installation.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
 	defer cancel()
 	machines, err := kube.NewMachineClient(client).Select(ctx, "")
 	if err != nil && !apierrors.IsNotFound(err) { // Another finding reports a missing CRD.
-		f := unknownFinding(fenceableMachines, err)
-		f.Status = installation.Weak
-		findings = append(findings, f)
+		findings = append(findings, uncheckedFinding(fenceableMachines, err))
 	}
+	machines = slices.DeleteFunc(machines, func(m *v1alpha1.FencingMachine) bool { return slices.Contains(outdated, m.Name) })
 	return slices.Concat(findings, fenceableFindings(machines), kubeletPortFindings(machines, nodeCount))
 }
 

@@ -36,15 +36,12 @@ func leaderFindings(ctx context.Context, leases leaseReader, namespace string, i
 	f = installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", election.DefaultSettings().Name, namespace)}
 	lease, led, err := awaitLeader(ctx, leases, installed.Available > 0)
 	if err != nil {
-		return unknownFinding(f.What, err), nil
+		return installation.NotChecked(f.What, err), nil
 	}
 	holder := providers.Sanitize(holderOf(lease))
 	if led {
 		f.Message = holder + " is the leader"
-		for _, p := range kube.LeaderProblems(lease) {
-			problems = append(problems, installation.Finding{Status: installation.Weak, What: "the leader's health", Message: p.Reason + ": " + p.Message, Remedy: p.Remedy})
-		}
-		return f, problems
+		return f, healthFindings(lease, installation.Weak)
 	}
 	f.Status, f.Message = installation.Missing, "no controller is the leader, so no node can fail over"
 	if holder != "" {
@@ -60,6 +57,14 @@ func leaderFindings(ctx context.Context, leases leaseReader, namespace string, i
 		f.Remedy = "kubectl -n " + namespace + " scale deployment nodefence --replicas 2"
 	}
 	return f, nil
+}
+
+// healthFindings returns the problems that the leader reports about itself, with the given status.
+func healthFindings(lease *coordinationv1.Lease, status installation.Status) (findings []installation.Finding) {
+	for _, p := range kube.LeaderProblems(lease) {
+		findings = append(findings, installation.Finding{Status: status, What: leaderHealth, Message: p.Reason + ": " + p.Message, Remedy: p.Remedy})
+	}
+	return findings
 }
 
 // awaitLeader returns the leader's Lease, which is empty if it does not exist, and reports whether a controller leads.
@@ -126,5 +131,13 @@ func replicaFindings(installed cli.Installation) []installation.Finding {
 
 // describePods returns the command that shows why a replica does not run. If a pod cannot be created, only its ReplicaSet has the error.
 func describePods(namespace string) string {
-	return "kubectl -n " + namespace + " describe replicasets,pods -l app.kubernetes.io/name=nodefence"
+	return "kubectl -n " + namespace + " describe replicasets,pods -l " + cli.OurPods
+}
+
+// withCause appends to a finding about the replicas why one of them does not run, if that is known.
+func withCause(ctx context.Context, cl *cli.Cluster, installed cli.Installation, f installation.Finding) installation.Finding {
+	if cause := cl.WhyReplicaWaits(ctx, installed); cause != "" {
+		f.Message += "; " + cause
+	}
+	return f
 }

@@ -22,13 +22,27 @@ import (
 // pagingFindings reports whether anyone would be paged for a held case, for lost protection, and if nodefence itself were down. Its problems are
 // only warnings, because Prometheus may page instead.
 func pagingFindings(ctx context.Context, cfg *config.Configuration, api kube.API) []installation.Finding {
-	secrets := kube.SecretReader{Client: api}
+	secrets := cli.Secrets(api)
 	inside := clusterHosts(ctx, api)
 	var routes []route
 	for i := range cfg.Notifications {
 		routes = append(routes, routeOf(ctx, &cfg.Notifications[i], secrets, inside))
 	}
-	return []installation.Finding{pagerFinding(cfg.Groups, routes), heartbeatFinding(ctx, cfg.Heartbeat, secrets, inside), lostProtectionFinding(cfg.Groups, routes)}
+	return []installation.Finding{
+		unlessUnread(pagerFinding(cfg.Groups, routes), routes),
+		heartbeatFinding(ctx, cfg.Heartbeat, secrets, inside),
+		unlessUnread(lostProtectionFinding(cfg.Groups, routes), routes),
+	}
+}
+
+// unlessUnread returns f, unless it may have passed only because a channel's URL is unknown.
+func unlessUnread(f installation.Finding, routes []route) installation.Finding {
+	for _, r := range routes {
+		if r.unread != nil && f.Status == installation.OK {
+			return uncheckedFinding(f.What, r.unread)
+		}
+	}
+	return f
 }
 
 // warnIfUnpaged calls warn if no channel would page for a group that fences. Without secrets, a channel that has its URL in a
@@ -46,10 +60,12 @@ func warnIfUnpaged(ctx context.Context, cfg *config.Configuration, secrets confi
 }
 
 // route is a channel, and what is known of its destination. A channel whose URL cannot be read gets the benefit of the
-// doubt, because the finding about its Secret reports that.
+// doubt, so that only a certain gap is reported as one.
 type route struct {
 	*config.Channel
 	chat, inside bool
+	// unread says why this user could not read the URL, or is nil.
+	unread error
 }
 
 // hostSchemes are the Shoutrrr services whose URL names a server. The others have a token or a chat in that place.
@@ -59,7 +75,8 @@ func routeOf(ctx context.Context, ch *config.Channel, secrets config.SecretGette
 	r := route{Channel: ch, chat: !notify.CanPage(ctx, ch, secrets)}
 	address := ch.URL
 	if ch.Kind == config.Shoutrrr {
-		c, _ := ch.Secrets(ctx, secrets)
+		c, err := ch.Secrets(ctx, secrets) // The finding about the Secret reports any other error.
+		r.unread = cli.UncheckedCause(err)
 		address = c.Password
 	}
 	u, err := url.Parse(address)
@@ -169,6 +186,8 @@ func lostProtectionFinding(groups []config.Group, routes []route) installation.F
 func heartbeatFinding(ctx context.Context, h config.Heartbeat, secrets config.SecretGetter, inside hostSet) installation.Finding {
 	f := installation.Finding{Status: installation.Weak, What: "dead man's switch", Remedy: "set heartbeat to the URL of a dead man's switch outside the cluster (docs/notifications.md)"}
 	switch u, err := h.Endpoint(ctx, secrets); {
+	case cli.UncheckedCause(err) != nil:
+		return uncheckedFinding(f.What, cli.UncheckedCause(err))
 	case err != nil:
 		f.Message, f.Remedy = "its URL cannot be read, so it is unknown whether anyone would be paged if nodefence were down", ""
 	case u == nil:

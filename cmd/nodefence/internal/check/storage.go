@@ -29,14 +29,16 @@ func storageFindings(ctx context.Context, cfg *config.Configuration, api typedco
 	const what = "storage fencing"
 	nodes, err := api.Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return []installation.Finding{unknownFinding(what, err)}
+		return []installation.Finding{installation.NotChecked(what, err)}
 	}
 	weak := func(message string) installation.Finding {
 		return installation.Finding{Status: installation.Weak, What: what, Message: message, Remedy: "see docs/storage-fencing.md"}
 	}
 	problems, err := rehearsal.StorageProblems(ctx, api, dyn, fleet.Configured{Store: config.NewStore(cfg)}, nodes.Items)
 	if err != nil {
-		return []installation.Finding{weak("not checked: " + providers.Sanitize(err.Error()))}
+		f := uncheckedFinding(what, err)
+		f.Remedy = "see docs/storage-fencing.md"
+		return []installation.Finding{f}
 	}
 	affected := map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
@@ -68,13 +70,16 @@ func driverFencingFindings(ctx context.Context, s *toolScan) (findings []install
 	for _, c := range classes {
 		delete(drivers, c.Spec.Provisioner)
 	}
-	message := "it runs with --enable-fencing but has no NetworkFenceClass, so a node stays blocklisted for three years after a failover"
-	if err != nil {
-		message = "cannot tell whether it has the NetworkFenceClass that --enable-fencing needs: " + providers.Sanitize(err.Error())
-	}
 	for _, name := range slices.Sorted(maps.Keys(drivers)) {
-		findings = append(findings, installation.Finding{Status: installation.Weak, What: "CSI driver " + providers.Sanitize(name), Message: message,
-			Remedy: "install csi-addons, and create a NetworkFenceClass for the driver as in docs/storage.md"})
+		f := installation.Finding{Status: installation.Weak, What: "CSI driver " + providers.Sanitize(name),
+			Message: "it runs with --enable-fencing but has no NetworkFenceClass, so a node stays blocklisted for three years after a failover",
+			Remedy:  "install csi-addons, and create a NetworkFenceClass for the driver as in docs/storage.md"}
+		if err != nil {
+			f = uncheckedFinding(f.What, err)
+			f.Message = "cannot tell whether it has the NetworkFenceClass that --enable-fencing needs (" + f.Message + ")"
+			f.Remedy = "see docs/storage.md"
+		}
+		findings = append(findings, f)
 	}
 	return findings
 }

@@ -63,6 +63,12 @@ func (a *Access) ClusterName() string {
 	return selected.Cluster
 }
 
+// ContextName returns the selected context, or "" if there is none, as in a pod.
+func (a *Access) ContextName() string {
+	raw, _ := a.Loader().RawConfig() // An unreadable file has no context.
+	return cmp.Or(a.overrides.CurrentContext, raw.CurrentContext)
+}
+
 // Impersonates reports whether --as or --as-group was given.
 func (a *Access) Impersonates() bool {
 	return a.overrides.AuthInfo.Impersonate != "" || len(a.overrides.AuthInfo.ImpersonateGroups) > 0

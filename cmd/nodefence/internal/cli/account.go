@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/providers"
 )
 
@@ -36,7 +35,7 @@ func (a Account) Read(ctx context.Context, cl *Cluster, namespace string) (provi
 	var secrets config.SecretGetter
 	if a.File == "" {
 		p.From = config.CredentialSource{Secret: &config.SecretReference{Namespace: namespace, Name: a.Name}}
-		secrets = kube.SecretReader{Client: cl.API}
+		secrets = Secrets(cl.API)
 	}
 	c, err := p.Credentials(ctx, secrets)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
@@ -116,6 +117,9 @@ func (r Rehearser) Collect(ctx context.Context, node string) (Collected, error) 
 	case a.Problem != "":
 		return col.collected, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
 	}
+	if err := bounded(ctx, func(ctx context.Context) error { return requireSecrets(ctx, a) }); err != nil {
+		return col.collected, err
+	}
 	if err := col.probe(ctx, n, a); err != nil {
 		return col.collected, err
 	}
@@ -123,6 +127,20 @@ func (r Rehearser) Collect(ctx context.Context, node string) (Collected, error) 
 	col.inspectPort(n)
 	err := bounded(ctx, func(ctx context.Context) error { return col.observe(ctx, n, a) })
 	return col.collected, err
+}
+
+// requireSecrets fails if this user cannot read a path's Secret. The controller may be able to, so a rehearsal with failed readings
+// would be wrong.
+func requireSecrets(ctx context.Context, a fleet.Assignment) error {
+	for _, path := range a.Paths {
+		if !path.Usable() {
+			continue
+		}
+		if _, err := path.Machine(ctx); cli.UncheckedCause(err) != nil {
+			return fmt.Errorf("%w; to rehearse without that Secret, add --account NAME=FILE", err)
+		}
+	}
+	return nil
 }
 
 // apiTimeout bounds each group of API calls.
