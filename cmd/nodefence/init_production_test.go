@@ -89,7 +89,7 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 				t.Errorf("%q: %s is not a valid command", install, command)
 			}
 			if words[1] == "manifests" {
-				manifests, _ := r.expect(0, words[1:]...)
+				manifests, _ := r.expect(0, slices.DeleteFunc(words[1:], func(word string) bool { return word == "--apply" })...)
 				applied += manifests
 			}
 		}
@@ -99,8 +99,8 @@ func TestInitWritesAProductionSetup(t *testing.T) {
 				t.Errorf("%q: the commands %q apply nothing with %q", install, result.Next, want)
 			}
 		}
-		if !slices.Contains(result.Test, "nodefence drill node-2 --fault hang --kubeconfig "+r.kubeconfig) {
-			t.Errorf("%q: got the commands %q, want a drill of a worker's hang", install, result.Test)
+		if result.Test[0] != "nodefence drill node-2 --drain --kubeconfig "+r.kubeconfig || !strings.Contains(fmt.Sprint(result.Test), "--fault hang") {
+			t.Errorf("%q: got the commands %q, want a drill of a worker, and later of its hang", install, result.Test)
 		}
 	}
 }
@@ -182,5 +182,21 @@ func TestPinWaitsForTheController(t *testing.T) {
 	}))
 	if out, _ := r.expect(0, "pin", "--config", file, "--from-cluster", "--wait", "1m"); !strings.Contains(out, fingerprint) {
 		t.Errorf("got %q, want the fingerprint that the controller recorded meanwhile", out)
+	}
+}
+
+func TestPinNamesWhyAReplicaDoesNotRun(t *testing.T) {
+	r := newRoom(t)
+	r.node("node-1")
+	file := r.unverified("node-1,127.0.0.2,\n")
+	r.api.Set("/apis/apps/v1/deployments", clitest.Text(`{"apiVersion":"apps/v1","kind":"DeploymentList","items":[`+new(runningCluster).deployment()+`]}`))
+	r.api.Set("/api/v1/namespaces/nodefence/pods", clitest.Text(`{"apiVersion":"v1","kind":"PodList","items":[{"metadata":{"name":"a"},
+		"status":{"containerStatuses":[{"name":"nodefence","state":{"waiting":{"reason":"ImagePullBackOff"}}}]}}]}`))
+	r.api.Set(fencingAPI+"fencingmachines", clitest.Handler(func(w http.ResponseWriter, _ *http.Request) {
+		r.recordsUntrusted("node-1", "127.0.0.2", strings.Repeat("ab", 32)) // for the next request
+		_ = json.NewEncoder(w).Encode(map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingMachineList", "items": []v1alpha1.FencingMachine{}})
+	}))
+	if _, errs := r.expect(0, "pin", "--config", file, "--from-cluster", "--wait", "1m"); !strings.Contains(errs, "ImagePullBackOff") {
+		t.Errorf("got the progress %q, want the pod's reason", errs)
 	}
 }

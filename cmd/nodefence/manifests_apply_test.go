@@ -42,3 +42,16 @@ func TestManifestsApplyOnlyValidSecrets(t *testing.T) {
 		api.Unlock()
 	}
 }
+
+func TestManifestsApplyNamesTheContext(t *testing.T) {
+	api := clitest.NewAPIServer(t, clitest.Routes{"PATCH *": clitest.Computed(func(r *http.Request) clitest.Response {
+		body, _ := io.ReadAll(r.Body)
+		return clitest.Text(string(body))
+	})})
+	cluster := secondCluster(t, api.URL)
+	out, errs, err := run(t, "manifests", "--secrets-only", "--apply", "--config", clitest.File(t, "values.yaml", appliedValues),
+		"--account", "bmc="+clitest.File(t, "bmc.yaml", "username: a\npassword: b\n"), "--kubeconfig", cluster.Kubeconfig, "--context", cluster.Context)
+	if err != nil || !strings.Contains(out+errs, cluster.Context) {
+		t.Errorf("got %q and the error %v, want the context %s", out+errs, err, cluster.Context)
+	}
+}

@@ -93,7 +93,7 @@ func TestPrintedCommandsAddressTheSelectedCluster(t *testing.T) {
 		"watchdog status":         "kubectl apply",
 		check:                     "exec deployment/nodefence",
 		check + " --cluster":      "| kubectl apply",
-		initialize:                "kubectl drain",
+		initialize:                "nodefence drill",
 		initialize + " --helm":    "helm upgrade",
 	} {
 		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", cluster.Kubeconfig, "--context", cluster.Context)...)

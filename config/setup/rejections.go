@@ -36,7 +36,17 @@ func (e *Endpoint) bmcAccountAdvice() string {
 	if mayNeedBasicAuth {
 		advice += "; if both are correct, try --basic-auth"
 	}
-	return advice + e.otherAccountAdvice()
+	return advice + e.ipmiAdvice() + e.otherAccountAdvice()
+}
+
+// ipmiAdvice returns a clause about an account that Redfish has refused, or "" if Redfish was not tried. A provisioning system may
+// create an account for IPMI alone. init does not try that by itself, because it would double the failed logins.
+func (e *Endpoint) ipmiAdvice() string {
+	triedRedfish := e.Fingerprint != "" && e.Driver != "ipmi" && !e.isHypervisor()
+	if !triedRedfish || len(e.Providers) > 0 { // An existing configuration chooses the driver itself.
+		return ""
+	}
+	return "; if the account works only over IPMI, list the BMC as ipmi://HOST in an inventory"
 }
 
 // otherAccountAdvice returns a clause that says how to give the endpoint its own account, or "" if that is unlikely to help.

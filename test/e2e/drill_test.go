@@ -90,8 +90,8 @@ func TestDrillsOfOneServer(t *testing.T) {
 	var printed struct{ Next []string }
 	must(t, json.Unmarshal([]byte(g.run(ctx, t, "cat init.json")), &printed))
 	g.run(ctx, t, "sed -i 's/mode: Observe/mode: Fence/' values.yaml")
-	firstCheck := slices.IndexFunc(printed.Next, func(command string) bool { return strings.HasSuffix(command, " --cluster") })
-	for _, command := range printed.Next[:firstCheck] {
+	firstCheck := slices.IndexFunc(printed.Next, func(command string) bool { return strings.Contains(command, " --cluster ") })
+	for _, command := range printed.Next[1:firstCheck] { // The first pushes the image, which TestReadmeDeployment covers.
 		g.run(ctx, t, command)
 	}
 	defer g.background(ctx, t, "bin/nodefence controller --listen="+g.podFlags(ctx, t))()

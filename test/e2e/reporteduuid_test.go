@@ -93,9 +93,9 @@ func TestReportedUUIDGuideForRedfish(t *testing.T) {
 	t.Run("from the cluster", func(t *testing.T) {
 		t.Parallel()
 		ctx, g := redfishUUIDGuide(t)
-		wait := slices.IndexFunc(g.install, func(command string) bool { return strings.HasPrefix(command, "kubectl wait") })
+		wait := slices.IndexFunc(g.install, func(command string) bool { return strings.Contains(command, " --cluster --wait ") })
 		if wait < 1 {
-			t.Fatalf("init printed no kubectl wait after the installation: %q", g.install)
+			t.Fatalf("init printed no check after the installation: %q", g.install)
 		}
 		g.runAll(ctx, t, g.install[:1])
 		defer g.controller(ctx, t)()
