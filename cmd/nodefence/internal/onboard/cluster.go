@@ -79,7 +79,7 @@ func (c *clusterInventory) list(ctx context.Context, what schema.GroupVersionRes
 	case err == nil:
 		return all.Items
 	case !apierrors.IsNotFound(err): // NotFound means that the resource is not installed
-		c.notes = append(c.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed, and so is not checked: %v", what.Resource, what.Group, err))
+		c.notes = append(c.notes, fmt.Sprintf("skipped %s.%s: not checked, because the list failed: %v", what.Resource, what.Group, err))
 	case len(older) > 0:
 		what.Version = older[0]
 		return c.list(ctx, what, older[1:]...)
