@@ -101,7 +101,7 @@ func TestReportedUUIDGuideForRedfish(t *testing.T) {
 		defer g.controller(ctx, t)()
 		g.runAll(ctx, t, g.install[1:wait])
 		g.addReportedUUIDs(ctx, t, g.pod().run(ctx, t, "! bin/nodefence check"+g.podFlags(ctx, t)))
-		g.runAll(ctx, t, g.install)
+		g.runAll(ctx, t, slices.Concat(g.install[:1], g.install[wait:])) // The certificates are already pinned.
 		g.pod().run(ctx, t, "bin/nodefence check"+g.podFlags(ctx, t))
 	})
 }
