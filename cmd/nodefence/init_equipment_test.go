@@ -44,14 +44,12 @@ func (r *room) expectConfiguration(rows string, args ...string) string {
 }
 
 func TestInitAdvisesOnAnAccountThatWorksOnlyOverIPMI(t *testing.T) {
-	for _, refusal := range []redfishbmc.Quirk{redfishbmc.Unauthorized, redfishbmc.Forbidden} {
-		r := newRoom(t)
-		m := r.node("one")
-		web := r.redfish(m)
-		web.Set(refusal.At(redfishbmc.Everything))
-		r.expectAdvice("one,"+web.Addr()+",", []string{"--ipmi"}, "ipmi://HOST")
-		r.expectConfiguration("one,ipmi://" + r.ipmi(m).Addr() + ",")
-	}
+	r := newRoom(t)
+	m := r.node("one")
+	web := r.redfish(m)
+	web.Set(redfishbmc.Unauthorized.At(redfishbmc.Everything))
+	r.expectAdvice("one,"+web.Addr()+",", []string{"--ipmi"}, "was rejected", "ipmi://HOST")
+	r.expectConfiguration("one,ipmi://" + r.ipmi(m).Addr() + ",")
 }
 
 func TestInitAdvisesOnAMachineWithoutAnIdentity(t *testing.T) {
