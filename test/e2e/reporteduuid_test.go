@@ -93,15 +93,15 @@ func TestReportedUUIDGuideForRedfish(t *testing.T) {
 	t.Run("from the cluster", func(t *testing.T) {
 		t.Parallel()
 		ctx, g := redfishUUIDGuide(t)
-		wait := slices.IndexFunc(g.install, func(command string) bool { return strings.HasPrefix(command, "kubectl wait") })
+		wait := slices.IndexFunc(g.install, func(command string) bool { return strings.Contains(command, " --cluster --wait ") })
 		if wait < 1 {
-			t.Fatalf("init printed no kubectl wait after the installation: %q", g.install)
+			t.Fatalf("init printed no check after the installation: %q", g.install)
 		}
 		g.runAll(ctx, t, g.install[:1])
 		defer g.controller(ctx, t)()
 		g.runAll(ctx, t, g.install[1:wait])
 		g.addReportedUUIDs(ctx, t, g.pod().run(ctx, t, "! bin/nodefence check"+g.podFlags(ctx, t)))
-		g.runAll(ctx, t, g.install)
+		g.runAll(ctx, t, slices.Concat(g.install[:1], g.install[wait:])) // The certificates are already pinned.
 		g.pod().run(ctx, t, "bin/nodefence check"+g.podFlags(ctx, t))
 	})
 }
