@@ -12,7 +12,7 @@ import (
 func poweringOn(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p, c, o := fenced(t)
-	p.Recover = fencing.PowerOnAgain
+	p.Recover, c.AfterPowerOff = fencing.PowerOnAgain, fencing.WillStart // The power-off would otherwise have been final.
 	for _, now := range []float64{132, 133} {
 		o = unresponsive(now)
 		o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
@@ -93,6 +93,61 @@ func TestCheckPowerOn(t *testing.T) {
 		{"reset since", "S5", "someone else has started it", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Histories[0].Readings[last].Hints.LastReset = at(120)
 		}},
+	} {
+		v.try(t, p, c, o, fencing.ActionPowerOn)
+	}
+}
+
+func TestCheckRequestedPowerOn(t *testing.T) {
+	p, c, o := poweringOn(t)
+	p.Mode, p.Recover = fencing.Confirm, fencing.LeaveOff
+	request := fencing.Request{ID: "1", Kind: fencing.RequestPowerOff, By: "jane", At: c.PowerOff.IntendedAt.Add(time.Second - fencing.RequestLasts), LeaseRenewedAt: o.Lease.RenewedAt, PowerOn: true}
+	// The request has expired since its power-off.
+	grant := func(c *fencing.Case, o *fencing.Observation, requests ...fencing.Request) {
+		c.Requests, o.RereadRequests = nil, requests
+		for _, r := range requests {
+			c.Requests = append(c.Requests, fencing.GrantedRequest{Request: r, GrantedAt: r.At})
+		}
+	}
+	changed := func(change func(*fencing.Request)) fencing.Request {
+		r := request
+		change(&r)
+		return r
+	}
+	grant(&c, &o, request)
+	if got := fencing.Check(p, c, o, fencing.ActionPowerOn); len(got) != 0 {
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
+	}
+	for _, v := range []violation{
+		{"said to stay off", "S5", "will not start", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.AfterPowerOff = fencing.StaysOff }},
+		{"given up", "S5", "will not start", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.AfterPowerOff = fencing.StartAbandoned
+		}},
+		{"an earlier plain request", "S5", "jane has requested PowerOff", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			grant(c, o, changed(func(r *fencing.Request) { r.ID, r.PowerOn = "0", false }), request)
+		}},
+		{"a confirmation", "S5", "jane has requested ConfirmOff", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			grant(c, o, request, changed(func(r *fencing.Request) { r.ID, r.Kind = "2", fencing.RequestConfirmOff }))
+		}},
+		{"retired", "S5", "jane has requested Retire", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			grant(c, o, request, changed(func(r *fencing.Request) { r.ID, r.Kind = "2", fencing.RequestRetire }))
+		}},
+		{"void despite recover", "S4", "void or outdated", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			p.Mode, p.Recover = fencing.Fence, fencing.PowerOnAgain
+			grant(c, o, request)
+			c.Requests[0].Void = true
+		}},
+		{"the newest is void", "S4", "void or outdated", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			grant(c, o, request, changed(func(r *fencing.Request) { r.ID = "2" }))
+			c.Requests[1].Void = true
+		}},
+		{"expired before the power-off", "S4", "void or outdated", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			grant(c, o, changed(func(r *fencing.Request) { r.At = r.At.Add(-time.Minute) }))
+		}},
+		{"only the case asks for it", "S4", "no such request", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.RereadRequests = []fencing.Request{changed(func(r *fencing.Request) { r.PowerOn = false })}
+		}},
+		{"mode Observe", "S5", "not forced", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Observe }},
 	} {
 		v.try(t, p, c, o, fencing.ActionPowerOn)
 	}

@@ -97,7 +97,7 @@ var holdReaders = strings.Fields(`
 	AnswerDetectors Held Proving Provisional Command Remedy adaptWording addEntry advance advice alarmDue awaitsPower clearFormerMachine closeDeleted declineAt
 	delayHoldWhileReturning dropFutureTimes fenceWorks formerAlarmed holdForOutage holdForPlatform mayBeConfirmed
 	holdWhileBusy holdWhileUnproved keepUrgentHold keepsPage learnBootTime noteDrains noteOnce noted pageDue reconnectsUntil
-	rereading resumedUntil sentPowerOff shallowClone stepSuspected successAt terminated trackExposure unplannedFailure
+	rereading resumedUntil sentPowerOff shallowClone stepSuspected terminated trackExposure unplannedFailure
 	updateAnswers waitWithoutHold watchDeadline watchEvictions watchExposure watchStorage whyPathTrusted withoutRefusedOffer
 `)
 

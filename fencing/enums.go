@@ -64,6 +64,18 @@ func (r *Recover) UnmarshalText(text []byte) error {
 	return err
 }
 
+// MarshalText returns the value's name.
+func (a AfterPowerOff) MarshalText() ([]byte, error) {
+	return enumMarshal(afterPowerOffNames[:], uint8(a), "plan after a power-off")
+}
+
+// UnmarshalText accepts exactly the names that String returns.
+func (a *AfterPowerOff) UnmarshalText(text []byte) error {
+	v, err := enumParse(afterPowerOffNames[:], string(text), "plan after a power-off")
+	*a = AfterPowerOff(v)
+	return err
+}
+
 // MarshalText returns the effect's name.
 func (e TaintEffect) MarshalText() ([]byte, error) {
 	return enumMarshal(effectNames[:], uint8(e), "taint effect")

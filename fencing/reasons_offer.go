@@ -12,6 +12,8 @@ type offer struct {
 	force   bool
 	// whenHealthy is set if the command also applies to a healthy node.
 	whenHealthy bool
+	// withoutPowerOn, if set, is condition without the flag that starts the machine again.
+	withoutPowerOn string
 }
 
 func (o offer) text() string {
@@ -27,6 +29,13 @@ func confirmOff(condition string) offer {
 
 func powerOff(condition string) offer {
 	return offer{condition: condition, command: "nodefence fence NODE --reason WHY", request: RequestPowerOff}
+}
+
+// restart is powerOff for a machine that may only need a restart. It names the flag between the two parts of the condition.
+func restart(before, after string) offer {
+	o := powerOff(before + " (add --power-on to start it again)" + after)
+	o.withoutPowerOn = before + after
+	return o
 }
 
 // powerOffLive is powerOff for a node that may be sending heartbeats.

@@ -124,6 +124,10 @@ spec:
                   request from applying to a new Node with the same name.
                 maxLength: 253
                 type: string
+              powerOn:
+                description: Start the machine again once it is proved off and its
+                  workloads have left. Only for the PowerOff action.
+                type: boolean
               provider:
                 description: Provider to trust again. Only for the Trust action. Defaults
                   to all providers of the node.
@@ -176,6 +180,10 @@ spec:
                 description: What happens next, or why the request was refused.
                 maxLength: 2000
                 type: string
+              powerOn:
+                description: True if nodefence meant to start the machine again when
+                  it responded.
+                type: boolean
             type: object
         required:
         - spec

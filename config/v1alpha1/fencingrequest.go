@@ -105,6 +105,9 @@ type FencingRequestSpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	LiveBootID string `json:"liveBootID,omitempty"`
+	// Start the machine again once it is proved off and its workloads have left. Only for the PowerOff action.
+	// +optional
+	PowerOn bool `json:"powerOn,omitempty"`
 }
 
 // Responses to a request.
@@ -125,6 +128,9 @@ type FencingRequestStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=2000
 	Message string `json:"message,omitempty"`
+	// True if nodefence meant to start the machine again when it responded.
+	// +optional
+	PowerOn bool `json:"powerOn,omitempty"`
 	// When nodefence responded.
 	// +optional
 	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`

@@ -165,6 +165,7 @@ func (k *keyMaker) ofCluster(w *World) {
 func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.booleans(c.Live)
 	k.numbers(c.Failures)
+	k.numbers(int(c.AfterPowerOff))
 	k.times(c.LiveChangedAt, c.BrokenPowerOffAt, c.AutoPowerOffAt)
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
 	k.booleans(c.Early, c.Taint.BootID != "", c.DeletionAssessed, c.PodsStuck)
@@ -188,7 +189,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	}
 	for _, r := range c.Requests {
 		k.numbers(int(r.Kind))
-		k.booleans(r.Void, r.Force, r.LiveBootID != "", r.LeaseRenewedAt.Equal(w.lease.RenewedAt))
+		k.booleans(r.Void, r.Force, r.PowerOn, r.LiveBootID != "", r.LeaseRenewedAt.Equal(w.lease.RenewedAt))
 		k.times(r.GrantedAt)
 	}
 }

@@ -127,8 +127,11 @@ func summary(fc *v1alpha1.FencingCase, now time.Time) []string {
 	if !message.NeedsOperator(why) {
 		return append(text, nextLine)
 	}
-	if !next.By.IsZero() { // Otherwise the next step is the remedy's first sentence.
+	switch { // Without a time, the next step begins with the remedy's first sentence.
+	case !next.By.IsZero():
 		text = append(text, nextLine)
+	case next.Afterwards != "":
+		text = append(text, Capitalize(cmdline.EndSentence(next.Afterwards)))
 	}
 	remedy, advice, advises := strings.Cut(hold.Remedy, "\n")
 	text = append(text, remedy)

@@ -156,7 +156,7 @@ func TestPowerOffThatDoesNotHelpStillNeedsAttention(t *testing.T) {
 // Wherever a view gives a command, it gives the whole remedy with its safety conditions first, and only once.
 func TestEveryViewGivesTheCommandWithItsConditions(t *testing.T) {
 	for script, want := range map[string][]string{
-		"kubelet stops\nrun 3m":                              {"Repair the machine or power it off", "To power it off now, run:", "nodefence fence node-1 --reason WHY"},
+		"kubelet stops\nrun 3m":                              {"Repair the machine or power it off", "To power it off now (add --power-on to start it again), run:", "nodefence fence node-1 --reason WHY"},
 		"policy mode=Fence\nkubelet stops\nrun 4m":           {"wait for the power-off", "Only if the machine is not booting", "nodefence fence node-1 --reason WHY"},
 		"bmc fails=Unreachable\nmachine loses-power\nrun 3m": {"Check that the BMC", "Only if it is off, run:", "nodefence confirm-off node-1 --reason WHY"},
 	} {
