@@ -117,9 +117,9 @@ func TestCrashes(t *testing.T) {
 	must(t, story.FalseReadings(ctx, w, w.Nodes["node-2"], "mail"))
 }
 
-// TestVersions checks that this version and an earlier one can resume each other's cases.
-func TestVersions(t *testing.T) {
-	t.Parallel()
+// buildBothVersions builds this version and the earlier one.
+func buildBothVersions(t *testing.T) {
+	t.Helper()
 	if !story.HasEarlier(t.Context()) {
 		peers.Unavailable(t, "needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
@@ -128,6 +128,26 @@ func TestVersions(t *testing.T) {
 	must(t, err)
 	_, err = controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
 	must(t, err)
+}
+
+// TestRestartOnRequest resolves a hang with the command from its page, on Redfish and on IPMI, and then under the earlier version.
+func TestRestartOnRequest(t *testing.T) {
+	t.Parallel()
+	buildBothVersions(t)
+	ctx, w := worldOf(t, story.Options{Timing: story.Shortened(), Earlier: true, Nodes: map[string]story.Kind{
+		"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.Redfish, "node-4": story.IPMI,
+	}})
+	must(t, w.StartNodefence(ctx))
+	must(t, story.Restart(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.Restart(ctx, w, w.Nodes["node-2"], "mail"))
+	must(t, story.RestartUnderEarlierVersion(ctx, w, w.Nodes["node-3"], "shop", false))
+	must(t, story.RestartUnderEarlierVersion(ctx, w, w.Nodes["node-4"], "wiki", true))
+}
+
+// TestVersions checks that this version and an earlier one can resume each other's cases.
+func TestVersions(t *testing.T) {
+	t.Parallel()
+	buildBothVersions(t)
 	timing := story.Shortened()
 	timing.StableFor = 12 * time.Second // longer than it takes to change the version twice
 	ctx, w := worldOf(t, story.Options{Timing: timing, Earlier: true, Nodes: map[string]story.Kind{

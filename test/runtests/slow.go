@@ -101,6 +101,7 @@ const slowSimulations = `
 	TestJobsAndDaemonSetsWaitForTheirEviction
 	TestJudgeDetectsWrongActions
 	TestJudgeDetectsWrongPages
+	TestJudgeDetectsWrongPowerOns
 	TestJudgeLimitsThePageAboutStuckTaints
 	TestLastBrokenNodeGetsItsWait
 	TestLastReplicaOnADrainedNodePages
@@ -197,6 +198,7 @@ const slowSimulations = `
 	TestRecordsAreBounded
 	TestRecoveredMachineMayBoot
 	TestRefusalKeepsThePageAboutAnOutage
+	TestRefusalNamesThePendingPowerOn
 	TestRefusedEvictionIsRetried
 	TestRejectedPasswordIsOnePage
 	TestRelapsePagesForFiveMinutes
@@ -207,6 +209,8 @@ const slowSimulations = `
 	TestRepeatedControllerCrashes
 	TestRepeatedHangsReachOnCall
 	TestReportedFalseOffBehindASharedPortTaintsNoRunningMachine
+	TestRequestedPowerOnFollowsTheVolume
+	TestRequestedPowerOnIsCancelled
 	TestResetIsSeenByAnyClock
 	TestResetStateDelaysNoFailover
 	TestRestartsAreLeftAlone

@@ -32,7 +32,9 @@ const (
 	// nodeFaults can outlast a power cycle, or the patience of nodefence.
 	nodeFaults = "power-loss hang hang hang kubelet-stops dead-kubelet isolated-node broken-runtime broken-runtime lasting-broken-runtime dead-bmc " +
 		"incomplete-shutdown undetected-shutdown graceful-shutdown slow-boot boot-loop crash-dump slow-boot-after-hang false-off failed-power-off"
-	briefFaults = "reported-restart unreported-restart memory-pressure brief-isolation short-isolation interrupted-drain forced-deletion " +
+	// poweredFaults leave the machine on, and its node unresponsive.
+	poweredFaults = "hang kubelet-stops dead-kubelet isolated-node incomplete-shutdown boot-loop slow-boot-after-hang"
+	briefFaults   = "reported-restart unreported-restart memory-pressure brief-isolation short-isolation interrupted-drain forced-deletion " +
 		"failed-reboot drained-without-reboot flapping bmc-restart pause-ends bmc-restart-in-outage bmc-services late-confirmation late-confirmation"
 	nodeOperations = "kured kured-unreported slow-drain slow-drain drained-reboot undrained-reboot kubeadm k3s talos runtime-upgrade long-runtime-upgrade " +
 		"service-restart cordoned-service-restart bmc-update long-bmc-update bios-update snapshot-backup long-snapshot-backup long-snapshot-backup long-snapshot-backup stop-backup"
@@ -64,6 +66,7 @@ func drawHistory(seed uint64) history {
 		at += d.between(length*3/4, length+10*time.Minute)
 	}
 	d.drawLostRoutes(seed)
+	d.drawRequests(seed)
 	d.drawSlowRestarts(seed)
 	slices.SortStableFunc(d.steps, func(a, b historyStep) int { return cmp.Compare(a.at, b.at) })
 	for i := range d.steps {
@@ -122,7 +125,7 @@ func (d *historyDrawer) anyRow(lists ...string) faultRow {
 }
 
 func rowNamed(name string) faultRow {
-	rows := slices.Concat(matrixRows(), routeRows)
+	rows := slices.Concat(matrixRows(), routeRows, requestRows)
 	return rows[slices.IndexFunc(rows, func(r faultRow) bool { return r.name == name })]
 }
 
@@ -217,6 +220,24 @@ func (d *historyDrawer) drawSlowRestarts(seed uint64) {
 	}
 }
 
+// drawRequests lets an operator answer the faults that leave a machine on with nodefence fence, in half of the histories. The
+// leader often changes soon afterwards.
+func (d *historyDrawer) drawRequests(seed uint64) {
+	if seed%4 > 1 {
+		return
+	}
+	for _, s := range slices.Clone(d.steps) {
+		if !slices.Contains(strings.Fields(poweredFaults), s.row.name) {
+			continue
+		}
+		at := s.at + d.between(0, 2*time.Minute)
+		d.add(rowNamed(oneOf(d.random, "request-power-on", "request-power-on", "request-power-on", "request-power-off")), s.node, at)
+		if d.random.IntN(3) == 0 {
+			d.add(rowNamed("handover"), s.node, at+d.between(0, 90*time.Second))
+		}
+	}
+}
+
 // perform injects the step's fault or starts its work, and repairs or completes it later. A fault needs a running machine. Work waits
 // for a node that is in service.
 func (s historyStep) perform(p *product) {
@@ -224,8 +245,8 @@ func (s historyStep) perform(p *product) {
 	if !slices.Contains(strings.Fields(nodeFaults+" "+sharedEvents), s.row.name) {
 		possible = func() bool { return p.schedulable(s.node) && p.workloadOf(s.node) != nil }
 	}
-	hitsReplica := slices.ContainsFunc(routeRows, func(r faultRow) bool { return r.name == s.row.name })
-	if !hitsReplica && !p.until(5*time.Minute, possible) {
+	accompanies := slices.ContainsFunc(slices.Concat(routeRows, requestRows), func(r faultRow) bool { return r.name == s.row.name })
+	if !accompanies && !p.until(5*time.Minute, possible) {
 		return
 	}
 	s.row.prepare(p)
@@ -241,7 +262,7 @@ func TestHistoriesUseEachListedRow(t *testing.T) {
 			used[s.row.name] = true
 		}
 	}
-	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents, routeFaults, "handover slow-restart"}, " ")) {
+	for _, name := range strings.Fields(strings.Join([]string{nodeFaults, briefFaults, nodeOperations, sharedEvents, routeFaults, "handover slow-restart request-power-on request-power-off"}, " ")) {
 		if !used[name] {
 			t.Errorf("got no step with the row %s in 1,000 histories, want one", name)
 		}

@@ -51,6 +51,7 @@ const (
 func (j *judge) judgeActions(r *nodeRecord) {
 	now, before := r.now, r.before
 	j.recordAnnouncement(r)
+	j.recordRequests(r)
 	switch {
 	case now.tainted && !before.tainted:
 		j.judgeTaint(r)
@@ -67,9 +68,15 @@ func (j *judge) judgeActions(r *nodeRecord) {
 	if now.Power == lab.Off && now.LastOffBy != byTest && (before.Power != lab.Off || before.LastOffBy == byTest) {
 		r.poweredOffAt = time.Now()
 		j.powerOffs++
-		j.judgePowerOff(r)
-		j.judgeAnnouncedTime(r)
-		j.judgeRepeatedPowerOff(r)
+		r.powerOns = 0
+		if !j.powerOffRequested(r) {
+			j.judgePowerOff(r)
+			j.judgeAnnouncedTime(r)
+			j.judgeRepeatedPowerOff(r)
+		}
+	}
+	if r.startedByNodefence() {
+		j.judgePowerOn(r)
 	}
 	wasCutOff := r.cutOff.within(time.Minute) && r.cutOff.length() >= watchdogSpares
 	if now.watchdogBoot != before.watchdogBoot && before.running && !wasCutOff {

@@ -137,6 +137,8 @@ type nodeRecord struct {
 	returnedAt time.Time
 	// poweredOffAt is the time of nodefence's power-off, until the host is online again.
 	poweredOffAt time.Time
+	// powerOns counts nodefence's starts of the machine since its last power-off.
+	powerOns int
 	// powerOffAt is the time of day that a page has announced for the power-off, last at powerOffAnnouncedAt.
 	powerOffAt          string
 	powerOffAnnouncedAt time.Time

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/fenceagent"
@@ -28,6 +29,8 @@ echo '<resource-agent name="fence_lab"><parameters><parameter name="action"/><pa
 <actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/></actions></resource-agent>'
 exit 0
 fi
+if [ "$action" = off ]; then : > "${0%/*}/$plug"; exit 0; fi
+if [ "$action" = on ]; then exec /bin/rm -f "${0%/*}/$plug"; fi
 if [ -e "${0%/*}/$plug" ]; then echo Status: OFF; exit 2; fi
 echo Status: ON
 `
@@ -218,4 +221,23 @@ func TestTakeoverIsTroubleForAnUnwatchedOutlet(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The BMC's account may only read, so the outlet stops and starts the machine.
+func TestRequestedPowerOnThroughAnOutlet(t *testing.T) {
+	withProduct(t, site{readOnly: true}, func(p *product) {
+		u := addSupplyPath(p, 0)
+		p.hangKernel()
+		p.await(3*time.Minute, "held", func() bool { return p.heldFor("node-1") != "" })
+		p.createRequest(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1", PowerOn: true})
+		outletOff := func() bool { _, err := os.Stat(filepath.Join(u.dir, "1")); return err == nil }
+		p.await(time.Minute, "the outlet off", outletOff)
+		p.unplug()
+		p.await(5*time.Minute, "the outlet on", func() bool { return !outletOff() })
+		if !p.tainted("node-1") || p.leftOn("node-1") > 0 {
+			p.t.Errorf("got a start with %d pods and volumes on the node, want it tainted and empty", p.leftOn("node-1"))
+		}
+		p.repairAll()
+		p.await(10*time.Minute, "back in service", func() bool { return p.schedulable("node-1") })
+	})
 }

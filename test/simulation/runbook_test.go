@@ -82,12 +82,13 @@ func (e runbookExample) publishExplanation() {
 }
 
 // publishRequest makes the request of a command, publishes the response, and requires the failover.
-func (e runbookExample) publishRequest(command, action, reason string) {
+func (e runbookExample) publishRequest(command string, spec v1alpha1.FencingRequestSpec) {
 	e.t.Helper()
-	name := e.createRequest(v1alpha1.FencingRequestSpec{Action: action, NodeName: "node-1", Reason: reason})
+	spec.NodeName = "node-1"
+	name := e.createRequest(spec)
 	e.await(time.Minute, "tainted", func() bool { return e.tainted("node-1") })
 	status := e.requestStatus(name)
-	e.publish("command", "console", fmt.Sprintf("$ nodefence %s node-1 --reason %q\n%s: %s", command, reason, strings.ToLower(status.Answer), status.Message))
+	e.publish("command", "console", fmt.Sprintf("$ nodefence %s --reason %q\n%s: %s", command, spec.Reason, strings.ToLower(status.Answer), status.Message))
 }
 
 func TestRunbookExamples(t *testing.T) {
@@ -103,11 +104,7 @@ func TestRunbookExamples(t *testing.T) {
 			e.publishNotification("PoweredOn")
 			e.publishStatus()
 			e.publishExplanation()
-			e.publishRequest("fence", "PowerOff", "kernel hang, seen on the console")
-			if e.until(10*time.Minute, e.victim().running) {
-				e.t.Error("got a machine that started by itself, want one that stays off")
-			}
-			e.repair("node-1")
+			e.publishRequest("fence node-1 --power-on", v1alpha1.FencingRequestSpec{Action: "PowerOff", PowerOn: true, Reason: "kernel hang, seen on the console"})
 			e.await(10*time.Minute, "back in service", func() bool { return e.schedulable("node-1") })
 		},
 		"unreachable": func(e runbookExample) {
@@ -115,7 +112,7 @@ func TestRunbookExamples(t *testing.T) {
 			e.publishNotification("Unreachable")
 			e.publishStatus()
 			e.publishCaseList()
-			e.publishRequest("confirm-off", "ConfirmOff", "no power, checked at the PDU")
+			e.publishRequest("confirm-off node-1", v1alpha1.FencingRequestSpec{Action: "ConfirmOff", Reason: "no power, checked at the PDU"})
 		},
 	} {
 		s := confirmingSite(onIPMI, 6)

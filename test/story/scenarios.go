@@ -161,11 +161,8 @@ func (w *World) expectRebootWithoutTaint(ctx context.Context, n *Node, since tim
 // mode, it must power the machine off and fail the workload over.
 func Hang(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Hung machine on "+n.Name+" ("+string(n.BMC.Kind())+")", "Confirm mode never powers a machine off, so nodefence holds (blocks) the case and alerts you.\nIn Fence mode, nodefence powers the machine off, proves that it is off and taints the node.")
-	if err := w.place(ctx, app, n); err != nil {
-		return err
-	}
-	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
-	if _, err := w.WaitCase(ctx, n, since, "held because it is powered on", heldFor("PoweredOn")); err != nil {
+	_, since, err := w.hangUntilHeld(ctx, n, app)
+	if err != nil {
 		return err
 	}
 	if err := w.awaitWarning(ctx, n, "PoweredOn"); err != nil {
