@@ -14,7 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
@@ -128,7 +128,7 @@ func TestEveryRemedyAddressesTheSelectedCluster(t *testing.T) {
 	for _, reason := range fencing.Reasons() {
 		remedy, _, _ := strings.Cut(reason.Remedy("node-1"), "\n")
 		cli.PrintWrapped(out, "%s", remedy)
-		printed.WriteString(cli.DocumentText(out, inspect.Document{{Rows: []inspect.Row{{Cells: []string{"node-1", remedy}}}}}))
+		printed.WriteString(cli.DocumentText(out, document.Document{{Rows: []document.Row{{Cells: []string{"node-1", remedy}}}}}))
 	}
 	wantCommandsFor(t, cluster, printed.String())
 }

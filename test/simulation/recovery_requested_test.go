@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -79,7 +80,7 @@ func (w *world) expectPlanInViews(starts bool) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.expectPlanIn("the explanation", explanation.Document()[:1].Text(inspect.Style{Width: 100}), starts)
+	w.expectPlanIn("the explanation", explanation.Document()[:1].Text(document.Style{Width: 100}), starts)
 	w.expectPlanIn("the overview", v.read("/fleet").text, starts)
 	page, _, _ := strings.Cut(v.read("/fleet/cases/"+w.newestCase("node-1").Name).text, "CaseOpened")
 	w.expectPlanIn("the case's page", page, starts)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/test/crdtable"
 	"github.com/nodefence/nodefence/test/golden"
@@ -42,8 +43,8 @@ func (e runbookExample) publishNotification(reason string) {
 func (e runbookExample) publishStatus() {
 	e.t.Helper()
 	e.run(30 * time.Second)
-	cases := slices.DeleteFunc(e.newViewer().status().Document(time.Now()), func(s inspect.Section) bool { return s.Title != "Open cases" })
-	e.publish("status", "console", "$ nodefence status\n...\n"+cases.Text(inspect.Style{Width: 100}))
+	cases := slices.DeleteFunc(e.newViewer().status().Document(time.Now()), func(s document.Section) bool { return s.Title != "Open cases" })
+	e.publish("status", "console", "$ nodefence status\n...\n"+cases.Text(document.Style{Width: 100}))
 }
 
 // publishCaseList publishes the default columns of the only case, in kubectl's format.
@@ -78,7 +79,7 @@ func (e runbookExample) publishExplanation() {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	e.publish("explanation", "console", "$ nodefence explain node-1\n"+explanation.Document()[:1].Text(inspect.Style{Width: 100})+"...")
+	e.publish("explanation", "console", "$ nodefence explain node-1\n"+explanation.Document()[:1].Text(document.Style{Width: 100})+"...")
 }
 
 // publishRequest makes the request of a command, publishes the response, and requires the failover.

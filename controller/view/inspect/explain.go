@@ -10,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/diagram"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -212,25 +213,25 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 }
 
 // Document formats the explanation.
-func (e Explanation) Document() Document {
-	doc := Document{{Title: "Node " + e.Node, Diagram: e.diagram, Text: e.Answer}}
+func (e Explanation) Document() document.Document {
+	doc := document.Document{{Title: "Node " + e.Node, Diagram: e.diagram, Text: e.Answer}}
 	if len(e.Rules) > 0 && !e.obsolete {
-		section := Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
+		section := document.Section{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
 		for _, r := range e.Rules {
-			row := Row{Cells: []string{r.Rule, r.Name, "yes", r.Evidence}, Tone: Good}
+			row := document.Row{Cells: []string{r.Rule, r.Name, "yes", r.Evidence}, Tone: document.Good}
 			switch {
 			case r.Satisfied:
 			case e.proving:
-				row.Cells[2], row.Tone = "not yet", Plain
+				row.Cells[2], row.Tone = "not yet", document.Plain
 			default:
-				row.Cells[2], row.Tone = "NO", Alarming
+				row.Cells[2], row.Tone = "NO", document.Alarming
 			}
 			section.Rows = append(section.Rows, row)
 		}
 		doc = append(doc, section)
 	}
 	if len(e.IfItFailed) > 0 {
-		doc = append(doc, Section{Title: "If the node failed now", Text: e.IfItFailed})
+		doc = append(doc, document.Section{Title: "If the node failed now", Text: e.IfItFailed})
 	}
 	return doc
 }

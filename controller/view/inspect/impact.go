@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/fencing/message"
 )
@@ -24,22 +25,22 @@ var outcomeTitles = []struct {
 }
 
 // ImpactDocument formats a loss.
-func ImpactDocument(l impact.Loss) Document {
+func ImpactDocument(l impact.Loss) document.Document {
 	if len(l.Workloads) == 0 {
-		return Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
+		return document.Document{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
-	doc := Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), message.Plural(len(l.Workloads), "workload"), message.Plural(l.Pods, "pod"))}}}
-	remedies := Section{Title: "Recommendations for workload owners"}
+	doc := document.Document{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), message.Plural(len(l.Workloads), "workload"), message.Plural(l.Pods, "pod"))}}}
+	remedies := document.Section{Title: "Recommendations for workload owners"}
 	for _, f := range outcomeTitles {
-		section := Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
+		section := document.Section{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
 		for i := range l.Workloads {
 			w := &l.Workloads[i]
 			if w.Outcome != f.Outcome {
 				continue
 			}
-			row := Row{Cells: []string{w.String(), fmt.Sprintf("%d of %d", w.Lost, w.Pods), downFor(w), reasons(w)}}
+			row := document.Row{Cells: []string{w.String(), fmt.Sprintf("%d of %d", w.Lost, w.Pods), downFor(w), reasons(w)}}
 			if w.Outcome == impact.Gone {
-				row.Tone = Alarming
+				row.Tone = document.Alarming
 			}
 			section.Rows = append(section.Rows, row)
 			addRemedies(&remedies, w.Reasons)
@@ -52,7 +53,7 @@ func ImpactDocument(l impact.Loss) Document {
 		doc = append(doc, remedies)
 	}
 	if text := bases(l); len(text) > 0 {
-		doc = append(doc, Section{Text: text})
+		doc = append(doc, document.Section{Text: text})
 	}
 	return doc
 }
@@ -74,10 +75,10 @@ func reasons(w *impact.Workload) string {
 }
 
 // addRemedies adds the remedies that are not listed yet.
-func addRemedies(sec *Section, reasons []impact.Reason) {
+func addRemedies(sec *document.Section, reasons []impact.Reason) {
 	for _, r := range reasons {
-		if !slices.ContainsFunc(sec.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
-			sec.Rows = append(sec.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
+		if !slices.ContainsFunc(sec.Rows, func(row document.Row) bool { return row.Cells[0] == string(r.Cause) }) {
+			sec.Rows = append(sec.Rows, document.Row{Cells: []string{string(r.Cause), r.Remedy}})
 		}
 	}
 }
@@ -127,8 +128,8 @@ func basis(r impact.Recovery) string {
 
 // EachLossDocument formats the losses of single nodes. It only counts those whose pods all move without an
 // outage.
-func EachLossDocument(losses []impact.Loss) Document {
-	section := Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
+func EachLossDocument(losses []impact.Loss) document.Document {
+	section := document.Section{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
 	var unjudged []string
 	for _, l := range losses {
@@ -145,21 +146,21 @@ func EachLossDocument(losses []impact.Loss) Document {
 			}
 			continue
 		}
-		row := Row{Cells: []string{strings.Join(l.Nodes, ", "), fmt.Sprint(gone), fmt.Sprint(interrupted), fmt.Sprint(fewer), worst(l)}}
+		row := document.Row{Cells: []string{strings.Join(l.Nodes, ", "), fmt.Sprint(gone), fmt.Sprint(interrupted), fmt.Sprint(fewer), worst(l)}}
 		if gone > 0 {
-			row.Tone = Alarming
+			row.Tone = document.Alarming
 		}
 		section.Rows = append(section.Rows, row)
 	}
-	doc := Document{}
+	doc := document.Document{}
 	if len(section.Rows) > 0 {
 		doc = append(doc, section)
 	}
 	if len(unjudged) > 0 {
-		doc = append(doc, Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
+		doc = append(doc, document.Section{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
 	}
 	if harmless > 0 {
-		doc = append(doc, Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", message.Plural(harmless, "node"))}})
+		doc = append(doc, document.Section{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", message.Plural(harmless, "node"))}})
 	}
 	return doc
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
@@ -60,7 +61,7 @@ func TestImpactDocuments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	style := inspect.Style{Width: width}
+	style := document.Style{Width: width}
 	wantGolden(t, "impact.txt", inspect.ImpactDocument(loss).Text(style))
 	wantGolden(t, "impact-other.txt", inspect.ImpactDocument(loss.In("other")).Text(style))
 	body, err := json.MarshalIndent(loss, "", "  ")
@@ -136,7 +137,7 @@ func TestUnjudgedIsNotPromised(t *testing.T) {
 	loss := impact.Loss{Nodes: []string{"node-1"}, Pods: 1, Workloads: []impact.Workload{{
 		Kind: "Deployment", Outcome: impact.Moves, Pods: 2, Lost: 1, Unjudged: 1, Down: &impact.Recovery{Seconds: 70, Basis: impact.Policy},
 	}}}
-	style := inspect.Style{Width: 200}
+	style := document.Style{Width: 200}
 	if text := inspect.ImpactDocument(loss).Text(style); !strings.Contains(text, "about 70s at best") {
 		t.Errorf("want the downtime qualified with \"at best\", got:\n%s", text)
 	}

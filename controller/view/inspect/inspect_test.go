@@ -12,6 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing/journal"
@@ -28,8 +29,8 @@ func wantGolden(t *testing.T, name, got string) {
 }
 
 // views returns all documents of a cluster and their JSON data, keyed by the names of their golden files.
-func views(c inspect.Cluster) (docs map[string]inspect.Document, data map[string]any) {
-	docs, data = map[string]inspect.Document{}, map[string]any{}
+func views(c inspect.Cluster) (docs map[string]document.Document, data map[string]any) {
+	docs, data = map[string]document.Document{}, map[string]any{}
 	status, history := c.Status(), c.History(inspect.Filter{})
 	docs["status"], data["status"] = status.Document(viewtest.Now), status
 	docs["history"], data["history"] = inspect.HistoryDocument(history), history
@@ -49,7 +50,7 @@ func TestDocuments(t *testing.T) {
 	c := viewtest.Cluster(t)
 	docs, data := views(c)
 	for name, doc := range docs {
-		out := doc.Text(inspect.Style{Width: width})
+		out := doc.Text(document.Style{Width: width})
 		for _, line := range strings.Split(out, "\n") {
 			if text.StringWidth(line) > width {
 				t.Errorf("%s: wider than %d columns: %s", name, width, line)
@@ -76,7 +77,7 @@ func TestDocuments(t *testing.T) {
 
 // TestNarrowTerminal checks that the status fits into 80 columns.
 func TestNarrowTerminal(t *testing.T) {
-	out := viewtest.Cluster(t).Status().Document(viewtest.Now).Text(inspect.Style{Width: 80})
+	out := viewtest.Cluster(t).Status().Document(viewtest.Now).Text(document.Style{Width: 80})
 	for _, line := range strings.Split(out, "\n") {
 		if text.StringWidth(line) > 80 {
 			t.Errorf("wider than 80 columns: %s", line)
@@ -87,7 +88,7 @@ func TestNarrowTerminal(t *testing.T) {
 // TestColours checks that a row that needs attention is red, and that colours do not shift the columns.
 func TestColours(t *testing.T) {
 	doc := viewtest.Cluster(t).Status().Document(viewtest.Now)
-	plain, coloured := doc.Text(inspect.Style{Width: width}), doc.Text(inspect.Style{Width: width, Colour: true})
+	plain, coloured := doc.Text(document.Style{Width: width}), doc.Text(document.Style{Width: width, Colour: true})
 	if !strings.Contains(coloured, "\x1b[31mnode-3") {
 		t.Errorf("node-3 is not red:\n%s", coloured)
 	}
@@ -99,8 +100,8 @@ func TestColours(t *testing.T) {
 // TestEmptyCluster checks that an empty cluster produces neither an error nor a blank document.
 func TestEmptyCluster(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now}
-	wantGolden(t, "empty-status.txt", c.Status().Document(viewtest.Now).Text(inspect.Style{Width: width}))
-	wantGolden(t, "empty-history.txt", inspect.HistoryDocument(c.History(inspect.Filter{})).Text(inspect.Style{Width: width}))
+	wantGolden(t, "empty-status.txt", c.Status().Document(viewtest.Now).Text(document.Style{Width: width}))
+	wantGolden(t, "empty-history.txt", inspect.HistoryDocument(c.History(inspect.Filter{})).Text(document.Style{Width: width}))
 	e, err := c.Explain("node-1")
 	if err == nil || !strings.Contains(err.Error(), `there is no node "node-1"`) {
 		t.Errorf("got %+v and error %v, want an error for the missing node", e, err)
@@ -116,7 +117,7 @@ func TestEmptyCluster(t *testing.T) {
 // notifications.
 func TestChannelsUnknown(t *testing.T) {
 	s := inspect.Cluster{Now: viewtest.Now, OutagesError: "you may not list the Lease"}.Status()
-	if out := s.Document(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
+	if out := s.Document(viewtest.Now).Text(document.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
 		t.Errorf("want the delivery status shown as unknown, got:\n%s", out)
 	}
 }
@@ -124,7 +125,7 @@ func TestChannelsUnknown(t *testing.T) {
 // TestNotReadyNodeWithoutCase checks that the status warns about a NotReady node that has no case.
 func TestNotReadyNodeWithoutCase(t *testing.T) {
 	c := inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
-	if out := c.Status().Document(viewtest.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
+	if out := c.Status().Document(viewtest.Now).Text(document.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
 		t.Errorf("want a warning about the NotReady node, got:\n%s", out)
 	}
 }
@@ -185,7 +186,7 @@ func TestForeignObjects(t *testing.T) {
 			damage(fc)
 			docs, _ := views(inspect.Cluster{Now: viewtest.Now, Nodes: []inspect.Node{{Name: node}}, Cases: []*v1alpha1.FencingCase{fc}, Machines: []*v1alpha1.FencingMachine{{}}})
 			for which, doc := range docs {
-				out := doc.Text(inspect.Style{Width: width}) + doc.Markdown()
+				out := doc.Text(document.Style{Width: width}) + doc.Markdown()
 				if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(doc.Markdown(), "<script") || strings.Contains(out, "\n# title") {
 					t.Errorf("%s, %s: the output contains unescaped input:\n%s", name, which, out)
 				}
@@ -202,7 +203,7 @@ func TestClosedCaseShowsOutcome(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out := e.Document().Text(inspect.Style{Width: 1000})
+		out := e.Document().Text(document.Style{Width: 1000})
 		if !strings.Contains(out, want) || strings.Contains(out, "..") || strings.Contains(out, " NO ") {
 			t.Errorf("%s: want %q and no unmet rule:\n%s", node, want, out)
 		}
@@ -248,7 +249,7 @@ func TestNoNegativeDurations(t *testing.T) {
 	docs, _ := views(c)
 	docs["status"] = c.Status().Document(c.Now)
 	for name, doc := range docs {
-		if out := doc.Text(inspect.Style{Width: width}); negative.MatchString(out) {
+		if out := doc.Text(document.Style{Width: width}); negative.MatchString(out) {
 			t.Errorf("%s has a negative duration:\n%s", name, out)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 )
@@ -83,8 +84,8 @@ func TestBrokenNodeWithoutACase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, doc := range []inspect.Document{c.Status().Document(c.Now), e.Document()} {
-		got := doc.Text(inspect.Style{Width: 1000})
+	for _, doc := range []document.Document{c.Status().Document(c.Now), e.Document()} {
+		got := doc.Text(document.Style{Width: 1000})
 		if !strings.Contains(got, inspect.BrokenAdvice) || strings.Contains(got, "nodefence is running") || strings.Contains(got, "every node is Ready") {
 			t.Errorf("want only the wait for a case, got:\n%s", got)
 		}

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
@@ -44,7 +45,7 @@ func TestOutages(t *testing.T) {
 	fc.Status.Taint.Provider = "bmc"
 	o := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(fc))
 	o.Unread = 2
-	style := inspect.Style{Width: 120}
+	style := document.Style{Width: 120}
 	wantGolden(t, "outages.txt", o.StatusDocument().Text(style)+"\n---\n"+o.HistoryDocument().Text(style)+"\n---\n"+o.Only(inspect.OutageFilter{Case: fc.Name}).ReportDocument().Text(style))
 	r := inspect.ReportOf(fc).Document().Text(style)
 	for _, want := range []string{"Workloads:", "bank statefulset/ledger", "waiting for Kubernetes to delete its old pods"} {
@@ -109,7 +110,7 @@ func TestOutageReportNamesTheProof(t *testing.T) {
 		fc := taintedCase()
 		fc.Status.Taint.Provider = provider
 		fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}}}
-		got := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportDocument().Text(inspect.Style{Width: 120})
+		got := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportDocument().Text(document.Style{Width: 120})
 		if !strings.Contains(got, "node-1 was "+want) || provider != "bmc" && strings.Contains(got, "proved off") {
 			t.Errorf("provider %q: want the node described as %s, got:\n%s", provider, want, got)
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing/journal"
@@ -15,9 +16,9 @@ func TestReplay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantGolden(t, "replay.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(inspect.Style{Width: width}))
+	wantGolden(t, "replay.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(document.Style{Width: width}))
 	for i := range decisions {
 		decisions[i].Policy.Hold = 2 * time.Minute
 	}
-	wantGolden(t, "replay-other.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(inspect.Style{Width: width}))
+	wantGolden(t, "replay-other.txt", inspect.ReplayDocument(inspect.ReplayChanged("node-1-case", decisions, decisions)).Text(document.Style{Width: width}))
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
 // Document formats the report.
-func (r Report) Document() Document {
-	head := Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.FailedAt)), Text: []string{
+func (r Report) Document() document.Document {
+	head := document.Section{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.FailedAt)), Text: []string{
 		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome)}}
 	if h := r.Hold; h != nil {
 		head.Text = append(head.Text, fmt.Sprintf("It has been held (blocked) since %s with reason %s: %s", r.clock(timeOf(h.Since)), h.Why(), cmdline.EndSentence(h.Message)))
@@ -34,8 +35,8 @@ func (r Report) Document() Document {
 	if r.Problem != "" {
 		head.Text = append(head.Text, r.Problem)
 	}
-	doc := Document{head, r.phasesSection(), r.timelineSection()}
-	for _, section := range []Section{r.workloadsSection(), r.evidenceSection(), r.actionsSection(), r.disruptionSection()} {
+	doc := document.Document{head, r.phasesSection(), r.timelineSection()}
+	for _, section := range []document.Section{r.workloadsSection(), r.evidenceSection(), r.actionsSection(), r.disruptionSection()} {
 		if len(section.Rows)+len(section.Text) > 0 {
 			doc = append(doc, section)
 		}
@@ -43,35 +44,35 @@ func (r Report) Document() Document {
 	return append(doc, r.policySections()...)
 }
 
-func (r Report) phasesSection() Section {
-	section := Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
+func (r Report) phasesSection() document.Section {
+	section := document.Section{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
-		section.Rows = append(section.Rows, Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
+		section.Rows = append(section.Rows, document.Row{Cells: []string{dash(h.After), r.clock(h.At), h.What}})
 	}
 	return section
 }
 
-func (r Report) timelineSection() Section {
-	section := Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
+func (r Report) timelineSection() document.Section {
+	section := document.Section{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
-		row := Row{Cells: []string{r.clock(e.At.Time), e.Why(), TimelineText(&e)}}
+		row := document.Row{Cells: []string{r.clock(e.At.Time), e.Why(), TimelineText(&e)}}
 		if e.Severity != "Info" {
-			row.Tone = Alarming
+			row.Tone = document.Alarming
 		}
 		section.Rows = append(section.Rows, row)
 	}
 	return section
 }
 
-func (r Report) workloadsSection() Section {
-	section := Section{Title: "Workloads", Head: []string{"workload", "effect", "from", "until", "duration", "time per step"}}
+func (r Report) workloadsSection() document.Section {
+	section := document.Section{Title: "Workloads", Head: []string{"workload", "effect", "from", "until", "duration", "time per step"}}
 	for _, w := range r.Workloads {
-		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), w.Effect(), r.clock(w.DownSince), "-", "-", w.Went()}}
+		row := document.Row{Cells: []string{w.Namespace + " " + w.Workload(), w.Effect(), r.clock(w.DownSince), "-", "-", w.Went()}}
 		switch {
 		case w.RunsSince != nil:
 			row.Cells[3], row.Cells[4] = r.clock(*w.RunsSince), w.Lasted(*w.RunsSince)
 		case w.Down:
-			row.Tone = Alarming
+			row.Tone = document.Alarming
 			section.Text = append(section.Text, cmdline.EndSentence(row.Cells[0]+" is waiting for "+w.WaitsFor))
 		}
 		section.Rows = append(section.Rows, row)
@@ -80,8 +81,8 @@ func (r Report) workloadsSection() Section {
 }
 
 // evidenceSection merges consecutive equal readings into one row.
-func (r Report) evidenceSection() Section {
-	section := Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
+func (r Report) evidenceSection() document.Section {
+	section := document.Section{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
 	for i := range r.Evidence {
 		e := &r.Evidence[i]
@@ -97,21 +98,21 @@ func (r Report) evidenceSection() Section {
 			continue
 		}
 		times = 1
-		section.Rows = append(section.Rows, Row{Cells: append([]string{at, at, "1"}, cells...)})
+		section.Rows = append(section.Rows, document.Row{Cells: append([]string{at, at, "1"}, cells...)})
 	}
 	return section
 }
 
-func (r Report) actionsSection() Section {
-	section := Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
+func (r Report) actionsSection() document.Section {
+	section := document.Section{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Actions {
-		section.Rows = append(section.Rows, Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
+		section.Rows = append(section.Rows, document.Row{Cells: []string{r.clock(d.At), d.By, d.What, d.Why}})
 	}
 	return section
 }
 
-func (r Report) disruptionSection() Section {
-	p, d := Section{Title: "Disruption"}, r.Disruption
+func (r Report) disruptionSection() document.Section {
+	p, d := document.Section{Title: "Disruption"}, r.Disruption
 	if d == nil {
 		return p
 	}
@@ -124,12 +125,12 @@ func (r Report) disruptionSection() Section {
 	}
 	p.Head = []string{"object", "pods", "disruptions allowed"}
 	for _, o := range d.Controllers {
-		p.Rows = append(p.Rows, Row{Cells: []string{o.Kind + " " + o.Name, fmt.Sprint(o.Pods), ""}})
+		p.Rows = append(p.Rows, document.Row{Cells: []string{o.Kind + " " + o.Name, fmt.Sprint(o.Pods), ""}})
 	}
 	for _, b := range d.Budgets {
-		row := Row{Cells: []string{"PodDisruptionBudget " + b.Name, fmt.Sprint(b.Pods), fmt.Sprintf("%d before, %d now", b.AllowedBefore, b.AllowedNow)}}
+		row := document.Row{Cells: []string{"PodDisruptionBudget " + b.Name, fmt.Sprint(b.Pods), fmt.Sprintf("%d before, %d now", b.AllowedBefore, b.AllowedNow)}}
 		if b.AllowedNow <= 0 {
-			row.Tone = Alarming
+			row.Tone = document.Alarming
 		}
 		p.Rows = append(p.Rows, row)
 	}
@@ -137,11 +138,11 @@ func (r Report) disruptionSection() Section {
 }
 
 // policySections shows the first policy in full, then only the changes.
-func (r Report) policySections() Document {
-	var doc Document
+func (r Report) policySections() document.Document {
+	var doc document.Document
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		section := Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"setting", "value"}}
+		section := document.Section{Title: "Configuration in effect from " + r.clock(in.From), Head: []string{"setting", "value"}}
 		settings := in.settings()
 		names := slices.Sorted(maps.Keys(settings))
 		for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -151,7 +152,7 @@ func (r Report) policySections() Document {
 		}
 		for _, name := range names {
 			if settings[name] != before[name] {
-				section.Rows = append(section.Rows, Row{Cells: []string{name, dash(settings[name])}})
+				section.Rows = append(section.Rows, document.Row{Cells: []string{name, dash(settings[name])}})
 			}
 		}
 		doc = append(doc, section)

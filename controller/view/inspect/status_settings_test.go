@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -25,7 +26,7 @@ func TestStatusNamesAMissingSetting(t *testing.T) {
 			}}
 			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
 		}
-		if got := c.Status().Document(c.Now).Text(inspect.Style{Width: 120}); !strings.Contains(got, "ignoreChassis") {
+		if got := c.Status().Document(c.Now).Text(document.Style{Width: 120}); !strings.Contains(got, "ignoreChassis") {
 			t.Errorf("Fenceable is %s: got a status without the setting:\n%s", fenceable, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
@@ -50,7 +51,7 @@ func TestEachCauseHasOneRemedyThatNamesNoNode(t *testing.T) {
 		if len(groups) != 1 || r.Before == "" || strings.Contains(text, "alpha") || strings.Contains(text, "more specific") {
 			t.Errorf("%s: got %d groups with the remedy %q, want one whose remedy names no node", why, len(groups), text)
 		}
-		status := inspect.Cluster{Now: viewtest.Now, Cases: cases}.Status().Document(viewtest.Now).Text(inspect.Style{Width: 2000})
+		status := inspect.Cluster{Now: viewtest.Now, Cases: cases}.Status().Document(viewtest.Now).Text(document.Style{Width: 2000})
 		if !strings.Contains(status, "Next step: "+r.Before+"\n"+r.Command) {
 			t.Errorf("%s: status lacks the remedy %q:\n%s", why, text, status)
 		}
@@ -141,7 +142,7 @@ func TestStatusStatesObserveMode(t *testing.T) {
 		if observing {
 			c.Machines[0].Status.Group, c.Machines[0].Status.Mode = "new", "Observe"
 		}
-		got := c.Status().Document(c.Now).Text(inspect.Style{Width: 300})
+		got := c.Status().Document(c.Now).Text(document.Style{Width: 300})
 		if strings.Contains(got, "Modes: Confirm (workers), Observe (new). "+inspect.ObserveNotice) != observing {
 			t.Errorf("want the notice: %t, got:\n%s", observing, got)
 		}

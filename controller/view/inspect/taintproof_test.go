@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
@@ -47,7 +48,7 @@ func TestEveryKindOfProofIsNamed(t *testing.T) {
 		fencing.ProofManual:        {"", "confirmed off", "manually confirmed off", "manual confirmation"},
 		fencing.ProofStorageFenced: {"bmc", "storage fenced", "cut off from its storage", "a storage fence"},
 	}
-	style := inspect.Style{Width: 200}
+	style := document.Style{Width: 200}
 	for kind := fencing.NoProof; ; kind++ {
 		name, err := kind.MarshalText()
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/nodefence/nodefence/controller/internal/coverage"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -41,7 +42,7 @@ func (c Cluster) drivers(group string) (names []string) {
 }
 
 // watchdog returns the section on the watchdog's coverage, if any machine has that provider.
-func (s Status) watchdog() Document {
+func (s Status) watchdog() document.Document {
 	var count coverage.Count
 	for _, g := range s.Groups {
 		count.Covered += g.Covered
@@ -50,12 +51,12 @@ func (s Status) watchdog() Document {
 	if count.Total == 0 {
 		return nil
 	}
-	return Document{{Title: "Watchdog", Text: []string{count.Summary()}}}
+	return document.Document{{Title: "Watchdog", Text: []string{count.Summary()}}}
 }
 
 // advice returns the section with the groups' advice, if any.
-func (s Status) advice() Document {
-	section := Section{Title: "Advice"}
+func (s Status) advice() document.Document {
+	section := document.Section{Title: "Advice"}
 	for _, g := range s.Groups {
 		if g.Advice != "" {
 			section.Text = append(section.Text, "Group "+g.Name+": "+g.Advice)
@@ -64,5 +65,5 @@ func (s Status) advice() Document {
 	if section.Text == nil {
 		return nil
 	}
-	return Document{section}
+	return document.Document{section}
 }

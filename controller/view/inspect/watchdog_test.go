@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 )
 
@@ -24,7 +25,7 @@ func TestStatusAdvisesAWatchdogOncePerGroupOfServers(t *testing.T) {
 			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
 		}
 	}
-	got := c.Status().Document(c.Now).Text(inspect.Style{Width: 300})
+	got := c.Status().Document(c.Now).Text(document.Style{Width: 300})
 	if strings.Count(got, "docs/providers/watchdog.md") != 1 || !strings.Contains(got, "Group servers: A failover with a dead BMC") {
 		t.Errorf("got the status below, want the advice only for the group servers\n%s", got)
 	}
@@ -43,7 +44,7 @@ func TestStatusCountsTheCoveredMachines(t *testing.T) {
 			m.Name = fmt.Sprint("node-", i)
 			c.Machines, c.Nodes = append(c.Machines, m), append(c.Nodes, inspect.Node{Name: m.Name, Ready: "True"})
 		}
-		if got := c.Status().Document(c.Now).Text(inspect.Style{Width: 300}); !strings.Contains(got, want) {
+		if got := c.Status().Document(c.Now).Text(document.Style{Width: 300}); !strings.Contains(got, want) {
 			t.Errorf("want %q, got:\n%s", want, got)
 		}
 	}

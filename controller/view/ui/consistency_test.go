@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
@@ -24,7 +25,7 @@ func viewsOfCase(t *testing.T, fc *v1alpha1.FencingCase) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wide := inspect.Style{Width: 1000}
+	wide := document.Style{Width: 1000}
 	views := map[string]string{"status": c.Status().Document(c.Now).Text(wide), "explain": e.Document().Text(wide)}
 	kase, err := fc.ToCase()
 	if err != nil {

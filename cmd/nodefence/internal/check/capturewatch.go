@@ -12,7 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/controller/kube"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -130,7 +130,7 @@ func (w machineWatch) poll(ctx context.Context, query func(context.Context) time
 
 // print writes the results, and returns the exit status.
 func (r *hardwareReport) print(out io.Writer) (status error) {
-	section := inspect.Section{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
+	section := document.Section{Title: "Settings", Head: []string{"setting", "configured", "measured", "result", "advice"}}
 	for _, m := range r.Settings {
 		measured := m.Longest.String()
 		if m.Result == notMeasured {
@@ -139,9 +139,9 @@ func (r *hardwareReport) print(out io.Writer) (status error) {
 		if m.Result != longEnough {
 			status = cli.ExitStatus(cli.ExitFindings)
 		}
-		section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
+		section.Rows = append(section.Rows, document.Row{Cells: []string{m.Setting, m.Configured.String(), measured, string(m.Result), cli.OrDash(m.Advice)}})
 	}
-	fmt.Fprintf(out, "\n%s\n", cli.DocumentText(out, inspect.Document{section, {Text: r.holdAdvice()}}))
+	fmt.Fprintf(out, "\n%s\n", cli.DocumentText(out, document.Document{section, {Text: r.holdAdvice()}}))
 	return status
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/all"
 )
@@ -43,16 +43,16 @@ func printDrivers(out io.Writer, format string, drivers map[string]providers.Abo
 	if cli.IsStructured(format) {
 		return cli.WriteData(out, format, drivers)
 	}
-	machines := inspect.Section{Head: []string{"driver", "machines"}}
-	can := inspect.Section{Title: "Identity checks and capabilities", Head: []string{"driver", "identity", "can"}}
-	needs := inspect.Section{Title: "Minimum account permissions", Head: []string{"driver", "to", "needs"}}
+	machines := document.Section{Head: []string{"driver", "machines"}}
+	can := document.Section{Title: "Identity checks and capabilities", Head: []string{"driver", "identity", "can"}}
+	needs := document.Section{Title: "Minimum account permissions", Head: []string{"driver", "to", "needs"}}
 	for _, name := range slices.Sorted(maps.Keys(drivers)) {
 		a := drivers[name]
-		machines.Rows = append(machines.Rows, inspect.Row{Cells: []string{name, a.Machines}})
-		can.Rows = append(can.Rows, inspect.Row{Cells: []string{name, a.Identity, cli.OrDash(strings.Join(Abilities(a), ", "))}})
-		needs.Rows = append(needs.Rows, inspect.Row{Cells: []string{name, "read", a.ToRead}}, inspect.Row{Cells: []string{"", "power off", cli.OrDash(a.ToPowerOff)}})
+		machines.Rows = append(machines.Rows, document.Row{Cells: []string{name, a.Machines}})
+		can.Rows = append(can.Rows, document.Row{Cells: []string{name, a.Identity, cli.OrDash(strings.Join(Abilities(a), ", "))}})
+		needs.Rows = append(needs.Rows, document.Row{Cells: []string{name, "read", a.ToRead}}, document.Row{Cells: []string{"", "power off", cli.OrDash(a.ToPowerOff)}})
 	}
-	_, err := io.WriteString(out, inspect.Document{machines, can, needs}.Text(cli.StyleOf(out)))
+	_, err := io.WriteString(out, document.Document{machines, can, needs}.Text(cli.StyleOf(out)))
 	return err
 }
 

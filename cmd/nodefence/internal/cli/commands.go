@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
@@ -65,11 +65,11 @@ func Printf(out io.Writer, format string, args ...any) {
 }
 
 // DocumentText renders doc for out.
-func DocumentText(out io.Writer, doc inspect.Document) string {
+func DocumentText(out io.Writer, doc document.Document) string {
 	return withClusterFlags(out, doc).Text(StyleOf(out))
 }
 
-func withClusterFlags(out io.Writer, doc inspect.Document) inspect.Document {
+func withClusterFlags(out io.Writer, doc document.Document) document.Document {
 	doc = slices.Clone(doc)
 	for i := range doc {
 		section := &doc[i]

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 )
 
 // ViewFlags are the flags of the commands that show the state of a cluster.
@@ -90,7 +90,7 @@ func writeYAML(out io.Writer, data any) error {
 }
 
 // Show writes data if the output format is structured, and doc otherwise.
-func (f *ViewFlags) Show(out io.Writer, doc inspect.Document, data any) error {
+func (f *ViewFlags) Show(out io.Writer, doc document.Document, data any) error {
 	var text string
 	switch f.Output {
 	case "json", "yaml":

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing/message/cmdline"
 )
 
@@ -49,12 +49,12 @@ func Terminal(w io.Writer) (int, bool) {
 
 // StyleOf returns the width and colour setting for out. Only a terminal gets colours, unless
 // NO_COLOR is set (no-color.org).
-func StyleOf(out io.Writer) inspect.Style {
+func StyleOf(out io.Writer) document.Style {
 	fd, is := Terminal(out)
 	if !is {
-		return inspect.Style{Width: DefaultColumns}
+		return document.Style{Width: DefaultColumns}
 	}
-	s := inspect.Style{Width: DefaultColumns, Colour: os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"}
+	s := document.Style{Width: DefaultColumns, Colour: os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"}
 	if width, _, err := term.GetSize(fd); err == nil && width > 0 {
 		s.Width = min(max(width, minColumns), maxColumns)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -320,7 +320,7 @@ func TestPageShowsTheVerdictAndTheTimes(t *testing.T) {
 		"bmc fails=Unauthorized\n" + losesPower: {"Failed: power-loss", "Cause: CredentialsRefused", "To do: Correct the credentials"},
 	} {
 		r, _ := (&exercise{fault: powerLoss, does: does}).play(t)
-		text := r.document().Text(inspect.Style{Width: 100})
+		text := r.document().Text(document.Style{Width: 100})
 		t.Log("\n" + text)
 		for _, want := range wanted {
 			if !strings.Contains(text, want) {

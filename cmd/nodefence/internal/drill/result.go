@@ -3,7 +3,7 @@ package drill
 import (
 	"fmt"
 
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 )
 
 // verdict is how a drill ended. Its values are stable.
@@ -68,9 +68,9 @@ func newResult(s *situation, f *forecast) *result {
 	return r
 }
 
-func (r *result) document() inspect.Document {
+func (r *result) document() document.Document {
 	title := fmt.Sprintf("%s: %s of %s in %s mode", r.Verdict, r.Fault, r.Node, r.Mode)
-	summary := inspect.Section{Title: title, Text: []string{"Result: " + r.Message + "."}}
+	summary := document.Section{Title: title, Text: []string{"Result: " + r.Message + "."}}
 	if r.Cause != "" {
 		summary.Text = []string{"Cause: " + r.Cause + ": " + r.Message}
 	}
@@ -83,7 +83,7 @@ func (r *result) document() inspect.Document {
 	if r.Case != "" {
 		summary.Text = append(summary.Text, "More: nodefence report "+r.Case)
 	}
-	steps := inspect.Section{Title: "Times since the last heartbeat", Head: []string{"step", "seconds"}}
+	steps := document.Section{Title: "Times since the last heartbeat", Head: []string{"step", "seconds"}}
 	t := &r.Seconds
 	for _, step := range []struct {
 		name  string
@@ -93,11 +93,11 @@ func (r *result) document() inspect.Document {
 		{"canary running on another node", t.PodRunning}, {"node Ready", t.NodeReady}, {"taint removed", t.TaintRemoved},
 	} {
 		if step.after != nil {
-			steps.Rows = append(steps.Rows, inspect.Row{Cells: []string{step.name, fmt.Sprint(*step.after)}})
+			steps.Rows = append(steps.Rows, document.Row{Cells: []string{step.name, fmt.Sprint(*step.after)}})
 		}
 	}
 	if len(steps.Rows) == 0 {
-		return inspect.Document{summary}
+		return document.Document{summary}
 	}
-	return inspect.Document{summary, steps}
+	return document.Document{summary, steps}
 }

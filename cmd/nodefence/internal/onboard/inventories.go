@@ -12,7 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/inventory"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 )
 
 // inventoryReport is what init understood of one file, and the output of --file-only -o json. It omits accounts, serial
@@ -145,17 +145,17 @@ func (i *initRun) printInventories(reports []inventoryReport) error {
 	return nil
 }
 
-func (r inventoryReport) document() inspect.Document {
-	machines := inspect.Section{Title: fmt.Sprintf("Machines (%d)", len(r.Machines)), Head: []string{"entry", "node", "address", "protocol"}}
+func (r inventoryReport) document() document.Document {
+	machines := document.Section{Title: fmt.Sprintf("Machines (%d)", len(r.Machines)), Head: []string{"entry", "node", "address", "protocol"}}
 	for _, m := range r.Machines {
-		machines.Rows = append(machines.Rows, inspect.Row{Cells: []string{r.within(m.Place), cli.OrDash(m.Node), m.Address + m.System, strings.Join(m.Protocols, ", ")}})
+		machines.Rows = append(machines.Rows, document.Row{Cells: []string{r.within(m.Place), cli.OrDash(m.Node), m.Address + m.System, strings.Join(m.Protocols, ", ")}})
 	}
 	if len(r.Skipped) == 0 {
-		return inspect.Document{machines}
+		return document.Document{machines}
 	}
-	skipped := inspect.Section{Title: fmt.Sprintf("Skipped entries (%d)", len(r.Skipped)), Head: []string{"entry", "node", "why"}}
+	skipped := document.Section{Title: fmt.Sprintf("Skipped entries (%d)", len(r.Skipped)), Head: []string{"entry", "node", "why"}}
 	for _, s := range r.Skipped {
-		skipped.Rows = append(skipped.Rows, inspect.Row{Cells: []string{r.within(s.Place), cli.OrDash(s.Node), s.Reason}})
+		skipped.Rows = append(skipped.Rows, document.Row{Cells: []string{r.within(s.Place), cli.OrDash(s.Node), s.Reason}})
 	}
-	return inspect.Document{machines, skipped}
+	return document.Document{machines, skipped}
 }

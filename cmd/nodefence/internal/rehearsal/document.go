@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing"
@@ -16,10 +17,10 @@ import (
 var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
 
 // Document formats the rehearsal.
-func (r *Rehearsal) Document() inspect.Document {
-	doc := inspect.Document{{Text: r.summary()}}
+func (r *Rehearsal) Document() document.Document {
+	doc := document.Document{{Text: r.summary()}}
 	if len(r.Warnings) > 0 {
-		doc = append(doc, bullets("Warnings", inspect.Alarming, r.Warnings))
+		doc = append(doc, bullets("Warnings", document.Alarming, r.Warnings))
 	}
 	if problems := r.problemsSection(); len(problems.Rows) > 0 {
 		doc = append(doc, problems)
@@ -35,13 +36,13 @@ func (r *Rehearsal) Document() inspect.Document {
 	if r.Loss != nil {
 		doc = append(doc, inspect.ImpactDocument(*r.Loss)...)
 	}
-	return append(doc, r.observedSection(), bullets("Assumptions", inspect.Plain, r.Assumed))
+	return append(doc, r.observedSection(), bullets("Assumptions", document.Plain, r.Assumed))
 }
 
-func bullets(title string, tone inspect.Tone, items []string) inspect.Section {
-	section := inspect.Section{Title: title}
+func bullets(title string, tone document.Tone, items []string) document.Section {
+	section := document.Section{Title: title}
 	for _, item := range items {
-		section.Rows = append(section.Rows, inspect.Row{Cells: []string{"-", item}, Tone: tone})
+		section.Rows = append(section.Rows, document.Row{Cells: []string{"-", item}, Tone: tone})
 	}
 	return section
 }
@@ -77,12 +78,12 @@ func (r *Rehearsal) summary() []string {
 }
 
 // problemsSection lists the providers' problems with their remedies.
-func (r *Rehearsal) problemsSection() inspect.Section {
-	section := inspect.Section{Title: "Problems to fix before the node fails"}
+func (r *Rehearsal) problemsSection() document.Section {
+	section := document.Section{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
 			remedy := fencing.Fenceability{Reason: m.Reason, OnlyRecordDiffers: m.onlyRecordDiffers}.Remedy(r.Node)
-			section.Rows = append(section.Rows, inspect.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, remedy)}, Tone: inspect.Alarming})
+			section.Rows = append(section.Rows, document.Row{Cells: []string{m.Provider, cmdline.JoinSentences(m.Message, remedy)}, Tone: document.Alarming})
 		}
 	}
 	return section
@@ -93,12 +94,12 @@ func lower(sentence string) string {
 }
 
 // section formats a story. It adds the hold's remedy unless its reason is in reported.
-func (s *Story) section(reported map[fencing.Reason]bool) inspect.Section {
-	section := inspect.Section{Title: titles[s.Failure], Diagram: s.diagram}
-	add := func(tone inspect.Tone, cells ...string) {
-		section.Rows = append(section.Rows, inspect.Row{Cells: cells, Tone: tone})
+func (s *Story) section(reported map[fencing.Reason]bool) document.Section {
+	section := document.Section{Title: titles[s.Failure], Diagram: s.diagram}
+	add := func(tone document.Tone, cells ...string) {
+		section.Rows = append(section.Rows, document.Row{Cells: cells, Tone: tone})
 	}
-	tones := map[string]inspect.Tone{"Released": inspect.Good, "Held": inspect.Alarming}
+	tones := map[string]document.Tone{"Released": document.Good, "Held": document.Alarming}
 	for _, m := range s.Moments {
 		add(tones[m.Event], stamp(m.After), m.What)
 	}
@@ -106,20 +107,20 @@ func (s *Story) section(reported map[fencing.Reason]bool) inspect.Section {
 		return section
 	}
 	reported[s.Held.Reason] = true
-	add(inspect.Plain, "cause", s.Held.Message)
-	add(inspect.Plain, "to do", s.Held.Remedy)
+	add(document.Plain, "cause", s.Held.Message)
+	add(document.Plain, "to do", s.Held.Remedy)
 	if s.Held.Detach != "" {
-		add(inspect.Plain, "note", s.Held.Detach)
+		add(document.Plain, "note", s.Held.Detach)
 	}
 	return section
 }
 
 // observedSection lists what was observed instead of assumed.
-func (r *Rehearsal) observedSection() inspect.Section {
+func (r *Rehearsal) observedSection() document.Section {
 	o := &r.collected.Observation
-	section := inspect.Section{Title: "Observed in the cluster"}
+	section := document.Section{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
-		section.Rows = append(section.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
+		section.Rows = append(section.Rows, document.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
 	}
 	add("Lease", "renewed every %d s", r.LeaseRenewedEvery)
 	for i := range r.Machine {

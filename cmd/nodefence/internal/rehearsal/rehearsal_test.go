@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/scenario"
 	"github.com/nodefence/nodefence/test/golden"
@@ -72,7 +72,7 @@ func TestDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := r.Document().Text(inspect.Style{Width: 100})
+	got := r.Document().Text(document.Style{Width: 100})
 	path := filepath.Join("testdata", "rehearsal.txt")
 	golden.File(t, path, got)
 }
@@ -82,7 +82,7 @@ func TestStoryNamesWhatOpensTheCase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := r.Document().Text(inspect.Style{Width: 1000})
+	got := r.Document().Text(document.Style{Width: 1000})
 	if strings.Count(got, "the power watch reads Off") != 1 || strings.Count(got, "Lease is overdue") != 1 {
 		t.Errorf("got the text below, want the power watch for the power loss, and the Lease for the hang\n%s", got)
 	}
@@ -132,7 +132,7 @@ func TestEmptyNodeShowsNoPlaceholder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := r.Document().Text(inspect.Style{Width: 1000}); strings.Contains(got, assumedPod) || strings.Contains(got, assumedVolume) || !strings.Contains(got, "hypothetical") {
+		if got := r.Document().Text(document.Style{Width: 1000}); strings.Contains(got, assumedPod) || strings.Contains(got, assumedVolume) || !strings.Contains(got, "hypothetical") {
 			t.Errorf("got the text below, want a pod or volume that is described as hypothetical\n%s", got)
 		}
 	}

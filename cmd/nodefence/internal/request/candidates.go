@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -182,24 +182,24 @@ func reasonSentence(r fencing.Reason) string {
 }
 
 // document returns the tables of eligible and skipped nodes.
-func (c candidates) document() inspect.Document {
-	var doc inspect.Document
+func (c candidates) document() document.Document {
+	var doc document.Document
 	if len(c.eligible) > 0 {
-		section := inspect.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
+		section := document.Section{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
 		for _, s := range c.eligible {
-			section.Rows = append(section.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
+			section.Rows = append(section.Rows, document.Row{Cells: []string{s.name, s.since, s.lastReading}})
 		}
 		doc = append(doc, section)
 	}
 	if len(c.skipped) > 0 {
-		section := inspect.Section{Title: fmt.Sprintf("Skipped (%d)", c.countSkipped()), Head: []string{"why", "nodes"}}
+		section := document.Section{Title: fmt.Sprintf("Skipped (%d)", c.countSkipped()), Head: []string{"why", "nodes"}}
 		for _, why := range slices.Sorted(maps.Keys(c.skipped)) {
-			section.Rows = append(section.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(c.skipped[why])}})
+			section.Rows = append(section.Rows, document.Row{Cells: []string{why, cli.JoinNames(c.skipped[why])}})
 		}
 		doc = append(doc, section)
 	}
 	if c.leasesForbidden {
-		doc = append(doc, inspect.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
+		doc = append(doc, document.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
 	return doc
 }

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
-	"github.com/nodefence/nodefence/controller/view/inspect"
+	"github.com/nodefence/nodefence/controller/view/document"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
@@ -90,18 +90,18 @@ the namespace nodefence-watchdog.` + cli.ViewExitHelp,
 	return cmd
 }
 
-func agentsDocument(all []agentStatus) inspect.Document {
+func agentsDocument(all []agentStatus) document.Document {
 	if len(all) == 0 {
-		return inspect.Document{{Text: []string{"No watchdog agent has run yet. To install the agents, set the Helm value watchdog.enabled or, without Helm, run: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"}}}
+		return document.Document{{Text: []string{"No watchdog agent has run yet. To install the agents, set the Helm value watchdog.enabled or, without Helm, run: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"}}}
 	}
-	table := inspect.Section{Head: []string{"node", "armed", "bound", "peers", "problem"}}
+	table := document.Section{Head: []string{"node", "armed", "bound", "peers", "problem"}}
 	for i := range all {
 		a := &all[i]
 		bound := ""
 		if a.BoundSeconds > 0 {
 			bound = a.Statement.Bound().String()
 		}
-		table.Rows = append(table.Rows, inspect.Row{Cells: []string{a.Node, cli.YesNo(a.Statement.Armed), cli.OrDash(bound), fmt.Sprint(len(a.Statement.Peers)), cli.OrDash(a.Why)}})
+		table.Rows = append(table.Rows, document.Row{Cells: []string{a.Node, cli.YesNo(a.Statement.Armed), cli.OrDash(bound), fmt.Sprint(len(a.Statement.Peers)), cli.OrDash(a.Why)}})
 	}
-	return inspect.Document{table}
+	return document.Document{table}
 }

@@ -1,4 +1,7 @@
-package inspect
+// Package document renders text, tables and diagrams for a terminal, or as Markdown.
+//
+// This package is part of nodefence's implementation, and is not meant for other programs.
+package document
 
 import (
 	"fmt"
