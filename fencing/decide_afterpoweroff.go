@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file decides whether a power-on follows the case's power-off, and records what people are told about that (S5).
+// This file decides whether a power-on follows the case's power-off, and records what nodefence has announced (S5).
 
 // powersOn reports whether a power-on is wanted after the case's power-off. The newest request for a power-off decides that, or else
 // the policy.

@@ -1,6 +1,6 @@
 package fencing
 
-// AfterPowerOff says who starts a machine that nodefence has powered off. People act on what they were told, so once it says that
+// AfterPowerOff says who starts a machine that nodefence has powered off. Operators rely on that announcement, so once it says that
 // nodefence does not, it never changes again (S5).
 type AfterPowerOff uint8
 

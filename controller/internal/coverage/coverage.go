@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Missing begins the status of a watchdog that could not prove a failure.
+// Missing begins the status of a watchdog that could not prove a failure. It is part of the stored format, so it must not change.
 const Missing = "not covered: "
 
 // Count counts the machines that have a watchdog provider, and those that it covers.

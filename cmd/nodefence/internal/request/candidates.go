@@ -199,7 +199,7 @@ func (c candidates) document() document.Document {
 		doc = append(doc, section)
 	}
 	if c.leasesForbidden {
-		doc = append(doc, document.Section{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
+		doc = append(doc, document.Section{Text: []string{"The nodes' heartbeats were not checked, because you are not allowed to list Leases. This list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
 	return doc
 }
