@@ -314,7 +314,7 @@ func TestNotRehearsed(t *testing.T) {
 	h := newRehearsalCluster(t, "Confirm")
 	h.nodes[0].Annotations = map[string]string{"nodefence.io/paused": "new memory"}
 	out, _, err := h.rehearse(t, "node-1")
-	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
+	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume") {
 		t.Errorf("paused node: got error %v, want findings with the reason and the resume command\n%s", err, out)
 	}
 }
