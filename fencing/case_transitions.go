@@ -9,8 +9,9 @@ type Transition struct {
 	Cause string
 }
 
-// AnyOpenState is the From of a transition that can start in every state but NoCase and Closed. No case has this state.
-const AnyOpenState = Closed + 1
+// AnyOpenState is the From of a transition that can start in every state but NoCase and Closed. No case has this state,
+// so it is not one of the constants that a switch must cover.
+var AnyOpenState = Closed + 1
 
 // Transitions is the state machine of a case. Decide does not consult it. Package scenario checks every decision against it, and the
 // diagram in docs/development/architecture.md is generated from it.

@@ -42,7 +42,7 @@ func New[T runtime.Object](r schema.GroupVersionResource, objects []T) (*metav1.
 		}
 		for i, content := range contents {
 			var cell any
-			if found, err := path.FindResults(content); err == nil && len(found) > 0 && len(found[0]) > 0 {
+			if found, err := path.FindResults(content); err == nil && len(found) > 0 && len(found[0]) > 0 && found[0][0].Interface() != nil {
 				cell = c.format(fmt.Sprint(found[0][0].Interface()))
 			}
 			t.Rows[i].Cells = append(t.Rows[i].Cells, cell)
