@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// These tests cover nodefence fence --power-on, and what people are told about a machine that nodefence has powered off.
+// These tests cover nodefence fence --power-on, and the messages about a machine that nodefence has powered off.
 
 // hangUntilHeld starts a controller, and hangs node-1 until its case is held.
 func (w *world) hangUntilHeld() *process {
@@ -161,7 +161,7 @@ func TestPlainFenceSaysThatTheMachineStaysOff(t *testing.T) {
 	})
 }
 
-// Each of these cancels the power-on for good, also with powerOff.recover, and people are told once.
+// Each of these cancels the power-on permanently, even with powerOff.recover, and sends one notification.
 func TestRequestedPowerOnIsCancelled(t *testing.T) {
 	t.Parallel()
 	forEach(t, map[string]func(*world, *process){
