@@ -168,7 +168,7 @@ func (b build) try(ctx context.Context, list []suite, all bool) (by []string, _ 
 
 // copyTree copies the files that the suites need.
 func copyTree(to, from string) error {
-	for _, part := range []string{"go.mod", "go.sum", "README.md", "fencing", "providers", "config", "controller", "docs", "test/golden", "test/internal", "test/lab", "test/mutations", "test/peers", "test/promises", "test/search", "test/simulation"} {
+	for _, part := range []string{"go.mod", "go.sum", "README.md", "fencing", "providers", "config", "controller", "docs", "test/crdtable", "test/golden", "test/internal", "test/lab", "test/mutations", "test/peers", "test/promises", "test/search", "test/simulation"} {
 		err := filepath.WalkDir(filepath.Join(from, part), func(path string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err
