@@ -113,9 +113,10 @@ func TestImageOfTheValues(t *testing.T) {
 }
 
 // Helm reads its values as YAML 1.1, in which an unquoted yes is a Boolean.
+// No host has the agent, so its metadata cannot reject any of the values.
 func TestHelmsBooleansMakeNoDifference(t *testing.T) {
 	withParameter := func(value string) string {
-		return strings.Replace(comparedConfig, "driver: redfish", "driver: fenceagent, options: {agent: fence_ipmilan, parameters: {lanplus: "+value+"}}", 1)
+		return strings.Replace(comparedConfig, "driver: redfish", "driver: fenceagent, options: {agent: fence_not_installed, parameters: {lanplus: "+value+"}}", 1)
 	}
 	differs := func(inFile string, installed []byte) bool {
 		sections, err := loadCompared(t, "config:"+strings.ReplaceAll("\n"+withParameter(inFile), "\n", "\n  ")).DifferentSections(installed)
