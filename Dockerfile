@@ -15,7 +15,7 @@ ARG DEBIAN_DIGEST=""
 
 # Releases and workflows use this Go version too. It has a stage of its own, because Dependabot does not
 # update a tag that is followed by a variable.
-FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26.12-bookworm AS go
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.27.5-bookworm AS go
 
 # The compiler runs on the builder's platform, and cross-compiles for the target platform.
 # .dockerignore selects the source files.

@@ -39,10 +39,6 @@ updates:
   directory: /
   schedule:
     interval: daily
-  ignore:
-  # A new minor version of Go must change together with go.mod.
-  - dependency-name: "*golang"
-    update-types: ["version-update:semver-major", "version-update:semver-minor"]
 - package-ecosystem: github-actions
   directories: [/, /.github/actions/*]
   schedule:

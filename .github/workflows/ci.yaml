@@ -17,6 +17,9 @@ jobs:
   unit:
     uses: ./.github/workflows/job.yaml
     with: {command: .ci/run unit, cache: unit}
+  oldest-go:
+    uses: ./.github/workflows/job.yaml
+    with: {command: "GOTOOLCHAIN=go$(go list -m -f '{{.GoVersion}}') .ci/run unit"}
   integration:
     uses: ./.github/workflows/job.yaml
     with: {command: .ci/run integration, cache: integration}

@@ -18,10 +18,7 @@ jobs:
     - uses: actions/checkout@v5
       with:
         persist-credentials: false
-    - uses: actions/setup-go@v6 # ./.github/actions/go needs make, which Windows may lack
-      with:
-        go-version-file: go.mod
-        cache: false
+    - uses: ./.github/actions/go
     - run: go run ./cmd/nodefence check config/samples/mixed.yaml --file-only
     - run: go run ./cmd/nodefence simulate --seed 7
     - if: runner.os != 'Windows'

@@ -22,8 +22,8 @@ func TestReleaseGoVersion(t *testing.T) {
 	}
 	got := "go" + strings.TrimSpace(string(out))
 	oldest := "go" + string(regexp.MustCompile(`(?m)^go (\S+)$`).FindSubmatch(mod)[1])
-	if version.Lang(got) != version.Lang(oldest) || version.Compare(got, oldest) < 0 {
-		t.Errorf("the Dockerfile has %q, want %s as in go.mod, or a later patch", got, oldest)
+	if version.Compare(got, oldest) < 0 {
+		t.Errorf("the Dockerfile has %q, want %s as in go.mod, or a later version", got, oldest)
 	}
 }
 

@@ -4,8 +4,9 @@ runs:
   using: composite
   steps:
   - id: go
+    # This repeats `make go-version`, because Windows may lack make.
     run: |
-      version=$(make --silent go-version)
+      version=$(sed -nE 's|^FROM .*/golang:([0-9.]+)-.*|\1|p' Dockerfile | grep .)
       echo "version=$version" >> "$GITHUB_OUTPUT"
     shell: bash
   - uses: actions/setup-go@v6
