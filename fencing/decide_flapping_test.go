@@ -21,6 +21,18 @@ func TestFlappingWarningReturnsWithTheEndOfAStorm(t *testing.T) {
 	}
 }
 
+// A leader can stop after it has created a case, and before it has stored the status with the count.
+func TestCaseWithoutAStatusContinuesTheRowOfFailures(t *testing.T) {
+	p, c := hung()
+	for back, want := range map[time.Duration]int{time.Minute: 2, 20 * time.Minute: 0} {
+		c.Timeline = nil
+		got := decideAfterOn(p, c, 60, func(o *fencing.Observation) { o.Health.Failures, o.Health.RecoveredAt = 2, o.Now.Add(-back) }).Case.Failures
+		if got != want {
+			t.Errorf("%s after the last failure: got %d earlier failures, want %d", back, got, want)
+		}
+	}
+}
+
 // The kubelet never stops its heartbeats, so one case covers the node's failures for longer than 15 minutes.
 func TestFlappingWarningCoversANodeThatBreaksLater(t *testing.T) {
 	p, c := hung()
