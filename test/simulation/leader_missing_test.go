@@ -180,6 +180,22 @@ func TestRejectedTokenDropsTheWarningOfAPartition(t *testing.T) {
 	})
 }
 
+// The kubelet stops the evicted pod between the first and the second rejection of its token, and the warning is due before it exits.
+// The replica tries the API server every 10 seconds, so the partitions end at different points of that period.
+func TestStoppedReplicaDropsTheWarningOfAPartition(t *testing.T) {
+	partitions := map[string]time.Duration{}
+	for lasts := 7 * time.Minute; lasts < 7*time.Minute+10*time.Second; lasts += time.Second {
+		partitions[lasts.String()] = lasts
+	}
+	eachOf(t, site{followsManual: true, platform: onIPMI, size: 4, leaderFails: true}, partitions, func(p *product, lasts time.Duration) {
+		p.victim().isolated = true
+		p.run(lasts)
+		p.victim().isolated, p.victim().reconnectsAt = false, time.Now().Add(12*time.Second)
+		p.run(time.Minute)
+		p.expectNoLeaderAlerts(0, 0)
+	})
+}
+
 func TestDeadMansSwitchReportsThatEveryTokenIsRejected(t *testing.T) {
 	t.Parallel()
 	withProduct(t, site{followsManual: true, platform: onIPMI}, func(p *product) {
