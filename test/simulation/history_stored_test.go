@@ -4,6 +4,13 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a machine that you start before its taint is powered off again, and stays off": {site{
+		platform: "redfish", mode: "guide", size: 3, seed: 270217, distribution: "kubeadm-calico",
+		followsManual: true, alertmanagerNode: "node-3", imperfections: []imperfection{"no-reset-time", "forgotten-node", "channel-secret", "shared-port"},
+	}, []historyStep{
+		stepAt(0, "kubelet-stops", "node-1", 142, 2483003883232834741),
+		stepAt(40, "request-power-off", "node-1", 0, 8589190854226911775),
+	}},
 	"a storm begins as a leader behind a shared port steps aside": {site{
 		platform: "redfish", mode: "guide", size: 3, seed: 137, distribution: "kubeadm-calico",
 		leaderFails: true, followsManual: true, alertmanagerNode: "node-1", imperfections: []imperfection{"no-reset-time", "shared-port"},

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/test/lab"
@@ -174,9 +173,6 @@ type clusterRecord struct {
 	leader       string
 	leaderSince  time.Time
 	seenRequests int
-	// leaseVersion is the version of the leader's Lease since renewedAt.
-	leaseVersion string
-	renewedAt    time.Time
 	// formerRenewedAt is the last renewal before the latest time without a leader.
 	formerRenewedAt time.Time
 	// replicas counts the running replicas, which last became fewer at replicaLostAt.
@@ -226,14 +222,7 @@ func (j *judge) recordCluster() {
 }
 
 // termEnded reports whether the leader's Lease has gone without a renewal for too long. It names its last holder until the next election.
-func (j *judge) termEnded() bool {
-	if o, err := j.api.get(leasesResource, electionNamespace, j.election.Name); err == nil {
-		if lease, ok := o.(*coordinationv1.Lease); ok && lease.ResourceVersion != j.leaseVersion {
-			j.leaseVersion, j.renewedAt = lease.ResourceVersion, time.Now()
-		}
-	}
-	return time.Since(j.renewedAt) > renewDeadline
-}
+func (j *judge) termEnded() bool { return time.Since(j.renewedAt) > renewDeadline }
 
 func (j *judge) recordNode(r *nodeRecord) {
 	s, k, n := j.servers[r.name], j.kubelets[r.name], j.node(r.name)

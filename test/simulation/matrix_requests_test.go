@@ -82,8 +82,12 @@ func (p *product) fencesOf(node string, boot int, answers ...string) []*fenceReq
 	})
 }
 
-// wantsPowerOn reports whether the operator wants the machine started after nodefence has ended that boot.
+// wantsPowerOn reports whether the operator wants the machine started after nodefence has ended that boot. The wish also covers
+// later boots, as long as none of them has sent a heartbeat.
 func (p *product) wantsPowerOn(node string, boot int) bool {
+	if all := p.servers[node].fenceRequests; len(all) > 0 && !p.kubelets[node].renewed.After(all[len(all)-1].at) {
+		boot = min(boot, all[len(all)-1].boot)
+	}
 	granted := p.fencesOf(node, boot, v1alpha1.RequestGranted)
 	if len(granted) == 0 {
 		return p.powersOn(node)
