@@ -25,8 +25,7 @@ func TestFlappingWarningReturnsWithTheEndOfAStorm(t *testing.T) {
 func TestCaseWithoutAStatusContinuesTheRowOfFailures(t *testing.T) {
 	p, c := hung()
 	for back, want := range map[time.Duration]int{time.Minute: 2, 20 * time.Minute: 0} {
-		c.Timeline = nil
-		got := decideAfterOn(p, c, 60, func(o *fencing.Observation) { o.Health.Failures, o.Health.RecoveredAt = 2, o.Now.Add(-back) }).Case.Failures
+		got := decideAfterOn(p, c, 60, func(o *fencing.Observation) { o.Health.Failures, o.Health.RecoveredAt = 2, c.OpenedAt.Add(-back) }).Case.Failures
 		if got != want {
 			t.Errorf("%s after the last failure: got %d earlier failures, want %d", back, got, want)
 		}

@@ -4,6 +4,22 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"the leader changes while it stores the second case of a flapping node": {site{
+		platform: "openbmc", mode: "guide", size: 6, seed: 270237, distribution: "kubeadm-calico",
+		leaderFails: true, followsManual: true, imperfections: []imperfection{"watchdog", "channel-secret", "shared-port", "false-off", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "broken-runtime", "node-6", 445, 8527448535051525183),
+		stepAt(4, "slow-drain", "node-4", 241, 12990856137332867850),
+		stepAt(1224, "dead-kubelet", "node-4", 400, 2131670290242793474),
+		stepAt(1306, "request-power-on", "node-4", 0, 13262729153607448273),
+		stepAt(1889, "dead-kubelet", "node-4", 750, 13955669112746837926),
+		stepAt(1925, "leader-loses-pager", "node-4", 224, 4641182089661139384),
+		stepAt(1929, "request-power-on", "node-4", 0, 10944087990963616863),
+		stepAt(1938, "handover", "node-4", 0, 17020433355591171555),
+		stepAt(3054, "dead-kubelet", "node-4", 390, 8648246117885360921),
+		stepAt(3082, "leader-loses-bmcs", "node-4", 522, 4694644628306960414),
+		stepAt(3126, "request-power-off", "node-4", 0, 13772416157340781650),
+	}},
 	"a machine that you start before its taint is powered off again, and stays off": {site{
 		platform: "redfish", mode: "guide", size: 3, seed: 270217, distribution: "kubeadm-calico",
 		followsManual: true, alertmanagerNode: "node-3", imperfections: []imperfection{"no-reset-time", "forgotten-node", "channel-secret", "shared-port"},
