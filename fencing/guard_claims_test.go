@@ -115,7 +115,7 @@ func TestClaimsPage(t *testing.T) {
 		end   = "<!-- end of claims -->\n"
 	)
 	var b strings.Builder
-	b.WriteString("| Name | Controller | Recognised by | Source |\n|---|---|---|---|\n")
+	b.WriteString("| Name | Controller | Recognized by | Source |\n|---|---|---|---|\n")
 	for _, c := range fencing.Claimants {
 		how := ""
 		switch {

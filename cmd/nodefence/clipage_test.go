@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding"
 	"fmt"
 	"maps"
 	"reflect"
@@ -13,10 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/rehearsal"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
-	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -102,11 +102,11 @@ func commonBehaviour(page *strings.Builder, root *cobra.Command) {
 			commands[p] = append(commands[p], pathOf(c))
 		}
 	})
-	page.WriteString("\n### Common behaviour\n\n| Commands | Behaviour |\n|---|---|\n")
+	page.WriteString("\n### Common behavior\n\n| Commands | Behavior |\n|---|---|\n")
 	for _, p := range slices.Sorted(maps.Keys(commands)) {
 		fmt.Fprintf(page, "| `%s` | %s |\n", strings.Join(commands[p], "`, `"), strings.ReplaceAll(p, "\n", " "))
 	}
-	page.WriteString("\nIn the lists of JSON and YAML fields, capitalised types are defined by the FencingCase.\n")
+	page.WriteString("\nIn the lists of JSON and YAML fields, capitalized types are defined by the FencingCase, or by the FencingMachine if they begin with `Machine`.\n")
 }
 
 // eachInGroup calls visit for the commands of a group and their subcommands.
@@ -179,11 +179,13 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return fieldsOf(t.Elem(), path)
 	case t == reflect.TypeFor[impact.Loss]() && path != ".":
 		return []string{fmt.Sprintf("%-28s as in nodefence impact", strings.TrimSuffix(path, "."))}
+	case t == reflect.TypeFor[message.View]() && path == ".controller.degraded[].":
+		return []string{fmt.Sprintf("%-28s as in .controller.problems[]", strings.TrimSuffix(path, "."))}
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.ChannelOutage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t == reflect.TypeFor[kube.OpenAlerts](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
+	case t.Kind() == reflect.Struct && t != reflect.TypeFor[time.Time]() && t.PkgPath() != reflect.TypeFor[v1alpha1.FencingCase]().PkgPath():
 		for i := range t.NumField() {
-			if !t.Field(i).IsExported() {
+			if !t.Field(i).IsExported() || t.Field(i).Tag.Get("json") == "-" {
 				continue
 			}
 			if t.Field(i).Anonymous && t.Field(i).Tag == "" {
@@ -196,10 +198,12 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return lines
 	}
 	kind := t.Name()
-	if t.Kind() == reflect.Map {
+	switch {
+	case t.Kind() == reflect.Map:
 		kind = "object"
-	}
-	if t == reflect.TypeFor[time.Time]() {
+	case t.Kind() == reflect.String, t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && t.Kind() != reflect.Struct:
+		kind = "string"
+	case t == reflect.TypeFor[time.Time]():
 		kind = "time"
 	}
 	return []string{fmt.Sprintf("%-28s %s", "."+strings.Trim(path, "."), kind)}

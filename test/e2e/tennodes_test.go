@@ -58,7 +58,7 @@ func TestTenNodes(t *testing.T) {
 	must(t, w.Cluster.Admin.CoreV1().Secrets("nodefence").Delete(ctx, "bmc", metav1.DeleteOptions{}))
 	out := g.runInTerminal(ctx, t, "nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml", "yes\n")
 	g.run(ctx, t, "cat nodefence.yaml")
-	if out := g.run(ctx, t, "nodefence check --config nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
+	if out := g.run(ctx, t, "nodefence check nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
 		t.Error("nodefence check did not report every machine's identity as Proved")
 	}
 	install := regexp.MustCompile(`(?s)nodefence manifests .*?kubectl apply .*?-f -`).FindString(strings.ReplaceAll(out, "\r\n", "\n"))

@@ -77,7 +77,7 @@ func (m *machine) place(app string) {
 func (r *room) testWatchdogs() {
 	r.Timeline.Title("Test each watchdog", "One watchdog takes twice its reported timeout to reset the machine, and another never resets it.")
 	r.awaitHealthy()
-	r.want(2, "never tested", "nodefence check --config lab.yaml")
+	r.want(2, "never tested", "nodefence check lab.yaml")
 	var tests sync.WaitGroup
 	tests.Go(func() { r.want(2, "did not reset the machine", "nodefence watchdog test c-2") })
 	for _, m := range r.machines[1:5] {
@@ -92,7 +92,7 @@ func (r *room) testWatchdogs() {
 		r.t.Errorf("the slow timer was measured at %v s, want at least 19 s", s.Test.ResetWithin)
 	}
 	r.want(0, "c-2 no", "nodefence watchdog status")
-	r.want(2, "the machine is virtual", "nodefence check --config sample.yaml")
+	r.want(2, "the machine is virtual", "nodefence check sample.yaml")
 	r.want(0, "covered, with a bound of", "kubectl get fencingmachines -o wide")
 	r.want(0, "proved to have stopped", "nodefence rehearse a-1 --config lab.yaml")
 	if r.t.Failed() {

@@ -154,7 +154,7 @@ func (c *Collected) assumed() []string {
 	}
 	for _, path := range c.Paths {
 		if path.Access.OfChassis && !path.ChassisAlwaysOn {
-			all = append(all, path.Provider+": the chassis still reports On when the machine is off, which is known behaviour for this vendor.")
+			all = append(all, path.Provider+": the chassis still reports On when the machine is off, which is known behavior for this vendor.")
 		}
 		if path.NeedsPowerOff(c.policy()) && path.Access.PowerOff == fencing.PermissionUnknown {
 			all = append(all, path.Provider+": the account has permission to power the machine off. This cannot be verified without powering it off.")
