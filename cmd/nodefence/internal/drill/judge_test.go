@@ -187,6 +187,30 @@ func TestRepeatedDrills(t *testing.T) {
 	}
 }
 
+// A request or a pause overrides powerOff.recover, also after the drill has said who starts the machine.
+func TestCaseDecidesWhoStartsTheMachine(t *testing.T) {
+	for name, c := range map[string]struct {
+		setUp                string
+		atFirst, later       fencing.AfterPowerOff
+		wantWait, wantRepair bool
+	}{
+		"fence --power-on": {"policy mode=Fence\n", fencing.WillStart, fencing.WillStart, true, false},
+		"plain fence":      {unattended, fencing.StaysOff, fencing.StaysOff, false, true},
+		"a later refusal":  {unattended, fencing.WillStart, fencing.StaysOff, true, true},
+	} {
+		_, progress := (&exercise{setUp: c.setUp, fault: hang, does: hangs, absent: true, distort: func(o *observation, _ time.Duration) bool {
+			o.kase.AfterPowerOff = c.atFirst
+			if moved := o.kase.Taint.EvacuatedAt; !moved.IsZero() && o.now.Sub(moved) > 5*time.Second {
+				o.kase.AfterPowerOff = c.later
+			}
+			return true
+		}}).play(t)
+		if wait, repair := strings.Contains(progress, "You need not start"), strings.Count(progress, "Now ") == 1; wait != c.wantWait || repair != c.wantRepair {
+			t.Errorf("%s: got the advice to wait: %t, and one to start the machine: %t, want %t and %t\n%s", name, wait, repair, c.wantWait, c.wantRepair, progress)
+		}
+	}
+}
+
 func TestJudgeNamesTheCause(t *testing.T) {
 	after := func(limit time.Duration, change func(*observation)) func(*observation, time.Duration) bool {
 		return func(o *observation, elapsed time.Duration) bool {
