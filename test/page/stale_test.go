@@ -22,9 +22,9 @@ func TestPageOfAStoppedControllerLooksStale(t *testing.T) {
 	b.until(t, shows("No action needed now"))
 
 	s.failure.Store(http.StatusAccepted) // A controller that has just started.
-	b.until(t, looksStale+" && "+shows("All 16 nodes are healthy"))
+	b.until(t, looksStale+" && "+shows("Last known: All 16 nodes are healthy"))
 	s.failure.Store(0)
-	b.until(t, `document.title.startsWith("No action") && !document.body.hasAttribute("data-stale") && !`+shows("out of date"))
+	b.until(t, `document.title.startsWith("No action") && !document.body.hasAttribute("data-stale") && !`+shows("out of date")+" && !"+shows("Last known"))
 
 	s.stop()
 	b.until(t, looksStale+" && "+shows("nodefence cannot be reached")+" && !"+shows("No case is open"))
