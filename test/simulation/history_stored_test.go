@@ -4,6 +4,40 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a new leader has read only the watchdog when a requested power-off is held": {site{
+		platform: "ipmi", mode: "guide", size: 5, seed: 144, distribution: "k3s-longhorn",
+		followsManual: true, alertmanagerNode: "node-5", imperfections: []imperfection{"watchdog", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "dead-kubelet", "node-5", 275, 17010864519382874467),
+		stepAt(42, "slow-drain", "node-4", 233, 7081606823247435301),
+		stepAt(70, "request-power-on", "node-5", 0, 8426871037951748937),
+		stepAt(150, "handover", "node-5", 0, 3932619763239652849),
+	}},
+	"a machine that you start before its proof is powered off again for the same request": {site{
+		platform: "redfish", mode: "Fence", size: 3, seed: 88, distribution: "kubeadm-calico",
+		leaderFails: true, followsManual: true, alertmanagerNode: "node-1", slowServer: "node-1", imperfections: []imperfection{"shared-port", "false-off"},
+	}, []historyStep{
+		stepAt(0, "dead-kubelet", "node-3", 522, 11841009693344065406),
+		stepAt(13, "slow-drain", "node-1", 86, 15652309241213744755),
+		stepAt(102, "request-power-off", "node-3", 0, 2853813777901472214),
+		stepAt(147, "handover", "node-3", 0, 17200048323727702075),
+	}},
+	"a request that a restart has voided starts no machine": {site{
+		platform: "ipmi", mode: "guide", size: 3, seed: 141, distribution: "k3s-longhorn",
+		followsManual: true, imperfections: []imperfection{"forgotten-node", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "lasting-broken-runtime", "node-2", 1422, 13954342727348351052),
+		stepAt(90, "handover", "node-2", 0, 3083262589362978712),
+		stepAt(312, "talos", "node-2", 102, 7623784311263228222),
+		stepAt(735, "interrupted-drain", "node-1", 52, 939432954341490894),
+		stepAt(1074, "leader-loses-pager", "node-1", 475, 14268438937610843700),
+		stepAt(1090, "interrupted-drain", "node-2", 22, 9362059650368100441),
+		stepAt(1130, "boot-loop", "node-1", 1022, 7475493217908137400),
+		stepAt(1190, "request-power-on", "node-1", 0, 7873405009373179321),
+		stepAt(1227, "handover", "node-1", 0, 13855788808281078098),
+		stepAt(1415, "interrupted-drain", "node-3", 11, 1680492604671291828),
+		stepAt(1617, "etcd-alarm", "node-1", 92, 3080922423412203059),
+	}},
 	"the leader changes while it stores the second case of a flapping node": {site{
 		platform: "openbmc", mode: "guide", size: 6, seed: 270237, distribution: "kubeadm-calico",
 		leaderFails: true, followsManual: true, imperfections: []imperfection{"watchdog", "channel-secret", "shared-port", "false-off", "leftovers"},
@@ -20,7 +54,7 @@ var shortHistories = map[string]history{
 		stepAt(3082, "leader-loses-bmcs", "node-4", 522, 4694644628306960414),
 		stepAt(3126, "request-power-off", "node-4", 0, 13772416157340781650),
 	}},
-	"a machine that you start before its taint is powered off again, and stays off": {site{
+	"a machine stays off after the second power-off for one request": {site{
 		platform: "redfish", mode: "guide", size: 3, seed: 270217, distribution: "kubeadm-calico",
 		followsManual: true, alertmanagerNode: "node-3", imperfections: []imperfection{"no-reset-time", "forgotten-node", "channel-secret", "shared-port"},
 	}, []historyStep{

@@ -19,20 +19,27 @@ var (
 	saysWillStart = regexp.MustCompile(`(?i)will start|powering the machine on`)
 )
 
-// recordRequests cancels the node's requests for a power-on as the docs say.
+// recordRequests follows the node's requests as the docs say. They end with its failure.
 func (j *judge) recordRequests(r *nodeRecord) {
+	if !r.failure.within(clockSlack) {
+		j.servers[r.name].fenceRequests = nil
+	}
 	for _, request := range j.servers[r.name].fenceRequests {
 		paused := r.paused.holds && r.paused.to.After(request.at)
 		request.cancelled = request.cancelled || paused || j.kubelets[r.name].renewed.After(request.at)
+		if request.obeyedAt.IsZero() && r.poweredOffAt.After(request.at) {
+			request.obeyedAt = r.poweredOffAt
+		}
+		request.restarted = request.restarted || request.obeyedAt.IsZero() && r.now.boot != request.boot
 	}
 }
 
 // powerOffRequested reports whether an operator's request permits the power-off that has just happened. Its answer may still be on its way.
 func (j *judge) powerOffRequested(r *nodeRecord) bool {
-	return !r.paused.lasts(clockSlack) && slices.ContainsFunc(j.fencesOf(r.name, r.before.boot, "", v1alpha1.RequestGranted), func(request *fenceRequest) bool {
+	return !r.paused.lasts(clockSlack) && slices.ContainsFunc(j.fencesOf(r.name, "", v1alpha1.RequestGranted), func(request *fenceRequest) bool {
 		lag := reconnectLag + j.slowPowerOff()
 		returned := j.kubelets[r.name].renewed.After(request.at) && time.Since(r.returnedAt) > lag
-		return !returned && time.Since(request.at) <= fencing.RequestLasts+lag
+		return !returned && !request.restarted && time.Since(request.at) <= fencing.RequestLasts+lag
 	})
 }
 
@@ -47,7 +54,7 @@ func (j *judge) judgePowerOn(r *nodeRecord) {
 		wrong("although nodefence had not powered it off")
 	case r.now.workload, r.now.attached:
 		wrong("before its pod and its volume had left")
-	case r.paused.lasts(clockSlack+j.slowPowerOff()) && !j.has(skewedReplica), !j.wantsPowerOn(r.name, r.before.boot):
+	case r.paused.lasts(clockSlack+j.slowPowerOff()) && !j.has(skewedReplica), !j.wantsPowerOn(r.name):
 		wrong("against the operator's wish")
 	case j.saidStaysOff(r.name):
 		wrong("after nodefence had said that it stays off")

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/test/lab"
 )
 
@@ -47,6 +48,9 @@ type fenceRequest struct {
 	boot int
 	// cancelled is set by a pause, or by a heartbeat after the request.
 	cancelled bool
+	// obeyedAt is the time of nodefence's first power-off after the request, or zero. restarted is set if the machine booted before that.
+	obeyedAt  time.Time
+	restarted bool
 }
 
 // fenceOnceNotReady requests a power-off if the target becomes unresponsive within 3 minutes while its machine is on. then, if set,
@@ -75,23 +79,30 @@ func (p *product) fenceOnceNotReady(powerOn bool, then func(*product)) {
 
 func (s *server) hasPower() bool { return s.State().Power != lab.Off }
 
-// fencesOf returns the requests about one boot of a machine whose answer is among those given.
-func (p *product) fencesOf(node string, boot int, answers ...string) []*fenceRequest {
+// fencesOf returns the requests about the node's current failure whose answer is among those given.
+func (p *product) fencesOf(node string, answers ...string) []*fenceRequest {
 	return slices.DeleteFunc(slices.Clone(p.servers[node].fenceRequests), func(r *fenceRequest) bool {
-		return r.boot != boot || !slices.Contains(answers, p.requestStatus(r.name).Answer)
+		return !slices.Contains(answers, p.requestStatus(r.name).Answer)
 	})
 }
 
-// wantsPowerOn reports whether the operator wants the machine started after nodefence has ended that boot. The wish also covers
-// later boots, as long as none of them has sent a heartbeat.
-func (p *product) wantsPowerOn(node string, boot int) bool {
-	if all := p.servers[node].fenceRequests; len(all) > 0 && !p.kubelets[node].renewed.After(all[len(all)-1].at) {
-		boot = min(boot, all[len(all)-1].boot)
-	}
-	granted := p.fencesOf(node, boot, v1alpha1.RequestGranted)
+// wantsPowerOn reports whether the operator wants the machine started after nodefence's power-off.
+func (p *product) wantsPowerOn(node string) bool {
+	granted := p.fencesOf(node, v1alpha1.RequestGranted)
 	if len(granted) == 0 {
 		return p.powersOn(node)
 	}
 	plain := slices.ContainsFunc(granted, func(r *fenceRequest) bool { return !r.powerOn })
 	return !plain && !granted[len(granted)-1].cancelled
+}
+
+// requestLapsed reports whether the newest granted request had expired before the power-off, or the machine had restarted. nodefence
+// then owes no power-on. It may still send one, because it cannot see every restart.
+func (p *product) requestLapsed(node string) bool {
+	granted := p.fencesOf(node, v1alpha1.RequestGranted)
+	if len(granted) == 0 {
+		return false
+	}
+	newest := granted[len(granted)-1]
+	return newest.restarted || newest.obeyedAt.Sub(newest.at) > fencing.RequestLasts
 }
