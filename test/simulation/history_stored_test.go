@@ -4,6 +4,20 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"the quorum holds a requested power-off of a drained node": {site{
+		platform: "ipmi", mode: "Fence", size: 6, seed: 208, distribution: "kubeadm-calico",
+		followsManual: true, alertmanagerNode: "node-3", slowServer: "node-6", imperfections: []imperfection{"shared-port"},
+	}, []historyStep{
+		stepAt(0, "boot-loop", "node-6", 179, 18145075551310938315),
+		stepAt(58, "request-power-on", "node-6", 0, 12729712396891798074),
+		stepAt(359, "kured-unreported", "node-6", 429, 3270391160962636498),
+		stepAt(397, "hang", "node-4", 411, 1339633516818284208),
+		stepAt(469, "request-power-on", "node-4", 0, 17151299820893205204),
+		stepAt(955, "slow-drain", "node-5", 357, 14124065319036847186),
+		stepAt(967, "isolated-node", "node-6", 1048, 707769132938088870),
+		stepAt(982, "request-power-on", "node-6", 0, 11009447235862383557),
+		stepAt(1010, "handover", "node-6", 0, 2491803454595948649),
+	}},
 	"a new leader has read only the watchdog when a requested power-off is held": {site{
 		platform: "ipmi", mode: "guide", size: 5, seed: 144, distribution: "k3s-longhorn",
 		followsManual: true, alertmanagerNode: "node-5", imperfections: []imperfection{"watchdog", "leftovers"},
