@@ -107,7 +107,7 @@ func RehearsedPowerLoss(ctx context.Context, w *World, n *Node, app string) erro
 		return err
 	}
 	reading := w.Timing.Interval
-	if err := w.checkRehearsal(ctx, n, prediction, "PowerLoss", milestone{"Suspected", m.Suspected, 0}, milestone{"NotReady", m.NotReady, 0},
+	if err := w.checkRehearsal(ctx, n, prediction, "PowerLoss", milestone{"Suspected", m.Suspected, w.Timing.Watch}, milestone{"NotReady", m.NotReady, 0},
 		milestone{"Proved", m.Proved, reading}, milestone{"Tainted", m.Tainted, reading}, milestone{"Released", m.Attached, reading + podgc}); err != nil {
 		return err
 	}
