@@ -184,8 +184,8 @@ func (o *owner) viewNamespace(ctx context.Context, secrets ...string) error {
 	if _, err := o.browse(ctx, o.token, "/namespaces/shop/style.css", http.StatusOK); err != nil {
 		return err
 	}
-	for _, path := range []string{"/", "/fleet/namespaces/shop", "/namespaces/shpo"} {
-		if _, err := o.browse(ctx, o.token, path, http.StatusForbidden, "<style>", "Check the spelling", "/namespaces/NAME"); err != nil {
+	for path, advice := range map[string]string{"/": "Choose a namespace", "/fleet/namespaces/shop": "nodefence-page-reader", "/namespaces/shpo": "Check the spelling"} {
+		if _, err := o.browse(ctx, o.token, path, http.StatusForbidden, "<style>", advice, "/namespaces/NAME"); err != nil {
 			return err
 		}
 	}
