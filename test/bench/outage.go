@@ -76,7 +76,7 @@ func measureIsolatedOutage(ctx context.Context, o options, ports *story.KubeletP
 	if err := w.StartNodefence(ctx); err != nil {
 		return r, err
 	}
-	if err := wait(ctx, settled); err != nil { // A power loss just after the start needs the long proof window.
+	if err := wait(ctx, settled); err != nil {
 		return r, err
 	}
 	fmt.Fprintf(os.Stderr, "The outage begins after %s\n", time.Since(begin).Round(time.Second))

@@ -200,8 +200,7 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 			return nil, err
 		}
 	}
-	// Wait until the leader is elected and the power watch has seen each machine On.
-	if err := wait(ctx, 10*time.Second); err != nil {
+	if err := wait(ctx, settled); err != nil {
 		return nil, err
 	}
 	all := make([]story.Moments, losses)

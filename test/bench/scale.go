@@ -19,7 +19,8 @@ import (
 
 const (
 	profiled = "127.0.0.1:19470"
-	// settled is the time to fill the caches, elect a leader and reconcile every node once.
+	// settled is the time to fill the caches, elect a leader and reconcile every node once. Until then, a power loss can need the
+	// long proof window, because nodefence may have missed a restart of the BMC.
 	settled = 45 * time.Second
 	// Targets for 5,000 idle nodes, in bytes and in % of a core.
 	idleMemory, idleCore = 100e6, 2
