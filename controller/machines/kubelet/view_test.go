@@ -122,6 +122,26 @@ func TestPeriodicCheckSeesANodeThatHasJustJoined(t *testing.T) {
 	}
 }
 
+// Otherwise the periodic check of a cluster without addresses would read every Node once for each node.
+func TestPeriodicCheckSharesItsViewUnlessAnotherNodeCausesTheError(t *testing.T) {
+	for name, change := range map[string]func(*corev1.NodeStatus){
+		"usable":        func(*corev1.NodeStatus) {},
+		"no port":       func(s *corev1.NodeStatus) { s.DaemonEndpoints.KubeletEndpoint.Port = 0 },
+		"no address":    func(s *corev1.NodeStatus) { s.Addresses = nil },
+		"only loopback": func(s *corev1.NodeStatus) { s.Addresses[0].Address = "127.0.0.1" },
+	} {
+		o := newOutage(3, nil)
+		change(&o.nodes[0].Status)
+		shared := o.viewWithin(minInterval)
+		if _, err := o.Usable(o.nodes[0]); (err == nil) != (name == "usable") {
+			t.Errorf("%s: got the error %v", name, err)
+		}
+		if o.viewWithin(minInterval) != shared {
+			t.Errorf("%s: got a new view of the cluster, want the shared one", name)
+		}
+	}
+}
+
 // Without VerifiedBootID, neither silence nor a refusal shortens the wait before a power-off (S5).
 func TestProbesShortenAWaitOnlyWithAThirdNode(t *testing.T) {
 	for size, want := range map[int]string{2: "", 3: "boot"} {
