@@ -38,7 +38,7 @@ func growthClusters(sizes []int) (all []story.FakeClusterOptions) {
 	return append(all, story.FakeClusterOptions{Nodes: sizes[len(sizes)-1], PodsEach: growthPodsEach, NoStreamingLists: true})
 }
 
-// measureGrowth measures idle controllers concurrently, each in a simulated cluster of its own.
+// measureGrowth measures idle controllers, each in a simulated cluster of its own, with a port for each kubelet.
 func measureGrowth(ctx context.Context, o options) (result, error) {
 	var sizes []int
 	for size := range strings.SplitSeq(o.Sizes, ",") {
@@ -48,26 +48,41 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		}
 		sizes = append(sizes, nodes)
 	}
-	fleet, err := story.NewFakeFleet(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), Domains: o.Domains}, os.Stderr)
+	o.Nodes = slices.Max(sizes)
+	return withKubeletPorts(ctx, o, "growth", func(ctx context.Context, o options, ports *story.KubeletPorts) (result, error) {
+		return measureIsolatedGrowth(ctx, o, sizes, ports)
+	})
+}
+
+// measureIsolatedGrowth measures the clusters of one size concurrently. All sizes together would overload a host with two cores.
+func measureIsolatedGrowth(ctx context.Context, o options, sizes []int, ports *story.KubeletPorts) (result, error) {
+	fleet, err := story.NewFakeFleet(ctx, o.Program, story.FleetOptions{Nodes: o.Nodes, Domains: o.Domains, Ports: ports}, os.Stderr)
 	if err != nil {
 		return result{}, err
 	}
 	defer fleet.Close()
-	err = fleet.StartRedfish(min(slices.Max(sizes), maxRedfish))
+	err = fleet.StartRedfish(min(o.Nodes, maxRedfish))
 	if err != nil {
 		return result{}, err
 	}
 	clusters := growthClusters(sizes)
 	r := result{heading: "Mean CPU, resident memory", rows: make([]row, len(clusters))}
-	g, ctx := errgroup.WithContext(ctx)
-	for i, cluster := range clusters {
-		one := o
-		if i != len(clusters)-2 {
-			one.Profile = ""
+	for _, nodes := range sizes {
+		g, ctx := errgroup.WithContext(ctx)
+		for i, cluster := range clusters {
+			one := o
+			if i != len(clusters)-2 {
+				one.Profile = ""
+			}
+			if cluster.Nodes == nodes {
+				g.Go(func() (err error) { r.rows[i], err = measureFakeCluster(ctx, fleet, cluster, one); return err })
+			}
 		}
-		g.Go(func() (err error) { r.rows[i], err = measureFakeCluster(ctx, fleet, cluster, one); return err })
+		if err := g.Wait(); err != nil {
+			return result{}, err
+		}
 	}
-	return r, g.Wait()
+	return r, nil
 }
 
 func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.FakeClusterOptions, o options) (row, error) {
@@ -76,6 +91,9 @@ func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, c story.Fak
 		return row{}, err
 	}
 	defer cluster.Close()
+	if err := cluster.WaitFirstCheck(ctx); err != nil {
+		return row{}, err
+	}
 	if err := wait(ctx, settled+time.Duration(c.Nodes)*firstCheckPace); err != nil {
 		return row{}, err
 	}

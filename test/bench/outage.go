@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -32,11 +33,14 @@ func measureOutage(ctx context.Context, o options) (result, error) {
 	if steady := o.Nodes - o.Nodes/100; o.Failures < 1 || o.Stopped < 0 || o.Failures+o.Stopped > steady {
 		return result{}, fmt.Errorf("-failures must be at least 1, and together with -stopped at most the %d nodes that do not flap", steady)
 	}
+	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil {
+		return result{}, err
+	}
 	return withKubeletPorts(ctx, o, "outage", measureIsolatedOutage)
 }
 
 // withKubeletPorts runs the named part again in its own network namespace, and there calls measure with a port for each kubelet.
-// That process prints the result.
+// That process prints the result, and updates the page.
 func withKubeletPorts(ctx context.Context, o options, part string, measure func(context.Context, options, *story.KubeletPorts) (result, error)) (result, error) {
 	if os.Getenv(isolatedVariable) != "" {
 		ports, err := story.ServeKubeletPorts(ctx, o.Nodes)
@@ -46,7 +50,7 @@ func withKubeletPorts(ctx context.Context, o options, part string, measure func(
 		defer ports.Close()
 		return measure(ctx, o, ports)
 	}
-	cmd, err := isolated(ctx, slices.Concat(os.Args[1:], []string{"-run", part, "-write", ""})...)
+	cmd, err := isolated(ctx, slices.Concat(os.Args[1:], []string{"-run", part})...)
 	if err != nil {
 		return result{}, err
 	}

@@ -34,6 +34,9 @@ const (
 // measureSilentHangs measures each hang in its own cluster, because powerOff.whenSilent applies to one node at a time. Each
 // cluster has a network namespace, because nodefence probes only routable addresses.
 func measureSilentHangs(ctx context.Context, hangs int) ([]story.Moments, error) {
+	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil {
+		return nil, err
+	}
 	all := make([]story.Moments, hangs)
 	for i := range all {
 		cmd, err := isolated(ctx, silentArgument, phase(i, hangs).String())
@@ -51,13 +54,10 @@ func measureSilentHangs(ctx context.Context, hangs int) ([]story.Moments, error)
 	return all, nil
 }
 
-// isolated returns a command that runs this program in a new network namespace.
+// isolated returns a command that runs this program in a new network namespace, where it cannot download anything.
 func isolated(ctx context.Context, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, err
-	}
-	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil { // Nothing can be downloaded in the namespace.
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--net", self}, args...)...)

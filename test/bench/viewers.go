@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -26,6 +27,9 @@ const (
 func measureViewers(ctx context.Context, o options) (result, error) {
 	if o.Viewers < 1 || allLosses > o.Nodes/10 {
 		return result{}, fmt.Errorf("-viewers must be at least 1, and -nodes at least %d", 10*allLosses)
+	}
+	if _, err := controlplane.EnsureBinaries(ctx, os.Stderr); err != nil {
+		return result{}, err
 	}
 	return withKubeletPorts(ctx, o, "viewers", measureIsolatedViewers)
 }

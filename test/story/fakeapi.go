@@ -230,6 +230,7 @@ func (a *fakeAPI) pod(i int) apiObject {
 // machine returns the i-th node's FencingMachine, as the periodic check would record it.
 func (a *fakeAPI) machine(i int) apiObject {
 	m := knownMachine(a.source.nodes[i], fakeUID(i))
+	m.Status.Kubelet = a.source.ports.checked(a.source.nodes[i])
 	if a.Redfish {
 		p := &m.Status.Providers[0]
 		p.Address = a.source.redfish[i].Addr()
