@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -134,8 +135,11 @@ type addonsNode struct {
 func list[T any](ctx context.Context, client dynamic.Interface, resource schema.GroupVersionResource) (all []T, err error) {
 	for opts := (metav1.ListOptions{Limit: 500}); ; {
 		page, err := client.Resource(resource).List(ctx, opts)
-		if err != nil {
+		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 			return nil, fmt.Errorf("list %s (requires csi-addons, and the Helm value storage or the permissions that nodefence manifests rbac/storage/storage.yaml prints): %w", resource.Resource, err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
 		for i := range page.Items {
 			var t T
