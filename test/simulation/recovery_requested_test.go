@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -144,6 +145,68 @@ func TestRequestedPowerOnOfANodeThatSendsHeartbeats(t *testing.T) {
 		w.fenceUntilTainted(v1alpha1.FencingRequestSpec{PowerOn: true, LiveBootID: w.node("node-1").Status.NodeInfo.BootID})
 		w.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
 		w.expectPowerCommands(1, 1)
+	})
+}
+
+// The next leader starts the machine, or pages if its clock leaves a doubt about who has switched it off.
+func TestRequestedPowerOnByTheNextLeadersClock(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		skew time.Duration
+		// state is the case's state when the leader changes.
+		state string
+		live  bool
+	}
+	variants := map[string]variant{}
+	for _, skew := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
+		for _, state := range []string{"PoweringOff", "Tainted"} {
+			for _, live := range []bool{false, true} {
+				variants[fmt.Sprintf("%s, %s, live %t", skew, state, live)] = variant{skew, state, live}
+			}
+		}
+	}
+	forEach(t, variants, func(w *world, v variant) {
+		w.keepPods = true
+		leader := w.startSettled()
+		spec := v1alpha1.FencingRequestSpec{Action: "PowerOff", PowerOn: true}
+		if v.live {
+			spec.LiveBootID = w.node("node-1").Status.NodeInfo.BootID
+		} else {
+			w.hang("node-1")
+			w.run(55 * time.Second)
+		}
+		w.answerTo(spec)
+		w.await(5*time.Minute, v.state, func() bool { return w.state("node-1") == v.state })
+		w.run(2 * time.Second)
+		leader.kill()
+		w.skew, w.keepPods = v.skew, false
+		w.start()
+		w.run(9 * time.Minute)
+		powerOns := 1
+		if w.heldFor("node-1") == "SwitchedOffByWhom" {
+			powerOns = 0
+		}
+		w.expectPowerCommands(1, powerOns)
+	})
+}
+
+// A leader cannot tell what has happened since a grant in its future, so that request starts no power-off (S4).
+func TestRequestGrantedInTheFutureStartsNoPowerOff(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		skew      time.Duration
+		powerOffs int
+	}
+	forEach(t, map[string]variant{"a correct clock": {0, 1}, "a slow clock": {-5 * time.Minute, 0}}, func(w *world, v variant) {
+		leader := w.hangUntilHeld()
+		w.claimLease("node-1", 2*time.Minute)
+		w.run(5 * time.Second)
+		w.answerTo(v1alpha1.FencingRequestSpec{Action: "PowerOff", PowerOn: true})
+		leader.kill()
+		w.skew = v.skew
+		w.start()
+		w.run(15 * time.Minute)
+		w.expectPowerCommands(v.powerOffs, v.powerOffs)
 	})
 }
 
