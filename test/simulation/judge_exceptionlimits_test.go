@@ -40,3 +40,23 @@ func TestDrainedGuestExceptionNeedsASlowReboot(t *testing.T) {
 		p.await(4*time.Minute, "an excused page", func() bool { return slices.ContainsFunc(p.pager.all(), excused) })
 	})
 }
+
+func TestPowerDropExceptionCoversOnlyTheLongerProof(t *testing.T) {
+	t.Parallel()
+	seen := map[bool]int{}
+	for seed := range uint64(16) {
+		withProduct(t, site{platform: onOpenBMC, mode: guideMode, size: 3, followsManual: true, seed: seed}, func(p *product) {
+			j := p.judged()
+			p.hangKernel()
+			p.await(3*time.Minute, "the taint", func() bool { return p.tainted("node-1") })
+			slow := time.Since(j.records["node-1"].poweredOffAt) > 30*time.Second
+			seen[slow]++
+			if got := j.excuses(finding{rule: brokenPromise, node: "node-1", text: "got a failover after too long"}); got != slow {
+				t.Errorf("seed %d: got excused %t, want %t", seed, got, slow)
+			}
+		})
+	}
+	if len(seen) != 2 {
+		t.Errorf("got these counts of slow and quick proofs: %v, want some of each", seen)
+	}
+}
