@@ -18,6 +18,7 @@ var slowPowerOffSites = map[string]site{
 func TestNetworkReturnsAroundAPowerOff(t *testing.T) {
 	t.Parallel()
 	for name, s := range slowPowerOffSites {
+		s.exactTiming = true // Otherwise the node becomes NotReady up to 4 s later, in the node controller's next pass.
 		for _, seconds := range []int{-5, -3, -2, -1, 1, 5} {
 			offset := time.Duration(seconds) * time.Second
 			t.Run(fmt.Sprint(name, "/", offset), func(t *testing.T) {
