@@ -42,18 +42,22 @@ func TestPower(t *testing.T) {
 		`{"status": {"phase": "Scheduled"}}`:      fencing.PoweringOn,
 		`{"status": {"phase": "WaitingForSync"}}`: fencing.PoweringOn,
 		`{"status": {"phase": "Running"}}`:        fencing.On,
-		`{"status": {"phase": "Running", "conditions": [{"type": "Paused", "status": "False"}]}}`:                                                                fencing.On,
-		`{"status": {"phase": "Running", "conditions": [{"type": "Paused", "status": "True"}]}}`:                                                                 fencing.Suspended,
-		`{"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "status": {"phase": "Running"}}`:                                                            fencing.PoweringOff,
-		`{"status": {"phase": "Succeeded"}}`:                                                                                                                     fencing.Off,
-		`{"status": {"phase": "Failed"}}`:                                                                                                                        fencing.Off,
-		`{"status": {"phase": "Failed", "reason": "NodeUnresponsive"}}`:                                                                                          fencing.Unknown,
+
+		`{"status": {"phase": "Running", "conditions": [{"type": "Paused", "status": "False"}]}}`:     fencing.On,
+		`{"status": {"phase": "Running", "conditions": [{"type": "Paused", "status": "True"}]}}`:      fencing.Suspended,
+		`{"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "status": {"phase": "Running"}}`: fencing.PoweringOff,
+
+		`{"status": {"phase": "Succeeded"}}`:                            fencing.Off,
+		`{"status": {"phase": "Failed"}}`:                               fencing.Off,
+		`{"status": {"phase": "Failed", "reason": "NodeUnresponsive"}}`: fencing.Unknown,
+
 		`{"metadata": {"uid": "a"}, "status": {"phase": "Succeeded", "migrationState": {"completed": true, "targetState": {"virtualMachineInstanceUID": "b"}}}}`: fencing.Unknown,
 		`{"metadata": {"uid": "a"}, "status": {"phase": "Succeeded", "migrationState": {"completed": true, "targetState": {"virtualMachineInstanceUID": "a"}}}}`: fencing.Off,
 		`{"status": {"phase": "Succeeded", "migrationState": {"completed": true, "targetState": {"node": "infra-2"}}}}`:                                          fencing.Off,
-		`{"status": {"phase": "Unknown"}}`:                                                                                                                       fencing.Unknown,
-		`{"status": {"phase": "running"}}`:                                                                                                                       fencing.Unknown,
-		`{"status": {"phase": "Hibernating"}}`:                                                                                                                   fencing.Unknown,
+
+		`{"status": {"phase": "Unknown"}}`:     fencing.Unknown,
+		`{"status": {"phase": "running"}}`:     fencing.Unknown,
+		`{"status": {"phase": "Hibernating"}}`: fencing.Unknown,
 	} {
 		i := decoded[vmi](t, text)
 		if got, problem := power(halted, &i); got != want || (got == fencing.Unknown) != (problem != nil) {
