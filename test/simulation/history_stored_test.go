@@ -52,6 +52,15 @@ var shortHistories = map[string]history{
 		stepAt(1415, "interrupted-drain", "node-3", 11, 1680492604671291828),
 		stepAt(1617, "etcd-alarm", "node-1", 92, 3080922423412203059),
 	}},
+	"a node fails again before its untaint, and the next request wants a power-on": {site{
+		platform: "ipmi", mode: "Fence", size: 4, seed: 168, distribution: "k3s-longhorn",
+		leaderFails: false, followsManual: true, deadMansSwitch: false, withPager: false, imperfections: []imperfection{"false-off", "leftovers"},
+	}, []historyStep{
+		stepAt(0, "kubelet-stops", "node-4", 379, 4343921356517118790),
+		stepAt(84, "request-power-off", "node-4", 0, 15684046063827335956),
+		stepAt(634, "kubelet-stops", "node-4", 259, 3708414521042576449),
+		stepAt(747, "request-power-on", "node-4", 0, 12014272968622104564),
+	}},
 	"the leader changes while it stores the second case of a flapping node": {site{
 		platform: "openbmc", mode: "guide", size: 6, seed: 270237, distribution: "kubeadm-calico",
 		leaderFails: true, followsManual: true, imperfections: []imperfection{"watchdog", "channel-secret", "shared-port", "false-off", "leftovers"},

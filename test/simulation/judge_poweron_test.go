@@ -24,6 +24,11 @@ func (j *judge) recordRequests(r *nodeRecord) {
 	if !r.failure.within(clockSlack) {
 		j.servers[r.name].fenceRequests = nil
 	}
+	// The removal of the taint ends the case too, even if the node has already failed again.
+	j.servers[r.name].fenceRequests = slices.DeleteFunc(j.servers[r.name].fenceRequests, func(request *fenceRequest) bool {
+		untainted := r.before.tainted && !r.now.tainted
+		return request.cancelled && !request.obeyedAt.IsZero() && untainted
+	})
 	for _, request := range j.servers[r.name].fenceRequests {
 		paused := r.paused.holds && r.paused.to.After(request.at)
 		request.cancelled = request.cancelled || paused || j.kubelets[r.name].renewed.After(request.at)
