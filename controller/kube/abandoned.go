@@ -42,7 +42,7 @@ func withoutAbandoned(pods []corev1.Pod, now time.Time) []corev1.Pod {
 }
 
 func podReplaced(o any) ([]string, error) {
-	if p, ok := o.(*cachedPod); ok && p.deleted != nil && replaced(p.pod()) {
+	if p, ok := o.(*cachedPod); ok && p.replaced() {
 		return []string{replacedIndex}, nil
 	}
 	return nil, nil

@@ -63,7 +63,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.expectRefusal(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.pageFlags()...)...); err != nil {
 		return err
 	}
-	if err := o.expectOutput(ctx, "No case names the namespace", "status"); err != nil {
+	if err := o.expectOutput(ctx, "1 of 1 pod is Ready", "status"); err != nil {
 		return err
 	}
 	w.fail(n, "%s loses power", n.Machine.PowerLoss)
@@ -80,7 +80,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.expectOutput(ctx, `"started"`, "history", "--workload", "statefulset/db", "-o", "json"); err != nil {
 		return err
 	}
-	return o.expectOutput(ctx, "None.", "status")
+	return o.expectOutput(ctx, "1 of 1 pod is Ready", "status")
 }
 
 func (w *World) newOwner(ctx context.Context, ns string) (*owner, error) {

@@ -3,9 +3,11 @@ package inspect_test
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/view/inspect"
 	"github.com/nodefence/nodefence/controller/view/viewtest"
 	"github.com/nodefence/nodefence/fencing"
@@ -38,11 +40,12 @@ func TestUnlistedComparesPodsWithTheCase(t *testing.T) {
 		fc.Status.Disruption = &v1alpha1.Disruption{RecordedAt: after(50)}
 		tt.change(&fc.Status)
 		node := inspect.Node{Name: "node-1", Ready: "Unknown"}
+		var pods *kube.PodCount
 		if tt.pods != unknown {
-			node.Pods = func(string) int { return tt.pods }
+			pods = &kube.PodCount{Total: tt.pods, OnFailedNodes: tt.pods, Stranded: map[string]int{node.Name: tt.pods}}
 		}
-		o := inspect.NamespaceOutages("shop", viewtest.Now, []inspect.Node{node}, []*v1alpha1.FencingCase{fc}, nil)
-		if o.Unlisted != tt.want || tt.want && o.AllClear()+o.Unknown() != "" {
+		o := inspect.NamespaceOutages("shop", viewtest.Now, []inspect.Node{node}, pods, []*v1alpha1.FencingCase{fc}, nil)
+		if o.Unlisted != tt.want || tt.want != strings.Contains(o.PodsNotice().Before, "not listed yet") {
 			t.Errorf("%s: got Unlisted %t and the heading %q, want %t", name, o.Unlisted, o.Heading(), tt.want)
 		}
 	}
@@ -73,8 +76,21 @@ func TestCaseWithTooManyNamespacesIsStillFound(t *testing.T) {
 		fc.Status.Workloads = append(fc.Status.Workloads, v1alpha1.WorkloadOutage{Kind: "Deployment", Namespace: fmt.Sprint("department-", i), Name: "web", Pods: names("web-1")})
 	}
 	fc.Status.Namespaces = v1alpha1.NamespacesOf(fc.Status.Workloads)
-	o := inspect.NamespaceOutages("department-99", viewtest.Now, nil, []*v1alpha1.FencingCase{fc}, nil)
+	o := inspect.NamespaceOutages("department-99", viewtest.Now, nil, nil, []*v1alpha1.FencingCase{fc}, nil)
 	if len(fc.Status.Namespaces) > 4096 || len(o.Down) != 1 {
 		t.Errorf("got %d bytes of namespaces and %d outages, want at most 4096 and 1", len(fc.Status.Namespaces), len(o.Down))
+	}
+}
+
+// The pods that a case lists do not account for those of another failed node.
+func TestUnlistedComparesEachNode(t *testing.T) {
+	fc := withWorkload(viewtest.Play(t, "node-1", "kubelet stops\nrun 55s"))
+	cases := []*v1alpha1.FencingCase{fc}
+	for node, want := range map[string]bool{"node-1": false, "node-2": true} {
+		pods := &kube.PodCount{Total: 1, OnFailedNodes: 1, Stranded: map[string]int{node: 1}}
+		inNamespace := inspect.NamespaceOutages("shop", viewtest.Now, nil, pods, cases, nil).Unlisted
+		if inCluster := inspect.Summarize(cases, viewtest.Now).WithPods(nil, pods).Unlisted; inNamespace != want || inCluster != want {
+			t.Errorf("a pod on %s: got Unlisted %t for the namespace and %t for the cluster, want %t", node, inNamespace, inCluster, want)
+		}
 	}
 }
