@@ -34,6 +34,10 @@ func Preflight(ctx context.Context, api typedcorev1.PodsGetter, dyn dynamic.Inte
 	problems := map[string]string{}
 	for i := range nodes {
 		n := &nodes[i]
+		if why := d.whyDisconnected(classes[n.Name]); why != "" {
+			problems[n.Name] = why
+			continue
+		}
 		clients := d.withReported(n.Name, classes[n.Name], ofCurrentBoot(n, known[n.Name]).Clients)
 		for _, class := range classes[n.Name] {
 			if _, why := d.target(n, class, clients); why != "" {

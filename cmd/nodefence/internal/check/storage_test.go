@@ -43,6 +43,9 @@ groups: [{name: workers, selector: {matchLabels: {pool: workers}}, provider: wat
 		"the pod network":  {"pods", `{"spec": {}}`, "storage of n1: a fence could miss one of the node's client addresses, because Ceph's monitors run on the pod network"},
 		"no class":         {"networkfenceclasses", "", "rbd does not exist"},
 		"an invalid list":  {"csiaddonsnodes", "?", "not checked"},
+		"no plugin":        {"csiaddonsnodes", "", "no connection to the driver rbd"},
+		"a failed plugin":  {"csiaddonsnodes", `{"spec": {"driver": {"name": "rbd"}}, "status": {"state": "Failed"}}`, "no connection to the driver rbd"},
+		"another driver":   {"csiaddonsnodes", `{"spec": {"driver": {"name": "nfs"}}, "status": {"state": "Connected"}}`, "no connection to the driver rbd"},
 		"an earlier address": {"fencingmachines",
 			`{"metadata": {"name": "n1"}, "status": {"storage": {"bootID": "b", "clients": [{"class": "rbd", "cidrs": ["10.244.1.0/32"]}]}}}`, "has changed"},
 	} {
