@@ -6,6 +6,17 @@ import (
 	"time"
 )
 
+// MountDelay is how long the kubelet can take to update a mounted Secret or ConfigMap. A file shows only the changes before that.
+const MountDelay = 2 * time.Minute
+
+// Delay returns how long a change of the credentials can take to reach their source.
+func (s CredentialSource) Delay() time.Duration {
+	if s.File != "" || s.Directory != "" {
+		return MountDelay
+	}
+	return 0
+}
+
 // Freshness says how current the configuration from a Watcher is. The Watcher only polls the CAs in Secrets and files, and the
 // digest of the configuration's text does not show that one has changed.
 type Freshness struct {
@@ -48,4 +59,7 @@ func (f *Freshness) advance(began time.Time, cas []loadedCA) {
 	defer f.mu.Unlock()
 	f.live = len(cas) == 0
 	f.asOf = began
+	if slices.ContainsFunc(cas, func(ca loadedCA) bool { return ca.file != "" }) {
+		f.asOf = began.Add(-MountDelay)
+	}
 }

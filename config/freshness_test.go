@@ -49,3 +49,20 @@ func TestFreshnessFollowsTheCAs(t *testing.T) {
 		expectAge("another edit", 0)
 	})
 }
+
+// The kubelet may not have mounted the latest CA yet.
+func TestFreshnessAllowsForAMountedCA(t *testing.T) {
+	_, ca := tlsEndpoint(t)
+	text := withTLS(t, "caFile: "+tempFile(t, string(ca)), "")
+	synctest.Test(t, func(t *testing.T) {
+		freshness := &Freshness{}
+		run := watchRun{
+			Watcher: &Watcher{Path: tempFile(t, text), Registry: stubRegistry(), Freshness: freshness}, current: mustParse(t, text),
+			onChange: func(*Configuration) {}, onError: func(err error) { t.Error(err) },
+		}
+		run.reload()
+		if got := time.Since(freshness.AsOf()); got != MountDelay {
+			t.Errorf("got the age %s, want %s", got, MountDelay)
+		}
+	})
+}

@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -139,5 +141,34 @@ func TestLeaseNamesFewUncheckedNodes(t *testing.T) {
 			t.Errorf("got %d names and %d omitted, want %d and a count of the others", len(got.Unchecked), got.Omitted, health.MaxUnchecked)
 		}
 		w.await(2*time.Minute, "every node checked", func() bool { return len(w.reportedChecks().Unchecked) == 0 })
+	})
+}
+
+// The kubelet updates a mounted Secret 60 to 90 seconds after its previous update. No result is current before the change arrives.
+func TestMountedSecretIsNotCurrentBeforeTheKubeletUpdatesIt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	write := func(name, value string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(value), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	inWorld(t, func(w *world) {
+		write("username", "operator")
+		write("password", password)
+		w.config = strings.Replace(surveying("15m"), "secret: {namespace: nodefence, name: bmc}", "directory: "+dir, 1)
+		w.election.Running = func() health.Running { return health.Running{Version: "test"} }
+		w.start()
+		w.expectCurrentResult("node-1", "the start", 5*time.Minute, "True Ready")
+		w.run(time.Minute)
+		changed := time.Now()
+		if w.until(75*time.Second, func() bool { return w.isCurrent("node-1", changed) }) {
+			w.t.Fatalf("the leader calls the result %q current %s after the Secret has changed, before the kubelet has updated the files", w.fenceable("node-1"), time.Since(changed))
+		}
+		write("password", "a wrong one")
+		w.await(4*time.Minute, "a current result", func() bool { return w.isCurrent("node-1", changed) })
+		if got := w.fenceable("node-1"); got != "False CredentialsRefused" {
+			t.Errorf("the leader calls the result %q current, want the rejected password", got)
+		}
 	})
 }
