@@ -36,6 +36,7 @@ var Transitions = []Transition{
 	{Recovering, Untainting, "nothing needs the taint"},
 	{Recovering, Tainted, "the machine is proved off again"},
 
+	{Untainting, Closed, "the taint is gone"},
 	{Untainting, Recovering, "the intent is withdrawn"},
 
 	{Distrusted, Suspected, "trust is restored while the node is down"},

@@ -38,9 +38,10 @@ func restart(before, after string) offer {
 	return o
 }
 
-// powerOffLive is powerOff for a node that may be sending heartbeats.
-func powerOffLive(condition string) offer {
-	return offer{condition: condition, command: "nodefence fence NODE --despite-heartbeats --reason WHY", request: RequestPowerOff}
+// live returns the offer of a power-off for a node that may be sending heartbeats.
+func (o offer) live() offer {
+	o.command = strings.Replace(o.command, " --reason", " --despite-heartbeats --reason", 1)
+	return o
 }
 
 // forced returns the offer with --force.

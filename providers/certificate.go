@@ -67,7 +67,7 @@ func explainNoCertificate(ctx context.Context, err error) error {
 	case err == nil:
 		return errors.New("the endpoint presented no certificate")
 	case errors.As(err, &noTLS):
-		return fmt.Errorf("the endpoint does not use TLS; if this is a plain HTTP port, write the configuration by hand, with an http:// address and tls.insecureSkipVerify: %w", err)
+		return fmt.Errorf("the endpoint does not use TLS; if this is a plain HTTP port, write the configuration by hand, with an http:// address and tls.insecureSkipVerify, which sends the password unencrypted: %w", err)
 	case isOldTLS(err):
 		return fmt.Errorf("%s: %w", oldTLS, err)
 	case ctx.Err() != nil:

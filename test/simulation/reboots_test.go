@@ -219,3 +219,26 @@ func TestTaintStaysIfTheMachineDiesAgain(t *testing.T) {
 		})
 	}
 }
+
+// Karpenter 1.15 can reboot a node in place. It taints the node without a cordon, drains it, and waits up to 20 minutes for the new
+// boot. An instance stays running during a reboot, and a bare-metal one can need over 10 minutes.
+func TestRebootByKarpenterIsNotPoweredOff(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.config = fenceConfig
+		w.startSettled()
+		w.taintNode("node-1", "karpenter.sh/rebooting")
+		w.run(5 * time.Second)
+		w.remove(podsResource, "default", "db-node-1")
+		w.deleteAttachments("node-1")
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		began := time.Now()
+		if w.until(12*time.Minute, func() bool { return w.machine("node-1").timesPoweredOff() > 0 }) {
+			t.Errorf("got a power-off %s into the reboot, want none", time.Since(began))
+		}
+		if n := w.pages("node-1"); n > 0 {
+			t.Errorf("got %d pages, want none: %v", n, w.warnings())
+		}
+	})
+}

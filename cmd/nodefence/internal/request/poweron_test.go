@@ -10,9 +10,8 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// fence --power-on sets spec.powerOn. If a controller that does not know the field grants the request, the command says that the
-// machine stays off.
-func TestPowerOnFlagWithAnEarlierController(t *testing.T) {
+// fence --power-on sets spec.powerOn. If the controller grants only the power-off, the command says that the machine stays off.
+func TestPowerOnFlagThatIsNotGranted(t *testing.T) {
 	r := newRack(t)
 	r.api.Set("/api/v1/nodes/healthy-1", clitest.Text(`{"metadata":{"uid":"uid-1"}}`))
 	root := &cobra.Command{}
