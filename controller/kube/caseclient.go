@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// fewWorkloads fit into a case whatever their names, and the CRDs of earlier versions accept that many.
+// fewWorkloads fit into a case whatever their names.
 const fewWorkloads = 64
 
 // CaseClient is the client for FencingCases.

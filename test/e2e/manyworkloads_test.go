@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +14,6 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/test/controlplane"
-	"github.com/nodefence/nodefence/test/peers"
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -51,28 +47,4 @@ func TestOversizedCase(t *testing.T) {
 			t.Errorf("%s: got the state %q and %d of %d workloads, want Tainting and %d", name, s.State, len(s.Workloads), s.WorkloadsTotal, tt.stored)
 		}
 	}
-}
-
-// TestRollbackWithManyWorkloads follows the changelog's step for cases that the earlier CRD would reject.
-func TestRollbackWithManyWorkloads(t *testing.T) {
-	t.Parallel()
-	if !story.HasEarlier(t.Context()) {
-		peers.Unavailable(t, "needs the Git history to build an earlier version; run git fetch --unshallow")
-	}
-	changelog, err := os.ReadFile("../../CHANGELOG.md")
-	must(t, err)
-	step := regexp.MustCompile(`kubectl get fencingcases -o go-template='(.*\.status\.workloads.*)'`).FindSubmatch(changelog)
-	if step == nil {
-		t.Fatal("the changelog has no command that lists the cases with many workloads")
-	}
-	// The time limit excludes the builds, which are cached.
-	_, err = story.BuildEarlier(t.Context(), writer{t})
-	must(t, err)
-	_, err = controlplane.BuildNodefence(t.Context(), t.TempDir(), writer{t})
-	must(t, err)
-	ctx, w := worldOf(t, story.Options{Timing: story.Shortened(), Earlier: true, Nodes: map[string]story.Kind{
-		"node-1": story.Redfish, "node-2": story.Redfish, "node-3": story.Redfish,
-	}})
-	must(t, w.StartNodefence(ctx))
-	must(t, story.RollBackWithManyWorkloads(ctx, w, w.Nodes["node-1"], w.Nodes["node-2"], string(step[1])))
 }

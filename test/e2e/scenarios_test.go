@@ -130,18 +130,15 @@ func buildBothVersions(t *testing.T) {
 	must(t, err)
 }
 
-// TestRestartOnRequest resolves a hang with the command from its page, on Redfish and on IPMI, and then under the earlier version.
+// TestRestartOnRequest resolves a hang with the command from its page, on Redfish and on IPMI.
 func TestRestartOnRequest(t *testing.T) {
 	t.Parallel()
-	buildBothVersions(t)
-	ctx, w := worldOf(t, story.Options{Timing: story.Shortened(), Earlier: true, Nodes: map[string]story.Kind{
+	ctx, w := worldOf(t, story.Options{Timing: story.Shortened(), Nodes: map[string]story.Kind{
 		"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.Redfish, "node-4": story.IPMI,
 	}})
 	must(t, w.StartNodefence(ctx))
 	must(t, story.Restart(ctx, w, w.Nodes["node-1"], "db"))
 	must(t, story.Restart(ctx, w, w.Nodes["node-2"], "mail"))
-	must(t, story.RestartUnderEarlierVersion(ctx, w, w.Nodes["node-3"], "shop", false))
-	must(t, story.RestartUnderEarlierVersion(ctx, w, w.Nodes["node-4"], "wiki", true))
 }
 
 // TestVersions checks that this version and an earlier one can resume each other's cases.

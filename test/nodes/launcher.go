@@ -25,7 +25,7 @@ import (
 )
 
 // earlierCommit is the version from which the fault "upgrade" starts.
-const earlierCommit = "862ab28a"
+const earlierCommit = "8f2fe99c"
 
 // launcher runs each job in a process and a network namespace of its own.
 type launcher struct {

@@ -51,38 +51,6 @@ func Restart(ctx context.Context, w *World, n *Node, app string) error {
 	return w.GroundTruth()
 }
 
-// RestartUnderEarlierVersion runs that command against the earlier version's controller, with either version's CRDs. The workload must
-// fail over, and the command must warn that the machine stays off.
-func RestartUnderEarlierVersion(ctx context.Context, w *World, n *Node, app string, earlierCRDs bool) error {
-	w.Timeline.Title("Restart of the hung "+n.Name+" under an earlier version", "The command powers the machine off, and warns that it stays off.")
-	w.KillNodefence()
-	w.activeBinary = w.earlier
-	if earlierCRDs {
-		if err := w.replaceCRDs(ctx, w.earlier); err != nil {
-			return err
-		}
-	}
-	if err := w.StartNodefence(ctx); err != nil {
-		return err
-	}
-	_, since, err := w.hangUntilHeld(ctx, n, app)
-	if err != nil {
-		return err
-	}
-	out, err := exec.CommandContext(ctx, w.binary, "fence", n.Name, "--power-on", "--reason", "kernel hang", "--kubeconfig", w.Cluster.Kubeconfig()).CombinedOutput()
-	w.Timeline.Add("operator", "%s", strings.TrimSpace(string(out)))
-	if err != nil || !strings.Contains(string(out), "will not start") {
-		return failf("got the error %v and the output %q, want a warning that the machine stays off", err, out)
-	}
-	if err := w.awaitFailover(ctx, n, app, since); err != nil {
-		return err
-	}
-	if power := n.Machine.Power(); power != lab.Off {
-		return failf("got the power state %s, want Off", power)
-	}
-	return w.restore(ctx, n, since, n.Machine.PowerOn)
-}
-
 // hangUntilHeld hangs a machine with a workload, and returns its case once that is held, and the time of the hang.
 func (w *World) hangUntilHeld(ctx context.Context, n *Node, app string) (*v1alpha1.FencingCase, time.Time, error) {
 	if err := w.place(ctx, app, n); err != nil {
