@@ -27,7 +27,7 @@ func TestInitPrintsTheCommandsOfTheReadme(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(readme), "\n## Deploy it\n")
+	_, section, _ := strings.Cut(string(readme), "\n### Install nodefence\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var want []string
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
