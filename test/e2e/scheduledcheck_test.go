@@ -5,10 +5,14 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/peers"
@@ -91,6 +95,52 @@ func TestScheduledCheckCoversTheLeadersNode(t *testing.T) {
 	n.expectNoProtection(ctx, t, "a wrong password", "(CredentialsRefused)")
 	storeAccount(labAccount)
 	n.expectProtection(ctx, t, "the right password")
+}
+
+// No kubelet runs the pod of the manual's CronJob here, so the test runs its arguments as its service account.
+func TestScheduledCheckOfTheManual(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/manual/5-production.md")
+	must(t, err)
+	ctx, n := installForScheduledCheck(t, func(n *newcomer, ctx context.Context, t *testing.T) {
+		n.useMinimalFile(ctx, t)
+		n.write(t, "example.yaml", submatch(t, "(?s)### Schedule a check.*?```yaml\n(.*?)```", string(page)))
+		n.run(ctx, t, "cat example.yaml >> "+valuesFile+" && nodefence check "+valuesFile+" --file-only --strict")
+	})
+	n.run(ctx, t, "kubectl label --overwrite namespace nodefence pod-security.kubernetes.io/enforce=restricted")
+	n.run(ctx, t, "kubectl -n nodefence create job once --from cronjob/nodefence-scheduled-check")
+	n.until(ctx, t, "kubectl -n nodefence get pods -l job-name=once -o name", "pod/once-")
+	if got := n.run(ctx, t, "kubectl -n nodefence get pods -l app.kubernetes.io/name=nodefence -o name"); strings.Contains(got, "once-") {
+		t.Errorf("the controller's selector matches the check's pod: %s", got)
+	}
+
+	podSpec := func() corev1.PodSpec {
+		job, err := n.cluster.Admin.BatchV1().CronJobs("nodefence").Get(ctx, "nodefence-scheduled-check", metav1.GetOptions{})
+		must(t, err)
+		return job.Spec.JobTemplate.Spec.Template.Spec
+	}
+	pod := podSpec()
+	check := pod.Containers[0]
+	if len(check.Command) > 0 || pod.Volumes[0].ConfigMap.Name != "nodefence" {
+		t.Fatalf("got the command %q and the volumes %v, want the image's entry point and the controller's ConfigMap", check.Command, pod.Volumes)
+	}
+	account, err := n.cluster.ServiceAccountConfig(ctx, "nodefence", pod.ServiceAccountName)
+	must(t, err)
+	must(t, controlplane.WriteKubeconfig(account, filepath.Join(n.dir, "job.kubeconfig")))
+	args := strings.Replace(strings.Join(check.Args, " "), check.VolumeMounts[0].MountPath+"/config.yaml", n.mount(ctx, t), 1)
+	command := "KUBECONFIG=job.kubeconfig nodefence " + args
+	if out := n.run(ctx, t, command+" --wait 1s; echo status $?"); !strings.HasSuffix(out, "status 2\n") {
+		t.Error("the check did not exit with 2 without a controller")
+	}
+	defer n.startController(ctx, t)()
+	if out := n.run(ctx, t, command); !strings.HasSuffix(out, "\nProtected nodes: 3 of 3 (3 in Confirm mode).\n") {
+		t.Error("the check does not end with three protected nodes")
+	}
+
+	n.run(ctx, t, n.upgradeTo(t, "next"))
+	if got, want := podSpec().Containers[0].Image, n.run(ctx, t, deployedImage); got != want || got == check.Image {
+		t.Errorf("after an upgrade from %s: got the image %s, want %s", check.Image, got, want)
+	}
 }
 
 // installForScheduledCheck installs the chart in Confirm mode, and writes the kubeconfig of scheduledCheck. It starts no controller.

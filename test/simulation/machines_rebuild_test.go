@@ -59,6 +59,40 @@ func TestDocumentedRebuildPagesNobody(t *testing.T) {
 	}
 }
 
+// This follows "Reinstall a server's operating system" in docs/maintenance.md, with and without a new Node.
+func TestDocumentedReinstallationPagesNobody(t *testing.T) {
+	t.Parallel()
+	const node = "node-1"
+	for name, replacesNode := range map[string]bool{"the same Node": false, "a new Node": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withProduct(t, manualsSite(4), func(p *product) {
+				oldNode := p.node(node).DeepCopy()
+				p.drainVictim(detached)
+				p.pauseVictim(2 * time.Hour)
+				p.run(5 * time.Second)
+				p.resetMachine()
+				p.victim().bootsUntil = time.Now().Add(30 * time.Minute)
+				p.run(20 * time.Minute)
+				if replacesNode {
+					p.deleteNodeObject(node)
+				}
+				p.await(15*time.Minute, "booted", p.victim().running)
+				if replacesNode {
+					p.createNodeForBoot(node, oldNode, corev1.ConditionTrue)
+				}
+				p.await(time.Minute, "Ready", func() bool { return ready(p.node(node)) == corev1.ConditionTrue })
+				p.endPause()
+				p.run(20 * time.Minute)
+				p.awaitFenceable(time.Minute, node, "True Ready")
+				if i := slices.IndexFunc(p.alertmanager.all(), receivedAlert.pages); i >= 0 {
+					t.Errorf("got the page %v, want none", p.alertmanager.all()[i])
+				}
+			})
+		})
+	}
+}
+
 // If the Node stays, nodefence adopts nothing, but says first how to accept the new guest. node-3 runs the leader.
 func TestRebuiltGuestThatKeepsItsNodeNeedsAnOperator(t *testing.T) {
 	t.Parallel()
