@@ -149,6 +149,9 @@ func (r Reason) Remedy(node string) string {
 
 // RemedyWhenHealthy returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
 func (r Reason) RemedyWhenHealthy(node string) string {
+	if remedy, replaced := remediesBeforeFailure[r]; replaced {
+		return sentences(node, remedy)
+	}
 	w := reasonTable[r]
 	if w.offer.whenHealthy {
 		return sentences(node, w.first, w.then, w.offer.text())

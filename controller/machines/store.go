@@ -170,6 +170,16 @@ func (st *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fenci
 	st.put(ctx, n, status)
 }
 
+// Amend changes the result of the node's last periodic check, if it has one, and stores it. change must not modify what the
+// status refers to.
+func (st *Store) Amend(ctx context.Context, n *corev1.Node, change func(*v1alpha1.FencingMachineStatus)) {
+	defer st.lock(n.Name)()
+	if status, _ := st.prober.Memory.Machines.Get(n.Name); status.NodeUID == string(n.UID) {
+		change(&status)
+		st.put(ctx, n, status)
+	}
+}
+
 // lock waits until nothing else is changing the node's record.
 func (st *Store) lock(node string) (unlock func()) {
 	done := make(chan struct{})

@@ -66,12 +66,27 @@ nodefence_fenceable_machines{domain="b",group="workers"} 0
 nodefence_machine_warnings{domain="a",group="workers",reason="CertificateExpires"} 1
 nodefence_unfenceable_machines{domain="b",group="workers",reason="Unreachable"} 1
 `)
+	// A held node keeps its warning, counts without a result, and never hides an unfenceable machine.
+	m.SetHolds(map[string]HeldNode{
+		"node-2": {"workers", "a", fencing.ReasonCordoned}, "node-3": {"workers", "b", fencing.ReasonCordoned}, "node-4": {"workers", "c", fencing.ReasonPaused},
+	})
+	wantSeries(t, m, `
+nodefence_fenceable_machines{domain="a",group="workers"} 1
+nodefence_fenceable_machines{domain="b",group="workers"} 0
+nodefence_fenceable_machines{domain="c",group="workers"} 0
+nodefence_held_machines{domain="a",group="workers",reason="Cordoned"} 1
+nodefence_held_machines{domain="c",group="workers",reason="Paused"} 1
+nodefence_machine_warnings{domain="a",group="workers",reason="CertificateExpires"} 1
+nodefence_unfenceable_machines{domain="b",group="workers",reason="Unreachable"} 1
+`)
+	m.SetHolds(nil)
 	for i := range 5000 {
 		m.Set(fmt.Sprint("node-", i), "workers", fmt.Sprintf("host-%04d", i), fencing.Fenceability{})
 	}
 	if n := testutil.CollectAndCount(m); n != maxDomains+1 {
 		t.Errorf("got %d series for 5,000 domains, want %d", n, maxDomains+1)
 	}
+	m.SetHolds(map[string]HeldNode{"node-1": {"workers", "a", fencing.ReasonPaused}})
 	m.Reset()
 	if n := testutil.CollectAndCount(m); n != 0 {
 		t.Errorf("got %d series after Reset, want 0", n)

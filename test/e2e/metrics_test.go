@@ -23,7 +23,7 @@ import (
 // scenarios check the metric for held cases themselves.
 var conditionalMetrics = []string{
 	"nodefence_held_cases", "nodefence_oldest_hold_timestamp_seconds", "nodefence_next_detach_timestamp_seconds",
-	"nodefence_unfenceable_machines", "nodefence_machine_warnings", "nodefence_notifications_failed_total",
+	"nodefence_unfenceable_machines", "nodefence_held_machines", "nodefence_machine_warnings", "nodefence_notifications_failed_total",
 }
 
 // checkMetrics compares the controller's metrics with docs/monitoring.md, and checks that those that the alerts and the

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -53,13 +52,13 @@ func (s *surveyed) noteGrade(a fleet.Assignment, r fencing.Fenceability) {
 // storedGrade returns the best result that the node's FencingMachine shows evidence of.
 func (s *Survey) storedGrade(n *corev1.Node) grade {
 	known, _ := s.prober.Memory.Machines.Get(n.Name)
-	c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
+	c := memory.MachineResult(&known)
 	if c == nil || known.NodeUID != string(n.UID) {
 		return unfenceable
 	}
 	wasRead := slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool { return p.ProvedAt != nil })
 	switch {
-	case c.Reason == readyReason:
+	case c.Reason == memory.ReadyReason:
 		return faultless
 	case c.Status == metav1.ConditionTrue, wasRead && unavailable(fencing.Reason(c.Reason)):
 		return fenceableWithWarning
