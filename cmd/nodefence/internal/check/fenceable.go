@@ -44,7 +44,7 @@ func fenceableFindings(machines []*v1alpha1.FencingMachine) (findings []installa
 	}
 	for _, reason := range slices.Sorted(maps.Keys(nodes)) {
 		findings = append(findings, installation.Finding{
-			Status: installation.Weak, What: fenceableMachines, Remedy: fencing.Reason(reason).RemedyWhenHealthy(""),
+			Status: installation.Weak, What: fenceableMachines, Remedy: repair(fencing.Reason(reason), nodes[reason]),
 			Message: reason + ": nodefence could not fence these nodes if they failed now: " + cli.JoinNames(nodes[reason]),
 		})
 	}

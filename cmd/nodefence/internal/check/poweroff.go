@@ -6,11 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
-
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/config/installation"
-	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -54,7 +51,7 @@ func powerOffFindings(states nodeStates) []installation.Finding {
 	unverified := unverifiedPowerOffs{}
 	for _, n := range states.nodes {
 		checkedInFenceMode := !n.outdated && n.machine.Mode == fencing.Fence.String()
-		if n.group == nil || !checkedInFenceMode || !apimeta.IsStatusConditionTrue(n.machine.Conditions, memory.Fenceable) {
+		if n.group == nil || !checkedInFenceMode || !n.passed() {
 			continue
 		}
 		for _, path := range n.group.ManagementPaths() {
