@@ -202,6 +202,8 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 		return []string{"nodefence would take no action, because the node is paused (" + n.Paused + ")."}
 	case f.Status == metav1.ConditionFalse:
 		return []string{"nodefence could not prove the machine off, so it would only raise an alert: " + f.Message}
+	case checkOf(m).Held():
+		return []string{Capitalize(f.Message)}
 	case m.Status.Mode == "":
 		return []string{"Unknown, because nodefence has not checked the machine. To see whether a group selects the node, run: nodefence check"}
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/view/impact"
 	"github.com/nodefence/nodefence/fencing"
@@ -31,7 +29,9 @@ func (c Cluster) Recoveries() map[string]impact.Recovery {
 	nodes := map[string]impact.Recovery{}
 	for _, m := range c.Machines {
 		s := &m.Status
-		if paused[m.Name] || s.Mode == "" || s.Mode == fencing.Observe.String() || fenceable(m).Status == metav1.ConditionFalse {
+		check := checkOf(m)
+		acts := s.Mode != "" && s.Mode != fencing.Observe.String()
+		if !acts || paused[m.Name] || check.Failed() || check.Held() {
 			continue
 		}
 		key := alike{s.Group, time.Duration(s.ProofWindowSeconds) * time.Second}

@@ -100,3 +100,14 @@ func CaseOf(t testing.TB, c inspect.Cluster, node string) *v1alpha1.FencingCase 
 	t.Fatalf("%s has no case", node)
 	return nil
 }
+
+// HeldMachine returns the status of a fenceable machine whose node's failover would be held. warning may be empty.
+func HeldMachine(node string, hold, warning fencing.Reason) v1alpha1.FencingMachineStatus {
+	s := machine(node, true).Status
+	c := &s.Conditions[0]
+	c.Status, c.Reason, c.Message = metav1.ConditionUnknown, string(hold), "the node's failover would be held: the facts. "+hold.RemedyWhenHealthy(node)
+	if warning != "" {
+		s.WarningReason, s.WarningMessage = string(warning), "the facts of the warning"
+	}
+	return s
+}
