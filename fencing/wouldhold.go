@@ -45,8 +45,9 @@ func HeldForMaintenance(r Reason, ignoredClaims []string, n NodeFacts) bool {
 	return r == ReasonCordoned || r == ReasonClaimed && !slices.ContainsFunc(n.Claims, ofFencer)
 }
 
-// remediesBeforeFailure replace the remedies that offer to disable a guard. Only workloads that are down can justify that.
+// remediesBeforeFailure replace the remedies that offer to disable a guard or to stop the machine. Only workloads that are down can justify that.
 var remediesBeforeFailure = map[Reason]string{
-	ReasonClaimed:  "Let the other controller finish. Only if it has stopped working on the node, remove its claim.",
-	ReasonCordoned: "Finish draining the node. Only if nobody is working on it, run: kubectl uncordon NODE",
+	ReasonWitnessesDisagree: "Restart or update the BMC, because it reports a running machine as off.",
+	ReasonClaimed:           "Let the other controller finish. Only if it has stopped working on the node, remove its claim.",
+	ReasonCordoned:          "Finish draining the node. Only if nobody is working on it, run: kubectl uncordon NODE",
 }

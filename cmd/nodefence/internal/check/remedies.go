@@ -17,7 +17,6 @@ var repairs = map[fencing.Reason]string{
 	fencing.ReasonWrongMachine:      fencing.ReasonWrongMachine.FirstStep("") + " If you have replaced or rebuilt the machine, see docs/maintenance.md.",
 	fencing.ReasonIdentityUnproved:  fencing.ReasonIdentityUnproved.FirstStep(""),
 	fencing.ReasonChassisUnreadable: fencing.ReasonChassisUnreadable.FirstStep(""),
-	fencing.ReasonWitnessesDisagree: fencing.ReasonOffWhileReady.RemedyWhenHealthy(""), // The general remedy would stop a healthy node.
 }
 
 // repair returns the check's remedy for the nodes that have a reason. Its commands name the node if there is only one.
