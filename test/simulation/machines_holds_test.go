@@ -265,6 +265,22 @@ func TestDistrustedNodeIsHeldUntilItIsTrusted(t *testing.T) {
 	})
 }
 
+// The checks store no Off while the node is distrusted, so the success before it must not return.
+func TestTrustRestoresNoEarlierResult(t *testing.T) {
+	t.Parallel()
+	inWorld(t, func(w *world) {
+		w.startReportingChecks(watchConfig)
+		w.distrustAfterFalseOff()
+		w.endFalseOff()
+		w.restartDistrusted()
+		w.expectCurrentResult("node-1", "the restart", 3*time.Minute, "Unknown Contradiction")
+		w.reportFalseOff(0, "node-1")
+		w.run(20 * time.Minute)
+		w.answerTo(v1alpha1.FencingRequestSpec{Action: "Trust"})
+		w.expectCurrentResult("node-1", "trust", 4*time.Minute, "False OffWhileReady")
+	})
+}
+
 // A pause is no fault, so the Prometheus rules must have nothing to alert on. It leaves the condition alone.
 func TestPausedNodesCountAsHeld(t *testing.T) {
 	t.Parallel()
