@@ -69,6 +69,7 @@ type BMC struct {
 	panics      []string
 	downUntil   time.Time // end of a BMC restart
 	offUntil    time.Time // systems read Off until then
+	silentUntil time.Time // a recorded server does not respond until then
 }
 
 // system is a System and the BMC's state for it.
@@ -79,7 +80,7 @@ type system struct {
 	offAccepted bool      // a shutdown is accepted but pending
 	// buttonPressedAt is when OpenBMC last began a ForceOff.
 	buttonPressedAt time.Time
-	// forcedOffAt is when a ProLiant's last ForceOff cuts the power.
+	// forcedOffAt is when the last ForceOff of a BMC that switches slowly cuts the power.
 	forcedOffAt time.Time
 }
 

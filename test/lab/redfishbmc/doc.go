@@ -15,5 +15,7 @@
 //
 //	bmc.Set(redfishbmc.PowerStateNull, redfishbmc.Slow(time.Second))
 //
+// A [Server] combines the response times and habits of one real server, from recordings of its power cycles.
+//
 // The package does not know what nodefence should conclude from a quirk.
 package redfishbmc

@@ -8,8 +8,8 @@ import (
 )
 
 // Dell imitates an iDRAC 9 with firmware 6, which has no BootProgress. It sets LastResetTime when the firmware collects its
-// inventory, at the end of a self-test of the given length (NVIDIA/libredfish c094c9e6, tests/mockups/dell). No recording covers a
-// start, so it is an inference that the old value stays until then.
+// inventory, at the end of a self-test of the given length (NVIDIA/libredfish c094c9e6, tests/mockups/dell). No recording of that firmware
+// covers a start, so it is an inference that the old value stays until then. RecordedDell has firmware 7.
 func Dell(selfTest time.Duration) Quirk {
 	return onSystem("Dell", func(c *call, doc map[string]any) {
 		doc["Manufacturer"] = "Dell Inc."

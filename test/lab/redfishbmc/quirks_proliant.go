@@ -22,34 +22,13 @@ const (
 // The system reads Reset for the last 10 seconds of a ForceOff or a shutdown. That reading is inferred: HPE documents the value
 // (HPEDevCom/redfishdocs 676416d) and the logs show a reset at that time, but no recording has PowerState during a power-off.
 func ProLiant() []Quirk {
-	return []Quirk{{Name: "SwitchesSlowly", area: AreaAction, reset: switchSlowly}, OnWhileShuttingDown, onSystem("ResetBeforeOff", reportReset)}
-}
-
-func switchSlowly(c *call, resetType string) bool {
-	m, by := c.sys.machine(), "redfish:"+c.account.Name
-	switch off := m.Power() == lab.Off; {
-	case resetType == "On" && off:
-		c.b.schedule(proLiantPowerOn, func() { _ = m.PowerOn(by) })
-	case resetType == "ForceOff" && !off:
-		c.sys.mu.Lock()
-		if time.Now().After(c.sys.forcedOffAt) { // A repeated command does not delay the first.
-			c.sys.forcedOffAt = time.Now().Add(ProLiantPowerOff)
-			c.b.schedule(ProLiantPowerOff, func() { _ = m.ForceOff(by) })
-		}
-		c.sys.mu.Unlock()
-	default:
-		return false
-	}
-	c.sendNothing()
-	return true
+	return []Quirk{switchesSlowly(ProLiantPowerOff, proLiantPowerOn), OnWhileShuttingDown, onSystem("ResetBeforeOff", reportReset)}
 }
 
 func reportReset(c *call, doc map[string]any) {
 	imminent := func(off time.Time) bool { return time.Until(off) >= 0 && time.Until(off) <= proLiantReset }
 	st := c.sys.machine().State()
-	c.sys.mu.Lock()
-	defer c.sys.mu.Unlock()
-	forced := st.Power != lab.Off && imminent(c.sys.forcedOffAt)
+	forced := st.Power != lab.Off && imminent(c.sys.losesPowerAt())
 	shutsDown := st.Power == lab.PoweringOff && imminent(st.ShutdownEnds)
 	if forced || shutsDown {
 		doc["PowerState"] = "Reset"

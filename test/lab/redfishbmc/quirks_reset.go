@@ -93,6 +93,34 @@ func QueuedForceOff(after time.Duration) Quirk {
 	}}
 }
 
+// switchesSlowly accepts ForceOff and On, and executes them after the given times.
+func switchesSlowly(powerOff, powerOn time.Duration) Quirk {
+	return Quirk{Name: "SwitchesSlowly", area: AreaAction, reset: func(c *call, resetType string) bool {
+		m, by := c.sys.machine(), "redfish:"+c.account.Name
+		switch off := m.Power() == lab.Off; {
+		case resetType == "On" && off:
+			c.b.schedule(powerOn, func() { _ = m.PowerOn(by) })
+		case resetType == "ForceOff" && !off:
+			c.sys.mu.Lock()
+			if time.Now().After(c.sys.forcedOffAt) { // A repeated command does not delay the first.
+				c.sys.forcedOffAt = time.Now().Add(powerOff)
+				c.b.schedule(powerOff, func() { _ = m.ForceOff(by) })
+			}
+			c.sys.mu.Unlock()
+		default:
+			return false
+		}
+		c.sendNothing()
+		return true
+	}}
+}
+
+func (s *system) losesPowerAt() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.forcedOffAt
+}
+
 // StaleAfterForceOff executes ForceOff immediately, but reports On for d.
 func StaleAfterForceOff(d time.Duration) Quirk {
 	return Quirk{Name: "StaleAfterForceOff", area: AreaAction, reset: func(c *call, t string) bool {
