@@ -2,6 +2,7 @@ package fencing_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -74,6 +75,79 @@ func TestRestartRule(t *testing.T) {
 		}
 		if lengthens := !kase.RestartedAt.IsZero(); lengthens != c.lengthens || kase.Exposure.Restarted != c.silences {
 			t.Errorf("%s: got a longer wait: %t, and silence: %t; want %t and %t", name, lengthens, kase.Exposure.Restarted, c.lengthens, c.silences)
+		}
+	}
+}
+
+// The reset time is first the baseline, and then moves by some seconds. Decide and Check must agree on whether that is a restart.
+func TestResetTimeMayVary(t *testing.T) {
+	for name, c := range map[string]struct {
+		lags      bool
+		movesBy   float64
+		isRestart bool
+	}{
+		"15 s":               {false, 15, false},
+		"16 s":               {false, 16, true},
+		"30 s, if it lags":   {true, 30, false},
+		"-30 s, if it lags":  {true, -30, false},
+		"31 s, if it lags":   {true, 31, true},
+		"2 min, if it lags":  {true, 120, true},
+		"-2 min, if it lags": {true, -120, true},
+	} {
+		p, kase := hung()
+		p.StartWithin = 5 * time.Minute
+		var last fencing.Observation
+		for second := 20.0; second <= 400 && kase.State == fencing.Suspected; second += 5 {
+			kase = decideAfterOn(p, kase, second, func(o *fencing.Observation) {
+				s := &o.Sources[0]
+				s.Restarts = fencing.RestartHistory{BootID: "boot-1", Reset: at(-900)}
+				s.Reading.Hints = fencing.Hints{LastReset: at(-900), ResetLags: c.lags}
+				if second >= 280 {
+					s.Reading.Hints.LastReset = at(-900 + c.movesBy)
+				}
+				last = *o
+			}).Case
+		}
+		if waits := kase.State == fencing.Suspected; waits != c.isRestart || kase.RestartedAt.IsZero() == c.isRestart {
+			t.Errorf("%s: got the state %s and the restart time %s, want a restart: %t", name, kase.State, kase.RestartedAt, c.isRestart)
+		}
+		if violations := fencing.Check(p, kase, last, fencing.ActionPowerOff); !c.isRestart && len(violations) > 0 {
+			t.Errorf("%s: got the violations %v, want none", name, violations)
+		}
+	}
+}
+
+// A machine restarts every 90 s. Nobody reads it for a while, and a replica that has only just started then takes over.
+func TestRestartNeverAdvancesTheAnnouncedPowerOff(t *testing.T) {
+	for _, gap := range []float64{30, 120, 360, 900} {
+		p, kase := hung()
+		p.StartWithin = 5 * time.Minute
+		const leaderStops = 450
+		var announced time.Time
+		for second := 20.0; second <= 3000 && kase.State == fencing.Suspected; second += 5 {
+			if second > leaderStops && second < leaderStops+gap {
+				continue
+			}
+			change := func(o *fencing.Observation) {
+				if o.Sources[0].Reading != nil {
+					o.Sources[0].Restarts = fencing.RestartHistory{BootID: "boot-1", Reset: at(-900)}
+					o.Sources[0].Reading.Hints.LastReset = at(float64(int(second) / 90 * 90))
+				}
+				if second > leaderStops {
+					o.LeaderSince, o.Lease.SeenAt = at(leaderStops+gap), at(leaderStops+gap)
+				}
+			}
+			if second == leaderStops+gap { // The first decision of a term precedes its first reading.
+				kase = decide(p, kase, second, change).Case
+			} else {
+				kase = decideAfterOn(p, kase, second, change).Case
+			}
+			if kase.Boot.PowerOffAt.After(announced) {
+				announced = kase.Boot.PowerOffAt
+			}
+		}
+		if got := kase.PowerOff.IntendedAt; got.Before(announced) || announced.IsZero() {
+			t.Errorf("after a gap of %.0f s: got a power-off at %s, want one from the announced time on, %s", gap, got, announced)
 		}
 	}
 }
