@@ -1,6 +1,7 @@
 package ipmi_test
 
 import (
+	"context"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
+	"github.com/nodefence/nodefence/test/lab/memnet"
 )
 
 // callTimeout is the deadline of a call that should succeed.
@@ -83,6 +85,40 @@ func TestLinkLossIsNoSignOfARestart(t *testing.T) {
 			t.Errorf("got %+v, want Off without a sign of a restart", got)
 		}
 	})
+}
+
+// A slow BMC loses the first packet of a reading. A retransmission fits in the default timeout, so the reading must succeed.
+func TestKeptSessionOfASlowBMCSurvivesOneLostPacket(t *testing.T) {
+	t.Parallel()
+	for roundTrip := 200 * time.Millisecond; roundTrip <= 1800*time.Millisecond; roundTrip += 200 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			const host = "127.0.1.1"
+			network, m := memnet.New(), labMachine(t, testSpec)
+			t.Cleanup(network.Close)
+			b, err := ipmibmc.Start(m, ipmibmc.Config{Users: users(testSpec), Conn: network.ListenPacket(host + ":623")})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = b.Close() })
+			_ = m.ForceOff("test")
+			d := newDriverOn(t, network.Dial, "")
+			read := func() fencing.Reading {
+				ctx, cancel := context.WithTimeout(t.Context(), fencing.DefaultPolicy().ReadTimeout)
+				defer cancel()
+				return d.Read(ctx, providers.Machine{Node: "node-1", Address: host, Credentials: testSpec.Operator})
+			}
+			read()
+			network.SetDelay(host, roundTrip)
+			for range 3 {
+				wantPower(t, read(), fencing.Off, fencing.NoFailure)
+			}
+			network.SetDown(host, true)
+			time.AfterFunc(10*time.Millisecond, func() { network.SetDown(host, false) })
+			if r := read(); !r.SaysOff() || !r.TroubleAt().IsZero() {
+				t.Errorf("at %s a packet: got %+v after one lost packet, want an ordinary Off", roundTrip, r)
+			}
+		})
+	}
 }
 
 // TestOldResponseInAKeptSession checks that a response that is replayed within a session is ignored. The command
