@@ -116,6 +116,7 @@ const slowSimulations = `
 	TestLongListOfWorkloadsBlocksNoWrite
 	TestLostAPIServerWithoutEtcdPagesNobody
 	TestLostRequestAroundATakeoverDelaysNoTaint
+	TestLostRequestExceptionNeedsTheFirstRequestOfANewLeader
 	TestLostWorkerReachesOnlyTheChat
 	TestMachineThatAlwaysBootsSlowlyIsReported
 	TestMachinesAreLearned
@@ -175,6 +176,7 @@ const slowSimulations = `
 	TestPowerLossBesideAForgottenNodePagesNobody
 	TestPowerLossOfAnyShape
 	TestPowerLossTakesTheLeader
+	TestPowerOffOnOpenBMCKeepsTheShortWindow
 	TestPowerOffOutlastsABackupLock
 	TestPowerWatchCostsFewRedfishRequests
 	TestPowerWatchDoesNotDisplaceReferenceReadings
@@ -244,6 +246,7 @@ const slowSimulations = `
 	TestStoppedKubeletThatWillReturnKeepsItsMachine
 	TestStorageFenceCoversAnIsolatedHost
 	TestStorageFenceSurvivesAnEndAtEveryWrite
+	TestStoredCells
 	TestStrainedDeletionsAreFinished
 	TestStuckPodsDoNotStopThePeriodicCheck
 	TestStuckRolloutPagesOnlyIfItsWorkingPodIsLost
@@ -261,6 +264,7 @@ const slowSimulations = `
 	TestThirdFailoverOfADayPages
 	TestThirdPowerOffPagesWhateverItsSetting
 	TestThrashingNodeIsFencedOrReported
+	TestTimesOnRecordedServers
 	TestToleratingPodIsOneSteadyHold
 	TestTwoOfFiveMembersAreOnePage
 	TestUnattendedConfigFailsOverAHungGuestWithin90Seconds
@@ -271,6 +275,7 @@ const slowSimulations = `
 	TestUnstoppedReplicaWithAClaimSpoilsADrain
 	TestUnverifiablePowerOffsAreRateLimited
 	TestUpgradeNodeAfterNode
+	TestVaryingResetTimeOfADellDelaysNoPowerOff
 	TestViewsDeadNodeInNoGroupWarnsOnlyItsOwnNamespaces
 	TestViewsUntidyClusterGetsItsAllClear
 	TestWaitingReplicaIsFollowed

@@ -4,6 +4,21 @@ package simulation
 
 // shortHistories each need several faults to show one mistake.
 var shortHistories = map[string]history{
+	"a machine in a boot loop restarts just after a new leader has announced its power-off": {site{
+		platform: "openbmc", mode: "Fence", size: 3, seed: 220036, distribution: "talos-cilium",
+		followsManual: true, alertmanagerNode: "node-2", slowServer: "node-1", imperfections: []imperfection{"shared-port"},
+	}, []historyStep{
+		stepAt(0, "brief-isolation", "node-1", 8, 4669692795019596854),
+		stepAt(414, "bmc-restart-in-outage", "node-1", 298, 9842586645408693844),
+		stepAt(942, "bmc-restart-in-outage", "node-2", 264, 11592802726002428975),
+		stepAt(1436, "bmc-restart-in-outage", "node-3", 282, 13926558275341034650),
+		stepAt(1809, "boot-loop", "node-2", 1328, 721123836779209764),
+		stepAt(1841, "request-power-on", "node-2", 0, 15286804108772777221),
+		stepAt(1849, "slow-restart", "node-2", 0, 1382708001722393214),
+		stepAt(2226, "slow-drain", "node-2", 404, 14083321284043763477),
+		stepAt(2332, "hang", "node-3", 175, 5235827678625959101),
+		stepAt(2416, "request-power-off", "node-3", 0, 11737743740283810588),
+	}},
 	"the quorum holds a requested power-off of a drained node": {site{
 		platform: "ipmi", mode: "Fence", size: 6, seed: 208, distribution: "kubeadm-calico",
 		followsManual: true, alertmanagerNode: "node-3", slowServer: "node-6", imperfections: []imperfection{"shared-port"},

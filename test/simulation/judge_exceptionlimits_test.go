@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
 func TestTakeoverExceptionNeedsANodeThatOutlivesTheLeader(t *testing.T) {
@@ -41,22 +43,31 @@ func TestDrainedGuestExceptionNeedsASlowReboot(t *testing.T) {
 	})
 }
 
-func TestPowerDropExceptionCoversOnlyTheLongerProof(t *testing.T) {
+func TestLostRequestExceptionNeedsTheFirstRequestOfANewLeader(t *testing.T) {
 	t.Parallel()
-	seen := map[bool]int{}
-	for seed := range uint64(16) {
-		withProduct(t, site{platform: onOpenBMC, mode: guideMode, size: 3, followsManual: true, seed: seed}, func(p *product) {
+	for _, c := range []struct {
+		name                  string
+		takeover, loses, want bool
+	}{{"both", true, true, true}, {"only a takeover", true, false, false}, {"only a lost request", false, true, false}} {
+		withProduct(t, site{followsManual: true, leaderFails: c.takeover, exactTiming: true}, func(p *product) {
 			j := p.judged()
-			p.hangKernel()
-			p.await(3*time.Minute, "the taint", func() bool { return p.tainted("node-1") })
-			slow := time.Since(j.records["node-1"].poweredOffAt) > 30*time.Second
-			seen[slow]++
-			if got := j.excuses(finding{rule: brokenPromise, node: "node-1", text: "got a failover after too long"}); got != slow {
-				t.Errorf("seed %d: got excused %t, want %t", seed, got, slow)
+			excused := func() bool {
+				return j.excuses(finding{rule: brokenPromise, node: "node-1", text: "got a failover after too long"})
+			}
+			p.losePower()
+			if c.loses {
+				p.setFirmwareFaults("node-1", redfishbmc.HangForever.At(redfishbmc.AreaSystem))
+			}
+			p.await(time.Minute, "another leader", func() bool { return p.leaderNode() != "node-1" && p.leaderNode() != "" })
+			p.run(5 * time.Second)
+			p.setFirmwareFaults("node-1")
+			p.run(time.Minute)
+			if got := excused(); got != c.want {
+				t.Errorf("%s: got excused %t, want %t", c.name, got, c.want)
+			}
+			if p.run(2 * time.Minute); excused() {
+				t.Errorf("%s: got the exception after 3 minutes, want none", c.name)
 			}
 		})
-	}
-	if len(seen) != 2 {
-		t.Errorf("got these counts of slow and quick proofs: %v, want some of each", seen)
 	}
 }

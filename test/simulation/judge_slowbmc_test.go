@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab"
 )
 
 // slowPowerOffSites have BMCs that cut the power some seconds after the command.
@@ -41,6 +43,26 @@ func TestNetworkReturnsAroundAPowerOff(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// OpenBMC changes its reset time when the power drops. That must not cost nodefence's own power-off the short proof window.
+func TestPowerOffOnOpenBMCKeepsTheShortWindow(t *testing.T) {
+	t.Parallel()
+	for latency := 200 * time.Millisecond; latency <= 700*time.Millisecond; latency += 100 * time.Millisecond {
+		t.Run(fmt.Sprint(latency), func(t *testing.T) {
+			t.Parallel()
+			s := slowPowerOffSites["OpenBMC"]
+			s.latency = latency
+			withProduct(t, s, func(p *product) {
+				p.hangKernel()
+				p.await(4*time.Minute, "the taint", func() bool { return p.tainted("node-1") })
+				drop, _ := p.victim().History().Last(lab.PoweredOff)
+				if took := time.Since(drop.At); took > 30*time.Second {
+					t.Errorf("got a taint %s after the power dropped, want at most 30s", took.Round(time.Second))
+				}
+			})
+		})
 	}
 }
 

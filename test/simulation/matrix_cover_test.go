@@ -66,7 +66,12 @@ func (r matrixRun) admits(i imperfection) bool {
 	if r.row.takesADay() || slices.Contains(r.row.without, i) {
 		return false
 	}
+	if _, recorded := r.recorded(); recorded { // Its rows get no further runs, because the recordings determine the BMC's behavior.
+		return false
+	}
 	switch i {
+	case recordedDell, recordedHPE, recordedLenovo:
+		return r.platform == onRedfish
 	case slowBMCClocks, wrongBMCClocks: // IPMI reports no times.
 		return r.platform.driver() == onRedfish && r.bmcClockOffset() == 0
 	case noResetTime, lateResetTime: // The row must not rely on a reported reset.
@@ -196,7 +201,7 @@ func coverMatrix(seed uint64, sample bool) (all []matrixRun) {
 		}
 		all = append(all, crossImperfections(random, runs, cells, sample)...)
 	}
-	return append(all, commonServerRuns()...)
+	return slices.Concat(all, commonServerRuns(), recordedServerRuns(seed, sample))
 }
 
 // commonServerRuns are in every round and sample. They take the BMCs that most servers have through a power loss, a hang and a slow

@@ -64,7 +64,49 @@ var firmwareRows = []faultRow{{
 	name: "bmc-services", title: "The services of a BMC fail one by one, each for up to 1 minute", platforms: onlyOpenBMC,
 	inject: (*product).failServices, lasts: minutes(0, 1), repair: func(*product) {},
 	confirm: pagesNobody,
+}, {
+	name: "settings-cycle", title: "A drained HPE server reboots with new firmware settings, and switches itself off for 41 s", needs: recordedHPE, drains: true,
+	inject: (*product).rebootWithNewSettings, lasts: minutes(6, 7), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody,
+}, {
+	name: "settings-silence", title: "A drained Lenovo server reboots with new firmware settings, and its BMC is silent for 162 s", needs: recordedLenovo, drains: true,
+	inject: (*product).rebootWithNewSettings, lasts: minutes(6, 7), repair: (*product).bootAndUncordon,
+	confirm: pagesNobody,
+}, {
+	name: "settings-cycle-after-hang", title: "You run `fence --power-on` for a hung HPE server, which then switches itself off for 41 s during its boot", needs: recordedHPE,
+	inject: (*product).fenceWithNewSettings, lasts: minutes(6, 7),
+	confirm: fencesOnRequest,
+}, {
+	name: "settings-silence-after-hang", title: "You run `fence --power-on` for a hung Lenovo server, whose BMC is then silent for 162 s during the boot", needs: recordedLenovo,
+	inject: (*product).fenceWithNewSettings, lasts: minutes(6, 7),
+	confirm: fencesOnRequest,
 }}
+
+// changeSettings makes the next boot of a recorded server apply new firmware settings.
+func (p *product) changeSettings() {
+	model, _ := p.recorded()
+	node, boot := p.target(), p.victim().boot()
+	p.repeat(time.Second, func() bool {
+		booted := p.servers[node].boot() != boot
+		if booted {
+			model.ApplySettings(p.redfish[node], byTest)
+		}
+		return !booted
+	})
+}
+
+func (p *product) rebootWithNewSettings() {
+	p.changeSettings()
+	p.drainVictim(detached)
+	p.disarmWatchdog(p.target())
+	p.resetMachine()
+}
+
+func (p *product) fenceWithNewSettings() {
+	p.changeSettings()
+	p.hangKernel()
+	p.fenceOnceNotReady(true, nil)
+}
 
 // losePowerBehindASlowBMC cuts the target's power. Its BMC leaves a request for the power state unanswered after it has reported Off.
 func (p *product) losePowerBehindASlowBMC() {

@@ -15,19 +15,20 @@ import (
 // fencesOnRequest allows for the node's grace period, the request and the proof.
 var fencesOnRequest = expectation{powersOff, 2 * time.Minute, mayPage}
 
-// fenceRows are hangs that an operator ends with nodefence fence.
+// fenceRows are hangs that an operator ends with nodefence fence. If a watchdog has reset the machine and the BMC reports that, nodefence
+// refuses the request, and the node returns after its boot.
 var fenceRows = []faultRow{{
 	name: "fence", title: "The machine hangs, and you run `fence`",
 	inject: func(p *product) { p.hangKernel(); p.fenceOnceNotReady(false, nil) }, lasts: minutes(2, 3),
-	confirm: fencesOnRequest, withWatchdog: byMode{confirm: fencesOnRequest},
+	confirm: fencesOnRequest, withReportedWatchdog: byMode{confirm: waitsForBoot, guide: fencesOnRequest},
 }, {
 	name: "fence-power-on", title: "The machine hangs, and you run `fence --power-on`",
 	inject: func(p *product) { p.hangKernel(); p.fenceOnceNotReady(true, nil) }, lasts: minutes(2, 3),
-	confirm: fencesOnRequest, withWatchdog: byMode{confirm: fencesOnRequest},
+	confirm: fencesOnRequest, withReportedWatchdog: byMode{confirm: waitsForBoot, guide: fencesOnRequest},
 }, {
 	name: "fence-power-on-handover", title: "The machine hangs, you run `fence --power-on`, and the leader then changes",
 	inject: func(p *product) { p.hangKernel(); p.fenceOnceNotReady(true, (*product).stopLeader) }, lasts: minutes(2, 3),
-	confirm: fencesDespiteHandover, withWatchdog: byMode{confirm: fencesDespiteHandover},
+	confirm: fencesDespiteHandover, withReportedWatchdog: byMode{confirm: waitsForBoot, guide: fencesDespiteHandover},
 }}
 
 // fencesDespiteHandover allows for a lost result of the power-off, after which the long proof window can apply.

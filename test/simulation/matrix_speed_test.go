@@ -33,6 +33,7 @@ func TestFaultMatrixSlowBMCs(t *testing.T) {
 		{"Redfish, 4 s", site{latency: 4 * time.Second}, (*product).followTimeoutAdvice, 50, few, 85 * time.Second},
 		{"Redfish, 5% time out", site{}, (*product).stallSomeReadings, 95, many, 65 * time.Second},
 		{"Redfish, 1.5 s, 5% time out", site{latency: 1500 * time.Millisecond}, (*product).stallSomeReadings, 50, sampleSize(5, 30, 30), 65 * time.Second},
+		{"Redfish, 1.5 s, 5% of all requests lost", site{latency: 1500 * time.Millisecond}, (*product).loseSomeRequests, 50, sampleSize(5, 30, 30), 65 * time.Second},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
@@ -90,10 +91,15 @@ func (p *product) followTimeoutAdvice() {
 }
 
 // stallSomeReadings leaves 5% of the requests for the power state of node-1 without a response.
-func (p *product) stallSomeReadings() {
+func (p *product) stallSomeReadings() { p.stallSome(redfishbmc.AreaSystem) }
+
+// loseSomeRequests does that for every kind of request.
+func (p *product) loseSomeRequests() { p.stallSome(redfishbmc.Everything) }
+
+func (p *product) stallSome(area redfishbmc.Area) {
 	var mu sync.Mutex
 	random := rand.New(rand.NewPCG(p.seed, 1))
-	p.redfish["node-1"].Add(redfishbmc.Slow(time.Hour).At(redfishbmc.AreaSystem).When(func() bool {
+	p.redfish["node-1"].Add(redfishbmc.Slow(time.Hour).At(area).When(func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return random.IntN(100) < 5

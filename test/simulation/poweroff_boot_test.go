@@ -240,6 +240,25 @@ func TestRestartsThatHangEndWithAPowerOff(t *testing.T) {
 	}
 }
 
+// Firmware resets a machine every 25 seconds, as it can while it trains or updates components, and then boots it. The last boot
+// gets its full time.
+func TestBootAfterQuickResetsIsNotInterrupted(t *testing.T) {
+	t.Parallel()
+	withShippedSettings(t, "Fence", func(w *world) {
+		m := w.machine("node-1")
+		m.set(func(m *machine) { m.reportsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		w.startSettled()
+		w.run(20 * time.Minute)
+		w.hang("node-1")
+		for range 18 {
+			m.set(func(m *machine) { m.resetAt = time.Now() })
+			w.run(25 * time.Second)
+		}
+		w.run(270 * time.Second)
+		w.expectNotPoweredOff("node-1")
+	})
+}
+
 // A machine with slow firmware is allowed its previous boot time, also by the next leader.
 func TestSlowStartIsRemembered(t *testing.T) {
 	t.Parallel()
