@@ -2,13 +2,11 @@ package story
 
 import (
 	"context"
-	"os/exec"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/test/lab"
 )
 
 // offeredRestart finds the flag and the command in the remedy for a hung machine.
