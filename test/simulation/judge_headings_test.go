@@ -156,7 +156,8 @@ func (v *viewJudge) countNodes(c census, inCase map[string]bool) map[string]node
 		c.add("paused nodes", "", server != nil && v.certainlyPaused(name), annotated || allPaused || anyPaused && v.hasOwnPause(name))
 		check := v.fenceable(name)
 		c.add("unfenceable nodes", "", false, strings.HasPrefix(check, "False "))
-		c.add("machines with a warning", "", false, strings.HasPrefix(check, "True ") && check != "True Ready")
+		heldWithWarning := check != "" && v.fencingMachine(name).Status.WarningReason != ""
+		c.add("machines with a warning", "", false, strings.HasPrefix(check, "True ") && check != "True Ready" || heldWithWarning)
 	}
 	return health
 }
