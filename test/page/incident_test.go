@@ -30,11 +30,17 @@ type incident struct {
 
 func newIncident(t *testing.T, fleet story.FleetOptions) incident {
 	t.Helper()
+	return newIncidentWithGrace(t, fleet, shortGrace)
+}
+
+// newIncidentWithGrace returns an incident in which Kubernetes marks an unresponsive node NotReady after the given time.
+func newIncidentWithGrace(t *testing.T, fleet story.FleetOptions, grace time.Duration) incident {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
 	}
 	i := incident{chromium: peers.Require(t, "chromium")}
-	i.ctx, i.world, i.fleet = world(t, fleet)
+	i.ctx, i.world, i.fleet = worldWithGrace(t, fleet, grace)
 	i.browser = open(i.ctx, t, i.chromium, laptop)
 	return i
 }
@@ -112,10 +118,10 @@ func (i incident) showOnEachScreen(t *testing.T, name string) {
 
 func TestThirtyFailedNodes(t *testing.T) {
 	i := newIncident(t, story.FleetOptions{Nodes: 45, PodsEach: 1, Domains: 3})
-	i.await(t, i.world.PageURL(), "All 48 nodes are healthy")
+	i.await(t, i.world.PageURL(), "48 of 48 nodes are Ready")
 	i.fleet.Disconnect(30)
 	page, _ := i.awaitCounts(t, inspect.Counts{NeedAttention: 30, WorkloadsDown: 30})
-	if !containsText(page, "30 nodes need attention") || !containsText(page, "18 of 48 nodes healthy") || strings.Count(page, "nodefence confirm-off") != 1 || strings.Contains(page, "confirm-off fleet-") {
+	if !containsText(page, "30 nodes need attention") || !containsText(page, "18 of 48 nodes are Ready") || strings.Count(page, "nodefence confirm-off") != 1 || strings.Contains(page, "confirm-off fleet-") {
 		t.Errorf("want 30 nodes, and one command that names none of them, got:\n%s", page)
 	}
 	i.checkOnFirstScreen(t, ".command", ".legend")

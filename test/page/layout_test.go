@@ -118,7 +118,8 @@ func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 		want  string
 	}{
 		"alerts":   {alerts, "Critical alert: Kubernetes detached a volume"},
-		"calm":     {nil, "No action needed now"},
+		"calm":     {nil, "16 of 16 nodes are Ready, and no case is open"},
+		"held":     {nil, "would be held: Cordoned"},
 		"paused":   {nil, "Fencing is paused for 16 nodes"},
 		"storm":    {[]*v1alpha1.FencingCase{caseOf(t, "node-1", storm, 2*time.Minute, "Deployment shop/web"), caseOf(t, "node-2", storm, 2*time.Minute)}, "Check the network"},
 		"stranded": {[]*v1alpha1.FencingCase{stranded, caseOf(t, "node-4", hangInFence, 4*time.Minute), caseOf(t, "node-5", hangInFence, 4*time.Minute)}, "2 workloads that have not restarted"},
@@ -126,8 +127,11 @@ func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newFakeSite(t, tt.cases...)
 			s.addRack("rack-a", "node-%d", 1, 16)
-			if name == "paused" {
+			switch name {
+			case "paused":
 				s.pauseAll("until 14:00:00 UTC: new switches")
+			case "held":
+				s.cordon("node-7")
 			}
 			if text := b.visit(t, s.URL+"/fleet"); !containsText(text, tt.want) {
 				t.Errorf("want %q in:\n%s", tt.want, text)

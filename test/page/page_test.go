@@ -61,14 +61,14 @@ func TestPages(t *testing.T) {
 				want       []string
 				hasDiagram bool
 			}{
-				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "13 of 15 nodes healthy"}, false},
+				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "13 of 15 nodes are Ready"}, false},
 				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
 				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "statefulset/db", "Timeline (newest first)"}, true},
 				{"nodes", "/nodes?condition=in+a+case", []string{"2 nodes found", "node-1", "node-2"}, false},
 				{"namespace", "/../namespaces/default", []string{"default: 1 StatefulSet with lost pods", "statefulset/queue", "node-2", "Lost pod queue-0"}, true},
 				{"cases", "/cases", []string{"2 cases", held.Name, moved.Name}, false},
 				{"node", "/nodes/node-2", []string{"Cases of node-2", held.Name}, false},
-				{"no-namespace", "/namespaces/defualt", []string{"Check its spelling"}, false},
+				{"no-namespace", "/namespaces/defualt", []string{"defualt: no pods found", "check the spelling"}, false},
 				{"no-page", "/cases/none", []string{"Page not found"}, false},
 			} {
 				t.Run(p.name, func(t *testing.T) {
@@ -91,8 +91,16 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// shortGrace is the shortest node grace period that suits a fleet, which renews its Leases every 10 seconds.
+const shortGrace = 20 * time.Second
+
 // world starts nodefence on a real control plane, with three nodes that have kubelets and BMCs, and with a fleet.
 func world(t *testing.T, o story.FleetOptions) (context.Context, *story.World, *story.Fleet) {
+	t.Helper()
+	return worldWithGrace(t, o, shortGrace)
+}
+
+func worldWithGrace(t *testing.T, o story.FleetOptions, grace time.Duration) (context.Context, *story.World, *story.Fleet) {
 	t.Helper()
 	if _, err := controlplane.EnsureBinaries(t.Context(), logTo{t}); err != nil {
 		t.Fatal(err)
@@ -100,7 +108,7 @@ func world(t *testing.T, o story.FleetOptions) (context.Context, *story.World, *
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)
 	timing := story.Shortened()
-	timing.GracePeriod = 20 * time.Second // a fleet renews its Leases every 10 s
+	timing.GracePeriod = grace
 	w, err := story.New(ctx, story.Options{
 		Timing: timing, Out: logTo{t}, Progress: logTo{t},
 		Nodes: map[string]story.Kind{"node-1": story.Redfish, "node-2": story.Redfish, "node-3": story.Redfish},

@@ -60,8 +60,8 @@ func TestNodesOfOneDeploymentReturnOneByOne(t *testing.T) {
 		must(t, i.world.Nodes[node].Machine.Reset("the node is to return"))
 	}
 	i.awaitReadyPods(t, selector, 3)
-	i.await(t, namespace, "default: no workloads down")
-	i.await(t, i.world.PageURL(), "All 12 nodes are healthy")
+	i.await(t, namespace, "default: 3 of 3 pods are Ready")
+	i.await(t, i.world.PageURL(), "12 of 12 nodes are Ready")
 	if got := i.status(t); strings.Contains(got, "attention") || strings.Contains(got, "deployment/api") {
 		t.Errorf("with all pods ready: got %s", got)
 	}

@@ -15,24 +15,37 @@ import (
 const looksStale = `document.title.startsWith("Out of date: ") && document.querySelector("h1").textContent.startsWith("Out of date: ") && ` +
 	`getComputedStyle(document.querySelector("h1")).filter.includes("grayscale")`
 
+const showsCount = `/\d+ of \d+ (node|pod)|no case is open/i.test(document.body.innerText)`
+
 func TestPageOfAStoppedControllerLooksStale(t *testing.T) {
 	s, b := newFakeSite(t), open(t.Context(), t, peers.Require(t, "chromium"), laptop)
 	s.addRack("rack-a", "node-%d", 1, 16)
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/fleet")))
-	b.until(t, shows("No action needed now"))
+	b.until(t, shows("16 of 16 nodes are Ready, and no case is open")+" && "+shows("144 of 144 pods are Ready"))
 
 	s.failure.Store(http.StatusAccepted) // A controller that has just started.
-	b.until(t, looksStale+" && "+shows("Last known: All 16 nodes are healthy"))
+	b.until(t, looksStale+" && "+shows("Last known state of the nodes")+" && !"+showsCount)
 	s.failure.Store(0)
-	b.until(t, `document.title.startsWith("No action") && !document.body.hasAttribute("data-stale") && !`+shows("out of date")+" && !"+shows("Last known"))
+	b.until(t, `document.title.startsWith("16 of 16") && !document.body.hasAttribute("data-stale") && !`+shows("out of date")+" && !"+shows("Last known"))
 
 	s.stop()
-	b.until(t, looksStale+" && "+shows("nodefence cannot be reached")+" && !"+shows("No case is open"))
-	if title := evaluate[string](t, b, `document.title`); strings.Count(title, "Out of date") != 1 || strings.Contains(title, "No action") {
-		t.Errorf("got the title %q, want one mark and no all-clear", title)
+	b.until(t, looksStale+" && "+shows("nodefence cannot be reached")+" && !"+showsCount)
+	if title := evaluate[string](t, b, `document.title`); strings.Count(title, "Out of date") != 1 || strings.Contains(title, "Ready") {
+		t.Errorf("got the title %q, want one mark and no count", title)
 	}
 	b.checkAccessibility(t, fetchAxe(t))
 	b.screenshot(t, "stale")
+}
+
+func TestStaleNamespaceShowsNoCount(t *testing.T) {
+	s, b := newFakeSite(t), openPhone(t)
+	s.addRack("rack-a", "node-%d", 1, 2)
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(s.URL+"/namespaces/shop")))
+	b.until(t, shows("shop: 18 of 18 pods are Ready"))
+	b.screenshot(t, "calm-namespace")
+	s.stop()
+	b.until(t, looksStale+" && !"+showsCount)
+	b.screenshot(t, "stale-namespace")
 }
 
 func TestPageWithoutItsScriptPromisesNoRefresh(t *testing.T) {
