@@ -153,6 +153,11 @@ var operationRows = []faultRow{{
 	inject: func(p *product) { p.setEndpointDown(p.endpoint(), true) }, lasts: minutes(4, 10), repair: func(p *product) { p.restartEndpoint(p.endpoint()) },
 	confirm: pagesNobody, otherLoss: plainFailover,
 }, {
+	name: "busy-bmc", title: "An inventory slows a BMC to 3 s a request for up to 9 minutes", platforms: []platform{onRedfish},
+	without: []imperfection{dropsReuse, hiddenFromHost}, // They change which requests reach the BMC.
+	inject:  func(p *product) { p.slowFromNextCheck(3*time.Second, time.Hour) }, lasts: minutes(5, 9), repair: func(p *product) { p.setFirmwareFaults(p.target()) },
+	confirm: pagesNobody, otherLoss: plainFailover,
+}, {
 	name: "long-bmc-update", title: "One BMC is unreachable for up to 25 minutes", platforms: bareMetal, size: 6, restartsBMCs: true,
 	inject: func(p *product) { p.setEndpointDown(p.endpoint(), true) }, lasts: minutes(21, 25), repair: func(p *product) { p.restartEndpoint(p.endpoint()) },
 	confirm: pagesNobody, otherLoss: plainFailover,
