@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/held"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -20,18 +21,10 @@ const (
 	ReadyMessage = "nodefence could fence this node if it failed now"
 )
 
-// HeldFor returns why the node's failover would be held, given the status and the reason of its Fenceable condition, or "".
-func HeldFor(status metav1.ConditionStatus, reason string) fencing.Reason {
-	if r := fencing.Reason(reason); status == metav1.ConditionUnknown && r.Known() {
-		return r
-	}
-	return ""
-}
-
-// Hold returns HeldFor for a FencingMachine.
+// Hold returns why the node's failover would be held, or "".
 func Hold(s *v1alpha1.FencingMachineStatus) fencing.Reason {
 	if c := apimeta.FindStatusCondition(s.Conditions, Fenceable); c != nil {
-		return HeldFor(c.Status, c.Reason)
+		return held.For(c.Status, c.Reason)
 	}
 	return ""
 }
