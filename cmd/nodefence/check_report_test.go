@@ -19,7 +19,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// These tests cover what check --cluster says about held and unfenceable nodes, and how much it says if all is well.
+// These tests cover what check --cluster says about held and unfenceable nodes, and how long a passing report is.
 
 // checkedNode is a Node and its FencingMachine.
 type checkedNode struct {
