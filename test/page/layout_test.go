@@ -101,7 +101,8 @@ func TestRackFitsOnTheFirstScreen(t *testing.T) {
 
 func TestEachStateOfTheOverviewIsAccessible(t *testing.T) {
 	const storm = "cluster nodes=16 not-ready=10\nkubelet stops\nrun 2m"
-	stranded := caseOf(t, "node-3", "machine loses-power\nrun 3m", 3*time.Minute, "StatefulSet shop/pinned", "Pod ci/build-7")
+	stranded := caseOf(t, "node-3", "machine loses-power\nrun 3m", 3*time.Minute, "StatefulSet shop/pinned", "Deployment ci/runner", "Pod ci/build-7")
+	stranded.Status.Workloads[1].WaitsFor = "a node: 0/16 nodes are available: 15 Insufficient memory"
 	stranded.Status.Workloads[0].WaitsFor = "a node: 0/16 nodes are available: 15 node(s) had volume node affinity conflict"
 	alerted := func(node, scenario, severity, reason, message string) *v1alpha1.FencingCase {
 		fc := caseOf(t, node, scenario, 3*time.Minute)
