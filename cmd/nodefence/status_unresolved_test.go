@@ -22,6 +22,7 @@ func clusterWithClosedCase(t *testing.T, ready corev1.ConditionStatus, fc *v1alp
 	return clitest.NewAPIServer(t, clitest.Routes{
 		"/api/v1/nodes":                        clitest.List("v1", "Node", node),
 		"/apis/coordination.k8s.io/v1/leases":  clitest.Forbidden,
+		"/api/v1/namespaces/blog/pods":         clitest.Forbidden,
 		fencingAPI + "fencingmachines":         clitest.EmptyList("nodefence.io/v1alpha1", "FencingMachine"),
 		fencingAPI + "fencingrequests":         clitest.EmptyList("nodefence.io/v1alpha1", "FencingRequest"),
 		fencingAPI + "fencingcases/" + fc.Name: clitest.JSON(fc),
@@ -53,7 +54,7 @@ func TestStatusShowsAWorkloadThatOutlastsItsCase(t *testing.T) {
 
 func TestStatusOfANamespaceKnowsOfANodeWithoutACase(t *testing.T) {
 	out, _, err := run(t, "status", "-n", "blog", "--kubeconfig", clusterWithClosedCase(t, corev1.ConditionUnknown, lostShop()))
-	if err != nil || strings.Contains(out, "spelling") || strings.Contains(out, "None.") {
-		t.Errorf("got error %v, want no all-clear while a node is unresponsive:\n%s", err, out)
+	if err != nil || !strings.Contains(out, "The pods were not counted. A node failure may affect") || strings.Contains(out, "spelling") {
+		t.Errorf("got error %v, want no count of the forbidden pods, and a warning while a node is unresponsive:\n%s", err, out)
 	}
 }
