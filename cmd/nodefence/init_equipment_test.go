@@ -67,8 +67,8 @@ func TestInitAdvisesOnAMachineWithoutAnIdentity(t *testing.T) {
 		out, _ := r.expect(status, "check", clitest.File(t, "nodefence.yaml", text), "--account", r.account("bmc"))
 		return out
 	}
-	if out := check(cli.ExitFindings, unverified); !strings.Contains(out, "identity.allowUnproved") {
-		t.Errorf("check names no next step:\n%s", out)
+	if out := check(cli.ExitFindings, unverified); !strings.Contains(out, "README.md#identity") || strings.Contains(out, "allowUnproved") {
+		t.Errorf("check names no next step, or advises disabling the guard:\n%s", out)
 	}
 	check(0, strings.Replace(unverified, "  mode: Observe", "  identity: {allowUnproved: true}\n  mode: Observe", 1))
 }

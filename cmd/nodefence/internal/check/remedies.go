@@ -15,7 +15,7 @@ var repairs = map[fencing.Reason]string{
 	fencing.ReasonForbidden:         fencing.ReasonForbidden.RemedyWhenHealthy("") + " If the account only cannot power the machine off, you can instead " + useConfirmMode,
 	fencing.ReasonLocalDisks:        "To keep the data on the local disks, " + useConfirmMode,
 	fencing.ReasonWrongMachine:      fencing.ReasonWrongMachine.FirstStep("") + " If you have replaced or rebuilt the machine, see docs/maintenance.md.",
-	fencing.ReasonIdentityUnproved:  fencing.ReasonIdentityUnproved.FirstStep(""),
+	fencing.ReasonIdentityUnproved:  fencing.ReasonIdentityUnproved.FirstStep("") + " If it reports none, see docs/providers/README.md#identity.",
 	fencing.ReasonChassisUnreadable: fencing.ReasonChassisUnreadable.FirstStep(""),
 }
 
