@@ -162,7 +162,7 @@ func (r Reason) RemedyWhenHealthy(node string) string {
 // Command returns the command with which Remedy ends, or "".
 func (r Reason) Command(node string) string { return sentences(node, reasonTable[r].offer.command) }
 
-// FirstStep returns the first sentence of Remedy and RemedyWhenHealthy, which makes sense on its own.
+// FirstStep returns the first sentence of Remedy, which makes sense on its own, and also for a healthy node.
 func (r Reason) FirstStep(node string) string { return sentences(node, reasonTable[r].first) }
 
 // sentences joins the parts that are not empty, and replaces NODE with node if that is set.

@@ -156,11 +156,18 @@ func TestFailureReasons(t *testing.T) {
 	}
 }
 
-// TestRemedyWhenHealthy checks that the remedy for a healthy node never suggests a manual confirmation.
+// TestRemedyWhenHealthy checks that the remedy for a healthy node never suggests a manual confirmation, or another step that only a failure justifies.
 func TestRemedyWhenHealthy(t *testing.T) {
+	ownRemedy := []fencing.Reason{fencing.ReasonClaimed, fencing.ReasonCordoned, fencing.ReasonWitnessesDisagree}
 	for _, r := range fencing.Reasons() {
-		if remedy := r.RemedyWhenHealthy("node-3"); strings.Contains(remedy, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), remedy) {
-			t.Errorf("%s: got %q, want a prefix of the remedy without confirm-off", r, remedy)
+		remedy := r.RemedyWhenHealthy("node-3")
+		for _, step := range []string{"confirm-off", "leaveAlone", "unplug"} {
+			if strings.Contains(remedy, step) {
+				t.Errorf("%s: got %q, want no advice with %s", r, remedy, step)
+			}
+		}
+		if strings.HasPrefix(r.Remedy("node-3"), remedy) == slices.Contains(ownRemedy, r) {
+			t.Errorf("%s: got %q, want a prefix of the remedy, unless the reason is one of %s", r, remedy, ownRemedy)
 		}
 	}
 }
@@ -170,7 +177,7 @@ func TestFirstStep(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		first := r.FirstStep("node-3")
 		oneSentence := strings.HasSuffix(first, ".") && !strings.Contains(first, ". ") && !strings.Contains(first, "; ")
-		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.RemedyWhenHealthy("node-3"), first) {
+		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.Remedy("node-3"), first) {
 			t.Errorf("%s: got %q, want the remedy's first sentence, of at least 3 words", r, first)
 		}
 	}

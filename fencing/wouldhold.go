@@ -42,7 +42,7 @@ func HeldForMaintenance(r Reason, ignoredClaims []string, n NodeFacts) bool {
 		by, _ := claimant(c.By)
 		return !by.drains && !slices.Contains(ignoredClaims, c.By)
 	}
-	return r == ReasonCordoned || r == ReasonClaimed && !slices.ContainsFunc(n.Claims, ofFencer)
+	return r == ReasonCordoned || (r == ReasonClaimed && !slices.ContainsFunc(n.Claims, ofFencer))
 }
 
 // remediesBeforeFailure replace the remedies that offer to disable a guard or to stop the machine. Only workloads that are down can justify that.
