@@ -42,7 +42,9 @@ type Cluster struct {
 func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
 	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, PDBs: newPDBCache()}
 	k.Nodes = NewInformer(client, sourceOf(k, "Nodes", client.CoreV1().Nodes(), trimNode), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
-	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims, replacedIndex: podReplaced})
+	k.Pods = NewInformer(client, sourceOf(k, "Pods", client.CoreV1().Pods(metav1.NamespaceAll), trimPod), &corev1.Pod{}, cache.Indexers{
+		NodeIndex: podNode, roleIndex: podRoles, claimIndex: podClaims, replacedIndex: podReplaced, unsettledIndex: podUnsettled,
+	})
 	k.Attachments = NewInformer(client, sourceOf(k, "VolumeAttachments", client.StorageV1().VolumeAttachments(), trimAttachment), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})
 	k.claims = &claimWatch{SharedIndexInformer: NewInformer(client, client.CoordinationV1().Leases(ClaimNamespace), &coordinationv1.Lease{}, nil)}
 	return k

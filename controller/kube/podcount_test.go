@@ -36,7 +36,7 @@ func ofReplicaSet(deployment, hash string) podTrait {
 
 // cacheWithNamedPods returns a cluster whose cache has the pods, each with a name of its own.
 func cacheWithNamedPods(pods []*corev1.Pod) *Cluster {
-	k := &Cluster{Pods: cache.NewSharedIndexInformer(nil, &corev1.Pod{}, 0, nil)}
+	k := &Cluster{Pods: cache.NewSharedIndexInformer(nil, &corev1.Pod{}, 0, cache.Indexers{NodeIndex: podNode, unsettledIndex: podUnsettled})}
 	for i, p := range pods {
 		p.Name = p.GenerateName
 		for range randomLength {
@@ -96,9 +96,15 @@ func TestWhichPodsAreCounted(t *testing.T) {
 		"another workload's new pod":    {pods{stuck(), pod("up", recent, ofReplicaSet("api", "7d9c6b5f4"))}, count(2, 1, 1, 0, 1)},
 		"a later rollout":               {pods{stuck(), pod("up", recent, rolledOut), pod("up", recent, rolledOut, unready)}, count(3, 1, 1, 0, 0)},
 	} {
-		got := cacheWithNamedPods(tt.pods).CountPods("shop", map[string]bool{"up": true})
-		if diff := cmp.Diff(tt.want, got, cmpopts.EquateEmpty()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
+		k := cacheWithNamedPods(tt.pods)
+		for _, namespace := range []string{"shop", ""} { // The whole cluster is counted from the indexes.
+			want := tt.want
+			if namespace == "" && tt.pods[0].Namespace != "shop" {
+				want = count(1, 0, 1, 0, 1)
+			}
+			if diff := cmp.Diff(want, k.CountPods(namespace, map[string]bool{"up": true}), cmpopts.EquateEmpty()); diff != "" {
+				t.Errorf("%s, namespace %q (-want +got):\n%s", name, namespace, diff)
+			}
 		}
 	}
 }
