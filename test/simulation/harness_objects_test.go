@@ -455,6 +455,9 @@ func (w *world) fencingMachine(node string) *v1alpha1.FencingMachine {
 	if err != nil {
 		return nil
 	}
+	if last, found := w.decodedMachines.Load(node); found && last.(decodedMachine).stored == o { // The judge reads every machine every few seconds.
+		return last.(decodedMachine).fm.DeepCopy()
+	}
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
 		w.t.Fatalf("got a stored %T, want the type of its resource", o)
@@ -463,7 +466,14 @@ func (w *world) fencingMachine(node string) *v1alpha1.FencingMachine {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, fm); err != nil {
 		w.t.Fatal(err)
 	}
-	return fm
+	w.decodedMachines.Store(node, decodedMachine{o, fm})
+	return fm.DeepCopy()
+}
+
+// decodedMachine is a typed FencingMachine with the object that it was decoded from.
+type decodedMachine struct {
+	stored object
+	fm     *v1alpha1.FencingMachine
 }
 
 func (w *world) taintNode(node, key string) {
