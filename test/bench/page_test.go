@@ -28,7 +28,7 @@ func TestPublishedTablesAreWrittenOnce(t *testing.T) {
 		}
 		text = append(text, body...)
 	}
-	if got, want := strings.Count(string(text), "a test host"), strings.Count(string(text), "<!-- end of "); got != want || got == 0 {
+	if got, want := strings.Count(string(text), "a test host"), strings.Count(string(text), "<!-- measured: "); got != want || got == 0 {
 		t.Errorf("got %d new tables, want all %d of the pages, and at least one", got, want)
 	}
 	for _, r := range results {

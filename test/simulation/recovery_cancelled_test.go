@@ -70,7 +70,7 @@ func TestPauseThatComesTooLateCancelsNothing(t *testing.T) {
 	})
 }
 
-// A pause still ends the retries of a power-on that has had no effect, and people are told.
+// A pause still ends the retries of a power-on that has had no effect, and nodefence reports that.
 func TestPauseAfterAnIgnoredStartIsReported(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
