@@ -62,8 +62,8 @@ func TestLongListOfWorkloadsBlocksNoWrite(t *testing.T) {
 	t.Parallel()
 	const accepted = 64
 	forEach(t, map[string]error{
-		"an earlier CRD": apierrors.NewInvalid(schema.GroupKind{Group: "nodefence.io", Kind: "FencingCase"}, "case", nil),
-		"etcd":           apierrors.NewInternalError(errors.New("etcdserver: request is too large")),
+		"the CRD": apierrors.NewInvalid(schema.GroupKind{Group: "nodefence.io", Kind: "FencingCase"}, "case", nil),
+		"etcd":    apierrors.NewInternalError(errors.New("etcdserver: request is too large")),
 	}, func(w *world, refusal error) {
 		w.useDefaults("Confirm", "")
 		w.discardCalls = true
@@ -86,7 +86,7 @@ func TestLongListOfWorkloadsBlocksNoWrite(t *testing.T) {
 		w.await(time.Minute, "evacuated", func() bool { return w.newestCase("node-1").Status.Taint.EvacuatedAt != nil })
 		v := w.newViewer()
 		v.want("/namespaces/analytics", `^analytics: at least \d+ workloads down`, "")
-		v.wantDoubt("/namespaces/shop") // The list may have omitted its workloads.
+		v.want("/namespaces/shop", "may affect workloads that are not listed", "spelling") // The list may have omitted its workloads.
 
 		w.boot("node-1")
 		w.await(5*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
