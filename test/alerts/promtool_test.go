@@ -32,7 +32,7 @@ func TestRules(t *testing.T) {
 	promtool(t, append([]string{"test", "rules"}, ruleTestFiles(t)...)...)
 }
 
-// fleet is one hour of metrics from 12 machines in two zones, of which 3 are not fenceable. One node was fenced 30
+// fleet is one hour of metrics from 15 machines in two zones, of which 3 are not fenceable and 3 are paused. One node was fenced 30
 // minutes ago, and one case is held.
 var fleet = map[string]string{
 	`nodefence_leading{pod="a"}`:                                                                   "1x60",
@@ -45,6 +45,7 @@ var fleet = map[string]string{
 	`nodefence_fenceable_machines{group="workers",domain="zone-1",pod="a"}`:                        "6x60",
 	`nodefence_fenceable_machines{group="workers",domain="zone-2",pod="a"}`:                        "3x60",
 	`nodefence_unfenceable_machines{group="workers",domain="zone-2",reason="Unreachable",pod="a"}`: "3x60",
+	`nodefence_held_machines{group="workers",domain="zone-1",reason="Paused",pod="a"}`:             "3x60",
 	`nodefence_readings_total{provider="bmcs",outcome="Unreachable",pod="a"}`:                      "0+6x60",
 	`nodefence_reading_duration_seconds_bucket{provider="bmcs",outcome="On",le="0.5",pod="a"}`:     "0+5x60",
 	`nodefence_reading_duration_seconds_bucket{provider="bmcs",outcome="On",le="1",pod="a"}`:       "0+10x60",
@@ -63,8 +64,8 @@ var fleet = map[string]string{
 
 // panelValues has, for some panels, the expected sum of the first query's results on fleet.
 var panelValues = map[string]float64{
-	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.75,
-	"Fenceable nodes by failure domain": 1.5, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
+	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.6,
+	"Fenceable nodes by failure domain": 1.17, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
 }
 
 // TestDashboardShowsTheFleet evaluates each query with promtool. Every query must have a result, and the expected
