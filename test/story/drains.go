@@ -88,7 +88,7 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	if err := w.kubectl(ctx, "uncordon", second.Name); err != nil {
 		return err
 	}
-	for _, c := range []struct{ want, command string }{{"started", "history"}, {"None.", "status"}} {
+	for _, c := range []struct{ want, command string }{{"started", "history"}, {"5 of 5 pods are Ready.", "status"}} {
 		if err := o.expectOutput(ctx, c.want, c.command); err != nil {
 			return err
 		}
