@@ -69,7 +69,7 @@ func (dia Diagram) Empty() bool { return len(dia.moments()) < 2 }
 // Describe describes the diagram in one sentence per lane.
 func (dia Diagram) Describe() []string {
 	moments := dia.moments()
-	second := func(t time.Time) string { return clock(t, moments[0], false) }
+	second := func(t time.Time) string { return clock(t, moments[0]) }
 	var all []string
 	for _, l := range dia.Lanes {
 		var parts []string

@@ -3,7 +3,6 @@ package diagram
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -16,8 +15,6 @@ type canvas struct {
 	sign, gap float64
 	// edge is the padding of a label inside a bar.
 	edge float64
-	// seconds is set if every tick shows its seconds. Otherwise, whole minutes omit them to save space.
-	seconds bool
 }
 
 // bar is a positioned Span.
@@ -171,7 +168,7 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	wanted = append(wanted, a.roundTicks(int(c.width/(c.textWidth("00:00:00")+c.gap)))...)
 	var all []tick
 	for _, t := range wanted {
-		label := clock(t, first, c.seconds)
+		label := clock(t, first)
 		if t.Equal(first) && date(first) != date(last) {
 			label = date(first) + " " + label
 		}
@@ -190,12 +187,9 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	return all
 }
 
-// clock formats a time, with the date if it differs from that of first. Unless seconds is set, a whole minute omits them.
-func clock(t, first time.Time, seconds bool) string {
+// clock formats a time, with the date if it differs from that of first.
+func clock(t, first time.Time) string {
 	label := t.UTC().Format(time.TimeOnly)
-	if !seconds {
-		label = strings.TrimSuffix(label, ":00")
-	}
 	if date(t) != date(first) || t.UTC().Year() != first.UTC().Year() {
 		return date(t) + " " + label
 	}

@@ -69,7 +69,7 @@ func (dia Diagram) svg(width, around int) string {
 		}
 		left += laneGap
 	}
-	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14, seconds: true}
+	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
 	d := dia.layOut(c)
 	room := left - laneGap
 	if lead > 0 {
