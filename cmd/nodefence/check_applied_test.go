@@ -96,6 +96,16 @@ func TestCheckWaitsForTheReload(t *testing.T) {
 	}
 }
 
+// No change in the cluster can make it match a command that does not know its own build.
+func TestCheckDoesNotWaitWithAnUnknownBuild(t *testing.T) {
+	c := newRunningCluster(t)
+	cli.Build.Version, cli.Build.Commit = cli.UnknownVersion, ""
+	found, status := c.differences(t, appliedValues, "--wait", "24h")
+	if status != cli.ExitFindings || len(found) != 1 || !strings.Contains(found[0].Remedy, "go install -buildvcs=true") {
+		t.Errorf("got the exit status %d and %v, want a failure that says how to build the command", status, found)
+	}
+}
+
 func TestWaitNeedsTheClusterCheck(t *testing.T) {
 	for _, flags := range []string{"--wait 1m", "--file-only --wait 1m", "--cluster --wait 0s", "--cluster --wait -1m"} {
 		if _, _, err := run(t, strings.Fields("check absent.yaml "+flags)...); err == nil || !strings.Contains(err.Error(), "--wait needs") {
