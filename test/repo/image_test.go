@@ -11,6 +11,7 @@ import (
 
 // TestMakeImage checks that `make image` uses the first container engine that works, and otherwise says what to install.
 func TestMakeImage(t *testing.T) {
+	t.Chdir(root)
 	const (
 		noDaemon = "exit 1"
 		// Docker 20.10, as in Debian 12, uses its legacy builder unless it is asked for BuildKit.
@@ -40,6 +41,7 @@ func TestMakeImage(t *testing.T) {
 }
 
 func TestMakePushUsesTheEngineThatBuilt(t *testing.T) {
+	t.Chdir(root)
 	const (
 		image = "IMAGE=example.com/nodefence"
 		works = `[ "$1" = version ] || echo "${0##*/} got $1 $2"`
@@ -87,6 +89,7 @@ func pathWith(t *testing.T, scripts map[string]string) string {
 
 // TestToolsImageCanRunSSHAndTelnet reads the Dockerfile. The nightly workflow builds the image, and runs ssh in it.
 func TestToolsImageCanRunSSHAndTelnet(t *testing.T) {
+	t.Chdir(root)
 	dockerfile, err := os.ReadFile("Dockerfile")
 	if err != nil {
 		t.Fatal(err)

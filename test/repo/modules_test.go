@@ -30,6 +30,7 @@ func required(t *testing.T, dir string) map[string]string {
 // TestModulesAgree checks that the nested modules use the main module's dependency versions. One different version
 // recompiles everything that depends on it, which takes minutes for client-go.
 func TestModulesAgree(t *testing.T) {
+	t.Chdir(root)
 	ours := required(t, ".")
 	for _, dir := range []string{"test/controlplane/binaries", "test/controlplane/cloudprovider", "test/deploy"} {
 		for path, version := range required(t, dir) {

@@ -12,6 +12,7 @@ import (
 
 // TestReleaseGoVersion checks that the workflows can read the Dockerfile's Go version, and that it can build the module.
 func TestReleaseGoVersion(t *testing.T) {
+	t.Chdir(root)
 	out, err := exec.CommandContext(t.Context(), "make", "--silent", "go-version").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -29,6 +30,7 @@ func TestReleaseGoVersion(t *testing.T) {
 
 // TestReleaseNotes checks that `make release-notes` prints only the requested version's section, without the steps that lead from a commit.
 func TestReleaseNotes(t *testing.T) {
+	t.Chdir(root)
 	changelog := filepath.Join(t.TempDir(), "CHANGELOG.md")
 	text := `# Changelog
 
@@ -74,6 +76,7 @@ func TestReleaseNotes(t *testing.T) {
 
 // Debian's Go has no LICENSE in or near GOROOT. make release needs the target license-texts.
 func TestLicenceTextsNeedNoFileInGOROOT(t *testing.T) {
+	t.Chdir(root)
 	dir := t.TempDir()
 	goroot, texts := filepath.Join(dir, "lib", "go-1.26"), filepath.Join(dir, "licenses")
 	if err := os.MkdirAll(goroot, 0o755); err != nil {

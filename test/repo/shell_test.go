@@ -51,6 +51,7 @@ func pastedLines(page string) (lines []string) {
 }
 
 func TestCommandsWorkInZshAndWithBSDTools(t *testing.T) {
+	t.Chdir(root)
 	all := pages(t)
 	for name, prefix := range map[string]string{"config/chart/README.md": "", "config/chart/templates/NOTES.txt": "```\n"} {
 		body, err := os.ReadFile(name)
@@ -77,6 +78,7 @@ func TestCommandsWorkInZshAndWithBSDTools(t *testing.T) {
 
 // Without bracketed paste, a prompt reads the block's next command as its answer.
 func TestNoCommandFollowsAPrompt(t *testing.T) {
+	t.Chdir(root)
 	continuations := strings.NewReplacer("\\\n", "", "&&\n", "&& ", "|\n", "| ")
 	prompt := regexp.MustCompile(`(?m)^.*(\bread -\w*s|nodefence pin .*--write|nodefence init .*--account).*\n\s*\S`)
 	for name, page := range pages(t) {
@@ -92,6 +94,7 @@ func TestNoCommandFollowsAPrompt(t *testing.T) {
 
 // With a selector, kubectl logs stops at the first pod that is on a dead node or has not started, and so can omit the leader's log.
 func TestLogCommandsReadEveryReachablePod(t *testing.T) {
+	t.Chdir(root)
 	texts := pages(t)
 	for _, name := range []string{"config/alerts/nodefence.rules", "config/chart/templates/NOTES.txt", "config/chart/README.md"} {
 		text, err := os.ReadFile(name)

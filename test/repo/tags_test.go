@@ -12,6 +12,7 @@ import (
 
 // TestOnlyIntegrationTestsInstallPrograms checks that go test ./... needs only Go.
 func TestOnlyIntegrationTestsInstallPrograms(t *testing.T) {
+	t.Chdir(root)
 	installs := regexp.MustCompile(`\b(peers\.(Require|RequirePython|Isolated)|controlplane\.(EnsureBinaries|BuildNodefence)|story\.New)\(`)
 	err := filepath.WalkDir(".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || name == "." {
