@@ -204,11 +204,16 @@ func TestMail(t *testing.T) {
 	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The node is unresponsive, but its machine is powered on. Repair the machine") || !strings.Contains(mail, "nodefence fence node-1") {
 		t.Errorf("want the headline as the subject, and the fence command; got:\n%s", mail)
 	}
+
+	var burst []message.Notice
 	for i := range 20 {
-		b.Notify(message.OfDecision(heldCase(fmt.Sprintf("node-%d", i+2), time.Now()))...)
+		burst = append(burst, message.OfDecision(heldCase(fmt.Sprintf("node-%d", i+2), time.Now()))...)
 	}
-	await(t, "the digest arrives", func() bool { return len(m.all()) == 2 })
-	if mail := m.all()[1].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
+	// A channel that is still delivering a message would not wait for the rest of the burst.
+	m = &mailbox{}
+	start(t, serveMail(t, m, "oncall@example.com")).Notify(burst...)
+	await(t, "the digest arrives", func() bool { return len(m.all()) > 0 })
+	if mail := m.all()[0].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
 		t.Errorf("want a digest of 20 notifications, got:\n%s", mail)
 	}
 }
